@@ -1,0 +1,220 @@
+/**
+ * A coordinator before it is elected (A1, A7, A9). It polls the members, and asks for promises only when it
+ * can win. So a minority never raises the term, and cannot depose the coordinator when a partition heals.
+ */
+import { type Address, formatAddress } from '../../../core/model/address.js'
+import { ENDED_HISTORIES_MAX } from './acceptor.js'
+import type { ArbiterLink } from './arbiter-link.js'
+import type { Context } from './context.js'
+import { endedHistories, missingVoters, reasonToStart, winnerOf } from './histories.js'
+import type { Prepare, Wait } from './messages.js'
+import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
+import { isQuorum, isQuorumOf } from './quorum.js'
+import { mayBecomeVoter, voterOf } from './reconfiguration.js'
+import { type AuthorityRecord, type HistoryReason, nextVoterId, stampOf } from './record.js'
+import { patchOf } from './record-patch.js'
+import { expiryMs, renewalMs } from './timing.js'
+
+export const MISSING_LISTED_MAX = 16
+
+export interface Victory {
+  /** The first record of the term. */
+  readonly record: AuthorityRecord
+  /** The record that it continues. Undefined: it starts a history. */
+  readonly base?: AuthorityRecord | undefined
+  /** No earlier lease can still be valid. */
+  readonly haveLeasesExpired?: boolean
+}
+
+type Missing = Omit<Wait['missing'][number], 'address'> & { readonly address: Address }
+
+export class Candidate {
+  wait: Wait | undefined
+  /** Non-members whose absence A7 must judge. */
+  probed: readonly Address[] = []
+  /** The term that it asks promises for. */
+  #term: number | undefined
+  #record: AuthorityRecord | undefined
+  readonly #firstRound: number
+  readonly #sinceMs: number
+  #polledAtMs: number
+
+  /** `usedTerm`: the last term in which this node has written a record. */
+  constructor(
+    { peers, nowMs, arbiter }: Context,
+    private readonly usedTerm: number,
+  ) {
+    this.#firstRound = ++peers.round
+    this.#sinceMs = this.#polledAtMs = nowMs
+    if (arbiter !== undefined) arbiter.isKnown = false
+  }
+
+  /** `waitedMs`: for how long this node has been without a quorum. */
+  tryToWin(context: Context, waitedMs: number): Victory | undefined {
+    const { peers, arbiter, settings } = context
+    const answered = peers.answeredSince(this.#firstRound).filter(isInReach)
+    this.probed = []
+    if (arbiter !== undefined) return this.#takeFromArbiter(context, arbiter, answered)
+    const record = winnerOf(context, peers.recordsOf(answered), answered)
+    this.#record = record
+    if (record !== undefined && isQuorum(settings.rule, record, idsOf(answered)))
+      return this.#continueHistory(context, record, answered)
+    const areAll = (some: readonly Peer[]) => some.length === peers.all.length
+    const reason = areAll(answered) ? reasonToStart(context, record, answered, waitedMs) : undefined
+    if (reason === undefined) return this.#waitToStart(context, record, answered)
+    const promised = this.#collectPromises(context, answered, areAll)
+    const behind = answered.filter((peer) => peer.status.isDiskBehind && !promised.includes(peer))
+    if (this.#term !== undefined && promised.length > 0 && areAll([...promised, ...behind]))
+      return firstRecord(context, answered, this.#term, reason)
+    return this.#waitIfSlow(context, 'members', membersBesides(context, promised))
+  }
+
+  /** `unsupported`: the members that do not speak this protocol. They are not called again. */
+  poll(context: Context, unsupported: ReadonlySet<string>): void {
+    const [legacy] = unsupported
+    const { peers, nowMs, retryMs } = context
+    if (nowMs >= this.#polledAtMs + 2 * retryMs) {
+      this.#polledAtMs = nowMs
+      peers.round += 1
+    }
+    const [record, term, { wait }] = [this.#record, this.#term, this]
+    const callOf = ({ status }: Peer): Prepare => {
+      const patch = record && status && status.stamp === undefined ? patchOf(record) : undefined
+      const stamp = record && stampOf(record)
+      return { type: 'prepare', round: peers.round, stamp, patch, term, wait, legacy }
+    }
+    context.wakeAt(Math.min(peers.call(callOf, nowMs, retryMs, unsupported), this.#polledAtMs + 2 * retryMs))
+  }
+
+  /** A1: `base` is at least as new as the record of each voter that has promised. */
+  #continueHistory(context: Context, base: AuthorityRecord, answered: readonly AnsweredPeer[]) {
+    const areEnough = (some: readonly AnsweredPeer[]) => isQuorum(context.settings.rule, base, idsOf(some))
+    const promised = this.#collectPromises(context, answered, areEnough)
+    if (this.#term !== undefined && areEnough(promised)) return continued(context, base, this.#term)
+    return this.#waitIfSlow(context, 'voters', missingVoters(base, idsOf(promised)))
+  }
+
+  /** Asks for a term once enough members follow this node. Returns those that have promised it. */
+  #collectPromises(
+    context: Context,
+    answered: readonly AnsweredPeer[],
+    areEnough: (peers: readonly AnsweredPeer[]) => boolean,
+  ): readonly AnsweredPeer[] {
+    const { self, peers } = context
+    const hasPromised = ({ status }: AnsweredPeer) =>
+      status.promisedTerm === this.#term && status.promisedTo === self.uid
+    const taken = Math.max(
+      ...answered.map((peer) => (hasPromised(peer) ? 0 : peer.status.promisedTerm)),
+      ...peers.recordsOf(answered).map(({ term }) => term),
+    )
+    if (this.#term !== undefined && taken >= this.#term) this.#term = undefined
+    if (this.#term === undefined && areEnough(answered.filter(({ status }) => status.follows === self.uid))) {
+      this.#term = this.#termAbove(context, answered, taken)
+      peers.round += 1
+    }
+    return answered.filter(hasPromised)
+  }
+
+  #termAbove({ settings }: Context, answered: readonly AnsweredPeer[], taken: number): number {
+    const least = answered.map(({ status }) => Math.max(status.promisedTerm + 1, status.termMin))
+    return Math.max(taken + 1, this.usedTerm + 1, settings.termMin(), ...least)
+  }
+
+  /** A9. The compare-and-swap of the first record decides the election. */
+  #takeFromArbiter(context: Context, arbiter: ArbiterLink, answered: readonly AnsweredPeer[]) {
+    const isReady = arbiter.isKnown && !arbiter.isBusy && answered.length > 0
+    const victory = isReady ? this.#claimObject(context, arbiter, answered) : undefined
+    if (victory !== undefined) return victory
+    context.wakeAt(
+      arbiter.read(context.nowMs, arbiter.isKnown ? renewalMs(context.leaseMs) : context.retryMs),
+    )
+    if (arbiter.isKnown && arbiter.value === undefined)
+      return this.#waitIfSlow(context, 'members', membersBesides(context, answered))
+    const { record, coordinator } = arbiter.value ?? {}
+    const holder = record?.voters.filter(({ uid }) => arbiter.isKnown && uid === coordinator) ?? []
+    return this.#waitIfSlow(context, 'arbiter', holder, arbiter.isKnown ? undefined : arbiter.failure)
+  }
+
+  #claimObject(context: Context, { value, changedAtMs }: ArbiterLink, answered: readonly AnsweredPeer[]) {
+    const { peers, self, settings, nowMs } = context
+    const term = this.#termAbove(context, answered, value?.record.term ?? 0)
+    if (value === undefined) {
+      const reason = peers.recordsOf(answered).length === 0 ? 'firstStart' : 'override'
+      return answered.length === peers.all.length ? firstRecord(context, answered, term, reason) : undefined
+    }
+    const { record, coordinator } = value
+    const expiresAtMs = changedAtMs + expiryMs(record.leaseMs)
+    context.wakeAt(expiresAtMs)
+    if (nowMs >= expiresAtMs || (record.voters.length === 0 && record.previous === undefined))
+      return { ...continued(context, record, term), haveLeasesExpired: true }
+    // Liveness: within one cluster, the side with a quorum takes over before its leases expire. A6 applies.
+    const followers = new Set(
+      answered.flatMap(({ member, status }) => (status.follows === self.uid ? member : [])),
+    )
+    const members = peers.all.map(({ member }) => member).filter(({ upNumber }) => upNumber > 0)
+    const hasQuorum = isQuorumOf(settings.rule, members, (member) => followers.has(member))
+    const mayTake = coordinator === self.uid || (settings.isOwnCluster(coordinator) && hasQuorum)
+    return mayTake ? continued(context, record, term) : undefined
+  }
+
+  #waitToStart(context: Context, record: AuthorityRecord | undefined, answered: readonly AnsweredPeer[]) {
+    const { peers, settings } = context
+    const silent = membersBesides(context, answered)
+    this.#term = undefined
+    if (record !== undefined) {
+      const missing = missingVoters(record, idsOf(answered))
+      if (silent.length === 0) this.probed = missing.map(({ address }) => address)
+      if (answered.length < peers.all.filter(isInReach).length)
+        return this.#waitIfSlow(context, 'voters', missing)
+      this.wait = waitFor('voters', missing)
+      return undefined
+    }
+    if (silent.length > 0) return this.#waitIfSlow(context, 'members', silent)
+    const { isAllowed, missingSeeds } = settings.formation.firstStart()
+    this.probed = missingSeeds
+    const seeds = missingSeeds.map((address) => ({ address }))
+    this.wait = isAllowed ? waitFor('formerMembers', []) : waitFor('seeds', seeds)
+    return undefined
+  }
+
+  /** Answers that are merely on their way are no reason to report a wait. */
+  #waitIfSlow(context: Context, ...wait: Parameters<typeof waitFor>): undefined {
+    if (context.nowMs >= this.#sinceMs + 2 * renewalMs(context.leaseMs)) this.wait = waitFor(...wait)
+    return undefined
+  }
+}
+
+export function waitFor(reason: Wait['reason'], nodes: readonly Missing[], detail?: string): Wait {
+  const missing = nodes
+    .slice(0, MISSING_LISTED_MAX)
+    .map(({ nodeId, address, isDurable }) => ({ nodeId, address: formatAddress(address), isDurable }))
+  return { reason, missing, missingCount: nodes.length, detail }
+}
+
+function membersBesides({ peers }: Context, some: readonly Peer[]): readonly Missing[] {
+  const present = new Set(some)
+  return peers.all.filter((peer) => !present.has(peer)).map(({ member }) => member)
+}
+
+/** A3: a new coordinator first commits the record that it took, under its own term. */
+function continued({ leaseMs }: Context, base: AuthorityRecord, term: number): Victory {
+  return { base, record: { ...base, term, version: 0, leaseMs: Math.max(base.leaseMs, leaseMs) } }
+}
+
+/** A7. Returns undefined if all members are leaving. */
+function firstRecord(
+  { peers, self, leaseMs }: Context,
+  answered: readonly AnsweredPeer[],
+  term: number,
+  reason: HistoryReason,
+): Victory | undefined {
+  const records = peers.recordsOf(answered)
+  const overridden = reason === 'override' ? records.map(({ history }) => history.id) : []
+  const replaces = [...endedHistories(records, answered), ...overridden].slice(-ENDED_HISTORIES_MAX)
+  const history = { id: `${term}-${self.uid}`, reason, term, startedBy: self.uid, replaces }
+  const voters = answered
+    // A leaver may still be handing over units that it started under removal margins.
+    .filter((peer) => mayBecomeVoter(peer) || (peer.member.upNumber > 0 && peer.status.usesMargins))
+    .map((peer) => voterOf(peer, term, peer.status.stamp && nextVoterId(peer.status.id)))
+  return voters.length === 0 ? undefined : { record: { history, term, version: 0, leaseMs, voters } }
+}

@@ -1,0 +1,19 @@
+/** What the roles of the coordinator share in one step. */
+import type { Member } from '../../../core/model/model.js'
+import type { ArbiterLink } from './arbiter-link.js'
+import type { AuthoritySettings, Emit } from './machine-io.js'
+import type { Peers } from './peers.js'
+
+export interface Context {
+  readonly settings: AuthoritySettings
+  readonly emit: Emit
+  readonly peers: Peers
+  readonly arbiter: ArbiterLink | undefined
+  readonly self: Member
+  /** The node's clock without its pauses. Waits use it, so that a pause never shortens one. */
+  readonly nowMs: number
+  readonly leaseMs: number
+  readonly retryMs: number
+  /** Asks for another step at this time, at the latest. Times in the past are ignored. */
+  wakeAt(atMs: number): void
+}

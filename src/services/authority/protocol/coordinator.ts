@@ -1,0 +1,243 @@
+/** The elected coordinator of one term: it commits records, grants leases and changes the voters (A3 to A6). */
+import type { Uid } from '../../../core/model/address.js'
+import type { ArbiterLink } from './arbiter-link.js'
+import type { Victory } from './candidate.js'
+import type { Context } from './context.js'
+import { winnerOf } from './histories.js'
+import { LeaseGrants } from './lease-grants.js'
+import type { Accept } from './messages.js'
+import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
+import { isQuorum, isQuorumOf } from './quorum.js'
+import { nextVoters } from './reconfiguration.js'
+import { type AuthorityRecord, isStampOf, stampOf, type Voter } from './record.js'
+import { patchOf, type RecordPatch } from './record-patch.js'
+import { expiryMs, renewalMs } from './timing.js'
+
+export class Coordinator {
+  /** The last record that a quorum has accepted in this term. */
+  committed: AuthorityRecord | undefined
+  /** Incarnations in the record that have released their leases. */
+  readonly #released = new Set<Uid>()
+  /** The last record that this node has sent, the round in which it first did, and the record before. */
+  #record: AuthorityRecord
+  #recordRound: number
+  #base: AuthorityRecord | undefined
+  /** Exists from the first commit on. */
+  #grants: LeaseGrants | undefined
+  #index: 'copying' | 'copied' | 'failed' | undefined
+  /** The other histories that members hold, and the highest term seen in one. */
+  #losers: readonly string[]
+  #loserTerm = 0
+  #isShutDown = false
+  #roundAtMs: number
+  #confirmedAtMs: number
+  readonly #firstRound: number
+  /** The lease time that this node asks for. The record can have a longer one, from an earlier term. */
+  readonly #leaseMs: number
+
+  constructor(
+    { peers, nowMs, leaseMs }: Context,
+    private readonly victory: Victory,
+  ) {
+    this.#record = victory.record
+    this.#base = victory.base
+    this.#firstRound = this.#recordRound = ++peers.round
+    this.#roundAtMs = this.#confirmedAtMs = nowMs
+    this.#leaseMs = leaseMs
+    const others = this.#otherHistories(peers.recordsOf(peers.answeredSince(0).filter(isInReach)))
+    this.#losers = others.map(({ history }) => history.id)
+    this.#loserTerm = Math.max(0, ...others.map(({ term }) => term))
+  }
+
+  get term(): number {
+    return this.#record.term
+  }
+
+  indexCopied(record: AuthorityRecord, isCopied: boolean): void {
+    if (record === this.#record) this.#index = isCopied ? 'copied' : 'failed'
+  }
+
+  /** Returns false if the term is over. */
+  step(context: Context): boolean {
+    const answered = context.peers.answeredSince(this.#firstRound)
+    if (this.#isDeposed(context, answered) || !this.#winsOverOthers(context, answered)) return false
+    for (const { member, status } of answered) if (status.isReleased) this.#released.add(member.uid)
+    const followers = answered.filter(
+      ({ status }) => status.isDiskBehind || status.stamp?.history === this.#record.history.id,
+    )
+    this.#commit(context, answered)
+    if (this.#grants !== undefined) {
+      if (this.committed === this.#record) this.#reconfigure(context, this.#grants, followers)
+      this.#renew(context, this.#grants, followers)
+    }
+    this.#call(context, answered)
+    return true
+  }
+
+  #isDeposed(context: Context, answered: readonly AnsweredPeer[]): boolean {
+    const { arbiter, peers, settings, nowMs } = context
+    if (nowMs >= this.#confirmedAtMs + this.#leaseMs || this.#loserTerm >= this.term) return true
+    if (answered.some(({ status }) => Math.max(status.promisedTerm, status.stamp?.term ?? 0) > this.term))
+      return true
+    if (arbiter !== undefined) return !this.#ownsObject(context, arbiter)
+    // Without a quorum in reach the node becomes a candidate again, which reports the missing voters.
+    if (this.committed === undefined && this.victory.base === undefined) return !peers.all.every(isInReach)
+    const inReach = peers.answeredSince(0).filter(isInReach)
+    return !this.#isShutDown && !isQuorum(settings.rule, this.#record, idsOf(inReach))
+  }
+
+  /** A9. Safety: the first write must replace exactly the value that the candidate has judged. */
+  #ownsObject({ self }: Context, { isKnown, value, writtenRound }: ArbiterLink): boolean {
+    if (writtenRound < this.#firstRound) return isKnown
+    return value?.coordinator === self.uid && value.record.term === this.term
+  }
+
+  /** A8. With an arbiter, its history always wins. */
+  #winsOverOthers(context: Context, answered: readonly AnsweredPeer[]): boolean {
+    const others = this.#otherHistories(context.peers.recordsOf(answered))
+    // A7 has already judged the histories that a first record replaces.
+    const rivals = others.filter(({ history }) => this.committed || !this.#losers.includes(history.id))
+    if (this.committed !== undefined) this.#losers = []
+    if (rivals.length === 0) return true
+    const wins = context.arbiter || winnerOf(context, [this.#record, ...rivals], answered) === this.#record
+    this.#losers = [...this.#losers, ...rivals.map(({ history }) => history.id)]
+    this.#loserTerm = Math.max(this.#loserTerm, ...rivals.map(({ term }) => term))
+    return Boolean(wins) && this.#loserTerm < this.term
+  }
+
+  #otherHistories(records: readonly AuthorityRecord[]): readonly AuthorityRecord[] {
+    return records.filter(({ history }) => history.id !== this.#record.history.id)
+  }
+
+  /** A3. */
+  #commit(context: Context, answered: readonly AnsweredPeer[]): void {
+    const record = this.#record
+    if (this.committed === record || !this.#isAccepted(context, answered)) return
+    this.committed = record
+    // A6: every lease of an earlier term was requested before now.
+    const waitMs = this.victory.haveLeasesExpired === true ? 0 : expiryMs(record.leaseMs)
+    this.#grants ??= new LeaseGrants(context.nowMs + waitMs)
+    this.#grants.setRecord(record)
+    const uids = new Set([...record.voters, ...(record.previous ?? [])].map(({ uid }) => uid))
+    for (const uid of this.#released) if (!uids.has(uid)) this.#released.delete(uid)
+    context.emit({ type: 'committed', record })
+    // Leavers wait to hear of the commit.
+    if (record.previous === undefined) context.peers.round += 1
+  }
+
+  #isAccepted({ arbiter, peers, settings }: Context, answered: readonly AnsweredPeer[]): boolean {
+    if (arbiter !== undefined) return arbiter.writtenRound >= this.#recordRound
+    const hasAccepted = ({ status }: AnsweredPeer) => isStampOf(status.stamp, this.#record)
+    if (!isQuorum(settings.rule, this.#record, idsOf(answered.filter(hasAccepted)))) return false
+    if (this.committed !== undefined || this.victory.base !== undefined) return true
+    // A7: all members accept a first record, as far as their disks allow.
+    return (
+      answered.filter((peer) => hasAccepted(peer) || peer.status.isDiskBehind).length === peers.all.length
+    )
+  }
+
+  /** A5. */
+  #renew(context: Context, grants: LeaseGrants, followers: readonly AnsweredPeer[]): void {
+    const { arbiter, peers, settings, nowMs } = context
+    const round = grants.openRound
+    if (round !== undefined) {
+      const isConfirmed = arbiter
+        ? arbiter.writtenRound >= round
+        : isQuorum(settings.rule, this.#record, idsOf(peers.answeredSince(round)))
+      if (!isConfirmed) return
+      this.#confirmedAtMs = nowMs
+      grants.grant(context, this.#record, this.#leaseMs)
+    }
+    const isDue = nowMs >= this.#roundAtMs + renewalMs(this.#leaseMs)
+    if (!isDue && !followers.some((peer) => grants.isUrgent(peer, this.#leaseMs))) return
+    grants.open(context, followers)
+    this.#roundAtMs = nowMs
+    if (this.#index === 'failed') this.#index = undefined
+  }
+
+  /** A4, A6. The last record is committed. */
+  #reconfigure(context: Context, grants: LeaseGrants, followers: readonly AnsweredPeer[]): void {
+    const { peers, settings, nowMs, self, arbiter } = context
+    const record = this.#record
+    if (record.previous !== undefined) return this.#finishChange(context)
+    // A4: only a voter that stays drops leavers. So after a simultaneous stop, any quorum can restart.
+    if (self.status !== 'up') return this.#shutDown(context)
+    if (record.leaseMs > this.#leaseMs && nowMs >= grants.earlierExpireAtMs)
+      return this.#write(context, { leaseMs: this.#leaseMs })
+    const hasLeft = ({ uid }: Voter): boolean => {
+      if (this.#released.has(uid)) return true
+      if (peers.get(uid) !== undefined) return false
+      context.wakeAt(grants.expiresAtMs(uid))
+      return nowMs >= grants.expiresAtMs(uid)
+    }
+    const facts = { term: this.term, followers: followers.filter(isInReach), loserTerm: this.#loserTerm }
+    const voters = nextVoters(record.voters, { ...facts, hasLeft })
+    if (voters === undefined || !voters.some(({ uid }) => uid === self.uid)) return
+    // Liveness: a joint record cannot be taken back, so the new voters must be able to commit it.
+    const able = idsOf(facts.followers.filter(({ status }) => !status.isDiskBehind))
+    if (arbiter !== undefined || isQuorumOf(settings.rule, voters, ({ id }) => able.has(id)))
+      this.#write(context, { voters, previous: record.voters })
+  }
+
+  /** A4: the new voters get the index of snapshot holders before the old voters are let go. */
+  #finishChange(context: Context): void {
+    if (this.#index === 'copied' || context.arbiter !== undefined)
+      return this.#write(context, { previous: undefined })
+    if (this.#index !== undefined) return
+    this.#index = 'copying'
+    context.emit({ type: 'copyIndex', record: this.#record })
+  }
+
+  /** All members in reach are leaving. They keep voting until the last one has saved its state. */
+  #shutDown(context: Context): void {
+    const { voters } = this.#record
+    const holders = voters.filter(({ uid }) => !this.#released.has(uid))
+    const isWorking = ({ uid }: Voter) => context.peers.get(uid)?.member.reachability === 'reachable'
+    if (this.#isShutDown || holders.some(isWorking)) return
+    // A9: an object without voters is released, and the next cluster takes it without a wait.
+    if (context.arbiter !== undefined && holders.length < voters.length)
+      return this.#write(context, { voters: holders })
+    this.#isShutDown = true
+    for (const peer of context.peers.all) peer.isDue = true
+  }
+
+  #write({ peers }: Context, change: Partial<AuthorityRecord>): void {
+    this.#base = this.#record
+    this.#record = { ...this.#record, ...change, version: this.#record.version + 1 }
+    this.#recordRound = ++peers.round
+    this.#index = undefined
+    this.#grants?.setRecord(this.#record)
+  }
+
+  #call(context: Context, answered: readonly AnsweredPeer[]): void {
+    const { peers, arbiter, self, nowMs, retryMs } = context
+    const [record, base] = [this.#record, this.#base]
+    if (nowMs >= this.#roundAtMs + renewalMs(this.#leaseMs)) {
+      this.#roundAtMs = nowMs
+      peers.round += 1
+    }
+    context.wakeAt(this.#roundAtMs + renewalMs(this.#leaseMs))
+    if (arbiter?.isKnown === false) context.wakeAt(arbiter.read(nowMs, retryMs))
+    arbiter?.write({ coordinator: self.uid, record }, peers.round)
+    // Until its first write has succeeded, another candidate may be using the same term.
+    if (arbiter !== undefined && this.committed === undefined) return
+    peers.learn(record)
+    const call: Accept = {
+      type: 'accept',
+      round: peers.round,
+      stamp: stampOf(record),
+      isCommitted: this.committed === record,
+      losers: this.#losers,
+      areAllLeased: answered.filter(({ status }) => !status.usesMargins).length === peers.all.length,
+      isShutDown: this.#isShutDown,
+    }
+    let difference: RecordPatch | undefined
+    const callOf = ({ status }: Peer): Accept => {
+      if (isStampOf(status?.stamp, record)) return call
+      if (base === undefined || !isStampOf(status?.stamp, base)) return { ...call, patch: patchOf(record) }
+      difference ??= patchOf(record, base)
+      return { ...call, patch: difference }
+    }
+    context.wakeAt(peers.call(callOf, nowMs, retryMs))
+  }
+}

@@ -1,0 +1,136 @@
+/** What every incarnation does, the coordinator included: it answers calls, and holds a lease. */
+import type { Uid } from '../../../core/model/address.js'
+import type { Acceptor } from './acceptor.js'
+import { HeldLease } from './held-lease.js'
+import type { AuthoritySettings, Emit } from './machine-io.js'
+import type { Accept, Call, Grant, Prepare, Status, Wait } from './messages.js'
+import { allVoters, compareRecords, stampOf } from './record.js'
+import { patchOf } from './record-patch.js'
+
+/**
+ * What keeps two nodes from running the same work.
+ * - `leases`: the rules A1 to A9.
+ * - `margins`: removal margins, because a member does not speak this protocol.
+ * - `both`: this node needs a lease, but other members may still rely on margins.
+ */
+export type Protection = 'leases' | 'margins' | 'both'
+
+export class Follower {
+  readonly lease: HeldLease
+  protection: Protection = 'leases'
+  /** Why its coordinator cannot grant leases. */
+  wait: Wait | undefined
+  /** This member's choice of coordinator (A1). */
+  follows: Uid | undefined
+  /** The coordinator should hear this member's status. */
+  hasNews = true
+  /** No quorum needs the vote of this member any more. */
+  isDismissed = false
+  #isForced = false
+  #hasSeenCommit = false
+  /** Calls whose answers wait for the disk (A2). */
+  #calls: { readonly ticket: number; readonly call: Call; readonly atMs: number }[] = []
+
+  constructor(
+    private readonly settings: AuthoritySettings,
+    private readonly acceptor: Acceptor,
+    private readonly emit: Emit,
+  ) {
+    this.lease = new HeldLease(emit)
+  }
+
+  follow(coordinator: Uid | undefined): void {
+    if (coordinator === this.follows) return
+    this.follows = coordinator
+    this.hasNews = true
+  }
+
+  force(): void {
+    this.#isForced = this.hasNews = true
+  }
+
+  release(): void {
+    this.lease.release()
+    this.hasNews = true
+  }
+
+  useMargins(): void {
+    this.protection = 'margins'
+    this.wait = undefined
+    this.#isForced = false
+    this.acceptor.discard()
+    this.lease.forget()
+  }
+
+  /** `mayVote` is false while this node knows of a member that does not speak the protocol. */
+  called(from: Uid, call: Call, ticket: number, mayVote: boolean, nowMs: number): void {
+    this.#calls.push({ ticket, call, atMs: nowMs })
+    if (from === this.follows) this.hasNews = false
+    if (!mayVote) return
+    if (call.type === 'accept') this.#accept(from, call, nowMs)
+    else if (from === this.follows) this.#prepare(from, call)
+  }
+
+  granted(grant: Grant, nowMs: number): void {
+    if (grant.history === this.acceptor.record?.history.id) this.lease.receive(grant, nowMs)
+  }
+
+  /** Answers once the disk has written. After `diskWaitMs` it answers with the votes that are stored. */
+  answer(nowMs: number, diskWaitMs: number): void {
+    const first = this.#calls[0]
+    if (first === undefined || (this.acceptor.isWriting && nowMs < first.atMs + diskWaitMs)) return
+    for (const { ticket, call } of this.#calls.splice(0))
+      this.emit({ type: 'reply', ticket, status: this.#statusFor(call, nowMs) })
+  }
+
+  #prepare(from: Uid, call: Prepare): void {
+    this.acceptor.prepare(from, call)
+    this.wait = call.wait ?? this.wait
+    // A8: work stops as soon as another history has won, even if the winner has no quorum.
+    const winner = call.wait && call.stamp?.history
+    if (winner !== undefined && winner !== this.acceptor.record?.history.id) this.lease.lose('superseded')
+  }
+
+  #accept(from: Uid, call: Accept, nowMs: number): void {
+    const { acceptor, lease } = this
+    if (!acceptor.accept(from, call, from === this.follows) || acceptor.record === undefined) return
+    if (lease.grant !== undefined && lease.grant.history !== call.stamp.history) lease.lose('superseded')
+    if (this.protection === 'margins') {
+      this.protection = 'both'
+      if (!lease.isReleased) lease.awaitRenewal(nowMs)
+    }
+    if (call.areAllLeased) this.protection = 'leases'
+    if (!call.isCommitted) return
+    this.wait = undefined
+    this.#isForced = false
+    this.#hasSeenCommit = true
+    if (!lease.isReleased) return
+    this.isDismissed ||=
+      call.isShutDown || !allVoters(acceptor.record).some(({ id }) => id === acceptor.votes.id)
+  }
+
+  #statusFor({ round, stamp }: Call, nowMs: number): Status {
+    const { settings, acceptor } = this
+    const { id, promisedTerm, promisedTo, record, discarded } = acceptor.votes
+    const isNews = record && (stamp?.history !== record.history.id || compareRecords(record, stamp) > 0)
+    // A forced founding overrides only the quorum that was missing at that time.
+    const foundedBy = this.#hasSeenCommit ? undefined : settings.formation.firstStart().isForced
+    return {
+      round,
+      sentAtMs: nowMs,
+      id,
+      isDurable: settings.isDurable,
+      promisedTerm,
+      promisedTo,
+      stamp: record && stampOf(record),
+      record: isNews ? patchOf(record) : undefined,
+      discarded,
+      follows: this.follows,
+      termMin: settings.termMin(),
+      isReleased: this.lease.isReleased,
+      force: this.#isForced ? 'operator' : foundedBy,
+      usesMargins: this.protection === 'margins',
+      isDiskBehind: !acceptor.isStored,
+    }
+  }
+}

@@ -1,0 +1,81 @@
+/** When a history may start (A7), and which of two histories continues (A8). */
+import { sameAddress } from '../../../core/model/address.js'
+import type { Context } from './context.js'
+import { type AnsweredPeer, idsOf } from './peers.js'
+import { isQuorum } from './quorum.js'
+import { type AuthorityRecord, allVoters, type HistoryReason, type Voter } from './record.js'
+import { ALL_REFUSE_MS, expiryMs } from './timing.js'
+
+/** The histories that an operator has overridden, or that were discarded in a downgrade. */
+export function endedHistories(
+  records: readonly AuthorityRecord[],
+  peers: readonly AnsweredPeer[],
+): ReadonlySet<string> {
+  const discarded = peers.flatMap(({ status }) => status.discarded)
+  return new Set([...records.flatMap(({ history }) => history.replaces), ...discarded])
+}
+
+/**
+ * A8. `records` has one record per history. A history is durable if its durable voters are a quorum. The
+ * order is: durable, else with a quorum present; then more voters; then older.
+ */
+export function winnerOf(
+  { settings: { rule } }: Context,
+  records: readonly AuthorityRecord[],
+  peers: readonly AnsweredPeer[],
+): AuthorityRecord | undefined {
+  const ended = endedHistories(records, peers)
+  const rankOf = (record: AuthorityRecord): number => {
+    const durable = new Set(allVoters(record).flatMap(({ id, isDurable }) => (isDurable ? id : [])))
+    return isQuorum(rule, record, durable) ? 2 : Number(isQuorum(rule, record, idsOf(peers)))
+  }
+  const bestFirst = (a: AuthorityRecord, b: AuthorityRecord): number =>
+    rankOf(b) - rankOf(a) ||
+    b.voters.length - a.voters.length ||
+    a.history.term - b.history.term ||
+    (a.history.id < b.history.id ? -1 : 1)
+  return records.filter(({ history }) => !ended.has(history.id)).sort(bestFirst)[0]
+}
+
+export function missingVoters(record: AuthorityRecord, present: ReadonlySet<string>): readonly Voter[] {
+  const missing = allVoters(record).filter(({ id }) => !present.has(id))
+  return [...new Map(missing.map((voter) => [voter.id, voter])).values()]
+}
+
+/**
+ * A7. Returns why a new history may start, or undefined. All members have answered, and they have been no
+ * quorum of `record` for `waitedMs`. Without a `record`, no member has one.
+ */
+export function reasonToStart(
+  { settings }: Context,
+  record: AuthorityRecord | undefined,
+  peers: readonly AnsweredPeer[],
+  waitedMs: number,
+): HistoryReason | undefined {
+  const { formation } = settings
+  const timeoutMs = formation.explicitFoundAloneAfterMs
+  if (record === undefined) {
+    if (peers.some(({ status }) => status.usesMargins)) return 'upgrade'
+    const { isAllowed, missesRemembered } = formation.firstStart()
+    // The remembered members may run an earlier release, which stops its work only after the margin.
+    if (isAllowed && (!missesRemembered || waitedMs >= settings.marginMs)) return 'firstStart'
+  }
+  if (peers.some(({ status }) => status.force === 'operator')) return 'override'
+  if (peers.some(({ status }) => status.force === 'timer')) return 'timeout'
+  if (timeoutMs !== undefined && waitedMs >= timeoutMs) return 'timeout'
+  if (record === undefined) return undefined
+
+  // Safety: silence never counts, because a silent voter may be working behind a partition.
+  const isGone = ({ nodeId, address }: Voter): boolean => {
+    const { refusedForMs, isUndiscovered } = formation.absenceOf(address)
+    const isReplaced = peers.some(
+      ({ member }) => member.nodeId === nodeId || sameAddress(member.address, address),
+    )
+    return isReplaced || isUndiscovered || refusedForMs !== undefined
+  }
+  const missing = missingVoters(record, idsOf(peers))
+  if (!missing.every(isGone)) return undefined
+  // Safety: a durable voter can return with newer state, so only the user may give it up.
+  if (waitedMs >= expiryMs(record.leaseMs) && !missing.some(({ isDurable }) => isDurable)) return 'lostVoters'
+  return timeoutMs !== undefined && waitedMs >= ALL_REFUSE_MS ? 'timeout' : undefined
+}

@@ -1,0 +1,65 @@
+/** The leases that the coordinator grants in one term, and when they have surely expired (A5, A6). */
+import type { Uid } from '../../../core/model/address.js'
+import type { Context } from './context.js'
+import type { AnsweredPeer } from './peers.js'
+import type { AuthorityRecord, Voter } from './record.js'
+import { expiryMs } from './timing.js'
+
+export class LeaseGrants {
+  /** Requests that arrived before `round` began. A quorum that answers that round confirms them all. */
+  #batch: { readonly round: number; readonly requests: ReadonlyMap<Uid, number> } | undefined
+  readonly #granted = new Map<Uid, { readonly requestedAtMs: number; readonly expiresAtMs: number }>()
+  #holders: ReadonlyMap<Uid, Voter> = new Map()
+
+  /** `earlierExpireAtMs`: when all leases of earlier terms have expired. */
+  constructor(readonly earlierExpireAtMs: number) {}
+
+  /** The round that a quorum has yet to confirm. */
+  get openRound(): number | undefined {
+    return this.#batch?.round
+  }
+
+  /** Safety: only voters in both sets of the last written record get leases. */
+  setRecord({ voters, previous = voters }: AuthorityRecord): void {
+    const sinceOf = new Map(previous.map(({ uid, since }) => [uid, since]))
+    const holders = voters.filter(({ uid, since }) => sinceOf.get(uid) === since)
+    this.#holders = new Map(holders.map((voter) => [voter.uid, voter]))
+    for (const uid of this.#granted.keys()) if (!sinceOf.has(uid)) this.#granted.delete(uid)
+  }
+
+  expiresAtMs(uid: Uid): number {
+    return Math.max(this.earlierExpireAtMs, this.#granted.get(uid)?.expiresAtMs ?? this.earlierExpireAtMs)
+  }
+
+  /** True if the member has no lease of this term, or less than half of one. It is then served at once. */
+  isUrgent({ member: { uid }, status }: AnsweredPeer, leaseMs: number): boolean {
+    if (status.isReleased || !this.#holders.has(uid)) return false
+    const last = this.#granted.get(uid)
+    return last === undefined || status.sentAtMs - last.requestedAtMs > leaseMs / 2
+  }
+
+  /** Takes the requests that have not been served yet, and starts the round that confirms them. */
+  open({ peers }: Context, followers: readonly AnsweredPeer[]): void {
+    const requests = new Map<Uid, number>()
+    for (const { member, status } of followers)
+      if (!status.isReleased && status.sentAtMs !== this.#granted.get(member.uid)?.requestedAtMs)
+        requests.set(member.uid, status.sentAtMs)
+    this.#batch = { round: ++peers.round, requests }
+  }
+
+  /** To be called once a quorum has confirmed the term in the open round. */
+  grant({ emit, nowMs }: Context, { history, term }: AuthorityRecord, leaseMs: number): void {
+    const requests = this.#batch?.requests ?? []
+    this.#batch = undefined
+    for (const [to, requestedAtMs] of requests) {
+      const since = this.#holders.get(to)?.since
+      if (since === undefined) continue
+      this.#granted.set(to, {
+        requestedAtMs,
+        expiresAtMs: Math.max(this.expiresAtMs(to), nowMs + expiryMs(leaseMs)),
+      })
+      const message = { type: 'grant', history: history.id, term, since, requestedAtMs, leaseMs } as const
+      emit({ type: 'send', to, message })
+    }
+  }
+}

@@ -1,0 +1,77 @@
+/** The settings, inputs and effects of the authority machine. */
+import type { FormationFacts } from '../../../core/founding/formation-facts.js'
+import type { Uid } from '../../../core/model/address.js'
+import type { ClusterState } from '../../../core/model/model.js'
+import type { Message, Status } from './messages.js'
+import type { QuorumRule } from './quorum.js'
+import type { AuthorityRecord } from './record.js'
+
+/** The functions only read state of the node. */
+export interface AuthoritySettings {
+  readonly rule: QuorumRule
+  readonly isDurable: boolean
+  readonly hasArbiter: boolean
+  /** How long a node without leases can go on working after it was cut off. */
+  readonly marginMs: number
+  readonly formation: Omit<FormationFacts, 'probe'>
+  leaseMs(): number
+  /** The lowest term for a new election: it follows the date, and is above all known fencing tokens. */
+  termMin(): number
+  /** True if that incarnation is or was a member of this cluster. */
+  isOwnCluster(uid: Uid): boolean
+}
+
+export type View = Pick<ClusterState, 'self' | 'members'>
+
+/** What a voter keeps on disk. */
+export interface VoterState {
+  readonly id: string
+  readonly promisedTerm: number
+  readonly promisedTo: Uid
+  readonly record?: AuthorityRecord | undefined
+  readonly discarded: readonly string[]
+}
+
+/** What the arbiter's object holds (A9). */
+export interface ArbiterValue {
+  readonly coordinator: Uid
+  readonly record: AuthorityRecord
+}
+
+export type ArbiterResult =
+  | { readonly type: 'found'; readonly revision: string; readonly value: ArbiterValue }
+  | { readonly type: 'absent' | 'conflict' }
+  | { readonly type: 'failed'; readonly detail: string }
+
+export type AuthorityInput =
+  | { readonly type: 'view'; readonly view: View }
+  /** A call is answered by one `reply` effect with the same `ticket`. */
+  | { readonly type: 'message'; readonly from: Uid; readonly message: Message; readonly ticket: number }
+  | { readonly type: 'status'; readonly from: Uid; readonly status: Status }
+  /** That member has no handler for this protocol. */
+  | { readonly type: 'unsupported'; readonly from: Uid }
+  | { readonly type: 'stored'; readonly isWritten: boolean }
+  | { readonly type: 'indexCopied'; readonly record: AuthorityRecord; readonly isCopied: boolean }
+  | { readonly type: 'arbiter'; readonly result: ArbiterResult }
+  /** The allocator of units cannot use this term any more. */
+  | { readonly type: 'endTerm'; readonly term: number }
+  /** This incarnation has stopped all exclusive work for good. */
+  | { readonly type: 'release' }
+  /** The operator's override (A7c). */
+  | { readonly type: 'force' }
+
+export type AuthorityEffect =
+  | { readonly type: 'send'; readonly to: Uid; readonly message: Message }
+  | { readonly type: 'reply'; readonly ticket: number; readonly status: Status | undefined }
+  /** Answered by `stored`. One is outstanding at most. */
+  | { readonly type: 'store'; readonly state: VoterState }
+  /** Answered by `indexCopied`. */
+  | { readonly type: 'copyIndex'; readonly record: AuthorityRecord }
+  /** Both are answered by `arbiter`. One is outstanding at most. */
+  | { readonly type: 'readArbiter' }
+  | { readonly type: 'writeArbiter'; readonly revision: string | undefined; readonly value: ArbiterValue }
+  | { readonly type: 'committed'; readonly record: AuthorityRecord }
+  /** All exclusive work on this node must stop now. */
+  | { readonly type: 'leaseLost'; readonly cause: 'expired' | 'superseded' }
+
+export type Emit = (effect: AuthorityEffect) => void

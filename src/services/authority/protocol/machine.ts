@@ -1,0 +1,251 @@
+/**
+ * Decides whether this node may run exclusive work. A pure state machine: inputs in, effects out, one
+ * deadline. It lives as long as the process, because votes outlive incarnations.
+ *
+ * Every member is an `Acceptor` and a `Follower`. The oldest reachable member is also a `Candidate`, and
+ * then the `Coordinator`.
+ */
+import type { Address, Uid } from '../../../core/model/address.js'
+import { Acceptor } from './acceptor.js'
+import { ArbiterLink } from './arbiter-link.js'
+import { Candidate, waitFor } from './candidate.js'
+import type { Context } from './context.js'
+import { Coordinator } from './coordinator.js'
+import { Follower } from './follower.js'
+import type { AuthorityEffect, AuthorityInput, AuthoritySettings, View, VoterState } from './machine-io.js'
+import type { Message } from './messages.js'
+import { Peers } from './peers.js'
+import { coordinatorOf } from './reconfiguration.js'
+import { type AuthorityRecord, allVoters } from './record.js'
+import { renewalMs, retryMs } from './timing.js'
+
+/** The ticket of a call that this node makes to itself. */
+const OWN_TICKET = -1
+
+export class AuthorityMachine {
+  follower: Follower
+  /** Members that do not speak this protocol. */
+  readonly legacy = new Set<Uid>()
+  readonly #settings: AuthoritySettings
+  readonly #acceptor: Acceptor
+  readonly #peers: Peers
+  readonly #arbiter: ArbiterLink | undefined
+  #role: Candidate | Coordinator | undefined
+  #view: View | undefined
+  #leaseMs = 0
+  #usedTerm = 0
+  #waitsSinceMs: number | undefined
+  #wokeAtMs = Number.NEGATIVE_INFINITY
+  #stepMs = Number.NEGATIVE_INFINITY
+  #deadlineMs = Number.POSITIVE_INFINITY
+  /** By how much steps have been late in total. */
+  #pausedMs = 0
+  #inputs: AuthorityInput[] = []
+  #effects: AuthorityEffect[] = []
+
+  constructor(settings: AuthoritySettings, state: VoterState) {
+    this.#settings = settings
+    this.#acceptor = new Acceptor(state, settings.isDurable, this.#emit)
+    this.#peers = new Peers(this.#emit)
+    this.#arbiter = settings.hasArbiter ? new ArbiterLink(this.#emit) : undefined
+    this.follower = new Follower(settings, this.#acceptor, this.#emit)
+  }
+
+  /** The last record that this node has accepted. */
+  get record(): AuthorityRecord | undefined {
+    return this.#acceptor.record
+  }
+
+  get voterId(): string {
+    return this.#acceptor.votes.id
+  }
+
+  get leaseMs(): number {
+    return this.#leaseMs
+  }
+
+  /** The last record that this node has committed. Undefined unless it is the elected coordinator. */
+  get committed(): AuthorityRecord | undefined {
+    return this.#role instanceof Coordinator ? this.#role.committed : undefined
+  }
+
+  /** The addresses that the node should dial, so that A7 can tell refusal from silence. */
+  get probed(): readonly Address[] {
+    return this.#role instanceof Candidate ? this.#role.probed : []
+  }
+
+  /** A4: a leaver keeps voting until it is out of the record, or until its vote cannot help. */
+  get mayExit(): boolean {
+    const { record, follower } = this
+    if (record === undefined || follower.follows === undefined || follower.wait !== undefined) return true
+    const wasVoter =
+      follower.lease.grant !== undefined || allVoters(record).some(({ id }) => id === this.voterId)
+    return follower.isDismissed || !wasVoter
+  }
+
+  nextDeadline(): number {
+    return this.#deadlineMs
+  }
+
+  handle(inputs: readonly AuthorityInput[], nowMs: number): readonly AuthorityEffect[] {
+    this.#discountPause(nowMs)
+    this.follower.lease.expire(nowMs)
+    this.#inputs = [...inputs]
+    do {
+      for (const input of this.#inputs.splice(0)) this.#take(input, nowMs)
+      this.#step(nowMs)
+    } while (this.#inputs.length > 0)
+    return this.#effects.splice(0)
+  }
+
+  /** Messages from this node to itself become inputs of the same step. */
+  readonly #emit = (effect: AuthorityEffect): void => {
+    const from = this.#view?.self.uid ?? ''
+    if (effect.type === 'send' && effect.to === from)
+      this.#inputs.push({ type: 'message', from, message: effect.message, ticket: OWN_TICKET })
+    else if (effect.type !== 'reply' || effect.ticket !== OWN_TICKET) this.#effects.push(effect)
+    else if (effect.status !== undefined) this.#inputs.push({ type: 'status', from, status: effect.status })
+  }
+
+  #discountPause(nowMs: number): void {
+    const { lease } = this.follower
+    const lateMs = Math.max(0, nowMs - this.#deadlineMs)
+    this.#pausedMs += lateMs
+    if (lateMs > renewalMs(this.#leaseMs) && this.#stepMs < lease.untilMs) {
+      lease.awaitRenewal(nowMs)
+      this.follower.hasNews = true
+    }
+    this.#stepMs = nowMs
+  }
+
+  #take(input: AuthorityInput, nowMs: number): void {
+    const role = this.#role
+    switch (input.type) {
+      case 'view':
+        return this.#see(input.view)
+      case 'message':
+        return this.#receive(input.from, input.message, input.ticket, nowMs)
+      case 'status':
+        return this.#peers.receive(input.from, input.status)
+      case 'unsupported':
+        return this.#noteLegacy(input.from)
+      case 'stored':
+        return this.#acceptor.stored(input.isWritten)
+      case 'indexCopied':
+        if (role instanceof Coordinator) role.indexCopied(input.record, input.isCopied)
+        return
+      case 'arbiter':
+        return this.#arbiter?.receive(input.result, nowMs - this.#pausedMs)
+      case 'endTerm':
+        if (role instanceof Coordinator && role.term === input.term) this.#role = undefined
+        return
+      case 'release':
+        return this.follower.release()
+      case 'force':
+        return this.follower.force()
+    }
+  }
+
+  #see(view: View): void {
+    if (this.#view !== undefined && view.self.uid !== this.#view.self.uid) {
+      this.follower = new Follower(this.#settings, this.#acceptor, this.#emit)
+      this.#role = undefined
+      this.#peers.setMembers([])
+    }
+    this.#view = view
+    this.#leaseMs = this.#settings.leaseMs()
+    this.#peers.setMembers(view.members)
+    for (const uid of this.legacy) {
+      if (this.#peers.get(uid) !== undefined) continue
+      this.legacy.delete(uid)
+      this.follower.hasNews = true
+    }
+    this.follower.follow(coordinatorOf(view.members)?.uid)
+  }
+
+  #receive(from: Uid, message: Message, ticket: number, nowMs: number): void {
+    const peer = this.#peers.get(from)
+    if (peer !== undefined && (message.type === 'prepare' || message.type === 'accept')) {
+      if (message.type === 'prepare' && message.legacy !== undefined) this.#noteLegacy(message.legacy)
+      if (message.type === 'accept' && message.isCommitted) this.#waitsSinceMs = undefined
+      return this.follower.called(from, message, ticket, this.legacy.size === 0, nowMs)
+    }
+    this.#emit({ type: 'reply', ticket, status: undefined })
+    if (peer === undefined) return
+    if (message.type === 'grant') this.follower.granted(message, nowMs)
+    else peer.isDue = true
+  }
+
+  #noteLegacy(uid: Uid): void {
+    if (this.#peers.get(uid) === undefined) return
+    if (this.legacy.size === 0) this.#role = this.#waitsSinceMs = undefined
+    this.legacy.add(uid)
+    this.follower.useMargins()
+  }
+
+  #step(nowMs: number): void {
+    if (this.#view === undefined) return
+    const { follower } = this
+    const context = this.#contextOf(this.#view, nowMs)
+    // Regular steps let the machine notice a pause.
+    this.#deadlineMs = Math.min(
+      nowMs + renewalMs(this.#leaseMs),
+      follower.lease.abortAtMs ?? Number.MAX_VALUE,
+    )
+    this.#acceptor.flush()
+    follower.answer(nowMs, renewalMs(this.#leaseMs))
+    if (follower.wait !== undefined) this.#waitsSinceMs ??= context.nowMs
+    if (follower.follows === context.self.uid) this.#coordinate(context)
+    else this.#role = undefined
+    this.#wakeCoordinator(context)
+  }
+
+  #coordinate(context: Context): void {
+    if (this.#role instanceof Coordinator && this.#role.step(context)) return
+    const candidate = this.#role instanceof Candidate ? this.#role : new Candidate(context, this.#usedTerm)
+    const [legacy] = this.legacy
+    const waitedMs = context.nowMs - (this.#waitsSinceMs ?? context.nowMs)
+    const victory = legacy === undefined ? candidate.tryToWin(context, waitedMs) : undefined
+    if (victory !== undefined) {
+      this.#usedTerm = victory.record.term
+      this.#role = new Coordinator(context, victory)
+      if (!this.#role.step(context)) this.#role = undefined
+      return
+    }
+    this.#role = candidate
+    if (this.#arbiter?.isKnown === false && this.#arbiter.failure !== undefined)
+      candidate.wait = waitFor('arbiter', [], this.#arbiter.failure)
+    candidate.poll(context, this.legacy)
+  }
+
+  /** Repeats until the coordinator has called. This also starts the protocol there. */
+  #wakeCoordinator(context: Context): void {
+    const { follows: to, hasNews } = this.follower
+    if (to === undefined || !hasNews || this.legacy.has(to)) {
+      this.#wokeAtMs = Number.NEGATIVE_INFINITY
+      return
+    }
+    if (context.nowMs >= this.#wokeAtMs + context.retryMs) {
+      this.#wokeAtMs = context.nowMs
+      this.#emit({ type: 'send', to, message: { type: 'wake' } })
+    }
+    context.wakeAt(this.#wokeAtMs + context.retryMs)
+  }
+
+  #contextOf({ self, members }: View, clockMs: number): Context {
+    const nowMs = clockMs - this.#pausedMs
+    return {
+      settings: this.#settings,
+      emit: this.#emit,
+      peers: this.#peers,
+      arbiter: this.#arbiter,
+      self,
+      nowMs,
+      leaseMs: this.#leaseMs,
+      retryMs: retryMs(members.length, this.#leaseMs),
+      wakeAt: (atMs) => {
+        if (atMs > nowMs) this.#deadlineMs = Math.min(this.#deadlineMs, atMs + this.#pausedMs)
+      },
+    }
+  }
+}

@@ -1,0 +1,98 @@
+/** What members send each other. The coordinator sends calls, and each member answers with its status. */
+import type { Uid } from '../../../core/model/address.js'
+import type { Stamp } from './record.js'
+import type { RecordPatch } from './record-patch.js'
+
+export const WAIT_REASONS = ['voters', 'seeds', 'members', 'formerMembers', 'arbiter'] as const
+
+/** Why the coordinator cannot grant leases. */
+export interface Wait {
+  readonly reason: (typeof WAIT_REASONS)[number]
+  /** The first few of the nodes that it waits for. A seed has no `nodeId`. */
+  readonly missing: readonly {
+    readonly address: string
+    readonly nodeId?: string | undefined
+    readonly isDurable?: boolean | undefined
+  }[]
+  readonly missingCount: number
+  /** For `arbiter`: what is wrong with the store. */
+  readonly detail?: string | undefined
+}
+
+interface Round {
+  /** Rises with each round. A status with this number was written after the round began. */
+  readonly round: number
+  /** The coordinator's record. A member returns its own only if that is newer or of another history. */
+  readonly stamp?: Stamp | undefined
+  /** That record, if the member lacks it. */
+  readonly patch?: RecordPatch | undefined
+}
+
+/** A1. Without a `term` it only collects statuses, like Raft's pre-vote. */
+export interface Prepare extends Round {
+  readonly type: 'prepare'
+  readonly term?: number | undefined
+  readonly wait?: Wait | undefined
+  /** A member that does not speak this protocol. All members then fall back to removal margins. */
+  readonly legacy?: Uid | undefined
+}
+
+/** A3, A5. Replicates the record, and asks the member to confirm its term. */
+export interface Accept extends Round {
+  readonly type: 'accept'
+  readonly stamp: Stamp
+  readonly isCommitted: boolean
+  /** Histories that lose against this one. Their voters give them up (A8). */
+  readonly losers: readonly string[]
+  /** No member runs work under removal margins any more. */
+  readonly areAllLeased: boolean
+  /** All members are leaving and have released their leases, so no vote is needed any more. */
+  readonly isShutDown: boolean
+}
+
+export type Call = Prepare | Accept
+
+/** A5. */
+export interface Grant {
+  readonly type: 'grant'
+  readonly history: string
+  readonly term: number
+  /** From the holder's entry in the record. */
+  readonly since: number
+  /** The holder's own `Status.sentAtMs`. The lease runs from then. */
+  readonly requestedAtMs: number
+  readonly leaseMs: number
+}
+
+/** Asks the coordinator to call the sender now. */
+export interface Wake {
+  readonly type: 'wake'
+}
+
+export type Message = Call | Grant | Wake
+
+/** The answer to every call. It doubles as a lease request. Votes in it are on disk (A2). */
+export interface Status {
+  readonly round: number
+  readonly sentAtMs: number
+  readonly id: string
+  readonly isDurable: boolean
+  readonly promisedTerm: number
+  readonly promisedTo: Uid
+  readonly stamp?: Stamp | undefined
+  readonly record?: RecordPatch | undefined
+  /** Histories whose record this member has discarded in a downgrade. */
+  readonly discarded: readonly string[]
+  /** The member's own choice of coordinator. */
+  readonly follows?: Uid | undefined
+  /** The lowest term that is above all fencing tokens which this member knows. */
+  readonly termMin: number
+  /** The member has stopped all work for good (A6). */
+  readonly isReleased: boolean
+  /** A7c was asked for on this member. */
+  readonly force?: 'operator' | 'timer' | undefined
+  /** The member may run work under removal margins. */
+  readonly usesMargins: boolean
+  /** Its disk refuses or delays a write, so the votes above are behind. */
+  readonly isDiskBehind: boolean
+}

@@ -1,0 +1,102 @@
+/** The coordinator's knowledge of all members, itself included, and the rounds of calls that refresh it. */
+import type { Uid } from '../../../core/model/address.js'
+import type { Member } from '../../../core/model/model.js'
+import type { Emit } from './machine-io.js'
+import type { Call, Status } from './messages.js'
+import { type AuthorityRecord, compareRecords } from './record.js'
+import { applyPatch } from './record-patch.js'
+
+export interface Peer {
+  member: Member
+  /** Its latest answer. */
+  status: Status | undefined
+  sentRound: number
+  sentAtMs: number
+  /** It is to be called at once, although it may have answered this round. */
+  isDue: boolean
+}
+
+export type AnsweredPeer = Peer & { readonly status: Status }
+
+export class Peers {
+  round = 0
+  /** Ordered by address. */
+  all: readonly Peer[] = []
+  #byUid = new Map<Uid, Peer>()
+  /** The newest record seen of each history. */
+  readonly #records = new Map<string, AuthorityRecord>()
+
+  constructor(private readonly emit: Emit) {}
+
+  get(uid: Uid): Peer | undefined {
+    return this.#byUid.get(uid)
+  }
+
+  setMembers(members: readonly Member[]): void {
+    this.all = members.map((member) => {
+      const peer = this.get(member.uid) ?? { status: undefined, sentRound: 0, sentAtMs: 0, isDue: true }
+      return Object.assign(peer, { member })
+    })
+    this.#byUid = new Map(this.all.map((peer) => [peer.member.uid, peer]))
+  }
+
+  receive(from: Uid, status: Status): void {
+    const peer = this.get(from)
+    if (peer === undefined) return
+    const last = peer.status
+    // Answers can overtake each other.
+    if (last !== undefined && (status.round - last.round || status.sentAtMs - last.sentAtMs) < 0) return
+    const record = status.record && applyPatch(status.record)
+    if (record !== undefined) this.learn(record)
+    peer.status = { ...status, record: undefined }
+  }
+
+  learn(record: AuthorityRecord): void {
+    const known = this.newest(record.history.id)
+    if (known === undefined || compareRecords(record, known) > 0) this.#records.set(record.history.id, record)
+  }
+
+  newest(history: string): AuthorityRecord | undefined {
+    return this.#records.get(history)
+  }
+
+  /** The members that have answered `round` or a later one. */
+  answeredSince(round: number): readonly AnsweredPeer[] {
+    return this.all.filter((peer): peer is AnsweredPeer => (peer.status?.round ?? -1) >= round)
+  }
+
+  /** The newest record of each history that one of these members holds. */
+  recordsOf(peers: readonly AnsweredPeer[]): readonly AuthorityRecord[] {
+    const held = new Set(peers.map(({ status }) => status.stamp?.history))
+    return [...this.#records.values()].filter(({ history }) => held.has(history.id))
+  }
+
+  /**
+   * Calls each member that has not answered the current round, unless it is unreachable. A member that owes
+   * an answer is called once per `retryMs`. Returns when the next repetition is due.
+   */
+  call(callOf: (peer: Peer) => Call, nowMs: number, retryMs: number, except?: ReadonlySet<Uid>): number {
+    let dueMs = Number.POSITIVE_INFINITY
+    for (const peer of this.all) {
+      const answered = peer.status?.round ?? -1
+      if (!isInReach(peer) || except?.has(peer.member.uid) || (answered >= this.round && !peer.isDue))
+        continue
+      if (peer.isDue || answered >= peer.sentRound || nowMs >= peer.sentAtMs + retryMs) {
+        this.emit({ type: 'send', to: peer.member.uid, message: callOf(peer) })
+        peer.sentRound = this.round
+        peer.sentAtMs = nowMs
+        peer.isDue = false
+      }
+      dueMs = Math.min(dueMs, peer.sentAtMs + retryMs)
+    }
+    return dueMs
+  }
+}
+
+export function idsOf(peers: readonly AnsweredPeer[]): ReadonlySet<string> {
+  return new Set(peers.map(({ status }) => status.id))
+}
+
+export function isInReach({ member }: Peer): boolean {
+  return member.reachability !== 'unreachable'
+}

@@ -1,0 +1,80 @@
+/**
+ * The replicated record that says who votes and who may hold a lease. The rule numbers in this folder refer
+ * to docs/guarantees.md.
+ */
+import type { UniqueAddress } from '../../../core/model/address.js'
+
+/** The vote belongs to `id` and survives restarts. The lease belongs to the incarnation `uid`. */
+export interface Voter extends UniqueAddress {
+  readonly id: string
+  readonly roles: readonly string[]
+  readonly upNumber: number
+  /** The voter stores its state in a `dataDir`. */
+  readonly isDurable: boolean
+  /** The term in which this entry was made. If it changes, the holder aborts all its work (A5). */
+  readonly since: number
+}
+
+export const HISTORY_REASONS = ['firstStart', 'upgrade', 'lostVoters', 'timeout', 'override'] as const
+export type HistoryReason = (typeof HISTORY_REASONS)[number]
+
+/** A chain of records. Only A7 starts one. */
+export interface History {
+  readonly id: string
+  readonly reason: HistoryReason
+  /** The term of its first record. Terms follow the date, so this is also its age. */
+  readonly term: number
+  /** The uid of its first coordinator. */
+  readonly startedBy: string
+  /** Histories that were overridden or discarded before this one. They never win against it (A8). */
+  readonly replaces: readonly string[]
+}
+
+export interface AuthorityRecord {
+  readonly history: History
+  readonly term: number
+  /** Counts from 0 in each term. */
+  readonly version: number
+  /** No valid lease is longer than this. */
+  readonly leaseMs: number
+  /** Ordered by address. */
+  readonly voters: readonly Voter[]
+  /** The old voters, if this is the joint record of a reconfiguration (A4). */
+  readonly previous?: readonly Voter[] | undefined
+}
+
+/** Identifies one record. */
+export interface Stamp {
+  readonly history: string
+  readonly term: number
+  readonly version: number
+}
+
+export function stampOf({ history, term, version }: AuthorityRecord): Stamp {
+  return { history: history.id, term, version }
+}
+
+export function isStampOf(stamp: Stamp | undefined, record: AuthorityRecord): boolean {
+  return stamp?.history === record.history.id && compareRecords(stamp, record) === 0
+}
+
+type Position = Pick<Stamp, 'term' | 'version'>
+
+/** Positive if `a` is newer. Both must belong to one history. */
+export function compareRecords(a: Position, b: Position): number {
+  return a.term - b.term || a.version - b.version
+}
+
+/** The entries of both sets. A voter of a joint record can appear twice. */
+export function allVoters({ voters, previous }: AuthorityRecord): readonly Voter[] {
+  return previous === undefined ? voters : [...previous, ...voters]
+}
+
+/**
+ * The id that a voter takes when it gives up its record, so that it never counts in the old history again.
+ * It is derived, because the coordinator must name it in the first record of the next history.
+ */
+export function nextVoterId(id: string): string {
+  const [base, generation = '0'] = id.split('.')
+  return `${base}.${Number(generation) + 1}`
+}

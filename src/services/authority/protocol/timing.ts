@@ -1,0 +1,23 @@
+/** The times of the authority protocol. Only `expiryMs` matters for safety. */
+
+/** A5: how often leases are renewed. */
+export const renewalMs = (leaseMs: number): number => Math.ceil(leaseMs / 10)
+
+/** A6: a lease has surely ended after this time, if the rates of two clocks differ by at most 2%. */
+export const expiryMs = (leaseMs: number): number => Math.ceil(leaseMs * 1.02)
+
+/** A5: the lease must outlast the detection of a failed coordinator and the election of the next one. */
+export function leaseTimeMs(stableAfterMs: number, detectionMs: number): number {
+  return Math.ceil(Math.max(stableAfterMs, 2 * detectionMs))
+}
+
+/** An unanswered call is repeated after this time. Large clusters take longer to answer. */
+export function retryMs(members: number, leaseMs: number): number {
+  return Math.min(renewalMs(leaseMs), 250 * Math.max(1, Math.ceil(members / 10)))
+}
+
+/** A5: after a local pause, a renewal has failed if it takes longer than this. */
+export const RENEWAL_TIMEOUT_MS = 3000
+
+/** A7c: with an explicit `foundAloneAfterMs`, this suffices if all missing voters refuse connections. */
+export const ALL_REFUSE_MS = 15_000
