@@ -9,6 +9,7 @@ export type { ClientEvent, ClusterClient, ConnectOptions } from './client/client
 export { connectCluster } from './client/connect-cluster.js'
 export type { DeathWatchHandle, Termination, WatchOptions } from './cluster/death-watches.js'
 export { DetectionInfeasibleError } from './cluster/detection/infeasible.js'
+export type { AuthorityFacts, AuthorityWait, MissingNode } from './cluster/diagnostics/authority-facts.js'
 export type { ClusterExplanation, Explained } from './cluster/diagnostics/explanation.js'
 export type { Health } from './cluster/diagnostics/health.js'
 export type { LaneFacts } from './cluster/diagnostics/lane-facts.js'
@@ -21,6 +22,7 @@ export type {
   StreamItem,
 } from './cluster/events/events.js'
 export type { JoinTrace, LeaveTrace } from './cluster/events/tracing.js'
+export type { Arbiter } from './cluster/lease/arbiter.js'
 export { type FileLeaseOptions, fileLease } from './cluster/lease/file-lease.js'
 export type { Lease, LeaseReply } from './cluster/lease/lease.js'
 export {

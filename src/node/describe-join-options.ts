@@ -20,7 +20,13 @@ export function describeOptions(options: JoinOptions): Readonly<Record<string, O
     for (const [key, value] of Object.entries(values))
       described[prefix + key] = { value, origin: Reflect.get(given, key) === undefined ? 'default' : 'given' }
   }
-  const own = { dataDir, snapshots: snapshots && true, acceptOlderSnapshots, setup: setup && true }
+  const own = {
+    dataDir,
+    snapshots: snapshots && true,
+    acceptOlderSnapshots,
+    arbiter: options.arbiter?.description,
+    setup: setup && true,
+  }
   add('', options, Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined)))
   if (management !== undefined) {
     const { listen, tokens, readTokens, tls, host, dashboard } = resolveManagementOptions(

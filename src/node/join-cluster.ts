@@ -44,8 +44,9 @@ export async function joinRemembering(
   storage?: Storage,
 ): Promise<Cluster> {
   checkAround(options)
-  const { dataDir, snapshots, acceptOlderSnapshots = false } = options ?? {}
-  const join = (kept: Keeping) => joinWith({ ...kept, snapshots, acceptOlderSnapshots }, options, made, clock)
+  const { dataDir, snapshots, arbiter, acceptOlderSnapshots = false } = options ?? {}
+  const join = (kept: Keeping) =>
+    joinWith({ ...kept, snapshots, arbiter, acceptOlderSnapshots }, options, made, clock)
   if (dataDir === undefined) return join({ storage, lastMembers: keeper })
   // Validate all options before writing to disk.
   describeOptions(options)

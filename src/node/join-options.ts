@@ -1,5 +1,7 @@
 /** The options that `joinCluster` adds to those of a member, and their validation. */
+
 import type { BootstrapOptions } from '../bootstrap/options.js'
+import type { Arbiter } from '../cluster/lease/arbiter.js'
 import type { MemberOptions } from '../cluster/options/member-options.js'
 import type { ManagementOptions } from '../operate/management/options.js'
 import { type Check, callable, flag, text } from '../options/checks.js'
@@ -36,6 +38,11 @@ export interface JoinOptions extends MemberOptions {
    */
   readonly acceptOlderSnapshots?: boolean | undefined
   /**
+   * A store from `skein/arbiters` that backs the leases of units, locks and elections instead of a quorum of
+   * members. Use it if nodes have no `dataDir`. It must be the same on all nodes. Default: none.
+   */
+  readonly arbiter?: Arbiter | undefined
+  /**
    * Called once, after the node starts listening and before it joins. Register listeners and handlers here,
    * so that they miss no event or request. A returned promise is awaited for at most `joinTimeoutMs`, and
    * must not wait for the cluster. If `setup` throws, the join fails.
@@ -45,9 +52,14 @@ export interface JoinOptions extends MemberOptions {
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. The fields of `management` and `bootstrap` are validated elsewhere. */
 export function checkAround(options: JoinOptions): void {
-  const { dataDir, snapshots, acceptOlderSnapshots, bootstrap, setup } = options ?? {}
+  const { dataDir, snapshots, acceptOlderSnapshots, arbiter, bootstrap, setup } = options ?? {}
   if (snapshots !== undefined) snapshotStore(snapshots, 'snapshots')
   if (acceptOlderSnapshots !== undefined) flag(acceptOlderSnapshots, 'acceptOlderSnapshots')
+  if (
+    arbiter !== undefined &&
+    (typeof arbiter?.read !== 'function' || typeof arbiter.compareAndSwap !== 'function')
+  )
+    throw new InvalidOptionError('arbiter', arbiter, 'kubernetesLease() or etcdLease() from skein/arbiters')
   if (bootstrap !== undefined) refuseContradictions(options)
   if (options?.management?.tls === true && options.tls === undefined)
     throw new InvalidOptionError('management.tls', true, 'certificates of its own, since the node has no tls')

@@ -5,14 +5,17 @@ import type { Gauges } from '../cluster/diagnostics/os-resources.js'
 import { ShortageWatch } from '../cluster/diagnostics/resource-monitor.js'
 import type { Closed } from '../cluster/events/events.js'
 import type { LastMembersKeeper } from '../cluster/founding/last-members.js'
+import type { Arbiter } from '../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../cluster/lifecycle/incarnation.js'
 import type { NodeParts } from '../cluster/lifecycle/supervisor.js'
 import { MemberNode } from '../cluster/member-node.js'
 import type { Membership } from '../cluster/membership.js'
+import type { NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { ResolvedOptions } from '../cluster/options/member-options.js'
 import type { UniqueAddress } from '../core/model/address.js'
 import { oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
+import { Authority } from '../services/authority/authority.js'
 import type { Directory } from '../services/directory/directory.js'
 import type { KnownNode } from '../services/directory/known-node.js'
 import { LiveDirectory } from '../services/directory/live-directory.js'
@@ -42,6 +45,7 @@ import { Tools } from '../services/topics/tools.js'
 import type { TopicSource } from '../services/topics/topic.js'
 import type { Unit } from '../services/units/delivery/unit-proxy.js'
 import { type HostedUnit, type HostOptions, host } from '../services/units/host.js'
+import { marginsOf } from '../services/units/lease-view.js'
 import { type Sharded, type ShardedOptions, sharded } from '../services/units/sharding/sharded.js'
 import { type SingletonDefinition, type SingletonHandle, singleton } from '../services/units/singleton.js'
 import { LiveWork } from '../services/units/unit-service.js'
@@ -107,6 +111,7 @@ export interface Keeping {
   readonly snapshots?: SnapshotStore | undefined
   /** Units go on from older snapshots where those are away that have the last one. */
   readonly acceptOlderSnapshots?: boolean
+  readonly arbiter?: Arbiter | undefined
   /** Of the last cluster; else only what this process has seen is remembered. */
   readonly lastMembers?: LastMembersKeeper | undefined
   /** Of the machine; a simulated node has none. */
@@ -123,6 +128,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   readonly #registry: Registry
   readonly #sessions: Sessions
   readonly #tools: Tools
+  readonly #authority: Authority
   readonly #work: LiveWork
   readonly #storage: Storage | undefined
   /** Closed with this node. */
@@ -134,7 +140,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   #locks: Locks | undefined
 
   constructor(
-    { storage, snapshots, gauges, server, acceptOlderSnapshots: acceptOlder = false }: Keeping,
+    { storage, snapshots, gauges, server, arbiter, acceptOlderSnapshots: acceptOlder = false }: Keeping,
     options: ResolvedOptions,
     identity: NodeIdentity,
     parts: NodeParts,
@@ -151,26 +157,37 @@ export class SkeinNode extends MemberNode implements Cluster {
     const { messageBytesMax } = options.messaging
     const topicOf = (name: string) => this.topics.ofMessages(name)
     this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, comesBack: options.rejoin })
-    this.#tools = new Tools(runtime, this.directory)
+    const [{ directory }, { downing }] = [this, options]
+    const detectionMs = () => this.detection().set.silenceMs
+    const authority = new Authority({
+      runtime,
+      directory,
+      clusterName: cluster,
+      downing,
+      storage,
+      arbiter,
+      detectionMs,
+    })
+    this.#authority = authority
+    this.#tools = new Tools(runtime, directory, () => authority.waitText)
     this.#ownSnapshots =
       storage && snapshots === undefined
         ? copiedSnapshots(runtime, this.directory, {
             disk: shelfIn(storage.dataDir, (fault) => this.tellOf(fault)),
             storage,
-            downing: options.downing,
+            downing,
+            authority,
             acceptOlder,
           })
         : undefined
-    if (this.#ownSnapshots === undefined) witnessSnapshots(runtime, this.directory)
+    if (this.#ownSnapshots === undefined) witnessSnapshots(runtime, directory, authority)
     this.snapshots = snapshots ?? this.#ownSnapshots
-    const { directory } = this
     const own = this.#ownSnapshots
     // The own disk tells of its faults itself.
     const onFault = own === undefined ? (fault: StorageFault) => this.tellOf(fault) : () => {}
     this.#watch = this.snapshots && new StoreWatch(this.snapshots, onFault)
     if (this.#watch !== undefined) this.on('unitStopped', ({ unit }) => this.#watch?.forget(unit))
     const handOver = own && (() => own.handOver())
-    const { stableAfterMs, downRemovalMarginMs: removalMarginMs = stableAfterMs } = options.downing
     this.#work = new LiveWork(
       {
         runtime,
@@ -179,7 +196,8 @@ export class SkeinNode extends MemberNode implements Cluster {
         snapshots: this.#watch?.watched,
         handOver,
         isKeptAt: own?.isKeptAt,
-        removalMarginMs,
+        authority,
+        ...marginsOf(downing),
       },
       identity,
     )
@@ -207,6 +225,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   override async join(fallbackReason?: string): Promise<void> {
     try {
       await this.directory.load()
+      await this.#authority.load()
       await this.#work.load()
     } catch (error) {
       await this.close()
@@ -272,6 +291,16 @@ export class SkeinNode extends MemberNode implements Cluster {
   /** Another node may have its units as soon as this one is missed. */
   protected override stopWork(): void {
     void this.#work.stop()
+    this.#authority.stop()
+  }
+
+  override found(): boolean {
+    return super.found() || this.#authority.force()
+  }
+
+  override goOnWithout(nodes: readonly NodeReference[]): void {
+    super.goOnWithout(nodes)
+    this.#authority.allowOverride()
   }
 
   override setTls(tls: CertificateOptions, of: 'node' | 'management' = 'node'): void {
@@ -291,7 +320,13 @@ export class SkeinNode extends MemberNode implements Cluster {
     const explanation = super.explain()
     const snapshots = (this.#ownSnapshots ?? this.#watch)?.facts()
     const shortages = this.#shortages?.facts() ?? []
-    return { ...explanation, ...(snapshots && { snapshots }), ...(shortages.length > 0 && { shortages }) }
+    const authority = this.#authority.facts()
+    return {
+      ...explanation,
+      ...(authority && { authority }),
+      ...(snapshots && { snapshots }),
+      ...(shortages.length > 0 && { shortages }),
+    }
   }
 
   tellOf(fault: StorageFault): void {
@@ -315,6 +350,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#shortages?.stop()
     await this.#sessions.close()
     await this.#work.close()
+    await this.#authority.close()
     await this.directory.close()
     await this.#ownSnapshots?.close()
     await this.#storage?.close()

@@ -16,6 +16,7 @@ import type { DetectionReport } from '../detection/report.js'
 import { type DataCenterFacts, dataCenterFacts } from '../text/data-centers.js'
 import { ExplainText } from '../text/explain.js'
 import { type ZoneFacts, zoneFacts } from '../text/zones.js'
+import type { AuthorityFacts } from './authority-facts.js'
 import type { LaneFacts } from './lane-facts.js'
 
 /** Adds a human-readable description to `T`. */
@@ -70,6 +71,8 @@ export interface ClusterExplanation {
   readonly admissions: readonly Explained<AdmissionFacts>[]
   /** Permanently refused incarnations. */
   readonly quarantined: readonly Explained<QuarantineFacts>[]
+  /** The lease for units, locks and elections, and what it waits for. Absent if leases are not in use. */
+  readonly authority?: AuthorityFacts
   /** The state of snapshot storage. Absent without `dataDir` or `snapshots`. */
   readonly snapshots?: Explained<SnapshotFacts>
   /** Current or recent resource shortages. Absent if there are none. */

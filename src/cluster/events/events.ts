@@ -1,4 +1,5 @@
 /** The public events of a node: those of the membership core and those of the runtime. */
+
 import type { Address, Uid, UniqueAddress } from '../../core/model/address.js'
 import type { ClusterEvent, ClusterState, Member, TerminationReason } from '../../core/model/model.js'
 import type { DetectionTargets } from '../../detectors/quality/configurator.js'
@@ -11,6 +12,7 @@ import type {
   TransportEvent,
   TransportKind,
 } from '../../transport/transport.js'
+import type { AuthorityWait } from '../diagnostics/authority-facts.js'
 
 /** Why a node stopped. The reason is `closed` after a call to `close()`. */
 export interface Closed {
@@ -176,6 +178,19 @@ export type ShellEvent =
       readonly found: SnapshotMark | undefined
       readonly isAccepted: boolean
     }
+  /** Units, locks and elections have waited for 5 s, usually for a quorum. `why` includes the remedy. */
+  | ({ readonly type: 'authorityWaits'; readonly why: string } & Omit<AuthorityWait, 'detail'>)
+  /** The wait that `authorityWaits` reported is over. */
+  | { readonly type: 'authorityRestored'; readonly waitedMs: number }
+  /** This node, as coordinator, started a history. Exclusion is guaranteed only within one history. */
+  | {
+      readonly type: 'historyStarted'
+      readonly history: string
+      readonly reason: 'firstStart' | 'upgrade' | 'lostVoters' | 'timeout' | 'override'
+      readonly voters: number
+    }
+  /** This node lost its lease and aborts its units and locks. `superseded`: two histories have merged. */
+  | { readonly type: 'leaseExpired'; readonly cause: 'expired' | 'superseded' }
   /** A unit started on this node, with the fencing token `fence`. */
   | { readonly type: 'unitStarted'; readonly unit: string; readonly fence: number }
   | { readonly type: 'unitStopped'; readonly unit: string; readonly reason: UnitStopReason }

@@ -20,6 +20,7 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   formingWaits: { delay: { afterMs: 5000, persists: ({ formed }) => !formed } },
   otherCluster: { key: ({ outcome }) => outcome === 'stays' && outcome },
   downingWarning: {},
+  authorityWaits: { key: ({ reason }) => reason },
   certificateFault: { key: ({ of, fault }) => `${of} ${fault}` },
   storageFault: {},
   shortage: { key: ({ resource }) => resource },

@@ -175,6 +175,7 @@ export type AroundMember =
   | 'dataDir'
   | 'snapshots'
   | 'acceptOlderSnapshots'
+  | 'arbiter'
   | 'setup'
 
 /** Compile-time check that validation knows every option of `T`. Evaluates to `never` otherwise. */

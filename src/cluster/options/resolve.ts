@@ -99,6 +99,7 @@ const KNOWN = namesOf<MemberOptions & Record<AroundMember, unknown>>({
   dataDir: true,
   snapshots: true,
   acceptOlderSnapshots: true,
+  arbiter: true,
   setup: true,
 })
 

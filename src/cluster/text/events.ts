@@ -11,6 +11,7 @@ import type { DeadLetter } from '../../messaging/messaging.js'
 import type { Logger } from '../../options/types.js'
 import { targetsText, wayOutText } from '../detection/infeasible.js'
 import type { EventOf, ShellEvent } from '../events/events.js'
+import { authorityEventText } from './authority.js'
 import { certificateText } from './certificates.js'
 import { dataCenterEventText, isOfDataCenters } from './data-centers.js'
 import { CERTIFICATE_RULES, NOT_ADMITTED, secretsText } from './secrets.js'
@@ -132,6 +133,11 @@ export function eventText(event: ShellEvent): EventText {
     case 'unitStopped':
     case 'unitFailed':
       return workText(event)
+    case 'authorityWaits':
+    case 'authorityRestored':
+    case 'historyStarted':
+    case 'leaseExpired':
+      return authorityEventText(event)
     case 'rejoining':
       return rejoiningText(event)
     case 'rejoined':

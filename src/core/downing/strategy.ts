@@ -85,6 +85,8 @@ export interface DowningStrategy {
    * Reported in `memberRemoved`. Default `stableAfterMs`.
    */
   readonly downRemovalMarginMs?: number
+  /** The margin is only the default. Where leases apply, it then does not delay the takeover of units and locks. */
+  readonly isMarginDefault?: boolean
   /**
    * Decide on each member once it has been unreachable for `stableAfterMs`, regardless of other changes.
    * Unsafe. Default false.

@@ -121,7 +121,7 @@ function down(cluster: Membership, command: Extract<ControlCommand, { cmd: 'down
 }
 
 function found(controlled: Controlled): ControlAnswer {
-  if (controlled.outsider?.()?.found() === true) return {}
+  if (controlled.outsider?.()?.found() || controlled.cluster()?.found()) return {}
   throw new Refused('ERR_NOT_WAITING', 'this agent does not look for a cluster now; nothing changed')
 }
 

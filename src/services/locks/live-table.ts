@@ -2,18 +2,18 @@
  * The table of locks, for as long as its unit runs on this node. It keeps nothing on disk: a new one asks every member what it holds, and gives
  * nothing away before all have said it or are known to have ended. Who has ended it learns from the keeper of units, so a lock moves when a unit would.
  */
+
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { NotTaken } from '../../messaging/failures.js'
+import { LOCK_CEILING_KEY } from '../authority/quorum-index.js'
 import type { RankedDirectory } from '../directory/directory.js'
 import type { Tenancy } from '../units/exclusive-task.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
 import { LockTable } from './table.js'
 import { encode, HOLDER_TOPIC, readReport, TABLE_TOPIC, type Verdict } from './words.js'
-
-const CEILING_KEY = 'locks/ceiling'
 
 export interface LockRuntime {
   readonly runtime: ServiceRuntime
@@ -34,7 +34,9 @@ export class LiveTable {
   /** Claimants that are no members any more. */
   readonly #gone = new Set<Uid>()
   #members: { readonly of: ClusterState; readonly byUid: ReadonlyMap<Uid, Member> } | undefined
+  /** No token above it is given out. Where leases apply, a quorum has stored it. */
   #ceiling = 0
+  #isAnnouncing = false
   #hasHeardAll = false
   #isWatching = false
 
@@ -43,10 +45,8 @@ export class LiveTable {
     const { signal } = this.#control
     this.#given = given
     this.#fence = fence
-    const told = given.directory.get(CEILING_KEY)?.value
-    const above = Number.isSafeInteger(told) ? (told as number) + LIMITS.fencesAhead : 0
-    this.#table = new LockTable(Math.max(above, Date.now() * LIMITS.fencesPerMs))
-    this.#announce()
+    this.#table = new LockTable(Date.now() * LIMITS.fencesPerMs)
+    void this.#announce()
     cluster.handle(TABLE_TOPIC, (bytes, { from }) => this.#hear(from.uid, bytes), { signal })
     for (const type of ['memberDowned', 'memberRemoved'] as const)
       cluster.on(type, ({ member }) => this.#lose(member.uid), { signal })
@@ -74,7 +74,8 @@ export class LiveTable {
     if (member === undefined || member.status === 'down') throw new NotTaken()
     const report = readReport(bytes)
     if (report.table !== this.#fence) return this.#notice([])
-    const isUp = member.status !== 'joining' && member.status !== 'weaklyUp'
+    const isUp =
+      member.status !== 'joining' && member.status !== 'weaklyUp' && this.#given.tenancy.mayHold(uid)
     if ((!isUp && report.claims.length > 0) || !this.#table.hear(uid, member.nodeId, report))
       throw new NotTaken()
     if (report.above >= this.#table.lastFence) this.#table.lastFence = report.above + LIMITS.fencesAhead
@@ -89,19 +90,40 @@ export class LiveTable {
   }
 
   #decide(): void {
-    if (this.#hasHeardAll && this.#given.tenancy.isSure) this.#table.decide()
-    else void this.#watch()
-    if (this.#table.lastFence + LIMITS.fencesAhead / 2 > this.#ceiling) this.#announce()
+    if (!this.#hasHeardAll || !this.#given.tenancy.isSure) void this.#watch()
+    else if (this.#table.lastFence < this.#ceiling) this.#table.decide()
+    if (this.#table.lastFence + LIMITS.fencesAhead / 2 > this.#ceiling) void this.#announce()
   }
 
-  #announce(): void {
+  /** Raises the ceiling. The first time, it starts above the ceiling of the previous table. */
+  async #announce(): Promise<void> {
+    if (this.#isAnnouncing) return
+    this.#isAnnouncing = true
     const { directory, runtime } = this.#given
-    this.#ceiling = this.#table.lastFence + LIMITS.fencesAhead
+    if (this.#ceiling === 0) {
+      if (!(await this.#synchronize())) return
+      const previous = directory.get(LOCK_CEILING_KEY)?.value
+      const above = Number.isSafeInteger(previous) ? (previous as number) + LIMITS.fencesAhead : 0
+      this.#table.lastFence = Math.max(this.#table.lastFence, above)
+    }
+    const ceiling = this.#table.lastFence + LIMITS.fencesAhead
     try {
-      directory.put(CEILING_KEY, this.#ceiling, this.#fence)
+      directory.put(LOCK_CEILING_KEY, ceiling, this.#fence)
     } catch (error) {
       runtime.logger.warn({ err: error }, 'the directory does not take how high the fences of locks are')
     }
+    if (!(await this.#synchronize())) return
+    this.#ceiling = ceiling
+    this.#isAnnouncing = false
+    this.#decide()
+    this.#tellAll()
+  }
+
+  /** Resolves with false if the table has stopped meanwhile. */
+  async #synchronize(): Promise<boolean> {
+    while (!this.#isOver && !(await this.#given.tenancy.synchronizeCeiling()))
+      await this.#pause(LIMITS.retryMs)
+    return !this.#isOver
   }
 
   #lose(uid: Uid): void {

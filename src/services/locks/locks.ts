@@ -26,7 +26,7 @@ import {
 } from './words.js'
 
 interface Claim {
-  readonly id: number
+  id: number
   readonly name: string
   readonly isTry: boolean
   /** Ends the wait of its caller, once. */
@@ -76,13 +76,16 @@ export class Locks {
         },
       },
     )
-    given.tenancy.begin((isMember) => this.#lose(isMember))
+    given.tenancy.begin({
+      lost: (isMember) => this.#lose(isMember),
+      leaseChanged: () => this.#endPause?.(),
+      leave: () => this.#leave(),
+    })
     given.directory.onChange(({ key }) => key === UNIT_PREFIX + TABLE_UNIT && this.#endPause?.())
     cluster.handle(HOLDER_TOPIC, (bytes, { from }) => {
       // Not `NotTaken`, which would say that nothing is held here.
       if (cluster.state.members.some(({ uid }) => uid === from.uid)) this.#hear(from.uid, readNotice(bytes))
     })
-    cluster.beforeExit(() => this.#leave())
     cluster.on('closed', () => this.#close())
   }
 
@@ -123,6 +126,8 @@ export class Locks {
   }
 
   #obstacleOf({ holder }: Claim): string {
+    const { waitText } = this.#given.tenancy
+    if (waitText !== undefined) return waitText
     if (holder !== undefined) return `it is still held; when the wait began, by ${holder}`
     const { self, unreachable } = this.#given.runtime.cluster.state
     if (self.status === 'joining' || self.status === 'weaklyUp') return 'this node is not up yet'
@@ -201,7 +206,7 @@ export class Locks {
     const record = directory.get(UNIT_PREFIX + TABLE_UNIT)
     const table = this.#table?.fence ?? 0
     const uid = fenceIn(record) >= table ? ownerOf(record)?.uid : this.#table?.uid
-    if (uid === undefined) return false
+    if (uid === undefined || (this.#claims.size > 0 && !this.#given.tenancy.mayClaim)) return false
     const isWhole = this.#needsWhole
     const claims = [...(isWhole ? this.#claims.values() : this.#fresh)].map(wordOf)
     const report = {
@@ -243,14 +248,18 @@ export class Locks {
   /** Others may have its locks. While it is a member they are kept from others until their work has stopped; those that wait go on waiting. */
   #lose(isMember: boolean): void {
     const why = isMember
-      ? 'this node stood still, or reached too few members, for too long'
+      ? 'this node was paused or partitioned for too long'
       : 'this node is no member any more'
     for (const claim of [...this.#claims.values()]) {
       claim.lock?.abort(notHeld('ERR_SKEIN_FENCED', claim.name, `${why}; stop, and release it`))
       if (!isMember && claim.lock !== undefined) void this.#end(claim)
+      if (claim.lock !== undefined) continue
+      // Safety: a grant that is still in flight belongs to the lost lease, and must not find its claim.
+      this.#claims.delete(claim.id)
+      claim.id = ++this.#lastId
+      this.#claims.set(claim.id, claim)
     }
-    if (isMember) return
-    this.#table = undefined
+    if (!isMember) this.#table = undefined
     this.#needsWhole = true
     void this.#report()
   }

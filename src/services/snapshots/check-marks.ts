@@ -3,11 +3,22 @@
 import { isUid } from '../../core/model/address.js'
 import { jsonKeys } from '../../wire/json-keys.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
-import type { ClaimMark, Missing, Origin, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
+import type {
+  Branch,
+  ClaimMark,
+  Fork,
+  Missing,
+  Origin,
+  SnapshotMark,
+  SnapshotPlace,
+  UnitRecord,
+} from './shelf.js'
 import type { SnapshotOwner } from './snapshot-store.js'
 
 const OWNER_KEYS = jsonKeys<SnapshotOwner>({ nodeId: 'nodeId', uid: 'uid' })
 const ORIGIN_KEYS = jsonKeys<Origin>({ fence: 'fence', uid: 'uid', version: 'version' })
+const FORK_KEYS = jsonKeys<Fork>({ history: 'history', fence: 'fence', version: 'version' })
+const BRANCH_KEYS = jsonKeys<Branch>({ history: 'history', forks: ['forks', FORK_KEYS] })
 /** A mark can be passed as a position. */
 export const PLACE_KEYS = jsonKeys<SnapshotPlace | Missing | Pick<SnapshotMark, 'from' | 'savedAtMs'>>({
   fence: 'fence',
@@ -26,6 +37,7 @@ export const MARK_FIELDS = {
   version: 'version',
   savedAtMs: 'savedAtMs',
   origins: ['origins', ORIGIN_KEYS],
+  branch: ['branch', BRANCH_KEYS],
 } as const
 export const MARK_KEYS = jsonKeys<ClaimMark | SnapshotMark>(MARK_FIELDS)
 /** The JSON keys of a `UnitRecord`. */
@@ -53,8 +65,17 @@ function isOwned(value: unknown): boolean {
 
 /** The file of a claim has version 0. */
 export function isMark(value: unknown): value is SnapshotMark {
-  const { version, savedAtMs, origins = [] } = (value ?? {}) as Partial<SnapshotMark>
-  return isClaim(value) && isCount(version, 0) && isCount(savedAtMs, 0) && areOrigins(origins)
+  const { version, savedAtMs, origins = [], branch } = (value ?? {}) as Partial<SnapshotMark>
+  return (
+    isClaim(value) && isCount(version, 0) && isCount(savedAtMs, 0) && areOrigins(origins) && isBranch(branch)
+  )
+}
+
+function isBranch(branch: Partial<Branch> | null | undefined): boolean {
+  if (branch === undefined) return true
+  const isFork = (fork: Partial<Fork> | null) =>
+    typeof fork?.history === 'string' && isCount(fork.fence, 1) && isCount(fork.version, 0)
+  return typeof branch?.history === 'string' && Array.isArray(branch.forks) && branch.forks.every(isFork)
 }
 
 function areOrigins(value: unknown): boolean {
@@ -65,7 +86,7 @@ function areOrigins(value: unknown): boolean {
 
 /** Without whatever else stands beside it. */
 export function bareMark(mark: SnapshotMark): SnapshotMark {
-  const { fence, owner, from, discarded, version, savedAtMs, origins } = mark
+  const { fence, owner, from, discarded, version, savedAtMs, origins, branch } = mark
   return {
     fence,
     owner: { nodeId: owner.nodeId, uid: owner.uid },
@@ -74,6 +95,7 @@ export function bareMark(mark: SnapshotMark): SnapshotMark {
     version,
     savedAtMs,
     origins,
+    branch,
   }
 }
 

@@ -3,8 +3,10 @@
  * that can be reached; whoever claims a unit asks everybody. Where the downing strategy lets both sides of a cut go on, what both wrote is found by
  * its versions afterwards. Where this disk takes nothing one more of the others has it.
  */
+
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
+import { branchAfter, losingSnapshots } from './branches.js'
 import { isClaim, readRecord } from './check-marks.js'
 import type { Verdict } from './copy-keeper.js'
 import { inOrder } from './copy-order.js'
@@ -12,7 +14,7 @@ import { type Holders, isLastFound } from './holders.js'
 import { forgetFirst } from './known-units.js'
 import { compareClaims, isDiscarded, mergeRecords, newestFirst } from './order.js'
 import type { Answer, PeerShelves } from './peer-shelves.js'
-import type { ClaimMark, Origin, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
+import type { Branch, ClaimMark, Origin, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 import { snapshotHeader } from './snapshot-file.js'
 import { type AffiliationOf, beganWithout, originsAfter, ownFirst, strangersIn } from './strangers.js'
 import { namesOf, testimonyOf, type Witnesses } from './witnesses.js'
@@ -26,6 +28,8 @@ export interface CopiedParts {
   readonly copies: number
   readonly affiliationOf: AffiliationOf
   self(): Member
+  /** The history of this node's lease. */
+  history?(): string | undefined
   /** A snapshot has fewer copies than it could: somebody did not take it. */
   refused?(): void
 }
@@ -62,6 +66,11 @@ export class CopiedShelf implements Shelf {
 
   originsAfter(mark: SnapshotMark): readonly Origin[] | undefined {
     return originsAfter(mark, this.#parts.affiliationOf)
+  }
+
+  branchAfter(mark: SnapshotMark | undefined): Branch | undefined {
+    const history = this.#parts.history?.()
+    return history === undefined ? undefined : branchAfter(mark, history)
   }
 
   async look(unit: string, isToClaim = false): Promise<UnitRecord> {
@@ -111,13 +120,16 @@ export class CopiedShelf implements Shelf {
     if (!(own instanceof SkeinError))
       records.push({ names, record: own, strangers: strangersIn(own, affiliationOf) })
     const { claim, snapshots } = mergeRecords(records.map(({ record }) => record))
-    const merged = { claim, snapshots: ownFirst(snapshots, records, affiliationOf) }
+    const losers = losingSnapshots(snapshots, this.#parts.history?.())
+    const ranked = losers && [...snapshots.filter((mark) => !losers.includes(mark)), ...losers]
+    const merged = { claim, snapshots: ranked ?? ownFirst(snapshots, records, affiliationOf) }
     const members = answers.map(({ member }) => member)
     for (const mark of merged.snapshots) this.#foundAmong.set(mark, members)
     const owns = [holders.own(unit), ...answers.map((one) => testimonyOf(one).ownHolders)]
     const holding = holders.awaited(unit, owns)
     // Without a word on who has the last one it may be on the disk that says nothing.
     if (own instanceof SkeinError && holding === undefined) throw own
+    if (holding !== undefined && losers?.some((mark) => compareClaims(mark, holding) === 0)) return merged
     // What was passed over is no sign of a later owner.
     const [first] = merged.snapshots
     const isOwnHolding =

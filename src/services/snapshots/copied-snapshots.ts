@@ -2,6 +2,7 @@ import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explana
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import type { Member } from '../../core/model/model.js'
+import type { Authority } from '../authority/authority.js'
 import type { HandedDirectory } from '../directory/directory.js'
 import type { Storage } from '../storage/storage.js'
 import { CopiedShelf } from './copied-shelf.js'
@@ -41,6 +42,8 @@ export interface CopiedOptions {
   /** Whether a unit goes on from an older snapshot where those are away that have the last one. */
   readonly acceptOlder: boolean
   readonly copies?: number
+  /** Undefined: leases never apply. */
+  readonly authority?: Authority | undefined
 }
 
 /**
@@ -50,16 +53,22 @@ export interface CopiedOptions {
 export function copiedSnapshots(
   runtime: ServiceRuntime,
   directory: HandedDirectory,
-  { disk, storage, downing, acceptOlder, copies = SNAPSHOT_LIMITS.copies }: CopiedOptions,
+  { disk, storage, downing, acceptOlder, authority, copies = SNAPSHOT_LIMITS.copies }: CopiedOptions,
 ): LeavingStore {
   const { cluster, publish } = runtime
   cluster.once('listening', () => void disk.prepare?.())
   const peers = new PeerShelves(runtime)
   const holders = holdersIn(runtime, directory)
-  const witnesses = new Witnesses({ runtime, peers, holders, downing, storage })
+  const witnesses = new Witnesses({ runtime, peers, holders, downing, storage, authority, acceptOlder })
   const affiliationOf = affiliationsIn(runtime)
   const succession = witnesses.haveQuorum ? undefined : new Succession({ cluster, disk, peers, witnesses })
-  keepCopies(cluster, { shelf: disk, holders, affiliationOf, testimony: (unit) => witnesses.testimony(unit) })
+  keepCopies(cluster, {
+    shelf: disk,
+    holders,
+    authority,
+    affiliationOf,
+    testimony: (unit) => witnesses.testimony(unit),
+  })
   const copied = new CopiedShelf({
     local: disk,
     peers,
@@ -68,6 +77,7 @@ export function copiedSnapshots(
     copies,
     affiliationOf,
     self: () => cluster.self,
+    history: () => authority?.history,
     refused: () => care.refused(),
   })
   const care: CopyCare = new CopyCare({ disk, copied, peers, holders, runtime, copies })
@@ -106,8 +116,12 @@ export function copiedSnapshots(
 }
 
 /** For a node that keeps none on a disk of its own. */
-export function witnessSnapshots(runtime: ServiceRuntime, directory: HandedDirectory): void {
-  witnessCopies(runtime.cluster, holdersIn(runtime, directory))
+export function witnessSnapshots(
+  runtime: ServiceRuntime,
+  directory: HandedDirectory,
+  authority?: Authority,
+): void {
+  witnessCopies(runtime.cluster, holdersIn(runtime, directory), authority)
 }
 
 function affiliationsIn(runtime: ServiceRuntime): AffiliationOf {

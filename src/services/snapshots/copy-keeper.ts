@@ -4,6 +4,8 @@ import type { Membership } from '../../cluster/membership.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
 import { type JsonKeys, jsonKeys } from '../../wire/json-keys.js'
+import type { Authority } from '../authority/authority.js'
+import type { Stamp } from '../authority/protocol/record.js'
 import {
   bareMark,
   isClaim,
@@ -33,12 +35,18 @@ export const WIRE_TOPICS = {
   read: 'skein:snapshots:read',
 }
 
+/** `stamp` names the voters that the sender counts. A member that knows later ones answers false (A4). */
 export type Question =
-  | { readonly type: 'look'; readonly unit: string }
+  | { readonly type: 'look'; readonly unit: string; readonly stamp?: Stamp | undefined }
   /** Answered with the newest snapshot of each, or null. */
   | { readonly type: 'newest'; readonly units: readonly string[] }
   /** Answered with true once this record of the directory is on disk. */
-  | { readonly type: 'holders'; readonly unit: string; readonly record: unknown }
+  | {
+      readonly type: 'holders'
+      readonly unit: string
+      readonly record: unknown
+      readonly stamp?: Stamp | undefined
+    }
   | { readonly type: 'claim' | 'discard'; readonly unit: string; readonly claim: ClaimMark }
 
 /** What a member says of a unit beside what is on its disk. Those of 9bb8f11 say none of it. */
@@ -53,6 +61,8 @@ export interface Testimony {
   readonly awaits?: unknown
   /** Owners of the snapshots on its disk that were never in this cluster. */
   readonly strangers?: unknown
+  /** The members with disks that continued when it last left a cluster (S1). */
+  readonly successors?: unknown
 }
 
 export interface ReadQuestion {
@@ -70,6 +80,7 @@ const REQUEST_KEYS = jsonKeys<Question | ReadQuestion>({
   unit: 'unit',
   units: 'units',
   record: 'record',
+  stamp: 'stamp',
   claim: ['claim', MARK_KEYS],
   mark: ['mark', MARK_KEYS],
 })
@@ -81,6 +92,7 @@ const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<SnapshotMark | UnitRecord | Testi
   formerly: 'formerly',
   awaits: 'awaits',
   strangers: 'strangers',
+  successors: 'successors',
   later: ['later', MARK_KEYS],
 })
 
@@ -94,6 +106,7 @@ const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 interface KeeperParts {
   readonly shelf: OwnShelf
   readonly holders: Holders
+  readonly authority?: Authority | undefined
   readonly affiliationOf: AffiliationOf
   testimony(unit: string): Promise<Testimony>
 }
@@ -148,10 +161,11 @@ export function keepCopies(cluster: Membership, parts: KeeperParts): void {
 }
 
 /** A member that keeps no snapshots counts towards the quorum all the same, and so has to know who has them. */
-export function witnessCopies(cluster: Membership, holders: Holders): void {
+export function witnessCopies(cluster: Membership, holders: Holders, authority?: Authority): void {
   cluster.handle(WIRE_TOPICS.witness, (bytes, { from }) => {
-    const { type, unit, record } = (decodeRequest(bytes) ?? {}) as Readonly<Record<string, unknown>>
+    const { type, unit, record, stamp } = (decodeRequest(bytes) ?? {}) as Readonly<Record<string, unknown>>
     const name = checkUnit(unit, 'unit')
+    if (authority?.isOutdated(stamp) === true) return encodeReply(false)
     if (type === 'holders') return encodeReply(holders.learn(from.uid, name, record))
     return encodeReply({ holders: holders.record(name), ownHolders: holders.own(name) } satisfies Testimony)
   })
@@ -163,13 +177,14 @@ function nothingFromDisk(error: unknown): undefined {
 }
 
 async function answer(
-  { shelf, holders, testimony, affiliationOf }: KeeperParts,
+  { shelf, holders, testimony, affiliationOf, authority }: KeeperParts,
   from: string,
   question: unknown,
 ): Promise<unknown> {
-  const { type, unit, units, claim, record } = (question ?? {}) as Readonly<Record<string, unknown>>
+  const { type, unit, units, claim, record, stamp } = (question ?? {}) as Readonly<Record<string, unknown>>
   if (type === 'newest') return newest(shelf, units)
   const name = checkUnit(unit, 'unit')
+  if (authority?.isOutdated(stamp) === true) return false
   if (type === 'look') {
     const found = await shelf.look(name).catch(holders.of(name) && nothingFromDisk)
     const strangers = strangersIn(found, affiliationOf)

@@ -2,6 +2,7 @@
  * Which members have the last snapshot of each unit. The whole cluster knows it by its directory, so that nobody takes an older one for the last while those are
  * away that have it. It changes with who they are, not with each snapshot: from the one that it names on, each goes to all of them.
  */
+import { HOLDERS_PREFIX } from '../authority/quorum-index.js'
 import type { Directory, DirectoryRecord, HandedDirectory } from '../directory/directory.js'
 import { UNIT } from '../directory/known-node.js'
 import { isPlace } from './check-marks.js'
@@ -11,7 +12,7 @@ import type { SnapshotPlace } from './shelf.js'
 import type { AffiliationOf } from './strangers.js'
 
 /** Of the records that say so, by the name of the unit. */
-export const KEPT = 'kept/'
+export const KEPT = HOLDERS_PREFIX
 
 export interface Holding extends SnapshotPlace {
   /** Their nodeIds. */

@@ -1,8 +1,10 @@
 /** The snapshots of other members, as this one reaches them. As a rule, whoever fails to answer is gone on without. */
+
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import type { Member, MemberStatus } from '../../core/model/model.js'
 import { isSkeinError, type SkeinError } from '../../errors.js'
+import type { Stamp } from '../authority/protocol/record.js'
 import { isMark, readRecord } from './check-marks.js'
 import {
   collect,
@@ -67,10 +69,10 @@ export class PeerShelves {
   }
 
   /** The same for `look`, of all witnesses. */
-  async hearAll(unit: string): Promise<readonly Answer[]> {
+  async hearAll(unit: string, stamp?: Stamp): Promise<readonly Answer[]> {
     const answers = this.witnesses.map(async (member) => ({
       member,
-      answer: await this.#askWitness(member.uid, { type: 'look', unit }).catch((error) =>
+      answer: await this.#askWitness(member.uid, { type: 'look', unit, stamp }).catch((error) =>
         isRefusal(error, 'ERR_SKEIN_NO_HANDLER') ? {} : undefined,
       ),
     }))
@@ -93,11 +95,11 @@ export class PeerShelves {
   }
 
   /** True when that member knows it now. Those of 9bb8f11 do not know the question, and hear of it through the directory. */
-  async tellHolders({ uid }: Member, unit: string, record: unknown): Promise<boolean> {
+  async tellHolders({ uid }: Member, unit: string, record: unknown, stamp?: Stamp): Promise<boolean> {
     try {
-      return (await this.#askWitness(uid, { type: 'holders', unit, record })) === true
+      return (await this.#askWitness(uid, { type: 'holders', unit, record, stamp })) === true
     } catch (error) {
-      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER')
+      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER') && stamp === undefined
     }
   }
 

@@ -96,8 +96,7 @@ export class ShelfStore implements SnapshotStore {
       for (const other of conflictsOf(snapshots.slice(i)))
         this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
       const damaged = i === 0 ? undefined : snapshots[0]?.version
-      const origins = this.#shelf.originsAfter?.(mark)
-      const held = new ShelfClaim(this.#shelf, unit, current, snapshotOf(unit, mark, bytes), damaged, origins)
+      const held = new ShelfClaim(this.#shelf, unit, current, snapshotOf(unit, mark, bytes), damaged, mark)
       // From now on the fences say it as well: it is not known for ever who was a member.
       if (snapshots.slice(i).some((other) => compareClaims(other, mark) > 0)) await held.save(bytes)
       return held
@@ -122,11 +121,12 @@ class ShelfClaim implements SnapshotClaim {
     claim: ClaimMark,
     snapshot: Snapshot | undefined,
     damaged: number | undefined,
-    origins?: readonly Origin[],
+    /** The mark of `snapshot`. */
+    private readonly restored?: SnapshotMark,
   ) {
     this.#shelf = shelf
     this.#unit = unit
-    this.#origins = origins
+    this.#origins = restored && shelf.originsAfter?.(restored)
     this.#claim = claim
     this.snapshot = snapshot
     this.damaged = damaged
@@ -147,6 +147,7 @@ class ShelfClaim implements SnapshotClaim {
         version: this.#version,
         savedAtMs: Date.now(),
         origins: this.#origins,
+        branch: this.#shelf.branchAfter?.(this.restored),
       }
       this.#refuseIf(await this.#shelf.keep(this.#unit, mark, bytes))
       return mark.version

@@ -32,12 +32,27 @@ export interface Origin {
   readonly version: number
 }
 
+/** The history in which a snapshot was saved (A8). */
+export interface Branch {
+  readonly history: string
+  /** The last snapshots of earlier histories that it continues from, newest first. */
+  readonly forks: readonly Fork[]
+}
+
+export interface Fork {
+  readonly history: string
+  readonly fence: number
+  readonly version: number
+}
+
 /** A snapshot without its bytes. */
 export interface SnapshotMark extends ClaimMark {
   readonly version: number
   readonly savedAtMs: number
   /** Where its history has left earlier clusters, the last one first. Members of the first release neither note this nor hand it on. */
   readonly origins?: readonly Origin[] | undefined
+  /** Absent if it was saved without a lease. */
+  readonly branch?: Branch | undefined
 }
 
 export interface UnitRecord {
@@ -60,6 +75,8 @@ export interface Shelf {
   readonly knowsMembers?: boolean
   /** Those of the snapshots that go on from this one. */
   originsAfter?(mark: SnapshotMark): readonly Origin[] | undefined
+  /** The branch of a snapshot that is saved now, and continues from this one. */
+  branchAfter?(mark: SnapshotMark | undefined): Branch | undefined
   /** `isToClaim`: somebody goes on from what is found, so nothing may be overlooked. */
   look(unit: string, isToClaim?: boolean): Promise<UnitRecord>
   /** Stands from now on if its fence is above that of the last one. Resolves with the one that stands. */

@@ -2,12 +2,14 @@
  * Who has the last snapshot of a unit must be known on whichever side of a cut goes on. So a snapshot that goes to others than the one before counts when enough
  * members know that, and whoever claims a unit hears enough of them: by the downing strategy any two such sets have a member in common.
  */
+
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { compareAddress, type Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import { AwakeTime } from '../../time/awake-time.js'
+import type { Authority, IndexQuorum } from '../authority/authority.js'
 import type { Storage } from '../storage/storage.js'
 import type { Testimony } from './copy-keeper.js'
 import { formerNames, readNames } from './former-names.js'
@@ -30,6 +32,8 @@ export interface WitnessParts {
   readonly holders: Holders
   readonly downing: DowningStrategy
   readonly storage: Storage
+  readonly authority?: Authority | undefined
+  readonly acceptOlder?: boolean
 }
 
 export class Witnesses {
@@ -37,6 +41,8 @@ export class Witnesses {
   readonly #peers: PeerShelves
   readonly #holders: Holders
   readonly #downing: DowningStrategy
+  readonly #authority: Authority | undefined
+  readonly #acceptOlder: boolean
   readonly #isEnough: DowningStrategy['isEnough']
   /** Of each unit the record of its holders that enough members have, by its version. */
   readonly #known = new Map<string, number | undefined>()
@@ -56,7 +62,9 @@ export class Witnesses {
   #formerly: Promise<readonly string[]> | undefined
   #isClosed = false
 
-  constructor({ runtime, peers, holders, downing, storage }: WitnessParts) {
+  constructor({ runtime, peers, holders, downing, storage, authority, acceptOlder = false }: WitnessParts) {
+    this.#authority = authority
+    this.#acceptOlder = acceptOlder
     this.#runtime = runtime
     this.#peers = peers
     this.#holders = holders
@@ -122,7 +130,13 @@ export class Witnesses {
     const isNew =
       isForming || this.#founded.elapsedMs < SNAPSHOT_LIMITS.foundedMs || this.#hasHolderCome(unit)
     const awaits = isNew ? this.#awaited : this.#overdue()
-    return { holders: this.#holders.record(unit), ownHolders: this.#holders.own(unit), formerly, awaits }
+    return {
+      holders: this.#holders.record(unit),
+      ownHolders: this.#holders.own(unit),
+      formerly,
+      awaits,
+      successors: this.#authority?.staleStart?.successors,
+    }
   }
 
   #beginWaiting(): void {
@@ -174,7 +188,8 @@ export class Witnesses {
     await this.#until(`unit ${unit} was not claimed`, async () => {
       const heard = await this.hearOnce(unit)
       answers = heard ?? []
-      const isTooEarly = this.#entry.mayOthersFollow && this.#holders.of(unit) === undefined
+      const isTooEarly =
+        !this.#isIndexComplete && this.#entry.mayOthersFollow && this.#holders.of(unit) === undefined
       return heard !== undefined && !isTooEarly
     })
     return answers
@@ -183,16 +198,37 @@ export class Witnesses {
   /** The same without waiting: undefined where too few answer. */
   async hearOnce(unit: string): Promise<readonly Answer[] | undefined> {
     const asked = new Set(this.#peers.witnesses.map(({ uid }) => uid))
-    let answers = await this.#peers.hearAll(unit)
+    const quorum = this.#authority?.indexQuorum()
+    let answers = await this.#peers.hearAll(unit, quorum?.stamp)
     // Whoever has come meanwhile may be the only one left that knows.
-    if (this.#peers.witnesses.some(({ uid }) => !asked.has(uid))) answers = await this.#peers.hearAll(unit)
+    if (this.#peers.witnesses.some(({ uid }) => !asked.has(uid)))
+      answers = await this.#peers.hearAll(unit, quorum?.stamp)
+    if (answers.some(({ answer }) => answer === false)) return undefined
     const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.testimony(unit) }]
     for (const one of answers) this.#holders.learn(one.member.uid, unit, testimonyOf(one).holders)
     const heard = new Set(all.flatMap(namesOf))
+    if (
+      !this.#areEnough(
+        all.map(({ member }) => member.uid),
+        quorum,
+      )
+    )
+      return undefined
+    if (this.#isIndexComplete) return answers
+    const successors = all.map((one) => testimonyOf(one).successors)
+    if (!this.#acceptOlder && this.#authority?.staleStart?.allowsRestore(successors, heard) === false)
+      return undefined
     const awaited = all.flatMap((one) => readNames(testimonyOf(one).awaits))
-    const isEnough =
-      awaited.every((nodeId) => heard.has(nodeId)) && this.#areEnough(all.map(({ member }) => member.uid))
-    return isEnough && !this.#lacksElder(answers) ? answers : undefined
+    return awaited.every((nodeId) => heard.has(nodeId)) && !this.#lacksElder(answers) ? answers : undefined
+  }
+
+  /**
+   * True if this cluster continues the history of an earlier one. A quorum of voters then knows every
+   * snapshot (A4), so the waits for returning members are unnecessary.
+   */
+  get #isIndexComplete(): boolean {
+    const record = this.#authority?.indexQuorum() && this.#authority.record
+    return record !== undefined && this.#runtime.affiliationOf?.(record.history.startedBy) !== 'member'
   }
 
   /** Newcomers may be a quorum by themselves, as the lower of two is, and have witnessed nothing that was kept before they came. */
@@ -209,10 +245,20 @@ export class Witnesses {
     if (holders.says(unit, place, at) && this.#known.get(unit) === holders.versionOf(unit)) return
     await this.#until(`snapshot ${place.version} of unit ${unit} does not count as kept`, async () => {
       // What cannot count is nothing for the next owner to wait for.
-      if (!this.#areEnough(this.#peers.witnesses.map(({ uid }) => uid))) return false
+      const quorum = this.#authority?.indexQuorum()
+      if (
+        !this.#areEnough(
+          this.#peers.witnesses.map(({ uid }) => uid),
+          quorum,
+        )
+      )
+        return false
       holders.note(unit, place, at)
       const version = holders.versionOf(unit)
-      const [isKnown] = await Promise.all([version === undefined || this.#spread(unit), holders.stored()])
+      const [isKnown] = await Promise.all([
+        version === undefined || this.#spread(unit, quorum),
+        holders.stored(),
+      ])
       if (isKnown) this.#known.set(unit, version)
       return isKnown
     })
@@ -220,7 +266,7 @@ export class Witnesses {
   }
 
   /** Where the strategy has no quorum, all that can be reached are waited for. */
-  #spread(unit: string): Promise<boolean> {
+  #spread(unit: string, quorum: IndexQuorum | undefined): Promise<boolean> {
     const record = this.#holders.record(unit)
     const { witnesses } = this.#peers
     const version = this.#holders.versionOf(unit)
@@ -229,26 +275,27 @@ export class Witnesses {
     const told = witnesses.flatMap(({ uid }) => (knowing.has(uid) ? uid : []))
     this.#told.set(unit, { version, uids: told })
     forgetFirst(this.#told)
-    let isKnown = told.length > 0 && this.#isEnough !== undefined && this.#areEnough(told)
+    let isKnown = told.length > 0 && this.#isEnough !== undefined && this.#areEnough(told, quorum)
     return new Promise((resolve, reject) => {
       if (isKnown) resolve(true)
       const all = witnesses
         .filter(({ uid }) => !knowing.has(uid))
         .map(async (member) => {
-          if (await this.#peers.tellHolders(member, unit, record)) told.push(member.uid)
+          if (await this.#peers.tellHolders(member, unit, record, quorum?.stamp)) told.push(member.uid)
           // Each look goes through all members: of a crowd's answers not each one is worth it.
           const isDue = told.length % Math.ceil(witnesses.length / LOOKS_MAX) === 0
-          isKnown ||= isDue && this.#isEnough !== undefined && this.#areEnough(told)
+          isKnown ||= isDue && this.#isEnough !== undefined && this.#areEnough(told, quorum)
           if (isKnown) resolve(true)
         })
-      Promise.all(all).then(() => resolve(this.#areEnough(told)), reject)
+      Promise.all(all).then(() => resolve(this.#areEnough(told, quorum)), reject)
     })
   }
 
   /** These with this node. */
-  #areEnough(uids: readonly Uid[]): boolean {
+  #areEnough(uids: readonly Uid[], quorum: IndexQuorum | undefined): boolean {
     const { members, self } = this.#runtime.cluster.state
     const reached = new Set([self.uid, ...uids])
+    if (quorum !== undefined) return quorum.isMetBy(reached)
     const counted = members
       .filter(({ upNumber, status }) => upNumber > 0 && status !== 'exiting')
       .sort((a, b) => compareAddress(a.address, b.address))
@@ -267,7 +314,8 @@ export class Witnesses {
       await new Promise<void>((resolve) => void clock.schedule(witnessesAgainMs, resolve))
     }
     const why = isMember()
-      ? `too few members answer for ${this.#downing.name}, and the others may go on without this node`
+      ? (this.#authority?.waitText ??
+        `too few members answer for ${this.#downing.name}, and the others may go on without this node`)
       : 'this node is no member any more'
     throw new SkeinError(
       'ERR_SKEIN_STORAGE',

@@ -1,12 +1,14 @@
 /** The parts of a store over one LevelDB. Writes that are made while the disk is busy go to it together, with one sync. */
+import { join } from 'node:path'
 import { SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { Database, Operation } from './database.js'
 import { type OnFault, reasonOf, storageError, WriteWatch } from './faults.js'
 import { STORAGE_LIMITS } from './limits.js'
+import { RegisterFile } from './register-file.js'
 import { openValue, sealValue } from './sealed-value.js'
-import type { Change, Storage, StoragePart } from './storage.js'
+import type { Change, Register, Storage, StoragePart } from './storage.js'
 
 interface Write {
   readonly operations: readonly Operation[]
@@ -40,6 +42,10 @@ export class LevelStorage implements Storage {
 
   get fault(): string | undefined {
     return this.#writes.reason
+  }
+
+  register(name: string): Register {
+    return new RegisterFile(join(this.dataDir, name), this.#onFault)
   }
 
   part(name: string): StoragePart {

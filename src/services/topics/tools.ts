@@ -15,7 +15,12 @@ export class Tools {
   #registry: Services | undefined
   #units: UnitMessages | undefined
 
-  constructor(runtime: ServiceRuntime, directory: Directory) {
+  constructor(
+    runtime: ServiceRuntime,
+    directory: Directory,
+    /** Why units wait for a quorum, if they do. */
+    private readonly waitText?: () => string | undefined,
+  ) {
     this.#runtime = runtime
     this.#directory = directory
   }
@@ -41,7 +46,7 @@ export class Tools {
   }
 
   get #messages(): UnitMessages {
-    this.#units ??= new UnitMessages(this.#runtime, this.#directory)
+    this.#units ??= new UnitMessages(this.#runtime, this.#directory, this.waitText)
     return this.#units
   }
 

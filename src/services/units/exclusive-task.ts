@@ -2,7 +2,9 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isUid, type Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
-import type { Assurance } from './lifecycle/output-gate.js'
+import type { Authority } from '../authority/authority.js'
+import type { WorkPermit } from '../authority/permit.js'
+import { holdersOf } from './lease-view.js'
 import { WORK_LIMITS } from './limits.js'
 
 /** Reserved for it: asks the keeper who may run anything. */
@@ -10,7 +12,8 @@ const TOPIC = 'skein:may-run'
 
 export interface TenancyPorts {
   readonly runtime: ServiceRuntime
-  readonly assurance: Assurance
+  readonly permit: WorkPermit
+  readonly authority: Authority | undefined
   /** How long others wait with the units of a member that was removed. */
   readonly marginMs: number
   /** Members, and those that were removed and may run on: by the keeper, and undefined on any other node. */
@@ -19,9 +22,18 @@ export interface TenancyPorts {
   byItself(upForMs: number): readonly Uid[] | undefined
 }
 
+/** The locks of this node, as the units see them. */
+export interface Tenant {
+  /** All exclusive work must stop. `isMember` is false if the incarnation has ended. */
+  lost(isMember: boolean): void
+  leaseChanged(): void
+  /** The node is leaving. Resolves when it holds no lock any more. */
+  leave(): Promise<void>
+}
+
 export class Tenancy {
   readonly #ports: TenancyPorts
-  #lost: ((isMember: boolean) => void) | undefined
+  #tenant: Tenant | undefined
 
   constructor(ports: TenancyPorts) {
     this.#ports = ports
@@ -29,34 +41,64 @@ export class Tenancy {
 
   /** Something depends on it. */
   get isBegun(): boolean {
-    return this.#lost !== undefined
+    return this.#tenant !== undefined
   }
 
   /** Nobody can have taken this node for dead. */
   get isSure(): boolean {
-    return this.#ports.assurance.isSure
+    return this.#ports.permit.isValid
   }
 
   /** For each node that has heard of units: it may become the keeper. */
   serve(): void {
-    this.#ports.runtime.cluster.handle(TOPIC, (_, { from }) => {
-      const uids = this.isSure ? this.#ports.byKeeper() : undefined
+    this.#ports.runtime.cluster.handle(TOPIC, (bytes, { from }) => {
+      // Safety: a deposed coordinator does not know the holders that its successor has added.
+      const isCurrent = Number(Buffer.from(bytes).toString()) <= (this.#ports.authority?.committed?.term ?? 0)
+      const uids = isCurrent && this.isSure ? this.#ports.byKeeper() : undefined
       return JSON.stringify(uids?.includes(from.uid) ? uids : null)
     })
   }
 
-  /** `lost` is called whenever all units must stop here. */
-  begin(lost: (isMember: boolean) => void): void {
-    this.#lost = lost
-    this.#ports.assurance.watch(true)
+  /** False while leases apply and this node has none. A lock granted then would not be covered by it. */
+  get mayClaim(): boolean {
+    return !this.#ports.permit.usesLease || this.#ports.authority?.leaseTerm !== undefined
+  }
+
+  /** Why exclusive work waits, and what to do. */
+  get waitText(): string | undefined {
+    return this.#ports.authority?.waitText
+  }
+
+  /** False if leases apply and that member can hold none. */
+  mayHold(uid: Uid): boolean {
+    const record = this.#ports.authority?.record
+    return record === undefined || holdersOf(record).has(uid)
+  }
+
+  /** Exchanges the ceiling of the fencing tokens with a quorum. Resolves with false if that has failed. */
+  async synchronizeCeiling(): Promise<boolean> {
+    return (await this.#ports.authority?.synchronizeIndex()) ?? true
+  }
+
+  leaseChanged(): void {
+    this.#tenant?.leaseChanged()
+  }
+
+  async ended(): Promise<void> {
+    await this.#tenant?.leave()
+  }
+
+  begin(tenant: Tenant): void {
+    this.#tenant = tenant
+    this.#ports.permit.setInUse(true)
   }
 
   lose(isMember: boolean): void {
-    this.#lost?.(isMember)
+    this.#tenant?.lost(isMember)
   }
 
   ready(signal: AbortSignal): Promise<void> {
-    return this.#ports.assurance.ready(signal)
+    return this.#ports.permit.ready(signal)
   }
 
   /** All that may run anything; undefined where that is not known now. */
@@ -65,14 +107,17 @@ export class Tenancy {
     const up = cluster.state.members.filter(({ status }) => status === 'up')
     // Where all leave nobody is given anything.
     if (up.length === 0) return undefined
-    const keeper = up.reduce((oldest, member) => (member.upNumber < oldest.upNumber ? member : oldest))
+    const { authority, permit } = this.#ports
+    const oldest = up.reduce((first, member) => (member.upNumber < first.upNumber ? member : first))
+    const uid = (permit.usesLease ? authority?.coordinator : undefined) ?? oldest.uid
+    const term = `${authority?.record?.term ?? ''}`
     try {
-      const answer = await cluster.request(keeper, TOPIC, '', { timeoutMs: WORK_LIMITS.wordMs })
+      const answer = await cluster.request({ uid }, TOPIC, term, { timeoutMs: WORK_LIMITS.wordMs })
       const uids: unknown = JSON.parse(Buffer.from(answer).toString())
       return Array.isArray(uids) && uids.every(isUid) ? new Set(uids) : undefined
     } catch (error) {
       // A keeper of an earlier release does not know the question.
-      if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return undefined
+      if (permit.usesLease || !isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return undefined
       const uids = this.#ports.byItself(this.#ports.marginMs + WORK_LIMITS.laterMs)
       return uids && new Set(uids)
     }

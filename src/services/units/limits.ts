@@ -27,9 +27,7 @@ export const WORK_LIMITS = {
   laterMs: 10_000,
   /** An address must have refused connections for so long: units of whoever ends within its process take a moment to stop. */
   refusedMs: 5000,
-  /** An owner that was late for so much longer than the removal margin in all, and has no member's word since, may have been replaced. */
-  lostMs: 5000,
-  /** How long it waits for such a word before it asks again. */
+  /** How long the lock table waits for an answer of the coordinator. */
   wordMs: 2000,
   /** A founder gives no unit away before the members of the last cluster that it has heard are up, or for so long. */
   returningMs: 3000,

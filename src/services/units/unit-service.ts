@@ -11,8 +11,10 @@ import type { MessageContext } from '../../messaging/messaging.js'
 import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { OneTimer, type ShellClock } from '../../time/clock.js'
+import type { Authority } from '../authority/authority.js'
+import { WorkPermit } from '../authority/permit.js'
 import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/directory.js'
-import type { Snapshot, SnapshotStore } from '../snapshots/snapshot-store.js'
+import type { Snapshot, SnapshotClaim, SnapshotStore } from '../snapshots/snapshot-store.js'
 import { fenceAgain, firstFence, lastFence, termOf } from './allocation/fencing-token.js'
 import { WorkMachine } from './allocation/machine.js'
 import type { WorkEffect, WorkInput } from './allocation/machine-io.js'
@@ -22,8 +24,8 @@ import { Tenancy } from './exclusive-task.js'
 import { WORK_TOPIC, WorkPost } from './io/channel.js'
 import { decodeWork } from './io/codec.js'
 import { type TermDisk, TermStore } from './io/term-store.js'
+import { LeaseViews } from './lease-view.js'
 import { onLatecomer } from './lifecycle/late-snapshots.js'
-import { Assurance } from './lifecycle/output-gate.js'
 import { UnitLife } from './lifecycle/supervisor.js'
 import { WORK_LIMITS } from './limits.js'
 import type { UnitProgram } from './unit.js'
@@ -67,6 +69,10 @@ export interface WorkRuntime {
   readonly handOver?: (() => Promise<void>) | undefined
   /** How long others wait with the units of a member that was removed. */
   readonly removalMarginMs?: number | undefined
+  /** Undefined: leases never apply. */
+  readonly authority?: Authority | undefined
+  /** How long others wait after a removal where leases apply. */
+  readonly takeoverDelayMs?: number | undefined
 }
 
 export class LiveWork {
@@ -78,7 +84,8 @@ export class LiveWork {
   readonly #timer: OneTimer
   readonly #post: WorkPost
   readonly #terms: TermStore | undefined
-  readonly #assurance: Assurance
+  readonly #permit: WorkPermit
+  readonly #leases: LeaseViews | undefined
   readonly #groups = new Map<string, Group>()
   readonly #lives = new Map<string, UnitLife>()
   /** The last one of each unit that this node has run. */
@@ -90,6 +97,7 @@ export class LiveWork {
   /** Called when the keeper knows that nothing runs here any more. */
   readonly #released: (() => void)[] = []
   #termSeen = 0
+  #leasesLost = 0
   /** All had to stop, and the time that this node has lost is still counted. */
   #hasLostAll = false
   #isAwake = false
@@ -101,20 +109,33 @@ export class LiveWork {
     const { cluster, clock } = given.runtime
     this.#given = given
     this.#self = self
-    const { disk } = given
+    const { disk, authority } = given
     this.#terms =
       disk && new TermStore(disk, given.runtime, (term) => this.#submit([{ type: 'termStored', term }]))
     this.#machine = new WorkMachine(self.uid, clock.nowMs(), this.#terms !== undefined)
     this.#timer = new OneTimer(clock, () => this.#submit([{ type: 'deadline' }]))
     this.#post = new WorkPost(cluster, (from, message) => this.#submit([{ type: 'message', from, message }]))
-    this.#assurance = new Assurance(given.runtime, given.removalMarginMs ?? 0, () => this.#stopAll('fenced'))
+    this.#permit = new WorkPermit(
+      given.runtime,
+      given.removalMarginMs ?? 0,
+      () => this.#stopAll('fenced'),
+      authority,
+    )
+    this.#leases = authority && new LeaseViews(authority, given.takeoverDelayMs ?? 0)
+    authority?.attach({
+      termMin: () => this.#machine.termMin(clock.nowMs()),
+      changed: () => this.#onLeaseChange(),
+      lost: () => this.#onLeaseLost(),
+    })
     this.tenancy = new Tenancy({
       runtime: given.runtime,
-      assurance: this.#assurance,
+      permit: this.#permit,
+      authority,
       marginMs: given.removalMarginMs ?? 0,
       byKeeper: () => this.#machine.mayRun(clock.nowMs()),
       byItself: (upForMs) => this.#machine.mayRunAsSeen(clock.nowMs(), upForMs),
     })
+    this.#machine.handle(this.#leaseView(), clock.nowMs())
     cluster.on('rejoining', ({ uid }) => this.#goOnAs(uid))
     cluster.on('closed', () => this.#end())
     cluster.beforeExit(() => this.#release())
@@ -214,6 +235,25 @@ export class LiveWork {
     await this.#terms?.close()
   }
 
+  #onLeaseChange(): void {
+    this.#permit.refresh()
+    if (this.#leases?.hasChanged() !== true) return
+    this.#submit(this.#leaseView())
+    this.tenancy.leaseChanged()
+  }
+
+  /** Returns false if this node does no exclusive work. */
+  #onLeaseLost(): boolean {
+    this.#leasesLost += 1
+    this.#permit.revoke()
+    this.#submit([{ type: 'leaseLost' }, ...this.#leaseView()])
+    return this.#groups.size > 0
+  }
+
+  #leaseView(): WorkInput[] {
+    return this.#leases === undefined ? [] : [{ type: 'leases', leases: this.#leases.current }]
+  }
+
   #stopAll(reason: UnitStopReason): void {
     for (const life of this.#lives.values()) life.stop(reason)
     this.tenancy.lose(reason !== 'closed')
@@ -225,19 +265,21 @@ export class LiveWork {
   #settleWatch(): void {
     if (this.#lives.size > 0) return
     const isNeeded = this.tenancy.isBegun && !this.#isIdle
-    if (this.#hasLostAll || !isNeeded) this.#assurance.watch(false)
+    if (this.#hasLostAll || !isNeeded) this.#permit.setInUse(false)
     this.#hasLostAll = false
-    if (isNeeded) this.#assurance.watch(true)
+    if (isNeeded) this.#permit.setInUse(true)
   }
 
   /** Removed before the keeper knows that all has stopped, this node would be taken to run it still. */
   async #release(): Promise<void> {
+    const locksReleased = this.tenancy.ended()
     await Promise.all([...this.#groups.keys()].map((group) => this.withdraw(group)))
     const isKnown = new Promise<void>((resolve) => {
       if (this.#isIdle || this.#machine.isReleased) resolve()
       else this.#released.push(resolve)
     })
-    await Promise.all([isKnown, this.#given.handOver?.()])
+    await Promise.all([isKnown, this.#given.handOver?.(), locksReleased])
+    await this.#given.authority?.release()
   }
 
   #end(): void {
@@ -263,15 +305,23 @@ export class LiveWork {
     const offered = [...this.#groups.values()].filter(({ gone }) => gone.length === 0)
     const offers = offered.map(({ offer }) => ({ type: 'offer', offer }) as const)
     const seen = { type: 'termSeen', number: this.#termSeen } as const
-    this.#submit([seen, restored, ...held, ...this.#state(), ...offers])
+    this.#submit([...this.#leaseView(), seen, restored, ...held, ...this.#state(), ...offers])
   }
 
   #wake(): void {
     if (this.#isAwake) return
     this.#isAwake = true
+    this.#given.authority?.start()
     const { cluster } = this.#given.runtime
     for (const type of MOVES) cluster.on(type, () => this.#learn())
-    for (const type of ['memberUp', 'reachable', 'recovered', 'memberDowned', 'memberRemoved'] as const)
+    for (const type of [
+      'memberUp',
+      'reachable',
+      'recovered',
+      'memberDowned',
+      'memberRemoved',
+      'authorityRestored',
+    ] as const)
       cluster.on(type, () => {
         for (const life of this.#lives.values()) life.claimAgain()
       })
@@ -356,12 +406,13 @@ export class LiveWork {
   #apply(effect: WorkEffect): void {
     if (effect.type === 'send') return this.#post.send(effect.to, effect.message)
     if (effect.type === 'storeTerm') return this.#terms?.store(effect.term)
+    if (effect.type === 'endTerm') return this.#given.authority?.endTerm(effect.term)
     if (effect.type === 'differs') return this.#tellOfDifference(effect.group)
     const { unit } = effect
     if (effect.type === 'stop') return this.#lives.get(unit)?.stop(effect.reason)
     const { program } = this.#groups.get(effect.group) as Group
     this.#lives.set(unit, this.#lifeOf(unit, program, effect.fence))
-    this.#assurance.watch(true)
+    this.#permit.setInUse(true)
   }
 
   /** Nothing of it runs here. */
@@ -383,13 +434,14 @@ export class LiveWork {
     const { nodeId, uid } = this.#self
     const machine = this.#machine
     const key = UNIT_PREFIX + unit
-    const isOver = () => this.#isIdle || machine !== this.#machine
+    const leasesLost = this.#leasesLost
+    const isOver = () => this.#isIdle || machine !== this.#machine || leasesLost !== this.#leasesLost
     return new UnitLife(unit, program, {
       runtime,
       claim: async (fence) => {
-        if (!program.isKept || snapshots === undefined) return undefined
-        await this.#assurance.await(unit, isOver)
-        return this.#assurance.guard(unit, await snapshots.claim(unit, { nodeId, uid }, fence), isOver)
+        const claim = program.isKept ? await this.#claim(unit, fence, isOver) : undefined
+        if (this.#permit.usesLease) await this.#permit.require(unit, isOver)
+        return claim
       },
       isKeptAt: async (member, after) => (await this.#given.isKeptAt?.(unit, member, after)) ?? false,
       copies: () =>
@@ -417,12 +469,28 @@ export class LiveWork {
           if (machine === this.#machine) this.#submit([{ type: 'stopped', unit }])
         }
         // Given to this node again at once it would only be refused again.
-        if (reason === 'fenced') runtime.clock.schedule(WORK_LIMITS.fencedMs, tell)
+        if (reason === 'fenced' && leasesLost === this.#leasesLost)
+          runtime.clock.schedule(WORK_LIMITS.fencedMs, tell)
         else tell()
         this.#settleGone()
       },
-      ready: (signal) => this.#assurance.ready(signal),
+      ready: (signal) => this.#permit.ready(signal),
     })
+  }
+
+  /** Claims the unit's snapshots. The claim and each write through it need the permit. */
+  async #claim(unit: string, fence: number, isOver: () => boolean): Promise<SnapshotClaim | undefined> {
+    const { nodeId, uid } = this.#self
+    await this.#permit.require(unit, isOver)
+    const claim = await this.#given.snapshots?.claim(unit, { nodeId, uid }, fence)
+    return (
+      claim && {
+        fence: claim.fence,
+        snapshot: claim.snapshot,
+        save: (bytes) => this.#permit.guard(unit, () => claim.save(bytes), isOver),
+        discard: () => this.#permit.guard(unit, () => claim.discard(), isOver),
+      }
+    )
   }
 
   /** Of the groups that were withdrawn. */
@@ -450,11 +518,13 @@ export class LiveWork {
     refuseIfDraining()
     const refuseLate = () => {
       refuseIfDraining()
+      if (this.#permit.usesLease && !this.#given.authority?.hasLease)
+        throw new NotTaken('it is renewing its lease')
       if (isGivenUp(context, this.clock.nowMs())) throw new GivenUp(`${UNIT_TOPIC}/${name}`, message.length)
     }
     const answer = await life.handle(message, refuseLate, context.headers)
-    if (!this.#assurance.isSure)
-      await this.#assurance.await(name, () => this.#isIdle || machine !== this.#machine)
+    if (!this.#permit.isValid)
+      await this.#permit.require(name, () => this.#isIdle || machine !== this.#machine)
     return answer
   }
 }

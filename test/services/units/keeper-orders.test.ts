@@ -42,8 +42,8 @@ function keeping(nodeIds = 'ab') {
     keeper.hear(uidOf(nodeId), { type: 'report', term: keeper.term!, ...facts, ...given }, node.clock.nowMs())
     return pass()
   }
-  const begin = (latest = 4, today = { number: 0, gifts: 0 }) => {
-    keeper.begin(latest, today)
+  const begin = (start = { number: 5, gifts: 0 }) => {
+    keeper.begin(start)
     for (const nodeId of nodeIds) delete orders[nodeId]
     return pass()
   }
@@ -105,14 +105,14 @@ describe('orders', () => {
       report('a', JOB)
       return [keeper.term?.number, orders['a']?.gifts, keeper.isSpent]
     }
-    begin(8, today)
+    begin(today)
     expect([next(), next()]).toEqual([
       [9, [255], false],
       [9, [], true],
     ])
     report('a', { ...JOB, group: 'other' })
     expect(keeper.isSpent).toBe(true)
-    expect(begin(9, today)).toEqual(['ask a'])
+    expect(begin({ number: 10, gifts: 0 })).toEqual(['ask a'])
     expect(next()).toEqual([10, [1], false])
   })
 

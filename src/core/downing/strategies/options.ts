@@ -28,7 +28,9 @@ const UNSTABLE_MIN_MS = 4000
 export function timesOf(
   options: DowningOptions,
   unstableMinMs = UNSTABLE_MIN_MS,
-): Required<Pick<DowningStrategy, 'stableAfterMs' | 'downAllWhenUnstableMs' | 'downRemovalMarginMs'>> {
+): Required<
+  Pick<DowningStrategy, 'stableAfterMs' | 'downAllWhenUnstableMs' | 'downRemovalMarginMs' | 'isMarginDefault'>
+> {
   const { stableAfterMs = STABLE_AFTER_MS } = options
   const derivedMs = Math.max(unstableMinMs, Math.floor((stableAfterMs * 3) / 4))
   const unstable = options.downAllWhenUnstableMs ?? derivedMs
@@ -36,6 +38,7 @@ export function timesOf(
     stableAfterMs,
     downAllWhenUnstableMs: unstable === false ? 0 : unstable,
     downRemovalMarginMs: options.downRemovalMarginMs ?? stableAfterMs,
+    isMarginDefault: options.downRemovalMarginMs === undefined,
   }
 }
 

@@ -6,9 +6,11 @@ import { SHELL_LIMITS } from '../../../cluster/limits.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { formationFacts } from '../../../core/founding/formation-facts.js'
 import type { Uid } from '../../../core/model/address.js'
+import { Authority } from '../../../services/authority/authority.js'
 import { LiveDirectory } from '../../../services/directory/live-directory.js'
 import { copiedSnapshots } from '../../../services/snapshots/copied-snapshots.js'
 import type { Offer } from '../../../services/units/allocation/offer.js'
+import { marginsOf } from '../../../services/units/lease-view.js'
 import { WORK_LIMITS } from '../../../services/units/limits.js'
 import { LiveWork } from '../../../services/units/unit-service.js'
 import { createRandom, type Random } from '../../../time/random.js'
@@ -47,6 +49,7 @@ export class Workshop {
   readonly directory: LiveDirectory
   /** What it has said last of each unit whose snapshot was missing. */
   readonly missed = new Map<string, EventOf<'snapshotMissing'>>()
+  readonly authority: Authority
   private readonly work: LiveWork
   private readonly open: OpenDisk
   private fullUntilMs = 0
@@ -82,21 +85,44 @@ export class Workshop {
     this.member = member
     this.open = new OpenDisk(disk, () => this.sync())
     const directory = new LiveDirectory(runtime, self, this.open)
+    const storage = all.plan.settings.dataDir === 'kept' ? this.open : undefined
+    const detectionMs = () => 3500
+    const authority = new Authority({
+      runtime,
+      directory,
+      clusterName: self.cluster,
+      downing,
+      storage,
+      detectionMs,
+    })
+    this.authority = authority
     const snapshots = copiedSnapshots(runtime, directory, {
       disk: this.open,
       storage: this.open,
       downing,
+      authority,
       acceptOlder: false,
     })
-    const removalMarginMs = downing.downRemovalMarginMs ?? downing.stableAfterMs
     const { handOver, isKeptAt } = snapshots
     this.directory = directory
     this.work = new LiveWork(
-      { runtime, directory, disk: this.open.part('units'), snapshots, handOver, isKeptAt, removalMarginMs },
+      {
+        runtime,
+        directory,
+        disk: this.open.part('units'),
+        snapshots,
+        handOver,
+        isKeptAt,
+        authority,
+        ...marginsOf(downing),
+      },
       self,
     )
     sim.pace.notePromises()
-    void Promise.all([directory.load(), this.work.load()]).then(() => this.offer())
+    void directory
+      .load()
+      .then(() => Promise.all([authority.load(), this.work.load()]))
+      .then(() => this.offer())
   }
 
   tell({ node, inputs, effects, events }: Step): void {
@@ -113,6 +139,7 @@ export class Workshop {
     if (!effects.some(({ type }) => type === 'terminate')) return
     member.soon(() => {
       void this.work.stop()
+      this.authority.stop()
       member.isOver = !this.all.fleet().returning.has(node)
     })
   }

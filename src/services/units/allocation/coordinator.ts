@@ -26,8 +26,15 @@ export interface Mourning {
   /** Undefined also where another member has told of it. */
   readonly site?: Site | undefined
   readonly untilMs: number
+  /** The part of that wait which leases make unnecessary. */
+  readonly waivedMs?: number | undefined
   /** Undefined: that is not known. */
   readonly units: ReadonlySet<string> | undefined
+}
+
+/** Until when the removal margin keeps that member's units from moving. */
+export function marginEndMs({ untilMs, waivedMs = 0 }: Mourning): number {
+  return untilMs - waivedMs
 }
 
 export class Keeper {
@@ -48,6 +55,8 @@ export class Keeper {
   readonly #gifts = new Map<string, number>()
   /** Who was asked last to let go of a shard for the sake of even shares, and until when others wait for it. */
   #giving: { readonly peer: KnownMember; readonly untilMs: number } | undefined
+  /** All incarnations that may hold a lease. Undefined: leases do not apply. */
+  #leaseHolders: ReadonlySet<Uid> | undefined
   #giftsBefore = 0
   #isSpent = false
   #deadlineMs = Number.POSITIVE_INFINITY
@@ -77,16 +86,15 @@ export class Keeper {
   mayRunOn(nowMs: number): readonly Uid[] | undefined {
     if (this.#term === undefined || [...this.#peers.values()].some(({ hasAnswered }) => !hasAnswered))
       return undefined
-    return [...this.#mourning]
-      .filter(([uid, mourning]) => Math.min(mourning.untilMs, this.#endedMs(uid, mourning)) > nowMs)
+    const withinMargin = [...this.#mourning]
+      .filter(([uid, mourning]) => Math.min(marginEndMs(mourning), this.#endedMs(uid, mourning)) > nowMs)
       .map(([uid]) => uid)
+    return [...withinMargin, ...(this.#leaseHolders ?? [])]
   }
 
-  /** `latest`: the last term that anybody has told of. */
-  begin(latest: number, today: TermStart): void {
-    const isFirst = today.number > latest
-    this.#term = { number: isFirst ? today.number : latest + 1, keeper: this.#self }
-    this.#giftsBefore = isFirst ? today.gifts : 0
+  begin({ number, gifts }: TermStart): void {
+    this.#term = { number, keeper: this.#self }
+    this.#giftsBefore = gifts
     this.#peers = new Map()
     this.#freeSince.clear()
     this.#lastSeen.clear()
@@ -109,9 +117,10 @@ export class Keeper {
     else if (!peer.hasAnswered && report.term.number < term.number) this.#askedMs.delete(peer)
   }
 
-  settle({ members }: ClusterState, nowMs: number): void {
+  settle({ members }: ClusterState, nowMs: number, leaseHolders?: ReadonlySet<Uid>): void {
     const term = this.#term
     if (term === undefined) return
+    this.#leaseHolders = leaseHolders
     this.#deadlineMs = Number.POSITIVE_INFINITY
     const living = new Map(members.filter(({ status }) => HOLDS.has(status)).map((m) => [m.uid, m]))
     this.#meet(living, nowMs)
@@ -135,7 +144,7 @@ export class Keeper {
   }
 
   #meet(living: ReadonlyMap<Uid, Member>, nowMs: number): void {
-    const gone = [...this.#peers.keys()].filter((uid) => !living.has(uid))
+    const gone = [...this.#peers.keys()].filter((uid) => !living.has(uid) && !this.#leaseHolders?.has(uid))
     for (const uid of gone) this.#peers.delete(uid)
     if (gone.length > 0) this.#changedMs = nowMs
     for (const { uid, nodeId, address } of living.values()) {
@@ -143,6 +152,9 @@ export class Keeper {
       this.#peers.set(uid, new KnownMember(uid, nodeId, address.host))
       this.#changedMs = nowMs
     }
+    // Safety (A6): a holder that is no member keeps its units. If it has not reported, it may have any unit.
+    for (const uid of this.#leaseHolders ?? [])
+      if (!this.#peers.has(uid)) this.#peers.set(uid, new KnownMember(uid, ''))
   }
 
   #ask(term: Term, silent: readonly KnownMember[], nowMs: number): void {
@@ -175,7 +187,8 @@ export class Keeper {
           continue
         }
         this.#freeSince.delete(unit)
-        if (offer.placement === 'home') this.#see(unit, living.get((held[0] as KnownMember).uid) as Member)
+        const holder = living.get((held[0] as KnownMember).uid)
+        if (offer.placement === 'home' && holder !== undefined) this.#see(unit, holder)
         if (moving < movingMax && this.#move(unit, held, candidates, steady, living)) moving += 1
       }
       if (shares !== undefined) this.#evenOut(units, shares, movingMax - moving, nowMs)
@@ -236,6 +249,7 @@ export class Keeper {
     const groups = new Map<string, Candidate[]>()
     const able = [...living.values()]
       .filter(({ status, reachability }) => status === 'up' && reachability === 'reachable')
+      .filter(({ uid }) => this.#leaseHolders?.has(uid) !== false)
       .sort((a, b) => a.upNumber - b.upNumber)
     for (const member of able) {
       const { uid, nodeId, address, appVersion, upNumber } = member
@@ -298,10 +312,10 @@ export class Keeper {
   #isMourned(unit: string, { nodeId, host, offer }: Candidate, nowMs: number): boolean {
     let untilMs = nowMs
     for (const [uid, mourning] of this.#mourning) {
-      if (mourning.untilMs <= untilMs || mourning.units?.has(unit) === false) continue
+      if (marginEndMs(mourning) <= untilMs || mourning.units?.has(unit) === false) continue
       const isBack = mourning.nodeId === nodeId && (mourning.host === undefined || mourning.host === host)
       if (offer.placement === 'home' && isBack) continue
-      untilMs = Math.max(untilMs, Math.min(mourning.untilMs, this.#endedMs(uid, mourning)))
+      untilMs = Math.max(untilMs, Math.min(marginEndMs(mourning), this.#endedMs(uid, mourning)))
     }
     if (untilMs > nowMs) this.#wakeAt(untilMs)
     return untilMs > nowMs

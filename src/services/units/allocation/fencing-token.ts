@@ -30,6 +30,12 @@ export function termAt(dateMs: number): TermStart {
   return { number, gifts: number === second ? Math.floor((part * GIFTS) / 2) : 0 }
 }
 
+/** The start of the term `number` at the date `today`. Its tokens are as close to the date as the term allows. */
+export function termStart(number: number, today: TermStart): TermStart {
+  if (number === today.number) return today
+  return { number, gifts: number < today.number ? GIFTS / 2 : 0 }
+}
+
 /** The first one of whoever has the unit by the gift of this number. 0: it was there when the term began. */
 export function fenceOf(term: number, gift: number): number {
   return (Math.min(term, TERMS - 1) * GIFTS + Math.min(gift, GIFTS_MAX)) * STARTS

@@ -56,7 +56,22 @@ export type WorkMessage =
       readonly unlike: readonly string[]
     }
 
+/** What the allocation knows of leases. Where they apply, they supply its coordinator and its term. */
+export interface LeaseView {
+  readonly coordinator: Uid | undefined
+  /** Set on the elected coordinator. `holders` are all incarnations that may hold a lease. */
+  readonly elected: { readonly term: number; readonly holders: ReadonlySet<Uid> } | undefined
+  /** The term of this node's own lease. Undefined: it has none. */
+  readonly leaseTerm: number | undefined
+  /** How much of the removal margin applies in addition to leases. */
+  readonly takeoverDelayMs: number
+}
+
 export type WorkInput =
+  /** Undefined: leases do not apply, and removal margins protect the units. */
+  | { readonly type: 'leases'; readonly leases: LeaseView | undefined }
+  /** Assignments from before the loss are void. */
+  | { readonly type: 'leaseLost' }
   | { readonly type: 'state'; readonly state: ClusterState; readonly told?: ToldDate | undefined }
   | { readonly type: 'event'; readonly event: ClusterEvent }
   | { readonly type: 'offer'; readonly offer: Offer }
@@ -79,6 +94,8 @@ export type WorkInput =
 export type WorkEffect =
   | { readonly type: 'send'; readonly to: Uid; readonly message: WorkMessage }
   | { readonly type: 'start'; readonly unit: string; readonly group: string; readonly fence: number }
+  /** The elected term cannot be used, so the authority service must elect a higher one. */
+  | { readonly type: 'endTerm'; readonly term: number }
   | { readonly type: 'storeTerm'; readonly term: Term }
   | { readonly type: 'differs'; readonly group: string }
   | { readonly type: 'stop'; readonly unit: string; readonly reason: 'handedOver' | 'withdrawn' }

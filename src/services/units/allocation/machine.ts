@@ -7,11 +7,11 @@ import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
 import { siteOf } from '../../../core/model/site.js'
 import { WORK_LIMITS } from '../limits.js'
-import { Keeper, type Mourning } from './coordinator.js'
+import { Keeper, type Mourning, marginEndMs } from './coordinator.js'
 import { RefusedMembers } from './dead-processes.js'
-import { termAt } from './fencing-token.js'
+import { termAt, termStart } from './fencing-token.js'
 import { LatestDate } from './latest-date.js'
-import type { Mourned, Term, WorkEffect, WorkInput, WorkMessage } from './machine-io.js'
+import type { LeaseView, Mourned, Term, WorkEffect, WorkInput, WorkMessage } from './machine-io.js'
 import { type Obituary, Runner } from './runner.js'
 
 /** Messages to oneself in one step; more would be a loop between the two parts. */
@@ -28,7 +28,10 @@ export class WorkMachine {
   readonly #date: LatestDate
   readonly #refusals = new RefusedMembers()
   #state: ClusterState | undefined
-  /** The oldest member that is up. */
+  #leases: LeaseView | undefined
+  /** Assignments that have arrived before the lease. */
+  #earlyOrders: Extract<WorkMessage, { readonly type: 'orders' }> | undefined
+  /** The coordinator of the leases. Without leases, the oldest member that is up. */
   #keeperUid: Uid | undefined
   /** The number of the latest term that anybody has told of, and of the latest one of another keeper or of an earlier life of the cluster. */
   #latest = 0
@@ -63,6 +66,11 @@ export class WorkMachine {
     return this.#runner.term
   }
 
+  /** The lowest term that a new coordinator may use. */
+  termMin(nowMs: number): number {
+    return Math.max(this.#latest + 1, termAt(this.#date.at(nowMs)).number)
+  }
+
   /** What may be running here. */
   get holds(): readonly string[] {
     return this.#runner.holds
@@ -70,7 +78,9 @@ export class WorkMachine {
 
   /** Nothing runs here, and whoever allocates knows it, if there is anybody. */
   get isReleased(): boolean {
-    return this.#keeperUid === undefined ? this.#runner.holds.length === 0 : this.#runner.isReleased
+    // With leases, the coordinator learns it from the release of the lease.
+    const mustReport = this.#keeperUid !== undefined && this.#leases === undefined
+    return mustReport ? this.#runner.isReleased : this.#runner.holds.length === 0
   }
 
   /** Members, and those that were removed and may run on. Undefined on all but the keeper, and until it has heard all. */
@@ -106,7 +116,10 @@ export class WorkMachine {
   /** Infinite: nothing is due. */
   nextDeadline(): number {
     const runnerMs = this.#keeperUid === undefined ? Number.POSITIVE_INFINITY : this.#runner.nextDeadline()
-    const termMs = this.#isOver ? this.#begunMs + WORK_LIMITS.repeatMs : Number.POSITIVE_INFINITY
+    const termMs =
+      this.#isOver && this.#leases === undefined
+        ? this.#begunMs + WORK_LIMITS.repeatMs
+        : Number.POSITIVE_INFINITY
     const returningMs = this.#returning?.untilMs ?? Number.POSITIVE_INFINITY
     return Math.min(runnerMs, this.#keeper.nextDeadline(), termMs, returningMs, this.#nextTickMs())
   }
@@ -122,6 +135,11 @@ export class WorkMachine {
       case 'state':
         if (input.told !== undefined) this.#date.see(input.told.date, input.told.atMs)
         return this.#see(input.state, nowMs)
+      case 'leases':
+        return this.#useLeases(input.leases)
+      case 'leaseLost':
+        this.#earlyOrders = undefined
+        return this.#runner.forgetAssignments()
       case 'event':
         return this.#note(input.event, nowMs)
       case 'offer':
@@ -157,14 +175,38 @@ export class WorkMachine {
     if (state.self.status === 'up') this.#upSinceMs = Math.min(this.#upSinceMs, nowMs)
     for (const { uid } of state.members) this.#date.see(uid, nowMs)
     if (this.#refusals.see(state, this.#mourning)) this.#runner.changed()
-    const keeper = state.members
+    this.#findKeeper()
+  }
+
+  #useLeases(leases: LeaseView | undefined): void {
+    this.#leases = leases
+    // Without a record nothing tracks the leases of removed members, so their whole margin applies.
+    if (leases === undefined)
+      for (const [uid, mourning] of this.#mourning) this.#mourning.set(uid, { ...mourning, waivedMs: 0 })
+    this.#findKeeper()
+    if (this.#earlyOrders !== undefined) this.#obey(this.#earlyOrders)
+  }
+
+  /** Safety: a lease covers only assignments of its own term or a later one. */
+  #obey(orders: Extract<WorkMessage, { readonly type: 'orders' }>): void {
+    const leases = this.#leases
+    const needsLease = leases !== undefined && orders.units.length > 0
+    const isCovered =
+      !needsLease || (leases.leaseTerm !== undefined && orders.term.number >= leases.leaseTerm)
+    this.#earlyOrders = isCovered ? undefined : orders
+    if (isCovered) this.#runner.ordered(orders)
+  }
+
+  #findKeeper(): void {
+    const oldest = this.#state?.members
       .filter(({ status }) => status === 'up')
       .reduce<ClusterState['self'] | undefined>(
         (oldest, member) => (oldest === undefined || member.upNumber < oldest.upNumber ? member : oldest),
         undefined,
       )
-    if (keeper?.uid === this.#keeperUid) return
-    this.#keeperUid = keeper?.uid
+    const uid = this.#leases === undefined ? oldest?.uid : this.#leases.coordinator
+    if (uid === this.#keeperUid) return
+    this.#keeperUid = uid
     if (this.#runner.offersAnything || this.#runner.holds.length > 0) this.#runner.changed()
   }
 
@@ -189,6 +231,7 @@ export class WorkMachine {
       host: address.host,
       site: siteOf(event.member),
       untilMs: nowMs + marginMs,
+      waivedMs: Math.max(0, marginMs - (this.#leases?.takeoverDelayMs ?? marginMs)),
       units,
     })
   }
@@ -212,7 +255,7 @@ export class WorkMachine {
         this.#mournWith(message.mourned, nowMs)
         return this.#keeper.hear(from, message, nowMs)
       case 'orders':
-        return this.#runner.ordered(message)
+        return this.#obey(message)
     }
   }
 
@@ -261,13 +304,26 @@ export class WorkMachine {
     this.#noteReturns(nowMs)
     if (state === undefined) return
     const isKeeper = this.#keeperUid === this.#self && !state.fenced && this.#returning === undefined
-    if (!isKeeper) this.#keeper.end()
-    else if (this.#mustBegin(nowMs)) {
-      this.#keeper.begin(this.#latest, termAt(this.#date.at(nowMs)))
-      this.#begunMs = nowMs
-    }
-    this.#keeper.settle(state, nowMs)
+    if (this.#leases !== undefined) this.#followElection(this.#leases.elected?.term, nowMs)
+    else if (!isKeeper) this.#keeper.end()
+    else if (this.#mustBegin(nowMs)) this.#begin(this.termMin(nowMs), nowMs)
+    this.#keeper.settle(state, nowMs, this.#leases?.elected?.holders)
     this.#runner.settle(this.#keeperUid, () => this.#obituary(nowMs), nowMs)
+  }
+
+  /** A3: fencing tokens come from the elected term. Each term is begun once at most. */
+  #followElection(term: number | undefined, nowMs: number): void {
+    if (this.#keeper.term?.number !== term) this.#keeper.end()
+    if (term === undefined || this.#returning !== undefined) return
+    const isBegun = this.#keeper.term !== undefined
+    if (isBegun ? this.#isOver : term <= this.#latest) this.#effects.push({ type: 'endTerm', term })
+    else if (!isBegun && this.#mustBegin(nowMs)) this.#begin(term, nowMs)
+  }
+
+  #begin(term: number, nowMs: number): void {
+    this.#keeper.begin(termStart(term, termAt(this.#date.at(nowMs))))
+    this.#latest = term
+    this.#begunMs = nowMs
   }
 
   #noteReturns(nowMs: number): void {
@@ -291,12 +347,12 @@ export class WorkMachine {
 
   #obituary(nowMs: number): Obituary {
     const mourned = [...this.#mourning]
-      .filter(([, { untilMs }]) => untilMs > nowMs)
-      .map(([uid, { nodeId, host, untilMs }]) => ({
+      .filter(([, mourning]) => marginEndMs(mourning) > nowMs)
+      .map(([uid, mourning]) => ({
         uid,
-        nodeId,
-        host,
-        forMs: Math.ceil(untilMs - nowMs),
+        nodeId: mourning.nodeId,
+        host: mourning.host,
+        forMs: Math.ceil(marginEndMs(mourning) - nowMs),
       }))
     return { mourned, refusals: this.#refusals.list(nowMs) }
   }

@@ -118,6 +118,11 @@ export class Runner {
     return true
   }
 
+  /** Units that are stopping do not start again on an assignment that was received before. */
+  forgetAssignments(): void {
+    this.#ordered.clear()
+  }
+
   restore(term: Term): void {
     if (term.number > this.#promised.number) this.#promised = term
   }

@@ -13,6 +13,8 @@ export interface Hindrance {
   readonly what: Obstacle
   readonly owner: string
   readonly why: string
+  /** Why all units wait for a quorum, if they do. */
+  readonly wait?: string | undefined
 }
 
 export function expired(to: Addressee, hindrance: Hindrance, maybeHandled: boolean): SkeinError {
@@ -21,7 +23,7 @@ export function expired(to: Addressee, hindrance: Hindrance, maybeHandled: boole
     : ['ERR_SKEIN_UNREACHABLE', 'It was not handled; try again later, or allow more time']
   return new SkeinError(
     code,
-    `${textOfAddressee(to)} was waited for until the deadline: ${WHY[hindrance.what](hindrance)}. ${rest}`,
+    `${textOfAddressee(to)} was waited for until the deadline: ${hindrance.wait ?? WHY[hindrance.what](hindrance)}. ${rest}`,
     { retryable: true },
   )
 }

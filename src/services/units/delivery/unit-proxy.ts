@@ -152,7 +152,12 @@ export class UnitMessages {
   #lastId = 0
   #isOver = false
 
-  constructor(runtime: ServiceRuntime, directory: Directory) {
+  constructor(
+    runtime: ServiceRuntime,
+    directory: Directory,
+    /** Why units wait for a quorum, if they do. */
+    private readonly waitText?: () => string | undefined,
+  ) {
     this.#runtime = runtime
     this.#directory = directory
     this.#timer = new OneTimer(runtime.clock, () => this.#run([]))
@@ -289,7 +294,11 @@ export class UnitMessages {
       case 'expired':
         return this.#fail(id, (to, { fault, maybeHandled }) => {
           const owner = this.#ownerOf(to.unit)?.nodeId ?? ''
-          return expired(to, { what: effect.obstacle, owner, why: refusalOf(fault) }, maybeHandled)
+          return expired(
+            to,
+            { what: effect.obstacle, owner, why: refusalOf(fault), wait: this.waitText?.() },
+            maybeHandled,
+          )
         })
     }
   }

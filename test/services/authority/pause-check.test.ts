@@ -3,12 +3,11 @@ import { EventEmitter } from 'node:events'
 import { describe, expect, test } from 'vitest'
 import type { ServiceRuntime } from '../../../src/cluster/service-runtime.js'
 import { SkeinError } from '../../../src/errors.js'
-import { Assurance } from '../../../src/services/units/lifecycle/output-gate.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { PAUSE_ALLOWANCE_MS, WorkPermit } from '../../../src/services/authority/permit.js'
 import type { ShellClock } from '../../../src/time/clock.js'
 
 const MARGIN_MS = 10_000
-const LIMIT_MS = MARGIN_MS + WORK_LIMITS.lostMs
+const LIMIT_MS = MARGIN_MS + PAUSE_ALLOWANCE_MS
 /** Longer than any word may take. */
 const PATIENCE_MS = 4000
 
@@ -65,7 +64,7 @@ class Node extends EventEmitter {
   asked = 0
   stops = 0
   handler: ((bytes: Uint8Array, context: object) => Uint8Array) | undefined
-  readonly assurance = new Assurance(
+  readonly permit = new WorkPermit(
     { cluster: this, clock: this.loop } as unknown as ServiceRuntime,
     MARGIN_MS,
     () => {
@@ -86,7 +85,7 @@ class Node extends EventEmitter {
 
 function running(): Node {
   const node = new Node()
-  node.assurance.watch(true)
+  node.permit.setInUse(true)
   return node
 }
 
@@ -104,13 +103,13 @@ describe('an owner that stood still for longer than others wait', () => {
       await node.loop.turn(1000)
       expect(node.asked).toBe(0)
       node.loop.stall(LIMIT_MS + 1000)
-      expect(node.assurance.isSure).toBe(false)
-      const kept = outcome(node.assurance.await('job', never))
+      expect(node.permit.isValid).toBe(false)
+      const kept = outcome(node.permit.require('job', never))
       await settled()
       node.word = word
       await node.loop.turn(1000)
       expect(await kept).toBe('kept')
-      expect(node.assurance.isSure).toBe(true)
+      expect(node.permit.isValid).toBe(true)
       await node.loop.turn(PATIENCE_MS)
       expect(node.stops).toBe(0)
     }
@@ -121,13 +120,13 @@ describe('an owner that stood still for longer than others wait', () => {
     for (const [stops, word] of [undefined, Uint8Array.of(0)].entries()) {
       node.word = word
       node.loop.stall(LIMIT_MS + 1000)
-      const kept = outcome(node.assurance.await('job', never))
+      const kept = outcome(node.permit.require('job', never))
       await node.loop.turn(PATIENCE_MS)
       expect(await kept).toBe('ERR_SKEIN_FENCED')
       expect(node.stops).toBe(stops + 1)
       node.word = Uint8Array.of(1)
       await node.loop.turn(1000)
-      expect(node.assurance.isSure).toBe(true)
+      expect(node.permit.isValid).toBe(true)
     }
   })
 
@@ -143,7 +142,7 @@ describe('an owner that stood still for longer than others wait', () => {
       },
       discard: async () => {},
     }
-    const kept = outcome(node.assurance.guard('job', claim, never).save(Uint8Array.of(7)))
+    const kept = outcome(node.permit.guard('job', () => claim.save(Uint8Array.of(7)), never))
     await settled()
     await node.loop.turn(PATIENCE_MS)
     expect(written).toEqual([7])
@@ -170,7 +169,7 @@ test('whoever is late now and then, and has nobody to ask, goes on', async () =>
     await node.loop.turn(60_000)
   }
   expect(node.stops).toBe(0)
-  expect(node.assurance.isSure).toBe(true)
+  expect(node.permit.isValid).toBe(true)
 })
 
 test('whoever is alone has nobody who could replace it', async () => {
@@ -178,18 +177,18 @@ test('whoever is alone has nobody who could replace it', async () => {
   node.state = { ...node.state, members: [member('a')] }
   node.loop.stall(LIMIT_MS + 1000)
   await node.loop.turn(PATIENCE_MS)
-  expect([node.stops, node.assurance.isSure]).toEqual([0, true])
+  expect([node.stops, node.permit.isValid]).toEqual([0, true])
 })
 
 test('a word ends the wait for it, though the loop stands still again before its next tick', async () => {
   const node = new Node()
   node.word = Uint8Array.of(1)
-  node.assurance.watch(true)
+  node.permit.setInUse(true)
   for (let stalls = 0; stalls < 3; stalls++) {
     node.loop.stall(2 * LIMIT_MS)
     await node.loop.turn()
   }
-  expect([node.stops, node.assurance.isSure]).toEqual([0, true])
+  expect([node.stops, node.permit.isValid]).toEqual([0, true])
 })
 
 test('gives its word only to members, and only while it is sure itself', () => {
@@ -202,11 +201,11 @@ test('gives its word only to members, and only while it is sure itself', () => {
 
 test('where nothing runs no time is counted, and no timer is left', async () => {
   const node = running()
-  node.assurance.watch(false)
+  node.permit.setInUse(false)
   expect(node.loop.timers).toBe(0)
   node.loop.stall(LIMIT_MS + 1000)
-  expect(node.assurance.isSure).toBe(true)
-  node.assurance.watch(true)
+  expect(node.permit.isValid).toBe(true)
+  node.permit.setInUse(true)
   await node.loop.turn(1000)
-  expect([node.assurance.isSure, node.asked]).toEqual([true, 0])
+  expect([node.permit.isValid, node.asked]).toEqual([true, 0])
 })

@@ -3,15 +3,15 @@
 import { getEventListeners } from 'node:events'
 import { expect, test, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
-import { Assurance } from '../../../src/services/units/lifecycle/output-gate.js'
+import { WorkPermit } from '../../../src/services/authority/permit.js'
 import { WORK_LIMITS } from '../../../src/services/units/limits.js'
-import { failure, gate, outcome, ScriptedNode, settled, uidOf } from './scripted-node.js'
+import { failure, gate, outcome, ScriptedNode, settled, uidOf } from '../units/scripted-node.js'
 
 function owner(nodeIds = 'ab') {
   const node = new ScriptedNode(nodeIds)
   const lost = vi.fn()
-  const assurance = new Assurance(node.runtime, 0, lost)
-  assurance.watch(true)
+  const permit = new WorkPermit(node.runtime, 0, lost)
+  permit.setInUse(true)
   /** Until the next look at the clock, which forgives 10 ms. */
   const lose = (ms: number) => {
     node.stalledMs += ms + 10
@@ -21,7 +21,7 @@ function owner(nodeIds = 'ab') {
     node.calls.at(-1)?.open(Uint8Array.of(1))
     return settled()
   }
-  return { node, assurance, lost, lose, word }
+  return { node, permit, lost, lose, word }
 }
 const FENCED = { code: 'ERR_SKEIN_FENCED' }
 
@@ -37,10 +37,10 @@ test('a word is asked for from one lost second on, one at a time; punctual time 
 })
 
 test('a word covers only what was lost before the question, and ends the wait at once', async () => {
-  const { assurance, lose, word } = owner()
+  const { permit, lose, word } = owner()
   await lose(1000)
   await lose(5000)
-  const sure = assurance.await('job', () => false)
+  const sure = permit.require('job', () => false)
   await word()
   expect(await outcome(sure)).toBe('pending')
   await lose(0)
@@ -63,11 +63,11 @@ test('units are stopped after each three seconds without a word, counted anew af
 })
 
 test('units that start again in doubt have the whole patience', async () => {
-  const { node, assurance, lost, lose } = owner()
+  const { node, permit, lost, lose } = owner()
   await lose(6000)
-  assurance.watch(false)
+  permit.setInUse(false)
   await node.pass(5000)
-  assurance.watch(true)
+  permit.setInUse(true)
   await node.pass(3000)
   expect(lost).not.toHaveBeenCalled()
 })
@@ -75,12 +75,12 @@ test('units that start again in doubt have the whole patience', async () => {
 test.each([false, true])(
   'one more unit forgets lost time only if nothing ran in between: %s',
   async (wasIdle) => {
-    const { assurance, lose } = owner()
+    const { permit, lose } = owner()
     await lose(4000)
-    if (wasIdle) assurance.watch(false)
-    assurance.watch(true)
+    if (wasIdle) permit.setInUse(false)
+    permit.setInUse(true)
     await lose(1000)
-    expect(assurance.isSure).toBe(wasIdle)
+    expect(permit.isValid).toBe(wasIdle)
   },
 )
 
@@ -90,42 +90,42 @@ test.each<[Partial<Member>, string]>([
   [{ status: 'leaving' }, 'cde'],
   [{ reachability: 'stalled' }, 'cde'],
 ])('where b has %j, %s are asked, and one word is enough', async (changes, asked) => {
-  const { node, assurance, lose, word } = owner('abcdef')
+  const { node, permit, lose, word } = owner('abcdef')
   node.change('b', changes)
   await lose(6000)
   expect(node.calls.map(({ uid }) => uid)).toEqual([...asked].map(uidOf))
   node.calls[0]?.open(Uint8Array.of(0))
   await word()
-  expect(assurance.isSure).toBe(true)
+  expect(permit.isValid).toBe(true)
 })
 
 test('whoever reaches nobody is not alone', async () => {
-  const { node, assurance, lose } = owner()
+  const { node, permit, lose } = owner()
   node.change('b', { reachability: 'unreachable' })
   await lose(6000)
-  expect(assurance.isSure).toBe(false)
+  expect(permit.isValid).toBe(false)
 })
 
 test('an earlier release gives its word by not knowing the question', async () => {
-  const { node, assurance, lose } = owner()
+  const { node, permit, lose } = owner()
   await lose(6000)
   node.calls[0]?.fail(failure('ERR_SKEIN_NO_HANDLER'))
   await settled()
-  expect(assurance.isSure).toBe(true)
+  expect(permit.isValid).toBe(true)
 })
 
 test.each(['confirmed', 'aborted', 'idle'])(
   'a unit waits to be ready until %s, and leaves no listener',
   async (how) => {
-    const { node, assurance } = owner()
+    const { node, permit } = owner()
     const control = new AbortController()
     node.fenced = true
-    const ready = assurance.ready(control.signal)
+    const ready = permit.ready(control.signal)
     await node.pass(1000)
     expect(await outcome(ready)).toBe('pending')
     node.fenced = how === 'aborted'
     if (how === 'aborted') control.abort('why')
-    else if (how === 'idle') assurance.watch(false)
+    else if (how === 'idle') permit.setInUse(false)
     else node.emit('selfConfirmed')
     expect(await outcome(ready)).toBe(control.signal.reason)
     expect(getEventListeners(control.signal, 'abort')).toEqual([])
@@ -133,49 +133,36 @@ test.each(['confirmed', 'aborted', 'idle'])(
 )
 
 test('a fenced node holds things back only so long', async () => {
-  const { node, assurance } = owner()
+  const { node, permit } = owner()
   node.fenced = true
-  const sure = assurance.await('job', () => false)
+  const sure = permit.require('job', () => false)
   await node.pass(WORK_LIMITS.turnMs - 1)
   expect(await outcome(sure)).toBe('pending')
   await node.pass(1)
   expect(await outcome(sure)).toMatchObject(FENCED)
 })
 
-test.each(['save', 'discard'] as const)(
-  'a %s under way is given up when too few are reached, and for no other fence',
-  async (method) => {
-    const { node, assurance, lost } = owner()
-    const never = () => gate<never>().passed
-    const claim = assurance.guard(
-      'job',
-      { fence: 1, snapshot: undefined, save: never, discard: never },
-      () => false,
-    )
-    const write = claim[method](Uint8Array.of())
-    await settled()
-    node.emit('selfFenced', { cause: 'paused' })
-    expect(await outcome(write)).toBe('pending')
-    node.emit('selfFenced', { cause: 'tooFew' })
-    expect(await outcome(write)).toMatchObject(FENCED)
-    expect(lost).toHaveBeenCalledOnce()
-  },
-)
+test('a write under way is given up when too few are reached, and for no other fence', async () => {
+  const { node, permit, lost } = owner()
+  const never = () => gate<never>().passed
+  const write = permit.guard('job', never, () => false)
+  await settled()
+  node.emit('selfFenced', { cause: 'paused' })
+  expect(await outcome(write)).toBe('pending')
+  node.emit('selfFenced', { cause: 'tooFew' })
+  expect(await outcome(write)).toMatchObject(FENCED)
+  expect(lost).toHaveBeenCalledOnce()
+})
 
 test.each([
   [false, 'ERR_SKEIN_STORAGE'],
   [true, 'ERR_SKEIN_FENCED'],
 ])('a write that fails while the membership is over (%s) rejects with %s', async (ends, code) => {
-  const { assurance } = owner()
+  const { permit } = owner()
   let isOver = false
   const fail = () => {
     isOver = ends
     return Promise.reject(failure('ERR_SKEIN_STORAGE'))
   }
-  const claim = assurance.guard(
-    'job',
-    { fence: 1, snapshot: undefined, save: fail, discard: fail },
-    () => isOver,
-  )
-  await expect(claim.save(Uint8Array.of())).rejects.toMatchObject({ code })
+  await expect(permit.guard('job', fail, () => isOver)).rejects.toMatchObject({ code })
 })

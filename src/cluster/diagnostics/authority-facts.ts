@@ -1,0 +1,47 @@
+/** What a node reports about its right to run units, locks and elections. See docs/guarantees.md. */
+
+/** A node that exclusive work waits for. */
+export interface MissingNode {
+  /** As `host:port`. */
+  readonly address: string
+  /** Undefined for a seed that has never joined. */
+  readonly nodeId?: string | undefined
+  /** For a voter: whether it has a `dataDir`. */
+  readonly isDurable?: boolean | undefined
+}
+
+/** Why exclusive work waits. */
+export interface AuthorityWait {
+  /**
+   * - `voters`: too few voters are present for a quorum.
+   * - `seeds`: this is a first start, and too few seeds have joined.
+   * - `members`: a new history needs all members, and some do not answer.
+   * - `formerMembers`: members of the previous cluster are missing, and may still be working.
+   * - `arbiter`: the arbiter is unavailable, or another cluster holds it.
+   * - `newerState`: nodes that outlived a member of this cluster may have newer snapshots.
+   */
+  readonly reason: 'voters' | 'seeds' | 'members' | 'formerMembers' | 'arbiter' | 'newerState'
+  /** The first 16 of them. */
+  readonly missing: readonly MissingNode[]
+  readonly missingCount: number
+  /** The arbiter's error, if there is one. */
+  readonly detail?: string | undefined
+}
+
+export interface AuthorityFacts {
+  /** What prevents two owners: leases from a `quorum` or an `arbiter`, or removal `margins`. */
+  readonly basis: 'quorum' | 'arbiter' | 'margins'
+  readonly hasLease: boolean
+  /** The uid of this node's choice of coordinator. */
+  readonly coordinator: string | undefined
+  /** These describe the last record that this node has accepted. */
+  readonly history: string | undefined
+  readonly term: number | undefined
+  readonly leaseMs: number | undefined
+  readonly voters: number
+  readonly durableVoters: number
+  /** Undefined unless exclusive work waits. */
+  readonly wait: AuthorityWait | undefined
+  /** The state in words, with the remedy if work waits. */
+  readonly why: string
+}

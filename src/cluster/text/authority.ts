@@ -1,0 +1,86 @@
+/** The sentences about leases and quorums. Errors, events, the log and `explain()` share them. */
+import type { AuthorityFacts, AuthorityWait } from '../diagnostics/authority-facts.js'
+import type { EventOf } from '../events/events.js'
+
+const WORK = 'units, locks and elections'
+const OVERRIDE = 'run `skein found` or call cluster.found() on one member'
+
+export function authorityWaitText({ reason, missing, missingCount, detail }: AuthorityWait): string {
+  const listed = missing.map(({ nodeId, address }) =>
+    (nodeId ?? address) === address ? address : `${nodeId} at ${address}`,
+  )
+  const names =
+    listed.join(', ') + (missingCount > listed.length ? ` and ${missingCount - listed.length} more` : '')
+  switch (reason) {
+    case 'voters': {
+      const disks = missing.some(({ isDurable }) => isDurable) ? ' with their dataDir' : ''
+      return (
+        `${WORK} wait for a quorum. Missing voters: ${names}. Start them${disks}, or repair the network. ` +
+        `If they are lost for good, ${OVERRIDE} (\`skein down-unreachable --force\` while they are still members). ` +
+        'The override gives up state that only they have saved'
+      )
+    }
+    case 'seeds': {
+      const who =
+        names === ''
+          ? '`requiredContactPoints` nodes have joined'
+          : `most seeds have joined. Missing seeds: ${names}`
+      return `on a first start, ${WORK} wait until ${who}. Start them. If you are sure that they run no cluster, ${OVERRIDE}`
+    }
+    case 'members':
+      return `${WORK} wait until all members have stored the list of voters. No answer from: ${names}. Check their network and disks, or down them`
+    case 'formerMembers':
+      return `${WORK} wait for \`stableAfterMs\` plus \`downRemovalMarginMs\`, because members of the previous cluster are missing and may still be working. To skip the wait, start them, or ${OVERRIDE}`
+    case 'arbiter':
+      return detail === undefined
+        ? `${WORK} wait until ${names || 'another coordinator'} stops renewing the arbiter's lease. If this lasts, repair the network to that node, and check that no other cluster uses the same arbiter object`
+        : `${WORK} wait for the arbiter. Restore access to ${detail}`
+    case 'newerState':
+      return `persisted units wait for one of these nodes, which kept running after a member of this cluster had stopped and may have newer state: ${names}. Start one with its dataDir. To continue from the older state, ${OVERRIDE}`
+  }
+}
+
+export function authorityText(facts: Omit<AuthorityFacts, 'why'>): string {
+  const { wait, basis, voters, durableVoters } = facts
+  if (wait !== undefined) return authorityWaitText(wait)
+  if (basis === 'margins')
+    return `${WORK} rely on removal margins instead of leases, because a member runs a release before 0.3.0 or has other \`downing\` or \`arbiter\` options`
+  if (!facts.hasLease)
+    return `this node has no lease at the moment, so it runs no ${WORK.replace(' and ', ' or ')}`
+  const backing =
+    basis === 'arbiter' ? 'the arbiter' : `a quorum (voters: ${voters}, with a dataDir: ${durableVoters})`
+  return `this node holds a lease backed by ${backing}`
+}
+
+const HISTORY_CAUSES: Readonly<Record<EventOf<'historyStarted'>['reason'], string>> = {
+  firstStart: 'this is the first start of the cluster',
+  upgrade: 'all members now support leases',
+  lostVoters: 'the missing voters had no dataDir and are gone',
+  timeout: '`foundAloneAfterMs` has elapsed without a quorum',
+  override: 'an operator has overridden the missing quorum',
+}
+
+export function authorityEventText(
+  event: EventOf<'authorityWaits' | 'authorityRestored' | 'historyStarted' | 'leaseExpired'>,
+): { readonly level: 'info' | 'warn'; readonly text: string } {
+  switch (event.type) {
+    case 'authorityWaits':
+      return { level: 'warn', text: event.why }
+    case 'authorityRestored':
+      return {
+        level: 'info',
+        text: `${WORK} continue after a wait of ${Math.round(event.waitedMs / 1000)} s`,
+      }
+    case 'historyStarted': {
+      const level = event.reason === 'firstStart' || event.reason === 'upgrade' ? 'info' : 'warn'
+      return { level, text: `started a new history for ${WORK}: ${HISTORY_CAUSES[event.reason]}` }
+    }
+    case 'leaseExpired': {
+      const cause =
+        event.cause === 'expired'
+          ? 'could not renew its lease in time'
+          : 'lost its lease when two clusters merged'
+      return { level: 'warn', text: `this node ${cause}, and aborts its ${WORK}` }
+    }
+  }
+}

@@ -1,0 +1,57 @@
+/** Runs the machine's reads and writes against the user's arbiter (A9), each with a deadline. */
+import type { Arbiter } from '../../cluster/lease/arbiter.js'
+import type { ShellClock } from '../../time/clock.js'
+import { decodeArbiterValue, encode, TEXT_LENGTH_MAX } from './codec.js'
+import type { ArbiterResult, ArbiterValue } from './protocol/machine-io.js'
+
+export class ArbiterClient {
+  #abort: (() => void) | undefined
+
+  constructor(
+    private readonly arbiter: Arbiter,
+    private readonly clock: ShellClock,
+  ) {}
+
+  read(timeoutMs: number): Promise<ArbiterResult> {
+    return this.#within(timeoutMs, async (signal) => {
+      const stored = await this.arbiter.read(signal)
+      if (stored === undefined) return { type: 'absent' }
+      const value = decodeArbiterValue(Buffer.from(stored.value))
+      if (value === undefined)
+        throw new Error('it holds something else; give this cluster an object of its own')
+      return { type: 'found', revision: stored.revision, value }
+    })
+  }
+
+  write(expected: string | undefined, value: ArbiterValue, timeoutMs: number): Promise<ArbiterResult> {
+    return this.#within(timeoutMs, async (signal) => {
+      const revision = await this.arbiter.compareAndSwap(expected, encode(value).toString(), signal)
+      return revision === undefined ? { type: 'conflict' } : { type: 'found', revision, value }
+    })
+  }
+
+  close(): void {
+    this.#abort?.()
+  }
+
+  /** Never rejects, and does not rely on the arbiter to heed the signal. */
+  #within(timeoutMs: number, task: (signal: AbortSignal) => Promise<ArbiterResult>): Promise<ArbiterResult> {
+    return new Promise((resolve) => {
+      const control = new AbortController()
+      const finish = (result: ArbiterResult) => {
+        timer.cancel()
+        resolve(result)
+      }
+      const fail = (why: string) =>
+        finish({ type: 'failed', detail: `${this.arbiter.description}: ${why}`.slice(0, TEXT_LENGTH_MAX) })
+      this.#abort = () => {
+        fail(`no answer within ${timeoutMs} ms`)
+        control.abort()
+      }
+      const timer = this.clock.schedule(timeoutMs, this.#abort)
+      task(control.signal).then(finish, (error) =>
+        fail(error instanceof Error ? error.message : String(error)),
+      )
+    })
+  }
+}

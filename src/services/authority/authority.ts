@@ -1,0 +1,317 @@
+/**
+ * The authority service of a node: the lease that units, locks, elections and saves need. It costs no timer,
+ * message or file until one of them is used, or the node finds a record on its disk.
+ */
+import type { AuthorityFacts, AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
+import type { Arbiter } from '../../cluster/lease/arbiter.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { authorityText, authorityWaitText } from '../../cluster/text/authority.js'
+import type { DowningStrategy } from '../../core/downing/strategy.js'
+import type { FormationFacts } from '../../core/founding/formation-facts.js'
+import type { Uid } from '../../core/model/address.js'
+import type { HandedDirectory } from '../directory/directory.js'
+import { type Register, registerIn, type Storage } from '../storage/storage.js'
+import { ArbiterClient } from './arbiter-client.js'
+import { decodeMessage, decodeState, encode, isStamp } from './codec.js'
+import { AuthorityDriver } from './driver.js'
+import { withoutRecord } from './protocol/acceptor.js'
+import type { Protection } from './protocol/follower.js'
+import { AuthorityMachine } from './protocol/machine.js'
+import type { AuthoritySettings, VoterState } from './protocol/machine-io.js'
+import { isQuorum, MAJORITY, type QuorumRule, quorumRuleOf } from './protocol/quorum.js'
+import { type AuthorityRecord, allVoters, compareRecords, type Stamp, stampOf } from './protocol/record.js'
+import { leaseTimeMs } from './protocol/timing.js'
+import { QuorumIndex } from './quorum-index.js'
+import { StaleStart } from './stale-start.js'
+import { WaitNotice } from './wait-notice.js'
+
+/** Nodes with and without an arbiter use different topics, so a mixed cluster falls back to margins. */
+const TOPICS = { quorum: 'skein:authority', arbiter: 'skein:authority:arbiter' } as const
+
+export interface AuthorityOptions {
+  readonly runtime: ServiceRuntime
+  readonly directory: HandedDirectory
+  readonly clusterName: string
+  readonly downing: DowningStrategy
+  /** Undefined: the node is a volatile voter. */
+  readonly storage: Storage | undefined
+  readonly arbiter?: Arbiter | undefined
+  /** After how long a silent member is suspected. */
+  detectionMs(): number
+  /** Called on the coordinator for each committed record. */
+  readonly onCommitted?: ((record: AuthorityRecord) => void) | undefined
+}
+
+/** The services that run under the lease. */
+export interface LeaseUser {
+  /** The lowest term that is above all fencing tokens which it knows. */
+  termMin(): number
+  /** Anything that `Authority` tells may have changed. */
+  changed(): void
+  /** All exclusive work must stop now. Returns false if there was none. */
+  lost(): boolean
+}
+
+/** The voters under which an entry of the snapshot index is written or read (A4). */
+export interface IndexQuorum {
+  readonly stamp: Stamp
+  isMetBy(uids: ReadonlySet<Uid>): boolean
+}
+
+export class Authority {
+  /** Exists only under a strategy without a quorum. */
+  readonly staleStart: StaleStart | undefined
+  readonly #options: AuthorityOptions
+  readonly #rule: QuorumRule | undefined
+  readonly #register: Register | undefined
+  readonly #index: QuorumIndex | undefined
+  readonly #notice: WaitNotice
+  #user: LeaseUser | undefined
+  #loaded: VoterState | undefined
+  #driver: AuthorityDriver | undefined
+  #hasEnded = false
+  readonly #exitWaiters: (() => void)[] = []
+
+  constructor(options: AuthorityOptions) {
+    const { runtime, directory, storage, downing, arbiter } = options
+    const { cluster } = runtime
+    this.#options = options
+    this.#rule = quorumRuleOf(downing) ?? (arbiter && MAJORITY)
+    this.#register = storage && registerIn(storage, 'authority')
+    this.#notice = new WaitNotice(runtime)
+    cluster.on('rejoining', () => {
+      this.#hasEnded = false
+      this.#driver?.resume()
+    })
+    if (this.#rule === undefined) {
+      this.staleStart = storage && new StaleStart(runtime, directory, storage.part('authority'), this.#notice)
+      return
+    }
+    this.#index = new QuorumIndex(runtime, directory, this.#rule, () => this.#machine)
+    cluster.once('listening', () => {
+      if (this.#loaded?.record !== undefined) this.start()
+    })
+    cluster.handle(this.#topic, (bytes, { from }) => {
+      const message = decodeMessage(bytes)
+      if (message === undefined) return undefined
+      if (!this.#driver && cluster.state.members.some(({ uid }) => uid === from.uid)) this.start()
+      return this.#driver?.receive(from.uid, message)
+    })
+  }
+
+  get #topic(): string {
+    return this.#options.arbiter === undefined ? TOPICS.quorum : TOPICS.arbiter
+  }
+
+  get #machine(): AuthorityMachine | undefined {
+    return this.#hasEnded ? undefined : this.#driver?.machine
+  }
+
+  get protection(): Protection {
+    return this.#rule === undefined ? 'margins' : (this.#machine?.follower.protection ?? 'leases')
+  }
+
+  /** Reads the clock, so it is right even in the first moment after a process pause. */
+  get hasLease(): boolean {
+    const lease = this.#machine?.follower.lease
+    return lease !== undefined && this.#options.runtime.clock.nowMs() < lease.untilMs
+  }
+
+  /** The term of the last grant. Undefined once the lease is lost. */
+  get leaseTerm(): number | undefined {
+    const lease = this.#machine?.follower.lease
+    return lease?.abortAtMs === undefined ? undefined : lease.grant?.term
+  }
+
+  /** The last record that this node has accepted. */
+  get record(): AuthorityRecord | undefined {
+    return this.#machine?.record
+  }
+
+  get voterId(): string | undefined {
+    return this.#machine?.voterId
+  }
+
+  get history(): string | undefined {
+    return this.record?.history.id
+  }
+
+  /** This node's choice of coordinator. */
+  get coordinator(): Uid | undefined {
+    return this.#machine?.follower.follows
+  }
+
+  /** The last record that this node has committed. Undefined unless it is the elected coordinator. */
+  get committed(): AuthorityRecord | undefined {
+    return this.#machine?.committed
+  }
+
+  get #wait(): AuthorityWait | undefined {
+    return this.#machine?.follower.wait ?? this.staleStart?.wait
+  }
+
+  /** For errors: why exclusive work waits, and what to do. */
+  get waitText(): string | undefined {
+    return this.#wait && authorityWaitText(this.#wait)
+  }
+
+  attach(user: LeaseUser): void {
+    this.#user = user
+  }
+
+  /** To be called before the node joins. Rejects with `ERR_SKEIN_STORAGE`. */
+  async load(): Promise<void> {
+    await this.staleStart?.load()
+    const bytes = await this.#register?.read()
+    const state = bytes && decodeState(bytes)
+    if (state?.cluster !== this.#options.clusterName) return
+    if (this.#rule !== undefined && this.#options.arbiter === undefined) this.#loaded = state
+    // The record would be stale by the time that the user switches back to a quorum of voters.
+    else if (state.record !== undefined) await this.#store(withoutRecord(state))
+  }
+
+  /** Starts the protocol on this node, and through the coordinator on all members. */
+  start(): void {
+    const [rule, index] = [this.#rule, this.#index]
+    if (this.#driver !== undefined || rule === undefined || index === undefined) return
+    const { runtime, arbiter } = this.#options
+    // A uid is unique and has a random part, so it serves as the id of a new voter.
+    const state = this.#loaded ?? {
+      id: runtime.cluster.self.uid,
+      promisedTerm: 0,
+      promisedTo: '',
+      discarded: [],
+    }
+    this.#driver = new AuthorityDriver(new AuthorityMachine(this.#settings(rule), state), {
+      runtime,
+      index,
+      topic: this.#topic,
+      arbiter: arbiter && new ArbiterClient(arbiter, runtime.clock),
+      store: (next) => this.#store(next),
+      notify: (effect) => {
+        if (effect.type === 'committed') this.#onCommitted(effect.record)
+        else if (this.#user?.lost() === true) runtime.publish({ type: 'leaseExpired', cause: effect.cause })
+      },
+      stepped: () => this.#onStep(),
+    })
+    if (this.#hasEnded) this.#driver.suspend()
+  }
+
+  endTerm(term: number): void {
+    this.#driver?.submit({ type: 'endTerm', term })
+  }
+
+  /** A7c. Returns false if this node knows of no wait that an override can end. */
+  force(): boolean {
+    if (this.staleStart !== undefined) return this.staleStart.force()
+    const reason = this.#wait?.reason
+    if (reason === undefined || reason === 'arbiter' || reason === 'members') return false
+    if (this.#options.runtime.cluster.state.unreachable.length > 0) return false
+    this.allowOverride()
+    return true
+  }
+
+  /** A7c: a new history may start if the remaining members turn out to be no quorum. */
+  allowOverride(): void {
+    this.#driver?.submit({ type: 'force' })
+  }
+
+  /** All exclusive work has stopped for good. Resolves when no quorum needs this node's vote (A4). */
+  async release(): Promise<void> {
+    if (this.#machine === undefined) return
+    this.#driver?.submit({ type: 'release' })
+    await new Promise<void>((resolve) => void this.#exitWaiters.push(resolve))
+  }
+
+  /** The incarnation has ended, and its lease with it. */
+  stop(): void {
+    if (this.#hasEnded) return
+    this.#hasEnded = true
+    this.#driver?.suspend()
+    this.staleStart?.incarnationEnded()
+    for (const resolve of this.#exitWaiters.splice(0)) resolve()
+  }
+
+  async close(): Promise<void> {
+    this.stop()
+    await Promise.all([this.#driver?.close(), this.staleStart?.close()])
+  }
+
+  /** Undefined: the index follows the members, because there is no record or an arbiter holds it. */
+  indexQuorum(): IndexQuorum | undefined {
+    const [{ record }, rule] = [this, this.#rule]
+    if (record === undefined || rule === undefined || this.#options.arbiter !== undefined) return undefined
+    const idsOf = (uids: ReadonlySet<Uid>) =>
+      allVoters(record).flatMap(({ uid, id }) => (uids.has(uid) ? id : []))
+    return { stamp: stampOf(record), isMetBy: (uids) => isQuorum(rule, record, new Set(idsOf(uids))) }
+  }
+
+  /** True if another member reads or writes the index under voters that have changed since. */
+  isOutdated(stamp: unknown): boolean {
+    const { record } = this
+    return isStamp(stamp) && stamp.history === record?.history.id && compareRecords(record, stamp) > 0
+  }
+
+  /** Reads the index from a quorum and writes it to a quorum. Resolves with false if it must be repeated. */
+  async synchronizeIndex(): Promise<boolean> {
+    const { record } = this
+    if (this.protection === 'margins' || this.#options.arbiter !== undefined) return true
+    return record !== undefined && (await this.#index?.synchronize(record)) === true
+  }
+
+  /** Undefined while the protocol is not in use. */
+  facts(): AuthorityFacts | undefined {
+    const [machine, wait] = [this.#machine, this.#wait]
+    if (machine === undefined && wait === undefined) return undefined
+    const { record, hasLease, coordinator } = this
+    const basis = this.#options.arbiter === undefined ? 'quorum' : 'arbiter'
+    const facts = {
+      basis: this.protection === 'margins' ? 'margins' : basis,
+      hasLease,
+      coordinator,
+      history: record?.history.id,
+      term: record?.term,
+      leaseMs: record?.leaseMs,
+      voters: record?.voters.length ?? 0,
+      durableVoters: record?.voters.filter(({ isDurable }) => isDurable).length ?? 0,
+      wait,
+    } as const
+    return { ...facts, why: authorityText(facts) }
+  }
+
+  #settings(rule: QuorumRule): AuthoritySettings {
+    const { runtime, downing, arbiter, detectionMs } = this.#options
+    const { stableAfterMs, downRemovalMarginMs = stableAfterMs } = downing
+    return {
+      rule,
+      isDurable: this.#register !== undefined && arbiter === undefined,
+      hasArbiter: arbiter !== undefined,
+      marginMs: stableAfterMs + downRemovalMarginMs,
+      formation: runtime.formation as FormationFacts,
+      leaseMs: () => leaseTimeMs(stableAfterMs, detectionMs()),
+      termMin: () => this.#user?.termMin() ?? 0,
+      isOwnCluster: (uid) => runtime.affiliationOf?.(uid) === 'member',
+    }
+  }
+
+  async #store(state: VoterState): Promise<void> {
+    await this.#register?.write(encode({ ...state, cluster: this.#options.clusterName }))
+  }
+
+  #onCommitted(record: AuthorityRecord): void {
+    const { history, term, version, voters } = record
+    this.#options.onCommitted?.(record)
+    if (term !== history.term || version > 0) return
+    const started = { history: history.id, reason: history.reason, voters: voters.length }
+    this.#options.runtime.publish({ type: 'historyStarted', ...started })
+  }
+
+  #onStep(): void {
+    const wait = this.#wait
+    if (wait !== undefined) this.#notice.waits(wait)
+    else if (this.hasLease || this.protection === 'margins') this.#notice.ended()
+    if (this.#exitWaiters.length > 0 && this.#machine?.mayExit !== false)
+      for (const resolve of this.#exitWaiters.splice(0)) resolve()
+    this.#user?.changed()
+  }
+}

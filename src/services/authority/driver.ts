@@ -1,0 +1,173 @@
+/** Connects the authority machine to the node: members, messages, a timer, the disk and the arbiter. */
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Uid } from '../../core/model/address.js'
+import { isSkeinError } from '../../errors.js'
+import { OneTimer } from '../../time/clock.js'
+import type { ArbiterClient } from './arbiter-client.js'
+import { decodeStatus, encode } from './codec.js'
+import type { AuthorityMachine } from './protocol/machine.js'
+import type { ArbiterResult, AuthorityEffect, AuthorityInput, VoterState } from './protocol/machine-io.js'
+import type { Message } from './protocol/messages.js'
+import type { QuorumIndex } from './quorum-index.js'
+
+/** Each can change the coordinator or the voters. */
+const VIEW_EVENTS = [
+  'memberJoined',
+  'memberUp',
+  'memberLeft',
+  'memberExited',
+  'memberDowned',
+  'memberRemoved',
+  'unreachable',
+  'reachable',
+  'stalled',
+  'recovered',
+] as const
+
+/** Speed: a step visits all members, so answers are collected for one millisecond per so many members. */
+const MEMBERS_PER_BATCH_MS = 20
+
+export interface DriverParts {
+  readonly runtime: ServiceRuntime
+  readonly topic: string
+  readonly index: QuorumIndex
+  readonly arbiter: ArbiterClient | undefined
+  store(state: VoterState): Promise<void>
+  notify(effect: Extract<AuthorityEffect, { type: 'committed' | 'leaseLost' }>): void
+  /** Called after each step. */
+  stepped(): void
+}
+
+export class AuthorityDriver {
+  readonly #timer: OneTimer
+  readonly #replies = new Map<number, (bytes: Uint8Array | undefined) => void>()
+  #lastTicket = 0
+  #inputs: AuthorityInput[] = []
+  #isQueued = false
+  #isViewStale = true
+  /** The incarnation has ended. Results from the disk and the arbiter wait for the next one. */
+  #isSuspended = false
+  #writing: Promise<void> | undefined
+
+  constructor(
+    readonly machine: AuthorityMachine,
+    private readonly parts: DriverParts,
+  ) {
+    const { cluster, clock } = parts.runtime
+    this.#timer = new OneTimer(clock, () => this.#step())
+    for (const type of VIEW_EVENTS) cluster.on(type, () => this.#viewChanged())
+    this.submit()
+  }
+
+  /** The step runs after the current task, when the membership has published a consistent state. */
+  submit(...inputs: readonly AuthorityInput[]): void {
+    this.#inputs.push(...inputs)
+    if (this.#isQueued) return
+    this.#isQueued = true
+    queueMicrotask(() => {
+      this.#isQueued = false
+      this.#step()
+    })
+  }
+
+  /** Resolves with the encoded answer. */
+  receive(from: Uid, message: Message): Promise<Uint8Array | undefined> | undefined {
+    if (this.#isSuspended) return undefined
+    const ticket = ++this.#lastTicket
+    this.submit({ type: 'message', from, message, ticket })
+    return new Promise((resolve) => void this.#replies.set(ticket, resolve))
+  }
+
+  suspend(): void {
+    this.#isSuspended = true
+    this.#timer.arm(undefined)
+    for (const resolve of this.#replies.values()) resolve(undefined)
+    this.#replies.clear()
+  }
+
+  /** The node continues as a new incarnation. */
+  resume(): void {
+    this.#isSuspended = false
+    this.#isViewStale = true
+    this.#inputs = this.#inputs.filter(({ type }) => type === 'stored' || type === 'arbiter')
+    this.#step()
+  }
+
+  async close(): Promise<void> {
+    this.suspend()
+    this.parts.arbiter?.close()
+    await this.#writing
+  }
+
+  #viewChanged(): void {
+    this.#isViewStale = true
+    this.submit()
+  }
+
+  #step(): void {
+    if (this.#isSuspended) return
+    const { cluster, clock, formation } = this.parts.runtime
+    const inputs = this.#inputs.splice(0)
+    if (this.#isViewStale) inputs.unshift({ type: 'view', view: cluster.state })
+    this.#isViewStale = false
+    const effects = this.machine.handle(inputs, clock.nowMs())
+    this.#timer.arm(this.machine.nextDeadline())
+    for (const effect of effects) this.#apply(effect)
+    formation?.probe(this.machine.probed)
+    this.parts.stepped()
+  }
+
+  #apply(effect: AuthorityEffect): void {
+    const { index, arbiter } = this.parts
+    const timeoutMs = Math.ceil(this.machine.leaseMs / 4)
+    const submitResult = (result: ArbiterResult) => this.submit({ type: 'arbiter', result })
+    switch (effect.type) {
+      case 'send':
+        return this.#send(effect.to, effect.message)
+      case 'reply':
+        this.#replies.get(effect.ticket)?.(effect.status && encode(effect.status))
+        return void this.#replies.delete(effect.ticket)
+      case 'store':
+        // The storage reports its own faults.
+        this.#writing = this.parts.store(effect.state).then(
+          () => this.submit({ type: 'stored', isWritten: true }),
+          () => this.submit({ type: 'stored', isWritten: false }),
+        )
+        return
+      case 'copyIndex':
+        return void index
+          .synchronize(effect.record)
+          .then((isCopied) => this.submit({ type: 'indexCopied', record: effect.record, isCopied }))
+      case 'readArbiter':
+        return void arbiter?.read(timeoutMs).then(submitResult)
+      case 'writeArbiter':
+        return void arbiter?.write(effect.revision, effect.value, timeoutMs).then(submitResult)
+      default:
+        return this.parts.notify(effect)
+    }
+  }
+
+  /** Failures need no handling here: the machine repeats what is not answered. */
+  #send(to: Uid, message: Message): void {
+    const { runtime, topic } = this.parts
+    runtime.cluster.request({ uid: to }, topic, encode(message), { timeoutMs: this.machine.leaseMs }).then(
+      (bytes) => {
+        const status = decodeStatus(bytes)
+        if (status !== undefined) this.#collect({ type: 'status', from: to, status })
+      },
+      (error) => {
+        if (isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER')
+          this.submit({ type: 'unsupported', from: to })
+      },
+    )
+  }
+
+  #collect(input: AuthorityInput): void {
+    if (this.#isSuspended) return
+    const { cluster, clock } = this.parts.runtime
+    const delayMs = Math.floor(cluster.state.members.length / MEMBERS_PER_BATCH_MS)
+    if (delayMs === 0) this.submit(input)
+    else if (this.#inputs.push(input) === 1)
+      this.#timer.arm(Math.min(clock.nowMs() + delayMs, this.machine.nextDeadline()))
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * The one answer to "may this node still do exclusive work?". Units, locks, elections and saves ask only
+ * here. The permit is valid if the membership has not fenced the node, and
+ * - it holds a lease (A5), or
+ * - leases do not apply, and it has not been paused for longer than others wait after removing it.
+ */
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { isSkeinError, SkeinError } from '../../errors.js'
+import { forgetAbort, whenAborted } from '../../options/signals.js'
+import type { Authority } from './authority.js'
+import { askMembership, serveMembership } from './membership-question.js'
+import { PauseCheck } from './pause-check.js'
+
+/** Without leases: a node whose pauses exceed the removal margin by this much may have been replaced. */
+export const PAUSE_ALLOWANCE_MS = 5000
+/** How long a reply or a save waits for the permit. */
+const WAIT_MS = 10_000
+
+export class WorkPermit {
+  readonly #pauses: PauseCheck
+  #isInUse = false
+  #revocations = 0
+  readonly #waiters: (() => void)[] = []
+  /** Each rejects one write that is in flight. */
+  readonly #writes = new Set<() => void>()
+
+  /** `marginMs`: the removal margin. `onRevoked` must stop all exclusive work. */
+  constructor(
+    private readonly runtime: ServiceRuntime,
+    marginMs: number,
+    private readonly onRevoked: () => void,
+    private readonly authority?: Pick<Authority, 'protection' | 'hasLease' | 'waitText'>,
+  ) {
+    const { clock, cluster } = runtime
+    const ports = { clock, ask: () => askMembership(cluster), lost: () => this.revoke(), changed: this.#wake }
+    this.#pauses = new PauseCheck(ports, marginMs + PAUSE_ALLOWANCE_MS)
+    cluster.on('selfFenced', ({ cause }) => {
+      if (cause === 'tooFew') this.revoke()
+    })
+    cluster.on('selfConfirmed', this.#wake)
+    serveMembership(cluster, () => this.#pauses.isWithinLimit && !cluster.state.fenced)
+  }
+
+  get usesLease(): boolean {
+    return this.authority !== undefined && this.authority.protection !== 'margins'
+  }
+
+  get isValid(): boolean {
+    const isCovered = this.usesLease ? this.authority?.hasLease === true : this.#pauses.isWithinLimit
+    return isCovered && !this.runtime.cluster.state.fenced
+  }
+
+  /** Pauses are counted only while some work depends on the permit. */
+  setInUse(isInUse: boolean): void {
+    this.#isInUse = isInUse
+    this.refresh()
+  }
+
+  /** To be called when the lease may have changed. */
+  refresh(): void {
+    if (this.#isInUse && !this.usesLease) this.#pauses.start()
+    else this.#pauses.stop()
+    this.#wake()
+  }
+
+  /** Another node may own this node's work by now. */
+  revoke(): void {
+    this.#revocations += 1
+    this.onRevoked()
+    for (const reject of this.#writes) reject()
+    this.#wake()
+  }
+
+  /** Resolves when the permit is valid. Rejects with the signal's reason once that is aborted. */
+  async ready(signal: AbortSignal): Promise<void> {
+    const wake = () => this.#wake()
+    whenAborted(signal, wake)
+    try {
+      while (!signal.aborted && !this.isValid) await this.#change()
+    } finally {
+      forgetAbort(signal, wake)
+    }
+    signal.throwIfAborted()
+  }
+
+  /** Resolves when the permit is valid. Rejects with `ERR_SKEIN_FENCED` if it is revoked first, or `isOver`. */
+  async require(unit: string, isOver: () => boolean): Promise<void> {
+    const { clock } = this.runtime
+    const [revocations, untilMs] = [this.#revocations, clock.nowMs() + WAIT_MS]
+    while (!isOver() && revocations === this.#revocations && clock.nowMs() < untilMs) {
+      if (this.isValid) return
+      await this.#change()
+    }
+    throw this.#fenced(unit)
+  }
+
+  /** Safety: a write is acknowledged only if the permit is valid after it, so before any successor reads. */
+  async guard<T>(unit: string, write: () => Promise<T>, isOver: () => boolean): Promise<T> {
+    const revocations = this.#revocations
+    const isLost = () => isOver() || revocations !== this.#revocations
+    await this.require(unit, isLost)
+    const result = await this.#unlessRevoked(unit, write()).catch(async (error) => {
+      // A store also fails a node that was removed. That node must not be told to try again.
+      if (isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE') await this.require(unit, isLost)
+      throw error
+    })
+    await this.require(unit, isLost)
+    return result
+  }
+
+  /** A unit cannot stop while it waits for a write, and in a partition a write takes long to fail. */
+  #unlessRevoked<T>(unit: string, write: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const giveUp = () => reject(this.#fenced(unit))
+      this.#writes.add(giveUp)
+      void write.then(resolve, reject).finally(() => this.#writes.delete(giveUp))
+    })
+  }
+
+  #change(): Promise<void> {
+    return new Promise((resolve) => void this.#waiters.push(resolve))
+  }
+
+  readonly #wake = (): void => {
+    for (const resolve of this.#waiters.splice(0)) resolve()
+  }
+
+  #fenced(unit: string): SkeinError {
+    const cause = this.usesLease ? 'has lost its lease' : 'was paused or partitioned for too long'
+    const wait = this.authority?.waitText
+    return new SkeinError(
+      'ERR_SKEIN_FENCED',
+      `this node ${cause}, so it no longer saves or answers for ${unit}. The next owner continues from the last snapshot${wait === undefined ? '' : `; ${wait}`}`,
+    )
+  }
+}

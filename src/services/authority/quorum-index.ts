@@ -1,0 +1,136 @@
+/**
+ * The directory records that must outlive every change of voters (A4): which members hold the latest
+ * snapshot of each unit, and the highest fencing token of locks. The directory gossips them too, but
+ * promises no time of arrival. This file reads them from a quorum and writes them to a quorum.
+ */
+import { createHash } from 'node:crypto'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Uid } from '../../core/model/address.js'
+import type { HandedDirectory } from '../directory/directory.js'
+import {
+  decodeIndexReply,
+  decodeIndexRequest,
+  encode,
+  type IndexEntry,
+  type IndexReply,
+  type IndexRequest,
+} from './codec.js'
+import { isQuorum, type QuorumRule } from './protocol/quorum.js'
+import { type AuthorityRecord, isStampOf, stampOf } from './protocol/record.js'
+
+export const HOLDERS_PREFIX = 'kept/'
+export const LOCK_CEILING_KEY = 'locks/ceiling'
+
+const TOPIC = 'skein:authority:index'
+const PAGE_ENTRIES = 128
+
+/** This node as a voter. */
+export interface IndexVoter {
+  readonly record: AuthorityRecord | undefined
+  readonly voterId: string
+}
+
+export class QuorumIndex {
+  constructor(
+    private readonly runtime: ServiceRuntime,
+    private readonly directory: HandedDirectory,
+    private readonly rule: QuorumRule,
+    private readonly voter: () => IndexVoter | undefined,
+  ) {
+    runtime.cluster.handle(TOPIC, async (bytes, { from }) => {
+      const request = decodeIndexRequest(bytes)
+      const reply = request && (await this.#answer(from.uid, request))
+      return reply && encode(reply)
+    })
+  }
+
+  /**
+   * Merges the index of a quorum of `record` into this node's, and stores the result on a quorum. Resolves
+   * with false if too few voters answer, or if they have moved on to another record.
+   */
+  async synchronize(record: AuthorityRecord): Promise<boolean> {
+    const stamp = stampOf(record)
+    const digest = this.#digest()
+    const equal = new Map<Uid, string>()
+    const read = async (uid: Uid): Promise<string | undefined> => {
+      let reply = await this.#ask(uid, record, { stamp, digest })
+      if (reply !== undefined && reply.entries === undefined) equal.set(uid, reply.voterId)
+      while (reply?.entries !== undefined) {
+        if (!this.#merge(uid, reply.entries)) return undefined
+        if (reply.entries.length < PAGE_ENTRIES) break
+        reply = await this.#ask(uid, record, { stamp, after: reply.entries.at(-1)?.[0] })
+      }
+      return reply?.voterId
+    }
+    if (!(await this.#untilQuorum(record, read))) return false
+    const isUnchanged = this.#digest() === digest
+    if (isUnchanged && isQuorum(this.rule, record, new Set(equal.values()))) return true
+    const all = this.#entriesOf(this.#keys())
+    return this.#untilQuorum(record, async (uid) => {
+      if (isUnchanged && equal.has(uid)) return equal.get(uid)
+      for (let at = 0; ; at += PAGE_ENTRIES) {
+        const reply = await this.#ask(uid, record, { stamp, entries: all.slice(at, at + PAGE_ENTRIES) })
+        if (reply === undefined || at + PAGE_ENTRIES >= all.length) return reply?.voterId
+      }
+    })
+  }
+
+  /** `task` resolves with the member's voter id if it has succeeded there. Slow members are not waited for. */
+  #untilQuorum(record: AuthorityRecord, task: (uid: Uid) => Promise<string | undefined>): Promise<boolean> {
+    const members = this.runtime.cluster.state.members.filter((one) => one.reachability !== 'unreachable')
+    const done = new Set<string>()
+    // Counting a quorum visits all voters, so a large cluster counts only after every few answers.
+    const stride = Math.ceil(members.length / 16)
+    return new Promise((resolve, reject) => {
+      const tasks = members.map(async ({ uid }) => {
+        const id = await task(uid)
+        if (id !== undefined) done.add(id)
+        if (done.size % stride === 0 && isQuorum(this.rule, record, done)) resolve(true)
+      })
+      Promise.all(tasks).then(() => resolve(isQuorum(this.rule, record, done)), reject)
+    })
+  }
+
+  #ask(uid: Uid, { leaseMs }: AuthorityRecord, request: IndexRequest): Promise<IndexReply | undefined> {
+    const { cluster } = this.runtime
+    if (uid === cluster.self.uid) return this.#answer(uid, request)
+    const options = { timeoutMs: Math.ceil(leaseMs / 2) }
+    return cluster.request({ uid }, TOPIC, encode(request), options).then(decodeIndexReply, () => undefined)
+  }
+
+  async #answer(
+    from: Uid,
+    { stamp, digest, after = '', entries }: IndexRequest,
+  ): Promise<IndexReply | undefined> {
+    const { record, voterId = '' } = this.voter() ?? {}
+    // Safety: a voter with this record refuses writes under older ones, so none can slip past this read.
+    if (record === undefined || !isStampOf(stamp, record)) return undefined
+    if (entries === undefined && digest !== this.#digest()) {
+      const keys = this.#keys().filter((key) => key > after)
+      return { voterId, entries: this.#entriesOf(keys.slice(0, PAGE_ENTRIES)) }
+    }
+    if (!this.#merge(from, entries ?? [])) return undefined
+    await this.directory.stored()
+    return { voterId }
+  }
+
+  #merge(from: Uid, entries: readonly IndexEntry[]): boolean {
+    if (from === this.runtime.cluster.self.uid) return true
+    return entries.every(([key, record]) => this.directory.takeIn(from, key, record))
+  }
+
+  #keys(): readonly string[] {
+    const records = [HOLDERS_PREFIX, LOCK_CEILING_KEY].flatMap((prefix) => this.directory.list(prefix))
+    return records.map(({ key }) => key).sort()
+  }
+
+  #entriesOf(keys: readonly string[]): readonly IndexEntry[] {
+    return keys.map((key) => [key, this.directory.handOut(key)])
+  }
+
+  #digest(): string {
+    return createHash('sha256')
+      .update(JSON.stringify(this.#entriesOf(this.#keys())))
+      .digest('base64')
+  }
+}

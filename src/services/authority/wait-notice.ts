@@ -1,0 +1,34 @@
+/** Publishes that exclusive work waits, and that it continues. */
+import type { AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { authorityWaitText } from '../../cluster/text/authority.js'
+
+/** Nodes rarely start at the same moment. A shorter wait is not worth an event. */
+const NOTICE_AFTER_MS = 5000
+
+export class WaitNotice {
+  #sinceMs: number | undefined
+  #published: string | undefined
+
+  constructor(private readonly runtime: ServiceRuntime) {}
+
+  get waitedMs(): number {
+    return this.#sinceMs === undefined ? 0 : this.runtime.clock.nowMs() - this.#sinceMs
+  }
+
+  /** To be called regularly during a wait. Publishes again when the reason or the missing nodes change. */
+  waits(wait: AuthorityWait): void {
+    this.#sinceMs ??= this.runtime.clock.nowMs()
+    const why = authorityWaitText(wait)
+    if (this.waitedMs < NOTICE_AFTER_MS || why === this.#published) return
+    this.#published = why
+    const { reason, missing, missingCount } = wait
+    this.runtime.publish({ type: 'authorityWaits', reason, missing, missingCount, why })
+  }
+
+  ended(): void {
+    const [{ waitedMs }, wasPublished] = [this, this.#published !== undefined]
+    this.#sinceMs = this.#published = undefined
+    if (wasPublished) this.runtime.publish({ type: 'authorityRestored', waitedMs })
+  }
+}

@@ -1,0 +1,53 @@
+/** Tells the allocation machine what it needs to know of the authority service, whenever that changes. */
+import type { DowningStrategy } from '../../core/downing/strategy.js'
+import type { Authority } from '../authority/authority.js'
+import { type AuthorityRecord, allVoters } from '../authority/protocol/record.js'
+import type { LeaseView } from './allocation/machine-io.js'
+
+export class LeaseViews {
+  #last: readonly unknown[] = []
+
+  /** `takeoverDelayMs`: the removal margin, if the user has set one. */
+  constructor(
+    private readonly authority: Authority,
+    private readonly takeoverDelayMs: number,
+  ) {}
+
+  /** True once after each change. Renewals of the lease are no change. */
+  hasChanged(): boolean {
+    const { protection, coordinator, committed, leaseTerm } = this.authority
+    const [last, now] = [this.#last, [protection, coordinator, committed, leaseTerm]]
+    this.#last = now
+    return now.some((value, index) => value !== last[index])
+  }
+
+  /** Undefined: leases do not apply. */
+  get current(): LeaseView | undefined {
+    const { protection, coordinator, committed, leaseTerm } = this.authority
+    if (protection === 'margins') return undefined
+    return {
+      coordinator,
+      leaseTerm,
+      elected: committed && { term: committed.term, holders: holdersOf(committed) },
+      takeoverDelayMs: protection === 'leases' ? this.takeoverDelayMs : Number.POSITIVE_INFINITY,
+    }
+  }
+}
+
+const holdersByRecord = new WeakMap<AuthorityRecord, ReadonlySet<string>>()
+
+/** The incarnations that may hold a lease under this record. */
+export function holdersOf(record: AuthorityRecord): ReadonlySet<string> {
+  const holders = holdersByRecord.get(record) ?? new Set(allVoters(record).map(({ uid }) => uid))
+  holdersByRecord.set(record, holders)
+  return holders
+}
+
+/** The removal margins of a strategy: the whole one, and the part that applies in addition to leases. */
+export function marginsOf({ stableAfterMs, downRemovalMarginMs, isMarginDefault }: DowningStrategy) {
+  const isDefault = isMarginDefault === true && downRemovalMarginMs === stableAfterMs
+  return {
+    removalMarginMs: downRemovalMarginMs ?? stableAfterMs,
+    takeoverDelayMs: isDefault ? 0 : (downRemovalMarginMs ?? 0),
+  }
+}
