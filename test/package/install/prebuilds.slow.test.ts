@@ -19,7 +19,7 @@ beforeEach(() => {
 afterEach(() => rmSync(tree, { recursive: true, force: true }))
 
 function crossBuild(names: readonly string[]): void {
-  const script = "console.log((await import('./scripts/cross/targets.mjs')).sourcesDigest())"
+  const script = "console.log((await import('./scripts/native/cross/targets.mjs')).sourcesDigest())"
   const digest = run(process.execPath, ['--input-type=module', '--eval', script], tree).trim()
   for (const name of names) {
     mkdirSync(join(tree, 'build/cross', name), { recursive: true })
