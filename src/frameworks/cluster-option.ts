@@ -19,5 +19,5 @@ export function isClusterSource(value: unknown): value is ClusterSource {
 export const clusterSource: Check<ClusterSource> = (value, path) => {
   if (isClusterSource(value)) return value
   // Show only the type: join options passed here by mistake could contain the secret.
-  throw new InvalidOptionError(path, typeof value, 'what joinCluster returns, or resolves with')
+  throw new InvalidOptionError(path, typeof value, 'a cluster, or the promise from joinCluster()')
 }

@@ -32,7 +32,7 @@ export function bytesOfText(value: unknown, where: string): Uint8Array {
 
 /** Converts a payload to bytes. Throws `ERR_SKEIN_INVALID_OPTION` if it is neither bytes nor a string. */
 export function bytesFor(topic: string, payload: unknown): Uint8Array {
-  return isBytes(payload) ? payload : bytesOfText(payload, `what was to be sent to ${JSON.stringify(topic)}`)
+  return isBytes(payload) ? payload : bytesOfText(payload, `the payload for ${JSON.stringify(topic)}`)
 }
 
 /** Preserves a leading byte order mark, so that a string arrives exactly as it was sent. */

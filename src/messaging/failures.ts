@@ -18,7 +18,7 @@ export class GivenUp extends NotTaken {
     readonly topic: string,
     readonly bytes: number,
   ) {
-    super('nobody waits for the answer any more')
+    super('the caller no longer waits for the response')
   }
 }
 
@@ -33,7 +33,7 @@ export function endError(peer: Sender, reason: AssociationEnd, what: string): Sk
     case 'quarantined':
       return new SkeinError(
         'ERR_SKEIN_QUARANTINED',
-        `${what}: the incarnation ${peer.uid} of ${who} is quarantined; nothing is exchanged with it any more. Ask its next one`,
+        `${what}: the incarnation ${peer.uid} of ${who} is quarantined permanently. Send to the node again after it has restarted or rejoined`,
       )
     case 'closed':
       return new SkeinError('ERR_SKEIN_CLOSED', `${what}: this node is closed`)
@@ -49,14 +49,14 @@ export function unsentAtEnd(peer: Sender, reason: keyof typeof REASONS, what: st
 
 const REASONS: Record<Exclude<AssociationEnd, 'quarantined' | 'closed'>, string> = {
   unreachable: 'no connection to',
-  left: 'left the cluster:',
-  peerReset: 'another incarnation, or one that remembers nothing, took the place of',
+  left: 'the recipient left the cluster:',
+  peerReset: 'a restart or connection reset discarded the state of',
 }
 
 export function unreachableError(peer: Sender, what: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_UNREACHABLE',
-    `${what} (uid ${peer.uid || 'unknown'}). It may have been handled, unless it never left; try again later or elsewhere`,
+    `${what} (uid ${peer.uid || 'unknown'}). It may have been handled; try again later or elsewhere`,
     {
       retryable: true,
     },
@@ -79,7 +79,7 @@ export class CutOffError extends UnsentError {
   constructor(peer: Sender, what: string) {
     super(
       peer,
-      `${what}: the link between this node and ${peerText(peer)} is cut. Other members reach it, and none can pass messages on`,
+      `${what}: the link between this node and ${peerText(peer)} is down. Other members reach it, but none can relay. Check the network between the two nodes`,
     )
   }
 }
@@ -97,7 +97,7 @@ export class NoDescriptorsError extends UnsentError {
 export function forLackOfDescriptors(error: SkeinError, peer: Sender, what: string): SkeinError {
   if (error instanceof UnsentError) return new NoDescriptorsError(peer, what)
   if (error.code !== 'ERR_SKEIN_UNREACHABLE' && error.code !== 'ERR_SKEIN_TIMEOUT') return error
-  const message = `${what}: ${NO_DESCRIPTORS} ${peerText(peer)}. It may have been handled, unless it never left`
+  const message = `${what}: ${NO_DESCRIPTORS} ${peerText(peer)}. It may have been handled`
   return new SkeinError(error.code, message, { retryable: true })
 }
 
@@ -116,7 +116,7 @@ export function remoteFailure(peer: Sender, topic: string, code: number, text: s
       { retryable: true },
     )
   if (code === FailureCode.invalid) {
-    const what = `${who} has refused the input of ${JSON.stringify(topic)}`
+    const what = `${who} rejected the input of ${JSON.stringify(topic)}`
     return new InvalidMessageError(what, decodeIssues(text), 'It was not handled; correct the value')
   }
   return new SkeinError('ERR_SKEIN_REMOTE_ERROR', `${JSON.stringify(topic)} failed on ${who}: ${text}`)
@@ -148,7 +148,7 @@ export function textOf(error: unknown): string {
   try {
     return String(error instanceof Error ? error.message : error)
   } catch {
-    return 'a thrown value without a text'
+    return 'a thrown value that cannot be converted to a string'
   }
 }
 
@@ -183,14 +183,14 @@ export function readFailure(
 export function abortedError(topic: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_ABORTED',
-    `request ${JSON.stringify(topic)} was given up by its signal; it may have been handled`,
+    `request ${JSON.stringify(topic)} was aborted by its signal; it may have been handled`,
   )
 }
 
 export function timeoutError(peer: Sender, topic: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_TIMEOUT',
-    `${peerText(peer)} has not answered ${JSON.stringify(topic)} in time; it may have been handled`,
+    `${peerText(peer)} did not respond to ${JSON.stringify(topic)} in time; it may have been handled`,
     { retryable: true },
   )
 }
@@ -198,7 +198,7 @@ export function timeoutError(peer: Sender, topic: string): SkeinError {
 export function tooManyRequests(peer: Sender): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_OUTBOX_FULL',
-    `${MESSAGING_LIMITS.requestsInFlightMax} requests to ${peerText(peer)} wait for an answer; this one was not sent`,
+    `${MESSAGING_LIMITS.requestsInFlightMax} requests to ${peerText(peer)} are pending, which is the limit; this one was not sent. Reduce the concurrency`,
     { retryable: true },
   )
 }

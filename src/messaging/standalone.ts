@@ -317,7 +317,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
 
   setTls(tls: CertificateOptions): void {
     if (this.#transport.setTls === undefined)
-      throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport speaks no TLS')
+      throw new InvalidOptionError('tls', '(not shown)', 'no certificates, because this transport was created without TLS')
     this.#transport.setTls(plainTls(tls))
   }
 
@@ -365,7 +365,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     if (this.#lacksDescriptors || !('reason' in event) || event.reason !== 'noDescriptors') return
     this.#lacksDescriptors = true
     const text =
-      'this process has no file descriptors left: it can neither make nor take connections; those that it has go on. Raise the limit (ulimit -n), or find what keeps so many open'
+      'this process has no file descriptors left: it cannot open or accept connections, but existing ones still work. Raise the limit (ulimit -n), or look for a descriptor leak'
     this.#log.error({ nodeId: this.nodeId }, text)
   }
 

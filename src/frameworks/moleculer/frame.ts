@@ -33,7 +33,7 @@ export function decodeBrokerFrame(bytes: Uint8Array): BrokerFrame {
   const command = COMMANDS[frame[0]!]
   const dataAt = HEAD_BYTES + frame[2]!
   if (command === undefined || !(dataAt <= frame.length))
-    throw new RangeError('a message is no packet of moleculer; it was passed over')
+    throw new RangeError('ignored a message that is not a moleculer packet')
   const nodeID = frame.toString('utf8', HEAD_BYTES, dataAt)
   return { command, cpu: frame[1]!, nodeID, data: frame.subarray(dataAt) }
 }

@@ -102,7 +102,7 @@ export class OpenCall {
   #gap(): SkeinError {
     return new SkeinError(
       'ERR_SKEIN_STREAM_RESET',
-      `a stream is whole up to its first ${this.#received} values; the next was lost on the way, so it was ended. Call again`,
+      `the stream was ended after ${this.#received} values because the next one was lost in transit. Call again`,
     )
   }
 }

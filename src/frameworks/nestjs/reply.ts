@@ -177,6 +177,6 @@ export class CallReply {
 function tooFast(): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_OUTBOX_FULL',
-    `a handler is more than ${LIMITS.unsentValuesBytesMax} bytes ahead of its client; its stream was ended. Give values more slowly, or in several calls`,
+    `a handler is more than ${LIMITS.unsentValuesBytesMax} bytes ahead of its client; its stream was ended. Emit values more slowly, or in several calls`,
   )
 }

@@ -27,7 +27,7 @@ export class SendQueue {
     const count = this.#waiting.length - this.#next
     if (count === 0 && this.#hasRoom() && this.#hasInstance()) return send()
     if (count >= LIMITS.waitingMax) {
-      const why = `${count} calls or events wait in this client; this one was not sent. Await some before more are made`
+      const why = `${count} calls or events wait in this client; this one was not sent. Reduce the concurrency`
       throw new SkeinError('ERR_SKEIN_OUTBOX_FULL', why, { retryable: true })
     }
     this.#waiting.push({ send, sinceMs: performance.now() })

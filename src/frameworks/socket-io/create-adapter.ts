@@ -32,7 +32,7 @@ export function createAdapter(
   options: SocketIoAdapterOptions = {},
 ): (namespace: { readonly name: string }) => Adapter {
   if (!isCluster(cluster))
-    throw new InvalidOptionError('cluster', typeof cluster, 'what joinCluster resolves with: await it')
+    throw new InvalidOptionError('cluster', typeof cluster, 'a cluster; await joinCluster() first')
   const reader = new Reader(options, '', KNOWN, new Map())
   const group = new ServerGroup(cluster, reader.optional('key', text(LIMITS.nameBytesMax), 'default'))
   const timeoutCheck = integer(1, LIMITS.timeoutMsMax)

@@ -27,7 +27,7 @@ export function decodePacket(bytes: Uint8Array): unknown {
   let at = HEAD_BYTES + view.readUInt32LE(1)
   const [value, places] = JSON.parse(view.toString('utf8', HEAD_BYTES, at)) as [unknown, [Path, number][]]
   for (const [path, length] of places) {
-    if (!(length >= 0 && at + length <= view.length)) throw new RangeError('a binary part is cut short')
+    if (!(length >= 0 && at + length <= view.length)) throw new RangeError('a binary part is truncated')
     putAt(value, path, Buffer.from(view.subarray(at, at + length)))
     at += length
   }
@@ -69,7 +69,7 @@ function bytesOf(value: object): Uint8Array | undefined {
 function putAt(value: unknown, path: Path, part: Buffer): void {
   let holder = value as Record<string | number, unknown>
   for (const [depth, key] of path.entries()) {
-    if (!Object.hasOwn(holder, key)) throw new RangeError('a binary part has no place')
+    if (!Object.hasOwn(holder, key)) throw new RangeError('a binary part has an invalid path')
     if (depth === path.length - 1) holder[key] = part
     else holder = holder[key] as typeof holder
   }

@@ -120,7 +120,7 @@ export class ServerGroup {
     }
     if (performance.now() - this.#warnedAtMs < LIMITS.warningMs) return
     this.#warnedAtMs = performance.now()
-    const detail = `Socket.IO namespace ${namespace}. To hear of each error: io.of('/').adapter.on('error', …)`
+    const detail = `Socket.IO namespace ${namespace}. To receive every error: io.of('/').adapter.on('error', …)`
     process.emitWarning(String(error), { type: 'SkeinWarning', detail })
   }
 

@@ -131,5 +131,5 @@ export class Collector<T> implements Answers<T> {
 }
 
 function lostText(topic: string, member: Member): string {
-  return `request ${JSON.stringify(topic)}: the cluster does not reach ${peerText(member)}`
+  return `request ${JSON.stringify(topic)}: ${peerText(member)} is unreachable`
 }

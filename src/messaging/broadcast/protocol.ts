@@ -86,7 +86,7 @@ export function unpack(whole: Uint8Array): { readonly head: Head; readonly bytes
   const end = 4 + buffer.readUInt32LE()
   const head =
     end <= whole.length ? (HEAD_KEYS.read(JSON.parse(buffer.toString('utf8', 4, end))) as Head | null) : null
-  if (head === null || !isValid(head)) throw new Error('a question to many members is malformed')
+  if (head === null || !isValid(head)) throw new Error('a delegated requestAll message is malformed')
   return { head, bytes: whole.subarray(end) }
 }
 
@@ -138,7 +138,7 @@ export function* unpackReplies(whole: Uint8Array): Generator<IndexedReply> {
   const view = new DataView(whole.buffer, whole.byteOffset, whole.length)
   for (let at = 0; at < whole.length; ) {
     const end = at + 6 + view.getUint32(at + 2, true)
-    if (end > whole.length) throw new Error('the replies of a delegate are cut short')
+    if (end > whole.length) throw new Error('the replies of a delegate are truncated')
     yield [view.getUint16(at, true), whole.subarray(at + 6, end)]
     at = end
   }

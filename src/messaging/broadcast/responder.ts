@@ -51,7 +51,7 @@ export class Responder {
     const known = asker.questions.get(question.number)
     if (known?.reply !== undefined) return known.reply
     if (known !== undefined || question.number < asker.floor)
-      return failed(FailureCode.remoteError, 'it may have been handled, but the answer was lost on its way')
+      return failed(FailureCode.remoteError, 'it may have been handled, but the response was lost in transit')
     const { plane } = this.ports.endpoint
     const untilMs = plane.nowMs() + question.timeoutMs
     const headers = decodeHeaders(Buffer.from(question.headers))
@@ -126,7 +126,7 @@ export class Responder {
       ? undefined
       : topics.handlerOf(topics.named(topic), bytes.length)
     if (handler === undefined) return failed(FailureCode.noHandler, '')
-    if (endpoint.isParting) return failed(FailureCode.noHandler, 'it leaves the cluster')
+    if (endpoint.isParting) return failed(FailureCode.noHandler, 'it is leaving the cluster')
     if (this.handling >= MESSAGING_LIMITS.inboundRequestsMax)
       return failed(FailureCode.busy, 'too many requests are being handled')
     const answered = (answer: Payload | undefined | void) =>

@@ -52,7 +52,7 @@ export function encodeValue<T>(
     throw new CodecError('ERR_SKEIN_INVALID_OPTION', codec.name, topic, why, error)
   }
   if (bytes instanceof Uint8Array) return bytes
-  const why = `encode() gave ${typeof bytes} instead of a Uint8Array. Nothing was sent; correct the codec`
+  const why = `encode() returned ${typeof bytes} instead of a Uint8Array. Nothing was sent; correct the codec`
   throw new CodecError('ERR_SKEIN_INVALID_OPTION', codec.name, topic, why)
 }
 
@@ -61,7 +61,7 @@ export function decodeValue<T>(codec: Codec<T>, topic: string, bytes: BorrowedBy
   try {
     return codec.decode(bytes)
   } catch (error) {
-    const why = `${bytes.length} bytes of the peer cannot be decoded (${reasonOf(error)}). Both ends need the same codec and schema`
+    const why = `${bytes.length} bytes from the peer cannot be decoded (${reasonOf(error)}). Both ends need the same codec and schema`
     throw new CodecError('ERR_SKEIN_REMOTE_ERROR', codec.name, topic, why, error)
   }
 }

@@ -64,7 +64,7 @@ export function flatbuffersCodec<T>(options: FlatbuffersCodecOptions<T>): Codec<
       if (identifier !== undefined && !buffer.__has_identifier(identifier)) {
         throw new TypeError(`not a buffer with the identifier ${identifier}`)
       }
-      if (options.verify?.(own) === false) throw new TypeError('the verifier refuses them')
+      if (options.verify?.(own) === false) throw new TypeError('the verifier rejected the buffer')
       return options.decode(buffer)
     },
   }

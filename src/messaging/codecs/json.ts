@@ -28,7 +28,7 @@ export function jsonCodec<T = any>(options: JsonCodecOptions<T> = {}): Codec<T> 
     encode(value) {
       if (value === undefined) return NO_BYTES
       const text: string | undefined = JSON.stringify(value)
-      if (text === undefined) throw new TypeError(`JSON has no ${typeof value}`)
+      if (text === undefined) throw new TypeError(`JSON cannot represent a ${typeof value}`)
       return ENCODER.encode(text)
     },
     decode(bytes) {

@@ -68,7 +68,7 @@ export type AnyMessageType = MessageType<unknown, unknown, never, never>
 export function typeOf(type: AnyMessageType): MessageType {
   if (typeof type?.input?.encode === 'function') return type as MessageType
   if (typeof type !== 'object' || type === null) checkTopic(type as unknown as string)
-  throw new InvalidOptionError('topic', type, 'a string, or what message() returns')
+  throw new InvalidOptionError('topic', type, 'a string or a type created by message()')
 }
 
 /** Encodes a value, sends it with `ask` and decodes the response. */

@@ -62,7 +62,7 @@ export function codingOf<Value, Given>(
     throw new InvalidOptionError(
       path,
       shape,
-      'a codec, as jsonCodec() makes one, or a Standard Schema of version 1',
+      'a codec such as jsonCodec(), or a Standard Schema (version 1)',
     )
   return {
     encode: (value) => encodeValue(codec, topic, value),

@@ -57,7 +57,7 @@ export async function* decodeStream<T>(
     'ERR_SKEIN_REMOTE_ERROR',
     codec.name,
     topic,
-    'the stream ended within a value; those before it are whole',
+    'the stream ended within a value; the earlier values are complete',
   )
 }
 
@@ -67,7 +67,7 @@ function tooLong<T>(
   topic: string,
   bytes: number,
 ): CodecError {
-  const why = `a value of ${bytes} bytes, more than the ${VALUE_BYTES_MAX} one may have; it ends the stream`
+  const why = `a value of ${bytes} bytes exceeds the limit of ${VALUE_BYTES_MAX}; the stream was ended. Split the value`
   return new CodecError(code, codec.name, topic, why)
 }
 

@@ -42,7 +42,7 @@ export async function interceptRequest(
   if (isBytes(answer)) return answer
   return bytesOfText(
     answer,
-    `what an interceptor has answered to ${JSON.stringify(topic)} in place of next()`,
+    `the response that an interceptor returned for ${JSON.stringify(topic)}`,
   )
 }
 

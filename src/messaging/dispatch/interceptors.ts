@@ -208,6 +208,6 @@ async function* chunksOf(handled: unknown): AsyncGenerator<unknown> {
 function notOpened(topic: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_INVALID_OPTION',
-    `stream ${JSON.stringify(topic)} was not opened: an interceptor has not called next() before it returned, or before its first await`,
+    `stream ${JSON.stringify(topic)} was not opened: an interceptor must call next() before it returns or first awaits`,
   )
 }

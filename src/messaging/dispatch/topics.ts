@@ -155,7 +155,7 @@ export class TopicTable {
       const what = field === 'handler' ? 'a handler' : 'a stream handler'
       throw new SkeinError(
         'ERR_SKEIN_INVALID_OPTION',
-        `topic ${JSON.stringify(name)} has ${what} already; it stays. Take it away first, with what handle() returned`,
+        `topic ${JSON.stringify(name)} already has ${what}. Remove it first, by calling the function that its registration returned`,
       )
     }
     this.handled.set(name, topic)

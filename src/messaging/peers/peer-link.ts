@@ -257,7 +257,7 @@ export class PeerLink implements Link {
     if (number !== undefined) return number
     throw new SkeinError(
       'ERR_SKEIN_INVALID_OPTION',
-      `${peerText(this.sender)} was sent the most topics there may be; ${JSON.stringify(topic)} was not sent. Topics are names of few things: put ids into the message`,
+      `the limit of distinct topics for ${peerText(this.sender)} is reached; ${JSON.stringify(topic)} was not sent. Put ids in the message, not in the topic name`,
     )
   }
 
@@ -372,7 +372,7 @@ export class PeerLink implements Link {
       this.post(RESPONSE, topic, correlation, bytes, undefined)
     } catch (error) {
       // The response is invalid or does not fit. The handler has run, so `busy` would invite an unsafe retry.
-      this.fail(correlation, FailureCode.remoteError, `handled, but not answered: ${textOf(error)}`)
+      this.fail(correlation, FailureCode.remoteError, `handled, but the response could not be sent: ${textOf(error)}`)
     }
   }
 
@@ -466,7 +466,7 @@ export class PeerLink implements Link {
   }
 
   onUnreachable(): void {
-    const why = (what: string) => `${what}: dials to ${peerText(this.sender)} fail`
+    const why = (what: string) => `${what}: cannot connect to ${peerText(this.sender)}`
     this.withdrawUnsent((what) => new UnsentError(this.sender, why(what)))
     this.requests.rejectAll((what) => unreachableError(this.sender, why(what)))
   }

@@ -198,7 +198,7 @@ export class Transfers {
     const { kind, topic: named, correlation, patience, taken, total } = transfer
     if (taken === total)
       return { kind, topic: named, correlation, patience, bytes: transfer.bytes, headers: transfer.headers }
-    this.refuse(transfer, { code: FailureCode.tooLarge, text: `${taken} bytes came of ${total}` })
+    this.refuse(transfer, { code: FailureCode.tooLarge, text: `received ${taken} bytes instead of ${total}` })
     return undefined
   }
 
@@ -333,14 +333,14 @@ export class Transfers {
   private whyRefuse(total: number): Refusal | undefined {
     const { messageBytesMax } = this.link.endpoint.options
     if (total > messageBytesMax) {
-      const text = `${total} bytes are more than messageBytesMax (${messageBytesMax})`
+      const text = `${total} bytes exceed messageBytesMax (${messageBytesMax})`
       return { code: FailureCode.tooLarge, text }
     }
     const { transfersMax, assemblyBytesMax } = MESSAGING_LIMITS
     if (this.incoming.size >= transfersMax)
-      return { code: FailureCode.busy, text: 'too many large messages are half received' }
+      return { code: FailureCode.busy, text: 'too many large messages are being reassembled' }
     if (this.assemblyBytes > 0 && this.assemblyBytes + total > assemblyBytesMax)
-      return { code: FailureCode.busy, text: 'too many bytes of large messages are half received' }
+      return { code: FailureCode.busy, text: 'too many bytes of large messages are being reassembled' }
     return undefined
   }
 

@@ -327,7 +327,7 @@ export class Detours implements WayKeeper<PeerLink> {
     this.loggedLost.add(link.association.uid)
     this.ports.logger.warn(
       { peer: link.sender },
-      `${peerText(link.sender)} answers other members, but not this node, and none can pass messages on (an earlier release, or messaging.relay is off). Requests to it are refused, and routers pass it over. ${ADVICE}`,
+      `${peerText(link.sender)} responds to other members but not to this node, and no member can relay (an earlier release, or messaging.relay is off). Requests to it are refused, and routers skip it. ${ADVICE}`,
     )
   }
 
@@ -343,7 +343,7 @@ export class Detours implements WayKeeper<PeerLink> {
     const peer = route.link.sender
     this.ports.logger.warn(
       { peer, via },
-      `${peerText(peer)} and this node do not reach each other, though ${via} reaches both. Messages go through another member until they do, and routers prefer others. ${ADVICE}`,
+      `${peerText(peer)} and this node do not reach each other, though ${via} reaches both. Messages are relayed until the link recovers, and routers prefer others. ${ADVICE}`,
     )
   }
 }

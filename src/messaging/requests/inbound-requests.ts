@@ -46,7 +46,7 @@ export class InboundRequests {
     if (handler === undefined) return link.fail(correlation, FailureCode.noHandler, '')
     const topic = named!.name
     if (endpoint.refusesWhileLeaving(link) && !topic.startsWith(RESERVED_TOPICS))
-      return link.fail(correlation, FailureCode.noHandler, 'it leaves the cluster')
+      return link.fail(correlation, FailureCode.noHandler, 'it is leaving the cluster')
     const deadlineMs =
       patience === 0 ? Number.POSITIVE_INFINITY : endpoint.plane.nowMs() + decodePatience(patience)
     if (endpoint.isPast(deadlineMs)) return endpoint.requestExpired(link.sender, topic, to - from)

@@ -180,7 +180,7 @@ export class OutboundRequests {
     const leftMs = Math.max(0, Math.round(association.gatedUntilMs - this.link.endpoint.plane.nowMs()))
     throw new UnsentError(
       this.link.sender,
-      `dials to ${peerText(this.link.sender)} fail; the next follows in ${leftMs} ms`,
+      `cannot connect to ${peerText(this.link.sender)}; the next attempt is in ${leftMs} ms`,
     )
   }
 
@@ -215,7 +215,7 @@ export class OutboundRequests {
       pending,
       new SkeinError(
         'ERR_SKEIN_REMOTE_ERROR',
-        `${peerText(this.link.sender)} has handled ${JSON.stringify(pending.topic)}, but its answer was not taken: ${why}`,
+        `${peerText(this.link.sender)} has handled ${JSON.stringify(pending.topic)}, but this node refused the response: ${why}`,
         { retryable: code === FailureCode.busy },
       ),
     )

@@ -134,7 +134,7 @@ export class Routees {
     if (member.status !== 'up') return `is ${member.status}`
     if (member.reachability !== 'reachable') return `is ${member.reachability}`
     if (member.uid === state.self.uid && !this.#includeSelf)
-      return 'is this node, which is left out (includeSelf)'
+      return 'is this node (pass includeSelf: true to the router to allow it)'
     return routee?.lost === true ? 'is quarantined' : undefined
   }
 }

@@ -80,7 +80,7 @@ export const checkRouterRequest = callCheck(
 const role = text(CORE_LIMITS.roleBytesMax)
 
 const noCenter: Check<string> = (value, path) => {
-  throw new InvalidOptionError(path, value, 'nothing: only `cluster.router` knows of other data centres')
+  throw new InvalidOptionError(path, value, 'no value: only `cluster.router` can route to another data centre')
 }
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. */

@@ -216,7 +216,7 @@ class RoleRouter implements Router {
 
   #choose(key: string | undefined, topic: string): Routee {
     if (this.#strategy.keyed && typeof key !== 'string') {
-      throw new InvalidOptionError('key', key, `a text: the strategy ${this.#options.strategy} chooses by it`)
+      throw new InvalidOptionError('key', key, `a string, which the ${this.#options.strategy} strategy requires`)
     }
     const pool = this.#pool()
     if (pool.length > 0) return this.#strategy.choose(pool, key ?? '')
@@ -226,7 +226,7 @@ class RoleRouter implements Router {
     const why = this.#routees.why(this.#ports.state())
     const error = new SkeinError(
       'ERR_SKEIN_UNREACHABLE',
-      `${JSON.stringify(topic)}: nobody with the role ${JSON.stringify(this.role)}${where} can be sent to: ${why}. Nothing was sent; try again when one is up and reachable`,
+      `${JSON.stringify(topic)}: no member with the role ${JSON.stringify(this.role)}${where} is available: ${why}. Nothing was sent; try again when one is up and reachable`,
       { retryable: true },
     )
     throw about(error, undefined, topic, false)

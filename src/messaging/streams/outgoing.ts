@@ -116,7 +116,7 @@ export class OutgoingHalf {
       if (!isBytes(value)) {
         this.isReading = false
         return this.owner.onSourceFailed(
-          notBytes(value, 'a chunk of a stream, which is reset for it,', PAYLOAD),
+          notBytes(value, 'the stream was reset because a chunk', PAYLOAD),
         )
       }
       if (value.length === 0) continue

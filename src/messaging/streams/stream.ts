@@ -58,7 +58,7 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   // ---- frames
 
   onData(bytes: Uint8Array, from: number, to: number): void {
-    if (!this.incoming.take(bytes, from, to)) this.breach('more than it had credit for, or after its end')
+    if (!this.incoming.take(bytes, from, to)) this.breach('data beyond its credit or after its end')
   }
 
   onEnd(): void {
@@ -81,7 +81,7 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
     this.abort({
       error: new SkeinError('ERR_SKEIN_STREAM_RESET', `${text}; the stream is reset`),
       code: FailureCode.remoteError,
-      text: 'a frame that does not fit the stream',
+      text: 'stream protocol violation',
     })
   }
 
@@ -248,15 +248,15 @@ export class AcceptedStream extends Stream {
   startLate(handler: StreamHandler | undefined): void {
     if (this.isOver) return
     if (handler !== undefined) return this.start(handler)
-    const error = resetError(this.table.peer, this.topic, 'not taken here: it has no handler')
+    const error = resetError(this.table.peer, this.topic, 'refused because this node has no handler for it')
     this.abort({ error, code: FailureCode.noHandler })
   }
 
   onLeft(): void {
     this.abort({
-      error: resetError(this.table.peer, this.topic, 'left by its reader here'),
+      error: resetError(this.table.peer, this.topic, 'canceled by the local reader'),
       code: FailureCode.canceled,
-      text: 'its reader has left',
+      text: 'the handler stopped reading',
     })
   }
 
@@ -266,7 +266,7 @@ export class AcceptedStream extends Stream {
     if (!this.isOver && !this.incoming.isClaimed) {
       this.table.writeReset(this, FailureCode.closed, '')
       this.incoming.fail(
-        resetError(this.table.peer, this.topic, 'not read by its handler, which is done'),
+        resetError(this.table.peer, this.topic, 'closed because its handler returned without reading'),
         true,
       )
       this.finish()
@@ -320,5 +320,5 @@ function resetError(peer: Sender, topic: string, what: string): SkeinError {
 function refusalOf(peer: Sender, topic: string, code: FailureCode, text: string): SkeinError {
   if (code !== FailureCode.canceled && code !== FailureCode.closed)
     return remoteFailure(peer, topic, code, text)
-  return resetError(peer, topic, `reset by its handler's end (${text === '' ? FailureCode[code] : text})`)
+  return resetError(peer, topic, `reset by the remote handler (${text === '' ? FailureCode[code] : text})`)
 }

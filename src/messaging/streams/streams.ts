@@ -239,7 +239,7 @@ export class StreamTable implements StreamHost {
     if (handler === undefined) return this.refuse(id, FailureCode.noHandler, '')
     if (windowBytes === undefined) return this.refuse(id, FailureCode.remoteError, 'the opening is too short')
     if (this.link.endpoint.refusesWhileLeaving(this.link) && !topic!.name.startsWith(RESERVED_TOPICS))
-      return this.refuse(id, FailureCode.noHandler, 'it leaves the cluster')
+      return this.refuse(id, FailureCode.noHandler, 'it is leaving the cluster')
     // With a full outbox the peer is not reading, so even an accept frame would grow memory without bound.
     if (this.isFull(this.lane)) return this.noteReset()
     if (this.size >= MESSAGING_LIMITS.streamsMax)
@@ -290,7 +290,7 @@ export class StreamTable implements StreamHost {
   private tooMany(): SkeinError {
     return new SkeinError(
       'ERR_SKEIN_OUTBOX_FULL',
-      `there are ${this.size} streams with ${peerText(this.peer)}, the most there may be; this one was not opened. Wait for one to end`,
+      `there are ${this.size} streams with ${peerText(this.peer)}, which is the limit; this one was not opened. Wait for one to end`,
       { retryable: true },
     )
   }
