@@ -1,4 +1,5 @@
 /** Implements `ClusterClient`: messaging to the members that a `Follower` reports. */
+
 import { type InspectOptions, inspect } from 'node:util'
 import { LinkWishes } from '../cluster/lifecycle/link-refs.js'
 import { findMember, type NodeReference } from '../cluster/messaging/member-lookup.js'
@@ -28,6 +29,7 @@ import { plainTls } from '../options/network.js'
 import { Reader } from '../options/reader.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { refuseUnknownEvent } from '../options/spelling.js'
+import { inCleanContext } from '../platform/async-context.js'
 import { systemClock } from '../time/clock.js'
 import { Deadline } from '../time/deadlines.js'
 import { withLanes } from '../transport/data/lane-status.js'
@@ -297,7 +299,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     this.#parts.log.debug({ nodeId: this.#parts.identity.nodeId, event }, event.type)
     for (const listener of [...this.#listeners]) {
       try {
-        listener(event)
+        inCleanContext(() => listener(event))
       } catch (error) {
         setImmediate(() => {
           throw error

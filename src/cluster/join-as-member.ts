@@ -7,12 +7,13 @@ import { siteOf } from '../core/model/site.js'
 import { isLoopback } from '../options/checks.js'
 import { admissionOf } from '../options/network.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
-import { type ShellClock, systemClock } from '../time/clock.js'
+import type { ShellClock } from '../time/clock.js'
 import { Deferred } from '../time/deferred.js'
 import { type AddonLoader, chooseTransport } from '../transport/choice.js'
 import { nextUid } from '../transport/incarnation.js'
 import { loadAddon } from '../transport/native/load.js'
 import { decodeMessage, encodeMessage } from '../wire/messages.js'
+import { cleanClock } from './clean-clock.js'
 import { joinChannel } from './events/tracing.js'
 import type { LastMembersKeeper } from './founding/last-members.js'
 import type { MessageCodec } from './lifecycle/driver.js'
@@ -77,7 +78,7 @@ export async function startMember<Node extends MemberNode>(
   }
   const parts: NodeParts = {
     explicitFoundAloneAfterMs,
-    clock: environment.clock ?? systemClock,
+    clock: environment.clock ?? cleanClock,
     codec: wireCodec,
     transport: transportAs(uid, options),
     defer: (run) => process.nextTick(run),

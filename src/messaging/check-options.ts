@@ -21,6 +21,8 @@ const KNOWN = namesOf<MessagingOptions>({
   relay: true,
   lendBytes: true,
   debugPoison: true,
+  errorProperties: true,
+  busyPollMicros: true,
   handlers: true,
 })
 
@@ -79,6 +81,8 @@ export function readMessaging(parent: Reader): ResolvedMessagingOptions {
     relay: reader.optional('relay', flag, true),
     lendBytes: reader.optional('lendBytes', flag, true),
     debugPoison: reader.optional('debugPoison', flag, false),
+    errorProperties: reader.optional('errorProperties', propertyNames, []),
+    busyPollMicros: reader.optional('busyPollMicros', integer(0, LIMITS.busyPollMicrosMax), 0),
     handlers: reader.optional('handlers', handlerMap, {}),
   }
   if (options.lowWaterBytes >= options.highWaterBytes)
@@ -88,6 +92,12 @@ export function readMessaging(parent: Reader): ResolvedMessagingOptions {
       `less than highWaterBytes (${options.highWaterBytes})`,
     )
   return options
+}
+
+function propertyNames(value: unknown, path: string): readonly string[] {
+  const isList = Array.isArray(value) && value.length <= LIMITS.errorPropertiesMax
+  if (isList && value.every((name) => typeof name === 'string')) return [...value]
+  throw new InvalidOptionError(path, value, `an array of at most ${LIMITS.errorPropertiesMax} property names`)
 }
 
 function handlerMap(value: unknown, path: string): Readonly<Record<string, Handler>> {

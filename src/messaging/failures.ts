@@ -6,7 +6,9 @@ import type { AssociationEnd } from '../transport/data/association.js'
 import { FAILURE_BYTES, FailureCode } from '../wire/data-frame.js'
 import { decodeIssues, encodeIssues, InvalidMessageError, refusedIssues } from './codecs/invalid-message.js'
 import { InboundContext } from './dispatch/message-context.js'
+import type { MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
+import { remoteCause } from './remote-error.js'
 import type { MessageContext, Sender } from './types.js'
 
 /** Thrown by an internal handler to decline a request. The caller sees `ERR_SKEIN_NO_HANDLER`. */
@@ -102,7 +104,13 @@ export function forLackOfDescriptors(error: SkeinError, peer: Sender, what: stri
 }
 
 /** Converts a failure frame to the caller's error. */
-export function remoteFailure(peer: Sender, topic: string, code: number, text: string): SkeinError {
+export function remoteFailure(
+  peer: Sender,
+  topic: string,
+  code: number,
+  text: string,
+  details?: MessageHeaders,
+): SkeinError {
   const who = peerText(peer)
   if (code === FailureCode.noHandler)
     return new SkeinError(
@@ -119,7 +127,10 @@ export function remoteFailure(peer: Sender, topic: string, code: number, text: s
     const what = `${who} rejected the input of ${JSON.stringify(topic)}`
     return new InvalidMessageError(what, decodeIssues(text), 'It was not handled; correct the value')
   }
-  return new SkeinError('ERR_SKEIN_REMOTE_ERROR', `${JSON.stringify(topic)} failed on ${who}: ${text}`)
+  const cause = code === FailureCode.remoteError ? remoteCause(text, details) : undefined
+  return new SkeinError('ERR_SKEIN_REMOTE_ERROR', `${JSON.stringify(topic)} failed on ${who}: ${text}`, {
+    cause,
+  })
 }
 
 /** True for the failure codes that guarantee that the handler did not run. */
@@ -146,7 +157,8 @@ export function failureText(error: unknown): string {
 /** Converts any thrown value to a string, even one whose conversion throws. */
 export function textOf(error: unknown): string {
   try {
-    return String(error instanceof Error ? error.message : error)
+    // `instanceof Error` would miss errors from another realm, and error-like objects.
+    return String((error as Partial<Error> | null | undefined)?.message ?? error)
   } catch {
     return 'a thrown value that cannot be converted to a string'
   }

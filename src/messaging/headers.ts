@@ -2,7 +2,9 @@
  * Message headers, sent as JSON in a frame of their own just before the message. Version 0.1.0 skips that
  * frame and delivers the message without headers.
  */
+
 import { InvalidOptionError } from '../options/invalid-option.js'
+import { readUtf8, utf8BytesMax } from '../platform/utf8.js'
 import { MESSAGING_LIMITS } from './limits.js'
 
 /** String metadata sent with a message. Names are case-sensitive. */
@@ -13,17 +15,44 @@ export type MessageHeaders = Readonly<Record<string, string>>
  */
 export const NO_HEADERS: MessageHeaders = Object.freeze(Object.create(null))
 
-const DECODER = new TextDecoder('utf-8', { fatal: true })
+/**
+ * The headers last encoded and decoded. Consecutive messages often have the same ones, such as a tenant or the
+ * trace of one fan-out, and comparing is much cheaper than converting. Decoded headers are frozen, so
+ * messages can share them.
+ */
+let lastEncoded = { headers: NO_HEADERS, names: [] as string[], json: undefined as string | undefined }
+let lastDecoded = { json: '{}', headers: NO_HEADERS }
 
 /** Returns undefined if there are no headers. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function encodeHeaders(headers: MessageHeaders | undefined): Uint8Array | undefined {
-  if (headers === undefined) return undefined
-  const json = JSON.stringify({ ...checkHeaders(headers) })
-  if (json === '{}') return undefined
-  const bytes = Buffer.from(json)
+  const json = headers === undefined ? undefined : stringifyHeaders(headers)
+  return json === undefined ? undefined : Buffer.from(json)
+}
+
+/** Like `encodeHeaders`, but returns the JSON text. */
+export function stringifyHeaders(given: MessageHeaders): string | undefined {
+  if (isRecord(given) && equalsLastEncoded(given)) return lastEncoded.json
+  const headers = { ...checkHeaders(given) }
+  const names = Object.keys(headers)
+  if (names.length === 0) return undefined
+  const json = JSON.stringify(headers)
   const { headersBytesMax } = MESSAGING_LIMITS
-  if (bytes.length <= headersBytesMax) return bytes
-  throw new InvalidOptionError('headers', `${bytes.length} bytes`, `at most ${headersBytesMax} as JSON`)
+  if (utf8BytesMax(json) > headersBytesMax && Buffer.byteLength(json) > headersBytesMax)
+    throw new InvalidOptionError(
+      'headers',
+      `${Buffer.byteLength(json)} bytes`,
+      `at most ${headersBytesMax} as JSON`,
+    )
+  lastEncoded = { headers, names, json }
+  return json
+}
+
+function equalsLastEncoded(given: MessageHeaders): boolean {
+  const { headers, names } = lastEncoded
+  let count = 0
+  for (const name of Object.keys(given))
+    if (name !== names[count++] || given[name] !== headers[name]) return false
+  return count === names.length
 }
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. The error omits header values, which may be credentials. */
@@ -37,11 +66,16 @@ export function checkHeaders(headers: unknown): MessageHeaders {
 }
 
 /** Returns undefined if the headers are malformed or too long. */
-export function decodeHeaders(bytes: Uint8Array): MessageHeaders | undefined {
-  if (bytes.length > MESSAGING_LIMITS.headersBytesMax) return undefined
+export function decodeHeaders(bytes: Uint8Array, from = 0, to = bytes.length): MessageHeaders | undefined {
+  if (to - from > MESSAGING_LIMITS.headersBytesMax) return undefined
   try {
-    const headers = checkHeaders(JSON.parse(DECODER.decode(bytes)))
-    return Object.freeze(Object.setPrototypeOf(headers, null))
+    const json = readUtf8(bytes, from, to)
+    if (json !== lastDecoded.json)
+      lastDecoded = {
+        json,
+        headers: Object.freeze(Object.setPrototypeOf(checkHeaders(JSON.parse(json)), null)),
+      }
+    return lastDecoded.headers
   } catch {
     return undefined
   }

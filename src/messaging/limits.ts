@@ -76,4 +76,18 @@ export const MESSAGING_LIMITS = {
   laneIdleMs: 60_000,
   /** Default of `lanesMax`: open data lanes of this node. */
   lanesMax: 8192,
+  /** Maximum of `busyPollMicros`. */
+  busyPollMicrosMax: 10_000,
+  /** While busy polling does not pay, it is tried once in 2^this reads and writes. */
+  busyPollPenaltyMax: 10,
+  /** The smallest batch of requests that is written before the end of the current tick. */
+  earlyFlushRequestsMin: 32,
+  /** Strings up to this length are encoded straight into the outbox, which needs room for their worst case. */
+  inPlaceTextLengthMax: 4096,
+  /** Nesting depth of a value with `encoding: 'structured'`. */
+  structuredDepthMax: 256,
+  /** Entries of `errorProperties`. */
+  errorPropertiesMax: 32,
+  /** The properties of an error that are sent to the caller, as JSON. Escaped once more, they fit the headers. */
+  errorDetailsBytesMax: 4000,
 } as const

@@ -1,9 +1,12 @@
 /** Connects an endpoint to a clock, an event loop and a transport, and adds the loopback lanes to itself. */
+
 import { sameAddress } from '../core/model/address.js'
+import { inCleanContext } from '../platform/async-context.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import type { LaneDialler } from '../transport/data/data-plane.js'
 import { LoopSocket } from '../transport/data/loop-socket.js'
 import type { PeerHello } from '../transport/transport.js'
+import { BusyPoll } from './busy-poll.js'
 import type { TopicTable } from './dispatch/topics.js'
 import { MessagingEndpoint, type MessagingEvent } from './endpoint.js'
 import type { ResolvedMessagingOptions } from './options.js'
@@ -13,6 +16,15 @@ export interface EndpointEnvironment {
   /** Runs a task after the current synchronous code, before the event loop continues. */
   readonly defer: (run: () => void) => void
   readonly random: () => number
+}
+
+/** Returns undefined if polling is off or time is simulated. */
+function busyPollOf(windowMicros: number, { loop }: ShellClock): BusyPoll | undefined {
+  if (windowMicros === 0 || loop === undefined) return undefined
+  return new BusyPoll(windowMicros, {
+    nowMicros: () => 1000 * performance.now(),
+    nextTurn: (task) => loop.nextTurn(task),
+  })
 }
 
 export class LiveEndpoint {
@@ -26,13 +38,16 @@ export class LiveEndpoint {
     topics?: TopicTable,
   ) {
     const { clock, defer, random } = environment
-    const timer = new OneTimer(clock, () => this.endpoint.plane.onDeadline())
+    const timer = new OneTimer(clock, () => inCleanContext(() => this.endpoint.plane.onDeadline()))
+    const poll = busyPollOf(options.busyPollMicros, clock)
     const ports = {
       nowMs: () => clock.nowMs(),
       arm: (atMs: number | undefined) => timer.arm(atMs),
       defer,
       random,
       loop: clock.loop,
+      onRead: poll?.onRead,
+      onWrite: poll?.onWrite,
     }
     this.endpoint = new MessagingEndpoint(options, ports, this.dialler(), emit, topics)
   }

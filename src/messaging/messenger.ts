@@ -2,15 +2,11 @@
  * Implements the public messaging API: resolves the recipient, encodes the value and delegates to a
  * `PeerLink`.
  */
+
 import type { Payload } from './bytes.js'
 import { checkRequest, checkSend, checkStream } from './call-options.js'
-import {
-  type AnyMessageType,
-  askTyped,
-  handlerOf,
-  type MessageHandler,
-  typeOf,
-} from './codecs/message-type.js'
+import { type AnyMessageType, handlerOf, type MessageHandler, typeOf } from './codecs/message-type.js'
+import { payloadOf } from './codecs/shape.js'
 import type { Interceptor } from './dispatch/interceptors.js'
 import type { TopicTable } from './dispatch/topics.js'
 import { about } from './failures.js'
@@ -50,15 +46,21 @@ export abstract class Messenger<To> implements Messaging<To> {
     if (options !== undefined) checkSend(options, topic)
     if (typeof topic === 'string') return this.#linkFor(to, topic).send(topic, value as Payload, options)
     const type = typeOf(topic)
-    return this.#linkFor(to, type.topic).send(type.topic, type.input.encode(value), options)
+    return this.#linkFor(to, type.topic).send(type.topic, payloadOf(type.input, value), options)
   }
 
   request<Out>(to: To, topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
-    if (typeof topic !== 'string')
-      return askTyped(topic, value, (name, bytes) => this.request(to, name, bytes, options)) as Promise<Out>
     try {
+      const type = typeof topic === 'string' ? undefined : typeOf(topic)
       if (options !== undefined) checkRequest(options, topic)
-      return this.#linkFor(to, topic).request(topic, value as Payload, options) as Promise<Out>
+      if (type === undefined)
+        return this.#linkFor(to, topic as string).request(
+          topic as string,
+          value as Payload,
+          options,
+        ) as Promise<Out>
+      const payload = payloadOf(type.input, value)
+      return this.#linkFor(to, type.topic).requestValue(type, payload, options) as Promise<Out>
     } catch (error) {
       return Promise.reject(error)
     }
@@ -124,15 +126,21 @@ class NamedPeer<To> implements Peer {
     if (options !== undefined) checkSend(options, topic)
     if (typeof topic === 'string') return this.#current(topic).send(topic, value as Payload, options)
     const type = typeOf(topic)
-    return this.send(type.topic, type.input.encode(value), options)
+    return this.send(type.topic, payloadOf(type.input, value), options)
   }
 
   request<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
-    if (typeof topic !== 'string')
-      return askTyped(topic, value, (name, bytes) => this.request(name, bytes, options)) as Promise<Out>
     try {
+      const type = typeof topic === 'string' ? undefined : typeOf(topic)
       if (options !== undefined) checkRequest(options, topic)
-      return this.#current(topic).request(topic, value as Payload, options) as Promise<Out>
+      if (type === undefined)
+        return this.#current(topic as string).request(
+          topic as string,
+          value as Payload,
+          options,
+        ) as Promise<Out>
+      const payload = payloadOf(type.input, value)
+      return this.#current(type.topic).requestValue(type, payload, options) as Promise<Out>
     } catch (error) {
       return Promise.reject(error)
     }

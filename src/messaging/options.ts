@@ -42,6 +42,18 @@ export interface MessagingOptions {
   readonly lendBytes?: boolean | undefined
   /** Overwrites borrowed bytes when the handler returns, to expose code that retains them. Default false. */
   readonly debugPoison?: boolean | undefined
+  /**
+   * Further properties of a handler's error to send to the caller, for example `['status', 'stack']`. They
+   * appear on the `cause` of `ERR_SKEIN_REMOTE_ERROR`, which always has `name`, `code` and `message`. Values
+   * are sent as JSON, up to 4,000 bytes in total. At most 32 names. Default: none.
+   */
+  readonly errorProperties?: readonly string[] | undefined
+  /**
+   * After traffic, polls the sockets for this many microseconds before the event loop sleeps. This trades CPU
+   * for latency on a process with its own core. Set it on both ends, to a few times the round trip, such as
+   * 200. Polling backs off when no frames arrive in time. 0 to 10_000. Default 0 (off).
+   */
+  readonly busyPollMicros?: number | undefined
 }
 
 export type ResolvedMessagingOptions = Resolved<MessagingOptions>

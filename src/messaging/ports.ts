@@ -71,6 +71,7 @@ export interface Link extends AssociationClient<Topic> {
   lane(name: DataLane): Lane<Topic>
   numberOf(lane: Lane<Topic>, topic: string): number
   writeHeaders(lane: Lane<Topic>, headers: Uint8Array): void
+  writeErrorDetails(lane: Lane<Topic>, code: FailureCode, error: unknown): void
   queued(lane: Lane<Topic>): void
   post(
     kind: number,
@@ -81,7 +82,7 @@ export interface Link extends AssociationClient<Topic> {
     patience?: number,
   ): DataLane
   answer(correlation: number, topic: string, payload: Payload): void
-  fail(correlation: number, code: FailureCode, why: string): void
+  fail(correlation: number, code: FailureCode, why: string, error?: unknown): void
   writeCancel(lane: Lane<Topic>, correlation: number): void
   outboxFull(lane: Lane<Topic>): SkeinError
   refuseIfClosing(what: string): void

@@ -1,4 +1,5 @@
 /** `createTransport`: messaging without cluster membership, with peers identified by address. */
+
 import { EventEmitter } from 'node:events'
 import { type InspectOptions, inspect } from 'node:util'
 import { type Address, formatAddress, parseAddress, type Uid } from '../core/model/address.js'
@@ -17,6 +18,7 @@ import {
 import { namesOf, Reader } from '../options/reader.js'
 import { refuseUnknownListener } from '../options/spelling.js'
 import type { AddressOption, Logger, TransportFactory } from '../options/types.js'
+import { inCleanContext } from '../platform/async-context.js'
 import { systemClock } from '../time/clock.js'
 import { chooseTransport } from '../transport/choice.js'
 import { withLanes } from '../transport/data/lane-status.js'
@@ -317,7 +319,11 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
 
   setTls(tls: CertificateOptions): void {
     if (this.#transport.setTls === undefined)
-      throw new InvalidOptionError('tls', '(not shown)', 'no certificates, because this transport was created without TLS')
+      throw new InvalidOptionError(
+        'tls',
+        '(not shown)',
+        'no certificates, because this transport was created without TLS',
+      )
     this.#transport.setTls(plainTls(tls))
   }
 
@@ -335,7 +341,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     this.#log.debug({ nodeId: this.nodeId, event }, event.type)
     for (const listener of this.#emitter.rawListeners(event.type)) {
       try {
-        ;(listener as (event: MessageTransportEvent) => void)(event)
+        inCleanContext(() => (listener as (event: MessageTransportEvent) => void)(event))
       } catch (error) {
         setImmediate(() => {
           throw error

@@ -75,7 +75,7 @@ describe('a member whose keys were rerouted', () => {
     test.cut(a, b)
     await ask()
     await test.advance(50_000)
-    expect(lines.filter((line) => /^node-2 at \S+ answers other members/.test(line))).toHaveLength(1)
+    expect(lines.filter((line) => /^node-2 at \S+ responds to other members/.test(line))).toHaveLength(1)
     test.heal()
     await test.advance(45_000)
     expect(await ask()).toBe(b.self.nodeId)

@@ -214,9 +214,9 @@ it('a request to a unit fails fast with a reason if its owner disables relaying'
       .catch((error) => error),
   )
   expect(error).toMatchObject({ code: 'ERR_SKEIN_UNREACHABLE', maybeHandled: false })
-  expect(error.message).toMatch(/^a message to .*one.*: the link between this node and node-0 at \S+ is cut/)
+  expect(error.message).toMatch(/^a message to .*one.*: the link between this node and node-0 at \S+ is down/)
   expect(test.nowMs - beganMs).toBeLessThan(100)
-  expect(lines.join('\n')).toContain('answers other members, but not this node')
+  expect(lines.join('\n')).toContain('responds to other members but not to this node')
   test.heal()
   await test.advance(3000)
   expect(text(await test.advanceUntil(a.unit('one').request('healed')))).toBe('node-0')

@@ -73,7 +73,7 @@ describe('flatbuffersCodec', () => {
     expect(asked).toEqual(['verify', 'decode'])
     const bad = new Uint8Array(12)
     bad[8] = 1
-    expect(() => codec.decode(bad)).toThrow('verifier refuses')
+    expect(() => codec.decode(bad)).toThrow('verifier rejected')
     expect(asked).toEqual(['verify', 'decode', 'verify'])
   })
 

@@ -164,7 +164,7 @@ describe('a codec failure', () => {
     const broken = { ...raw, name: 'broken', encode: () => 'text' } as unknown as Codec<string>
     const error = await errorOf(() => withCodec(new Loopback(), broken).send('n2', 't', 'x'))
     expect(error).toMatchObject({ code: 'ERR_SKEIN_INVALID_OPTION', codec: 'broken' })
-    expect(error.message).toContain('encode() gave string')
+    expect(error.message).toContain('encode() returned string')
   })
 
   it('skips the handler and counts as a handler failure', async () => {
@@ -186,7 +186,7 @@ describe('a codec failure', () => {
     loop.handle('order', () => text('{"id":null}'))
     const error = await errorOf(() => withCodec(loop, orders).request('n2', 'order', { id: 1 }))
     expect(error).toMatchObject({ code: 'ERR_SKEIN_REMOTE_ERROR', codec: 'json', retryable: false })
-    expect(error.message).toContain('11 bytes of the peer cannot be decoded (not an order)')
+    expect(error.message).toContain('11 bytes from the peer cannot be decoded (not an order)')
   })
 
   it('in a sync or async response counts as a handler failure', async () => {

@@ -120,7 +120,7 @@ describe('a registration', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([])
     b.handle('t', handler)
     first()
-    expect(() => b.handle('t', handler, { signal })).toThrow('has a handler already')
+    expect(() => b.handle('t', handler, { signal })).toThrow('already has a handler')
     expect(getEventListeners(signal, 'abort')).toEqual([])
     expect(text(await a.request(to, 't', ''))).toBe('here')
     expect(() => b.handle('u', handler, { signal: true as never })).toThrow(/signal/)

@@ -86,7 +86,7 @@ afterEach(async () => {
 describe('a peer that has crashed', () => {
   it.each([0, 3000, 8000, 600_000])('answers the first request when it is back after %i ms', async (ms) => {
     await crashed()
-    expect(await ask()).toMatch(/dials to .* fail .* not sent/)
+    expect(await ask()).toMatch(/cannot connect to .* not sent/)
     await pass(ms)
     await callee('new')
     expect(await ask()).toBe('new')

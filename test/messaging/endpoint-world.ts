@@ -26,6 +26,8 @@ export const OPTIONS: ResolvedMessagingOptions = {
   relay: true,
   lendBytes: true,
   debugPoison: true,
+  errorProperties: [],
+  busyPollMicros: 0,
   handlers: {},
 }
 

@@ -55,7 +55,7 @@ describe('a node that leaves', () => {
     await begin('skein:own')
     expect(await failure(begin('t'))).toMatchObject({
       code: 'ERR_SKEIN_NO_HANDLER',
-      message: expect.stringContaining('it leaves the cluster'),
+      message: expect.stringContaining('it is leaving the cluster'),
     })
   })
 

@@ -160,7 +160,7 @@ describe('an interceptor', () => {
     expect((await Promise.all(asked)).map(text)).toEqual(['again', 'from there', 'from here'])
     b.use(() => {})
     a.use(async () => {})
-    await expect(a.request(to, 'flaky', '')).rejects.toThrow('in place of next()')
+    await expect(a.request(to, 'flaky', '')).rejects.toThrow('the response that an interceptor returned')
   })
 
   it('passes its async context to the handler, whose signal still aborts', async () => {

@@ -30,7 +30,7 @@ test('a running handler can call its own node while requests from others are ref
   const left = b.leave()
   let refusal: unknown
   while (refusal === undefined) await a.request('b', 'inner', ONE).catch((error) => (refusal = error))
-  expect(`${refusal}`).toContain('it leaves the cluster')
+  expect(`${refusal}`).toContain('it is leaving the cluster')
   goOn!()
   expect([...(await answer)]).toEqual([1, 1])
   await left

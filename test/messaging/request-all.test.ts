@@ -271,6 +271,6 @@ it('rejects malformed protocol messages', () => {
     expect(() => unpack(pack({ ...question, ...fault } as never))).toThrow()
   expect(() => unpack(pack(question).subarray(0, 20))).toThrow('malformed')
   expect(() => [...unpackReplies(packReplies([[1, Uint8Array.of(1, 2)]]).subarray(0, 7))]).toThrow(
-    'cut short',
+    'truncated',
   )
 })

@@ -59,7 +59,7 @@ describe('a standalone transport', () => {
   )
 
   it('rejects setTls without TLS', () => {
-    expect(() => a.setTls({ cert: '', key: '', ca: '' })).toThrow(/speaks no TLS/)
+    expect(() => a.setTls({ cert: '', key: '', ca: '' })).toThrow(/created without TLS/)
   })
 
   it('emits link and dead-letter events until the listener is removed', async () => {

@@ -162,7 +162,7 @@ async function reboot() {
   filter()
   const next = await start('127.0.0.2:7002')
   // It leaves on a socket that is dead, so that nobody can know what has become of it.
-  await assert.rejects(who(caller, next.address), { message: /took the place of/, maybeHandled: true })
+  await assert.rejects(who(caller, next.address), { message: /discarded the state of/, maybeHandled: true })
   assert.equal(await who(caller, next.address), next.uid)
 }
 

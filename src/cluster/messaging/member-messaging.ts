@@ -124,6 +124,7 @@ export class MemberMessaging implements Reach {
       nowMs: () => this.#endpoint.plane.nowMs(),
       random: this.#random,
       messaging,
+      requestValue: (to, type, payload, options) => this.linkTo(to).requestValue(type, payload, options),
       reach: this,
       requestTimeoutMs: this.#endpoint.options.requestTimeoutMs,
     })

@@ -176,9 +176,7 @@ export class SkeinTransporter extends Transporters.Base {
   }
 
   #onClosed(reason: string): void {
-    this.logger.error(
-      `The skein node has ended (${reason}): restart this broker to reconnect it.`,
-    )
+    this.logger.error(`The skein node has ended (${reason}): restart this broker to reconnect it.`)
     this.#detach()
     this.broker.broadcastLocal('$transporter.disconnected', { graceFul: false })
   }

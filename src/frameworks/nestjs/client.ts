@@ -114,7 +114,9 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
   #logLoss(pattern: string, error: unknown): void {
     if (performance.now() - this.#loggedAtMs < LIMITS.warningMs) return
     this.#loggedAtMs = performance.now()
-    this.#logger.error(`The event ${pattern} may not have been delivered (logged at most once per second): ${error}`)
+    this.#logger.error(
+      `The event ${pattern} may not have been delivered (logged at most once per second): ${error}`,
+    )
   }
 
   #connected(): ServiceConnection {

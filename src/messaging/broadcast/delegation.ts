@@ -11,7 +11,7 @@ import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { Deadline } from '../../time/deadlines.js'
 import { ASK_TOPIC } from '../dispatch/topics.js'
-import { abortedError, about, isRefusal, readFailure, remoteFailure, timeoutError } from '../failures.js'
+import { abortedError, about, isRefusal, remoteFailure, timeoutError } from '../failures.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
 import type { PeerLink } from '../peers/peer-link.js'
 import { hashText } from '../routing/hash.js'
@@ -19,7 +19,7 @@ import type { Sender } from '../types.js'
 import { sendCancel } from './delegate.js'
 import { REQUEST_ALL_LIMITS as LIMITS } from './limits.js'
 import { linkTo, memberOf, type RequestAllPorts } from './ports.js'
-import { type Pass, pack, REPLY, unpackReplies } from './protocol.js'
+import { type Pass, pack, REPLY, readFailureReply, unpackReplies } from './protocol.js'
 
 /** State shared by all delegated requests of one node: sequence numbers and peer capabilities. */
 export class Numbering {
@@ -211,7 +211,12 @@ export class Delegation {
   }
 
   private terms() {
-    return { topic: this.asked.topic, timeoutMs: this.leftMs, floor: this.numbering.floor }
+    return {
+      topic: this.asked.topic,
+      timeoutMs: this.leftMs,
+      floor: this.numbering.floor,
+      wantsDetails: true as const,
+    }
   }
 
   private replace(assignment: Assignment): void {
@@ -225,11 +230,11 @@ export class Delegation {
     if (reply[0] === REPLY.answered) {
       this.open.delete(request)
       request.resolve(reply.subarray(1))
-    } else if (reply[0] === REPLY.failed) {
-      const { code, text } = readFailure(reply, 1, reply.length)
+    } else if (reply[0] === REPLY.failed || reply[0] === REPLY.failedWithDetails) {
+      const { code, text, details } = readFailureReply(reply)
       this.fail(
         request,
-        remoteFailure(senderOf(request.member), this.asked.topic, code, text),
+        remoteFailure(senderOf(request.member), this.asked.topic, code, text, details),
         !isRefusal(code),
       )
     } else if (request.link === undefined && !this.expire()) void this.askDirectly(request)

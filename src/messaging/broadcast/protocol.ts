@@ -2,8 +2,12 @@
  * The wire format of delegated `requestAll`: a length-prefixed JSON head, then the payload. The property
  * names of the heads are part of the protocol.
  */
+
 import { isUid, type Uid } from '../../core/model/address.js'
+import type { FailureCode } from '../../wire/data-frame.js'
 import { jsonKeys } from '../../wire/json-keys.js'
+import { failureBody, readFailure } from '../failures.js'
+import { decodeHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { REQUEST_ALL_LIMITS } from './limits.js'
 
@@ -14,6 +18,8 @@ interface Terms {
   readonly topic: string
   readonly timeoutMs: number
   readonly floor: number
+  /** Set by callers that understand `failedWithDetails`. A delegate of version 0.2.0 drops it. */
+  readonly wantsDetails?: true | undefined
 }
 
 /**
@@ -47,9 +53,23 @@ export type Head =
  * The first byte of a reply. A failure body follows `failed`. `askYourself` tells the caller to send
  * directly.
  */
-export const REPLY = { answered: 0, failed: 1, askYourself: 2 } as const
+export const REPLY = { answered: 0, failed: 1, askYourself: 2, failedWithDetails: 3 } as const
 
 export const NO_BYTES = new Uint8Array(0)
+
+/** Encodes a failure reply. Error details, if any, precede the failure body, after their u16 length. */
+export function failureReply(code: FailureCode, why: string, details?: Uint8Array): Uint8Array {
+  const body = failureBody(code, why)
+  if (details === undefined) return reply(REPLY.failed, body)
+  const length = Uint8Array.of(details.length & 0xff, details.length >> 8)
+  return reply(REPLY.failedWithDetails, Buffer.concat([length, details, body]))
+}
+
+export function readFailureReply(bytes: Uint8Array) {
+  if (bytes[0] === REPLY.failed) return { ...readFailure(bytes, 1, bytes.length), details: undefined }
+  const bodyAt = 3 + (bytes[1]! | (bytes[2]! << 8))
+  return { ...readFailure(bytes, bodyAt, bytes.length), details: decodeHeaders(bytes.subarray(3, bodyAt)) }
+}
 
 export function reply(kind: number, bytes: Uint8Array = NO_BYTES): Uint8Array {
   const whole = new Uint8Array(1 + bytes.length)
@@ -68,6 +88,7 @@ const HEAD_KEYS = jsonKeys<Head>({
   floor: 'floor',
   asker: 'asker',
   number: 'number',
+  wantsDetails: 'wantsDetails',
 })
 
 export function pack(head: Head, bytes: Uint8Array = NO_BYTES): Uint8Array {

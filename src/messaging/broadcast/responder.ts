@@ -2,19 +2,21 @@
  * The recipient's side of a delegated `requestAll`. After a delegate fails, the same request can arrive again
  * by another path. Requests and replies are therefore cached, so that the handler runs at most once.
  */
+
 import type { Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import { FailureCode } from '../../wire/data-frame.js'
 import { bytesFor, isThenable, type Payload } from '../bytes.js'
 import { InboundContext } from '../dispatch/message-context.js'
 import { RESERVED_TOPICS } from '../dispatch/topics.js'
-import { failureBody, failureText } from '../failures.js'
+import { failureText } from '../failures.js'
 import { decodeHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
+import { encodeErrorDetails } from '../remote-error.js'
 import type { BorrowedBytes, MessageContext, Sender } from '../types.js'
 import { REQUEST_ALL_LIMITS as LIMITS } from './limits.js'
 import { memberOf, type RequestAllPorts } from './ports.js'
-import { NO_BYTES, type Question, REPLY, reply } from './protocol.js'
+import { failureReply, NO_BYTES, type Question, REPLY, reply } from './protocol.js'
 
 interface Asker {
   /** Requests with a lower sequence number are stale and are not handled. */
@@ -30,8 +32,6 @@ interface CachedRequest {
   /** A promise while the handler runs, and undefined once the reply has been discarded. */
   reply: Uint8Array | Promise<Uint8Array> | undefined
 }
-
-const failed = (code: FailureCode, why: string) => reply(REPLY.failed, failureBody(code, why))
 
 export class Responder {
   private readonly askers = new Map<Uid, Asker>()
@@ -51,7 +51,10 @@ export class Responder {
     const known = asker.questions.get(question.number)
     if (known?.reply !== undefined) return known.reply
     if (known !== undefined || question.number < asker.floor)
-      return failed(FailureCode.remoteError, 'it may have been handled, but the response was lost in transit')
+      return failureReply(
+        FailureCode.remoteError,
+        'it may have been handled, but the response was lost in transit',
+      )
     const { plane } = this.ports.endpoint
     const untilMs = plane.nowMs() + question.timeoutMs
     const headers = decodeHeaders(Buffer.from(question.headers))
@@ -60,7 +63,7 @@ export class Responder {
     const one: CachedRequest = { asker, number: question.number, context, deadline, reply: undefined }
     this.addToCache(one)
     plane.set(deadline, untilMs)
-    return this.keep(one, this.handle(bytes, context))
+    return this.keep(one, this.handle(bytes, context, question.wantsDetails === true))
   }
 
   cancel(asker: Uid, number: number, from: Sender): void {
@@ -118,20 +121,32 @@ export class Responder {
     this.drop(oldest)
   }
 
-  private handle(bytes: Uint8Array, context: InboundContext): Uint8Array | Promise<Uint8Array> {
+  private handle(
+    bytes: Uint8Array,
+    context: InboundContext,
+    wantsDetails: boolean,
+  ): Uint8Array | Promise<Uint8Array> {
     const { endpoint } = this.ports
     const { topics } = endpoint
     const { topic } = context
     const handler = topic.startsWith(RESERVED_TOPICS)
       ? undefined
       : topics.handlerOf(topics.named(topic), bytes.length)
-    if (handler === undefined) return failed(FailureCode.noHandler, '')
-    if (endpoint.isParting) return failed(FailureCode.noHandler, 'it is leaving the cluster')
+    if (handler === undefined) return failureReply(FailureCode.noHandler, '')
+    if (endpoint.isParting) return failureReply(FailureCode.noHandler, 'it is leaving the cluster')
     if (this.handling >= MESSAGING_LIMITS.inboundRequestsMax)
-      return failed(FailureCode.busy, 'too many requests are being handled')
+      return failureReply(FailureCode.busy, 'too many requests are being handled')
     const answered = (answer: Payload | undefined | void) =>
       reply(REPLY.answered, bytesFor(topic, answer ?? NO_BYTES))
-    const threw = (error: unknown) => failed(endpoint.handlerFailed(error, context), failureText(error))
+    const threw = (error: unknown) => {
+      const code = endpoint.handlerFailed(error, context)
+      if (!wantsDetails || code !== FailureCode.remoteError) return failureReply(code, failureText(error))
+      return failureReply(
+        code,
+        failureText(error),
+        encodeErrorDetails(error, endpoint.options.errorProperties),
+      )
+    }
     try {
       const result = handler(bytes as BorrowedBytes, context)
       if (!isThenable(result)) return answered(result)

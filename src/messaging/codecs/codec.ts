@@ -48,8 +48,7 @@ export function encodeValue<T>(
   try {
     bytes = codec.encode(value)
   } catch (error) {
-    const why = `the value cannot be encoded (${reasonOf(error)}). Nothing was sent; correct the value`
-    throw new CodecError('ERR_SKEIN_INVALID_OPTION', codec.name, topic, why, error)
+    throw encodingFailed(codec.name, topic, error)
   }
   if (bytes instanceof Uint8Array) return bytes
   const why = `encode() returned ${typeof bytes} instead of a Uint8Array. Nothing was sent; correct the codec`
@@ -64,6 +63,11 @@ export function decodeValue<T>(codec: Codec<T>, topic: string, bytes: BorrowedBy
     const why = `${bytes.length} bytes from the peer cannot be decoded (${reasonOf(error)}). Both ends need the same codec and schema`
     throw new CodecError('ERR_SKEIN_REMOTE_ERROR', codec.name, topic, why, error)
   }
+}
+
+export function encodingFailed(codec: string, topic: string, error: unknown): CodecError {
+  const why = `the value cannot be encoded (${reasonOf(error)}). Nothing was sent; correct the value`
+  return new CodecError('ERR_SKEIN_INVALID_OPTION', codec, topic, why, error)
 }
 
 function reasonOf(error: unknown): string {

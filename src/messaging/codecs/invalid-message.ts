@@ -24,6 +24,17 @@ export class InvalidMessageError extends SkeinError {
 /** Errors about a handler's own input, as opposed to errors that it let through from its own requests. */
 const refusedHere = new WeakSet<object>()
 
+/** Builds the caller's error for a response that fails decoding or validation. */
+export function invalidAnswer(
+  topic: string,
+  issues: readonly MessageIssue[],
+  cause?: unknown,
+): InvalidMessageError {
+  const what = `the answer to ${JSON.stringify(topic)} is invalid`
+  const error = new InvalidMessageError(what, issues, 'The request was handled', cause)
+  return Object.assign(error, { topic, maybeHandled: true })
+}
+
 /** Builds the error that rejects the input of a handler. */
 export function refusedInput(
   topic: string,

@@ -1,5 +1,7 @@
 /** The JSON codec, which is the default encoding of typed messages. */
+
 import { spellingOf } from '../../options/spelling.js'
+import { readUtf8 } from '../../platform/utf8.js'
 import type { Codec } from './codec.js'
 
 export interface JsonCodecOptions<T> {
@@ -8,9 +10,6 @@ export interface JsonCodecOptions<T> {
 }
 
 const ENCODER = new TextEncoder()
-/** Preserves a byte order mark so that the parser rejects it: it is not valid JSON. */
-const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
-const NO_BYTES = new Uint8Array(0)
 
 const spelling = spellingOf<JsonCodecOptions<unknown>>({ validate: true })
 
@@ -25,15 +24,23 @@ export function jsonCodec<T = any>(options: JsonCodecOptions<T> = {}): Codec<T> 
   const { validate } = options
   return {
     name: 'json',
-    encode(value) {
-      if (value === undefined) return NO_BYTES
-      const text: string | undefined = JSON.stringify(value)
-      if (text === undefined) throw new TypeError(`JSON cannot represent a ${typeof value}`)
-      return ENCODER.encode(text)
-    },
+    encode: (value) => ENCODER.encode(stringifyJson(value)),
     decode(bytes) {
-      const value: unknown = bytes.length === 0 ? undefined : JSON.parse(DECODER.decode(bytes))
+      const value = parseJson(bytes, 0, bytes.length)
       return validate === undefined ? (value as T) : validate(value)
     },
   }
+}
+
+/** Like `JSON.stringify`, but `undefined` becomes the empty string, and functions and symbols throw. */
+export function stringifyJson(value: unknown): string {
+  if (value === undefined) return ''
+  const text: string | undefined = JSON.stringify(value)
+  if (text === undefined) throw new TypeError(`JSON cannot represent a ${typeof value}`)
+  return text
+}
+
+/** Parses `bytes[from..to)`. Zero bytes mean `undefined`. */
+export function parseJson(bytes: Uint8Array, from: number, to: number): unknown {
+  return from === to ? undefined : JSON.parse(readUtf8(bytes, from, to))
 }

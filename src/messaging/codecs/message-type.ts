@@ -1,17 +1,30 @@
 /** `message()`: declares a topic with its request and response types, for use by both sender and handler. */
+
+import { oneOf } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
-import { isAsked } from '../dispatch/message-context.js'
+import { isThenable } from '../bytes.js'
+import { InterceptedContext, isAsked } from '../dispatch/message-context.js'
 import { checkTopic } from '../dispatch/topics.js'
 import type { Handler, MessageContext } from '../types.js'
-import { InvalidMessageError, refusedInput } from './invalid-message.js'
-import { type Coding, codingOf, type Shape } from './shape.js'
+import { invalidAnswer, refusedInput } from './invalid-message.js'
+import { type Coding, codingOf, payloadOf, type Refuse, type Shape } from './shape.js'
+import { STRUCTURED_CODEC } from './structured.js'
 
 export interface MessageOptions<In = unknown, Out = unknown, Given = In, Answered = Out> {
   /** A schema or codec for the message. The receiver validates it. Default: no validation. */
   readonly input?: Shape<In, Given> | undefined
   /** A schema or codec for the response. The caller validates it. Default: no validation. */
   readonly output?: Shape<Out, Answered> | undefined
+  /**
+   * How values are serialized, unless `input` or `output` is a codec. Both ends must use the same encoding.
+   *
+   * - `'json'` (default) is the fastest, but changes some values without a type error: a `Date` arrives as a
+   *   string, a `Map` or `Set` as `{}`, a `Buffer` as `{ type, data }` and `NaN` as `null`. A `bigint` throws.
+   * - `'structured'` preserves all of these, like `structuredClone`, up to 256 levels of nesting. Class
+   *   instances arrive as plain objects, and functions throw.
+   */
+  readonly encoding?: 'json' | 'structured' | undefined
 }
 
 /**
@@ -56,9 +69,11 @@ export function message<In = unknown, Out = unknown, Given = In, Answered = Out>
   options: MessageOptions<In, Out, Given, Answered> = {},
 ): MessageType<In, Out, Given, Answered> {
   checkTopic(topic)
-  new Reader(options, '', ['input', 'output'], new Map())
-  const input = codingOf(options.input, topic, 'input')
-  return Object.freeze({ topic, input, output: codingOf(options.output, topic, 'output') })
+  const reader = new Reader(options, '', ['input', 'output', 'encoding'], new Map())
+  const encoding = reader.optional('encoding', oneOf(['json', 'structured']), 'json')
+  const codec = encoding === 'structured' ? STRUCTURED_CODEC : undefined
+  const input = codingOf(options.input, topic, 'input', codec)
+  return Object.freeze({ topic, input, output: codingOf(options.output, topic, 'output', codec) })
 }
 
 /** A message type with its value types erased, for internal use. */
@@ -83,11 +98,7 @@ export async function askTyped(
 
 /** Decodes and validates a response. Throws or rejects with `ERR_SKEIN_INVALID_MESSAGE`. */
 export function readAnswer({ topic, output }: MessageType, bytes: Uint8Array): unknown {
-  return output.read(bytes, (issues, cause) => {
-    const what = `the answer to ${JSON.stringify(topic)} is invalid`
-    const error = new InvalidMessageError(what, issues, 'The request was handled', cause)
-    return Object.assign(error, { topic, maybeHandled: true })
-  })
+  return output.read(bytes, (issues, cause) => invalidAnswer(topic, issues, cause))
 }
 
 /** Decodes and validates the input, then passes it to `take`. Throws or rejects if it is invalid. */
@@ -110,11 +121,21 @@ export function answerOf(
   return result === undefined ? undefined : type.output.encode(result)
 }
 
+/** Adapts a typed handler to bytes. The synchronous path allocates no closure or promise per message. */
 export function handlerOf(type: MessageType, handler: MessageHandler<unknown, unknown>): Handler {
   if (typeof handler !== 'function') throw new InvalidOptionError('handler', handler, 'a function')
+  const { topic, input, output } = type
+  const refuse: Refuse = (issues, cause) => refusedInput(topic, issues, cause)
+  const respond = (result: unknown) => (result === undefined ? undefined : payloadOf(output, result))
+  const handleLater = (value: Promise<unknown>, context: MessageContext) =>
+    value.then((late) => handler(late, context))
   return (bytes, context) => {
-    const result = withInput(type, bytes, (value) => handler(value, context))
+    const value = input.read(bytes, refuse)
+    const result = value instanceof Promise ? handleLater(value, context) : handler(value, context)
     // The result for a one-way message is never sent, so it need not be encodable.
-    return isAsked(context) ? answerOf(type, result) : (result as undefined)
+    if (!isAsked(context)) return result as undefined
+    // Interceptors get the response of a typed handler as bytes.
+    if (context instanceof InterceptedContext) return answerOf(type, result)
+    return isThenable(result) ? Promise.resolve(result).then(respond) : respond(result)
   }
 }

@@ -2,11 +2,11 @@
  * Turns the `input` or `output` of a message type, a codec or a Standard Schema, into an encoder and decoder.
  */
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { isThenable } from '../bytes.js'
+import { isThenable, type Payload } from '../bytes.js'
 import { textOf } from '../failures.js'
-import { type Codec, encodeValue } from './codec.js'
+import { type Codec, encodeValue, encodingFailed } from './codec.js'
 import type { MessageIssue } from './invalid-message.js'
-import { jsonCodec } from './json.js'
+import { jsonCodec, stringifyJson } from './json.js'
 
 interface SchemaIssue {
   readonly message: string
@@ -41,6 +41,10 @@ export interface Coding<Value, Given = Value> {
   readonly encode: (value: Given) => Uint8Array
   /** Decodes `bytes` synchronously. Returns a promise only if the schema validates asynchronously. */
   readonly read: (bytes: Uint8Array, refuse: Refuse) => Value | Promise<Value>
+  /** Set for JSON. A string can be written straight into the outbox, without the array that `encode` returns. */
+  readonly stringify?: ((value: Given) => string) | undefined
+  /** True if `read` only parses JSON and runs no application code, so it can work on the receive buffer. */
+  readonly isPlainJson?: boolean | undefined
 }
 
 /** Limits the issues reported, since every element of a large array can have one. */
@@ -53,19 +57,20 @@ export function codingOf<Value, Given>(
   shape: Shape<Value, Given> | undefined,
   topic: string,
   path: string,
+  defaultCodec = JSON_CODEC,
 ): Coding<Value, Given> {
   // Test for a schema first, because zod schemas also have `encode` and `decode`.
   const schema = (shape as Partial<StandardSchema<Given, Value>> | null | undefined)?.['~standard']
-  const codec = (shape === undefined || schema !== undefined ? JSON_CODEC : shape) as Codec<unknown> | null
+  const codec = (shape === undefined || schema !== undefined ? defaultCodec : shape) as Codec<unknown> | null
   const isSchema = schema === undefined || (schema.version === 1 && typeof schema.validate === 'function')
   if (!isSchema || typeof codec?.encode !== 'function' || typeof codec.decode !== 'function')
-    throw new InvalidOptionError(
-      path,
-      shape,
-      'a codec such as jsonCodec(), or a Standard Schema (version 1)',
-    )
+    throw new InvalidOptionError(path, shape, 'a codec such as jsonCodec(), or a Standard Schema (version 1)')
+  const stringify = codec === JSON_CODEC ? (value: Given) => stringifyFor(topic, value) : undefined
   return {
-    encode: (value) => encodeValue(codec, topic, value),
+    stringify,
+    isPlainJson: codec === JSON_CODEC && schema === undefined,
+    encode: (value) =>
+      stringify === undefined ? encodeValue(codec, topic, value) : Buffer.from(stringify(value)),
     read: (bytes, refuse) => {
       const value = decode(codec, bytes, refuse)
       if (schema === undefined) return value as Value
@@ -75,12 +80,29 @@ export function codingOf<Value, Given>(
   }
 }
 
+function stringifyFor(topic: string, value: unknown): string {
+  try {
+    return stringifyJson(value)
+  } catch (error) {
+    throw encodingFailed(JSON_CODEC.name, topic, error)
+  }
+}
+
+/** Encodes a value in the form that is cheapest to send. Throws `CodecError`. */
+export function payloadOf({ stringify, encode }: Coding<unknown>, value: unknown): Payload {
+  return stringify === undefined ? encode(value) : stringify(value)
+}
+
 function decode(codec: Codec<unknown>, bytes: Uint8Array, refuse: Refuse): unknown {
   try {
     return codec.decode(bytes)
   } catch (error) {
-    throw refuse([{ message: `codec ${codec.name} cannot decode it (${textOf(error)})`, path: [] }], error)
+    throw refuse(decodingIssues(codec.name, error), error)
   }
+}
+
+export function decodingIssues(codec: string, error: unknown): MessageIssue[] {
+  return [{ message: `codec ${codec} cannot decode it (${textOf(error)})`, path: [] }]
 }
 
 function checked<Value>(result: SchemaResult<Value>, refuse: Refuse): Value {

@@ -40,10 +40,7 @@ export async function interceptRequest(
     link.requests.ask(topic, bytes, { ...options, headers: call.headers }),
   )
   if (isBytes(answer)) return answer
-  return bytesOfText(
-    answer,
-    `the response that an interceptor returned for ${JSON.stringify(topic)}`,
-  )
+  return bytesOfText(answer, `the response that an interceptor returned for ${JSON.stringify(topic)}`)
 }
 
 export function interceptStream(

@@ -2,9 +2,11 @@
  * The interceptor chain around application messages. Without interceptors, sending checks one flag and
  * receiving costs nothing, because handlers are wrapped only when the first interceptor is added.
  */
+
 import { SkeinError } from '../../errors.js'
 import { callable } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { inOwnContext } from '../../platform/async-context.js'
 import { isBytes, isThenable } from '../bytes.js'
 import { checkHeaders, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
@@ -93,6 +95,7 @@ export class Interceptors {
     return stream
   }
 
+  /** Each call gets its own async context, so that an `enterWith` does not reach the next message of a batch. */
   around(handler: Handler): Handler {
     return (bytes, context) => {
       const kind = isAsked(context) ? 'request' : 'message'
@@ -103,7 +106,7 @@ export class Interceptors {
         // Copy the response: it may be borrowed or reused memory, and an interceptor may delay sending it.
         return kind === 'request' && isBytes(answer) ? Buffer.from(answer) : answer
       })
-      const result = this.run(call, handled)
+      const result = inOwnContext(() => this.run(call, handled))
       // Copy borrowed bytes for a delayed `next()`. Messages on the large lane own their memory.
       if (context.lane !== 'large' && handled.mayComeAfter(result))
         kept = new Uint8Array(bytes) as BorrowedBytes
@@ -115,7 +118,7 @@ export class Interceptors {
     return (incoming, context) => {
       const call = callOf('in', 'stream', context.topic, context.from, context.headers)
       const handled = new CallOutcome(() => handler(incoming, new InterceptedContext(context, call.headers)))
-      const result = this.run(call, handled)
+      const result = inOwnContext(() => this.run(call, handled))
       if (!isThenable(result) || result === handled.value) return result as ReturnType<StreamHandler>
       const late = Promise.resolve(result)
       // Avoid an unhandled rejection if the stream ends before its chunks are read.

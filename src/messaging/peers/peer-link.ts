@@ -2,13 +2,16 @@
  * The messaging state for one peer. It queues outgoing frames and dispatches incoming ones to the request,
  * stream and transfer tables. It lives as long as its association.
  */
+
 import { SkeinError } from '../../errors.js'
+import { utf8BytesMax } from '../../platform/utf8.js'
 import type { Association, AssociationEnd } from '../../transport/data/association.js'
 import type { UnackedFrame } from '../../transport/data/kept-frames.js'
 import type { Lane, LaneFault } from '../../transport/data/lane.js'
 import type { DataLane } from '../../transport/transport.js'
 import { DataKind, FailureCode } from '../../wire/data-frame.js'
 import { bytesFor, type Payload } from '../bytes.js'
+import { type MessageType, readAnswer } from '../codecs/message-type.js'
 import { InboundMessages } from '../dispatch/inbound-messages.js'
 import { interceptRequest, interceptSend, interceptStream } from '../dispatch/intercepted.js'
 import { checkTopic, isOfUsers, type Topic } from '../dispatch/topics.js'
@@ -23,10 +26,13 @@ import {
   unreachableError,
   unsentAtEnd,
 } from '../failures.js'
-import { decodeHeaders, encodeHeaders, type MessageHeaders } from '../headers.js'
+import { decodeHeaders, encodeHeaders, type MessageHeaders, stringifyHeaders } from '../headers.js'
+import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link, LinkEndpoint, Refusal } from '../ports.js'
+import { encodeErrorDetails } from '../remote-error.js'
 import { InboundRequests } from '../requests/inbound-requests.js'
 import { OutboundRequests } from '../requests/outbound-requests.js'
+import { requestChannel } from '../requests/request-tracing.js'
 import { StreamTable } from '../streams/streams.js'
 import type { MessageStream, RequestOptions, Sender, SendOptions, StreamOptions } from '../types.js'
 import { DeadLetterBox } from './dead-letters.js'
@@ -42,6 +48,15 @@ const {
 } = DataKind
 const NO_BYTES = new Uint8Array(0)
 
+/** Above any frame size, and a small integer, which keeps the fast path free of floating point. */
+const NEEDS_GENERAL_PATH = 2 ** 29
+
+/** An upper bound on the size of a payload, if the fast path can write it. */
+function inPlaceBytesMax(payload: Payload): number {
+  if (typeof payload !== 'string') return payload instanceof Uint8Array ? payload.length : NEEDS_GENERAL_PATH
+  return payload.length <= MESSAGING_LIMITS.inPlaceTextLengthMax ? utf8BytesMax(payload) : NEEDS_GENERAL_PATH
+}
+
 export class PeerLink implements Link {
   readonly requests: OutboundRequests
   /** True if the peer responds to other members but not to this node, and no relay is available. */
@@ -55,7 +70,7 @@ export class PeerLink implements Link {
   /** The cached value of `sender`. */
   private known: Sender | undefined
   /** The headers for the next frame on each lane. Undefined until the peer first sends headers. */
-  private nextHeaders: Partial<Record<DataLane, MessageHeaders | undefined>> | undefined
+  private nextHeaders: Record<DataLane, MessageHeaders | undefined> | undefined
 
   constructor(
     readonly endpoint: LinkEndpoint<PeerLink>,
@@ -127,6 +142,15 @@ export class PeerLink implements Link {
     return this.requests.ask(topic, bytes, options)
   }
 
+  /** Sends an encoded value and resolves with the decoded response. */
+  requestValue(type: MessageType, payload: Payload, options?: RequestOptions): Promise<unknown> {
+    // Interceptors and tracers see the response as bytes, and schemas must run in the caller's async context.
+    const isObserved = this.endpoint.topics.interceptors.isOn || requestChannel.hasSubscribers
+    if (type.output.isPlainJson === true && !isObserved)
+      return this.requests.askNow(type.topic, payload, options, true)
+    return this.request(type.topic, payload, options).then((bytes) => readAnswer(type, bytes))
+  }
+
   stream(topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream {
     if (this.isIntercepted(topic)) return interceptStream(this, topic, source, options)
     return this.streamNow(topic, source, options)
@@ -184,7 +208,9 @@ export class PeerLink implements Link {
     given: SendOptions | undefined,
     patience = 0,
   ): DataLane {
-    if (given === undefined && this.postFast(kind, topic, correlation, payload, patience)) return 'ordinary'
+    const headers = given?.headers === undefined ? undefined : stringifyHeaders(given.headers)
+    if (given?.lane !== 'large' && this.postFast(kind, topic, correlation, payload, patience, headers))
+      return 'ordinary'
     return this.postAny(kind, topic, correlation, payload, given, patience)
   }
 
@@ -198,15 +224,18 @@ export class PeerLink implements Link {
     correlation: number,
     bytes: Payload,
     patience: number,
+    headers?: string,
   ): boolean {
     const { association, endpoint } = this
     const lane = association.ordinary
-    if (lane === undefined || association.ended !== undefined || !(bytes instanceof Uint8Array)) return false
+    if (lane === undefined || association.ended !== undefined) return false
     const number = lane.knownTopic(topic)
-    const { length } = bytes
+    const length = inPlaceBytesMax(bytes)
     if (number === undefined || length > endpoint.options.largeMessageBytes || this.isFull(lane, length))
       return false
-    lane.outbox.appendWhole(kind, patience, number, correlation, bytes, length)
+    if (headers !== undefined) lane.outbox.appendText(HEADERS, 0, 0, 0, headers)
+    if (typeof bytes === 'string') lane.outbox.appendText(kind, patience, number, correlation, bytes)
+    else lane.outbox.appendWhole(kind, patience, number, correlation, bytes, length)
     endpoint.plane.queued(association, lane)
     return true
   }
@@ -314,13 +343,13 @@ export class PeerLink implements Link {
       case RESPONSE:
         return this.requests.onResponse(correlation, bytes, from, to)
       case FAILURE:
-        return this.requests.onFailure(correlation, bytes, from, to)
+        return this.requests.onFailure(correlation, bytes, from, to, headers)
       case CANCEL:
         return this.lazyInbound?.onCancel(correlation)
       case DataKind.chunk:
         return this.onChunk(lane, flags, topic, correlation, bytes, from, to, headers)
       case HEADERS:
-        return this.onHeaders(lane.name, bytes.subarray(from, to))
+        return this.onHeaders(lane.name, decodeHeaders(bytes, from, to))
       default:
         return this.streams.onFrame(kind, flags, topic, correlation, bytes, from, to, headers)
     }
@@ -345,10 +374,10 @@ export class PeerLink implements Link {
       this.lazyStreams.onFrame(kind, flags, undefined, correlation, bytes, from, to)
   }
 
-  private onHeaders(lane: DataLane, bytes: Uint8Array): void {
-    const headers = decodeHeaders(bytes)
+  private onHeaders(lane: DataLane, headers: MessageHeaders | undefined): void {
     if (headers === undefined) this.endpoint.counters.headersRefused += 1
-    this.nextHeaders = { ...this.nextHeaders, [lane]: headers }
+    this.nextHeaders ??= { ordinary: undefined, large: undefined }
+    this.nextHeaders[lane] = headers
   }
 
   /**
@@ -372,7 +401,11 @@ export class PeerLink implements Link {
       this.post(RESPONSE, topic, correlation, bytes, undefined)
     } catch (error) {
       // The response is invalid or does not fit. The handler has run, so `busy` would invite an unsafe retry.
-      this.fail(correlation, FailureCode.remoteError, `handled, but the response could not be sent: ${textOf(error)}`)
+      this.fail(
+        correlation,
+        FailureCode.remoteError,
+        `handled, but the response could not be sent: ${textOf(error)}`,
+      )
     }
   }
 
@@ -380,16 +413,24 @@ export class PeerLink implements Link {
    * Queues a failure frame. It may exceed the outbox limit, so that the caller need not wait for its timeout,
    * but only up to twice the limit, which bounds memory if the peer never reads.
    */
-  fail(correlation: number, code: FailureCode, why: string): void {
+  fail(correlation: number, code: FailureCode, why: string, error?: unknown): void {
     if (this.association.ended !== undefined) return
     this.endpoint.counters.requestsFailedIn += 1
     const lane = this.lane('ordinary')
     const { outboxMessagesMax, outboxBytesMax } = this.endpoint.options
     const { unackedFrames, unackedBytes } = lane.outbox
     if (unackedFrames >= 2 * outboxMessagesMax || unackedBytes >= 2 * outboxBytesMax) return
+    this.writeErrorDetails(lane, code, error)
     const body = failureBody(code, why)
     lane.outbox.append(FAILURE, 0, 0, correlation, body, 0, body.length)
     this.queued(lane)
+  }
+
+  /** Queues the identity of a handler's error. The failure or reset frame must follow immediately. */
+  writeErrorDetails(lane: Lane<Topic>, code: FailureCode, error: unknown): void {
+    if (code !== FailureCode.remoteError || error === undefined) return
+    const details = encodeErrorDetails(error, this.endpoint.options.errorProperties)
+    if (details !== undefined) this.writeHeaders(lane, details)
   }
 
   private onChunk(

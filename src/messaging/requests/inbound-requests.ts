@@ -98,7 +98,7 @@ export class InboundRequests {
         this.answerLater(correlation, context, Promise.resolve(result))
       else link.answer(correlation, context.topic, result ?? NO_BYTES)
     } catch (error) {
-      link.fail(correlation, link.endpoint.handlerFailed(error, context), failureText(error))
+      link.fail(correlation, link.endpoint.handlerFailed(error, context), failureText(error), error)
     }
   }
 
@@ -152,7 +152,7 @@ export class InboundRequests {
       (error) => {
         const isWaitedFor = settled()
         const code = link.endpoint.handlerFailed(error, context)
-        if (isWaitedFor) link.fail(correlation, code, failureText(error))
+        if (isWaitedFor) link.fail(correlation, code, failureText(error), error)
       },
     )
   }

@@ -1,9 +1,13 @@
 /** Tracks the outgoing requests to one peer until they are answered, canceled or timed out. */
+
 import { SkeinError } from '../../errors.js'
 import { whenAborted } from '../../options/signals.js'
 import { Deadline } from '../../time/deadlines.js'
 import { DataKind, encodePatience, FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
+import { invalidAnswer } from '../codecs/invalid-message.js'
+import { parseJson } from '../codecs/json.js'
+import { decodingIssues } from '../codecs/shape.js'
 import { RELAY_TOPIC } from '../dispatch/topics.js'
 import {
   abortedError,
@@ -19,6 +23,7 @@ import {
   tooManyRequests,
   UnsentError,
 } from '../failures.js'
+import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link } from '../ports.js'
 import type { RequestOptions } from '../types.js'
@@ -28,6 +33,11 @@ import { type RequestTrace, requestChannel } from './request-tracing.js'
 export class OutboundRequests {
   private readonly table: RequestTable
   private lazySweep: Deadline | undefined
+  /** The requests queued since the last write, and the outbox position of that write. */
+  private batchSize = 0
+  private batchPosition = 0
+  /** Responses still needed before batches are split. A timeout restarts the count. */
+  private warmup: number = MESSAGING_LIMITS.earlyFlushRequestsMin
 
   /** `origin`: see `RequestTable`. */
   constructor(
@@ -54,10 +64,16 @@ export class OutboundRequests {
     return this.askNow(topic, bytes, options)
   }
 
-  private askNow(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {
+  /** Sends a request without tracing. With `isJson`, it resolves with the parsed response. */
+  askNow<T = Uint8Array>(
+    topic: string,
+    bytes: Payload,
+    options: RequestOptions | undefined,
+    isJson = false,
+  ): Promise<T> {
     return new Promise((resolve, reject) => {
       try {
-        this.begin(topic, bytes, options, resolve, reject)
+        this.begin(topic, bytes, options, isJson, resolve as PendingRequest['resolve'], reject)
       } catch (error) {
         reject(about(error, this.link.sender, topic, false))
       }
@@ -77,7 +93,8 @@ export class OutboundRequests {
     topic: string,
     bytes: Payload,
     options: RequestOptions | undefined,
-    resolve: (bytes: Uint8Array) => void,
+    isJson: boolean,
+    resolve: PendingRequest['resolve'],
     reject: (error: unknown) => void,
   ): void {
     this.refuseIfUnreachable(topic)
@@ -89,6 +106,7 @@ export class OutboundRequests {
     const pending: PendingRequest = {
       topic,
       deadlineMs,
+      isJson,
       resolve,
       reject,
       signal,
@@ -111,6 +129,23 @@ export class OutboundRequests {
     }
     this.link.endpoint.counters.requestsOut += 1
     if (deadlineMs < this.sweep.atMs) plane.set(this.sweep, deadlineMs)
+    this.flushEarly()
+  }
+
+  /**
+   * Writes the queued requests now if they are at least half of all pending ones. This is for throughput: with
+   * one write per tick, a burst travels as a single batch, and each process idles while the other works on it.
+   */
+  private flushEarly(): void {
+    const lane = this.link.association.ordinary
+    // An overloaded peer starts a request's deadline only when it reads it, so it is better off with one batch.
+    if (lane === undefined || this.warmup > 0) return
+    const { sentMostPosition } = lane.outbox
+    this.batchSize = sentMostPosition === this.batchPosition ? this.batchSize + 1 : 1
+    this.batchPosition = sentMostPosition
+    const isDue =
+      this.batchSize >= MESSAGING_LIMITS.earlyFlushRequestsMin && 2 * this.batchSize >= this.table.size
+    if (isDue && !lane.isBlocked) lane.flush()
   }
 
   /** Removes a pending request without settling it, so that another link can take it over. */
@@ -124,7 +159,7 @@ export class OutboundRequests {
     const { plane, counters } = this.link.endpoint
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - plane.nowMs()))
     try {
-      this.begin(topic, bytes, { ...options, timeoutMs, signal }, resolve, reject)
+      this.begin(topic, bytes, { ...options, timeoutMs, signal }, pending.isJson === true, resolve, reject)
       counters.requestsOut -= 1
     } catch (error) {
       reject(about(error, this.link.sender, topic, false))
@@ -163,6 +198,7 @@ export class OutboundRequests {
     const nowMs = this.link.endpoint.plane.nowMs()
     const earliest = this.table.takeDue(nowMs, (correlation, pending) => {
       if (pending.topic !== RELAY_TOPIC) this.link.endpoint.counters.requestsTimedOut += 1
+      this.warmup = MESSAGING_LIMITS.earlyFlushRequestsMin
       this.sendCancel(correlation, pending)
       this.fail(pending, timeoutError(this.link.sender, pending.topic))
     })
@@ -185,8 +221,10 @@ export class OutboundRequests {
   }
 
   onResponse(correlation: number, bytes: Uint8Array, from: number, to: number): void {
+    if (this.warmup > 0) this.warmup -= 1
     const pending = this.table.take(correlation)
     if (pending === undefined) this.link.endpoint.counters.answersLate += 1
+    else if (pending.isJson === true) resolveJson(pending, bytes, from, to)
     else pending.resolve(this.link.endpoint.slab.copy(bytes, from, to))
   }
 
@@ -194,17 +232,24 @@ export class OutboundRequests {
   onWholeResponse(correlation: number, bytes: Uint8Array): void {
     const pending = this.table.take(correlation)
     if (pending === undefined) this.link.endpoint.counters.answersLate += 1
+    else if (pending.isJson === true) resolveJson(pending, bytes, 0, bytes.length)
     else pending.resolve(bytes)
   }
 
-  onFailure(correlation: number, bytes: Uint8Array, from: number, to: number): void {
+  onFailure(
+    correlation: number,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    details?: MessageHeaders,
+  ): void {
     const pending = this.table.take(correlation)
     if (pending === undefined) {
       this.link.endpoint.counters.answersLate += 1
       return
     }
     const { code, text } = readFailure(bytes, from, to)
-    this.fail(pending, remoteFailure(this.link.sender, pending.topic, code, text), !isRefusal(code))
+    this.fail(pending, remoteFailure(this.link.sender, pending.topic, code, text, details), !isRefusal(code))
   }
 
   /** Rejects a request that was handled, but whose large response this node refused. */
@@ -234,6 +279,15 @@ export class OutboundRequests {
   end(error: (what: string) => SkeinError): void {
     if (this.lazySweep !== undefined) this.link.endpoint.plane.clear(this.lazySweep)
     this.rejectAll(error)
+  }
+}
+
+/** Parses a response in the receive buffer, which saves a copy and a second promise. */
+function resolveJson(pending: PendingRequest, bytes: Uint8Array, from: number, to: number): void {
+  try {
+    pending.resolve(parseJson(bytes, from, to))
+  } catch (error) {
+    pending.reject(invalidAnswer(pending.topic, decodingIssues('json', error), error))
   }
 }
 

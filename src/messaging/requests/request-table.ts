@@ -12,7 +12,9 @@ const USES_MASK = 0xffff
 export interface PendingRequest {
   readonly topic: string
   readonly deadlineMs: number
-  readonly resolve: (bytes: Uint8Array) => void
+  /** True if the request resolves with the parsed JSON response instead of its bytes. */
+  readonly isJson?: boolean
+  readonly resolve: (response: unknown) => void
   readonly reject: (error: unknown) => void
   /** The caller's signal and the listener attached to it. */
   readonly signal: AbortSignal | undefined

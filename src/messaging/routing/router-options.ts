@@ -80,7 +80,11 @@ export const checkRouterRequest = callCheck(
 const role = text(CORE_LIMITS.roleBytesMax)
 
 const noCenter: Check<string> = (value, path) => {
-  throw new InvalidOptionError(path, value, 'no value: only `cluster.router` can route to another data centre')
+  throw new InvalidOptionError(
+    path,
+    value,
+    'no value: only `cluster.router` can route to another data centre',
+  )
 }
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. */

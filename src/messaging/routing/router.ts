@@ -9,7 +9,8 @@ import type { Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { bytesFor, type Payload } from '../bytes.js'
-import { askTyped, type Fixed, type Sendable, typeOf } from '../codecs/message-type.js'
+import { type Fixed, type MessageType, readAnswer, type Sendable, typeOf } from '../codecs/message-type.js'
+import { payloadOf } from '../codecs/shape.js'
 import { about } from '../failures.js'
 import type { ByteMessaging, RequestOptions, SendOptions } from '../messaging.js'
 import type { AnyTopic } from '../messenger.js'
@@ -86,6 +87,13 @@ export interface RouterPorts {
   /** In [0, 1). */
   random(): number
   readonly messaging: Pick<ByteMessaging<Member>, 'send' | 'request'>
+  /** A faster path for typed requests, which avoids intermediate byte arrays; see `PeerLink.requestValue`. */
+  readonly requestValue?: (
+    to: Member,
+    type: MessageType,
+    payload: Payload,
+    options: RequestOptions,
+  ) => Promise<unknown>
   readonly reach?: Reach | undefined
   /** The timeout of requests without `timeoutMs`. */
   readonly requestTimeoutMs: number
@@ -133,8 +141,7 @@ class RoleRouter implements Router {
   }
 
   request<Out>(topic: AnyTopic, value: unknown, options: RouterRequestOptions = {}): Promise<Out> {
-    if (typeof topic === 'string') return this.#request(topic, value, options) as Promise<Out>
-    return askTyped(topic, value, (name, bytes) => this.#request(name, bytes, options)) as Promise<Out>
+    return this.#request(topic, value, options) as Promise<Out>
   }
 
   #send(topic: string, bytes: Uint8Array, options: RouterSendOptions): boolean {
@@ -160,10 +167,12 @@ class RoleRouter implements Router {
     }
   }
 
-  async #request(topic: string, payload: unknown, options: RouterRequestOptions): Promise<Uint8Array> {
+  async #request(given: AnyTopic, value: unknown, options: RouterRequestOptions): Promise<unknown> {
+    const type = typeof given === 'string' ? undefined : typeOf(given)
+    const topic = type?.topic ?? (given as string)
     this.#refuseIfClosed(topic)
     checkRouterRequest(options, topic)
-    const bytes = bytesFor(topic, payload)
+    const payload = type === undefined ? bytesFor(topic, value) : payloadOf(type.input, value)
     const { timeoutMs = this.#ports.requestTimeoutMs, attemptTimeoutMs } = options
     timeoutCheck(timeoutMs, 'timeoutMs')
     if (attemptTimeoutMs !== undefined) timeoutCheck(attemptTimeoutMs, 'attemptTimeoutMs')
@@ -178,7 +187,7 @@ class RoleRouter implements Router {
       const attemptMs = attemptTimeoutMs === undefined ? remainingMs : Math.min(attemptTimeoutMs, remainingMs)
       routee.inFlight += 1
       try {
-        return await this.#ports.messaging.request(member, topic, bytes, attemptOptions(options, attemptMs))
+        return await this.#attempt(member, type ?? topic, payload, attemptOptions(options, attemptMs))
       } catch (error) {
         const attempt = { routee, member, error }
         failed.push(attempt)
@@ -191,6 +200,20 @@ class RoleRouter implements Router {
       if (next === undefined) throw requestFailed(topic, this.role, failed)
       routee = next
     }
+  }
+
+  #attempt(
+    member: Member,
+    topic: string | MessageType,
+    payload: Payload,
+    options: RequestOptions,
+  ): Promise<unknown> {
+    const { messaging, requestValue } = this.#ports
+    if (typeof topic === 'string') return messaging.request(member, topic, payload as Uint8Array, options)
+    if (requestValue !== undefined) return requestValue(member, topic, payload, options)
+    return messaging
+      .request(member, topic.topic, bytesFor(topic.topic, payload), options)
+      .then((bytes) => readAnswer(topic, bytes))
   }
 
   members(): readonly Member[] {
@@ -216,7 +239,11 @@ class RoleRouter implements Router {
 
   #choose(key: string | undefined, topic: string): Routee {
     if (this.#strategy.keyed && typeof key !== 'string') {
-      throw new InvalidOptionError('key', key, `a string, which the ${this.#options.strategy} strategy requires`)
+      throw new InvalidOptionError(
+        'key',
+        key,
+        `a string, which the ${this.#options.strategy} strategy requires`,
+      )
     }
     const pool = this.#pool()
     if (pool.length > 0) return this.#strategy.choose(pool, key ?? '')

@@ -2,6 +2,7 @@
  * The sending half of a stream. It pulls from the source only while it has credit and the lane has room, and
  * releases each chunk as soon as it is written.
  */
+import { bindContext } from '../../platform/async-context.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import { isBytes, notBytes, PAYLOAD, type Payload } from '../bytes.js'
 
@@ -23,6 +24,8 @@ export class OutgoingHalf {
   /** True while the stream is in the table's ready queue. */
   isQueued = false
   private source: AsyncIterator<Payload> | undefined
+  /** Runs the source in the async context of its own stream, whichever event has made room for it. */
+  private readonly inContext = bindContext((task: () => Promise<unknown>) => task())
   private isReading = false
   private chunk: Uint8Array | undefined
   private chunkAt = 0
@@ -69,7 +72,7 @@ export class OutgoingHalf {
     if (!this.isReady) return
     const { chunk, chunkAt: from } = this
     // The chunk can also be empty because the application has transferred its ArrayBuffer.
-    if (chunk === undefined || from >= chunk.length) void this.read(this.source!)
+    if (chunk === undefined || from >= chunk.length) void this.inContext(() => this.read(this.source!))
     else this.writePart(chunk, from)
   }
 
@@ -88,7 +91,9 @@ export class OutgoingHalf {
     this.source = undefined
     this.chunk = undefined
     if (source?.return === undefined) return
-    call(() => source.return!()).then(undefined, (error) => this.owner.onSourceFailed(error))
+    call(() => this.inContext(() => source.return!())).then(undefined, (error) =>
+      this.owner.onSourceFailed(error),
+    )
   }
 
   private wake(): void {
@@ -115,9 +120,7 @@ export class OutgoingHalf {
       }
       if (!isBytes(value)) {
         this.isReading = false
-        return this.owner.onSourceFailed(
-          notBytes(value, 'the stream was reset because a chunk', PAYLOAD),
-        )
+        return this.owner.onSourceFailed(notBytes(value, 'the stream was reset because a chunk', PAYLOAD))
       }
       if (value.length === 0) continue
       this.chunk = value

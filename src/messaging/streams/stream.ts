@@ -25,7 +25,7 @@ export interface StreamHost {
   writeData(stream: Stream, bytes: Uint8Array, from: number, to: number): void
   writeCredit(stream: Stream, kind: DataKind, bytes: number): void
   writeEnd(stream: Stream): void
-  writeReset(stream: Stream, code: FailureCode, text: string): void
+  writeReset(stream: Stream, code: FailureCode, text: string, error?: unknown): void
 }
 
 /** A stream failure: the error for local readers, and the reset frame for the peer. */
@@ -36,6 +36,8 @@ interface Break {
   /** Omitted if no reset is to be sent, because the peer already knows or is gone. */
   readonly code?: FailureCode
   readonly text?: string
+  /** The handler's error, whose identity is sent with the reset. */
+  readonly thrown?: unknown
 }
 
 export abstract class Stream implements IncomingOwner, OutgoingOwner {
@@ -51,7 +53,7 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   ) {}
 
   /** Handles a reset frame from the peer. */
-  protected abstract onResetBy(peer: Sender, code: FailureCode, text: string): void
+  protected abstract onResetBy(peer: Sender, code: FailureCode, text: string, details?: MessageHeaders): void
   /** Called once when the stream is over. `broken` is undefined after a normal end. */
   protected abstract onOver(broken: Break | undefined): void
 
@@ -71,8 +73,8 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
     this.onProgress()
   }
 
-  onReset(code: FailureCode, text: string): void {
-    this.onResetBy(this.table.peer, code, text)
+  onReset(code: FailureCode, text: string, details?: MessageHeaders): void {
+    this.onResetBy(this.table.peer, code, text, details)
   }
 
   /** Resets this stream after a protocol violation by the peer. Other streams are unaffected. */
@@ -119,7 +121,7 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
     if (this.isOver) return
     this.isOver = true
     this.table.forget(this)
-    if (how.code !== undefined) this.table.writeReset(this, how.code, how.text ?? '')
+    if (how.code !== undefined) this.table.writeReset(this, how.code, how.text ?? '', how.thrown)
     this.table.noteReset()
     this.outgoing.stop()
     this.incoming.fail(how.error, how.discard === true)
@@ -202,12 +204,14 @@ export class OpenedStream extends Stream implements MessageStream {
     super.onProgress()
   }
 
-  protected onResetBy(peer: Sender, code: FailureCode, text: string): void {
+  protected onResetBy(peer: Sender, code: FailureCode, text: string, details?: MessageHeaders): void {
     // The handler finished without reading the input, which is a normal end.
     if (code === FailureCode.closed && this.incoming.isEnded) this.finish()
     else {
       const maybeHandled = this.isAccepted || !isRefusal(code)
-      this.abort({ error: about(refusalOf(peer, this.topic, code, text), peer, this.topic, maybeHandled) })
+      this.abort({
+        error: about(refusalOf(peer, this.topic, code, text, details), peer, this.topic, maybeHandled),
+      })
     }
   }
 
@@ -277,7 +281,7 @@ export class AcceptedStream extends Stream {
     // A handler that rethrows the stream's own error has not failed.
     if (this.isOver && error === this.failure) return
     this.table.handlerFailed(error, this.context)
-    this.abort({ error, code: FailureCode.remoteError, text: textOf(error) })
+    this.abort({ error, code: FailureCode.remoteError, text: textOf(error), thrown: error })
   }
 
   private startSource(source: AsyncIterable<Uint8Array>): void {
@@ -317,8 +321,14 @@ function resetError(peer: Sender, topic: string, what: string): SkeinError {
   )
 }
 
-function refusalOf(peer: Sender, topic: string, code: FailureCode, text: string): SkeinError {
+function refusalOf(
+  peer: Sender,
+  topic: string,
+  code: FailureCode,
+  text: string,
+  details?: MessageHeaders,
+): SkeinError {
   if (code !== FailureCode.canceled && code !== FailureCode.closed)
-    return remoteFailure(peer, topic, code, text)
+    return remoteFailure(peer, topic, code, text, details)
   return resetError(peer, topic, `reset by the remote handler (${text === '' ? FailureCode[code] : text})`)
 }

@@ -101,7 +101,7 @@ export class StreamTable implements StreamHost {
         return onCreditFrame(stream, kind, bytes, from, to)
       case DataKind.streamReset: {
         const { code, text } = readFailure(bytes, from, to)
-        return stream.onReset(code, text)
+        return stream.onReset(code, text, headers)
       }
     }
   }
@@ -190,7 +190,8 @@ export class StreamTable implements StreamHost {
     this.write(stream, DataKind.streamEnd, NO_BYTES, 0, 0)
   }
 
-  writeReset(stream: StreamName, code: FailureCode, text: string): void {
+  writeReset(stream: StreamName, code: FailureCode, text: string, error?: unknown): void {
+    this.link.writeErrorDetails(this.lane, code, error)
     const body = failureBody(code, text)
     this.write(stream, DataKind.streamReset, body, 0, body.length)
   }

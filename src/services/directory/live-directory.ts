@@ -1,8 +1,10 @@
 /** The directory of a live node: the machine with a clock, messages to other members, and a disk where there is one. */
+
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { inCleanContext } from '../../platform/async-context.js'
 import { OneTimer } from '../../time/clock.js'
 import type { Storage } from '../storage/storage.js'
 import { decodeMessage, encodeMessage, plainRecord, readRecord } from './codec.js'
@@ -246,7 +248,7 @@ export class LiveDirectory implements HandedDirectory {
 
   #call(listener: Listener, record: DirectoryRecord): void {
     try {
-      listener(record)
+      inCleanContext(() => listener(record))
     } catch (err) {
       this.#runtime.logger.error(
         { err, key: record.key },

@@ -1,4 +1,5 @@
 /** A session as its user holds it: messages go into an outbox, and the machine sees to the rest. */
+
 import { SkeinError } from '../../errors.js'
 import { bytesFor, type Payload } from '../../messaging/bytes.js'
 import {
@@ -10,6 +11,7 @@ import {
 import { checkTopic } from '../../messaging/dispatch/topics.js'
 import type { Sender } from '../../messaging/messaging.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { inCleanContext } from '../../platform/async-context.js'
 import { Deadline } from '../../time/deadlines.js'
 import { copiedError, endedError } from './end-errors.js'
 import { ENTRY_OVERHEAD_BYTES } from './entries.js'
@@ -327,7 +329,7 @@ export class ReliableSession implements Session, StoreOwner {
     if (onUndelivered === undefined) return
     for (const message of messages) {
       try {
-        onUndelivered(message)
+        inCleanContext(() => onUndelivered(message))
       } catch (error) {
         // Its user's own fault, in a task of its own: the session goes on.
         setImmediate(() => {

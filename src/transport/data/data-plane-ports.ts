@@ -21,6 +21,10 @@ export interface DataPlanePorts {
   defer(run: () => void): void
   /** Uniform in [0, 1). */
   random(): number
+  /** Called before each batch of incoming frames is handled. */
+  readonly onRead?: (() => void) | undefined
+  /** Called when frames are queued outside such a batch, once per flush. */
+  readonly onWrite?: (() => void) | undefined
 }
 
 /** What the layer above keeps of an association, and is told of it. `T` is what a topic stands for there. */

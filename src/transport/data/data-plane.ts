@@ -516,6 +516,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   // ---- turns of the loop
 
   private beginBatch(): void {
+    this.ports.onRead?.()
     this.inBatch = true
     this.turnMs = this.ports.nowMs()
   }
@@ -539,6 +540,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (this.flushPosted) return
     this.turnMs = this.ports.nowMs()
     this.flushPosted = true
+    this.ports.onWrite?.()
     this.ports.defer(() => {
       this.flushPosted = false
       this.flushDirty()

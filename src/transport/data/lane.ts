@@ -2,6 +2,7 @@
  * One lane of an association: two streams of frames that outlive their sockets. It adopts sockets, tells each where to
  * go on, takes whole frames out of what arrives, and acknowledges them. It never throws because of a peer.
  */
+import { inCleanContext } from '../../platform/async-context.js'
 import {
   BODY_AT,
   CORRELATION_AT,
@@ -309,7 +310,12 @@ export class Lane<T> implements LaneSocketHandler {
     this.lastTopicNumber = undefined
   }
 
+  /** A socket carries the messages of many callers, so handlers must not inherit its async context. */
   onData(bytes: Uint8Array, from: number, to: number): number {
+    return inCleanContext(() => this.readBatch(bytes, from, to))
+  }
+
+  private readBatch(bytes: Uint8Array, from: number, to: number): number {
     const { socket } = this
     this.arrivals = (this.arrivals + 1) & 0xfff_ffff
     this.owner.onBatchBegin()

@@ -4,6 +4,7 @@
  *
  *   acked <= boundary <= sent <= end;   [acked, end) is in the segments
  */
+import { utf8BytesMax, writeUtf8 } from '../../platform/utf8.js'
 import {
   BODY_AT,
   CORRELATION_AT,
@@ -129,6 +130,14 @@ export class Outbox {
   ): void {
     const at = this.reserve(kind, flags, topic, correlation, length)
     if (length > 0) this.current!.bytes.set(body, at)
+  }
+
+  /** Appends a frame and encodes `text` straight into it. The caller has checked the bounds for `utf8BytesMax`. */
+  appendText(kind: number, flags: number, topic: number, correlation: number, text: string): void {
+    const sizeMax = DATA_OVERHEAD_BYTES + utf8BytesMax(text)
+    let segment = this.current
+    if (segment === undefined || segment.end + sizeMax > segment.capacity) segment = this.grow(sizeMax)
+    this.reserve(kind, flags, topic, correlation, writeUtf8(segment.bytes, segment.end + BODY_AT, text))
   }
 
   /**

@@ -140,7 +140,7 @@ describe('data centres', () => {
     test.cut(a, test.nodes[2]!)
     await test.advance(15_000)
     await expect(abroad.request('who', '')).rejects.toThrow(
-      /in data centre b can be sent to: node-2.*is unreachable/,
+      /in data centre b is available: node-2.*is unreachable/,
     )
   })
 

@@ -81,7 +81,7 @@ test('an answer that is neither bytes nor text is told under the name of who gav
     const error = await peer.request(Buffer.from('x')).catch(String)
     expect(error).toContain(`"${peer.name}"`)
     expect(error).toContain(
-      'handled, but not answered: its answer is number, expected a Uint8Array or a string',
+      'handled, but the response could not be sent: its answer is number, expected a Uint8Array or a string',
     )
   }
 })

@@ -70,7 +70,7 @@ function textFor(to: Addressee, message: string): string {
   const at = message.indexOf(TOPIC)
   if (at < 0) return message
   const before = message.slice(0, at).replace(/request $/, '')
-  const rest = message.slice(at + TOPIC.length).replace(`what was to be sent to ${TOPIC}`, 'its answer')
+  const rest = message.slice(at + TOPIC.length).replace(`the payload for ${TOPIC}`, 'its answer')
   return `${before}${aMessage(to)}${rest}`
 }
 

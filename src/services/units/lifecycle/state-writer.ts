@@ -1,4 +1,5 @@
 /** Writes the state of one incarnation of a unit: one after another, and what is asked for in one turn, or while another write lasts, at once. */
+import { inCleanContext } from '../../../platform/async-context.js'
 import type { EventLoop } from '../../../time/clock.js'
 import type { SnapshotClaim } from '../../snapshots/snapshot-store.js'
 
@@ -64,7 +65,8 @@ export class StateWriter {
       .then(() => turnEnds(this.#loop))
       .then(() => {
         this.#next = undefined
-        return this.#put(next.state)
+        // One write serves several callers, so the store must not see the async context of the first.
+        return inCleanContext(() => this.#put(next.state))
       })
     const next: Write = { state, revision: state.revision, done }
     this.#next = next

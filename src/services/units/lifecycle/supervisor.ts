@@ -2,6 +2,7 @@
  * One unit from the moment when this node may run it until it has stopped here: claimed, started from its last snapshot, kept, stopped. What throws is
  * started again from its last snapshot.
  */
+
 import type { UnitStopReason } from '../../../cluster/events/events.js'
 import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
@@ -11,6 +12,7 @@ import { isBytes, notBytes, type Payload } from '../../../messaging/bytes.js'
 import { NotTaken, textOf } from '../../../messaging/failures.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
 import { sharedController } from '../../../options/signals.js'
+import { inCleanContext } from '../../../platform/async-context.js'
 import { inTime } from '../../../time/with-timeout.js'
 import type { Snapshot, SnapshotClaim } from '../../snapshots/snapshot-store.js'
 import { fenceAgain } from '../allocation/fencing-token.js'
@@ -91,7 +93,8 @@ export class UnitLife {
     this.#program = program
     this.#ports = ports
     this.#drain = new Drain(ports.runtime.clock)
-    this.ended = this.#live()
+    // A unit outlives the call that happened to start it, and must not inherit its async context.
+    this.ended = inCleanContext(() => this.#live())
   }
 
   get isRunning(): boolean {

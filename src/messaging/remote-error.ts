@@ -1,0 +1,61 @@
+/**
+ * Carries the identity of a handler's error to the caller: its `name`, its `code` and the properties listed in
+ * `messaging.errorProperties`. These details travel in a headers frame before the failure frame. Versions
+ * 0.1.0 and 0.2.0 ignore that frame and read only the message.
+ */
+import { encodeHeaders, type MessageHeaders } from './headers.js'
+import { MESSAGING_LIMITS } from './limits.js'
+
+const HEADER = 'error'
+/** Long strings, typically stacks, are truncated so that they leave room for the other properties. */
+const STRING_LENGTH_MAX = 3000
+
+/** Returns the body of the headers frame, or undefined if the message alone describes the error. */
+export function encodeErrorDetails(error: unknown, extra: readonly string[]): Uint8Array | undefined {
+  const entries: string[] = []
+  let bytesLeft: number = MESSAGING_LIMITS.errorDetailsBytesMax
+  for (const key of new Set(['name', 'code', ...extra])) {
+    const json = propertyAsJson(error, key, extra.includes(key))
+    if (json === undefined || (key === 'name' && json === '"Error"')) continue
+    const entry = `${JSON.stringify(key)}:${json}`
+    const bytes = Buffer.byteLength(entry) + 1
+    if (bytes > bytesLeft) continue
+    bytesLeft -= bytes
+    entries.push(entry)
+  }
+  return entries.length === 0 ? undefined : encodeHeaders({ [HEADER]: `{${entries.join(',')}}` })
+}
+
+/** Returns undefined for a property that is absent, throws when read, or cannot be represented. */
+function propertyAsJson(error: unknown, key: string, allowsObjects: boolean): string | undefined {
+  try {
+    // Units wrap their handlers' errors, to attribute them to a topic.
+    const thrown = error instanceof Error && 'thrown' in error ? error.thrown : error
+    const value = (thrown as Record<string, unknown>)[key]
+    if (typeof value === 'string') return JSON.stringify(value.slice(0, STRING_LENGTH_MAX))
+    return allowsObjects || typeof value === 'number' ? JSON.stringify(value) : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Rebuilds the handler's error, for the `cause` of `ERR_SKEIN_REMOTE_ERROR`. */
+export function remoteCause(message: string, headers: MessageHeaders | undefined): Error {
+  const { name, stack, message: _, ...rest } = parseDetails(headers?.[HEADER])
+  const cause = new Error(message)
+  if (typeof name === 'string') cause.name = name
+  // The local stack would show only the code that decoded the frame.
+  cause.stack = typeof stack === 'string' ? stack : `${cause.name}: ${message}`
+  // Skip inherited names, such as `__proto__` and `toString`.
+  for (const [key, value] of Object.entries(rest)) if (!(key in cause)) Reflect.set(cause, key, value)
+  return cause
+}
+
+function parseDetails(json: string | undefined): Record<string, unknown> {
+  try {
+    const details = JSON.parse(json ?? '{}')
+    return typeof details === 'object' ? { ...details } : {}
+  } catch {
+    return {}
+  }
+}

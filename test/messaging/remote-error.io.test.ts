@@ -1,0 +1,69 @@
+/** The caller gets the name, code and message of a handler's error, and nothing else unless the node opts in. */
+import { inspect } from 'node:util'
+import { expect, it } from 'vitest'
+import { remoteCause } from '../../src/messaging/remote-error.js'
+import { nodesOf } from '../frameworks/support.js'
+import { errorOf } from './codec-support.js'
+import { ends } from './live-ends.js'
+
+const IDENTITY = { name: 'StockError', code: 'SOLD_OUT', message: 'no pears left' }
+
+function failInWarehouse(): never {
+  throw Object.assign(new Error(), IDENTITY, {
+    status: 409,
+    password: 'hunter2',
+    count: 1n,
+    dump: Array(9000).fill(0),
+  })
+}
+
+it('requests, streams, entities and requestAll all carry the identity, and no more', async () => {
+  const { nodes } = await nodesOf(5)
+  const [a, b] = nodes
+  for (const node of nodes) node.handle('buy', failInWarehouse)
+  b.handle('later', async () => failInWarehouse())
+  b.handleStream('buy', failInWarehouse)
+  const stock = b.sharded('stock', { shards: 1, factory: () => ({ handle: failInWarehouse }) })
+  const { silent } = await a.requestAll('buy', '', { directMax: 0 }).collect()
+  const errors = [
+    await errorOf(() => a.request(b.self, 'buy', '')),
+    await errorOf(() => a.request(b.self, 'later', '')),
+    await errorOf(() => a.stream(b.self, 'buy').sent),
+    await errorOf(() => stock.entity('pears').request('')),
+    ...silent.map(({ error }) => error),
+  ]
+  expect(errors).toHaveLength(9)
+  for (const error of errors) {
+    expect(error).toMatchObject({ code: 'ERR_SKEIN_REMOTE_ERROR', cause: IDENTITY })
+    expect(inspect(error)).not.toMatch(/hunter2|status|failInWarehouse/)
+  }
+})
+
+it('errorProperties adds the listed properties that fit and can be JSON', async () => {
+  const { a, b, to } = await ends('cluster', { errorProperties: ['dump', 'count', 'status', 'stack'] })
+  b.handle('buy', failInWarehouse)
+  const { cause } = await errorOf(() => a.request(to, 'buy', ''))
+  expect(cause).toMatchObject({ ...IDENTITY, status: 409, stack: expect.stringContaining('failInWarehouse') })
+  expect(inspect(cause)).not.toMatch(/hunter2|dump|count:/)
+})
+
+it.each([
+  [new Error('plain'), { name: 'Error', message: 'plain' }],
+  [
+    { code: 11_000, message: 'duplicate key' },
+    { code: 11_000, message: 'duplicate key' },
+  ],
+  [{ code: '"'.repeat(1990), message: 'escaped twice' }, { code: '"'.repeat(1990) }],
+  [null, { name: 'Error', message: 'null' }],
+])('any thrown value becomes a cause: %#', async (thrown, cause) => {
+  const { a, b, to } = await ends('cluster')
+  b.handle('t', () => Promise.reject(thrown))
+  await expect(a.request(to, 't', '')).rejects.toMatchObject({ cause })
+})
+
+it.each(['{', 'null', '"text"', '{"__proto__":null,"toString":1,"name":5}'])(
+  'malformed details are ignored: %s',
+  (error) => {
+    expect(String(remoteCause('why', { error }))).toBe('Error: why')
+  },
+)
