@@ -31,7 +31,7 @@ test('binary data arrives as Buffers, including from toJSON, and the input is no
 
 test('a truncated part or an invalid path is rejected', () => {
   const bytes = encodePacket([{ abcdefghi: { x: Buffer.of(1, 2) } }])
-  expect(() => decodePacket(bytes.subarray(0, -1))).toThrow('cut short')
+  expect(() => decodePacket(bytes.subarray(0, -1))).toThrow('truncated')
   bytes.write('__proto__', bytes.lastIndexOf('abcdefghi'))
-  expect(() => decodePacket(bytes)).toThrow('no place')
+  expect(() => decodePacket(bytes)).toThrow('invalid path')
 })

@@ -5,6 +5,7 @@
  * A listener that throws affects neither the node nor other listeners. Its error is logged and rethrown from
  * a separate task, as an uncaught exception.
  */
+
 import diagnostics from 'node:diagnostics_channel'
 import { EventEmitter } from 'node:events'
 import type { Uid } from '../../core/model/address.js'
@@ -12,6 +13,7 @@ import type { ClusterState } from '../../core/model/model.js'
 import { silent } from '../../options/network.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import type { Logger } from '../../options/types.js'
+import { inCleanContext } from '../../platform/async-context.js'
 import { type ShellClock, systemClock } from '../../time/clock.js'
 import { type EventText, eventText } from '../text/events.js'
 import { EventTally } from './counts.js'
@@ -72,6 +74,11 @@ export class EventHub {
 
   /** Delivers an event to all consumers. Errors of listeners and the logger do not propagate. */
   publish(event: ShellEvent): void {
+    // Events concern the whole node, so consumers do not inherit the async context of the call that caused one.
+    inCleanContext(() => this.#deliver(event))
+  }
+
+  #deliver(event: ShellEvent): void {
     this.#tally.note(event)
     this.#logEvent(event)
     if (channel.hasSubscribers) {
@@ -94,7 +101,8 @@ export class EventHub {
   }
 
   changed(): void {
-    if (this.#onChange.size > 0 && !this.#publishing) for (const callback of [...this.#onChange]) callback()
+    if (this.#onChange.size > 0 && !this.#publishing)
+      for (const callback of [...this.#onChange]) inCleanContext(callback)
   }
 
   /** Switches to a new incarnation, and sends its initial state to all open iterators. */
