@@ -1,4 +1,4 @@
-/** Words of this node's own user or operator. */
+/** Executes the commands of this node's application or operator, by passing each to its component. */
 
 import type { Env } from './context/context.js'
 import type { Broadcasts } from './gossip/broadcasts.js'
@@ -54,7 +54,7 @@ export class Commands {
     }
   }
 
-  /** The word spreads by gossip; the one concerned is told directly too, wherever it is. */
+  /** Changes the member's status. The change spreads by gossip, and the member is also notified directly. */
   private command(uid: Uid, command: 'down' | 'leave'): void {
     const entry = this.env.state.living(uid)
     if (entry === undefined) return

@@ -1,16 +1,22 @@
-/** All parts of a machine in one list, so that none can be forgotten when deadlines are asked for, or when time has to be excused. */
-/** Every object has a constructor: without it a class that needs neither could not be a part. */
+/**
+ * The registry of a machine's components. It combines their deadlines and tells all of them about local
+ * pauses.
+ */
+/** Both hooks are optional. `constructor` is listed so that TypeScript accepts a class that has neither. */
 interface Part {
   readonly constructor: unknown
-  /** When it wants to be looked at again; undefined when never. */
+  /** Returns when the component next needs the rules to be evaluated, or undefined if it has no timer. */
   nextDeadline?(): number | undefined
-  /** Time that was not ours is not time that others were silent. */
+  /**
+   * This process was paused, or its timer late, for `gapMs`. Extend timeouts, so that no peer is blamed for
+   * it.
+   */
   excuse?(gapMs: number): void
 }
 
 export class Parts {
   private readonly all: Part[] = []
-  /** Bound: to look a method up on objects of twenty kinds costs more than most of them. */
+  /** Bound in advance: a megamorphic method lookup costs more than most of these methods. */
   private readonly deadlines: (() => number | undefined)[] = []
 
   add<T extends Part>(part: T): T {

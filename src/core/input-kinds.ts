@@ -1,4 +1,4 @@
-/** Inputs of the machine by what they ask of it. */
+/** Classifies the machine's inputs, for dispatch and for deciding how soon the rules must run. */
 import type { Input } from './model/machine-io.js'
 import type { Message } from './model/model.js'
 
@@ -7,17 +7,17 @@ const PATIENT: ReadonlySet<Input['type'] | Message['type']> = new Set([
   ...(['gossip', 'report', 'vector', 'digest', 'follow', 'unfollow', 'initJoin'] as const),
 ])
 
-/** Leads to nothing, or to what may wait for more of it. */
+/** Whether rule evaluation after this input may be batched with later inputs. */
 export function isPatient(input: Input): boolean {
   return PATIENT.has(input.type === 'message' ? input.message.type : input.type)
 }
 
-/** A word of the transport on a peer that is watched. In a cut every node has them by the dozen. */
+/** Whether the input comes from the failure detector. A partition produces dozens on every node. */
 export function isSighting({ type }: Input): boolean {
   return type === 'suspicion' || type === 'stalled'
 }
 
-/** Words of this node's own user or operator. */
+/** A command of this node's application or operator. */
 export type Command = Extract<
   Input,
   {
@@ -36,7 +36,7 @@ export type Command = Extract<
   }
 >
 
-/** What only members say to each other. */
+/** The messages that only members exchange. */
 export type MemberMessage = Extract<
   Message,
   {

@@ -1,7 +1,7 @@
 /**
  * The membership machine of one node: `handle(inputs, now) -> effects` and `nextDeadline()`. Total and
- * deterministic: peer input never throws, randomness is injected, iteration order is defined. What runs live is
- * what the simulator runs.
+ * deterministic: peer input never throws, randomness is injected, iteration order is defined. What runs live
+ * is what the simulator runs.
  */
 
 import { Commands } from './commands.js'
@@ -61,7 +61,10 @@ import { type ClusterFacts, explain } from './view/explain.js'
 import { View } from './view/published-view.js'
 import { type Troubles, troublesOf } from './view/troubles.js'
 
-/** Rounds of consequences in one step; more would be a loop between the rules. */
+/**
+ * Limit on the rounds of rule evaluation in one step. More would mean that the rules trigger each other
+ * forever.
+ */
 const SETTLE_ROUNDS_MAX = 32
 
 export class Machine {
@@ -100,9 +103,9 @@ export class Machine {
   private readonly ownQuarantine: OwnQuarantine
   private overlaid: readonly MemberEntry[] = []
   private wasMember = false
-  /** Until when links to the seeds are kept. */
+  /** When to release the links to the seeds after joining. */
   private seedsUntilMs: number | undefined
-  /** When this machine wants to be called again, as it stood after the last step. */
+  /** The deadline computed at the end of the last step. */
   private deadline: number | undefined
 
   constructor(settings: MachineSettings) {
@@ -180,7 +183,7 @@ export class Machine {
     return this.parts.add(new DataCenters(this.env, name, ports))
   }
 
-  /** Applies a batch of inputs as one step; effects are to be applied in order. `nowMs` is monotonic. */
+  /** Runs one step on a batch of inputs. `nowMs` is monotonic. The caller must apply the effects in order. */
   handle(batch: readonly Input[], nowMs: number): readonly Effect[] {
     if (this.env.ended) return []
     this.noticeLateness(nowMs)
@@ -203,7 +206,10 @@ export class Machine {
     return this.env.takeEffects()
   }
 
-  /** What others wait for, and costs little. */
+  /**
+   * Writes this node's suspicions and roll call answer. They are cheap, and other members are waiting for
+   * them.
+   */
   private speak(): void {
     this.observation.updateRows()
     this.rollCall.answer()
@@ -224,7 +230,10 @@ export class Machine {
     )
   }
 
-  /** When `handle` wants to be called with a `deadline` input at the latest; undefined when never. */
+  /**
+   * Returns the latest time at which to call `handle` with a `deadline` input, or undefined if no timer is
+   * running.
+   */
   nextDeadline(): number | undefined {
     return this.deadline
   }
@@ -242,17 +251,17 @@ export class Machine {
     )
   }
 
-  /** The cluster as this node sees it; the same object until something changes. */
+  /** Returns the cluster as this node sees it; the same object until something changes. */
   state(): ClusterState {
     return this.centers?.addTo(this.view.state()) ?? this.view.state()
   }
 
-  /** How many members `state()` has, without making it. */
+  /** Returns `state().members.length` without building the snapshot. */
   memberCount(): number {
     return this.view.memberCount
   }
 
-  /** As in `state()`, without making the rest. */
+  /** Returns `state().self` without building the snapshot. */
   self(): Member {
     return this.view.self()
   }
@@ -274,17 +283,17 @@ export class Machine {
     return this.joining.isPlaceHeld
   }
 
-  /** Removals up to this uid may be forgotten. */
+  /** Returns the tombstone watermark. Removals up to this uid may have been pruned. */
   floor(): Uid {
     return this.env.state.floor
   }
 
-  /** How long until a `broadcast` input finds room; 0 when now. */
+  /** Returns the time until a `broadcast` input is accepted, or 0 if it is now. */
   broadcastRoomInMs(nowMs: number): number {
     return this.broadcasts.roomInMs(nowMs)
   }
 
-  /** Why it is so. `nowMs` as in `handle`. */
+  /** Returns the facts that explain the current state. `nowMs` is on the same clock as in `handle`. */
   explain(nowMs: number): ClusterFacts {
     const { env, view, observation, rollCall, admission, downing } = this
     const facts = explain({ env, view, observation, rollCall, admission, downing }, nowMs)
@@ -295,7 +304,7 @@ export class Machine {
     return troublesOf(this.env, this.view, nowMs)
   }
 
-  /** What the downing strategy would be shown now. */
+  /** Returns the downing strategy's current input. */
   downingObservation(): DowningObservation {
     return this.downing.observation()
   }
@@ -361,7 +370,7 @@ export class Machine {
     }
   }
 
-  /** A system message of a member, once. */
+  /** Handles a system notice from a member. Each is delivered once. */
   private notified(from: Uid, notice: Notice): void {
     const { state, self } = this.env
     if (notice === 'down') state.changeMember(self, { status: 'down', downReason: 'operator' })
@@ -392,7 +401,7 @@ export class Machine {
     this.meeting.linkDown(uid)
   }
 
-  /** A word from a peer; whatever it says, this node's own rules decide. */
+  /** Dispatches a peer's message, unless the peer is quarantined or its link has closed. */
   private receive(from: Uid, message: Message): void {
     const isDowned = this.env.state.members.get(from)?.cause === 'downed'
     if (isDowned || this.quarantine.has(from)) return this.env.drop(from, 'removedIncarnation')
@@ -424,19 +433,19 @@ export class Machine {
       case 'joinPending':
         return this.joining.pending(from)
       case 'dataCenter':
-        // Centres are being introduced, and it is not yet this node's turn.
+        // This node has no data centre yet, as during a rolling upgrade that introduces them.
         return
       default:
         return this.hearMember(peer, message)
     }
   }
 
-  /** What only members say to each other. */
+  /** Dispatches a message between members, after checking the sender's status. */
   private hearMember(peer: UniqueAddress, message: MemberMessage): void {
     const { state } = this.env
     const from = peer.uid
     const entry = state.members.get(from)
-    // It takes itself for a member, and was removed so long ago that only the floor remembers it.
+    // The sender acts as a member, but was removed so long ago that its tombstone is pruned.
     if (this.env.isMember && state.isForgotten(from)) return this.quarantine.add(peer, 'removedAfterDown')
     if (this.defectors.has(from)) return this.env.drop(from, 'senderDown')
     switch (message.type) {
@@ -454,7 +463,8 @@ export class Machine {
       case 'report':
         if (!this.env.isMember || entry === undefined) return this.env.drop(from, 'notMember')
         if (entry.status === 'down') return this.env.drop(from, 'senderDown')
-        // This node's own report goes along, and says that its users know as well.
+        // This node's own ack is forwarded too, and implies that it has published the epoch's changes:
+        // evaluate now.
         if (this.epochs.heed()) this.settling.urge()
         return this.reports.receive(from, message)
       case 'gossip': {
@@ -495,13 +505,14 @@ export class Machine {
     this.fence.paused(gapMs)
   }
 
-  /** A deadline that fires long after its time means that this loop did not turn, not that others were silent. */
+  /** Advances the clock. A deadline that fires very late means a blocked event loop, not silent peers. */
   private noticeLateness(nowMs: number): void {
     const { deadline } = this
     const sinceStepMs = nowMs - this.env.nowMs
     this.env.beginStep(nowMs, deadline)
     if (deadline === undefined || nowMs - deadline < LATE_MS) return
-    // Moved on, not started over: a loop that is late again and again must still come to a decision.
+    // Shift the timers instead of restarting them, so that a node that lags repeatedly still reaches a
+    // decision.
     this.parts.excuse(nowMs - deadline)
     this.fence.late(nowMs - deadline, sinceStepMs)
   }
@@ -574,14 +585,15 @@ export class Machine {
     this.pruning.settle()
   }
 
-  /** On becoming a member: lets in who waited, and in the end keeps links only where the overlay wants them. */
+  /** On becoming a member, offers admission to waiting peers. Later releases the links to the seeds. */
   private welcomeOneself(): void {
     const { env } = this
     if (!this.wasMember && env.isMember) {
       this.wasMember = true
       this.broadcasts.skip()
       this.admission.opened(this.links.peers())
-      // Others hear of the newest epoch from this node, and report it by the way that it knows.
+      // In a large cluster, the seed may be this node's parent in the ack tree, so keep the link until the
+      // acks are through.
       this.seedsUntilMs = env.nowMs + (env.isLarge ? reportWaitMs(env) : 0)
     }
     if (this.seedsUntilMs === undefined || env.nowMs < this.seedsUntilMs) return

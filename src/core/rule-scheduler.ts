@@ -1,4 +1,7 @@
-/** When the rules are next applied to what has come in. Gossip is passed on meanwhile. */
+/**
+ * Decides when the machine next evaluates its rules. An optimisation: evaluation is O(members) or more, so
+ * deferrable inputs are batched for a time that grows with the cluster. Gossip is forwarded meanwhile.
+ */
 import { type Env, earliest } from './context/context.js'
 import { PACE } from './model/pacing.js'
 import type { Hearsay } from './reachability/suspicion-debounce.js'
@@ -7,20 +10,21 @@ export class Settling {
   private atMs = Number.NEGATIVE_INFINITY
   private version = -1
   private rowsVersion = 0
-  /** Where the learn log ended then. */
+  /** The end of the change log at the last evaluation. */
   private end = 0
-  /** When a rule wants to be looked at again, as it stood after the last time. */
+  /** The earliest deadline of a component. Many suspicions may postpone it. */
   private ruleMs: number | undefined
+  /** The earliest deadline that must not be postponed. */
   private firmMs: number | undefined
 
-  /** `reportsVersion` rises with what is known besides the state. */
+  /** `acksVersion` counts epoch acks, which the rules read but which are not in the replicated state. */
   constructor(
     private readonly env: Env,
     private readonly reportsVersion: () => number,
     private readonly hearsay: Hearsay,
   ) {}
 
-  /** The rules have just been applied. Nothing puts off `firmMs`. */
+  /** Records an evaluation, and the deadlines that resulted from it. */
   done(ruleMs: number | undefined, firmMs: number | undefined): void {
     const { nowMs, state } = this.env
     this.atMs = nowMs
@@ -32,7 +36,7 @@ export class Settling {
     this.hearsay.looked()
   }
 
-  /** In this step. */
+  /** Forces an evaluation in this step. */
   urge(): void {
     this.firmMs = this.env.nowMs
   }
@@ -41,12 +45,12 @@ export class Settling {
     this.ruleMs = earliest(this.ruleMs, atMs)
   }
 
-  /** The rules would be applied now, if there were not so many accusations. */
+  /** True if an evaluation would be due but for the delay that many suspicions add. */
   get isPutOff(): boolean {
     return this.env.nowMs >= this.wantedMs()
   }
 
-  /** Infinite while nothing waits. */
+  /** Returns when the next evaluation is due, or infinity if nothing is pending. */
   dueMs(): number {
     const dueMs = Math.max(this.wantedMs(), this.atMs + this.env.rowsPauseMs())
     return Math.min(dueMs, this.firmMs ?? dueMs)

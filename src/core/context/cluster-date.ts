@@ -1,15 +1,16 @@
 /**
- * A uid tells the date of its host at its start, and not how long ago that was. So a welcome says what date it is by now: a newcomer may be left alone
- * before it has heard of any fence, and its own clock may be behind.
+ * Passes wall-clock time from the admitting member to a joiner, encoded as a uid. Fencing tokens derive from
+ * the date, and a joiner with a slow clock may be left alone before it has seen any token. Members' uids do
+ * not help, since they give only start times.
  */
 import { lastUidOf, startOf, type Uid } from '../model/address.js'
 import type { ToldDate } from '../model/model.js'
 
-/** The latest that a uid can tell. */
+/** The latest date that a uid can encode. */
 const DATE_MAX_MS = 2 ** 42 - 1
 
 export class Dates {
-  /** That of the member which has let this node in. */
+  /** The date received from the member that admitted this node. */
   told: ToldDate | undefined
   private startedMs: number | undefined
 
@@ -17,6 +18,7 @@ export class Dates {
     this.startedMs ??= nowMs
   }
 
+  /** Returns this node's current date: its start time plus the elapsed monotonic time. */
   own(self: Uid, nowMs: number): Uid {
     const dateMs = startOf(self) + nowMs - (this.startedMs ?? nowMs)
     return lastUidOf(Math.min(Math.max(1, dateMs), DATE_MAX_MS))

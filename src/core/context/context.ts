@@ -1,6 +1,6 @@
 /**
- * What the parts of one machine share during a step: the state, the verdicts on reachability, the time of the
- * step and the list of effects. Parts talk through it and through explicit calls of the machine, never to each other's insides.
+ * What the components of one machine share: the replicated state, the reachability verdicts, the time of the
+ * step and the list of effects. Components that only read take the narrower `ReadonlyContext`.
  */
 
 import { DialLog } from '../founding/dial-log.js'
@@ -29,22 +29,29 @@ import { Chronicle } from './status-times.js'
 
 const ENTERING: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'])
 
-/** After the first turn that was late for it. */
+/** A process pause is reported within this time of the step that it delayed. */
 const PAUSE_NOTICED_MS = 1000
 
+/** Half-life of the measured event loop lag. */
 const LAG_HALF_LIFE_MS = 5000
 
-/** Where turns come so late, pauses are twice as long. */
+/** At this event loop lag, size-dependent delays double. */
 const SLOW_LAG_MS = 500
 
-/** Where turns come late, so many go by between two looks at many accusations: gossip makes a hop in each. */
+/**
+ * With many suspicions, a lagging node lets this many event loop turns pass between evaluations. Gossip
+ * advances one hop in each.
+ */
 const TURNS_A_LOOK = 2
 
-/** Of the shortest time of the strategy: both sides of a cut have to know of it long before either decides. */
+/**
+ * Limits on any delay of partition detection: this fraction of the strategy's shortest timeout, and a fixed
+ * maximum.
+ */
 const PATIENCE_SHARE = 0.25
 const PATIENCE_MS_MAX = 6000
 
-/** Whom users are told not to be reachable. */
+/** The members published to users as stalled or unreachable. */
 export type ToldStatus = ReadonlyMap<Uid, Exclude<RowStatus, 'reachable'>>
 
 export class Env {
@@ -56,19 +63,20 @@ export class Env {
   readonly dials: DialLog
   readonly dates = new Dates()
   readonly calls = new Calls((effect) => this.emit(effect))
-  /** Where this node joined, or is to join. */
+  /** The seeds through which this node joins. */
   seeds: readonly Address[]
-  /** Monotonic milliseconds of the step under way. */
+  /** The monotonic time of the current step. */
   nowMs = 0
   /**
-   * By how much the latest of this node's turns came late; half as much after each `LAG_HALF_LIFE_MS`. On a machine that has too much to do all loops
-   * are late, and talk of it makes them later.
+   * Recent peak event loop lag, which halves every `LAG_HALF_LIFE_MS`. Components back off as it grows,
+   * because protocol traffic makes an overloaded host worse.
    */
   worstLagMs = 0
-  /** The last turn that was later than those before it. */
+  /** The last step that raised `worstLagMs`. */
   private latest: { readonly atMs: number; readonly lagMs: number; readonly beforeMs: number } | undefined
+  /** The reachability verdicts that the rules use. Only `VerdictCache` writes them. */
   verdicts: Verdicts = { confirmed: new Set(), status: new Map(), culprits: new Set(), isOpen: false }
-  /** Whom users are told not to be reachable: the verdicts, once a cut is whole. */
+  /** The reachability that users see: the verdicts, delayed by `PartitionBatching`. */
   told: ToldStatus = new Map()
   ended = false
   private effects: Effect[] = []
@@ -102,7 +110,7 @@ export class Env {
     return entry !== undefined && entry.status !== 'removed'
   }
 
-  /** Begins a step; it was due by `deadline`. A batch that came before that tells nothing. */
+  /** Sets the time of a new step, and measures lag as the time by which it missed `deadline`. */
   beginStep(nowMs: number, deadline: number | undefined): void {
     if (this.worstLagMs > 0) this.worstLagMs *= 0.5 ** ((nowMs - this.nowMs) / LAG_HALF_LIFE_MS)
     this.nowMs = nowMs
@@ -112,7 +120,10 @@ export class Env {
     this.worstLagMs = lagMs
   }
 
-  /** The whole process stood still, or its clock jumped, as has just come to light: the turn that was late for it did not lack time. */
+  /**
+   * Removes a just-reported process pause or clock jump from the measured lag, since it does not indicate
+   * overload.
+   */
   excuseLag(gapMs: number): void {
     if (this.latest === undefined || this.nowMs > this.latest.atMs + PAUSE_NOTICED_MS) return
     this.worstLagMs = Math.max(this.latest.beforeMs, this.latest.lagMs - gapMs)
@@ -120,14 +131,17 @@ export class Env {
   }
 
   /**
-   * A pause of so many milliseconds for each member, and a longer one where this node's turns come late. What concerns everybody then comes less
-   * often: else it makes more work than gets done, for good.
+   * Returns a delay of `eachMs` per member, stretched by event loop lag. Without this back-off, an overloaded
+   * cluster would create work faster than it completes it.
    */
   pauseMs(eachMs: number): number {
     return this.living().length * eachMs * (1 + this.worstLagMs / SLOW_LAG_MS)
   }
 
-  /** A cut through a large cluster makes thousands of accusations, and most rules read them all whenever one changes. */
+  /**
+   * Returns the minimum interval between evaluations in a large cluster. A partition creates thousands of
+   * suspicions, and most rules read all of them.
+   */
   rowsPauseMs(): number {
     const { rowCount } = this.state
     if (rowCount === 0 || !this.isLarge) return 0
@@ -135,14 +149,17 @@ export class Env {
     return this.withinPatience(rowCount * PACE.rowMs + turnsMs)
   }
 
-  /** No more of it than finding out about a cut may be put off. */
+  /** Caps a delay of partition detection. Both sides must detect a partition well before either decides. */
   withinPatience(waitMs: number): number {
     const { stableAfterMs, downRemovalMarginMs, downAllWhenUnstableMs } = this.settings.downing
     const times = [stableAfterMs, downRemovalMarginMs ?? 0, downAllWhenUnstableMs ?? 0].filter((ms) => ms > 0)
     return Math.min(waitMs, PATIENCE_MS_MAX, Math.min(...times) * PATIENCE_SHARE)
   }
 
-  /** Living members, ordered by uid: a defined order for everything that iterates. The same array until one changes. */
+  /**
+   * Returns the current members: all that are not removed, even if down or unreachable. They are in uid
+   * order, which makes iteration deterministic. Returns the same array until an entry changes.
+   */
   living(): readonly MemberEntry[] {
     const { membersVersion } = this.state
     if (this.countedVersion !== membersVersion) {
@@ -156,13 +173,13 @@ export class Env {
     return this.living().length >= LARGE_FROM_MEMBERS
   }
 
-  /** Of the living members. */
+  /** Returns statistics over the current members. */
   census(): Census {
     this.living()
     return this.counted.census
   }
 
-  /** Undefined unless all members have a zone, and not all the same. */
+  /** Returns undefined unless all members have a zone and there are at least two zones. */
   zoneObservers(): ZoneObservers | undefined {
     const { zoned, zones, uids } = this.census()
     if (zones < 2 || zoned < uids.length) return undefined
@@ -170,7 +187,7 @@ export class Env {
     return zoneObserversOf(this.living(), this.overlay.topology)
   }
 
-  /** How many living members are so. */
+  /** Returns the number of members in any of these statuses. */
   count(...statuses: readonly MemberStatus[]): number {
     const { counts } = this.census()
     let sum = 0
@@ -178,7 +195,7 @@ export class Env {
     return sum
   }
 
-  /** True once anybody has ever come up here. */
+  /** True once any member has come up. */
   get formed(): boolean {
     const { membersVersion, members } = this.state
     if (!this.hasFormed && this.formedVersion !== membersVersion) {
@@ -188,7 +205,7 @@ export class Env {
     return this.hasFormed
   }
 
-  /** Whether these are as many as the first members are to be, in all and of each role. */
+  /** Whether the reachable joining and up members among these satisfy `minMembers` and `minMembersByRole`. */
   isEnough(members: readonly Pick<MemberEntry, 'status' | 'roles' | 'uid'>[]): boolean {
     const { minMembers, minMembersByRole } = this.settings
     const here = members.filter((m) => ENTERING.has(m.status) && !this.isUnreachable(m.uid))
@@ -221,7 +238,7 @@ export class Env {
     this.publish({ type: 'messageDropped', from, reason })
   }
 
-  /** This node's membership is over; no input is looked at any more. */
+  /** Terminates this incarnation. The machine ignores all further input. */
   end(reason: TerminationReason, detail: string, next?: NextIncarnation): void {
     if (this.ended) return
     this.ended = true
@@ -239,7 +256,7 @@ export class Env {
   }
 }
 
-/** The earliest of several deadlines; undefined when there is none. */
+/** Returns the earliest of the deadlines that are defined. */
 export function earliest(...deadlines: readonly (number | undefined)[]): number | undefined {
   let first: number | undefined
   for (const at of deadlines) {
@@ -248,7 +265,7 @@ export function earliest(...deadlines: readonly (number | undefined)[]): number 
   return first
 }
 
-/** The earlier of those that are still to come. */
+/** Returns the earlier of two deadlines, ignoring any that is not after `nowMs`. */
 export function nextAfter(nowMs: number, one: number | undefined, other?: number): number | undefined {
   const isAhead = other !== undefined && other > nowMs
   if (one === undefined || one <= nowMs) return isAhead ? other : undefined

@@ -1,11 +1,11 @@
 /**
- * Addresses that this node wants to be linked to, by who wants it: those that it joins through, outsiders that it invites, other
- * clusters that it looks for, members that owe an answer, or are owed a message. A wish ends when the last of them withdraws it.
+ * Reference-counts the addresses that components want this node to be linked to. It emits `connect` when the
+ * first component requests an address, and `disconnect` when the last one releases it.
  */
 import { type Address, formatAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import type { Effect } from '../model/machine-io.js'
 
-/** No incarnation has it. */
+/** A uid that no incarnation has. */
 const ANYBODY: Uid = 'ffffffffffffffff'
 
 export type Caller =
@@ -22,7 +22,7 @@ export type Caller =
 interface Call {
   readonly address: Address
   readonly by: Set<Caller>
-  /** Who has named the incarnation that the transport expects there. */
+  /** The requester that named the incarnation that the transport expects at this address. */
   namedBy?: Caller | undefined
 }
 
@@ -38,12 +38,12 @@ export class Calls {
     call.by.add(by)
     if (uid !== undefined) call.namedBy = by
     this.calls.set(name, call)
-    // Asked for again where an incarnation is named: the last one may have refused for good.
+    // Emit again if an incarnation is named: the transport may have given up on the previous one.
     if (isNew || uid !== undefined)
       this.emit(uid === undefined ? { type: 'connect', address } : { type: 'connect', address, uid })
   }
 
-  /** Joins a wish where there is one, so that its link outlasts the other callers. */
+  /** Adds a reference to an existing target, so that its link outlasts the other requesters. */
   keep(by: Caller, address: Address): void {
     if (this.calls.size > 0) this.calls.get(formatAddress(address))?.by.add(by)
   }
@@ -56,23 +56,27 @@ export class Calls {
       this.calls.delete(name)
       this.emit({ type: 'disconnect', address })
     } else if (call.namedBy === by) {
-      // The transport gives up when that incarnation is over; the other callers want whoever is there.
+      // The transport gives up when the named incarnation ends. The remaining requesters accept any
+      // incarnation.
       call.namedBy = undefined
       this.emit({ type: 'connect', address })
     }
   }
 
-  /** Lets go a link that nobody has asked for, unless somebody is looked for there. */
+  /** Closes the link to this address unless a component has requested it. */
   letGo(address: Address): void {
     if (!this.calls.has(formatAddress(address))) this.emit({ type: 'disconnect', address })
   }
 
-  /** Once, also where the last one has refused for good: as if another incarnation were expected there. */
+  /** Dials once, even after a permanent refusal, by probing for a different incarnation. */
   again(address: Address): void {
     this.emit({ type: 'probe', uid: ANYBODY, address })
   }
 
-  /** Without waiting for the back-off: the transport dials at once for a wish that is new. Whoever is there then will do. */
+  /**
+   * Dials without waiting for the back-off. Naming the uid makes the target new to the transport; the second
+   * effect accepts any incarnation again.
+   */
   connectNow(by: Caller, { address, uid }: UniqueAddress): void {
     this.connect(by, address, uid)
     const call = this.calls.get(formatAddress(address)) as Call
@@ -80,9 +84,9 @@ export class Calls {
     this.emit({ type: 'connect', address })
   }
 
-  /** Exactly these from now on. */
+  /** Replaces the requester's targets with exactly these addresses. */
   only(by: Caller, addresses: readonly Address[]): void {
-    // Most of the time nobody is called, and nobody is to be.
+    // Fast path: the requester has no targets and wants none.
     if (addresses.length === 0 && !this.isCalling(by)) return
     const wanted = new Set(addresses.map(formatAddress))
     for (const [name, call] of [...this.calls])

@@ -1,4 +1,6 @@
-/** Since when each member is as it is, as this node learned it: kept from the events that it publishes. */
+/**
+ * Records when each member's status and reachability last changed, from the events that this node publishes.
+ */
 
 import { PlaceMap } from '../collections/slot-map.js'
 import type { Seats } from '../collections/slots.js'
@@ -12,7 +14,7 @@ export interface Since {
 
 export class Chronicle {
   private readonly members: PlaceMap<Since>
-  /** The last one made: many members change at once, and share one. */
+  /** The last record created. Members that change in the same step share it. */
   private latest: Since = { statusSinceMs: 0, reachabilitySinceMs: 0 }
 
   constructor(seats: Seats) {
@@ -40,7 +42,7 @@ export class Chronicle {
     }
   }
 
-  /** Zero for who is no member. */
+  /** Returns zeros for a non-member. */
   of(uid: Uid): Since {
     return this.members.get(uid) ?? { statusSinceMs: 0, reachabilitySinceMs: 0 }
   }

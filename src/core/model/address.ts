@@ -1,24 +1,24 @@
 /**
- * Who a node is and where it listens. Pure values, no I/O; every layer may import this file.
+ * Node identities and addresses. These are pure values, which every layer may import.
  *
- * A `uid` names one incarnation: 64 bits as 16 lower-case hex digits, start time in the high 42 bits
- * (milliseconds since 1970) and randomness in the low 22, so that string order is numeric order and a later
- * start is a higher incarnation. A `nodeId` is durable and survives restarts.
+ * A `uid` identifies one incarnation. It is 64 bits, written as 16 lower-case hex digits: the start time in
+ * Unix milliseconds (high 42 bits) and a random number (low 22). String order thus equals numeric order, and
+ * a later start gives a higher uid. A `nodeId` stays the same across restarts.
  */
 
-/** One incarnation of a node: 16 lower-case hex digits, ordered as text. */
+/** Identifies one incarnation of a node: 16 lower-case hex digits, comparable as strings. */
 export type Uid = string
 
-/** No incarnation: never drawn, used where "unknown" must be a value. */
+/** A placeholder for "no incarnation". It is never generated. */
 export const NO_UID: Uid = '0000000000000000'
 
-/** Where a node is dialled. `host` is a name or an IPv4 or IPv6 literal without brackets. */
+/** A node's network address. `host` is a name, or an IPv4 or IPv6 literal without brackets. */
 export interface Address {
   readonly host: string
   readonly port: number
 }
 
-/** An incarnation and where it is reached. */
+/** An incarnation of a node, with its address. */
 export interface UniqueAddress {
   readonly uid: Uid
   readonly nodeId: string
@@ -33,26 +33,31 @@ export function isUid(value: unknown): value is Uid {
   return typeof value === 'string' && value !== NO_UID && UID_PATTERN.test(value)
 }
 
-/** Builds a uid from a wall-clock start time in milliseconds and 22 random bits; higher than `after`, if given. */
+/**
+ * Builds a uid from a wall-clock start time in milliseconds and 22 random bits; higher than `after`, if
+ * given.
+ */
 export function makeUid(startedAtMs: number, random22: number, after: Uid = NO_UID): Uid {
   const fresh = (BigInt(startedAtMs) << RANDOM_BITS) | BigInt(random22 & 0x3fffff)
   const floor = BigInt(`0x${after}`) + 1n
   return interned((fresh > floor ? fresh : floor).toString(16).padStart(16, '0'))
 }
 
-/** The one string that V8 keeps for all keys of this text. Two of those are compared by their addresses, others letter by letter. */
+/**
+ * Returns V8's internalized copy of the string. Such strings are compared by pointer instead of by content.
+ */
 export function interned(text: string): string {
   const holder: Record<string, true> = Object.create(null)
   holder[text] = true
   return Object.keys(holder)[0] as string
 }
 
-/** When the incarnation was started: milliseconds since 1970 by its own host's clock. */
+/** Returns the incarnation's start time in Unix milliseconds, by its own host's clock. */
 export function startOf(uid: Uid): number {
   return Number(BigInt(`0x${uid}`) >> RANDOM_BITS)
 }
 
-/** The highest uid that a node started by then can have. */
+/** Returns the highest uid that can be generated at this start time. */
 export function lastUidOf(startedAtMs: number): Uid {
   return startedAtMs <= 0 ? NO_UID : makeUid(Math.floor(startedAtMs), 0x3fffff)
 }
@@ -62,7 +67,7 @@ export function formatAddress(address: Address): string {
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`
 }
 
-/** Reads `host:port` or `[v6]:port`, and `v6:port` where that leaves little doubt; undefined when the text is none of them. */
+/** Parses `host:port`, `[v6]:port`, or an unambiguous `v6:port`. Returns undefined for anything else. */
 export function parseAddress(text: string): Address | undefined {
   const match = /^(?:\[([\w:.%-]+)\]|([^[\]\s]+)):(\d{1,5})$/.exec(text)
   if (match === null) return undefined
@@ -72,10 +77,13 @@ export function parseAddress(text: string): Address | undefined {
   return { host: bracketed ?? bare, port }
 }
 
-/** Below this the last group of an IPv6 literal is hardly meant as a port. */
+/** Below this value, the last group of an unbracketed IPv6 literal is unlikely to be a port. */
 const BARE_PORT_MIN = 1024
 
-/** As `${POD_IP}:7355` comes out on a network of IPv6. `fd00::1:2` is rather an address whose port is missing. */
+/**
+ * Accepts what `${POD_IP}:7355` expands to on IPv6. Rejects `fd00::1:2`, which is probably an address without
+ * a port.
+ */
 function isBareIpv6(host: string, port: number): boolean {
   const [literal = '', zone] = host.toLowerCase().split('%')
   if (groupsOf(literal) === undefined) return false
@@ -84,29 +92,35 @@ function isBareIpv6(host: string, port: number): boolean {
   )
 }
 
-/** Orders by host as text, then by port as a number: the order that chooses leaders. */
+/** Orders by host as a string, then by port as a number. Leader selection uses this order. */
 export function compareAddress(a: Address, b: Address): number {
   if (a.host !== b.host) return a.host < b.host ? -1 : 1
   return a.port - b.port
 }
 
-/** Whether two addresses are one, however they are written: a name in any letter case, an IP literal in any form. Names are not resolved. */
+/**
+ * Whether two addresses are equal, ignoring letter case and the notation of IP literals. Names are not
+ * resolved.
+ */
 export function sameAddress(a: Address, b: Address): boolean {
   return a.port === b.port && (a.host === b.host || normalHost(a.host) === normalHost(b.host))
 }
 
-/** The same text for all that are `sameAddress`: as `formatAddress` writes the usual one of them. */
+/** Returns a canonical `host:port`, equal for all addresses that satisfy `sameAddress`. */
 export function addressKey({ host, port }: Address): string {
   return formatAddress({ host: normalHost(host), port })
 }
 
-/** Or a name that is one already. */
+/** Matches IPv4 literals and all-numeric names, which need no normalisation. */
 const IPV4 = /^[\d.]+$/
 const IPV6_GROUPS = 8
-/** Of IPv6, what is IPv4 mapped into it. */
+/** The prefix of IPv4-mapped IPv6 addresses. */
 const MAPPED_PREFIX = '0:0:0:0:0:ffff:'
 
-/** One text for all ways to write a host. Hosts are kept and shown as they were written: names of nodes are made of them. */
+/**
+ * Returns the canonical form of a host, for comparison only. Hosts are stored as written, because node names
+ * derive from them.
+ */
 export function normalHost(host: string): string {
   if (IPV4.test(host)) return host
   const lower = host.toLowerCase()
@@ -117,7 +131,7 @@ export function normalHost(host: string): string {
   return known
 }
 
-/** An address may be looked up for each message, and reading a literal takes longer than sending one. */
+/** A cache: addresses may be looked up per message, and parsing a literal takes longer than sending one. */
 const NORMAL_IPV6 = new Map<string, string>()
 const NORMAL_IPV6_MAX = 16_384
 
@@ -134,7 +148,7 @@ function normalIpv6(lower: string): string {
     .join('.')
 }
 
-/** The longest run of zeros is left out, and of equal ones the first, as systems write it. */
+/** Replaces the longest run of zero groups with `::`, or the first of several equally long runs. */
 function shortened(groups: string): string {
   const runs = groups.match(/(?:^|:)0(?::0)+(?::|$)/g) ?? []
   const zeros = (run: string) => run.split('0').length
@@ -142,7 +156,7 @@ function shortened(groups: string): string {
   return longest === undefined ? groups : groups.replace(longest, '::')
 }
 
-/** The eight numbers of an IPv6 literal; undefined for what is none. */
+/** Returns the eight groups of an IPv6 literal, or undefined if it is invalid. */
 function groupsOf(literal: string): readonly number[] | undefined {
   const dotted = /^(.*:)(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/.exec(literal)
   const [, before = literal, ...bytes] = dotted ?? []

@@ -1,11 +1,11 @@
 /**
- * What all members must be set up with alike, as lines `key=value`: a newcomer sends their digest, and whoever refuses it
- * sends its own lines, so that the newcomer can say what differs.
+ * Compares the settings that all members must share, given as `key=value` lines. A joiner sends their digest.
+ * A member that refuses it replies with its own lines, so that the joiner can report the difference.
  */
 import { mix } from './hash.js'
 import type { Digest } from './model.js'
 
-/** 64 bits over the lines, whose order counts. */
+/** Returns an order-sensitive 64-bit digest of the lines. */
 export function digestOf(lines: readonly string[]): Digest {
   let high = 0x243f6a88
   let low = 0x85a308d3
@@ -17,7 +17,7 @@ export function digestOf(lines: readonly string[]): Digest {
   return { high, low }
 }
 
-/** Lines that only one side has: `here` and `there`, each in its own order. */
+/** Returns the lines that only one side has, in their original order. */
 export function differences(
   here: readonly string[],
   there: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * Entries and deltas, each made in one shape. An object that begins with a spread and gains a field gets a hidden class of
- * its own from V8, and all code that reads a thousand of those is slow.
+ * Builds entries and deltas with a fixed property order. An optimisation: V8 gives an object built by
+ * spreading and adding a field its own hidden class, which slows down all code that reads many of them.
  */
 import type { Uid } from './address.js'
 import type { Delta, MemberEntry } from './model.js'
@@ -12,7 +12,10 @@ export function stamped(entry: Omit<MemberEntry, 'origin' | 'seq'>, origin: Uid,
   return { uid, nodeId, address, roles, appVersion, status, upNumber, cause, downReason, origin, seq }
 }
 
-/** The entries of a delta, with these words on who is settled and on the cluster as a whole. */
+/**
+ * Combines the entries of the first argument, the committed members of the second and the cluster identity of
+ * the third.
+ */
 export function deltaOf(
   { members, rows, presences, metadata, broadcasts, vector }: Delta,
   { settled, settledTo }: Pick<Delta, 'settled' | 'settledTo'>,
@@ -34,7 +37,9 @@ export function deltaOf(
   return delta
 }
 
-/** As nearly all that is said while deaths become known. Code for the other lists is then neither run nor compiled. */
+/**
+ * Whether the delta holds only suspicions, as most do during a failure. Callers use it to take a fast path.
+ */
 export function hasOnlyRows({ members, presences, metadata, broadcasts, vector, settled }: Delta): boolean {
   const others = members.length + presences.length + metadata.length + broadcasts.length + vector.length
   return others === 0 && settled === undefined

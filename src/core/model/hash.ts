@@ -1,19 +1,22 @@
-/** Small, fast, seedless hashes over uids: positions on rings and the digest of a version vector. Not cryptographic. */
+/**
+ * Fast, unseeded, non-cryptographic hashes of uids, for ring positions and version vector digests. All
+ * releases must compute the same values.
+ */
 import type { Uid } from './address.js'
 
-/** Murmur3's finaliser: every input bit reaches every output bit. */
+/** The Murmur3 finaliser: every input bit affects every output bit. */
 export function mix(value: number): number {
   return mixSigned(value) >>> 0
 }
 
-/** The same bits. Half of all unsigned values are too large for V8's small integers, and take memory until the code is optimised. */
+/** `mix` with a signed result. Half of all unsigned values exceed V8's small integers and would be boxed. */
 function mixSigned(value: number): number {
   value = Math.imul(value ^ (value >>> 16), 0x85ebca6b)
   value = Math.imul(value ^ (value >>> 13), 0xc2b2ae35)
   return value ^ (value >>> 16)
 }
 
-/** Eight of the hex digits as 32 bits: the high half starts at 0, the low one at 8. */
+/** Parses 32 bits of a uid: the high half at `start` 0, the low half at 8. */
 export function half(uid: Uid, start: 0 | 8): number {
   let value = 0
   for (let at = start; at < start + 8; at++) {
@@ -23,12 +26,12 @@ export function half(uid: Uid, start: 0 | 8): number {
   return value
 }
 
-/** Where `uid` stands on ring number `ring`: 32 bits, independent from ring to ring. */
+/** Returns the uid's 32-bit position on a ring. Positions on different rings are independent. */
 export function ringPosition(uid: Uid, ring: number): number {
   return positionOnRing(half(uid, 0), half(uid, 8), ringSalt(ring))
 }
 
-/** The same from the halves of a uid, for who asks about many. */
+/** `ringPosition` from precomputed halves and salt, for bulk use. */
 export function positionOnRing(high: number, low: number, salt: number): number {
   return mix(low ^ mixSigned(high ^ salt))
 }
@@ -45,14 +48,17 @@ function lowOf(origin: number, seq: number): number {
   return mixSigned((origin + mixSigned(seq ^ 0x68e31da4)) | 0)
 }
 
-/** A running 64-bit digest of a version vector: the exclusive or of one hash per component, so order is irrelevant. */
+/**
+ * An incremental 64-bit digest of a version vector: the XOR of one hash per component, so order does not
+ * matter.
+ */
 export class VectorDigest {
   high = 0
   low = 0
 
   /**
-   * Takes out the component that has the sequence `from`, or adds it where it is absent, and adds `to` in its place if there is one. The
-   * origin is named by the halves of its uid.
+   * Toggles the component with sequence `from` and, if given, the one with sequence `to`. That adds, removes
+   * or updates a component. `high` and `low` are the halves of the origin's uid.
    */
   exchange(high: number, low: number, from: number, to: number | undefined): void {
     const a = mixSigned(high ^ mixSigned(low ^ 0x51ed270b))

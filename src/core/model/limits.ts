@@ -1,36 +1,36 @@
-/** Every bound of membership. Counts read off the wire are checked against these before anything is built. */
+/** The size limits of the membership protocol. Decoders check counts against them before allocating. */
 export const CORE_LIMITS = {
   membersMax: 12_288,
-  /** Removed incarnations remembered. */
+  /** Removed incarnations that are not yet pruned. */
   tombstonesMax: 16_384,
   rolesPerMemberMax: 32,
   roleBytesMax: 64,
   nodeIdBytesMax: 255,
   appVersionBytesMax: 64,
-  /** Of a zone, a data centre and a machine: as long as a label of Kubernetes. */
+  /** For zone, data centre and host names. Equal to the limit of a Kubernetes label. */
   siteNameBytesMax: 63,
   hostBytesMax: 255,
-  /** Rows one observer may hold: everybody else. */
+  /** An observer may suspect every other member. */
   rowsPerObserverMax: 12_288,
   /** Origins in a version vector: members and tombstones. */
   vectorEntriesMax: 28_672,
-  /** Changes one incarnation can make; a stamp beyond it is a lie, and room remains for encoders to count on. */
+  /** Changes per incarnation. A higher stamp is invalid, which leaves headroom in a 32-bit field. */
   sequenceMax: 2 ** 31,
-  /** Newcomers that wait for an older incarnation to go. */
+  /** Joiners waiting for an older incarnation to be removed. */
   pendingJoinsMax: 256,
   seedsMax: 64,
-  /** The own one included. */
+  /** Includes this node's own data centre. */
   dataCentersMax: 32,
-  /** What a node may tell of itself: pairs, and bytes of all keys and values together. */
+  /** Metadata per node. `metadataBytesMax` limits all keys and values together. */
   metadataPairsMax: 32,
   metadataKeyBytesMax: 64,
   metadataValueBytesMax: 255,
   metadataBytesMax: 1024,
   broadcastNameBytesMax: 64,
   broadcastBytesMax: 512,
-  /** Broadcasts of one node under way at once. */
+  /** Broadcasts in flight per node. */
   broadcastsMax: 16,
-  /** Notices under way to one peer at once; what comes after them waits. */
+  /** Unacknowledged system messages per peer. Further ones are queued. */
   systemMessagesMax: 1000,
   /** Ed25519. */
   publicKeyBytes: 32,

@@ -1,6 +1,6 @@
 /**
- * What goes into the machine and what comes out of it: plain data, so that the live node, the simulator and a test
- * drive the same code.
+ * The machine's inputs and effects. They are plain data, so that a live node, the simulator and tests drive
+ * the same code.
  */
 import type { Address, Uid, UniqueAddress } from './address.js'
 import type {
@@ -18,7 +18,7 @@ export type Input =
   | { readonly type: 'linkUp'; readonly peer: UniqueAddress; readonly session: number }
   | { readonly type: 'linkDown'; readonly uid: Uid; readonly session: number }
   | { readonly type: 'message'; readonly from: Uid; readonly session: number; readonly message: Message }
-  /** A `send` effect was not accepted by the transport: the peer lacks what it carried. */
+  /** The transport rejected a `send` effect, so the peer did not get the message. */
   | { readonly type: 'sendFailed'; readonly to: Uid }
   | {
       readonly type: 'suspicion'
@@ -45,57 +45,60 @@ export type Input =
       readonly address: Address
       readonly reason: QuarantineCause
     }
-  /** At an address that was called somebody answers whom this node has quarantined. */
+  /** An incarnation that this node has quarantined answered a dial to this address. */
   | { readonly type: 'quarantinedAnswers'; readonly address: Address }
   | { readonly type: 'paused'; readonly gapMs: number }
-  /** What became of an `acquireLease`, or of the lease since. */
+  /** The result of `acquireLease` or `noteLease`, or the loss of the lease. */
   | { readonly type: 'lease'; readonly answer: LeaseAnswer }
-  /** An operator's word. Unknown uids are ignored here and refused by the shell. */
+  /** Operator commands. The machine ignores unknown uids; the I/O layer rejects them. */
   | { readonly type: 'down'; readonly uid: Uid }
   | { readonly type: 'leave'; readonly uid: Uid }
-  /** What this node tells of itself from now on, ordered by key. */
+  /** Replaces this node's metadata, which must be ordered by key. */
   | { readonly type: 'setMetadata'; readonly metadata: Metadata }
-  /** For every member, this node included. There must be room: `broadcastRoomInMs`. */
+  /** Broadcasts to all members, including this node. Check `broadcastRoomInMs` first. */
   | { readonly type: 'broadcast'; readonly name: string; readonly bytes: Uint8Array }
-  /** Wants to hear of the end of this member; see `DeathWatch`. */
+  /** Starts a death watch on this member; see `DeathWatch`. */
   | { readonly type: 'watchDeath'; readonly uid: Uid; readonly failAfterMs: number | undefined }
   | { readonly type: 'unwatchDeath'; readonly uid: Uid }
-  /** An operator's word: this node is never to hear of that incarnation again. */
+  /** Operator command: reject this incarnation permanently. */
   | { readonly type: 'quarantine'; readonly uid: Uid }
-  /** The whole cluster is to be shut down. */
+  /** Starts a coordinated shutdown of the whole cluster. */
   | { readonly type: 'prepareShutdown' }
-  /** A dial has failed. `isRefused`: the host answers, and no process of this cluster is there. */
+  /**
+   * A dial failed. `isRefused` means that the host answered, but no process of this cluster listens there.
+   */
   | {
       readonly type: 'dialFailed'
       readonly address: Address
       readonly isRefused: boolean
-      /** A process is there, and has refused the handshake. */
+      /** A process answered, but rejected the handshake. */
       readonly isAnswered?: boolean
     }
-  /** This node itself answers there, under another name. */
+  /** The address turned out to be an alias of this node. */
   | { readonly type: 'selfFound'; readonly address: Address }
-  /** An operator's word: this node, which is outside, founds a cluster without those that it does not hear. */
+  /** Operator command: form a cluster now, without the peers that do not answer. */
   | { readonly type: 'found' }
-  /**
-   * An operator's word: those in reach go on without the others, however few they are. They are a cluster of their own from then on.
-   */
+  /** Operator command: the reachable members continue as a separate cluster, even without a quorum. */
   | { readonly type: 'goOnWithout' }
-  /** This exiting node has finished its work; with `holdExit` only. */
+  /** This exiting node has finished its work. Used only with `holdExit`. */
   | { readonly type: 'exitReady' }
-  /** The armed deadline has passed. Harmless at any time. */
+  /** The time from `nextDeadline` has passed. Harmless at any other time. */
   | { readonly type: 'deadline' }
 
-/** `detail` is for people. */
+/** The outcome of a lease operation. `detail` is display text. */
 export type LeaseAnswer =
-  /** `token` rises with every grant, whoever gets it. `removed`: who was removed under any of them; undefined where the lease keeps no note. */
+  /**
+   * `token` is a fencing token that rises with every grant. `removed` lists the recorded removals, or is
+   * undefined if the lease cannot record any.
+   */
   | {
       readonly outcome: 'granted'
       readonly token: number
       readonly removed?: readonly Uid[] | undefined
     }
-  /** The lease has noted who is removed; `removed`: all that ever were. */
+  /** The lease has recorded the removals. `removed` includes all earlier ones. */
   | { readonly outcome: 'noted'; readonly removed: readonly Uid[] }
-  /** Somebody else has it, or nobody could be asked. `holder` where it is known. */
+  /** Another node holds the lease, or the lease service is unavailable. `holder` is set if known. */
   | { readonly outcome: 'refused'; readonly holder: Uid | undefined; readonly detail: string }
   | { readonly outcome: 'lost'; readonly detail: string }
 
@@ -107,13 +110,13 @@ export type Effect =
   | { readonly type: 'unwatch'; readonly uid: Uid }
   | { readonly type: 'probe'; readonly uid: Uid; readonly address: Address }
   | { readonly type: 'quarantine'; readonly uid: Uid; readonly reason: QuarantineCause }
-  /** Asks for the lease of the downing strategy; one `lease` input answers. Kept until released. */
+  /** Requests the downing lease and holds it until `releaseLease`. One `lease` input follows. */
   | { readonly type: 'acquireLease' }
   | { readonly type: 'releaseLease' }
-  /** Has the lease note, under its newest token, that these are removed; one `lease` input answers. */
+  /** Records these removals in the lease, under its newest token. One `lease` input follows. */
   | { readonly type: 'noteLease'; readonly removed: readonly Uid[] }
   | { readonly type: 'publish'; readonly event: ClusterEvent }
-  /** This node's membership is over; nothing follows. The shell closes the transport. `next`: for the next incarnation of this node. */
+  /** The last effect: this incarnation has ended, and the I/O layer closes the transport. */
   | {
       readonly type: 'terminate'
       readonly reason: TerminationReason
@@ -121,10 +124,10 @@ export type Effect =
       readonly next?: NextIncarnation
     }
 
-/** What the next incarnation of a node can know from the last one. */
+/** Hints that a terminating incarnation passes to the next one. */
 export interface NextIncarnation {
-  /** It is let in only with a higher uid than this. */
+  /** The next uid must be higher than this to be admitted. */
   readonly above?: Uid | undefined
-  /** Where to ask first. */
+  /** The addresses to try first. */
   readonly seeds?: readonly Address[] | undefined
 }

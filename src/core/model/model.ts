@@ -1,8 +1,10 @@
 /**
- * The replicated state's entries and the words for them. Values only.
+ * The data types of membership: replicated entries, protocol messages, and the state and events that users
+ * see.
  *
- * Every entry is stamped `(origin, seq)` by whoever changed it and merges as a join-semilattice (`state.ts`), so
- * delivery order, loss and duplication cannot make two nodes disagree for good.
+ * Every entry carries a *stamp* `(origin, seq)`: the node that changed it and that node's sequence number.
+ * Entries merge as a join-semilattice (`state/replicated-state.ts`), so replicas converge despite reordering,
+ * loss and duplication.
  */
 
 import type { DataCenter, DataCenterEvent, DataCenterMessage } from '../data-centers/model.js'
@@ -10,46 +12,51 @@ import type { Address, Uid, UniqueAddress } from './address.js'
 import type { Site } from './site.js'
 import type { ZoneEvent } from './zones.js'
 
-/** A member's life, in lattice order: a status only ever moves to the right. */
+/** The member lifecycle, in lattice order: a status only moves to the right. */
 export const MEMBER_STATUSES = ['joining', 'weaklyUp', 'up', 'leaving', 'exiting', 'down', 'removed'] as const
 export type MemberStatus = (typeof MEMBER_STATUSES)[number]
 
-/** Why an incarnation was removed; `downed` quarantines it, `left` quarantines nobody. */
+/** Why an incarnation was removed. `downed` quarantines it; `left` does not. */
 export const REMOVAL_CAUSES = ['none', 'left', 'downed'] as const
 export type RemovalCause = (typeof REMOVAL_CAUSES)[number]
 
-/** Who decided a `down`: a person, a downing strategy, or a newer incarnation of the same node. */
+/** What downed a member: an operator, a downing strategy, or a newer incarnation of the same node. */
 export const DOWN_REASONS = ['none', 'operator', 'strategy', 'replaced'] as const
 export type DownReason = (typeof DOWN_REASONS)[number]
 
-/** What an observer says of a subject; a subject without a row is reachable. */
+/**
+ * A member's reachability. `stalled` means that its process sends heartbeats but its event loop is blocked.
+ */
 export const ROW_STATUSES = ['reachable', 'stalled', 'unreachable'] as const
 export type RowStatus = (typeof ROW_STATUSES)[number]
 
 /** One incarnation's membership. `removed` entries are tombstones. */
 export interface MemberEntry extends UniqueAddress {
   readonly roles: readonly string[]
-  /** The application's own version, as its node was told; `''` when it was not. */
+  /** The node's `appVersion` option, or `''` if it has none. */
   readonly appVersion: string
   readonly site?: Site | undefined
   readonly status: MemberStatus
-  /** Order of becoming up, from 1; 0 before. */
+  /** The order in which members came up, from 1. 0 if it was never up. */
   readonly upNumber: number
   readonly cause: RemovalCause
-  /** Of one that has left: `strategy` where it was let go without its last word. */
+  /** For a member that left, `strategy` means that it was removed without confirming its exit. */
   readonly downReason: DownReason
   readonly origin: Uid
   readonly seq: number
 }
 
+/** A reachability record: one observer's suspicion of a subject. Without a row, the subject is reachable. */
 export interface Row {
   readonly subject: Uid
   readonly status: Exclude<RowStatus, 'reachable'>
-  /** Why the observer never listens to the subject again; `none` while it would. Tells the subject itself, too. */
+  /**
+   * Why the observer has quarantined the subject, or `none`. The subject learns of it from this field too.
+   */
   readonly quarantine: QuarantineCause | 'none'
 }
 
-/** All that one observer holds against others; written by the observer alone, replaced as a whole. */
+/** All suspicions of one observer. Only the observer writes the entry, and replaces it as a whole. */
 export interface RowsEntry {
   readonly observer: Uid
   readonly seq: number
@@ -58,44 +65,51 @@ export interface RowsEntry {
   readonly rows: readonly Row[]
 }
 
-/** What a node says of itself; written by that node alone. */
+/** A member's *presence*: its per-node protocol state. Only that member writes it. */
 export interface PresenceEntry {
   readonly uid: Uid
   readonly seq: number
   /** The newest roll call this node has answered. */
   readonly rollCall: number
-  /** The number of the epoch this node has cut as leader; 0 if none. */
+  /** The number of the last epoch that this node started as leader, or 0. */
   readonly cut: number
-  /** The highest epoch this node knows and therefore reports: `(number, leader)`. A leader reports its own last: then all have. */
+  /**
+   * With `reportLeader`, the highest epoch that this node has acknowledged by gossip. A leader acknowledges
+   * its own epoch last, to announce that it has converged.
+   */
   readonly reportNumber: number
   readonly reportLeader: Uid
-  /** Set by an exiting node that has finished its work. */
+  /** Set by an exiting or downed node once it has stopped its work. */
   readonly exitConfirmed: boolean
   /** Set and read only by 0.2.0. Later releases relay it. */
   readonly isVoteless?: true
   /** This node knows that the whole cluster is about to be shut down. */
   readonly shuttingDown: boolean
-  /** Incarnations up to this one that are no members have been forgotten; see `ReplicatedState.floor`. */
+  /** This node's tombstone watermark; see `ReplicatedState.floor`. */
   readonly floor: Uid
-  /** Digest of the view in which this node reports. Undefined where it tells none, as nodes of 9bb8f11 and older do. */
+  /** Digest of the view in which this node acknowledged the epoch. Nodes of 0.1.0 and older send none. */
   readonly view?: Digest | undefined
 }
 
-/** What a node tells of itself in its own words; written by that node alone, replaced as a whole. */
+/** A member's application metadata. Only that member writes the entry, and replaces it as a whole. */
 export interface MetadataEntry {
   readonly uid: Uid
   readonly seq: number
   readonly metadata: Metadata
 }
 
-/** Small, ordered by key. */
+/** Key-value pairs, ordered by key. */
 export type Metadata = readonly (readonly [key: string, value: string])[]
 
-/** The newest broadcasts of one node, oldest first; written by that node alone, replaced as a whole. */
+/**
+ * A member's newest broadcasts, oldest first. Only that member writes the entry, and replaces it as a whole.
+ */
 export interface BroadcastsEntry {
   readonly uid: Uid
   readonly seq: number
-  /** How many this incarnation has made; the last of the list is the newest of them. */
+  /**
+   * The total number that this incarnation has sent, which is also the number of the last one in the list.
+   */
   readonly sent: number
   readonly broadcasts: readonly Broadcast[]
 }
@@ -108,7 +122,10 @@ export interface Broadcast {
 /** Highest sequence known of each origin. */
 export type VersionVector = ReadonlyMap<Uid, number>
 
-/** A set of changes in the order in which the sender learned them, and what knowing them amounts to. */
+/**
+ * A batch of changes to the replicated state. `vector` holds stamps that the receiver knows once it has
+ * merged them.
+ */
 export interface Delta {
   readonly members: readonly MemberEntry[]
   readonly rows: readonly RowsEntry[]
@@ -116,59 +133,62 @@ export interface Delta {
   readonly metadata: readonly MetadataEntry[]
   readonly broadcasts: readonly BroadcastsEntry[]
   readonly vector: readonly (readonly [origin: Uid, seq: number])[]
-  /** Members that all who count know to be up; a set that only grows. */
+  /** Committed members: those that every voter is known to see as up (`state/committed-members.ts`). */
   readonly settled?: readonly Uid[] | undefined
-  /** More of them, in shorthand (`shorthand.ts`). */
+  /** More committed members, in compressed form (`gossip/committed-summary.ts`). */
   readonly settledTo?: SettledTo | undefined
-  /** Of the sender's cluster; undefined where nobody has told of one. */
+  /** The lineage of the sender's cluster, if known and not sent before. */
   readonly lineage?: Lineage | undefined
-  /** This cluster gives way to another of its name, which is found there. */
+  /** Addresses of another cluster of the same name, to which this one yields. */
   readonly yieldsTo?: readonly Address[] | undefined
-  /** Who has decided that. */
+  /** The member that decided to yield. */
   readonly yieldsBy?: Uid | undefined
 }
 
-/** All living members that are up by a number no higher than this one, and a digest of who they are. */
+/** Stands for all current members with an `upNumber` from 1 to this one. `digest` is a hash of their uids. */
 export interface SettledTo {
   readonly upNumber: number
   readonly digest: Digest
 }
 
-/** Which cluster of its name this is, and how large it has been. */
+/** Distinguishes clusters of the same name, and ranks them for a merge. */
 export interface Lineage {
-  /** How often it has begun anew by somebody's order. The higher one replaces the lower one as a whole. */
+  /**
+   * How often the cluster has continued without members that may still run. A higher generation supersedes a
+   * lower one.
+   */
   readonly generation: number
   readonly founder: Uid
-  /** The most members that were ever settled at once. Only rises. */
+  /** The largest number of committed members that the cluster has had. */
   readonly peak: number
 }
 
 export type JoinRefusal =
-  /** The nodeId is held by a living member. */
+  /** A current member has the same nodeId. */
   | 'duplicateNodeId'
   /** A newer incarnation of this nodeId is or was a member. */
   | 'olderIncarnation'
   /** This incarnation was removed; it can never be a member again. */
   | 'removedIncarnation'
-  /** Another nodeId drew the same uid. */
+  /** A node with another nodeId generated the same uid. */
   | 'uidCollision'
-  /** A living member is reached at the joiner's advertised address. */
+  /** A current member has the joiner's advertised address. */
   | 'addressInUse'
-  /** The cluster is at its bound of members. */
+  /** The cluster has reached its member limit. */
   | 'clusterFull'
-  /** The newcomer is set up differently in what all members must share. */
+  /** The joiner differs in a setting that all members must share. */
   | 'incompatibleConfiguration'
   /** The whole cluster is being shut down. */
   | 'shuttingDown'
-  /** The nodeId is bound to a key that the newcomer has not. */
+  /** The nodeId is bound to a key that the joiner does not have. */
   | 'notTheOwner'
 
-/** What one node tells another reliably. */
+/** The notices that system messages deliver reliably. */
 export const NOTICES = [
-  /** The sender wants to hear of the receiver's end; or no longer. */
+  /** The sender starts or stops a death watch on the receiver. */
   'watch',
   'unwatch',
-  /** The sender ends in an orderly way; to those who watch it. */
+  /** The sender is exiting gracefully. Sent to its watchers. */
   'ended',
   /** The receiver is down, or is asked to leave. */
   'down',
@@ -176,23 +196,25 @@ export const NOTICES = [
 ] as const
 export type Notice = (typeof NOTICES)[number]
 
-/** What a newcomer says of itself besides its identity. */
+/** What a joiner sends about itself, besides its identity. */
 export interface JoinRequest {
   readonly roles: readonly string[]
   readonly appVersion: string
   readonly site?: Site | undefined
-  /** Digest of the newcomer's `configuration`; undefined where it wants to be let in whatever the difference. */
+  /** Digest of the joiner's `configuration`, or undefined to be admitted despite differences. */
   readonly configuration: Digest | undefined
-  /** Undefined without a key. */
+  /** Undefined if the joiner has no key. */
   readonly proof: IdentityProof | undefined
-  /** Refused for its uid, it draws a higher one and asks again. Members of 9bb8f11 and older end instead. */
+  /**
+   * If refused for its uid, the joiner retries with a higher one. Nodes of 0.1.0 and older terminate instead.
+   */
   readonly redraws?: boolean
 }
 
-/** Shows that a newcomer has the key that its nodeId is bound to. What is in it is for the shell to judge. */
+/** Proves that a joiner has the key to which its nodeId is bound. The I/O layer verifies it. */
 export interface IdentityProof {
   readonly publicKey: Uint8Array
-  /** Over the identity and address of this incarnation. */
+  /** Signs the identity and address of this incarnation. */
   readonly signature: Uint8Array
 }
 
@@ -202,17 +224,26 @@ export interface Digest {
   readonly low: number
 }
 
-/** Membership messages; they travel on control links between the two uids of the link. */
+/** The membership protocol's messages. They travel on control links, which identify sender and receiver. */
 export type Message =
-  /** Asks a seed whether it can let someone in. `isAboutToFound`: the sender founds a cluster in a moment, unless it hears of one. */
+  /**
+   * Asks whether the receiver can admit a joiner. With `isAboutToFound`, the sender will form a cluster
+   * shortly unless it hears of one.
+   */
   | { readonly type: 'initJoin'; readonly isAboutToFound?: boolean }
-  /** To outsiders only the founder is told, who tells clusters apart. */
+  /**
+   * The sender can admit joiners. A node that has not joined gets only `founder`, which distinguishes
+   * clusters.
+   */
   | ({
       readonly type: 'initJoinAck'
       readonly founder?: Uid | undefined
       readonly evidence?: IdentityEvidence | undefined
     } & ClusterCard)
-  /** `named`: whom the sender, which is outside too, would have found the cluster; `NO_UID` for nobody. Undefined of 9bb8f11 and older. */
+  /**
+   * The sender cannot admit joiners. `named` is its choice of founder, or `NO_UID` for none. 0.1.0 and older
+   * omit it.
+   */
   | {
       readonly type: 'initJoinNack'
       readonly reason: 'notJoined' | 'closing'
@@ -222,11 +253,13 @@ export type Message =
     }
   /** Asks to become a member. The sender's identity is that of the link. */
   | { readonly type: 'join'; readonly request: JoinRequest }
-  /** Accepted; the whole state. `date`: a uid as the sender would draw it now. */
+  /**
+   * Admits the joiner and carries the full state. `date` is the sender's wall-clock time, encoded as a uid.
+   */
   | { readonly type: 'welcome'; readonly state: Delta; readonly date?: Uid }
   /**
-   * `configuration`: of the refusing node, where the reason is a difference in it; else empty. `above`: the newcomer may come as an
-   * incarnation with a higher uid than this one.
+   * Refuses the joiner. `configuration` is the sender's if that is the reason, and otherwise empty. If
+   * `above` is set, the joiner may retry with a higher uid than that.
    */
   | {
       readonly type: 'joinRefused'
@@ -234,43 +267,49 @@ export type Message =
       readonly configuration: readonly string[]
       readonly above?: Uid | undefined
     }
-  /** Not yet: an older incarnation of this node is being verified or removed. Ask again. */
+  /** The joiner must retry: an older incarnation of it is being verified or removed. */
   | { readonly type: 'joinPending'; readonly reason: 'verifying' | 'replacing' }
-  /** The sender wants to hear at once of everything new at the receiver, or no longer. */
+  /** Subscribes to the receiver's updates, or unsubscribes. */
   | { readonly type: 'follow' }
   | { readonly type: 'unfollow' }
-  /** What the receiver may lack. `answers` a vector: it is all that the receiver lacks, whatever else it was told. */
+  /**
+   * Changes that the receiver may lack. With `answers`, it replies to a vector and does not depend on earlier
+   * pushes.
+   */
   | { readonly type: 'gossip'; readonly delta: Delta; readonly answers?: boolean | undefined }
-  /** What the sender knows; asks for the rest. `reply`: send yours in return. */
+  /**
+   * The sender's version vector, which requests what it lacks. With `reply`, it also requests the receiver's
+   * vector.
+   */
   | {
       readonly type: 'vector'
       readonly vector: readonly (readonly [origin: Uid, seq: number])[]
-      /** The sender has forgotten what is not in its vector up to here. */
+      /** The sender has pruned the uids up to this one that are missing from its vector. */
       readonly floor: Uid
       readonly reply: boolean
-      /** The sender takes no gossip before the answer to this one, which must come even if there is nothing to tell. */
+      /** The sender ignores gossip until this is answered, so an answer is required even if it is empty. */
       readonly insists?: boolean | undefined
     }
-  /** A 64-bit digest of what the sender knows, as two unsigned 32-bit halves. */
+  /** A 64-bit digest of the sender's version vector, as two unsigned halves. */
   | {
       readonly type: 'digest'
       readonly high: number
       readonly low: number
-      /** The number of a question: is the sender still a member? */
+      /** The number of a membership check: the sender asks whether it is still a member. */
       readonly asks?: number | undefined
-      /** The question to which this says yes; the receiver has been told all that the sender knows. */
+      /** Confirms the membership check with this number. The sender has sent all its updates first. */
       readonly answers?: number | undefined
     }
-  /** These members know the epoch that `leader` has cut under this number; on its way to the leader. */
+  /** Epoch acks on their way up the tree: `members` have acknowledged the epoch `(number, leader)`. */
   | {
       readonly type: 'report'
       readonly number: number
       readonly leader: Uid
       readonly members: readonly Uid[]
-      /** The view in which they all report; undefined as in `PresenceEntry`. */
+      /** The view in which they all acknowledged; see `PresenceEntry.view`. */
       readonly view?: Digest | undefined
     }
-  /** Delivered once and in order, or the sender quarantines the receiver. `number` counts from 1 between two incarnations. */
+  /** A notice that is delivered once and in order. `number` counts from 1 per pair of incarnations. */
   | { readonly type: 'system'; readonly number: number; readonly notice: Notice }
   /** All system messages up to `number` have arrived. */
   | { readonly type: 'systemAck'; readonly number: number }
@@ -278,36 +317,43 @@ export type Message =
 
 export type MessageType = Message['type']
 
-/** What a member tells an outsider, or a member of another cluster, of its own. */
+/** A member's description of its cluster, sent to a joiner or to a member of another cluster. */
 export interface ClusterCard {
   readonly lineage?: Lineage | undefined
-  /** Digest of what all members must share. */
+  /** Digest of the settings that all members must share. */
   readonly configuration?: Digest | undefined
-  /** Where its leader is found; undefined where that is the sender. */
+  /** The leader's address, or undefined if the sender is the leader. */
   readonly leader?: Address | undefined
 }
 
-/** A member as users see it. */
+/** A member of the cluster. */
 export interface Member extends UniqueAddress, Site {
   readonly roles: readonly string[]
   readonly appVersion: string
   readonly status: MemberStatus
-  /** Order of becoming up, from 1; 0 before. The lowest among the members is the oldest. */
+  /** The order in which members came up, from 1; the oldest has the lowest. 0 if it was never up. */
   readonly upNumber: number
-  /** What the node tells of itself; live. */
+  /** The key-value pairs that the member publishes about itself. It can change them at any time. */
   readonly metadata: Readonly<Record<string, string>>
-  /** Rises with every change of `metadata`; 0 while there was none. */
+  /** Increases with every change of `metadata`. 0 if it was never set. */
   readonly metadataVersion: number
-  /** How it is reached from here, by the aggregate of all observers: a second state, never derived from `status`. */
+  /** This node's verdict, aggregated from the member's observers. It is independent of `status`. */
   readonly reachability: RowStatus
 }
 
+/** A member that blocks convergence. */
 export interface Blocker extends UniqueAddress {
-  /** `unreachable`: must be reachable or down. `stalled`: its loop does not turn. `unseen`: has not reported the epoch. `unconfirmed`: the roll call has not heard it. */
+  /**
+   * Why it blocks convergence:
+   * - `unreachable`: it must become reachable or be downed.
+   * - `stalled`: its event loop is blocked.
+   * - `unseen`: it has not acknowledged the leader's latest state.
+   * - `unconfirmed`: the roll call has not shown that it is alive.
+   */
   readonly reason: 'unreachable' | 'stalled' | 'unseen' | 'unconfirmed'
 }
 
-/** Why a death watch fired. `ended`: the node said so itself, on its way out. */
+/** Why a death watch fired. `ended` means that the node announced its own exit. */
 export type TerminationCause = 'ended' | 'left' | 'downed' | 'failed'
 
 export type QuarantineCause = 'removedAfterDown' | 'reliableDeliveryFailed' | 'deathWatch' | 'operator'
@@ -316,74 +362,85 @@ export interface QuarantinedNode extends UniqueAddress {
   readonly reason: QuarantineCause
 }
 
-/** A member of another cluster of this name that this node is in contact with, and what comes of it; see the event `otherCluster`. */
+/**
+ * A contact in another cluster of the same name, and the outcome of meeting it. See the `otherCluster` event.
+ */
 export interface OtherCluster extends UniqueAddress {
   readonly lineage: Lineage | undefined
   readonly outcome: 'yields' | 'waits' | 'stays'
   readonly why: string
 }
 
-/** An immutable picture of the cluster as one node sees it. */
+/** An immutable snapshot of the cluster as one node sees it. */
 export interface ClusterState {
   readonly cluster: string
   readonly self: Member
-  /** Ordered by address. Tombstones are not members. */
+  /** All members that have not been removed, ordered by address. */
   readonly members: readonly Member[]
   /** Members that cannot be reached now; they are still members. */
   readonly unreachable: readonly Member[]
-  /** Members whose process answers and whose JavaScript loop does not turn. */
+  /** Members whose process sends heartbeats but whose event loop is blocked. */
   readonly stalled: readonly Member[]
   readonly leader: Member | undefined
-  /** Of each role the member that would lead if only those with the role existed. */
+  /** For each role, the leader among the members that have it. */
   readonly roleLeaders: Readonly<Record<string, Member>>
-  /** False until the first member has come up: newcomers wait for as many members as the settings ask for. */
+  /** False until the first member is up. Joiners wait for `minMembers` and `minMembersByRole` until then. */
   readonly formed: boolean
-  /** `preparing`: no joins and no promotions any more. `ready`: every member knows it; all may leave. */
+  /**
+   * Progress of a cluster shutdown. `preparing`: joins and promotions have stopped. `ready`: all members
+   * know, and may leave.
+   */
   readonly shutdown: 'none' | 'preparing' | 'ready'
-  /** This node may have been removed without knowing it, since it stood still or reaches too few: its work must wait. */
+  /**
+   * True if this node must suspend its work: after a pause or without a quorum, it may have been removed
+   * without knowing it.
+   */
   readonly fenced: boolean
   readonly converged: boolean
-  /** Who stands in the way of convergence, and why; empty when converged. */
+  /** The members that block convergence, and why. Empty when converged. */
   readonly blockers: readonly Blocker[]
   readonly quarantined: readonly QuarantinedNode[]
-  /** Other clusters of this name, by the members through which they are in contact. */
+  /** Other clusters of the same name, listed by the members that this node is in contact with. */
   readonly otherClusters: readonly OtherCluster[]
-  /** The other data centres, ordered by name; all else in this state is of the own one. Absent where this node is in none. */
+  /**
+   * The other data centres, ordered by name. All other fields describe the local one. Absent if this node has
+   * no data centre.
+   */
   readonly dataCenters?: readonly DataCenter[]
 }
 
 export const DOWNING_DECISIONS = [
   'downNothing',
-  /** The other side. */
+  /** Down the other side. */
   'downUnreachable',
-  /** This side. */
+  /** Down this side. */
   'downReachable',
   'downAll',
-  /** Members that some cannot reach and others can, and whoever the strategy downs of the rest. */
+  /** Down the members that only some can reach, and apply the strategy to the rest. */
   'downIndirectlyConnected',
-  /** The same without the lease that it takes: those members, and this side. */
+  /** Replaces that decision if this side lacks the lease or a quorum: down those members and this side. */
   'reverseDownIndirectlyConnected',
 ] as const
 export type DowningDecision = (typeof DOWNING_DECISIONS)[number]
 
-/** What a strategy saw and counted; the same on every side of a cut. */
+/** The facts on which a strategy based its decision. */
 export type DowningEvidence = Readonly<Record<string, number | string | boolean | readonly string[]>>
 
 export type TerminationReason =
-  /** Left gracefully. */
+  /** The node left gracefully. */
   | 'left'
-  /** Found itself down, by a person or a strategy. */
+  /** An operator or a strategy downed the node. */
   | 'downed'
   /** A member has quarantined this incarnation. */
   | 'quarantined'
-  /** No seed let this node in in time. */
+  /** No seed admitted the node in time. */
   | 'joinTimeout'
-  /** A seed refused this node for good. */
+  /** A seed refused the node permanently. */
   | 'joinRefused'
-  /** This cluster has given way to another one of its name, which the node can join as a new incarnation. */
+  /** The cluster yielded to another of the same name. The node can join that one as a new incarnation. */
   | 'yielded'
 
-/** Everything that happens, in the order in which this node learned it. */
+/** Membership events, published in the order in which this node learned of them. */
 export type ClusterEvent =
   | {
       readonly type: 'memberJoined' | 'memberWeaklyUp' | 'memberUp' | 'memberLeft' | 'memberExited'
@@ -394,31 +451,36 @@ export type ClusterEvent =
       readonly type: 'memberRemoved'
       readonly member: Member
       readonly cause: RemovalCause
-      /** Only where it was downed: by whom. */
+      /** What downed the member. Present only if it was downed. */
       readonly reason?: DownReason
-      /** Only where it was downed, or fell silent while it left: how long to wait before replacing what ran there, for it may not know yet. */
+      /**
+       * How long to wait before restarting the member's work elsewhere, since it may still be running.
+       * Present only if it was downed, or became unreachable while leaving.
+       */
       readonly downRemovalMarginMs?: number
     }
-  /** Reachability, never membership. All that changed at once is one event. */
+  /** Reachability changed; membership did not. Members that change together share one event. */
   | {
       readonly type: 'unreachable' | 'reachable' | 'stalled' | 'recovered'
       readonly members: readonly Member[]
     }
-  /** A link is bad though both its ends are reachable through others. */
+  /** A link between two members failed or recovered, while both are reachable through others. */
   | { readonly type: 'linkDegraded' | 'linkRestored'; readonly observer: Member; readonly subject: Member }
   | ZoneEvent
   | DataCenterEvent
   | { readonly type: 'leaderChanged'; readonly leader: Member | undefined }
   | { readonly type: 'roleLeaderChanged'; readonly role: string; readonly leader: Member | undefined }
   | { readonly type: 'metadataChanged'; readonly member: Member }
-  /** A broadcast of a member, this node included; each one arrives once. */
+  /** A broadcast from any member, including this node. Each is delivered at most once. */
   | { readonly type: 'broadcast'; readonly from: Member; readonly name: string; readonly bytes: Uint8Array }
-  /** Broadcasts of this member that were replaced by newer ones before they came here. */
+  /** Some broadcasts of this member expired before they reached this node. */
   | { readonly type: 'broadcastsMissed'; readonly from: Member; readonly count: number }
   | { readonly type: 'shutdownPreparing' | 'shutdownReady' }
   /**
-   * A member of another cluster of this name was met. `yields`: this cluster gives way, and its members join the other. `waits`: the other
-   * one is expected to. `stays`: nothing is done, and `why` says what an operator can do.
+   * This node met a member of another cluster of the same name. The `outcome` is:
+   * - `yields`: this cluster yields, and its members join the other.
+   * - `waits`: the other cluster is expected to yield.
+   * - `stays`: neither yields, and `why` says what an operator can do.
    */
   | {
       readonly type: 'otherCluster'
@@ -428,8 +490,8 @@ export type ClusterEvent =
       readonly why: string
     }
   /**
-   * This node would found a cluster, and too few of those that decide on it with it are heard. Told at once, and every ten seconds. `foundsInMs`:
-   * undefined where it never founds without them.
+   * This node cannot form a cluster because too few of its peers answer. Published at once and then every 10
+   * s. `foundsInMs` is undefined if it never forms one without them.
    */
   | {
       readonly type: 'foundingWaits'
@@ -439,7 +501,10 @@ export type ClusterEvent =
       /** Never set since 0.3.0, in which every former member may found a cluster. */
       readonly hasVote?: false
     }
-  /** This node has founded a cluster. `why` is a sentence. `returning`: the nodeIds of members of an earlier one that wait to join; `newestUid`: the highest of their uids. */
+  /**
+   * This node formed a cluster, for the reason in `why`. `returning` lists the nodeIds of an earlier
+   * cluster's members that wait to join, and `newestUid` is the highest of their uids.
+   */
   | {
       readonly type: 'clusterFounded'
       readonly why: string
@@ -455,27 +520,33 @@ export type ClusterEvent =
       readonly down: readonly Member[]
       readonly evidence: DowningEvidence
     }
-  /** What the next decision would go wrong by; told when it changes. */
+  /** A risk to the next downing decision. Published when the warning changes. */
   | { readonly type: 'downingWarning'; readonly strategy: string; readonly warning: string }
   | { readonly type: 'quarantined'; readonly node: QuarantinedNode }
-  /** A node that is watched from here has ended. `failed`: it was unreachable for as long as the watch allows. */
+  /**
+   * A death watch fired. The cause `failed` means that the node was unreachable for the watch's
+   * `failAfterMs`.
+   */
   | { readonly type: 'terminated'; readonly node: UniqueAddress; readonly cause: TerminationCause }
   | { readonly type: 'thisNodeQuarantined'; readonly by: UniqueAddress; readonly reason: QuarantineCause }
-  /** A newcomer was not let in. */
+  /** This node refused a joiner. */
   | { readonly type: 'joinRejected'; readonly node: UniqueAddress; readonly reason: JoinRefusal }
-  /** This process was not scheduled for `gapMs`; nobody was charged for it. */
+  /** This process was paused for `gapMs`. The time was not counted against any peer. */
   | { readonly type: 'selfPaused'; readonly gapMs: number }
-  /** This node stood still for `gapMs`, or has reached too few members for so long, which is soon while it leaves: it holds its work until it is known to be a member still. */
+  /**
+   * This node suspends its work until its membership is confirmed. It was paused for `gapMs` (`stoodStill`),
+   * or lacked a quorum for that long (`tooFew`). A leaving node reacts sooner.
+   */
   | { readonly type: 'selfFenced'; readonly gapMs: number; readonly cause?: 'stoodStill' | 'tooFew' }
   | { readonly type: 'selfConfirmed' }
-  /** This node was let in although it is set up differently: `key=value`, here and there. */
+  /** This node was admitted despite different settings. `here` and `there` list them as `key=value`. */
   | {
       readonly type: 'configurationDiffers'
       readonly by: UniqueAddress
       readonly here: readonly string[]
       readonly there: readonly string[]
     }
-  /** A peer sent something this protocol does not allow from it; nothing changed. */
+  /** This node ignored a message that the protocol does not allow from that peer. */
   | { readonly type: 'messageDropped'; readonly from: Uid; readonly reason: DropReason }
 
 export type DropReason =
@@ -488,10 +559,13 @@ export type DropReason =
 
 export type { Address, Uid, UniqueAddress }
 
-/** Of an incarnation with this cluster. `member`: it is or was one. `forgotten`: it is too old to tell. */
+/**
+ * An incarnation's relation to this cluster. `member`: it is or was one. `forgotten`: it is too old to tell.
+ * `stranger`: it is unknown.
+ */
 export type Affiliation = 'member' | 'forgotten' | 'stranger'
 
-/** The date of another host, as a uid that is drawn there, and when it was heard. */
+/** Another host's wall-clock time, encoded as a uid, and the local monotonic time at which it arrived. */
 export interface ToldDate {
   readonly date: Uid
   readonly atMs: number

@@ -1,64 +1,71 @@
 /**
- * Pauses that grow with the cluster, in milliseconds for each member. A change that concerns everybody makes N members speak,
- * and each of them hear N words. What can wait therefore waits a little longer where there are more of them: so a stream of
- * changes costs a node about as much in a cluster of a thousand as in one of ten, and what comes alone does not wait at all.
+ * Delays that scale with cluster size, in milliseconds per member unless stated otherwise.
+ *
+ * A cluster-wide change makes N members each send an update and receive N. Batching deferrable work for a
+ * time proportional to N keeps the load per node about constant. An isolated change is not delayed. Fixed
+ * times are in each folder's `timing.ts`.
  */
 export const PACE = {
-  /** Between two looks at what gossip leads to; it is passed on meanwhile. */
+  /** Between two rule evaluations caused by gossip. Gossip is forwarded meanwhile. */
   settleMs: 0.05,
-  /** Between two looks of any kind, for each accusation that has to be read then. */
+  /** Between two deferrable evaluations in a large cluster, per suspicion. */
   rowMs: 0.1,
-  /** Before a look at words against members that are too few for a verdict. */
+  /** Before evaluating suspicions that are still too few for a verdict. */
   hearsayMs: 2,
-  /** Between two pushes on one link, besides `pushIntervalMinMs`. */
+  /** Between two pushes on one link, in addition to `pushIntervalMinMs`. */
   pushMs: 0.02,
-  /** And for each accusation: while a cut begins or ends there is more news all the time. */
+  /** Added to that per suspicion. A partition causes a constant stream of updates as it begins or heals. */
   rowPushMs: 0.01,
-  /** The same for answers, of which there are as many as members. */
+  /** Replaces `evaluateMs` and `pushMs` if the only changes are roll call answers and epoch acks. */
   answerMs: 0.1,
-  /** Before further words against members that are convicted are pushed. */
+  /** Before pushing further suspicions of members that are already unreachable. */
   surplusMs: 2,
-  /** Between two roll calls: everybody answers each. */
+  /** Between two roll calls. Every member answers each one. */
   rollCallMs: 4,
-  /** For the answers to a roll call, besides `rollCallTimeoutMs`: they pass several members, and wait for each other there. */
+  /** Added to `rollCallTimeoutMs`, because answers are batched at each hop. */
   answersMs: 1,
-  /** Between two tales by one node of peers that it does not hear. */
+  /** Between two updates of one node's suspicions. */
   taleMs: 0.5,
-  /** Between the last conviction and the news of all of them. */
+  /** Between the last verdict of a batch and its publication. */
   gatherCutMs: 0.05,
-  /** Before a loop that does not turn is told of, whatever the transport takes for long. */
+  /** The minimum duration of a stall before it is reported, whatever the transport's threshold. */
   stallMs: 10,
-  /** Longer than that where this node's own loop is as late. */
+  /** The most that local event loop lag adds to that. */
   stallLagMs: 20,
-  /** Between two tales of such loops by one node. On a machine that has too much to do all loops are late, and talk of it makes them later. */
+  /** Between two stall reports of one node. On an overloaded host, reporting stalls makes them worse. */
   stallTellMs: 20,
-  /** Before it is worth an event that convergence is missing. */
+  /** Before `convergenceBlocked` is published. */
   blockedMs: 5,
-  /** Between two cuts of one leader, for each that had to report the last one: everybody does. */
+  /** Between two epochs of one leader, per member that had to acknowledge the last one. */
   cutMs: 1,
-  /** Before vectors are exchanged anew with a neighbour whose answer has not come. */
+  /** Before repeating a vector exchange. */
   vectorMs: 10,
-  /** Before more neighbours are asked whether this node is still a member. */
+  /** Between two rounds of a membership check. */
   inquireMs: 2,
-  /** Before members report by gossip that which has reached the leader, or should have. */
+  /** Before members fall back from the ack tree to gossip. */
   reportMs: 5,
-  /** Before newcomers are welcomed, for each outsider that is expected to come in with them. */
+  /** Before welcoming joiners, per node that is expected to join with them. */
   welcomeMs: 1,
-  /** After a newcomer was let in: until then it says nothing of the others that it hears few of them. */
+  /** After joining, while the node's links are still opening and silence does not suggest a partition. */
   newMs: 10,
-  /** Before a newcomer is welcomed again that asks again. */
+  /** Before resending the welcome to a joiner that asks again. */
   welcomeAgainMs: 5,
-  /** After the last of them has come in, for each that has: others may be a little later. */
+  /** After the last admission of a batch, per admitted joiner, in case more follow. */
   gatherMs: 0.5,
-  /** Before a crowd of newcomers is welcomed without those that are still expected: to add them afterwards costs more than all of forming. */
+  /**
+   * Before welcoming a large batch without the joiners still expected. Adding those later costs more than
+   * forming did.
+   */
   crowdMs: 5,
 } as const
 
-/** From so many members on news takes several hops, and what everybody has to answer is dear. */
+/**
+ * A cluster is *large* from this size on: gossip takes several hops, and cluster-wide answers are expensive.
+ */
 export const LARGE_FROM_MEMBERS = 32
 
-/** How late a deadline may fire before it counts as a pause of our own. */
+/** A deadline that fires this late counts as a local pause. */
 export const LATE_MS = 500
 
-/** What has come during a standstill is read within this time. */
+/** Messages queued during a pause are processed within this time. */
 export const BACKLOG_MS = 1000

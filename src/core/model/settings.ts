@@ -1,24 +1,29 @@
-/** What a machine is told once, at its start. The shell validates and fills it; the simulator writes it by hand. */
+/** The machine's fixed settings. The I/O layer validates the user's options and fills in the defaults. */
 
 import type { DowningStrategy } from '../downing/strategy.js'
 import type { Address, Uid, UniqueAddress } from './address.js'
 import type { IdentityProof, Metadata } from './model.js'
 import type { Site } from './site.js'
 
-/** How observers' rows become one verdict. `quorum`: more than half of those whose word counts; `any`: one suffices. */
+/**
+ * How suspicions become a verdict. `quorum` needs more than half of a member's counted observers; `any` needs
+ * one.
+ */
 export type AggregationPolicy = 'quorum' | 'any'
 
-/** A number in [0, 1); seeded, so that a run can be repeated. */
+/** Returns a number in [0, 1). It is seeded, so that runs are reproducible. */
 export type Random = () => number
 
-/** `unknown`: this node has not heard yet which nodeIds are bound to a key. It is asked again soon. */
+/**
+ * `unknown` means that this node has not yet learned which nodeIds are bound to keys. The check is repeated.
+ */
 export type IdentityVerdict = 'owner' | 'impostor' | 'unknown'
 
 /** How nodeIds are bound to keys. */
 export interface IdentityRules {
-  /** Shown by this node wherever it asks to be let in. */
+  /** The proof that this node sends with its join requests. */
   readonly proof?: IdentityProof | undefined
-  /** Whether a newcomer may have its nodeId. Default: everybody. */
+  /** Checks whether a joiner owns its nodeId. By default, every joiner does. */
   readonly identify?: ((peer: UniqueAddress, proof: IdentityProof | undefined) => IdentityVerdict) | undefined
 }
 
@@ -37,75 +42,81 @@ export interface MachineSettings extends IdentityRules {
   readonly roles: readonly string[]
   readonly appVersion: string
   readonly site?: Site | undefined
-  /** Where nodes of other data centres may be. */
+  /** Addresses at which to look for other data centres. */
   readonly dataCenterContacts?: readonly Address[] | undefined
   readonly metadata: Metadata
-  /** `key=value` of all that members must share, in order. */
+  /** The settings that all members must share, as ordered `key=value` lines. */
   readonly configuration: readonly string[]
-  /** False: this node wants in even where it differs, and says so. */
+  /** If false, this node joins despite a different configuration, and publishes the difference. */
   readonly enforceConfiguration: boolean
-  /** So many members must be there before the first ones come up; and so many of each role. */
+  /** The number of members required before the first ones come up, in total and per role. */
   readonly minMembers: number
   readonly minMembersByRole: Readonly<Record<string, number>>
-  /** Where to ask for admission; may contain this node's own address. The first of the list may found a cluster. */
+  /** The addresses to join through, possibly including this node's. The first seed may form a cluster. */
   readonly seeds: readonly Address[]
   /**
-   * The members of the last cluster that this node was in, itself included; empty where it remembers none. It looks for them first, and founds
-   * another cluster only with more than half of them all. Without them the seeds decide.
+   * The members of this node's previous cluster, including itself. It contacts them first, and needs a
+   * majority of them to form a new cluster. If the list is empty, the seeds decide.
    */
   readonly lastMembers: readonly LastMember[]
   /** F5: none of the seeds that were stored with `lastMembers` is configured any more. */
   readonly hasNewSeeds?: boolean
-  /** Where there was a cluster a moment ago, by the word of an earlier incarnation: it was sent there, or refused there. It may be on the list of seeds, too. */
+  /**
+   * Addresses of a cluster to which the previous incarnation was redirected, or that refused it. They may be
+   * seeds too.
+   */
   readonly clusterAt: readonly Address[]
-  /** Other hosts may have known an earlier process at this address, and call there: it is not on loopback, and its port was not drawn. */
+  /**
+   * Other hosts may be dialling an earlier process at this address: it is not loopback, and its port is
+   * fixed.
+   */
   readonly mayBeSought: boolean
-  /** How long a node that hears too few of those that decide with it waits before it founds a cluster without them; 0: for ever. */
+  /** How long to wait for missing voters before forming a cluster without them. 0 means forever. */
   readonly foundAloneAfterMs: number
   /** The user set `foundAloneAfterMs`, which makes it an override (A7c). */
   readonly isFoundAloneExplicit?: boolean
   /** Set if, and only if, the node uses discovery instead of seeds. */
   readonly requiredContactPoints?: number | undefined
-  /** False: where this cluster meets another of its name it only tells, and never gives way. */
+  /** If false, this cluster reports another cluster of its name but never yields to it. */
   readonly yieldsToOthers: boolean
   readonly downing: DowningStrategy
   readonly aggregation: AggregationPolicy
-  /** K: rings of the overlay, and members each node watches once the cluster has more than K + 1. */
+  /** K: the number of overlay rings, and of members that each node watches in a cluster larger than K + 1. */
   readonly observersMax: number
-  /** False: a peer counts as reachable whenever it is heard, however often it has come and gone. */
+  /** If false, a suspicion is withdrawn as soon as the peer is heard, however often it flaps. */
   readonly dampsFlapping: boolean
-  /** A member whose loop has not turned for this long is reported unreachable. */
+  /** A member whose event loop is blocked for this long is reported unreachable. */
   readonly maxLoopStallMs: number
-  /** How long the address of a seed must refuse connections before the seed is left out of the founding. */
+  /** How long a seed must refuse connections before a cluster is formed without it. */
   readonly seedNodeTimeoutMs: number
-  /** Pause between two attempts to be admitted. */
+  /** Interval between join attempts. */
   readonly joinRetryMs: number
-  /** Membership must be granted within this time. */
+  /** Timeout for being admitted. */
   readonly joinTimeoutMs: number
-  /** How long newcomers wait for convergence before they are weakly up; 0: for ever. */
+  /** How long joiners wait for convergence before they become weakly up. 0 means forever. */
   readonly weaklyUpAfterMs: number
-  /** A pause of this process from this length on fences it. */
+  /** A process pause of at least this length makes the node fence itself. */
   readonly fenceAfterMs: number
-  /** How long removed incarnations are remembered one by one. Longer than any node may take to join. */
+  /** How long tombstones are kept. Must be longer than any node takes to join. */
   readonly tombstoneKeepMs: number
-  /** How long a broadcast is kept for those whom it has not reached. */
+  /** How long a broadcast stays available to members that have not received it. */
   readonly broadcastKeepMs: number
-  /** Pause before an unacknowledged system message is sent again. */
+  /** Interval between resends of an unacknowledged system message. */
   readonly systemResendMs: number
-  /** The shell says when this node has finished its work and may exit (`exitReady`); else it may at once. */
+  /** If true, an exiting node waits for the `exitReady` input before it confirms its exit. */
   readonly holdExit?: boolean
-  /** How long a roll call waits before the silent count as unreachable. */
+  /** Base timeout for roll call answers, after which a silent member counts as unreachable. */
   readonly rollCallTimeoutMs: number
-  /** Pushes on one link are at least this far apart; what happens between goes out together. */
+  /** Minimum interval between pushes on one link. Changes in between are batched. */
   readonly pushIntervalMinMs: number
-  /** Pause between two comparisons of digests with a neighbour. */
+  /** Interval between anti-entropy digests. */
   readonly digestIntervalMs: number
   readonly random: Random
-  /** Check the invariants after every step: for tests and simulations, O(members) a step. */
+  /** Check the invariants after every evaluation, at O(members) each. For tests and simulations. */
   readonly assertInvariants?: boolean
 }
 
-/** Defaults of all that has one; times in milliseconds. */
+/** Default settings. Times are in milliseconds. */
 export const MACHINE_DEFAULTS = {
   appVersion: '',
   metadata: [],

@@ -1,15 +1,21 @@
-/** Members by their zones. */
+/** Groups members by zone, and defines the zone events. */
 import type { Member } from './model.js'
 
 export interface Zone {
   readonly name: string
-  /** In the order in which they were given. */
+  /** The zone's members, in their original order. */
   readonly members: readonly Member[]
-  /** `unreachable`: none of its members is reached, and some have not left. `degraded`: some are not reached, or are stalled. */
+  /**
+   * `unreachable`: all members are unreachable, and not all are exiting. `degraded`: some are unreachable or
+   * stalled.
+   */
   readonly reachability: 'reachable' | 'degraded' | 'unreachable'
 }
 
-/** The zones of these members, ordered by name: `zonesOf(cluster.state.members)`. Members without a zone are in none. */
+/**
+ * Groups members by zone, ordered by name: `zonesOf(cluster.state.members)`. Members without a zone are
+ * omitted.
+ */
 export function zonesOf(members: readonly Member[]): readonly Zone[] {
   const zones = new Map<string, Member[]>()
   for (const member of members) {
@@ -32,14 +38,16 @@ function reachabilityOf(members: readonly Member[]): Zone['reachability'] {
 export type ZonePair = readonly [string, string]
 
 export type ZoneEvent =
-  /** No member of these zones is reached from the zone `from`, that of this node. All that were lost together are one event. */
+  /**
+   * No member of these zones is reachable from `from`, this node's zone. Zones lost together share one event.
+   */
   | {
       readonly type: 'zoneUnreachable'
       readonly zones: readonly string[]
       readonly from: string | undefined
       readonly members: readonly Member[]
     }
-  /** Members of these zones are reached again: the same ones, or their next incarnations. */
+  /** Members of these zones are reachable again, possibly as new incarnations. */
   | { readonly type: 'zoneReachable'; readonly zones: readonly string[]; readonly from: string | undefined }
-  /** Two zones do not hear each other, and both are reached by way of a third. */
+  /** The direct link between two zones failed or recovered, while both are reachable through a third. */
   | { readonly type: 'zoneLinkDegraded' | 'zoneLinkRestored'; readonly zones: ZonePair }
