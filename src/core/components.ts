@@ -3,7 +3,7 @@
  * pauses.
  */
 /** Both hooks are optional. `constructor` is listed so that TypeScript accepts a class that has neither. */
-interface Part {
+interface Component {
   readonly constructor: unknown
   /** Returns when the component next needs the rules to be evaluated, or undefined if it has no timer. */
   nextDeadline?(): number | undefined
@@ -11,18 +11,18 @@ interface Part {
    * This process was paused, or its timer late, for `gapMs`. Extend timeouts, so that no peer is blamed for
    * it.
    */
-  excuse?(gapMs: number): void
+  discountPause?(gapMs: number): void
 }
 
-export class Parts {
-  private readonly all: Part[] = []
+export class ComponentRegistry {
+  private readonly all: Component[] = []
   /** Bound in advance: a megamorphic method lookup costs more than most of these methods. */
   private readonly deadlines: (() => number | undefined)[] = []
 
-  add<T extends Part>(part: T): T {
-    this.all.push(part)
-    if (part.nextDeadline !== undefined) this.deadlines.push(part.nextDeadline.bind(part))
-    return part
+  add<T extends Component>(component: T): T {
+    this.all.push(component)
+    if (component.nextDeadline !== undefined) this.deadlines.push(component.nextDeadline.bind(component))
+    return component
   }
 
   nextDeadline(): number | undefined {
@@ -34,7 +34,7 @@ export class Parts {
     return deadline
   }
 
-  excuse(gapMs: number): void {
-    for (const part of this.all) part.excuse?.(gapMs)
+  discountPause(gapMs: number): void {
+    for (const component of this.all) component.discountPause?.(gapMs)
   }
 }

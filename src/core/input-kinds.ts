@@ -2,18 +2,18 @@
 import type { Input } from './model/machine-io.js'
 import type { Message } from './model/model.js'
 
-const PATIENT: ReadonlySet<Input['type'] | Message['type']> = new Set([
+const DEFERRABLE: ReadonlySet<Input['type'] | Message['type']> = new Set([
   ...(['deadline', 'linkUp', 'linkDown', 'sendFailed', 'dialFailed'] as const),
   ...(['gossip', 'report', 'vector', 'digest', 'follow', 'unfollow', 'initJoin'] as const),
 ])
 
 /** Whether rule evaluation after this input may be batched with later inputs. */
-export function isPatient(input: Input): boolean {
-  return PATIENT.has(input.type === 'message' ? input.message.type : input.type)
+export function isDeferrable(input: Input): boolean {
+  return DEFERRABLE.has(input.type === 'message' ? input.message.type : input.type)
 }
 
 /** Whether the input comes from the failure detector. A partition produces dozens on every node. */
-export function isSighting({ type }: Input): boolean {
+export function isDetectorEvent({ type }: Input): boolean {
   return type === 'suspicion' || type === 'stalled'
 }
 

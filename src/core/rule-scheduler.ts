@@ -2,11 +2,11 @@
  * Decides when the machine next evaluates its rules. An optimisation: evaluation is O(members) or more, so
  * deferrable inputs are batched for a time that grows with the cluster. Gossip is forwarded meanwhile.
  */
-import { type Env, earliest } from './context/context.js'
+import { type Context, earliest } from './context/context.js'
 import { PACE } from './model/pacing.js'
-import type { Hearsay } from './reachability/suspicion-debounce.js'
+import type { SuspicionDebounce } from './reachability/suspicion-debounce.js'
 
-export class Settling {
+export class RuleScheduler {
   private atMs = Number.NEGATIVE_INFINITY
   private version = -1
   private rowsVersion = 0
@@ -19,51 +19,51 @@ export class Settling {
 
   /** `acksVersion` counts epoch acks, which the rules read but which are not in the replicated state. */
   constructor(
-    private readonly env: Env,
-    private readonly reportsVersion: () => number,
-    private readonly hearsay: Hearsay,
+    private readonly context: Context,
+    private readonly acksVersion: () => number,
+    private readonly debounce: SuspicionDebounce,
   ) {}
 
   /** Records an evaluation, and the deadlines that resulted from it. */
   done(ruleMs: number | undefined, firmMs: number | undefined): void {
-    const { nowMs, state } = this.env
+    const { nowMs, state } = this.context
     this.atMs = nowMs
-    this.version = state.version + this.reportsVersion()
+    this.version = state.version + this.acksVersion()
     this.rowsVersion = state.rowsVersion
     this.end = state.log.end
     this.ruleMs = ruleMs
     this.firmMs = firmMs
-    this.hearsay.looked()
+    this.debounce.evaluated()
   }
 
   /** Forces an evaluation in this step. */
-  urge(): void {
-    this.firmMs = this.env.nowMs
+  requestNow(): void {
+    this.firmMs = this.context.nowMs
   }
 
-  wantedBy(atMs: number | undefined): void {
+  requestBy(atMs: number | undefined): void {
     this.ruleMs = earliest(this.ruleMs, atMs)
   }
 
   /** True if an evaluation would be due but for the delay that many suspicions add. */
-  get isPutOff(): boolean {
-    return this.env.nowMs >= this.wantedMs()
+  get isPostponed(): boolean {
+    return this.context.nowMs >= this.wantedMs()
   }
 
   /** Returns when the next evaluation is due, or infinity if nothing is pending. */
   dueMs(): number {
-    const dueMs = Math.max(this.wantedMs(), this.atMs + this.env.rowsPauseMs())
+    const dueMs = Math.max(this.wantedMs(), this.atMs + this.context.suspicionsDelayMs())
     return Math.min(dueMs, this.firmMs ?? dueMs)
   }
 
   private wantedMs(): number {
-    const { log, members, version, rowsVersion } = this.env.state
+    const { log, members, version, rowsVersion } = this.context.state
     const ruleMs = this.ruleMs ?? Number.POSITIVE_INFINITY
-    const changes = version + this.reportsVersion() - this.version
+    const changes = version + this.acksVersion() - this.version
     if (changes === 0) return ruleMs
-    const paceMs = log.urgentEnd > this.end ? PACE.settleMs : PACE.answerMs
+    const paceMs = log.urgentEnd > this.end ? PACE.evaluateMs : PACE.answerMs
     const pacedMs = this.atMs + members.size * paceMs
     const areRows = changes === rowsVersion - this.rowsVersion
-    return Math.min(ruleMs, areRows ? Math.max(pacedMs, this.hearsay.untilMs()) : pacedMs)
+    return Math.min(ruleMs, areRows ? Math.max(pacedMs, this.debounce.untilMs()) : pacedMs)
   }
 }

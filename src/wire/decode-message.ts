@@ -5,7 +5,7 @@
  */
 
 import { ByteBuffer } from 'flatbuffers'
-import { CENTER_WORDS } from '../core/data-centers/model.js'
+import { CENTER_MESSAGE_KINDS } from '../core/data-centers/model.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type { ClusterCard, IdentityProof, JoinRequest, Message } from '../core/model/model.js'
 import { readAddresses, readDigest, readLineage, readUid, readUidOrNone } from './decode-agreement.js'
@@ -133,7 +133,7 @@ function readDataCenter(root: Root, tables: DecodeTables): Message {
   return {
     type: 'dataCenter',
     name: tables.string(root.texts(0) as number, CORE_LIMITS.siteNameBytesMax, 'texts'),
-    word: CENTER_WORDS[root.number() - 1] ?? malformed(`number: ${root.number()}`),
+    word: CENTER_MESSAGE_KINDS[root.number() - 1] ?? malformed(`number: ${root.number()}`),
     delta: readDelta(root, tables),
   }
 }

@@ -5,7 +5,7 @@
  */
 
 import { Builder, type Offset } from 'flatbuffers'
-import { CENTER_WORDS, type DataCenterMessage } from '../core/data-centers/model.js'
+import { CENTER_MESSAGE_KINDS, type DataCenterMessage } from '../core/data-centers/model.js'
 import { NO_UID, type Uid } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type {
@@ -152,7 +152,7 @@ function encodeDataCenter(
   const texts = Root.createTextsVector(builder, [tables.string(name, CORE_LIMITS.siteNameBytesMax)])
   return encodeDelta(builder, tables, type, delta, false, () => {
     Root.addTexts(builder, texts)
-    Root.addNumber(builder, CENTER_WORDS.indexOf(word) + 1)
+    Root.addNumber(builder, CENTER_MESSAGE_KINDS.indexOf(word) + 1)
   })
 }
 

@@ -50,7 +50,7 @@ export function act(states: readonly ReplicatedState[], at: number, what: Action
   } else if (what.do === 'move') {
     const cause = what.status === 'removed' ? (what.upNumber % 2 === 0 ? 'left' : 'downed') : 'none'
     state.changeMember(uid(what.subject), { status: what.status, upNumber: what.upNumber, cause })
-  } else if (state.living(state.self) !== undefined) speak(state, what)
+  } else if (state.living(state.self) !== undefined) writeOwnEntry(state, what)
 }
 
 /** Like an admission, never adds an incarnation that was or may have been removed. */
@@ -70,7 +70,7 @@ function addMember(state: ReplicatedState, subject: number): void {
 }
 
 /** Writes one of the entries that a member owns. */
-function speak(
+function writeOwnEntry(
   state: ReplicatedState,
   what: Extract<Action, { do: 'rows' | 'presence' | 'metadata' | 'broadcast' }>,
 ): void {
@@ -108,7 +108,7 @@ export function play(actions: History): ReplicatedState[] {
 
 /** Returns the delta with which `from` answers the version vector of `to`. */
 export function answer(from: ReplicatedState, to: ReplicatedState): Delta {
-  from.buryForgotten(to.vector, to.floor)
+  from.removePrunedByPeer(to.vector, to.floor)
   return from.deltaFor(to.vector, to.floor)
 }
 
@@ -120,7 +120,7 @@ export function exchange(states: readonly ReplicatedState[]): void {
 }
 
 /** Returns the whole state in a comparable form. */
-export function picture(state: ReplicatedState): unknown {
+export function snapshotOf(state: ReplicatedState): unknown {
   const sorted = <T>(map: Iterable<readonly [string, T]>) => [...map].sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     members: sorted(state.members),
@@ -140,5 +140,5 @@ export function blank(): ReplicatedState {
 export function merged(...deltas: readonly Delta[]): unknown {
   const state = blank()
   for (const delta of deltas) state.merge(delta, uid(0))
-  return picture(state)
+  return snapshotOf(state)
 }

@@ -5,7 +5,7 @@ import { NO_UID } from '../../src/core/model/address.js'
 import type { Input } from '../../src/core/model/machine-io.js'
 import type { Delta, MemberEntry, Message } from '../../src/core/model/model.js'
 import { settingsOf } from './machines.js'
-import { at, delta, entry, inShort, numberOf, peer, presence, range, type Setup, uid } from './scene.js'
+import { at, delta, entry, numberOf, peer, presence, range, type Setup, summarize, uid } from './scene.js'
 
 const JOIN: Message = {
   type: 'join',
@@ -32,7 +32,7 @@ function setUp(count = 3, setup: Setup = {}, words: Partial<Delta> = {}) {
     }
     return effects
   }
-  const did = (...inputs: Input[]) => run(10, ...inputs).map(inShort)
+  const did = (...inputs: Input[]) => run(10, ...inputs).map(summarize)
   const events = (...inputs: Input[]) =>
     run(10, ...inputs).flatMap((e) => (e.type === 'publish' ? e.event : []))
   const state = delta({ members: range(1, count).map((n) => entry(n)), ...words })
@@ -125,8 +125,8 @@ it('resends a command to its target until acknowledged, and warns if there is no
   expect(did({ type: 'leave', uid: uid(1) })).not.toContain('connect 1')
   expect(did({ type: 'leave', uid: uid(3) })).toContain('system 3')
   expect(did(link(3))).toContain('system 3')
-  expect(run(1000).map(inShort)).toContain('system 3')
-  expect(run(1000, from(3, { type: 'systemAck', number: 1 })).map(inShort)).not.toContain('system 3')
+  expect(run(1000).map(summarize)).toContain('system 3')
+  expect(run(1000, from(3, { type: 'systemAck', number: 1 })).map(summarize)).not.toContain('system 3')
   run(2000, silence(2), silence(3))
   expect(did({ type: 'leave', uid: uid(2) })).not.toContain('downingWarning')
   expect(events({ type: 'down', uid: uid(2) })[0]).toMatchObject({
@@ -140,8 +140,8 @@ it('notifies its watchers when its work is done, and terminates five seconds lat
   expect(
     did(from(3, { type: 'system', number: 1, notice: 'watch' }), changed(1, { status: 'exiting' })),
   ).not.toContain('system 3')
-  expect(run(4999, { type: 'exitReady' }).map(inShort)).toContain('system 3')
-  expect(run(1).map(inShort)).toContain('terminate left')
+  expect(run(4999, { type: 'exitReady' }).map(summarize)).toContain('system 3')
+  expect(run(1).map(summarize)).toContain('terminate left')
 })
 
 it('quarantines a member whose death watch times out, unless the watch was cancelled', () => {
@@ -155,7 +155,7 @@ it('releases its seeds after joining, in a large cluster after the ack timeout',
   expect(setUp(31).first).toContain('disconnect 2')
   const { run } = setUp(32)
   run(1149)
-  expect(run(1).map(inShort)).toContain('disconnect 2')
+  expect(run(1).map(summarize)).toContain('disconnect 2')
 })
 
 it('joins through the given seeds, and then offers admission to waiting peers', () => {
@@ -250,7 +250,7 @@ it.each([
 it('counts a process pause neither against the join timeout nor as event loop lag', () => {
   const outside = setUp(0)
   outside.run(20_000, { type: 'join' })
-  expect(outside.run(14_000, { type: 'paused', gapMs: 5000 }).map(inShort)).toEqual([
+  expect(outside.run(14_000, { type: 'paused', gapMs: 5000 }).map(summarize)).toEqual([
     'selfPaused',
     ...Array(14).fill('probe 2'),
   ])
@@ -277,12 +277,12 @@ it('batches evaluation after gossip, but not after a command', () => {
 it('asks a member that owes a roll call answer, or was probed, as soon as it is linked', () => {
   const { run } = setUp(5)
   run(600, gossip({ presences: [presence(2, { rollCall: 1 })] }))
-  expect(run(0, link(4)).map(inShort)).toContain('digest 4')
+  expect(run(0, link(4)).map(summarize)).toContain('digest 4')
   const cut = setUp(4)
   expect(
-    cut.run(3500, gossip({ presences: [presence(2, { rollCall: 1 })] }), link(4), silence(3)).map(inShort),
+    cut.run(3500, gossip({ presences: [presence(2, { rollCall: 1 })] }), link(4), silence(3)).map(summarize),
   ).toContain('connect 4')
-  expect(cut.run(0, link(4)).map(inShort)).toContain('digest 4')
+  expect(cut.run(0, link(4)).map(summarize)).toContain('digest 4')
 })
 
 it('nominates the asking peer in its first answer, and waits for a member that is verifying', () => {
@@ -293,7 +293,7 @@ it('nominates the asking peer in its first answer, and waits for a member that i
     message: { named: uid(2) },
   })
   run(5000, from(2, { type: 'initJoinAck' }))
-  expect(run(5000, from(2, { type: 'joinPending', reason: 'verifying' })).map(inShort)).not.toContain(
+  expect(run(5000, from(2, { type: 'joinPending', reason: 'verifying' })).map(summarize)).not.toContain(
     'initJoin 2',
   )
 })
@@ -302,8 +302,8 @@ it('greets searched seeds again, and redials an address where a quarantined node
   const { run, did } = setUp(3, { seeds: [2, 7, 8].map(at) })
   run(2000)
   did(link(7))
-  expect(run(5000).map(inShort)).toContain('initJoinAck 7')
-  expect(run(10_000, { type: 'quarantinedAnswers', address: at(8) }).map(inShort)).toContain('probe 8')
+  expect(run(5000).map(summarize)).toContain('initJoinAck 7')
+  expect(run(10_000, { type: 'quarantinedAnswers', address: at(8) }).map(summarize)).toContain('probe 8')
 })
 
 it('replaces a member that it sees gone, but not one that it still hears', () => {
@@ -335,7 +335,7 @@ it('resumes in the step that confirms it, and admits no joiner when left without
   const { run, did } = setUp(2, { downing: keepReferee({ address: at(2) }) })
   const paused: Input = { type: 'paused', gapMs: 5000 }
   did(paused)
-  expect(run(0, from(2, { type: 'digest', high: 0, low: 0, answers: 1 })).map(inShort)).toContain(
+  expect(run(0, from(2, { type: 'digest', high: 0, low: 0, answers: 1 })).map(summarize)).toContain(
     'selfConfirmed',
   )
   expect(did(paused, { type: 'down', uid: uid(2) }, link(9), from(9, { type: 'initJoin' }))).toContain(
@@ -352,7 +352,7 @@ it('forwards an ack that arrives with its epoch at once, and the next after the 
     to: uid(2),
     message: { type: 'report', number: 9, leader: uid(2), members: [uid(3)] },
   })
-  expect(run(3, report(4)).map(inShort)).not.toContain('report 2')
+  expect(run(3, report(4)).map(summarize)).not.toContain('report 2')
   expect(machine.nextDeadline()).toBeCloseTo(25.64)
   expect(did()).toContain('report 2')
 })

@@ -3,7 +3,7 @@
  * their uids and their addresses.
  */
 
-import { Env } from '../../src/core/context/context.js'
+import { Context } from '../../src/core/context/context.js'
 import {
   type Address,
   makeUid,
@@ -79,7 +79,7 @@ export function presence(n: number, more: Partial<PresenceEntry> = {}): Presence
 }
 
 /** Summarises an effect as its type (or that of its message or event) and its target. */
-export function inShort(effect: Effect): string {
+export function summarize(effect: Effect): string {
   if (effect.type === 'send') return `${effect.message.type} ${numberOf(effect.to)}`
   if (effect.type === 'publish') return effect.event.type
   if (effect.type === 'terminate') return `terminate ${effect.reason}`
@@ -88,21 +88,21 @@ export function inShort(effect: Effect): string {
 }
 
 export class Scene {
-  readonly env: Env
+  readonly context: Context
   readonly state: ReplicatedState
 
   /** Nodes 1 to `count` are up and committed. This node is number 1 unless `setup` says otherwise. */
   constructor(count: number, setup: Setup = {}) {
-    this.env = new Env(settingsOf(setup.self ?? peer(1), { seeds: [at(1)], ...setup }))
-    this.state = this.env.state
+    this.context = new Context(settingsOf(setup.self ?? peer(1), { seeds: [at(1)], ...setup }))
+    this.state = this.context.state
     for (const n of range(1, count)) this.add(n)
-    this.state.settle(range(1, count).map(uid))
+    this.state.commit(range(1, count).map(uid))
     if (count > 0) this.state.putPresence(this.state.ownPresence)
-    this.misses([])
+    this.setVerdicts([])
   }
 
   time(nowMs: number): void {
-    this.env.nowMs = nowMs
+    this.context.nowMs = nowMs
   }
 
   add(n: number, more: Partial<MemberEntry> = {}): void {
@@ -134,21 +134,21 @@ export class Scene {
   }
 
   /** Merges a presence update from member `n`. */
-  says(n: number, words: Partial<PresenceEntry>): void {
-    const said = presence(n, { ...this.state.presences.get(uid(n)), ...words, seq: this.nextSeq(n) })
-    this.state.merge(delta({ presences: [said] }), uid(n))
+  setPresence(n: number, change: Partial<PresenceEntry>): void {
+    const updated = presence(n, { ...this.state.presences.get(uid(n)), ...change, seq: this.nextSeq(n) })
+    this.state.merge(delta({ presences: [updated] }), uid(n))
   }
 
   /** Makes these members acknowledge the newest epoch, in this node's view. */
-  report(...members: number[]): void {
-    const { number, leader } = this.state.newest.cut
+  ack(...members: number[]): void {
+    const { number, leader } = this.state.newest.startedEpoch
     for (const n of members)
-      this.says(n, { reportNumber: number, reportLeader: leader, view: this.env.agreement.view() })
+      this.setPresence(n, { reportNumber: number, reportLeader: leader, view: this.context.voters.view() })
   }
 
-  accuses(n: number, subjects: readonly number[], status: Row['status'] = 'unreachable'): void {
+  suspects(n: number, subjects: readonly number[], status: Row['status'] = 'unreachable'): void {
     const rows = subjects.map((subject): Row => ({ subject: uid(subject), status, quarantine: 'none' }))
-    if (uid(n) === this.env.self) this.state.putRows({ rollCall: 0, rows })
+    if (uid(n) === this.context.self) this.state.putRows({ rollCall: 0, rows })
     else
       this.state.merge(
         delta({ rows: [{ observer: uid(n), seq: this.nextSeq(n), rollCall: 0, rows }] }),
@@ -157,7 +157,11 @@ export class Scene {
   }
 
   /** Sets the reachability verdicts. */
-  misses(unreachable: readonly number[], stalled: readonly number[] = [], unconfirmed = unreachable): void {
+  setVerdicts(
+    unreachable: readonly number[],
+    stalled: readonly number[] = [],
+    unconfirmed = unreachable,
+  ): void {
     const status = new Map<Uid, Row['status']>(unreachable.map((n) => [uid(n), 'unreachable']))
     for (const n of stalled) status.set(uid(n), 'stalled')
     const confirmed = new Set(
@@ -165,30 +169,30 @@ export class Scene {
         .filter((n) => !unconfirmed.includes(n))
         .map(uid),
     )
-    this.env.verdicts = { status, confirmed, culprits: new Set(), isOpen: false }
+    this.context.verdicts = { status, confirmed, faulty: new Set(), isProvisional: false }
   }
 
   readonly viewOf = (of: Uid): Member | undefined => {
     const member = this.state.living(of)
-    return member && memberView(member, this.env)
+    return member && memberView(member, this.context)
   }
 
   /** Drains the pending effects, as `sent` and `events` also do. */
-  did(): string[] {
-    return this.env.takeEffects().map(inShort)
+  effects(): string[] {
+    return this.context.takeEffects().map(summarize)
   }
 
   sent(): Message[] {
-    return this.env.takeEffects().flatMap((effect) => (effect.type === 'send' ? effect.message : []))
+    return this.context.takeEffects().flatMap((effect) => (effect.type === 'send' ? effect.message : []))
   }
 
   events(): ClusterEvent[] {
-    return this.env.takeEffects().flatMap((effect) => (effect.type === 'publish' ? effect.event : []))
+    return this.context.takeEffects().flatMap((effect) => (effect.type === 'publish' ? effect.event : []))
   }
 
   /** Makes a function that does `work` at a given time. */
   stepper(work: () => unknown): (nowMs?: number) => Scene {
-    return (nowMs = this.env.nowMs) => {
+    return (nowMs = this.context.nowMs) => {
       this.time(nowMs)
       work()
       return this
@@ -200,6 +204,6 @@ export class Scene {
   }
 
   private updateOverlay(): void {
-    this.env.overlay.update(this.env.living().map((m) => m.uid))
+    this.context.overlay.update(this.context.living().map((m) => m.uid))
   }
 }

@@ -3,7 +3,7 @@ import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 /** The part of a node's state that all nodes share. */
 function knowledgeOf({ machine }: SimNode) {
-  const { members, rows, presences, metadata, broadcasts, vector, floor } = machine['env'].state
+  const { members, rows, presences, metadata, broadcasts, vector, floor } = machine['context'].state
   return { floor, kept: [members, rows, presences, metadata, broadcasts, vector].map((all) => [...all]) }
 }
 

@@ -17,7 +17,7 @@ function formed(few: number, options: Partial<SimulationOptions> = {}) {
   return { sim, nodes, most: nodes.slice(0, -few), rest: nodes.slice(-few) }
 }
 
-const stateOf = ({ machine }: SimNode) => machine['env'].state
+const stateOf = ({ machine }: SimNode) => machine['context'].state
 const uidsOf = (members: readonly { readonly uid: string }[]) => members.map(({ uid }) => uid).sort()
 const lostBy = (node: SimNode) => uidsOf(node.eventsOf('unreachable').flatMap(({ members }) => members))
 const newestCall = (nodes: readonly SimNode[]) => Math.max(...nodes.map((n) => stateOf(n).newest.rollCall))
@@ -63,7 +63,7 @@ describe('a partition of a large cluster', () => {
   it('detects a member whose observers are all on the other side', () => {
     const { sim, nodes } = formed(1, { settings: { observersMax: 4 } })
     const [witness, victim] = nodes as [SimNode, SimNode]
-    const observers = victim.machine['env'].overlay.observersOf(victim.uid)
+    const observers = victim.machine['context'].overlay.observersOf(victim.uid)
     const isOver = (node: SimNode, i: number) => node !== witness && (observers.includes(node.uid) || i > 40)
     const over = nodes.filter(isOver)
     sim.partition(

@@ -7,7 +7,7 @@ const SIZE = LARGE_FROM_MEMBERS + 8
 
 /** The members whose epoch ack arrived by gossip. */
 function reportersAt({ machine }: SimNode): number {
-  return machine['env'].state.presences.values().filter((presence) => presence.reportNumber > 0).length
+  return machine['context'].state.presences.values().filter((presence) => presence.reportNumber > 0).length
 }
 
 describe('a large cluster', () => {
@@ -25,7 +25,7 @@ describe('a large cluster', () => {
 
   it('brings up its first members although their epoch acks are lost', () => {
     const sim = new Simulation({ seed: 1, settings: { minMembers: SIZE } })
-    for (let i = 0; i < SIZE; i++) vi.spyOn(sim.start().machine['reports'], 'flush').mockReturnValue()
+    for (let i = 0; i < SIZE; i++) vi.spyOn(sim.start().machine['acks'], 'flush').mockReturnValue()
     sim.runUntil(() => sim.agree(SIZE), 15_000, 'all are up everywhere')
   })
 
@@ -55,7 +55,7 @@ describe('a large cluster', () => {
     const sim = new Simulation({ seed: 4 })
     const [node, other] = sim.startFormed(SIZE) as [SimNode, SimNode]
     const comparisonsIn = (ms: number): number => {
-      const send = vi.spyOn(node.machine['env'], 'send')
+      const send = vi.spyOn(node.machine['context'], 'send')
       sim.runFor(ms)
       const count = send.mock.calls.filter(([, { type }]) => type === 'digest').length
       send.mockRestore()
@@ -73,6 +73,6 @@ describe('a large cluster', () => {
     sim.runFor(2000)
     for (const node of nodes.slice(-3)) sim.crash(node)
     sim.runUntil(() => sim.running.every(({ state }) => state.unreachable.length === 3), 5000, 'told')
-    expect(nodes[0]?.machine['env'].state.newest.rollCall).toBe(0)
+    expect(nodes[0]?.machine['context'].state.newest.rollCall).toBe(0)
   })
 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { CENTER_WORDS, NO_NEWS } from '../../src/core/data-centers/model.js'
+import { CENTER_MESSAGE_KINDS, EMPTY_DELTA } from '../../src/core/data-centers/model.js'
 import type { MemberEntry, Message } from '../../src/core/model/model.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
 
@@ -19,20 +19,25 @@ const member: MemberEntry = {
   seq: 2,
 }
 
-it.each(CENTER_WORDS)(
+it.each(CENTER_MESSAGE_KINDS)(
   'the word %s of a data centre comes back as it went, with the sites of its members',
   (word) => {
     const message: Message = {
       type: 'dataCenter',
       name: 'eu',
       word,
-      delta: { ...NO_NEWS, members: [member] },
+      delta: { ...EMPTY_DELTA, members: [member] },
     }
     expect(decodeMessage(encodeMessage(message))).toEqual({ ok: true, message })
   },
 )
 
 it('a word that no data centre says is malformed', () => {
-  const bytes = encodeMessage({ type: 'dataCenter', name: 'eu', word: 'shout' as 'hello', delta: NO_NEWS })
+  const bytes = encodeMessage({
+    type: 'dataCenter',
+    name: 'eu',
+    word: 'shout' as 'hello',
+    delta: EMPTY_DELTA,
+  })
   expect(decodeMessage(bytes)).toMatchObject({ ok: false, detail: 'number: 0' })
 })

@@ -3,7 +3,7 @@
 import { decide } from '../../core/downing/decide.js'
 import type { Observation, ObservedAccusation } from '../../core/downing/strategy.js'
 import type { MemberStatus } from '../../core/model/model.js'
-import { endsByQuarantine, isEntitled } from '../../core/state/member-status.js'
+import { endsByQuarantine, mayDecide } from '../../core/state/member-status.js'
 import { type Answer, answerOf, nothing } from './answer.js'
 import type { Moment, QuarantineNotice, Situation } from './situation.js'
 
@@ -12,7 +12,7 @@ export function decideMoment(moment: Moment): Answer {
   const observation = observationOf(moment)
   const { self, leader = self } = moment
   if (leader !== self) return nothing(`${self} does not decide: ${leader} leads`)
-  if (!isEntitled(statusOf(moment, self))) return nothing(`${self} does not decide: it is no full member`)
+  if (!mayDecide(statusOf(moment, self))) return nothing(`${self} does not decide: it is no full member`)
   if (observation.members.every((m) => m.reachable)) return nothing('nobody is unreachable')
   return answerOf(decide(moment.strategy, observation), observation)
 }

@@ -1,6 +1,6 @@
 /** Plays a timeline of events through the node's own timing, and tells what is decided at its ticks. */
 import { decide, decideDownAll } from '../../core/downing/decide.js'
-import { DowningTiming, type Due } from '../../core/downing/stable-after.js'
+import { type Due, StableAfterTimer } from '../../core/downing/stable-after.js'
 import type { Observation, ObservedAccusation } from '../../core/downing/strategy.js'
 import type { MemberStatus } from '../../core/model/model.js'
 import { type Check, integer } from '../../options/checks.js'
@@ -53,7 +53,7 @@ interface TimelineEvent {
 /** What the node knows so far. */
 class Played {
   readonly situation: Situation
-  readonly timing: DowningTiming
+  readonly timing: StableAfterTimer
   private readonly statuses = new Map<string, MemberStatus>()
   private readonly unreachable = new Set<string>()
   private accusations: readonly ObservedAccusation[] = []
@@ -62,7 +62,7 @@ class Played {
 
   constructor(situation: Situation) {
     this.situation = situation
-    this.timing = new DowningTiming(situation.strategy)
+    this.timing = new StableAfterTimer(situation.strategy)
     this.leader = situation.leader
   }
 
@@ -140,7 +140,7 @@ function step(played: Played, event: TimelineEvent): Answer | undefined {
   const observation = played.observation(atMs)
   const { strategy } = played.situation
   const decided = due === 'downAll' ? decideDownAll(observation) : decide(strategy, observation)
-  played.timing.asked(atMs, decided.down.length > 0)
+  played.timing.strategyRan(atMs, decided.down.length > 0)
   return answerOf(decided, observation)
 }
 

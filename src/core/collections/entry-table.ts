@@ -3,37 +3,37 @@
  * compare versions without loading the entries.
  */
 import type { Uid } from '../model/address.js'
-import { PlaceMap } from './slot-map.js'
-import { type Move, moved, type Seats } from './slots.js'
+import { SlotMap } from './slot-map.js'
+import { reindexed, type SlotMove, type Slots } from './slots.js'
 
-export class Table<T extends { readonly seq: number }> extends PlaceMap<T> {
+export class EntryTable<T extends { readonly seq: number }> extends SlotMap<T> {
   /** The sequence number of the entry in each slot, or 0 if the slot is empty. */
   private seqs: Uint32Array
 
-  constructor(seats: Seats) {
-    super(seats)
-    this.seqs = new Uint32Array(seats.count)
+  constructor(slots: Slots) {
+    super(slots)
+    this.seqs = new Uint32Array(slots.count)
   }
 
   /** Returns the sequence number of the member's entry, or 0 if it has none. */
   seqOf(uid: Uid): number {
-    const place = this.seats.placeOf(uid)
-    return place === undefined ? 0 : (this.seqs[place] as number)
+    const slot = this.slots.slotOf(uid)
+    return slot === undefined ? 0 : (this.seqs[slot] as number)
   }
 
-  override put(place: number, entry: T): void {
-    super.put(place, entry)
-    this.seqs[place] = entry.seq
+  override put(slot: number, entry: T): void {
+    super.put(slot, entry)
+    this.seqs[slot] = entry.seq
   }
 
   override delete(uid: Uid): boolean {
-    const place = this.seats.placeOf(uid)
-    if (place !== undefined) this.seqs[place] = 0
+    const slot = this.slots.slotOf(uid)
+    if (slot !== undefined) this.seqs[slot] = 0
     return super.delete(uid)
   }
 
-  override reseat(move: Move): void {
-    super.reseat(move)
-    this.seqs = moved(this.seqs, move)
+  override reindex(move: SlotMove): void {
+    super.reindex(move)
+    this.seqs = reindexed(this.seqs, move)
   }
 }

@@ -3,15 +3,15 @@
  * member, where a `Map` takes 50, and iterates in uid order.
  */
 import type { Uid } from '../model/address.js'
-import { type Column, type Move, movedList, type Seats } from './slots.js'
+import { type Column, reindexedList, type SlotMove, type Slots } from './slots.js'
 
-export class PlaceMap<T extends object> implements Column {
+export class SlotMap<T extends object> implements Column {
   private entries: (T | undefined)[]
   private count = 0
 
-  constructor(protected readonly seats: Seats) {
-    this.entries = new Array(seats.count).fill(undefined)
-    seats.add(this)
+  constructor(protected readonly slots: Slots) {
+    this.entries = new Array(slots.count).fill(undefined)
+    slots.add(this)
   }
 
   get size(): number {
@@ -19,12 +19,12 @@ export class PlaceMap<T extends object> implements Column {
   }
 
   get(uid: Uid): T | undefined {
-    const place = this.seats.placeOf(uid)
-    return place === undefined ? undefined : this.entries[place]
+    const slot = this.slots.slotOf(uid)
+    return slot === undefined ? undefined : this.entries[slot]
   }
 
-  at(place: number): T | undefined {
-    return this.entries[place]
+  at(slot: number): T | undefined {
+    return this.entries[slot]
   }
 
   has(uid: Uid): boolean {
@@ -33,21 +33,21 @@ export class PlaceMap<T extends object> implements Column {
 
   /** Does nothing if `uid` has no slot. */
   set(uid: Uid, value: T): void {
-    const place = this.seats.placeOf(uid)
-    if (place !== undefined) this.put(place, value)
+    const slot = this.slots.slotOf(uid)
+    if (slot !== undefined) this.put(slot, value)
   }
 
   /** Stores a value in a slot that must already be allocated. */
-  put(place: number, value: T): void {
-    if (this.entries[place] === undefined) this.count++
-    this.entries[place] = value
+  put(slot: number, value: T): void {
+    if (this.entries[slot] === undefined) this.count++
+    this.entries[slot] = value
   }
 
   /** Returns true if there was a value to delete. */
   delete(uid: Uid): boolean {
-    const place = this.seats.placeOf(uid)
-    if (place === undefined || this.entries[place] === undefined) return false
-    this.entries[place] = undefined
+    const slot = this.slots.slotOf(uid)
+    if (slot === undefined || this.entries[slot] === undefined) return false
+    this.entries[slot] = undefined
     this.count--
     return true
   }
@@ -64,19 +64,19 @@ export class PlaceMap<T extends object> implements Column {
   }
 
   *[Symbol.iterator](): Generator<[Uid, T], undefined> {
-    const { uids } = this.seats.roster
+    const { uids } = this.slots.uidIndex
     const { entries } = this
-    for (let place = 0; place < entries.length; place++) {
-      const entry = entries[place]
-      if (entry !== undefined) yield [uids[place] as Uid, entry]
+    for (let slot = 0; slot < entries.length; slot++) {
+      const entry = entries[slot]
+      if (entry !== undefined) yield [uids[slot] as Uid, entry]
     }
     return undefined
   }
 
-  reseat(move: Move): void {
-    this.entries = movedList(this.entries, move)
+  reindex(move: SlotMove): void {
+    this.entries = reindexedList(this.entries, move)
     // A released slot may have held a value, so count again.
-    if (move.former.length < move.now.length)
+    if (move.oldSlots.length < move.newSlots.length)
       this.count = this.entries.reduce((sum, entry) => sum + Number(entry !== undefined), 0)
   }
 }

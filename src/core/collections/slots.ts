@@ -3,22 +3,22 @@
  * in parallel arrays (columns), which are reindexed together when a uid is added or released.
  */
 import type { Uid } from '../model/address.js'
-import { type Roster, rosterOf } from './uid-index.js'
+import { type UidIndex, uidIndexOf } from './uid-index.js'
 
 /** Maps between the slots before and after a change. -1 means that there is no corresponding slot. */
-export interface Move {
+export interface SlotMove {
   /** The old slot of each new slot. */
-  readonly former: Int32Array
+  readonly oldSlots: Int32Array
   /** The new slot of each old slot. */
-  readonly now: Int32Array
+  readonly newSlots: Int32Array
   /**
    * The number of leading slots that did not move. Usually all of them, since joiners have the highest uids.
    */
-  readonly kept: number
+  readonly unmoved: number
 }
 
 export interface Column {
-  reseat(move: Move): void
+  reindex(move: SlotMove): void
 }
 
 /** Spare capacity of a column, as a fraction of its length and at most. It lets most joins avoid a copy. */
@@ -26,36 +26,39 @@ const SPARE_SHARE = 0.25
 const SPARE_MAX = 256
 
 /** Returns a numeric column with its values at their new slots. New and spare slots hold 0. */
-export function moved<T extends Uint32Array | Int32Array | Float64Array>(values: T, move: Move): T {
-  const { former, now, kept } = move
-  if (kept === now.length && former.length <= values.length) return values
+export function reindexed<T extends Uint32Array | Int32Array | Float64Array>(values: T, move: SlotMove): T {
+  const { oldSlots, newSlots, unmoved } = move
+  if (unmoved === newSlots.length && oldSlots.length <= values.length) return values
   const make = values.constructor as new (length: number) => T
-  const into = new make(former.length + Math.min(Math.ceil(former.length * SPARE_SHARE), SPARE_MAX))
-  into.set(values.subarray(0, kept))
-  for (let place = kept; place < former.length; place++) {
-    const from = former[place] as number
-    if (from >= 0) into[place] = values[from] as number
+  const into = new make(oldSlots.length + Math.min(Math.ceil(oldSlots.length * SPARE_SHARE), SPARE_MAX))
+  into.set(values.subarray(0, unmoved))
+  for (let slot = unmoved; slot < oldSlots.length; slot++) {
+    const from = oldSlots[slot] as number
+    if (from >= 0) into[slot] = values[from] as number
   }
   return into
 }
 
 /** Like `reindexed`, for a plain array with exactly one element per slot. */
-export function movedList<T>(values: (T | undefined)[], { former, now, kept }: Move): (T | undefined)[] {
-  if (kept === now.length && former.length <= kept + SPARE_MAX) {
-    while (values.length < former.length) values.push(undefined)
+export function reindexedList<T>(
+  values: (T | undefined)[],
+  { oldSlots, newSlots, unmoved }: SlotMove,
+): (T | undefined)[] {
+  if (unmoved === newSlots.length && oldSlots.length <= unmoved + SPARE_MAX) {
+    while (values.length < oldSlots.length) values.push(undefined)
     return values
   }
   // Preallocate: an array that grows by itself takes 50% more memory.
-  const into = new Array<T | undefined>(former.length)
-  for (let place = 0; place < former.length; place++) {
-    const from = former[place] as number
-    into[place] = from < 0 ? undefined : values[from]
+  const into = new Array<T | undefined>(oldSlots.length)
+  for (let slot = 0; slot < oldSlots.length; slot++) {
+    const from = oldSlots[slot] as number
+    into[slot] = from < 0 ? undefined : values[from]
   }
   return into
 }
 
-export class Seats {
-  roster: Roster = rosterOf([])
+export class Slots {
+  uidIndex: UidIndex = uidIndexOf([])
   private readonly columns: Column[] = []
 
   /** Registers a column to be reindexed. The column must start with `count` slots. */
@@ -64,52 +67,52 @@ export class Seats {
   }
 
   get count(): number {
-    return this.roster.uids.length
+    return this.uidIndex.uids.length
   }
 
-  placeOf(uid: Uid): number | undefined {
-    return this.roster.placeOf(uid)
+  slotOf(uid: Uid): number | undefined {
+    return this.uidIndex.slotOf(uid)
   }
 
   /** Allocates slots for the uids that have none. Each call is O(members), so batch them. */
-  seat(uids: readonly Uid[]): void {
-    const newcomers = uids
+  allocate(uids: readonly Uid[]): void {
+    const added = uids
       .toSorted()
-      .filter((uid, i, sorted) => uid !== sorted[i + 1] && this.placeOf(uid) === undefined)
-    if (newcomers.length === 0) return
-    const before = this.roster.uids
-    const former = new Int32Array(before.length + newcomers.length).fill(-1)
+      .filter((uid, i, sorted) => uid !== sorted[i + 1] && this.slotOf(uid) === undefined)
+    if (added.length === 0) return
+    const before = this.uidIndex.uids
+    const oldSlots = new Int32Array(before.length + added.length).fill(-1)
     const after: Uid[] = []
     let next = 0
-    for (let place = 0; place < before.length; place++) {
-      const uid = before[place] as Uid
-      while (next < newcomers.length && (newcomers[next] as Uid) < uid) after.push(newcomers[next++] as Uid)
-      former[after.length] = place
+    for (let slot = 0; slot < before.length; slot++) {
+      const uid = before[slot] as Uid
+      while (next < added.length && (added[next] as Uid) < uid) after.push(added[next++] as Uid)
+      oldSlots[after.length] = slot
       after.push(uid)
     }
-    while (next < newcomers.length) after.push(newcomers[next++] as Uid)
-    this.move(after, former)
+    while (next < added.length) after.push(added[next++] as Uid)
+    this.move(after, oldSlots)
   }
 
   /** Frees the uid's slot and drops its value from every column. */
-  unseat(uid: Uid): void {
-    const place = this.placeOf(uid)
-    if (place === undefined) return
-    const after = this.roster.uids.toSpliced(place, 1)
-    const former = new Int32Array(after.length)
-    for (let i = 0; i < after.length; i++) former[i] = i < place ? i : i + 1
-    this.move(after, former)
+  release(uid: Uid): void {
+    const slot = this.slotOf(uid)
+    if (slot === undefined) return
+    const after = this.uidIndex.uids.toSpliced(slot, 1)
+    const oldSlots = new Int32Array(after.length)
+    for (let i = 0; i < after.length; i++) oldSlots[i] = i < slot ? i : i + 1
+    this.move(after, oldSlots)
   }
 
-  private move(uids: readonly Uid[], former: Int32Array): void {
-    const now = new Int32Array(this.count).fill(-1)
-    let kept = 0
-    for (let place = 0; place < former.length; place++) {
-      const from = former[place] as number
-      if (from >= 0) now[from] = place
-      if (from === place && kept === place) kept++
+  private move(uids: readonly Uid[], oldSlots: Int32Array): void {
+    const newSlots = new Int32Array(this.count).fill(-1)
+    let unmoved = 0
+    for (let slot = 0; slot < oldSlots.length; slot++) {
+      const from = oldSlots[slot] as number
+      if (from >= 0) newSlots[from] = slot
+      if (from === slot && unmoved === slot) unmoved++
     }
-    this.roster = rosterOf(uids)
-    for (const column of this.columns) column.reseat({ former, now, kept })
+    this.uidIndex = uidIndexOf(uids)
+    for (const column of this.columns) column.reindex({ oldSlots, newSlots, unmoved })
   }
 }

@@ -6,36 +6,36 @@
 import type { Uid } from '../model/address.js'
 import { half, positionOnRing, ringSalt } from '../model/hash.js'
 
-export class Roster {
+export class UidIndex {
   /** Sorted and distinct. */
   readonly uids: readonly Uid[]
   /** The high and low 32 bits of each uid. */
   readonly highs: Int32Array
   readonly lows: Int32Array
-  private readonly places = new Map<Uid, number>()
+  private readonly slots = new Map<Uid, number>()
   private readonly rings: Int32Array[] = []
 
   constructor(uids: readonly Uid[]) {
     this.uids = uids
     this.highs = new Int32Array(uids.length)
     this.lows = new Int32Array(uids.length)
-    for (let place = 0; place < uids.length; place++) {
-      const uid = uids[place] as Uid
-      this.highs[place] = half(uid, 0)
-      this.lows[place] = half(uid, 8)
-      this.places.set(uid, place)
+    for (let slot = 0; slot < uids.length; slot++) {
+      const uid = uids[slot] as Uid
+      this.highs[slot] = half(uid, 0)
+      this.lows[slot] = half(uid, 8)
+      this.slots.set(uid, slot)
     }
   }
 
-  placeOf(uid: Uid): number | undefined {
-    return this.places.get(uid)
+  slotOf(uid: Uid): number | undefined {
+    return this.slots.get(uid)
   }
 
   /** Returns each uid's `ringPosition` on the given overlay ring, as signed integers. */
   positionsOn(ring: number): Int32Array {
     const { highs, lows } = this
     const salt = ringSalt(ring)
-    this.rings[ring] ??= highs.map((high, place) => positionOnRing(high, lows[place] as number, salt))
+    this.rings[ring] ??= highs.map((high, slot) => positionOnRing(high, lows[slot] as number, salt))
     return this.rings[ring]
   }
 }
@@ -43,23 +43,23 @@ export class Roster {
 /** Cache size. While changes spread, the nodes of one process see a few different member sets. */
 const RECENT_MAX = 32
 
-const recent: Roster[] = []
+const recent: UidIndex[] = []
 
 /** Returns the shared index of `uids`, which must be sorted. */
-export function rosterOf(uids: readonly Uid[]): Roster {
-  const at = recent.findIndex((roster) => sameUids(roster.uids, uids))
-  const roster = at < 0 ? new Roster(uids) : (recent[at] as Roster)
-  if (at === 0) return roster
+export function uidIndexOf(uids: readonly Uid[]): UidIndex {
+  const at = recent.findIndex((uidIndex) => sameUids(uidIndex.uids, uids))
+  const uidIndex = at < 0 ? new UidIndex(uids) : (recent[at] as UidIndex)
+  if (at === 0) return uidIndex
   if (at > 0) recent.splice(at, 1)
   else if (recent.length === RECENT_MAX) recent.pop()
-  recent.unshift(roster)
-  return roster
+  recent.unshift(uidIndex)
+  return uidIndex
 }
 
 /** Compares from the end, where joiners are, to find a difference early. */
 export function sameUids(a: readonly Uid[], b: readonly Uid[]): boolean {
   if (a === b) return true
   if (a.length !== b.length) return false
-  for (let place = a.length - 1; place >= 0; place--) if (a[place] !== b[place]) return false
+  for (let slot = a.length - 1; slot >= 0; slot--) if (a[slot] !== b[slot]) return false
   return true
 }

@@ -9,9 +9,9 @@ import type { ToldDate } from '../model/model.js'
 /** The latest date that a uid can encode. */
 const DATE_MAX_MS = 2 ** 42 - 1
 
-export class Dates {
+export class ClusterDate {
   /** The date received from the member that admitted this node. */
-  told: ToldDate | undefined
+  received: ToldDate | undefined
   private startedMs: number | undefined
 
   start(nowMs: number): void {
@@ -24,7 +24,7 @@ export class Dates {
     return lastUidOf(Math.min(Math.max(1, dateMs), DATE_MAX_MS))
   }
 
-  hear(date: Uid | undefined, atMs: number): void {
-    if (date !== undefined) this.told ??= { date, atMs }
+  receive(date: Uid | undefined, atMs: number): void {
+    if (date !== undefined) this.received ??= { date, atMs }
   }
 }

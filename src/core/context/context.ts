@@ -19,13 +19,13 @@ import { LARGE_FROM_MEMBERS, PACE } from '../model/pacing.js'
 import type { MachineSettings } from '../model/settings.js'
 import { Overlay } from '../overlay/overlay.js'
 import { type ZoneObservers, zoneObserversOf } from '../overlay/zone-observers.js'
-import { Agreement } from '../quorum/voting-members.js'
+import { VotingMembers } from '../quorum/voting-members.js'
 import type { Verdicts } from '../reachability/aggregate.js'
-import { type Census, type Counted, countMembers } from '../state/member-counts.js'
+import { type CountedMembers, countMembers, type MemberCounts } from '../state/member-counts.js'
 import { ReplicatedState } from '../state/replicated-state.js'
-import { Dates } from './cluster-date.js'
-import { Calls } from './dial-targets.js'
-import { Chronicle } from './status-times.js'
+import { ClusterDate } from './cluster-date.js'
+import { DialTargets } from './dial-targets.js'
+import { StatusTimes } from './status-times.js'
 
 const ENTERING: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'])
 
@@ -42,27 +42,27 @@ const SLOW_LAG_MS = 500
  * With many suspicions, a lagging node lets this many event loop turns pass between evaluations. Gossip
  * advances one hop in each.
  */
-const TURNS_A_LOOK = 2
+const TURNS_PER_EVALUATION = 2
 
 /**
  * Limits on any delay of partition detection: this fraction of the strategy's shortest timeout, and a fixed
  * maximum.
  */
-const PATIENCE_SHARE = 0.25
-const PATIENCE_MS_MAX = 6000
+const DETECTION_DELAY_SHARE = 0.25
+const DETECTION_DELAY_MS_MAX = 6000
 
 /** The members published to users as stalled or unreachable. */
-export type ToldStatus = ReadonlyMap<Uid, Exclude<RowStatus, 'reachable'>>
+export type PublishedStatus = ReadonlyMap<Uid, Exclude<RowStatus, 'reachable'>>
 
-export class Env {
+export class Context {
   readonly settings: MachineSettings
   readonly state: ReplicatedState
-  readonly agreement: Agreement
+  readonly voters: VotingMembers
   readonly overlay: Overlay
-  readonly chronicle: Chronicle
+  readonly statusTimes: StatusTimes
   readonly dials: DialLog
-  readonly dates = new Dates()
-  readonly calls = new Calls((effect) => this.emit(effect))
+  readonly dates = new ClusterDate()
+  readonly dialTargets = new DialTargets((effect) => this.emit(effect))
   /** The seeds through which this node joins. */
   seeds: readonly Address[]
   /** The monotonic time of the current step. */
@@ -75,14 +75,14 @@ export class Env {
   /** The last step that raised `worstLagMs`. */
   private latest: { readonly atMs: number; readonly lagMs: number; readonly beforeMs: number } | undefined
   /** The reachability verdicts that the rules use. Only `VerdictCache` writes them. */
-  verdicts: Verdicts = { confirmed: new Set(), status: new Map(), culprits: new Set(), isOpen: false }
+  verdicts: Verdicts = { confirmed: new Set(), status: new Map(), faulty: new Set(), isProvisional: false }
   /** The reachability that users see: the verdicts, delayed by `PartitionBatching`. */
-  told: ToldStatus = new Map()
+  publishedStatus: PublishedStatus = new Map()
   ended = false
   private effects: Effect[] = []
   private hasFormed = false
   private formedVersion = -1
-  private counted: Counted = countMembers([])
+  private counted: CountedMembers = countMembers([])
   private countedVersion = -1
 
   constructor(settings: MachineSettings) {
@@ -90,8 +90,8 @@ export class Env {
     this.seeds = settings.seeds
     this.dials = new DialLog(settings.self.address)
     this.state = new ReplicatedState(settings.self.uid)
-    this.agreement = new Agreement(this.state, settings.downing)
-    this.chronicle = new Chronicle(this.state.seats)
+    this.voters = new VotingMembers(this.state, settings.downing)
+    this.statusTimes = new StatusTimes(this.state.slots)
     this.overlay = new Overlay(settings.observersMax)
   }
 
@@ -124,7 +124,7 @@ export class Env {
    * Removes a just-reported process pause or clock jump from the measured lag, since it does not indicate
    * overload.
    */
-  excuseLag(gapMs: number): void {
+  discountPauseFromLag(gapMs: number): void {
     if (this.latest === undefined || this.nowMs > this.latest.atMs + PAUSE_NOTICED_MS) return
     this.worstLagMs = Math.max(this.latest.beforeMs, this.latest.lagMs - gapMs)
     this.latest = undefined
@@ -134,7 +134,7 @@ export class Env {
    * Returns a delay of `eachMs` per member, stretched by event loop lag. Without this back-off, an overloaded
    * cluster would create work faster than it completes it.
    */
-  pauseMs(eachMs: number): number {
+  scaledDelayMs(eachMs: number): number {
     return this.living().length * eachMs * (1 + this.worstLagMs / SLOW_LAG_MS)
   }
 
@@ -142,18 +142,18 @@ export class Env {
    * Returns the minimum interval between evaluations in a large cluster. A partition creates thousands of
    * suspicions, and most rules read all of them.
    */
-  rowsPauseMs(): number {
+  suspicionsDelayMs(): number {
     const { rowCount } = this.state
     if (rowCount === 0 || !this.isLarge) return 0
-    const turnsMs = Math.min(1, rowCount / this.living().length) * TURNS_A_LOOK * this.worstLagMs
-    return this.withinPatience(rowCount * PACE.rowMs + turnsMs)
+    const turnsMs = Math.min(1, rowCount / this.living().length) * TURNS_PER_EVALUATION * this.worstLagMs
+    return this.capDetectionDelay(rowCount * PACE.rowMs + turnsMs)
   }
 
   /** Caps a delay of partition detection. Both sides must detect a partition well before either decides. */
-  withinPatience(waitMs: number): number {
+  capDetectionDelay(waitMs: number): number {
     const { stableAfterMs, downRemovalMarginMs, downAllWhenUnstableMs } = this.settings.downing
     const times = [stableAfterMs, downRemovalMarginMs ?? 0, downAllWhenUnstableMs ?? 0].filter((ms) => ms > 0)
-    return Math.min(waitMs, PATIENCE_MS_MAX, Math.min(...times) * PATIENCE_SHARE)
+    return Math.min(waitMs, DETECTION_DELAY_MS_MAX, Math.min(...times) * DETECTION_DELAY_SHARE)
   }
 
   /**
@@ -174,14 +174,14 @@ export class Env {
   }
 
   /** Returns statistics over the current members. */
-  census(): Census {
+  memberCounts(): MemberCounts {
     this.living()
-    return this.counted.census
+    return this.counted.memberCounts
   }
 
   /** Returns undefined unless all members have a zone and there are at least two zones. */
   zoneObservers(): ZoneObservers | undefined {
-    const { zoned, zones, uids } = this.census()
+    const { zoned, zones, uids } = this.memberCounts()
     if (zones < 2 || zoned < uids.length) return undefined
     this.overlay.update(uids)
     return zoneObserversOf(this.living(), this.overlay.topology)
@@ -189,7 +189,7 @@ export class Env {
 
   /** Returns the number of members in any of these statuses. */
   count(...statuses: readonly MemberStatus[]): number {
-    const { counts } = this.census()
+    const { counts } = this.memberCounts()
     let sum = 0
     for (const status of statuses) sum += counts.get(status) ?? 0
     return sum
@@ -206,7 +206,7 @@ export class Env {
   }
 
   /** Whether the reachable joining and up members among these satisfy `minMembers` and `minMembersByRole`. */
-  isEnough(members: readonly Pick<MemberEntry, 'status' | 'roles' | 'uid'>[]): boolean {
+  hasMinMembers(members: readonly Pick<MemberEntry, 'status' | 'roles' | 'uid'>[]): boolean {
     const { minMembers, minMembersByRole } = this.settings
     const here = members.filter((m) => ENTERING.has(m.status) && !this.isUnreachable(m.uid))
     const ofRole = (role: string): number => here.filter((m) => m.roles.includes(role)).length
@@ -230,7 +230,7 @@ export class Env {
   }
 
   publish(event: ClusterEvent): void {
-    this.chronicle.note(event, this.nowMs)
+    this.statusTimes.note(event, this.nowMs)
     this.effects.push({ type: 'publish', event })
   }
 

@@ -6,9 +6,9 @@ import { type Address, formatAddress, type Uid, type UniqueAddress } from '../mo
 import type { Effect } from '../model/machine-io.js'
 
 /** A uid that no incarnation has. */
-const ANYBODY: Uid = 'ffffffffffffffff'
+const UNUSED_UID: Uid = 'ffffffffffffffff'
 
-export type Caller =
+export type DialRequester =
   | 'joining'
   | 'invitation'
   | 'welcome'
@@ -19,88 +19,88 @@ export type Caller =
   | 'messages'
   | 'dataCenters'
 
-interface Call {
+interface DialTarget {
   readonly address: Address
-  readonly by: Set<Caller>
+  readonly by: Set<DialRequester>
   /** The requester that named the incarnation that the transport expects at this address. */
-  namedBy?: Caller | undefined
+  namedBy?: DialRequester | undefined
 }
 
-export class Calls {
-  private readonly calls = new Map<string, Call>()
+export class DialTargets {
+  private readonly targets = new Map<string, DialTarget>()
 
   constructor(private readonly emit: (effect: Effect) => void) {}
 
-  connect(by: Caller, address: Address, uid?: Uid): void {
+  connect(by: DialRequester, address: Address, uid?: Uid): void {
     const name = formatAddress(address)
-    const call: Call = this.calls.get(name) ?? { address, by: new Set() }
-    const isNew = call.by.size === 0
-    call.by.add(by)
-    if (uid !== undefined) call.namedBy = by
-    this.calls.set(name, call)
+    const target: DialTarget = this.targets.get(name) ?? { address, by: new Set() }
+    const isNew = target.by.size === 0
+    target.by.add(by)
+    if (uid !== undefined) target.namedBy = by
+    this.targets.set(name, target)
     // Emit again if an incarnation is named: the transport may have given up on the previous one.
     if (isNew || uid !== undefined)
       this.emit(uid === undefined ? { type: 'connect', address } : { type: 'connect', address, uid })
   }
 
   /** Adds a reference to an existing target, so that its link outlasts the other requesters. */
-  keep(by: Caller, address: Address): void {
-    if (this.calls.size > 0) this.calls.get(formatAddress(address))?.by.add(by)
+  keep(by: DialRequester, address: Address): void {
+    if (this.targets.size > 0) this.targets.get(formatAddress(address))?.by.add(by)
   }
 
-  disconnect(by: Caller, address: Address): void {
+  disconnect(by: DialRequester, address: Address): void {
     const name = formatAddress(address)
-    const call = this.calls.get(name)
-    if (call === undefined || !call.by.delete(by)) return
-    if (call.by.size === 0) {
-      this.calls.delete(name)
+    const target = this.targets.get(name)
+    if (target === undefined || !target.by.delete(by)) return
+    if (target.by.size === 0) {
+      this.targets.delete(name)
       this.emit({ type: 'disconnect', address })
-    } else if (call.namedBy === by) {
+    } else if (target.namedBy === by) {
       // The transport gives up when the named incarnation ends. The remaining requesters accept any
       // incarnation.
-      call.namedBy = undefined
+      target.namedBy = undefined
       this.emit({ type: 'connect', address })
     }
   }
 
   /** Closes the link to this address unless a component has requested it. */
-  letGo(address: Address): void {
-    if (!this.calls.has(formatAddress(address))) this.emit({ type: 'disconnect', address })
+  closeIfUnused(address: Address): void {
+    if (!this.targets.has(formatAddress(address))) this.emit({ type: 'disconnect', address })
   }
 
   /** Dials once, even after a permanent refusal, by probing for a different incarnation. */
-  again(address: Address): void {
-    this.emit({ type: 'probe', uid: ANYBODY, address })
+  redial(address: Address): void {
+    this.emit({ type: 'probe', uid: UNUSED_UID, address })
   }
 
   /**
    * Dials without waiting for the back-off. Naming the uid makes the target new to the transport; the second
    * effect accepts any incarnation again.
    */
-  connectNow(by: Caller, { address, uid }: UniqueAddress): void {
+  connectNow(by: DialRequester, { address, uid }: UniqueAddress): void {
     this.connect(by, address, uid)
-    const call = this.calls.get(formatAddress(address)) as Call
-    call.namedBy = undefined
+    const target = this.targets.get(formatAddress(address)) as DialTarget
+    target.namedBy = undefined
     this.emit({ type: 'connect', address })
   }
 
   /** Replaces the requester's targets with exactly these addresses. */
-  only(by: Caller, addresses: readonly Address[]): void {
+  setTargets(by: DialRequester, addresses: readonly Address[]): void {
     // Fast path: the requester has no targets and wants none.
-    if (addresses.length === 0 && !this.isCalling(by)) return
+    if (addresses.length === 0 && !this.hasTargets(by)) return
     const wanted = new Set(addresses.map(formatAddress))
-    for (const [name, call] of [...this.calls])
-      if (call.by.has(by) && !wanted.has(name)) this.disconnect(by, call.address)
+    for (const [name, target] of [...this.targets])
+      if (target.by.has(by) && !wanted.has(name)) this.disconnect(by, target.address)
     for (const address of addresses)
-      if (this.calls.get(formatAddress(address))?.by.has(by) !== true) this.connect(by, address)
+      if (this.targets.get(formatAddress(address))?.by.has(by) !== true) this.connect(by, address)
   }
 
-  isCalling(by: Caller): boolean {
-    for (const call of this.calls.values()) if (call.by.has(by)) return true
+  hasTargets(by: DialRequester): boolean {
+    for (const target of this.targets.values()) if (target.by.has(by)) return true
     return false
   }
 
-  isCalled(by: Caller, address: Address): boolean {
-    return this.calls.get(formatAddress(address))?.by.has(by) ?? false
+  isTarget(by: DialRequester, address: Address): boolean {
+    return this.targets.get(formatAddress(address))?.by.has(by) ?? false
   }
 }

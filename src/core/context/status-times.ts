@@ -2,8 +2,8 @@
  * Records when each member's status and reachability last changed, from the events that this node publishes.
  */
 
-import { PlaceMap } from '../collections/slot-map.js'
-import type { Seats } from '../collections/slots.js'
+import { SlotMap } from '../collections/slot-map.js'
+import type { Slots } from '../collections/slots.js'
 import type { Uid } from '../model/address.js'
 import type { ClusterEvent, Member } from '../model/model.js'
 
@@ -12,13 +12,13 @@ export interface Since {
   readonly reachabilitySinceMs: number
 }
 
-export class Chronicle {
-  private readonly members: PlaceMap<Since>
+export class StatusTimes {
+  private readonly members: SlotMap<Since>
   /** The last record created. Members that change in the same step share it. */
   private latest: Since = { statusSinceMs: 0, reachabilitySinceMs: 0 }
 
-  constructor(seats: Seats) {
-    this.members = new PlaceMap(seats)
+  constructor(slots: Slots) {
+    this.members = new SlotMap(slots)
   }
 
   note(event: ClusterEvent, nowMs: number): void {

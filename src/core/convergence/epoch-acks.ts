@@ -10,7 +10,7 @@
  * instead, and acks are grouped by that digest.
  */
 
-import { type Env, nextAfter } from '../context/context.js'
+import { type Context, nextAfter } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Digest, Message } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
@@ -20,11 +20,11 @@ import { compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.j
 /**
  * Base timeout of the ack tree, after which members acknowledge by gossip. `PACE.ackMs` is added per member.
  */
-const WORD_WAIT_MS = 1000
+const ACK_TIMEOUT_MS = 1000
 
 /** Returns how long an epoch and its acks may take to travel. */
-export function reportWaitMs(env: Env): number {
-  return WORD_WAIT_MS + env.pauseMs(PACE.reportMs)
+export function ackTimeoutMs(context: Context): number {
+  return ACK_TIMEOUT_MS + context.scaledDelayMs(PACE.ackMs)
 }
 
 /**
@@ -40,8 +40,8 @@ interface Group {
   unsent: Uid[]
 }
 
-export class Reports {
-  private readonly env: Env
+export class EpochAcks {
+  private readonly context: Context
   private epoch: Epoch = NO_EPOCH
   private groups: Group[] = []
   /** Incremented for each new ack. */
@@ -58,10 +58,10 @@ export class Reports {
 
   /** `neighbours` returns the linked members. */
   constructor(
-    env: Env,
+    context: Context,
     private readonly neighbours: () => readonly Uid[],
   ) {
-    this.env = env
+    this.context = context
   }
 
   /**
@@ -76,15 +76,15 @@ export class Reports {
    * Starts collecting for a new epoch, delivered by `from`. With `addsOwnAck`, this node acknowledges over
    * the tree.
    */
-  begin(epoch: Epoch, from: Uid | undefined, speaks: boolean): void {
-    const { self, nowMs } = this.env
+  begin(epoch: Epoch, from: Uid | undefined, addsOwnAck: boolean): void {
+    const { self, nowMs } = this.context
     this.epoch = epoch
     this.groups = []
     this.downstream.clear()
     this.upstream = from
     this.sinceMs = nowMs
     this.sentMs = Number.NEGATIVE_INFINITY
-    if (speaks && epoch.leader !== self) this.add([self], this.env.agreement.view())
+    if (addsOwnAck && epoch.leader !== self) this.add([self], this.context.voters.view())
   }
 
   receive(from: Uid, { number, leader, members, view }: Extract<Message, { type: 'report' }>): void {
@@ -96,7 +96,7 @@ export class Reports {
 
   /** True once the leader's announcement should have arrived. */
   get isOverdue(): boolean {
-    return this.env.nowMs >= this.overdueMs()
+    return this.context.nowMs >= this.overdueMs()
   }
 
   /**
@@ -113,7 +113,7 @@ export class Reports {
 
   /** Forwards the collected acks to the parent, subject to a rate limit. */
   flush(): void {
-    const { self, nowMs } = this.env
+    const { self, nowMs } = this.context
     if (!this.hasUnsent || this.epoch.leader === self || nowMs < this.dueMs()) return
     this.upstream ??= this.neighbours().find((uid) => !this.downstream.has(uid))
     if (this.upstream === undefined) return
@@ -121,15 +121,15 @@ export class Reports {
     for (const group of this.groups) {
       if (group.unsent.length === 0) continue
       const { unsent: members, view } = group
-      this.env.send(this.upstream, { type: 'report', number, leader, members, ...(view && { view }) })
+      this.context.send(this.upstream, { type: 'report', number, leader, members, ...(view && { view }) })
       group.unsent = []
     }
-    this.sentMs = this.env.nowMs
+    this.sentMs = this.context.nowMs
   }
 
   nextDeadline(): number | undefined {
-    const { nowMs } = this.env
-    const waits = this.hasUnsent && this.epoch.leader !== this.env.self
+    const { nowMs } = this.context
+    const waits = this.hasUnsent && this.epoch.leader !== this.context.self
     return nextAfter(nowMs, waits ? this.dueMs() : undefined, this.overdueMs())
   }
 
@@ -146,7 +146,7 @@ export class Reports {
       this.groups.push(group)
     }
     for (const uid of uids) {
-      if (group.members.has(uid) || this.env.state.living(uid) === undefined) continue
+      if (group.members.has(uid) || this.context.state.living(uid) === undefined) continue
       group.members.add(uid)
       group.unsent.push(uid)
       this.version++
@@ -154,11 +154,13 @@ export class Reports {
   }
 
   private dueMs(): number {
-    return this.sentMs + this.env.settings.pushIntervalMinMs + this.env.state.members.size * PACE.pushMs
+    return (
+      this.sentMs + this.context.settings.pushIntervalMinMs + this.context.state.members.size * PACE.pushMs
+    )
   }
 
   private overdueMs(): number {
-    return this.epoch === NO_EPOCH ? Number.POSITIVE_INFINITY : this.sinceMs + reportWaitMs(this.env)
+    return this.epoch === NO_EPOCH ? Number.POSITIVE_INFINITY : this.sinceMs + ackTimeoutMs(this.context)
   }
 }
 

@@ -9,22 +9,22 @@
  * do not reset the epoch, so a stream of joins cannot starve it.
  */
 
-import { type Env, nextAfter } from '../context/context.js'
+import { type Context, nextAfter } from '../context/context.js'
 import { compareAddress, type Uid } from '../model/address.js'
 import type { Blocker, Digest, MemberEntry, MemberStatus, PresenceEntry } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import type { Verdicts } from '../reachability/aggregate.js'
-import { compareEpochs, type Epoch, NO_EPOCH, reportOf } from '../state/high-water-marks.js'
-import { standingOf } from '../state/member-status.js'
+import { ackedEpochOf, compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'
+import { effectiveStatus } from '../state/member-status.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
-import { isOneOf, type Reports } from './epoch-acks.js'
+import { type EpochAcks, isOneOf } from './epoch-acks.js'
 
 /** An epoch that this node started as leader. */
-interface Cut {
+interface OwnEpoch {
   readonly number: number
   readonly atMs: number
   /** The number of other members that had to acknowledge it. */
-  readonly reporters: number
+  readonly ackCount: number
   /** The epoch has converged at least once. */
   isDone: boolean
   /** The leader's version vector at the start. */
@@ -54,9 +54,9 @@ const OUTBID_INTERVAL_MS = 100
 /**
  * Delay before a new epoch if a member acknowledged in another view. Gossip reconciles the views meanwhile.
  */
-const ASK_AGAIN_MS = 1000
+const VIEW_MISMATCH_RETRY_MS = 1000
 
-const NEWCOMERS: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp'])
+const JOINER_STATUSES: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp'])
 
 /** Rank of each status in leader selection. The lowest leads. */
 const PRECEDENCE: Readonly<Partial<Record<MemberStatus, number>>> = {
@@ -68,18 +68,18 @@ const PRECEDENCE: Readonly<Partial<Record<MemberStatus, number>>> = {
 }
 
 export class Epochs {
-  private readonly env: Env
-  private readonly reports: Reports
+  private readonly context: Context
+  private readonly acks: EpochAcks
   /** The epoch for which acks are being collected. */
-  private heeded = NO_EPOCH
-  private cut: Cut | undefined
+  private tracked = NO_EPOCH
+  private ownEpoch: OwnEpoch | undefined
   /** Index of the member that last blocked convergence. The next scan starts there. */
-  private lastObstacle = 0
+  private lastBlockerIndex = 0
   /** The member that blocked this node's own epoch at the last check. */
-  private dissenter: MemberEntry | undefined
+  private lastBlocker: MemberEntry | undefined
   private lastOutbidMs = Number.NEGATIVE_INFINITY
-  private agreed: { readonly basis: readonly unknown[]; readonly isSo: boolean } | undefined
-  private led:
+  private cachedConvergence: { readonly basis: readonly unknown[]; readonly value: boolean } | undefined
+  private cachedLeader:
     | {
         readonly living: readonly MemberEntry[]
         readonly status: Verdicts['status']
@@ -87,11 +87,11 @@ export class Epochs {
       }
     | undefined
   /** When a needed but rate-limited epoch may start. */
-  private cutDueMs: number | undefined
+  private nextEpochDueMs: number | undefined
 
-  constructor(env: Env, reports: Reports) {
-    this.env = env
-    this.reports = reports
+  constructor(context: Context, acks: EpochAcks) {
+    this.context = context
+    this.acks = acks
   }
 
   /**
@@ -102,47 +102,48 @@ export class Epochs {
    * joiner that watches only failed members, and would decide on them too early.
    */
   leader(): MemberEntry | undefined {
-    const { status } = this.env.verdicts
-    const living = this.env.living()
-    const { lowestUp } = this.env.census()
+    const { status } = this.context.verdicts
+    const living = this.context.living()
+    const { lowestUp } = this.context.memberCounts()
     if (lowestUp !== undefined && !status.has(lowestUp.uid)) return lowestUp
-    if (this.led?.living !== living || this.led.status !== status) {
-      this.led = { living, status, leader: this.leaderAmong(() => true) }
+    if (this.cachedLeader?.living !== living || this.cachedLeader.status !== status) {
+      this.cachedLeader = { living, status, leader: this.leaderAmong(() => true) }
     }
-    return this.led.leader
+    return this.cachedLeader.leader
   }
 
   /** Returns the leader among the members that satisfy `counts`. */
   leaderAmong(counts: (member: MemberEntry) => boolean): MemberEntry | undefined {
-    const { status: bad } = this.env.verdicts
+    const { status: bad } = this.context.verdicts
     let first: MemberEntry | undefined
-    for (const member of this.env.living()) {
-      if (PRECEDENCE[standingOf(member)] === undefined || bad.has(member.uid) || !counts(member)) continue
-      if (first === undefined || leadsBefore(member, first, this.env.state)) first = member
+    for (const member of this.context.living()) {
+      if (PRECEDENCE[effectiveStatus(member)] === undefined || bad.has(member.uid) || !counts(member))
+        continue
+      if (first === undefined || leadsBefore(member, first, this.context.state)) first = member
     }
     return first
   }
 
   get isLeader(): boolean {
-    return this.leader()?.uid === this.env.self
+    return this.leader()?.uid === this.context.self
   }
 
   /** Returns the highest epoch that a current member has started. */
   highest(): Epoch {
-    return this.env.state.newest.cut
+    return this.context.state.newest.startedEpoch
   }
 
   /** Acknowledges the highest known epoch, over the ack tree or by gossip. */
-  report(): void {
-    this.heed()
-    const { state, self } = this.env
+  acknowledge(): void {
+    this.trackHighest()
+    const { state, self } = this.context
     const highest = this.highest()
     const own = state.ownPresence
-    if (highest.leader === self || compareEpochs(highest, reportOf(own)) <= 0) return
+    if (highest.leader === self || compareEpochs(highest, ackedEpochOf(own)) <= 0) return
     // While a member is unreachable, the epoch cannot converge, so falling back to gossip would not help.
-    const isAwaited = !this.reports.isOverdue || this.needsNoReports(highest) || this.isAnybodyMissing()
-    if (this.goesByTree() && isAwaited) return
-    const view = this.env.agreement.view()
+    const isAwaited = !this.acks.isOverdue || this.needsNoAcks(highest) || this.isAnyAwaitedUnreachable()
+    if (this.usesAckTree() && isAwaited) return
+    const view = this.context.voters.view()
     state.putPresence({ ...own, reportNumber: highest.number, reportLeader: highest.leader, view })
   }
 
@@ -150,17 +151,17 @@ export class Epochs {
    * Starts collecting acks for the highest epoch. Call it before handling an ack. Returns true if the epoch
    * is new.
    */
-  heed(): boolean {
+  trackHighest(): boolean {
     const highest = this.highest()
-    if (highest.number === 0 || compareEpochs(highest, this.heeded) === 0) return false
-    this.heeded = highest
-    this.reports.begin(highest, this.env.state.newestCutFrom, this.goesByTree())
+    if (highest.number === 0 || compareEpochs(highest, this.tracked) === 0) return false
+    this.tracked = highest
+    this.acks.begin(highest, this.context.state.newestEpochFrom, this.usesAckTree())
     return true
   }
 
   /** Handles the possible loss of acks sent to this neighbour. */
   lost(peer: Uid): void {
-    this.reports.lost(peer, (epoch) => !this.needsNoReports(epoch))
+    this.acks.lost(peer, (epoch) => !this.needsNoAcks(epoch))
   }
 
   /**
@@ -168,22 +169,22 @@ export class Epochs {
    * covers.
    */
   conclude(): void {
-    const { state, self, agreement } = this.env
+    const { state, self, voters } = this.context
     const own = state.ownPresence
-    if (this.cut === undefined || own.reportNumber === this.cut.number) return
+    if (this.ownEpoch === undefined || own.reportNumber === this.ownEpoch.number) return
     const isNew = (m: MemberEntry): boolean =>
-      m.status !== 'down' && !state.settled.has(m.uid) && this.covers(m)
-    state.settle(
-      agreement
+      m.status !== 'down' && !state.committed.has(m.uid) && this.covers(m)
+    state.commit(
+      voters
         .counted()
         .filter(isNew)
         .map((m) => m.uid),
     )
     state.putPresence({
       ...own,
-      reportNumber: this.cut.number,
+      reportNumber: this.ownEpoch.number,
       reportLeader: self,
-      view: agreement.view(),
+      view: voters.view(),
     })
   }
 
@@ -191,45 +192,45 @@ export class Epochs {
    * Whether the leader needs no more acks. A founder concludes its epoch alone, but needs the acks of the
    * initial members to promote them.
    */
-  private needsNoReports(epoch: Epoch): boolean {
-    const { env } = this
-    return this.isConcluded(epoch) && (env.formed || !env.isEnough(env.living()))
+  private needsNoAcks(epoch: Epoch): boolean {
+    const { context } = this
+    return this.isConcluded(epoch) && (context.formed || !context.hasMinMembers(context.living()))
   }
 
   private isConcluded(epoch: Epoch): boolean {
-    return isReported(this.env.state.presences.get(epoch.leader), epoch)
+    return isAcked(this.context.state.presences.get(epoch.leader), epoch)
   }
 
   /**
    * Whether acks use the tree. In a small cluster gossip is as cheap, and under `any` downing reads the
    * gossiped acks.
    */
-  private goesByTree(): boolean {
-    return this.env.settings.aggregation === 'quorum' && this.env.isLarge
+  private usesAckTree(): boolean {
+    return this.context.settings.aggregation === 'quorum' && this.context.isLarge
   }
 
   /** Returns the members that currently block convergence on `epoch`, in uid order. */
   blockers(epoch: Epoch): Blocker[] {
-    return [...this.obstacles(epoch)]
+    return [...this.findBlockers(epoch)]
   }
 
   /** Whether no member blocks `epoch`. It tests the previous blocker first, which usually still blocks. */
-  isClear(epoch: Epoch): boolean {
-    const living = this.env.living()
+  isUnblocked(epoch: Epoch): boolean {
+    const living = this.context.living()
     const isConcluded = this.isConcluded(epoch)
     // Fast path: without a roll call all members are confirmed, so only unreachable ones can block.
-    if (isConcluded && this.env.state.newest.rollCall === 0) return !this.isAnybodyMissing()
-    for (let asked = 0; asked < living.length; asked++, this.lastObstacle++) {
-      if (this.lastObstacle >= living.length) this.lastObstacle = 0
-      const member = living[this.lastObstacle] as MemberEntry
-      if (this.reasonAgainst(member, epoch, isConcluded) !== undefined) return false
+    if (isConcluded && this.context.state.newest.rollCall === 0) return !this.isAnyAwaitedUnreachable()
+    for (let asked = 0; asked < living.length; asked++, this.lastBlockerIndex++) {
+      if (this.lastBlockerIndex >= living.length) this.lastBlockerIndex = 0
+      const member = living[this.lastBlockerIndex] as MemberEntry
+      if (this.blockingReason(member, epoch, isConcluded) !== undefined) return false
     }
     return true
   }
 
-  private isAnybodyMissing(): boolean {
-    for (const [uid, verdict] of this.env.verdicts.status) {
-      const member = this.env.state.living(uid)
+  private isAnyAwaitedUnreachable(): boolean {
+    for (const [uid, verdict] of this.context.verdicts.status) {
+      const member = this.context.state.living(uid)
       if (verdict === 'unreachable' && member !== undefined && this.isAwaited(member)) return true
     }
     return false
@@ -240,17 +241,17 @@ export class Epochs {
    * and finished or unreachable. Joiners are needed only if no voter is left.
    */
   isAwaited(member: MemberEntry): boolean {
-    const { agreement } = this.env
+    const { voters } = this.context
     if (member.status === 'down') return false
-    if (member.status === 'exiting' && (agreement.isOver(member) || this.env.isUnreachable(member.uid)))
+    if (member.status === 'exiting' && (voters.isOver(member) || this.context.isUnreachable(member.uid)))
       return false
-    return agreement.counted().length > 0 ? agreement.counts(member) : NEWCOMERS.has(member.status)
+    return voters.counted().length > 0 ? voters.counts(member) : JOINER_STATUSES.has(member.status)
   }
 
-  private *obstacles(epoch: Epoch): Generator<Blocker, undefined> {
+  private *findBlockers(epoch: Epoch): Generator<Blocker, undefined> {
     const isConcluded = this.isConcluded(epoch)
-    for (const member of this.env.living()) {
-      const reason = this.reasonAgainst(member, epoch, isConcluded)
+    for (const member of this.context.living()) {
+      const reason = this.blockingReason(member, epoch, isConcluded)
       const { uid, nodeId, address } = member
       if (reason !== undefined) yield { uid, nodeId, address, reason }
     }
@@ -261,7 +262,7 @@ export class Epochs {
    * Returns why the member blocks convergence, if it does. If `views` is given, only an ack in one of them
    * counts.
    */
-  private reasonAgainst(
+  private blockingReason(
     member: MemberEntry,
     epoch: Epoch,
     isConcluded: boolean,
@@ -269,13 +270,13 @@ export class Epochs {
   ): Blocker['reason'] | undefined {
     if (!this.isAwaited(member)) return undefined
     const { uid } = member
-    const { verdicts, state, self } = this.env
+    const { verdicts, state, self } = this.context
     const verdict = uid === self ? undefined : verdicts.status.get(uid)
     if (verdict === 'unreachable') return 'unreachable'
     if (!verdicts.confirmed.has(uid)) return 'unconfirmed'
-    const isSeen = isConcluded || uid === epoch.leader || this.reports.has(uid, epoch, views)
+    const isSeen = isConcluded || uid === epoch.leader || this.acks.has(uid, epoch, views)
     const presence = state.presences.get(uid)
-    return isSeen || (isReported(presence, epoch) && isOneOf(presence?.view, views))
+    return isSeen || (isAcked(presence, epoch) && isOneOf(presence?.view, views))
       ? undefined
       : (verdict ?? 'unseen')
   }
@@ -286,33 +287,37 @@ export class Epochs {
    */
   get hasConverged(): boolean {
     const highest = this.highest()
-    const { cut } = this
-    if (cut === undefined || highest.leader !== this.env.self || highest.number !== cut.number) return false
-    this.noteView(cut)
-    const { agreement, state, verdicts } = this.env
-    const basis = [cut, state.version, agreement.version, verdicts, this.reports.version]
-    if (this.agreed === undefined || basis.some((value, i) => value !== this.agreed?.basis[i]))
-      this.agreed = { basis, isSo: this.isAgreed(cut, highest) }
-    if (this.agreed.isSo) cut.isDone = true
-    return this.agreed.isSo
+    const { ownEpoch } = this
+    if (ownEpoch === undefined || highest.leader !== this.context.self || highest.number !== ownEpoch.number)
+      return false
+    this.noteView(ownEpoch)
+    const { voters, state, verdicts } = this.context
+    const basis = [ownEpoch, state.version, voters.version, verdicts, this.acks.version]
+    if (
+      this.cachedConvergence === undefined ||
+      basis.some((value, i) => value !== this.cachedConvergence?.basis[i])
+    )
+      this.cachedConvergence = { basis, value: this.computeConverged(ownEpoch, highest) }
+    if (this.cachedConvergence.value) ownEpoch.isDone = true
+    return this.cachedConvergence.value
   }
 
-  private isAgreed(cut: Cut, epoch: Epoch): boolean {
-    const { agreement, state } = this.env
-    const living = this.env.living()
-    for (let asked = 0; asked < living.length; asked++, this.lastObstacle++) {
-      if (this.lastObstacle >= living.length) this.lastObstacle = 0
-      const member = living[this.lastObstacle] as MemberEntry
-      if (this.reasonAgainst(member, epoch, false, cut.views) === undefined) continue
-      this.dissenter = member
+  private computeConverged(ownEpoch: OwnEpoch, epoch: Epoch): boolean {
+    const { voters, state } = this.context
+    const living = this.context.living()
+    for (let asked = 0; asked < living.length; asked++, this.lastBlockerIndex++) {
+      if (this.lastBlockerIndex >= living.length) this.lastBlockerIndex = 0
+      const member = living[this.lastBlockerIndex] as MemberEntry
+      if (this.blockingReason(member, epoch, false, ownEpoch.views) === undefined) continue
+      this.lastBlocker = member
       return false
     }
-    this.dissenter = undefined
-    return agreement.isEnough((uid) => this.isAwaited(state.members.get(uid) as MemberEntry))
+    this.lastBlocker = undefined
+    return voters.hasQuorum((uid) => this.isAwaited(state.members.get(uid) as MemberEntry))
   }
 
-  private noteView({ views }: Cut): void {
-    const view = this.env.agreement.view()
+  private noteView({ views }: OwnEpoch): void {
+    const view = this.context.voters.view()
     if (view !== views.at(-1) && views.length < VIEWS_MAX) views.push(view)
   }
 
@@ -321,18 +326,18 @@ export class Epochs {
    * unreachable members.
    */
   isKnownToAll(): boolean {
-    if (this.cut === undefined) return false
-    return this.env.living().every(({ uid, status }) => status === 'down' || this.hasReported(uid))
+    if (this.ownEpoch === undefined) return false
+    return this.context.living().every(({ uid, status }) => status === 'down' || this.hasAcked(uid))
   }
 
   /** Whether the member has acknowledged this node's epoch, and so was alive after it started. */
-  hasReported(uid: Uid): boolean {
-    if (this.cut === undefined) return false
-    const epoch = { number: this.cut.number, leader: this.env.self }
+  hasAcked(uid: Uid): boolean {
+    if (this.ownEpoch === undefined) return false
+    const epoch = { number: this.ownEpoch.number, leader: this.context.self }
     return (
-      uid === this.env.self ||
-      this.reports.has(uid, epoch) ||
-      isReported(this.env.state.presences.get(uid), epoch)
+      uid === this.context.self ||
+      this.acks.has(uid, epoch) ||
+      isAcked(this.context.state.presences.get(uid), epoch)
     )
   }
 
@@ -340,51 +345,53 @@ export class Epochs {
    * Whether this node knew the entry when it started its epoch. After convergence, every voter knows it too.
    */
   covers(entry: MemberEntry): boolean {
-    const { cut } = this
-    if (cut === undefined) return false
-    const known = cut.vector.get(entry.origin)
+    const { ownEpoch } = this
+    if (ownEpoch === undefined) return false
+    const known = ownEpoch.vector.get(entry.origin)
     if (known !== undefined) return known >= entry.seq
     // The origin was pruned. It may have admitted a member behind a partition whose entry arrived only now,
     // so compare the entries themselves.
-    cut.entries ??= new Set(cut.living)
-    return cut.entries.has(entry)
+    ownEpoch.entries ??= new Set(ownEpoch.living)
+    return ownEpoch.entries.has(entry)
   }
 
   /**
    * On the leader, starts an epoch if it has none, if its epoch was outbid, or if `nextEpochAfterMs` calls
    * for one.
    */
-  cutIfNeeded(): void {
-    this.cutDueMs = undefined
+  startIfNeeded(): void {
+    this.nextEpochDueMs = undefined
     if (!this.isLeader) return
-    const { state, nowMs } = this.env
+    const { state, nowMs } = this.context
     const own = state.ownPresence
     const ceiling = this.ceiling()
-    const current = this.cut !== undefined && own.cut === this.cut.number ? this.cut : undefined
+    const current =
+      this.ownEpoch !== undefined && own.cut === this.ownEpoch.number ? this.ownEpoch : undefined
     const outbid =
-      current !== undefined && compareEpochs(ceiling, { number: current.number, leader: this.env.self }) > 0
+      current !== undefined &&
+      compareEpochs(ceiling, { number: current.number, leader: this.context.self }) > 0
     if (outbid && nowMs < this.lastOutbidMs + OUTBID_INTERVAL_MS) return
     if (outbid) this.lastOutbidMs = nowMs
     if (current !== undefined && !outbid) {
-      const waitMs = this.nextCutAfterMs(current)
+      const waitMs = this.nextEpochAfterMs(current)
       if (waitMs === undefined) return
-      const dueMs = current.atMs + waitMs + current.reporters * PACE.cutMs
+      const dueMs = current.atMs + waitMs + current.ackCount * PACE.epochMs
       if (nowMs < dueMs) {
-        this.cutDueMs = dueMs
+        this.nextEpochDueMs = dueMs
         return
       }
     }
-    this.cutAbove(ceiling, own)
+    this.startAbove(ceiling, own)
   }
 
   /**
    * On the leader, starts an epoch unless one has started since `sinceMs`. Downing uses the acks as proof of
    * life. No epoch would start by itself then, because nothing converges while a member is unreachable.
    */
-  cutAfter(sinceMs: number): void {
-    const own = this.env.state.ownPresence
-    if (!this.isLeader || (this.cut?.atMs ?? Number.NEGATIVE_INFINITY) >= sinceMs) return
-    this.cutAbove(this.ceiling(), own)
+  ensureStartedSince(sinceMs: number): void {
+    const own = this.context.state.ownPresence
+    if (!this.isLeader || (this.ownEpoch?.atMs ?? Number.NEGATIVE_INFINITY) >= sinceMs) return
+    this.startAbove(this.ceiling(), own)
   }
 
   /**
@@ -392,83 +399,83 @@ export class Epochs {
    * `sinceMs`, or a later one.
    */
   seenSince(sinceMs: number): ReadonlySet<Uid> {
-    const { cut } = this
-    const seen = new Set([this.env.self])
-    if (cut === undefined || cut.atMs < sinceMs) return seen
-    for (const { uid } of this.env.living()) {
-      if ((this.env.state.presences.get(uid)?.reportNumber ?? 0) >= cut.number) seen.add(uid)
+    const { ownEpoch } = this
+    const seen = new Set([this.context.self])
+    if (ownEpoch === undefined || ownEpoch.atMs < sinceMs) return seen
+    for (const { uid } of this.context.living()) {
+      if ((this.context.state.presences.get(uid)?.reportNumber ?? 0) >= ownEpoch.number) seen.add(uid)
     }
     return seen
   }
 
   nextDeadline(): number | undefined {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     // A time that has already passed is waiting for another condition, not for a timer.
-    return nextAfter(nowMs, this.lastOutbidMs + OUTBID_INTERVAL_MS, this.cutDueMs)
+    return nextAfter(nowMs, this.lastOutbidMs + OUTBID_INTERVAL_MS, this.nextEpochDueMs)
   }
 
   /** Returns the delay from this epoch to the next, or undefined if no new epoch is needed. */
-  private nextCutAfterMs(cut: Cut): number | undefined {
+  private nextEpochAfterMs(ownEpoch: OwnEpoch): number | undefined {
     // Members promoted by this epoch need not acknowledge it: the next one includes them.
-    if (cut.isDone || this.hasConverged) return this.isStale(cut) ? 0 : undefined
+    if (ownEpoch.isDone || this.hasConverged) return this.isStale(ownEpoch) ? 0 : undefined
     // The view has changed, so a member may have acknowledged in a view that the leader never had.
-    if (cut.views.length > 1) return OUTBID_INTERVAL_MS
-    return this.isReportedInOtherView(cut) ? ASK_AGAIN_MS : undefined
+    if (ownEpoch.views.length > 1) return OUTBID_INTERVAL_MS
+    return this.isAckedInOtherView(ownEpoch) ? VIEW_MISMATCH_RETRY_MS : undefined
   }
 
   /**
    * Whether the blocking member acknowledged in a different view. A member acknowledges each epoch only once,
    * so it needs a new epoch even if it has caught up since.
    */
-  private isReportedInOtherView({ number, views }: Cut): boolean {
-    const member = this.dissenter
-    if (member === undefined || !this.hasReported(member.uid)) return false
+  private isAckedInOtherView({ number, views }: OwnEpoch): boolean {
+    const member = this.lastBlocker
+    if (member === undefined || !this.hasAcked(member.uid)) return false
     // A new epoch could not converge either, and downing may be counting the acks of this one.
-    if (this.isAnybodyMissing()) return false
-    return this.reasonAgainst(member, { number, leader: this.env.self }, false, views) === 'unseen'
+    if (this.isAnyAwaitedUnreachable()) return false
+    return this.blockingReason(member, { number, leader: this.context.self }, false, views) === 'unseen'
   }
 
-  private cutAbove(ceiling: Epoch, own: ReplicatedState['ownPresence']): void {
-    const { state, nowMs } = this.env
+  private startAbove(ceiling: Epoch, own: ReplicatedState['ownPresence']): void {
+    const { state, nowMs } = this.context
     const number = ceiling.number + 1
     state.putPresence({ ...own, cut: number })
-    this.cut = {
+    this.ownEpoch = {
       number,
       atMs: nowMs,
-      reporters: Math.max(0, this.env.count('up', 'leaving') - 1),
+      ackCount: Math.max(0, this.context.count('up', 'leaving') - 1),
       isDone: false,
       vector: new Map(state.vector),
-      living: this.env.living(),
+      living: this.context.living(),
       membersVersion: state.membersVersion,
       rowsVersion: state.rowsVersion,
-      views: [this.env.agreement.view()],
+      views: [this.context.voters.view()],
     }
   }
 
-  private isStale(cut: Cut): boolean {
-    const { state, settings } = this.env
-    if (cut.membersVersion !== state.membersVersion) return true
+  private isStale(ownEpoch: OwnEpoch): boolean {
+    const { state, settings } = this.context
+    if (ownEpoch.membersVersion !== state.membersVersion) return true
     // Under `any`, downing needs to know which members were alive after reachability changed.
-    return settings.aggregation === 'any' && cut.rowsVersion !== state.rowsVersion
+    return settings.aggregation === 'any' && ownEpoch.rowsVersion !== state.rowsVersion
   }
 
   /** Returns the highest epoch started or acknowledged, including those of removed leaders. */
   private ceiling(): Epoch {
-    const { cut, reported } = this.env.state.newest
-    return compareEpochs(reported, cut) > 0 ? reported : cut
+    const { startedEpoch, ackedEpoch } = this.context.state.newest
+    return compareEpochs(ackedEpoch, startedEpoch) > 0 ? ackedEpoch : startedEpoch
   }
 }
 
-function isReported(presence: PresenceEntry | undefined, epoch: Epoch): boolean {
+function isAcked(presence: PresenceEntry | undefined, epoch: Epoch): boolean {
   return presence?.reportNumber === epoch.number && presence.reportLeader === epoch.leader
 }
 
-function leadsBefore(a: MemberEntry, b: MemberEntry, { settled }: ReplicatedState): boolean {
-  const standing = standingOf(a)
-  const rank = (PRECEDENCE[standing] as number) - (PRECEDENCE[standingOf(b)] as number)
+function leadsBefore(a: MemberEntry, b: MemberEntry, { committed }: ReplicatedState): boolean {
+  const standing = effectiveStatus(a)
+  const rank = (PRECEDENCE[standing] as number) - (PRECEDENCE[effectiveStatus(b)] as number)
   if (rank !== 0) return rank < 0
   // Before anybody is up the founder alone counts: who else decided would do so without the others.
-  if (standing === 'joining' && settled.has(a.uid) !== settled.has(b.uid)) return settled.has(a.uid)
+  if (standing === 'joining' && committed.has(a.uid) !== committed.has(b.uid)) return committed.has(a.uid)
   const order = compareAddress(a.address, b.address)
   return order < 0 || (order === 0 && a.uid < b.uid)
 }

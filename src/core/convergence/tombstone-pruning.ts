@@ -7,58 +7,58 @@
  * all members know of it. So a node prunes only old tombstones, and recent ones wait for the next raise.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import { lastUidOf, NO_UID, startOf, type Uid } from '../model/address.js'
 import { BACKLOG_MS } from '../model/pacing.js'
 import type { Epochs } from './epochs.js'
 
 /** Pruning attempts per `tombstoneKeepMs`. Each raise of the floor costs every member one ack. */
-const LOOKS = 8
+const PRUNE_ATTEMPTS = 8
 
-export class Pruning {
-  private readonly env: Env
+export class TombstonePruning {
+  private readonly context: Context
   private readonly epochs: Epochs
   /** When this node learned of each removal. */
   private readonly since = new Map<Uid, number>()
   private seenVersion = -1
-  private nextLookMs: number | undefined
+  private nextAttemptMs: number | undefined
   private startedMs: number | undefined
-  private heededFloor = NO_UID
+  private appliedFloor = NO_UID
 
-  constructor(env: Env, epochs: Epochs) {
-    this.env = env
+  constructor(context: Context, epochs: Epochs) {
+    this.context = context
     this.epochs = epochs
   }
 
-  settle(): void {
-    const { env } = this
+  evaluate(): void {
+    const { context } = this
     if (this.startedMs === undefined) this.start()
-    this.note()
-    this.heedFloor()
-    if (this.since.size === 0) this.nextLookMs = undefined
-    else this.nextLookMs ??= env.nowMs + this.lookEveryMs()
-    if (this.nextLookMs === undefined || env.nowMs < this.nextLookMs) return
-    this.nextLookMs = env.nowMs + this.lookEveryMs()
+    this.trackTombstones()
+    this.applyFloor()
+    if (this.since.size === 0) this.nextAttemptMs = undefined
+    else this.nextAttemptMs ??= context.nowMs + this.intervalMs()
+    if (this.nextAttemptMs === undefined || context.nowMs < this.nextAttemptMs) return
+    this.nextAttemptMs = context.nowMs + this.intervalMs()
     if (!this.epochs.isLeader || !this.epochs.isKnownToAll()) return
     const floor = this.floor()
     if (floor === undefined) return
-    env.state.raiseFloor(floor)
-    env.state.putPresence(env.state.ownPresence)
-    this.heedFloor()
+    context.state.raiseFloor(floor)
+    context.state.putPresence(context.state.ownPresence)
+    this.applyFloor()
   }
 
   /**
    * Delays pruning after a long pause. The last messages of a member that left may still be queued, and would
    * get it quarantined if its tombstone were gone.
    */
-  excuse(gapMs: number): void {
-    const { nowMs, settings } = this.env
-    if (this.nextLookMs !== undefined && gapMs >= settings.fenceAfterMs)
-      this.nextLookMs = Math.max(this.nextLookMs, nowMs + BACKLOG_MS)
+  discountPause(gapMs: number): void {
+    const { nowMs, settings } = this.context
+    if (this.nextAttemptMs !== undefined && gapMs >= settings.fenceAfterMs)
+      this.nextAttemptMs = Math.max(this.nextAttemptMs, nowMs + BACKLOG_MS)
   }
 
   nextDeadline(): number | undefined {
-    return this.nextLookMs
+    return this.nextAttemptMs
   }
 
   /**
@@ -66,34 +66,34 @@ export class Pruning {
    * them. Otherwise joiners could pass them on to each other forever.
    */
   private start(): void {
-    const { state, nowMs, settings } = this.env
+    const { state, nowMs, settings } = this.context
     this.startedMs = nowMs
-    this.heededFloor = state.floor
+    this.appliedFloor = state.floor
     for (const { uid } of state.tombstones())
-      if (uid <= state.floor) this.since.set(uid, nowMs - settings.tombstoneKeepMs / 2 + this.lookEveryMs())
+      if (uid <= state.floor) this.since.set(uid, nowMs - settings.tombstoneKeepMs / 2 + this.intervalMs())
   }
 
-  private lookEveryMs(): number {
-    return this.env.settings.tombstoneKeepMs / LOOKS
+  private intervalMs(): number {
+    return this.context.settings.tombstoneKeepMs / PRUNE_ATTEMPTS
   }
 
   /**
    * Prunes old tombstones after the floor has risen. The leader that raised it kept them for the full period.
    */
-  private heedFloor(): void {
-    const { state, nowMs, settings } = this.env
-    if (state.floor === this.heededFloor) return
+  private applyFloor(): void {
+    const { state, nowMs, settings } = this.context
+    if (state.floor === this.appliedFloor) return
     // After a pause, a removal and the floor may arrive together. Keep the tombstone until the removal is
     // published.
     if (this.since.get(state.floor) === nowMs) return
-    this.heededFloor = state.floor
+    this.appliedFloor = state.floor
     // The tombstone at the floor itself can always go: the leader chose it because all members know of it.
     for (const [uid, sinceMs] of this.since)
       if (uid === state.floor || nowMs - sinceMs >= settings.tombstoneKeepMs / 2) state.forget(uid)
   }
 
-  private note(): void {
-    const { state, nowMs } = this.env
+  private trackTombstones(): void {
+    const { state, nowMs } = this.context
     if (state.membersVersion === this.seenVersion) return
     this.seenVersion = state.membersVersion
     for (const uid of this.since.keys()) if (!state.members.has(uid)) this.since.delete(uid)
@@ -105,12 +105,12 @@ export class Pruning {
    * that a joiner could still have.
    */
   private floor(): Uid | undefined {
-    const { state, nowMs, self, settings } = this.env
+    const { state, nowMs, self, settings } = this.context
     const elapsedMs = nowMs - (this.startedMs as number)
     const newest = lastUidOf(startOf(self) + elapsedMs - settings.tombstoneKeepMs)
     // Stay below members about to be removed. A node that never knew one, and received its tombstone together
     // with the floor, would discard the tombstone.
-    const going = this.env.living().find(({ status }) => status === 'down' || status === 'exiting')
+    const going = this.context.living().find(({ status }) => status === 'down' || status === 'exiting')
     let floor: Uid | undefined
     for (const uid of [...this.since.keys()].sort()) {
       const entry = state.members.get(uid)

@@ -3,30 +3,30 @@
  * metadata and published reachability.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Delta, MemberEntry, MetadataEntry, Row } from '../model/model.js'
-import { NO_NEWS } from './model.js'
+import { EMPTY_DELTA } from './model.js'
 
-export class OwnMembers {
+export class LocalMembers {
   private entries = new Map<Uid, MemberEntry>()
   private metadata = new Map<Uid, MetadataEntry>()
   private basis: readonly unknown[] = []
 
   constructor(
-    private readonly env: Env,
+    private readonly context: Context,
     private readonly name: string,
   ) {}
 
   /** Returns the changes since the last call, or undefined if there are none. */
   changes(): Delta | undefined {
-    const { state, told } = this.env
-    const basis = [state.membersVersion, state.metadataVersion, told]
-    const isSameTold = told === this.basis[2]
+    const { state, publishedStatus } = this.context
+    const basis = [state.membersVersion, state.metadataVersion, publishedStatus]
+    const isSameStatus = publishedStatus === this.basis[2]
     if (basis.every((value, i) => value === this.basis[i])) return undefined
     this.basis = basis
     const { entries, metadata } = this
-    const shown = this.env
+    const shown = this.context
       .living()
       .filter(({ upNumber, site }) => upNumber > 0 && site?.dataCenter === this.name)
     this.entries = new Map(shown.map((entry) => [entry.uid, entry]))
@@ -39,7 +39,7 @@ export class OwnMembers {
       ],
       [...this.metadata.values()].filter((entry) => metadata.get(entry.uid) !== entry),
     )
-    return isSameTold && changes.members.length + changes.metadata.length === 0 ? undefined : changes
+    return isSameStatus && changes.members.length + changes.metadata.length === 0 ? undefined : changes
   }
 
   /** Returns the full list as of the last call of `changes`. */
@@ -49,15 +49,15 @@ export class OwnMembers {
 
   /** Returns the member's tombstone, or makes one up if it was pruned in the step in which it arrived. */
   private tombstoneOf(entry: MemberEntry): MemberEntry {
-    const known = this.env.state.members.get(entry.uid)
+    const known = this.context.state.members.get(entry.uid)
     return known?.status === 'removed' ? known : { ...entry, status: 'removed', cause: 'downed' }
   }
 
   private delta(members: readonly MemberEntry[], metadata: readonly MetadataEntry[]): Delta {
-    const { self, told } = this.env
-    const rows = [...told]
+    const { self, publishedStatus } = this.context
+    const rows = [...publishedStatus]
       .filter(([subject]) => subject !== self && this.entries.has(subject))
       .map(([subject, status]): Row => ({ subject, status, quarantine: 'none' }))
-    return { ...NO_NEWS, members, metadata, rows: [{ observer: self, seq: 1, rollCall: 0, rows }] }
+    return { ...EMPTY_DELTA, members, metadata, rows: [{ observer: self, seq: 1, rollCall: 0, rows }] }
   }
 }

@@ -34,7 +34,7 @@ export type DataCenterEvent =
     }
 
 /** The kinds of message. The index of each is its code on the wire. */
-export const CENTER_WORDS = [
+export const CENTER_MESSAGE_KINDS = [
   /**
    * The first message on each link, repeated to announce new centres. `delta.members` holds a contact for
    * each.
@@ -54,11 +54,11 @@ export interface DataCenterMessage {
   readonly type: 'dataCenter'
   /** The centre of the sender. */
   readonly name: string
-  readonly word: (typeof CENTER_WORDS)[number]
+  readonly word: (typeof CENTER_MESSAGE_KINDS)[number]
   readonly delta: Delta
 }
 
-export const NO_NEWS: Delta = {
+export const EMPTY_DELTA: Delta = {
   members: [],
   rows: [],
   presences: [],

@@ -4,25 +4,25 @@
  * time. The centre becomes unreachable only if none answers in time.
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
 import { mix, ringPosition } from '../model/hash.js'
 import type { Delta, Member, MemberEntry } from '../model/model.js'
-import { type DataCenter, NO_NEWS } from './model.js'
-import { TheirMembers } from './remote-members.js'
+import { type DataCenter, EMPTY_DELTA } from './model.js'
+import { RemoteMembers } from './remote-members.js'
 
 const TRIED_AT_ONCE = 4
 
 /** One round of the search for a source: a dial, a handshake and an answer between continents. */
-const ROUND_MS = 1500
+const SEARCH_ROUND_MS = 1500
 /** One round while the centre is not reachable. A silent link takes seconds to be redialled. */
 const LOST_ROUND_MS = 10_000
 
 /** A centre becomes unreachable after two rounds without a source. */
-const UNREACHABLE_AFTER_MS = 2 * ROUND_MS
+const UNREACHABLE_AFTER_MS = 2 * SEARCH_ROUND_MS
 
 /** How long to search for a centre that peers announced but that has never answered. */
-const RUMOUR_MS = 60_000
+const FIRST_CONTACT_TIMEOUT_MS = 60_000
 
 const HINTS_MAX = 16
 
@@ -39,50 +39,50 @@ interface Search {
   readonly last: UniqueAddress | undefined
 }
 
-export class OtherCenter {
+export class RemoteCenter {
   /** The centre can be dropped: all its members left, or it never answered. */
-  isOver = false
-  private readonly members: TheirMembers
+  isGone = false
+  private readonly members: RemoteMembers
   /** Possible contacts in the centre, oldest first. */
   private readonly hints = new Map<Uid, UniqueAddress>()
   private source: UniqueAddress | undefined
   /** The member that replaces the source as soon as it answers. */
-  private better: UniqueAddress | undefined
+  private preferred: UniqueAddress | undefined
   /** Undefined while there is a source. */
   private search: Search | undefined
-  private told: DataCenter['reachability'] | undefined
-  private shown: DataCenter | undefined
+  private published: DataCenter['reachability'] | undefined
+  private cachedView: DataCenter | undefined
 
   constructor(
-    private readonly env: Env,
+    private readonly context: Context,
     readonly name: string,
   ) {
-    this.members = new TheirMembers(name)
-    this.lose()
+    this.members = new RemoteMembers(name)
+    this.startSearch()
   }
 
   /** The centre as users see it; the same object until it changes. Undefined until it has answered. */
   get view(): DataCenter | undefined {
-    if (this.told === undefined) return undefined
+    if (this.published === undefined) return undefined
     const { all } = this.members
-    const isLost = this.told === 'unreachable'
-    this.shown ??= {
+    const isLost = this.published === 'unreachable'
+    this.cachedView ??= {
       name: this.name,
-      reachability: this.told,
+      reachability: this.published,
       members: isLost ? all.map((member) => ({ ...member, reachability: 'unreachable' })) : all,
     }
-    return this.shown
+    return this.cachedView
   }
 
   /** The source's entry, which peers can use as a contact. */
-  get heard(): MemberEntry | undefined {
+  get sourceEntry(): MemberEntry | undefined {
     return this.source && this.members.entryOf(this.source.uid)
   }
 
   /** Returns the nodes to watch and follow. */
   wanted(): readonly UniqueAddress[] {
-    const { source, better, search } = this
-    return [source, better, search?.last, ...(search?.tried ?? [])].filter((one) => one !== undefined)
+    const { source, preferred, search } = this
+    return [source, preferred, search?.last, ...(search?.tried ?? [])].filter((one) => one !== undefined)
   }
 
   /** Whether `uid` is in the last known member list. */
@@ -105,38 +105,39 @@ export class OtherCenter {
    * Handles a full member list. Its sender becomes the source if it is the first to answer a search, or is
    * the preferred member.
    */
-  tookMembers(from: UniqueAddress, delta: Delta): void {
-    const isWelcome = this.search !== undefined || [this.source?.uid, this.better?.uid].includes(from.uid)
+  receiveMembers(from: UniqueAddress, delta: Delta): void {
+    const isWelcome = this.search !== undefined || [this.source?.uid, this.preferred?.uid].includes(from.uid)
     if (!isWelcome || this.members.isGone(from.uid)) return
     this.source = from
     this.search = undefined
     this.hints.clear()
-    if (this.told !== 'reachable') this.tell('reachable')
-    this.take(delta, true)
+    if (this.published !== 'reachable') this.publish('reachable')
+    this.apply(delta, true)
   }
 
-  tookChanges(from: Uid, delta: Delta): void {
-    if (from === this.source?.uid) this.take(delta, false)
+  receiveChanges(from: Uid, delta: Delta): void {
+    if (from === this.source?.uid) this.apply(delta, false)
   }
 
   /** Handles a node that is suspected or whose link has closed. */
   missed(uid: Uid): void {
-    if (uid === this.source?.uid) this.lose()
+    if (uid === this.source?.uid) this.startSearch()
   }
 
   /** Looks for a replacement for a stalled source, which sends no updates. The centre stays reachable. */
   stalled(uid: Uid): void {
-    if (uid === this.source?.uid) this.better = this.ranked().find((one) => one.uid !== uid)
+    if (uid === this.source?.uid) this.preferred = this.ranked().find((one) => one.uid !== uid)
   }
 
   /** Advances the search. Returns false if nothing was due. */
   tick(): boolean {
-    const { search, env } = this
-    if (search === undefined || env.nowMs < (this.dueMs() as number)) return false
-    const forMs = env.nowMs - search.sinceMs
-    if (this.told === 'reachable' && env.nowMs >= search.sinceMs + UNREACHABLE_AFTER_MS) this.giveUp()
-    this.isOver ||= this.told === undefined && forMs >= RUMOUR_MS
-    if (env.nowMs >= search.roundEndsMs) this.tryOthers(search)
+    const { search, context } = this
+    if (search === undefined || context.nowMs < (this.dueMs() as number)) return false
+    const forMs = context.nowMs - search.sinceMs
+    if (this.published === 'reachable' && context.nowMs >= search.sinceMs + UNREACHABLE_AFTER_MS)
+      this.giveUp()
+    this.isGone ||= this.published === undefined && forMs >= FIRST_CONTACT_TIMEOUT_MS
+    if (context.nowMs >= search.roundEndsMs) this.tryOthers(search)
     return true
   }
 
@@ -145,29 +146,29 @@ export class OtherCenter {
     if (search === undefined) return undefined
     return earliest(
       search.roundEndsMs,
-      this.told === 'reachable' ? search.sinceMs + UNREACHABLE_AFTER_MS : undefined,
+      this.published === 'reachable' ? search.sinceMs + UNREACHABLE_AFTER_MS : undefined,
     )
   }
 
   /** Excludes a local pause from the search's timeout. */
-  excuse(gapMs: number): void {
+  discountPause(gapMs: number): void {
     const { search } = this
-    if (search !== undefined) search.sinceMs = Math.min(this.env.nowMs, search.sinceMs + gapMs)
+    if (search !== undefined) search.sinceMs = Math.min(this.context.nowMs, search.sinceMs + gapMs)
   }
 
   /** Marks the centre unreachable or, if all its members were leaving, as shut down. */
   private giveUp(): void {
-    const goes = ({ status }: Member) => status === 'leaving' || status === 'exiting'
-    this.isOver = this.members.all.every(goes)
-    if (this.isOver) this.take(NO_NEWS, true)
-    else this.tell('unreachable')
+    const isLeaving = ({ status }: Member) => status === 'leaving' || status === 'exiting'
+    this.isGone = this.members.all.every(isLeaving)
+    if (this.isGone) this.apply(EMPTY_DELTA, true)
+    else this.publish('unreachable')
   }
 
-  private lose(): void {
-    const { nowMs } = this.env
+  private startSearch(): void {
+    const { nowMs } = this.context
     this.search = { sinceMs: nowMs, roundEndsMs: nowMs, count: 0, tried: [], last: this.source }
     this.source = undefined
-    this.better = undefined
+    this.preferred = undefined
     this.tryOthers(this.search)
   }
 
@@ -180,38 +181,39 @@ export class OtherCenter {
       (_, i) => all[(search.count + i) % all.length] as UniqueAddress,
     )
     search.count += count
-    search.roundEndsMs = this.env.nowMs + (this.told === 'reachable' ? ROUND_MS : LOST_ROUND_MS)
+    search.roundEndsMs =
+      this.context.nowMs + (this.published === 'reachable' ? SEARCH_ROUND_MS : LOST_ROUND_MS)
   }
 
   /** Returns the candidates for the source: healthy members first, in an order specific to this node. */
   private ranked(): readonly Member[] {
-    const own = ringPosition(this.env.self, 1)
+    const own = ringPosition(this.context.self, 1)
     return this.members.all
       .map((member) => ({
         member,
-        rank: (isWell(member) ? 0 : 2 ** 32) + (mix(own ^ ringPosition(member.uid, 0)) >>> 0),
+        rank: (isHealthy(member) ? 0 : 2 ** 32) + (mix(own ^ ringPosition(member.uid, 0)) >>> 0),
       }))
       .sort((a, b) => a.rank - b.rank)
       .map(({ member }) => member)
   }
 
-  private take(delta: Delta, isWhole: boolean): void {
-    const { changed, removed } = this.members.take(delta, isWhole)
+  private apply(delta: Delta, isFullList: boolean): void {
+    const { changed, removed } = this.members.apply(delta, isFullList)
     const [best] = this.ranked()
-    this.better = best !== undefined && isWell(best) && best.uid !== this.source?.uid ? best : undefined
+    this.preferred = best !== undefined && isHealthy(best) && best.uid !== this.source?.uid ? best : undefined
     if (changed.length + removed.length === 0) return
-    this.shown = undefined
-    this.env.publish({ type: 'dataCenterChanged', dataCenter: this.name, changed, removed })
+    this.cachedView = undefined
+    this.context.publish({ type: 'dataCenterChanged', dataCenter: this.name, changed, removed })
   }
 
-  private tell(reachability: DataCenter['reachability']): void {
-    this.told = reachability
-    this.shown = undefined
+  private publish(reachability: DataCenter['reachability']): void {
+    this.published = reachability
+    this.cachedView = undefined
     const type = reachability === 'reachable' ? 'dataCenterReachable' : 'dataCenterUnreachable'
-    this.env.publish({ type, dataCenter: this.name })
+    this.context.publish({ type, dataCenter: this.name })
   }
 }
 
-function isWell({ status, reachability }: Member): boolean {
+function isHealthy({ status, reachability }: Member): boolean {
   return status === 'up' && reachability === 'reachable'
 }

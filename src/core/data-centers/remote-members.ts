@@ -6,7 +6,7 @@ import { CORE_LIMITS } from '../model/limits.js'
 import type { Delta, Member, MemberEntry, MetadataEntry, RowStatus } from '../model/model.js'
 import type { RemovedMember } from './model.js'
 
-export class TheirMembers {
+export class RemoteMembers {
   private readonly entries = new Map<Uid, MemberEntry>()
   private readonly metadata = new Map<Uid, MetadataEntry>()
   private views = new Map<Uid, Member>()
@@ -34,8 +34,11 @@ export class TheirMembers {
   }
 
   /** Applies a delta and returns the differences. With `isFullList`, members that it omits are removed. */
-  take(delta: Delta, isWhole: boolean): { changed: readonly Member[]; removed: readonly RemovedMember[] } {
-    const causes = this.takeEntries(delta, isWhole)
+  apply(
+    delta: Delta,
+    isFullList: boolean,
+  ): { changed: readonly Member[]; removed: readonly RemovedMember[] } {
+    const causes = this.applyEntries(delta, isFullList)
     const bad = new Map(delta.rows[0]?.rows.map(({ subject, status }) => [subject, status]))
     const before = this.views
     this.views = new Map()
@@ -59,13 +62,13 @@ export class TheirMembers {
   }
 
   /** Stores the entries, and returns the removal cause of each tombstone among them. */
-  private takeEntries(
+  private applyEntries(
     { members, metadata }: Delta,
-    isWhole: boolean,
+    isFullList: boolean,
   ): ReadonlyMap<Uid, RemovedMember['cause']> {
     const { entries, gone } = this
     const causes = new Map<Uid, RemovedMember['cause']>()
-    if (isWhole) entries.clear()
+    if (isFullList) entries.clear()
     for (const entry of members) {
       if (entry.site?.dataCenter !== this.name || gone.has(entry.uid)) continue
       if (entry.cause !== 'none') {
@@ -88,11 +91,11 @@ export class TheirMembers {
   /** Converts an entry to a public `Member`, reusing `before` if nothing changed. */
   private viewOf(entry: MemberEntry, reachability: RowStatus, before: Member | undefined): Member {
     const { uid, nodeId, address, roles, appVersion, status, upNumber, site } = entry
-    const words = this.metadata.get(uid)
-    const metadataVersion = words?.seq ?? 0
+    const metadataEntry = this.metadata.get(uid)
+    const metadataVersion = metadataEntry?.seq ?? 0
     const isSame = before?.status === status && before.reachability === reachability
     if (isSame && before.metadataVersion === metadataVersion) return before
-    const metadata = Object.fromEntries(words?.metadata ?? [])
+    const metadata = Object.fromEntries(metadataEntry?.metadata ?? [])
     return {
       uid,
       nodeId,

@@ -22,9 +22,9 @@ export interface WhatIf extends Decided {
  */
 export function decideAll(observation: Observation, own: DowningStrategy): readonly WhatIf[] {
   const others = strategiesFor(observation).filter((strategy) => strategy.name !== own.name)
-  const isWhole = observation.members.every((m) => m.reachable)
+  const areAllReachable = observation.members.every((m) => m.reachable)
   return [own, ...others].map((strategy) => {
-    const decided: Decided = isWhole
+    const decided: Decided = areAllReachable
       ? { decision: 'downNothing', down: [], evidence: { why: 'no member is unreachable' } }
       : decide(strategy, observation)
     return { ...decided, strategy: strategy.name, settings: strategy.settings ?? {} }

@@ -20,7 +20,7 @@ const REVERSED: Readonly<Record<DowningDecision, DowningDecision>> = {
 }
 
 export function decide(strategy: DowningStrategy, observation: Observation): Decided {
-  const verdict = ask(strategy, observation)
+  const verdict = runStrategy(strategy, observation)
   const { down, evidence } = targetsOf(verdict, strategy, observation)
   return { ...verdict, down, evidence: { ...verdict.evidence, ...evidence } }
 }
@@ -51,7 +51,7 @@ export function cautionOf(
 }
 
 /** Calls the strategy. If a custom one throws or returns an invalid decision, no member is downed. */
-function ask(strategy: DowningStrategy, observation: Observation): Verdict {
+function runStrategy(strategy: DowningStrategy, observation: Observation): Verdict {
   try {
     const { decision, evidence, lease } = strategy.decide(observation)
     if (DOWNING_DECISIONS.includes(decision)) {
@@ -83,7 +83,7 @@ function targetsOf(
   }
   const downable = new Set(members.filter(isDownable).map((m) => m.uid))
   const rest = withoutIndirect(observation, indirect, downable)
-  const again = ask(strategy, rest)
+  const again = runStrategy(strategy, rest)
   if (again.decision === 'downIndirectlyConnected') {
     const why = 'the sides are unclear even without the indirectly connected members, so all members go down'
     return { down: simpleTargets('downAll', observation), evidence: { effective: 'downAll', why } }

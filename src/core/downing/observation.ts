@@ -1,19 +1,23 @@
 /** Builds the `Observation` that a downing strategy receives. */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import { compareAddress, type Uid } from '../model/address.js'
 import type { AggregationPolicy } from '../model/settings.js'
-import { collectAccusations } from '../reachability/aggregate.js'
+import { collectSuspicions } from '../reachability/aggregate.js'
 import type { Observation, ObservedAccusation, ObservedMember } from './strategy.js'
 
 /** `seenBy` is used only under `any` aggregation. */
-export function observe(env: Env, seenBy: ReadonlySet<Uid>, members: readonly ObservedMember[]): Observation {
+export function observe(
+  context: Context,
+  seenBy: ReadonlySet<Uid>,
+  members: readonly ObservedMember[],
+): Observation {
   const reachable = new Set(members.filter((m) => m.reachable).map((m) => m.uid))
-  const { aggregation } = env.settings
+  const { aggregation } = context.settings
   return {
-    self: env.self,
+    self: context.self,
     members,
-    accusations: heard(accusationsOf(env), reachable, aggregation),
+    accusations: relevantSuspicions(suspicionsOf(context), reachable, aggregation),
     seenBy: aggregation === 'quorum' ? reachable : seenBy,
   }
 }
@@ -23,20 +27,21 @@ export function observe(env: Env, seenBy: ReadonlySet<Uid>, members: readonly Ob
  * false, which callers use for members that have not been unreachable long enough.
  */
 export function observedMembers(
-  env: Env,
+  context: Context,
   isAbsent: (uid: Uid) => boolean = () => true,
 ): readonly ObservedMember[] {
-  const living = env.living().toSorted((a, b) => compareAddress(a.address, b.address))
+  const living = context.living().toSorted((a, b) => compareAddress(a.address, b.address))
   return living.map(({ uid, nodeId, address, status, roles, upNumber }) => {
-    const reachable = status !== 'down' && !(env.isUnreachable(uid) && isAbsent(uid))
+    const reachable = status !== 'down' && !(context.isUnreachable(uid) && isAbsent(uid))
     return { uid, nodeId, address, status, roles, upNumber, reachable }
   })
 }
 
-function accusationsOf(env: Env): ObservedAccusation[] {
+function suspicionsOf(context: Context): ObservedAccusation[] {
   const found: ObservedAccusation[] = []
-  for (const [subject, accusers] of collectAccusations(env.state, env.verdicts.culprits)) {
-    for (const [observer, word] of accusers) if (word === 'unreachable') found.push({ observer, subject })
+  for (const [subject, observers] of collectSuspicions(context.state, context.verdicts.faulty)) {
+    for (const [observer, status] of observers)
+      if (status === 'unreachable') found.push({ observer, subject })
   }
   const key = (a: ObservedAccusation) => `${a.observer}${a.subject}`
   return found.sort((a, b) => (key(a) < key(b) ? -1 : 1))
@@ -48,13 +53,13 @@ function accusationsOf(env: Env): ObservedAccusation[] {
  * - Under `any`, an unreachable observer's suspicion is dropped if a reachable one shares it. Otherwise, of
  *   two members that crash in turn, the second would look indirectly connected, which can down all members.
  */
-function heard(
+function relevantSuspicions(
   accusations: readonly ObservedAccusation[],
   reachable: ReadonlySet<Uid>,
   aggregation: AggregationPolicy,
 ): readonly ObservedAccusation[] {
   const fresh = accusations.filter((a) => reachable.has(a.observer))
   if (aggregation === 'quorum') return fresh.filter((a) => !reachable.has(a.subject))
-  const accusedHere = new Set(fresh.map((a) => a.subject))
-  return accusations.filter((a) => reachable.has(a.observer) || !accusedHere.has(a.subject))
+  const suspectedHere = new Set(fresh.map((a) => a.subject))
+  return accusations.filter((a) => reachable.has(a.observer) || !suspectedHere.has(a.subject))
 }

@@ -7,14 +7,14 @@
 import { earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { MemberStatus } from '../model/model.js'
-import { counts, isDownable, isEntitled, isNewcomer } from '../state/member-status.js'
+import { counts, isDownable, isJoiner, mayDecide } from '../state/member-status.js'
 import type { DowningStrategy } from './strategy.js'
 
 export interface TimedMember {
   readonly uid: Uid
   readonly status: MemberStatus
   /** The member has confirmed its exit, but still counts as a voter. */
-  readonly isOver?: boolean
+  readonly hasExited?: boolean
 }
 
 interface Absence extends TimedMember {
@@ -22,11 +22,11 @@ interface Absence extends TimedMember {
 }
 
 /** A transition to one of these statuses changes what a strategy counts, and restarts the timer. */
-const BREAKS_QUIET: ReadonlySet<MemberStatus> = new Set(['up', 'exiting', 'down'])
+const RESTARTS_TIMER: ReadonlySet<MemberStatus> = new Set(['up', 'exiting', 'down'])
 
 export type Due = 'decide' | 'downAll'
 
-export class DowningTiming {
+export class StableAfterTimer {
   private readonly stableAfterMs: number
   private readonly unstableAfterMs: number
   private readonly perMember: boolean
@@ -36,9 +36,9 @@ export class DowningTiming {
   private absences = new Map<Uid, Absence>()
   /** The unreachable members that can be downed. */
   private absent: readonly Absence[] = []
-  private quietMs = 0
+  private lastChangeMs = 0
   /** When a joiner's reachability last changed. It delays only decisions that concern joiners alone. */
-  private newcomersMs = 0
+  private joinerChangeMs = 0
   /**
    * The first reachability change since all voters were reachable, or since a decision last downed a member.
    */
@@ -52,8 +52,8 @@ export class DowningTiming {
   }
 
   /** When the strategy's inputs last changed, or it last ran. */
-  get quietSinceMs(): number {
-    return this.quietMs
+  get stableSinceMs(): number {
+    return this.lastChangeMs
   }
 
   /**
@@ -70,7 +70,7 @@ export class DowningTiming {
     const absent = new Map<Uid, Absence>()
     let haveSomeEnded = false
     const areSame = members === this.members
-    if (!areSame && breaksQuiet(this.members, members)) this.quietMs = nowMs
+    if (!areSame && restartsTimer(this.members, members)) this.lastChangeMs = nowMs
     for (const member of areSame && suspects !== undefined ? this.withAbsent(suspects) : members) {
       const { uid, status } = member
       const absence = absences.size === 0 ? undefined : absences.get(uid)
@@ -78,16 +78,16 @@ export class DowningTiming {
       if (!reachable) absent.set(uid, { uid, status, sinceMs: absence?.sinceMs ?? nowMs })
       if ((absence === undefined) === reachable) continue
       // A joiner in a crash loop must neither postpone the decision forever nor trigger down-all.
-      if (isNewcomer(member)) {
-        this.newcomersMs = nowMs
+      if (isJoiner(member)) {
+        this.joinerChangeMs = nowMs
         continue
       }
-      if (member.isOver === true) haveSomeEnded = true
-      else this.quietMs = nowMs
+      if (member.hasExited === true) haveSomeEnded = true
+      else this.lastChangeMs = nowMs
       this.unstableSinceMs ??= nowMs
     }
     // Members of a losing side exit moments apart. Do not restart a running timer for each of them.
-    if (haveSomeEnded && !this.absent.some((m) => counts(m) && absent.has(m.uid))) this.quietMs = nowMs
+    if (haveSomeEnded && !this.absent.some((m) => counts(m) && absent.has(m.uid))) this.lastChangeMs = nowMs
     this.members = members
     this.absences = absent
     this.absent = [...absent.values()].filter(isDownable)
@@ -108,9 +108,9 @@ export class DowningTiming {
    * nodes would wait for every silent host in case it had the lease.
    */
   due(nowMs: number, status: MemberStatus | undefined, leads: boolean, holdsLease = false): Due | undefined {
-    if (this.stableAfterMs === 0 || !isEntitled(status)) return undefined
-    const patienceEndsMs = this.patienceEndsMs()
-    if (patienceEndsMs !== undefined && nowMs > patienceEndsMs && !holdsLease) return 'downAll'
+    if (this.stableAfterMs === 0 || !mayDecide(status)) return undefined
+    const downAllAtMs = this.downAllAtMs()
+    if (downAllAtMs !== undefined && nowMs > downAllAtMs && !holdsLease) return 'downAll'
     const decideAtMs = this.decideAtMs()
     return leads && decideAtMs !== undefined && nowMs > decideAtMs ? 'decide' : undefined
   }
@@ -122,7 +122,7 @@ export class DowningTiming {
   isOverdue(uid: Uid, nowMs: number): boolean {
     const absence = this.absences.get(uid)
     if (absence === undefined) return false
-    const isJudgedAlone = this.perMember || isNewcomer(absence)
+    const isJudgedAlone = this.perMember || isJoiner(absence)
     return !isJudgedAlone || nowMs > absence.sinceMs + this.stableAfterMs
   }
 
@@ -130,8 +130,8 @@ export class DowningTiming {
    * Restarts `stableAfterMs` after the strategy ran. If it `acted` by downing a member, stops the down-all
    * timer.
    */
-  asked(nowMs: number, acted: boolean): void {
-    this.quietMs = nowMs
+  strategyRan(nowMs: number, acted: boolean): void {
+    this.lastChangeMs = nowMs
     if (acted) this.unstableSinceMs = undefined
   }
 
@@ -142,17 +142,17 @@ export class DowningTiming {
 
   /** Restarts all running timers. */
   restart(nowMs: number): void {
-    this.excuse(Number.POSITIVE_INFINITY, nowMs)
+    this.discountPause(Number.POSITIVE_INFINITY, nowMs)
   }
 
   /**
    * Excludes event loop lag from the timers. They do not restart, or a node that lags every few seconds would
    * never decide.
    */
-  excuse(gapMs: number, nowMs: number): void {
+  discountPause(gapMs: number, nowMs: number): void {
     const moved = (sinceMs: number) => Math.min(nowMs, sinceMs + gapMs)
-    this.quietMs = moved(this.quietMs)
-    this.newcomersMs = moved(this.newcomersMs)
+    this.lastChangeMs = moved(this.lastChangeMs)
+    this.joinerChangeMs = moved(this.joinerChangeMs)
     if (this.unstableSinceMs !== undefined) this.unstableSinceMs = moved(this.unstableSinceMs)
     for (const absence of this.absences.values()) absence.sinceMs = moved(absence.sinceMs)
   }
@@ -163,7 +163,7 @@ export class DowningTiming {
    */
   nextDeadline(nowMs: number): number | undefined {
     if (this.stableAfterMs === 0) return undefined
-    const ahead = [this.decideAtMs(), this.patienceEndsMs()].map((at) =>
+    const ahead = [this.decideAtMs(), this.downAllAtMs()].map((at) =>
       // `due` compares strictly, so wake up one millisecond later.
       at === undefined || nowMs > at ? undefined : at + 1,
     )
@@ -176,9 +176,9 @@ export class DowningTiming {
    */
   decideAtMs(): number | undefined {
     if (this.absent.length === 0 || this.stableAfterMs === 0) return undefined
-    const isAboutNewcomers = !this.absent.some(counts)
-    const quietMs = isAboutNewcomers ? Math.max(this.quietMs, this.newcomersMs) : this.quietMs
-    const longest = this.perMember ? earliest(...this.absent.map((absence) => absence.sinceMs)) : quietMs
+    const isAboutJoiners = !this.absent.some(counts)
+    const lastChangeMs = isAboutJoiners ? Math.max(this.lastChangeMs, this.joinerChangeMs) : this.lastChangeMs
+    const longest = this.perMember ? earliest(...this.absent.map((absence) => absence.sinceMs)) : lastChangeMs
     return longest === undefined ? undefined : longest + this.stableAfterMs
   }
 
@@ -195,21 +195,21 @@ export class DowningTiming {
    * Returns the time after which all members but a lease holder go down, unless all voters are reachable by
    * then or a decision has downed a member.
    */
-  patienceEndsMs(): number | undefined {
+  downAllAtMs(): number | undefined {
     if (this.unstableAfterMs === 0 || this.unstableSinceMs === undefined) return undefined
     return this.unstableSinceMs + this.unstableAfterMs
   }
 }
 
 /** Whether a status change restarts the timer. Both lists are in uid order. */
-function breaksQuiet(before: readonly TimedMember[], members: readonly TimedMember[]): boolean {
+function restartsTimer(before: readonly TimedMember[], members: readonly TimedMember[]): boolean {
   let at = 0
   for (const member of members) {
-    const { uid, status, isOver } = member
-    if (isOver === true) continue
+    const { uid, status, hasExited } = member
+    if (hasExited === true) continue
     while (at < before.length && (before[at] as TimedMember).uid < uid) at++
     const known = before[at]?.uid === uid ? before[at] : undefined
-    if (known !== member && known?.status !== status && BREAKS_QUIET.has(status)) return true
+    if (known !== member && known?.status !== status && RESTARTS_TIMER.has(status)) return true
   }
   return false
 }

@@ -2,7 +2,7 @@
  * Checks a strategy's decision against its quorum rule. For safety, a side with neither a quorum nor a lease
  * loses, whatever `decide` returned.
  */
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import type { MemberEntry } from '../model/model.js'
 import { isDownable } from '../state/member-status.js'
 import { type Decided, decide } from './decide.js'
@@ -10,18 +10,18 @@ import type { Observation, ObservedMember } from './strategy.js'
 
 export interface SideVerdict extends Decided {
   /** This side loses. Each of its nodes downs itself, and no other member. */
-  readonly isOver: boolean
+  readonly hasLost: boolean
 }
 
 /**
  * Whether the decision may be applied: a lease guards it, or the members heard directly or indirectly are a
  * quorum. Always true without a quorum rule.
  */
-export function isAllowed({ agreement }: Env, observation: Observation, decided: Decided): boolean {
+export function isAllowed({ voters }: Context, observation: Observation, decided: Decided): boolean {
   const here = new Set(observation.members.filter((m) => m.reachable).map((m) => m.uid))
   return (
     decided.lease !== undefined ||
-    agreement.isEnough((uid) => here.has(uid) || observation.seenBy.has(uid) || uid === observation.self)
+    voters.hasQuorum((uid) => here.has(uid) || observation.seenBy.has(uid) || uid === observation.self)
   )
 }
 
@@ -29,34 +29,34 @@ export function isAllowed({ agreement }: Env, observation: Observation, decided:
  * Runs the strategy for this node's side. Unreachable joiners do not count, and are added to the members to
  * down.
  */
-export function judge(
-  env: Env,
+export function decideForSide(
+  context: Context,
   observation: Observation,
-  silent: readonly MemberEntry[],
+  unreachableJoiners: readonly MemberEntry[],
   hasLease: boolean,
 ): SideVerdict {
-  const gone = silent.map((m): ObservedMember => ({ ...m, reachable: false }))
+  const gone = unreachableJoiners.map((m): ObservedMember => ({ ...m, reachable: false }))
   if (observation.members.every((m) => m.reachable)) {
     const evidence = { why: 'only joining members are unreachable, and they do not count towards the quorum' }
-    return { decision: 'downUnreachable', evidence, down: gone, isOver: false }
+    return { decision: 'downUnreachable', evidence, down: gone, hasLost: false }
   }
-  const { downing } = env.settings
+  const { downing } = context.settings
   const decided = decide(downing, observation)
-  if (decided.decision === 'downNothing') return { ...decided, isOver: false }
-  const isMarkable = ({ uid }: ObservedMember): boolean => {
-    const status = env.state.living(uid)?.status
+  if (decided.decision === 'downNothing') return { ...decided, hasLost: false }
+  const canBeDowned = ({ uid }: ObservedMember): boolean => {
+    const status = context.state.living(uid)?.status
     return status !== undefined && (isDownable({ status }) || (downing.decidesByLease ?? false))
   }
-  const down = [...decided.down.filter(isMarkable), ...gone]
+  const down = [...decided.down.filter(canBeDowned), ...gone]
   // The lease, not the count, determines which side survives.
-  if (hasLease || decided.lease !== undefined) return { ...decided, down, isOver: false }
-  if (!isAllowed(env, observation, decided)) {
+  if (hasLease || decided.lease !== undefined) return { ...decided, down, hasLost: false }
+  if (!isAllowed(context, observation, decided)) {
     const here = new Set(observation.members.filter((m) => m.reachable).map((m) => m.uid))
-    const { reached, counted } = env.agreement.tally((uid) => here.has(uid))
+    const { reached, counted } = context.voters.tally((uid) => here.has(uid))
     const why = `${reached} of ${counted} members are reachable, which is not a quorum`
     const isWin = decided.decision === 'downUnreachable'
     const evidence = isWin ? { ...decided.evidence, why } : decided.evidence
-    return { decision: isWin ? 'downReachable' : decided.decision, evidence, down, isOver: true }
+    return { decision: isWin ? 'downReachable' : decided.decision, evidence, down, hasLost: true }
   }
-  return { ...decided, down, isOver: decided.down.some((m) => m.uid === env.self) }
+  return { ...decided, down, hasLost: decided.down.some((m) => m.uid === context.self) }
 }

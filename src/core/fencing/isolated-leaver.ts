@@ -5,54 +5,56 @@
  * unreachable, without waiting for `stableAfterMs`, provided that side has a quorum and reaches all members
  * that stay.
  */
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import { compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'
 
 /**
  * How long an isolated leaver waits before it fences itself. While a partition heals, the leader's gossip
  * arrives just before the leader counts as reachable. The other side waits 10 s beyond its removal margin.
  */
-const GRACE_MS = 2000
+const ISOLATED_LEAVER_GRACE_MS = 2000
 
-export class LeftBehind {
+export class IsolatedLeaver {
   private epoch: Epoch = NO_EPOCH
   /**
    * Set once this node, while `leaving`, sees a new epoch of another leader. A leader moves it to `exiting`
    * only after it has acknowledged such an epoch.
    */
-  private mayHaveReported = false
+  private mayHaveAckedEpoch = false
   private sinceMs: number | undefined
 
-  constructor(private readonly env: Env) {}
+  constructor(private readonly context: Context) {}
 
   /**
    * Returns how long this node has been isolated if it must fence itself, else undefined. Call it in every
    * round.
    */
   overdueMs(): number | undefined {
-    const { state, self, selfEntry, nowMs } = this.env
-    const { cut } = state.newest
+    const { state, self, selfEntry, nowMs } = this.context
+    const { startedEpoch } = state.newest
     const isLeaving = selfEntry?.status === 'leaving'
-    this.mayHaveReported ||= isLeaving && cut.leader !== self && compareEpochs(cut, this.epoch) > 0
-    this.epoch = cut
-    this.sinceMs = isLeaving && this.mayHaveReported && this.isCutOff() ? (this.sinceMs ?? nowMs) : undefined
+    this.mayHaveAckedEpoch ||=
+      isLeaving && startedEpoch.leader !== self && compareEpochs(startedEpoch, this.epoch) > 0
+    this.epoch = startedEpoch
+    this.sinceMs =
+      isLeaving && this.mayHaveAckedEpoch && this.isIsolated() ? (this.sinceMs ?? nowMs) : undefined
     return this.sinceMs !== undefined && this.nextDeadline() === undefined ? nowMs - this.sinceMs : undefined
   }
 
   nextDeadline(): number | undefined {
     if (this.sinceMs === undefined) return undefined
-    const atMs = this.sinceMs + GRACE_MS
-    return atMs > this.env.nowMs ? atMs : undefined
+    const atMs = this.sinceMs + ISOLATED_LEAVER_GRACE_MS
+    return atMs > this.context.nowMs ? atMs : undefined
   }
 
-  private isCutOff(): boolean {
-    const { env } = this
-    const { isEnough, decidesByLease } = env.settings.downing
+  private isIsolated(): boolean {
+    const { context } = this
+    const { isEnough, decidesByLease } = context.settings.downing
     // With a lease strategy, the other side needs the lease, which it requests only after `stableAfterMs`.
-    if (env.verdicts.status.size === 0 || decidesByLease === true) return false
-    const members = env.living().filter(({ status }) => status === 'up' || status === 'leaving')
-    const reached = members.filter(({ uid }) => !env.isUnreachable(uid))
+    if (context.verdicts.status.size === 0 || decidesByLease === true) return false
+    const members = context.living().filter(({ status }) => status === 'up' || status === 'leaving')
+    const reached = members.filter(({ uid }) => !context.isUnreachable(uid))
     if (reached.length === members.length || reached.some(({ status }) => status === 'up')) return false
-    return isEnough === undefined || !env.agreement.isEnough((uid) => !env.isUnreachable(uid))
+    return isEnough === undefined || !context.voters.hasQuorum((uid) => !context.isUnreachable(uid))
   }
 }

@@ -7,9 +7,9 @@
  * Cap on accumulated lag. A node detects the first silent peer within this time, however rarely its event
  * loop runs.
  */
-const BEHIND_MS_MAX = 15_000
+const ACCUMULATED_LAG_MS_MAX = 15_000
 
-export class LoopBacklog {
+export class AccumulatedLag {
   private forMs = 0
   private atMs = 0
 
@@ -19,6 +19,6 @@ export class LoopBacklog {
   }
 
   behindMs(nowMs: number): number {
-    return Math.max(0, Math.min(this.forMs, BEHIND_MS_MAX) - Math.max(0, nowMs - this.atMs))
+    return Math.max(0, Math.min(this.forMs, ACCUMULATED_LAG_MS_MAX) - Math.max(0, nowMs - this.atMs))
   }
 }

@@ -3,7 +3,7 @@
  * are asked at a time, because one answer suffices and on an overloaded host all nodes ask at once.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { PACE } from '../model/pacing.js'
 
@@ -14,23 +14,23 @@ export interface Question {
 }
 
 /** The number of neighbours asked per round. */
-const TOGETHER = 2
+const ASKED_PER_ROUND = 2
 
 /**
  * Interval between rounds of a membership check. Doubles after all neighbours were asked, up to the maximum,
  * because a partitioned link buffers every retry.
  */
-const WAIT_MS = 100
-const WAIT_MS_MAX = 10_000
+const MEMBERSHIP_CHECK_MS = 100
+const MEMBERSHIP_CHECK_MS_MAX = 10_000
 
-export class Inquiry {
+export class MembershipCheck {
   question: Question | undefined
   private readonly asked = new Set<Uid>()
-  private left = 0
-  private moreMs = 0
-  private waitMs = WAIT_MS
+  private remaining = 0
+  private nextRoundMs = 0
+  private waitMs = MEMBERSHIP_CHECK_MS
 
-  constructor(private readonly env: Env) {}
+  constructor(private readonly context: Context) {}
 
   get isOpen(): boolean {
     return this.question !== undefined
@@ -38,36 +38,36 @@ export class Inquiry {
 
   begin(question: Question | undefined): void {
     this.question = question
-    this.waitMs = Math.max(WAIT_MS, this.env.state.members.size * PACE.inquireMs)
+    this.waitMs = Math.max(MEMBERSHIP_CHECK_MS, this.context.state.members.size * PACE.membershipCheckMs)
     this.asked.clear()
-    this.allowMore()
+    this.startRound()
   }
 
   /** Starts the next round if it is due. Call it before `mayAsk`. */
   tick(): void {
-    if (!this.isOpen || this.env.nowMs < this.moreMs) return
+    if (!this.isOpen || this.context.nowMs < this.nextRoundMs) return
     // All neighbours were asked. An answer may have been lost, so back off and start over.
-    if (this.left > 0) {
-      this.waitMs = Math.min(WAIT_MS_MAX, 2 * this.waitMs)
+    if (this.remaining > 0) {
+      this.waitMs = Math.min(MEMBERSHIP_CHECK_MS_MAX, 2 * this.waitMs)
       this.asked.clear()
     }
-    this.allowMore()
+    this.startRound()
   }
 
   /** Whether to ask this neighbour now. If so, records it as asked. */
   mayAsk(uid: Uid): boolean {
-    if (this.left === 0 || this.asked.has(uid)) return false
-    this.left--
+    if (this.remaining === 0 || this.asked.has(uid)) return false
+    this.remaining--
     this.asked.add(uid)
     return true
   }
 
   nextDeadline(): number | undefined {
-    return this.isOpen ? this.moreMs : undefined
+    return this.isOpen ? this.nextRoundMs : undefined
   }
 
-  private allowMore(): void {
-    this.left = TOGETHER
-    this.moreMs = this.env.nowMs + this.waitMs
+  private startRound(): void {
+    this.remaining = ASKED_PER_ROUND
+    this.nextRoundMs = this.context.nowMs + this.waitMs
   }
 }

@@ -4,31 +4,31 @@
  * get while the other side has long removed it. Changes in reachability do not restart this timer.
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import { isReached } from '../downing/quorum-observation.js'
 import { LEASE_ANSWER_MS } from '../downing/strategies/lease-majority.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import type { RollCall } from '../reachability/roll-call.js'
-import { LoopBacklog } from './loop-lag.js'
-import { Unanswered } from './roll-call-wall-timer.js'
+import { AccumulatedLag } from './loop-lag.js'
+import { RollCallWallTimer } from './roll-call-wall-timer.js'
 
 /**
  * Minimum time between `stableAfterMs` and self-fencing, so that a punctual downing decision comes first even
  * with a removal margin of 0.
  */
-const MARGIN_MS_MIN = 3000
+const MINORITY_MARGIN_MS_MIN = 3000
 
 /** The fraction of the removal margin by which a large cluster defers counting its quorum. */
-const COUNT_AFTER_SHARE = 0.25
+const QUORUM_COUNT_DELAY_SHARE = 0.25
 
-export class Minority {
+export class MinorityTimer {
   private sinceMs: number | undefined
   /**
    * The first change since the last count. If the next count finds no quorum, the timer is backdated to it.
    */
   private uncountedMs: number | undefined
-  private readonly backlog = new LoopBacklog()
+  private readonly lag = new AccumulatedLag()
   private status: unknown
   private version = -1
   /**
@@ -36,30 +36,30 @@ export class Minority {
    * confirmed by the roll call are then counted.
    */
   private isFarBehind = false
-  private readonly unanswered: Unanswered
+  private readonly wallTimer: RollCallWallTimer
 
   constructor(
-    private readonly env: Env,
+    private readonly context: Context,
     rollCall: Pick<RollCall, 'owed'>,
   ) {
-    this.unanswered = new Unanswered(env, rollCall, (lost) => this.isTooFewWithout(lost))
+    this.wallTimer = new RollCallWallTimer(context, rollCall, (lost) => this.lacksQuorumWithout(lost))
   }
 
   /** Returns the time without a quorum once the other side may be about to take over, else undefined. */
   overdueMs(): number | undefined {
-    const { verdicts, agreement, nowMs } = this.env
-    const hasChanged = verdicts.status !== this.status || agreement.version !== this.version
+    const { verdicts, voters, nowMs } = this.context
+    const hasChanged = verdicts.status !== this.status || voters.version !== this.version
     if (hasChanged || (this.sinceMs !== undefined && this.isFarBehind)) {
       this.status = verdicts.status
-      this.version = agreement.version
-      this.uncountedMs ??= nowMs - this.backlog.behindMs(nowMs)
+      this.version = voters.version
+      this.uncountedMs ??= nowMs - this.lag.behindMs(nowMs)
     }
     if (this.uncountedMs !== undefined && nowMs >= this.countAtMs(this.uncountedMs)) {
-      this.isFarBehind = this.backlog.behindMs(nowMs) >= this.limitMs()
-      this.sinceMs = this.isTooFew() ? (this.sinceMs ?? this.uncountedMs) : undefined
+      this.isFarBehind = this.lag.behindMs(nowMs) >= this.limitMs()
+      this.sinceMs = this.lacksQuorum() ? (this.sinceMs ?? this.uncountedMs) : undefined
       this.uncountedMs = undefined
     }
-    const unansweredMs = this.unanswered.overdueMs(this.limitMs())
+    const unansweredMs = this.wallTimer.overdueMs(this.limitMs())
     return this.sinceMs !== undefined && this.dueMs() === undefined ? nowMs - this.sinceMs : unansweredMs
   }
 
@@ -68,25 +68,33 @@ export class Minority {
    * result is not needed before `stableAfterMs`.
    */
   private countAtMs(changedMs: number): number {
-    const { isLarge, verdicts, settings } = this.env
+    const { isLarge, verdicts, settings } = this.context
     const mayWait = isLarge && this.sinceMs === undefined && verdicts.status.size > 0
-    return changedMs + (mayWait ? (this.limitMs() - settings.downing.stableAfterMs) * COUNT_AFTER_SHARE : 0)
+    return (
+      changedMs + (mayWait ? (this.limitMs() - settings.downing.stableAfterMs) * QUORUM_COUNT_DELAY_SHARE : 0)
+    )
   }
 
   nextDeadline(): number | undefined {
-    return earliest(this.dueMs(), this.unanswered.nextDeadline())
+    return earliest(this.dueMs(), this.wallTimer.nextDeadline())
   }
 
   private dueMs(): number | undefined {
     if (this.uncountedMs !== undefined) return this.countAtMs(this.uncountedMs)
     if (this.sinceMs === undefined) return undefined
     const atMs = this.sinceMs + this.limitMs()
-    return atMs > this.env.nowMs ? atMs : undefined
+    return atMs > this.context.nowMs ? atMs : undefined
   }
 
   private limitMs(): number {
-    const { stableAfterMs, downRemovalMarginMs = stableAfterMs, decidesByLease } = this.env.settings.downing
-    return stableAfterMs + Math.max(downRemovalMarginMs, decidesByLease ? LEASE_ANSWER_MS : MARGIN_MS_MIN)
+    const {
+      stableAfterMs,
+      downRemovalMarginMs = stableAfterMs,
+      decidesByLease,
+    } = this.context.settings.downing
+    return (
+      stableAfterMs + Math.max(downRemovalMarginMs, decidesByLease ? LEASE_ANSWER_MS : MINORITY_MARGIN_MS_MIN)
+    )
   }
 
   /**
@@ -94,29 +102,31 @@ export class Minority {
    */
   late(lateMs: number, atMostMs: number): void {
     // A longer pause fences this node by itself.
-    if (lateMs < this.env.settings.fenceAfterMs) this.backlog.add(atMostMs, this.env.nowMs)
-    this.unanswered.backlog.add(atMostMs, this.env.nowMs)
+    if (lateMs < this.context.settings.fenceAfterMs) this.lag.add(atMostMs, this.context.nowMs)
+    this.wallTimer.lag.add(atMostMs, this.context.nowMs)
   }
 
-  private isTooFewWithout(lost: ReadonlySet<Uid>): boolean {
-    const { env } = this
-    if (!env.formed || env.settings.downing.stableAfterMs === 0) return false
-    if (env.settings.downing.name === 'downAll')
-      return env.living().some((m) => m.status === 'up' && lost.has(m.uid))
-    return !env.agreement.isEnough((uid) => !lost.has(uid))
+  private lacksQuorumWithout(lost: ReadonlySet<Uid>): boolean {
+    const { context } = this
+    if (!context.formed || context.settings.downing.stableAfterMs === 0) return false
+    if (context.settings.downing.name === 'downAll')
+      return context.living().some((m) => m.status === 'up' && lost.has(m.uid))
+    return !context.voters.hasQuorum((uid) => !lost.has(uid))
   }
 
-  private isTooFew(): boolean {
-    const { env } = this
-    if (env.verdicts.status.size === 0 || !env.formed || env.settings.downing.stableAfterMs === 0)
+  private lacksQuorum(): boolean {
+    const { context } = this
+    if (context.verdicts.status.size === 0 || !context.formed || context.settings.downing.stableAfterMs === 0)
       return false
-    if (env.settings.downing.name === 'downAll')
-      return env.living().some((m) => m.status === 'up' && env.isUnreachable(m.uid))
-    const areMarked = env.count('down') > 0
-    return !env.agreement.isEnough(
+    if (context.settings.downing.name === 'downAll')
+      return context.living().some((m) => m.status === 'up' && context.isUnreachable(m.uid))
+    const isAnyDown = context.count('down') > 0
+    return !context.voters.hasQuorum(
       (uid) =>
-        (areMarked ? isReached(env, env.state.members.get(uid) as MemberEntry) : !env.isUnreachable(uid)) &&
-        (!this.isFarBehind || env.verdicts.confirmed.has(uid)),
+        (isAnyDown
+          ? isReached(context, context.state.members.get(uid) as MemberEntry)
+          : !context.isUnreachable(uid)) &&
+        (!this.isFarBehind || context.verdicts.confirmed.has(uid)),
     )
   }
 }

@@ -4,21 +4,21 @@
  * to detect a partition, while the other side takes over its work. This timer closes that safety gap.
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { RollCall } from '../reachability/roll-call.js'
-import { LoopBacklog } from './loop-lag.js'
+import { AccumulatedLag } from './loop-lag.js'
 
-export class Unanswered {
+export class RollCallWallTimer {
   /**
    * Includes pauses that fenced this node, because the neighbour that lifted the fence may be on the same
    * minority side.
    */
-  readonly backlog = new LoopBacklog()
+  readonly lag = new AccumulatedLag()
   /** For each pending roll call, keyed by arrival time, how late lag may have made it arrive. */
   private lateMs: ReadonlyMap<number, number> | undefined
   private counted:
-    | { readonly lost: ReadonlySet<Uid>; readonly version: number; readonly isTooFew: boolean }
+    | { readonly lost: ReadonlySet<Uid>; readonly version: number; readonly lacksQuorum: boolean }
     | undefined
   /**
    * When each pending member's stall ended, or infinity while it lasts. A stalled member still sends
@@ -28,9 +28,9 @@ export class Unanswered {
   private dueMs: number | undefined
 
   constructor(
-    private readonly env: Env,
+    private readonly context: Context,
     private readonly rollCall: Pick<RollCall, 'owed'>,
-    private readonly isTooFewWithout: (lost: ReadonlySet<Uid>) => boolean,
+    private readonly lacksQuorumWithout: (lost: ReadonlySet<Uid>) => boolean,
   ) {}
 
   /**
@@ -38,14 +38,14 @@ export class Unanswered {
    * undefined.
    */
   overdueMs(limitMs: number): number | undefined {
-    const { nowMs, verdicts } = this.env
+    const { nowMs, verdicts } = this.context
     const lost: Uid[] = []
     let calls: Map<number, number> | undefined
     let stalls: Map<Uid, number> | undefined
     let forMs = 0
     this.dueMs = undefined
     for (const { uid, heardMs, sinceMs } of this.rollCall.owed()) {
-      const lateMs = this.lateMs?.get(heardMs) ?? this.backlog.behindMs(nowMs)
+      const lateMs = this.lateMs?.get(heardMs) ?? this.lag.behindMs(nowMs)
       calls = (calls ?? new Map()).set(heardMs, lateMs)
       const wasOnTime = lateMs === 0 && sinceMs === heardMs
       const isStalled = verdicts.status.get(uid) === 'stalled'
@@ -62,25 +62,25 @@ export class Unanswered {
     this.lateMs = calls
     this.stalledUntilMs = stalls
     if (lost.length === 0) this.counted = undefined
-    return lost.length > 0 && this.isTooFew(lost) ? forMs : undefined
+    return lost.length > 0 && this.lacksQuorum(lost) ? forMs : undefined
   }
 
   /**
    * Cached, because counting a large cluster is expensive and a crashed member stays pending until it is
    * removed.
    */
-  private isTooFew(uids: readonly Uid[]): boolean {
+  private lacksQuorum(uids: readonly Uid[]): boolean {
     const { counted } = this
-    const { version } = this.env.agreement
+    const { version } = this.context.voters
     if (
       counted?.version === version &&
       counted.lost.size === uids.length &&
       uids.every((uid) => counted.lost.has(uid))
     )
-      return counted.isTooFew
+      return counted.lacksQuorum
     const lost = new Set(uids)
-    this.counted = { lost, version, isTooFew: this.isTooFewWithout(lost) }
-    return this.counted.isTooFew
+    this.counted = { lost, version, lacksQuorum: this.lacksQuorumWithout(lost) }
+    return this.counted.lacksQuorum
   }
 
   nextDeadline(): number | undefined {

@@ -1,5 +1,5 @@
 /** Chooses the addresses that a node asks for a cluster (F1), and the contacts whose answers count (F2). */
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import { type Address, addressKey, compareAddress, sameAddress } from '../model/address.js'
 import { mix } from '../model/hash.js'
 import type { LastMember, MachineSettings } from '../model/settings.js'
@@ -28,7 +28,10 @@ export interface Contacts {
   readonly dialled: readonly Address[]
 }
 
-export function chooseContacts({ settings, seeds, dials }: Env, discovered: readonly Address[]): Contacts {
+export function chooseContacts(
+  { settings, seeds, dials }: Context,
+  discovered: readonly Address[],
+): Contacts {
   const isOther = ({ nodeId, address }: Contact) => nodeId !== settings.self.nodeId && !dials.isOwn(address)
   const addressesOf = (nodes: readonly Contact[]) => nodes.filter(isOther).map(({ address }) => address)
   const remembered = dialledMembers(settings)

@@ -1,5 +1,5 @@
 /** What the authority service needs to know about seeds and absent nodes before it starts a history (A7). */
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import { type Address, addressKey, sameAddress } from '../model/address.js'
 import type { Input } from '../model/machine-io.js'
 import { configuredSeeds, DIAL_INTERVAL_MS } from './contacts.js'
@@ -65,17 +65,17 @@ export class FormationTracker {
   private isForced: FirstStart['isForced']
   private membersVersion = -1
 
-  constructor(private readonly env: Env) {
-    this.missingSeeds = configuredSeeds(env.settings)
+  constructor(private readonly context: Context) {
+    this.missingSeeds = configuredSeeds(context.settings)
   }
 
   get explicitFoundAloneAfterMs(): number | undefined {
-    const { isFoundAloneExplicit, foundAloneAfterMs } = this.env.settings
+    const { isFoundAloneExplicit, foundAloneAfterMs } = this.context.settings
     return isFoundAloneExplicit === true && foundAloneAfterMs > 0 ? foundAloneAfterMs : undefined
   }
 
   founded(reason: FoundingReason): void {
-    const { settings, dials } = this.env
+    const { settings, dials } = this.context
     if (reason === 'operator' || (reason === 'timer' && settings.isFoundAloneExplicit)) this.isForced = reason
     this.missingNodeIds = settings.lastMembers
       .filter(({ isFormer, address }) => isFormer !== true && !dials.isOwn(address))
@@ -85,13 +85,13 @@ export class FormationTracker {
   firstStart(nowMs: number): FirstStart {
     this.noteMembers()
     const { missingSeeds, isForced } = this
-    const isAllowed = this.env.isMember && this.hasEnoughSeeds(nowMs)
+    const isAllowed = this.context.isMember && this.hasEnoughSeeds(nowMs)
     return { isAllowed, missingSeeds, missesRemembered: this.missingNodeIds.length > 0, isForced }
   }
 
   absenceOf(address: Address, nowMs: number): Absence {
     return {
-      refusedForMs: this.env.dials.refusedForMs(address, nowMs),
+      refusedForMs: this.context.dials.refusedForMs(address, nowMs),
       isUndiscovered: this.undiscovered.some((other) => sameAddress(other, address)),
     }
   }
@@ -99,24 +99,24 @@ export class FormationTracker {
   probe(addresses: readonly Address[]): void {
     this.probed = addresses
     this.undiscovered = []
-    this.env.calls.only('probe', addresses)
+    this.context.dialTargets.setTargets('probe', addresses)
   }
 
   evaluate(): void {
-    const { state, nowMs, calls } = this.env
+    const { state, nowMs, dialTargets } = this.context
     if (state.membersVersion !== this.membersVersion) this.noteMembers()
     if (this.probed.length === 0 || nowMs < this.dialAtMs) return
     this.dialAtMs = nowMs + DIAL_INTERVAL_MS
-    for (const address of this.probed) calls.again(address)
+    for (const address of this.probed) dialTargets.redial(address)
   }
 
   nextDeadline(): number | undefined {
-    return this.probed.length > 0 && this.env.isMember ? this.dialAtMs : undefined
+    return this.probed.length > 0 && this.context.isMember ? this.dialAtMs : undefined
   }
 
   /** Strikes off the seeds and remembered nodes that have become members. This outlasts their tombstones. */
   private noteMembers(): void {
-    const { state, dials } = this.env
+    const { state, dials } = this.context
     this.membersVersion = state.membersVersion
     if (this.missingSeeds.length + this.missingNodeIds.length === 0) return
     const members = state.members.values()
@@ -128,15 +128,17 @@ export class FormationTracker {
   }
 
   private hasEnoughSeeds(nowMs: number): boolean {
-    const { env, missingSeeds } = this
-    const { requiredContactPoints, seedNodeTimeoutMs } = env.settings
+    const { context, missingSeeds } = this
+    const { requiredContactPoints, seedNodeTimeoutMs } = context.settings
     if (requiredContactPoints !== undefined)
-      return Math.max(env.living().length, env.state.lineage?.peak ?? 0) >= requiredContactPoints
+      return Math.max(context.living().length, context.state.lineage?.peak ?? 0) >= requiredContactPoints
     if (missingSeeds.length === 0) return true
     // Two names of one node count once.
-    const seeds = new Set(configuredSeeds(env.settings).map((seed) => addressKey(env.dials.resolve(seed))))
+    const seeds = new Set(
+      configuredSeeds(context.settings).map((seed) => addressKey(context.dials.resolve(seed))),
+    )
     const present = seeds.size - missingSeeds.length
-    const isGone = (seed: Address) => (env.dials.refusedForMs(seed, nowMs) ?? -1) >= seedNodeTimeoutMs
+    const isGone = (seed: Address) => (context.dials.refusedForMs(seed, nowMs) ?? -1) >= seedNodeTimeoutMs
     return present > missingSeeds.length || (present > 0 && missingSeeds.every(isGone))
   }
 }

@@ -2,7 +2,7 @@
  * Decides when a node that finds no cluster founds one: rules F1 to F4, for seeds and discovery alike.
  * Founding is best effort. A second cluster is legal and merges; exclusive work is protected by authority.
  */
-import { type Env, nextAfter } from '../context/context.js'
+import { type Context, nextAfter } from '../context/context.js'
 import {
   type Address,
   addressKey,
@@ -57,23 +57,23 @@ export class Founding {
   private foundAtMs = NEVER
 
   constructor(
-    private readonly env: Env,
+    private readonly context: Context,
     private readonly peers: ReadonlyMap<Uid, Peer>,
   ) {}
 
   start(): void {
-    this.startedMs = this.env.nowMs
-    this.dialAtMs = this.env.nowMs + DIAL_INTERVAL_MS
-    this.reportAtMs = this.env.nowMs + LISTEN_MS
+    this.startedMs = this.context.nowMs
+    this.dialAtMs = this.context.nowMs + DIAL_INTERVAL_MS
+    this.reportAtMs = this.context.nowMs + LISTEN_MS
   }
 
   updateContacts(): void {
-    this.contacts = chooseContacts(this.env, this.discovered?.candidates ?? [])
+    this.contacts = chooseContacts(this.context, this.discovered?.candidates ?? [])
   }
 
   /** A pause of this process does not count as time in which others were silent. */
   discountPause(gapMs: number): void {
-    const later = (atMs: number) => (atMs === NEVER ? NEVER : Math.min(this.env.nowMs, atMs + gapMs))
+    const later = (atMs: number) => (atMs === NEVER ? NEVER : Math.min(this.context.nowMs, atMs + gapMs))
     this.startedMs = later(this.startedMs)
     this.listeningSinceMs = later(this.listeningSinceMs)
     this.eligibleSinceMs = later(this.eligibleSinceMs)
@@ -81,9 +81,9 @@ export class Founding {
 
   /** F1. The transport's own back-off grows to ten seconds. */
   dialIfDue(): void {
-    if (this.env.nowMs < this.dialAtMs) return
-    this.dialAtMs = this.env.nowMs + DIAL_INTERVAL_MS
-    for (const address of this.unlinked()) this.env.calls.again(address)
+    if (this.context.nowMs < this.dialAtMs) return
+    this.dialAtMs = this.context.nowMs + DIAL_INTERVAL_MS
+    for (const address of this.unlinked()) this.context.dialTargets.redial(address)
   }
 
   unlinked(): readonly Address[] {
@@ -92,14 +92,14 @@ export class Founding {
 
   /** F4: a configured or discovered contact rejects the handshake. */
   get isRejected(): boolean {
-    const { seeds, dials } = this.env
+    const { seeds, dials } = this.context
     const { isRejected = false, candidates = [] } = this.discovered ?? {}
     return isRejected || [...seeds, ...candidates].some((address) => dials.isRejected(address))
   }
 
   /** The lowest candidate that this node hears. Nodes of 0.2.0 count it as a vote. */
   lowestCandidate(): Uid {
-    const all = [...this.candidates(), ...(this.isCandidate ? [this.env.settings.self] : [])]
+    const all = [...this.candidates(), ...(this.isCandidate ? [this.context.settings.self] : [])]
     return all.sort((a, b) => compareAddress(a.address, b.address))[0]?.uid ?? NO_UID
   }
 
@@ -112,7 +112,7 @@ export class Founding {
   /** Returns the reason if this node is to found a cluster now. */
   decide(): FoundingReason | undefined {
     const { discovered, contacts } = this
-    const { nowMs, settings } = this.env
+    const { nowMs, settings } = this.context
     const isStable = settings.requiredContactPoints === undefined || discovered?.isStable === true
     if (!isStable || !(contacts.mayFound || discovered?.isComplete)) {
       this.withdraw()
@@ -133,12 +133,12 @@ export class Founding {
   }
 
   nextDeadline(): number | undefined {
-    return nextAfter(this.env.nowMs, Math.min(this.foundAtMs, this.dialAtMs), this.reportAtMs)
+    return nextAfter(this.context.nowMs, Math.min(this.foundAtMs, this.dialAtMs), this.reportAtMs)
   }
 
   /** F2: by which rule, and from when, this node may found a cluster if nothing changes. */
   private eligibility(missing: readonly Contact[]): readonly [FoundingReason, number] {
-    const { nowMs, settings, dials } = this.env
+    const { nowMs, settings, dials } = this.context
     const { others, includesSelf } = this.contacts
     if (this.discovered?.isComplete === true) return ['discovery', nowMs]
     if (others.length === 0) return ['alone', nowMs]
@@ -154,7 +154,7 @@ export class Founding {
 
   /** F2. A sole seed has no node to ask, so it listens if a cluster may be dialling it (`seed-redial.ts`). */
   private listenMs(): number {
-    const { lastMembers, mayBeSought, joinTimeoutMs, seedNodeTimeoutMs } = this.env.settings
+    const { lastMembers, mayBeSought, joinTimeoutMs, seedNodeTimeoutMs } = this.context.settings
     const { dialled } = this.contacts
     const answers = [...this.peers.values()].flatMap(({ answer }) => answer ?? [])
     const isFirstStart = lastMembers.length === 0 && !answers.some(({ remembers }) => remembers)
@@ -169,16 +169,16 @@ export class Founding {
 
   /** F3. With discovery a lower candidate may still have its whole `stableMarginMs` to wait. */
   private deferMs(): number {
-    const { peers, env, discovered } = this
+    const { peers, context, discovered } = this
     const before = this.candidates().filter(
       (peer) => this.isLower(peer.address) || this.isLegacyFounder(peer),
     )
     const listed = discovered?.isComplete ? discovered.candidates.filter((at) => this.isLower(at)) : []
     const turns = new Set([...before.map(({ address }) => address), ...listed].map(addressKey))
     // A peer may name a lower candidate to which this node has no link.
-    const isUnheard = (uid = NO_UID) => uid !== NO_UID && uid !== env.self && !peers.has(uid)
+    const isUnheard = (uid = NO_UID) => uid !== NO_UID && uid !== context.self && !peers.has(uid)
     const unheard = Number([...peers.values()].some(({ answer }) => isUnheard(answer?.named)))
-    return (turns.size + unheard) * (env.settings.seedNodeTimeoutMs + (discovered?.stableMarginMs ?? 0))
+    return (turns.size + unheard) * (context.settings.seedNodeTimeoutMs + (discovered?.stableMarginMs ?? 0))
   }
 
   private candidates(): readonly Peer[] {
@@ -189,30 +189,30 @@ export class Founding {
 
   /** In 0.1.0, which names no candidate, the first seed founds the cluster regardless of its address. */
   private isLegacyFounder({ answer, address }: Peer): boolean {
-    const [first] = this.env.seeds
+    const [first] = this.context.seeds
     if (first === undefined || answer === undefined || answer.named !== undefined) return false
-    return sameAddress(this.env.dials.resolve(first), address)
+    return sameAddress(this.context.dials.resolve(first), address)
   }
 
   private isLower(address: Address): boolean {
-    return compareAddress(this.env.dials.resolve(address), this.env.settings.self.address) < 0
+    return compareAddress(this.context.dials.resolve(address), this.context.settings.self.address) < 0
   }
 
   private answers(contact: Contact): boolean {
-    return this.env.nowMs < (this.peerAt(contact)?.answer?.atMs ?? -NEVER) + ANSWER_VALID_MS
+    return this.context.nowMs < (this.peerAt(contact)?.answer?.atMs ?? -NEVER) + ANSWER_VALID_MS
   }
 
   private peerAt({ address, nodeId }: Contact): Peer | undefined {
-    const at = this.env.dials.resolve(address)
+    const at = this.context.dials.resolve(address)
     const isMatch = (peer: Peer) =>
       sameAddress(peer.address, at) || (peer.nodeId === nodeId && peer.answer?.remembers)
     return [...this.peers.values()].findLast(isMatch)
   }
 
   private reportWaiting(missing: readonly Contact[]): void {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     this.reportAtMs = nowMs + REPORT_INTERVAL_MS
-    this.env.publish({
+    this.context.publish({
       type: 'foundingWaits',
       heard: this.contacts.others.filter((one) => !missing.includes(one)).map(({ address }) => address),
       missing: missing.map(({ address }) => address),

@@ -15,23 +15,23 @@ import type { ReplicatedState } from '../state/replicated-state.js'
 /** Lists up to this length are sent uncompressed. */
 const LISTED_MAX = 2
 
-interface Meant {
+interface ExpandedSummary {
   readonly upNumber: number
   readonly uids: readonly Uid[]
   readonly digest: Digest
 }
 
 /** The summary of this node's committed members. */
-interface Said extends Omit<Meant, 'uids'> {
+interface LocalSummary extends Omit<ExpandedSummary, 'uids'> {
   readonly version: number
   /** True if every member numbered up to `upNumber` is committed, so that the summary can be used. */
-  readonly isWhole: boolean
+  readonly isContiguous: boolean
   /** True if some committed members have no `upNumber`. They must be listed explicitly. */
-  readonly hasOthers: boolean
+  readonly hasUnnumbered: boolean
 }
 
-export class Shorthand {
-  private latest: Said | undefined
+export class CommittedSummary {
+  private latest: LocalSummary | undefined
 
   constructor(private readonly state: ReplicatedState) {}
 
@@ -39,9 +39,9 @@ export class Shorthand {
   shorten(delta: Delta): Delta {
     const { settled = [] } = delta
     if (settled.length <= LISTED_MAX) return delta
-    const { upNumber, digest, isWhole, hasOthers } = this.said()
-    if (!isWhole) return delta
-    const others = hasOthers ? settled.filter((uid) => this.state.living(uid)?.upNumber === 0) : []
+    const { upNumber, digest, isContiguous, hasUnnumbered } = this.localSummary()
+    if (!isContiguous) return delta
+    const others = hasUnnumbered ? settled.filter((uid) => this.state.living(uid)?.upNumber === 0) : []
     return deltaOf(delta, { settled: others, settledTo: { upNumber, digest } }, delta)
   }
 
@@ -49,61 +49,67 @@ export class Shorthand {
   expand(from: Uid, delta: Delta): Delta | undefined {
     const { settledTo, settled = [] } = delta
     if (settledTo === undefined) return delta
-    if (this.isAllSettled(settledTo.digest)) {
+    if (this.matchesLocal(settledTo.digest)) {
       // Fast path: the neighbour's set equals this node's.
       this.state.log.noteAllKnownBy(from, 'settled')
       return deltaOf(delta, { settled }, delta)
     }
-    const { uids, digest: meant } = this.upTo(settledTo.upNumber, delta.members)
-    if (!isSame(meant, settledTo.digest)) return undefined
+    const { uids, digest: expected } = this.upTo(settledTo.upNumber, delta.members)
+    if (!isSame(expected, settledTo.digest)) return undefined
     const all = settled.length === 0 ? uids : [...new Set([...uids, ...settled])]
     return deltaOf(delta, { settled: all }, delta)
   }
 
-  private isAllSettled(meant: Digest): boolean {
-    if (this.state.settled.size <= LISTED_MAX) return false
-    const { isWhole, hasOthers, digest } = this.said()
-    return isWhole && !hasOthers && isSame(digest, meant)
+  private matchesLocal(expected: Digest): boolean {
+    if (this.state.committed.size <= LISTED_MAX) return false
+    const { isContiguous, hasUnnumbered, digest } = this.localSummary()
+    return isContiguous && !hasUnnumbered && isSame(digest, expected)
   }
 
-  private said(): Said {
+  private localSummary(): LocalSummary {
     const { state } = this
-    const version = state.membersVersion + state.settled.version
+    const version = state.membersVersion + state.committed.version
     if (this.latest?.version === version) return this.latest
     let upNumber = 0
-    let hasOthers = false
-    let firstUnsettled = Number.POSITIVE_INFINITY
+    let hasUnnumbered = false
+    let firstUncommitted = Number.POSITIVE_INFINITY
     const digest = new VectorDigest()
-    const { highs, lows } = state.seats.roster
-    for (let place = 0; place < highs.length; place++) {
-      const member = state.members.at(place)
+    const { highs, lows } = state.slots.uidIndex
+    for (let slot = 0; slot < highs.length; slot++) {
+      const member = state.members.at(slot)
       if (member === undefined || member.status === 'removed') continue
-      const isSettled = state.settled.hasPlace(place)
-      if (member.upNumber === 0) hasOthers ||= isSettled
-      else if (!isSettled) firstUnsettled = Math.min(firstUnsettled, member.upNumber)
+      const isCommitted = state.committed.hasSlot(slot)
+      if (member.upNumber === 0) hasUnnumbered ||= isCommitted
+      else if (!isCommitted) firstUncommitted = Math.min(firstUncommitted, member.upNumber)
       else {
         upNumber = Math.max(upNumber, member.upNumber)
-        digest.exchange(highs[place] as number, lows[place] as number, 1, undefined)
+        digest.exchange(highs[slot] as number, lows[slot] as number, 1, undefined)
       }
     }
-    const isWhole = upNumber > 0 && upNumber < firstUnsettled
-    this.latest = { upNumber, digest: { high: digest.high, low: digest.low }, version, isWhole, hasOthers }
+    const isContiguous = upNumber > 0 && upNumber < firstUncommitted
+    this.latest = {
+      upNumber,
+      digest: { high: digest.high, low: digest.low },
+      version,
+      isContiguous,
+      hasUnnumbered,
+    }
     return this.latest
   }
 
   /** Returns the members numbered up to `upNumber`, as they will be once `updates` are merged. */
-  private upTo(upNumber: number, news: readonly MemberEntry[]): Meant {
-    const told = new Map(news.map((entry) => [entry.uid, entry]))
+  private upTo(upNumber: number, updates: readonly MemberEntry[]): ExpandedSummary {
+    const incoming = new Map(updates.map((entry) => [entry.uid, entry]))
     const uids: Uid[] = []
     const count = ({ uid, status, upNumber: number }: MemberEntry): void => {
       if (status !== 'removed' && number > 0 && number <= upNumber) uids.push(uid)
     }
     for (const known of this.state.members.values()) {
-      const other = told.get(known.uid)
-      if (other !== undefined) told.delete(known.uid)
+      const other = incoming.get(known.uid)
+      if (other !== undefined) incoming.delete(known.uid)
       count(other !== undefined && compareMemberEntries(other, known) > 0 ? other : known)
     }
-    for (const stranger of told.values()) count(stranger)
+    for (const added of incoming.values()) count(added)
     return { upNumber, uids, digest: digestOf(uids) }
   }
 }

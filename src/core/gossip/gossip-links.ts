@@ -7,22 +7,22 @@
  *   vector exchange.
  */
 
-import { type Env, earliest } from '../context/context.js'
-import { Inquiry, type Question } from '../fencing/membership-check.js'
+import { type Context, earliest } from '../context/context.js'
+import { MembershipCheck, type Question } from '../fencing/membership-check.js'
 import { NO_UID, type Uid, type UniqueAddress } from '../model/address.js'
 import { deltaOf, hasOnlyRows } from '../model/entry-factories.js'
 import type { Delta, Message } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
-import type { Agreement } from '../state/replicated-state.js'
-import { Shorthand } from './committed-summary.js'
-import { Following, type Places, placesOf } from './gossip-peers.js'
-import { Surplus } from './redundant-suspicions.js'
+import type { ClusterIdentity } from '../state/replicated-state.js'
+import { CommittedSummary } from './committed-summary.js'
+import { GossipPeers, type RingPositions, ringPositionsOf } from './gossip-peers.js'
+import { RedundantSuspicions } from './redundant-suspicions.js'
 
 interface Link {
   readonly uid: Uid
   readonly peer: UniqueAddress
   readonly session: number
-  readonly places: Places
+  readonly positions: RingPositions
   /** This node has subscribed to the peer's updates. */
   follows: boolean
   /** The peer has subscribed to this node's updates. */
@@ -30,7 +30,7 @@ interface Link {
   /** The peer has everything before this position of the change log. Undefined until its vector arrives. */
   cursor: number | undefined
   /** The cluster identity last sent on this link. */
-  told: Agreement | undefined
+  sentIdentity: ClusterIdentity | undefined
   vectorSent: boolean
   /** When this node last sent its vector. */
   vectorMs: number
@@ -39,7 +39,7 @@ interface Link {
   /** When `vectorOwed` was set. */
   owedSinceMs: number
   /** A summary from the peer could not be expanded. Its gossip is ignored until it answers our vector. */
-  misses: boolean
+  needsResync: boolean
 }
 
 /** How many digest comparisons in a row may be skipped because the state is changing. */
@@ -49,56 +49,56 @@ const COMPARISONS_SKIPPED_MAX = 10
  * After this many idle digest intervals, a large cluster multiplies the interval by the same number. Digests
  * are all that wakes its event loops.
  */
-const RESTING_INTERVALS = 5
+const IDLE_DIGEST_INTERVALS = 5
 
 /** The number of peers to which a terminating node sends the full state, which is O(members) in size. */
-const TOLD_WHOLE_MAX = 3
+const FULL_STATE_PEERS_MAX = 3
 
 /** How long a peer may claim membership while unknown here. Longer than an admission takes to spread. */
-const STRANGER_AFTER_MS = 2000
+const UNKNOWN_PEER_TIMEOUT_MS = 2000
 
 /**
  * Up to this many rows entries, resending some to a neighbour is cheaper than encoding a separate message.
  */
-const ALIKE_ROWS_MAX = 64
+const SHARED_ROWS_MAX = 64
 
 type VectorMessage = Extract<Message, { type: 'vector' }>
 type DigestMessage = Extract<Message, { type: 'digest' }>
 
-export class Links {
-  private readonly env: Env
+export class GossipLinks {
+  private readonly context: Context
   private readonly links = new Map<Uid, Link>()
-  private readonly following: Following
-  private readonly shorthand: Shorthand
-  private readonly surplus: Surplus
+  private readonly gossipPeers: GossipPeers
+  private readonly summary: CommittedSummary
+  private readonly redundant: RedundantSuspicions
   private followed: ReadonlySet<Uid> = new Set()
   private nextDigestMs: number | undefined
   private lastPushMs = Number.NEGATIVE_INFINITY
   /** The end of the change log at the last push. */
   private pushedEnd = 0
   /** A link's own state has changed since the last `flush`. */
-  private isTouched = false
+  private isDirty = false
   private seenVersion = -1
   /** Incremented when a link opens or closes. */
   version = 0
-  private readonly inquiry: Inquiry
+  private readonly membershipCheck: MembershipCheck
   /** The end of the change log when a digest comparison was last due. */
   private comparedEnd = 0
   private comparisonsSkipped = 0
   /** The number of consecutive digest intervals without a change. */
-  private restingCount = 0
+  private idleIntervals = 0
   /** When a digest mismatch last started a vector exchange. */
   private comparedMs = Number.NEGATIVE_INFINITY
 
   constructor(
-    env: Env,
-    private readonly greet: (to: Uid) => void,
+    context: Context,
+    private readonly offerAdmission: (to: Uid) => void,
   ) {
-    this.env = env
-    this.following = new Following(env)
-    this.shorthand = new Shorthand(env.state)
-    this.surplus = new Surplus(env)
-    this.inquiry = new Inquiry(env)
+    this.context = context
+    this.gossipPeers = new GossipPeers(context)
+    this.summary = new CommittedSummary(context.state)
+    this.redundant = new RedundantSuspicions(context)
+    this.membershipCheck = new MembershipCheck(context)
   }
 
   /** Returns all linked peers, including non-members. */
@@ -112,26 +112,26 @@ export class Links {
 
   /** Returns the linked peers that are current members. */
   neighbours(): readonly Uid[] {
-    return [...this.links.keys()].filter((uid) => this.env.state.living(uid) !== undefined)
+    return [...this.links.keys()].filter((uid) => this.context.state.living(uid) !== undefined)
   }
 
   up(peer: UniqueAddress, session: number): void {
     this.version++
-    this.isTouched = true
+    this.isDirty = true
     this.links.set(peer.uid, {
       uid: peer.uid,
       peer,
       session,
-      places: placesOf(peer.uid),
+      positions: ringPositionsOf(peer.uid),
       follows: false,
       followed: false,
       cursor: undefined,
-      told: undefined,
+      sentIdentity: undefined,
       vectorSent: false,
       vectorMs: Number.NEGATIVE_INFINITY,
       vectorOwed: false,
       owedSinceMs: 0,
-      misses: false,
+      needsResync: false,
     })
   }
 
@@ -145,7 +145,7 @@ export class Links {
   receiveFollow(from: Uid, follows: boolean): void {
     const link = this.links.get(from)
     if (link === undefined) return
-    this.isTouched = true
+    this.isDirty = true
     link.followed = follows
     this.closeIfIdle(link)
   }
@@ -165,13 +165,16 @@ export class Links {
    * resync and returns undefined. Later pushes depend on the skipped one, so they are ignored until the
    * answer arrives.
    */
-  understand(from: Uid, { delta, answers = false }: Extract<Message, { type: 'gossip' }>): Delta | undefined {
+  expandGossip(
+    from: Uid,
+    { delta, answers = false }: Extract<Message, { type: 'gossip' }>,
+  ): Delta | undefined {
     const link = this.links.get(from)
-    if (link?.misses === true && !answers) return undefined
-    const whole = this.shorthand.expand(from, delta)
+    if (link?.needsResync === true && !answers) return undefined
+    const whole = this.summary.expand(from, delta)
     if (link === undefined) return whole
-    link.misses = whole === undefined
-    if (link.misses) this.sendVector(link, false)
+    link.needsResync = whole === undefined
+    if (link.needsResync) this.sendVector(link, false)
     return whole
   }
 
@@ -179,36 +182,36 @@ export class Links {
     const link = this.links.get(from)
     if (link === undefined) return
     // A member that left gracefully passes this check, so it can still learn of its removal after a pause.
-    if (!this.mayTalk(from) || !this.env.isMember) {
-      if (!link.vectorOwed) link.owedSinceMs = this.env.nowMs
+    if (!this.mayGossipWith(from) || !this.context.isMember) {
+      if (!link.vectorOwed) link.owedSinceMs = this.context.nowMs
       link.vectorOwed = true
       this.wake()
       return
     }
     const known = new Map(vector)
     // A valid vector always includes its sender.
-    if (!known.has(from)) return this.env.drop(from, 'malformed')
-    this.env.state.buryForgotten(known, floor)
-    const whole = this.env.state.deltaFor(known, floor)
-    const delta = insists ? whole : this.shorthand.shorten(whole)
-    if (insists || !isEmpty(delta)) this.env.send(from, { type: 'gossip', delta, answers: true })
-    link.cursor = this.env.state.log.end
-    this.isTouched = true
+    if (!known.has(from)) return this.context.drop(from, 'malformed')
+    this.context.state.removePrunedByPeer(known, floor)
+    const whole = this.context.state.deltaFor(known, floor)
+    const delta = insists ? whole : this.summary.shorten(whole)
+    if (insists || !isEmpty(delta)) this.context.send(from, { type: 'gossip', delta, answers: true })
+    link.cursor = this.context.state.log.end
+    this.isDirty = true
     if (reply || (carriesGossip(link) && !link.vectorSent)) this.sendVector(link, false)
     this.closeIfIdle(link)
   }
 
   receiveDigest(from: Uid, { high, low, asks }: DigestMessage): void {
     const link = this.links.get(from)
-    const { digest } = this.env.state
+    const { digest } = this.context.state
     // Do not sync with a non-member: its gossip would be dropped here, while it assumed delivery.
-    if (link === undefined || this.env.state.living(from) === undefined) return
+    if (link === undefined || this.context.state.living(from) === undefined) return
     if (asks !== undefined) return this.answer(link, asks)
     if (digest.high === high && digest.low === low) return
     // Rate-limit the exchanges. After a partition heals, many digests differ and one exchange fixes most of
     // them.
-    const { nowMs } = this.env
-    if (nowMs < this.comparedMs + this.env.pauseMs(PACE.vectorMs)) return
+    const { nowMs } = this.context
+    if (nowMs < this.comparedMs + this.context.scaledDelayMs(PACE.vectorMs)) return
     this.comparedMs = nowMs
     this.sendVector(link, true)
   }
@@ -216,9 +219,9 @@ export class Links {
   /**
    * Starts a membership check among current and future neighbours, or stops it if `question` is undefined.
    */
-  inquire(question: Question | undefined): void {
-    this.isTouched = true
-    this.inquiry.begin(question)
+  checkMembership(question: Question | undefined): void {
+    this.isDirty = true
+    this.membershipCheck.begin(question)
   }
 
   /**
@@ -226,39 +229,38 @@ export class Links {
    * from which it learns its status.
    */
   private answer(link: Link, asks: number): void {
-    const { state } = this.env
+    const { state } = this.context
     if (link.cursor === undefined) return this.sendVector(link, true)
     this.push(link)
     if (state.living(link.uid)?.status === 'down') return
-    this.env.send(link.uid, { ...this.ownDigest(), answers: asks })
+    this.context.send(link.uid, { ...this.ownDigest(), answers: asks })
   }
 
   private ownDigest(): DigestMessage {
-    const { high, low } = this.env.state.digest
+    const { high, low } = this.context.state.digest
     return { type: 'digest', high, low }
   }
 
   /** Starts the initial sync on links that now carry gossip, and pushes changes on the others when due. */
   flush(): void {
-    const { state, nowMs } = this.env
-    if (!this.env.isMember) return
+    const { state, nowMs } = this.context
+    if (!this.context.isMember) return
     this.compareDigests()
-    const followed = this.following.choose(this.links, this.version)
+    const followed = this.gossipPeers.choose(this.links, this.version)
     const isDue = nowMs >= (this.pushDueMs() ?? Number.POSITIVE_INFINITY)
-    const isTouched =
-      this.isTouched || followed !== this.followed || state.membersVersion !== this.seenVersion
+    const isDirty = this.isDirty || followed !== this.followed || state.membersVersion !== this.seenVersion
     // Fast path: nothing to send.
-    if (!isDue && !isTouched && !this.inquiry.isOpen) return
-    this.isTouched = false
-    this.inquiry.tick()
+    if (!isDue && !isDirty && !this.membershipCheck.isOpen) return
+    this.isDirty = false
+    this.membershipCheck.tick()
     this.followed = followed
     this.seenVersion = state.membersVersion
-    if (isDue) this.pushRowsAlike()
+    if (isDue) this.pushSharedRows()
     for (const link of this.links.values()) this.serve(link, followed.has(link.uid), isDue)
     if (!isDue) return
     this.lastPushMs = nowMs
     this.pushedEnd = state.log.end
-    this.surplus.pushed()
+    this.redundant.pushed()
   }
 
   /**
@@ -266,52 +268,53 @@ export class Links {
    * large clusters: suspicions arrive from all directions, so each neighbour would otherwise need its own
    * encoding.
    */
-  private pushRowsAlike(): void {
-    const { env, pushedEnd } = this
-    const { state } = env
-    if (state.rowCount === 0 || !env.isLarge || state.log.end > pushedEnd + ALIKE_ROWS_MAX) return
+  private pushSharedRows(): void {
+    const { context, pushedEnd } = this
+    const { state } = context
+    if (state.rowCount === 0 || !context.isLarge || state.log.end > pushedEnd + SHARED_ROWS_MAX) return
     const delta = state.deltaSince(pushedEnd, NO_UID)
     if (delta === undefined || !hasOnlyRows(delta)) return
-    const agreement = state.agreement()
+    const identity = state.clusterIdentity()
     const links = [...this.links.values()].filter(
-      (link) => link.cursor === pushedEnd && this.mayTalk(link.uid),
+      (link) => link.cursor === pushedEnd && this.mayGossipWith(link.uid),
     )
-    const isTold = links.every(({ told }) => told === agreement)
-    const message: Message = { type: 'gossip', delta: isTold ? delta : deltaOf(delta, delta, agreement) }
+    const hasIdentity = links.every(({ sentIdentity }) => sentIdentity === identity)
+    const message: Message = { type: 'gossip', delta: hasIdentity ? delta : deltaOf(delta, delta, identity) }
     for (const link of links) {
       link.cursor = state.log.end
       if (state.log.isKnownBy(link.uid, pushedEnd)) continue
-      link.told = agreement
-      env.send(link.uid, message)
+      link.sentIdentity = identity
+      context.send(link.uid, message)
     }
   }
 
   private serve(link: Link, follows: boolean, isDue: boolean): void {
     // The transport closes this link too, but a blocked event loop may see that only after the tombstone is
     // pruned.
-    if (this.env.state.members.get(link.uid)?.cause === 'downed') return this.down(link.uid, link.session)
+    if (this.context.state.members.get(link.uid)?.cause === 'downed') return this.down(link.uid, link.session)
     this.follow(link, follows)
-    if (!carriesGossip(link) || !this.mayTalk(link.uid)) return
+    if (!carriesGossip(link) || !this.mayGossipWith(link.uid)) return
     if (!link.vectorSent) this.sendVector(link, link.vectorOwed)
     else if (isDue) this.push(link)
-    const { question } = this.inquiry
+    const { question } = this.membershipCheck
     if (question === undefined || (question.byVector && !this.isUpToDate(link))) return
-    if (!this.inquiry.mayAsk(link.uid)) return
+    if (!this.membershipCheck.mayAsk(link.uid)) return
     if (question.byVector) this.sendVector(link, true)
-    else this.env.send(link.uid, { ...this.ownDigest(), asks: question.number })
+    else this.context.send(link.uid, { ...this.ownDigest(), asks: question.number })
   }
 
   /** Returns when the next push is due on all links, or undefined if nothing has changed. */
   private pushDueMs(): number | undefined {
-    const { settings, state } = this.env
+    const { settings, state } = this.context
     if (state.log.end === this.pushedEnd) return undefined
-    if (this.surplus.isAllNews) return this.lastPushMs + state.members.size * PACE.surplusMs
+    if (this.redundant.hasOnlyRedundantChanges)
+      return this.lastPushMs + state.members.size * PACE.redundantPushMs
     const paceMs = state.log.urgentEnd > this.pushedEnd ? PACE.pushMs : PACE.answerMs
     return (
       this.lastPushMs +
       settings.pushIntervalMinMs +
       state.members.size * paceMs +
-      (this.env.isLarge ? state.rowCount * PACE.rowPushMs : 0)
+      (this.context.isLarge ? state.rowCount * PACE.rowPushMs : 0)
     )
   }
 
@@ -320,24 +323,25 @@ export class Links {
    * joining, it sends the full state to a few peers, which pass it on.
    */
   flushNow(): void {
-    const links = [...this.links.values()].filter((link) => this.mayTalk(link.uid))
+    const links = [...this.links.values()].filter((link) => this.mayGossipWith(link.uid))
     const known = links.filter((link) => link.cursor !== undefined)
     for (const link of known) this.push(link, true)
     if (known.length > 0 || links.length === 0) return
-    const delta = this.env.state.whole()
-    for (const { uid } of links.slice(0, TOLD_WHOLE_MAX)) this.env.send(uid, { type: 'gossip', delta })
+    const delta = this.context.state.whole()
+    for (const { uid } of links.slice(0, FULL_STATE_PEERS_MAX))
+      this.context.send(uid, { type: 'gossip', delta })
   }
 
   nextDeadline(): number | undefined {
-    if (!this.env.isMember) return undefined
-    const inquiryMs = this.inquiry.nextDeadline()
-    return earliest(this.pushDueMs(), this.following.nextDeadline(), this.nextDigestMs, inquiryMs)
+    if (!this.context.isMember) return undefined
+    const checkMs = this.membershipCheck.nextDeadline()
+    return earliest(this.pushDueMs(), this.gossipPeers.nextDeadline(), this.nextDigestMs, checkMs)
   }
 
   private follow(link: Link, follows: boolean): void {
     if (follows === link.follows) return
     link.follows = follows
-    this.env.send(link.uid, { type: follows ? 'follow' : 'unfollow' })
+    this.context.send(link.uid, { type: follows ? 'follow' : 'unfollow' })
     this.closeIfIdle(link)
   }
 
@@ -352,81 +356,83 @@ export class Links {
    * Whether to gossip with the peer: a current member, or one that left and may be waiting to see its
    * removal.
    */
-  private mayTalk(uid: Uid): boolean {
-    const entry = this.env.state.members.get(uid)
+  private mayGossipWith(uid: Uid): boolean {
+    const entry = this.context.state.members.get(uid)
     return entry !== undefined && entry.cause !== 'downed'
   }
 
   private isUpToDate({ cursor }: Link): boolean {
-    return cursor !== undefined && cursor >= this.env.state.log.end
+    return cursor !== undefined && cursor >= this.context.state.log.end
   }
 
   private sendVector(link: Link, reply: boolean): void {
     link.vectorSent = carriesGossip(link)
-    link.vectorMs = this.env.nowMs
+    link.vectorMs = this.context.nowMs
     link.vectorOwed = false
-    const { state } = this.env
-    this.env.send(link.uid, {
+    const { state } = this.context
+    this.context.send(link.uid, {
       type: 'vector',
-      vector: state.spokenVector(),
+      vector: state.compactVector(),
       floor: state.floor,
       reply,
-      ...(link.misses && { insists: true }),
+      ...(link.needsResync && { insists: true }),
     })
   }
 
   /** `isLast` disables the committed summary, because this node will not be there to answer a resync. */
   private push(link: Link, isLast = false): void {
-    const { state } = this.env
+    const { state } = this.context
     if (link.cursor === undefined || link.cursor >= state.log.end) return
-    const news = state.deltaSince(link.cursor, link.uid)
+    const changes = state.deltaSince(link.cursor, link.uid)
     link.cursor = state.log.end
-    if (news === undefined) return
+    if (changes === undefined) return
     // Send the cluster identity only when it changes: it would be a large part of a typical push.
-    const agreement = state.agreement()
-    const short = isLast ? news : this.shorthand.shorten(news)
-    const delta = link.told === agreement ? short : deltaOf(short, short, agreement)
-    link.told = agreement
-    this.env.send(link.uid, { type: 'gossip', delta })
+    const identity = state.clusterIdentity()
+    const short = isLast ? changes : this.summary.shorten(changes)
+    const delta = link.sentIdentity === identity ? short : deltaOf(short, short, identity)
+    link.sentIdentity = identity
+    this.context.send(link.uid, { type: 'gossip', delta })
   }
 
   private compareDigests(): void {
-    const { nowMs, settings, state } = this.env
+    const { nowMs, settings, state } = this.context
     this.nextDigestMs ??= nowMs + settings.digestIntervalMs * (0.5 + settings.random())
-    if (this.isTouched || state.log.end !== this.comparedEnd) this.wake()
+    if (this.isDirty || state.log.end !== this.comparedEnd) this.wake()
     if (nowMs < this.nextDigestMs) return
-    this.answerStrangers()
+    this.inviteUnknownPeers()
     const ready = [...this.links.values()].filter((link) => state.living(link.uid) !== undefined)
     const unanswered = (link: Link): boolean =>
-      link.misses || (carriesGossip(link) && link.cursor === undefined)
-    const patienceMs = this.env.pauseMs(PACE.vectorMs)
+      link.needsResync || (carriesGossip(link) && link.cursor === undefined)
+    const timeoutMs = this.context.scaledDelayMs(PACE.vectorMs)
     for (const link of ready)
-      if (unanswered(link) && nowMs >= link.vectorMs + patienceMs) this.sendVector(link, true)
+      if (unanswered(link) && nowMs >= link.vectorMs + timeoutMs) this.sendVector(link, true)
     const link = ready[Math.floor(settings.random() * ready.length)]
-    if (link !== undefined && !unanswered(link) && this.isQuiet()) this.env.send(link.uid, this.ownDigest())
+    if (link !== undefined && !unanswered(link) && this.isQuiet())
+      this.context.send(link.uid, this.ownDigest())
     const isOwed = ready.some(unanswered) || [...this.links.values()].some(({ vectorOwed }) => vectorOwed)
-    this.restingCount = isOwed ? 0 : this.restingCount + 1
-    const rests = this.env.isLarge && this.restingCount > RESTING_INTERVALS
-    this.nextDigestMs = nowMs + settings.digestIntervalMs * (rests ? RESTING_INTERVALS : 1)
+    this.idleIntervals = isOwed ? 0 : this.idleIntervals + 1
+    const isIdle = this.context.isLarge && this.idleIntervals > IDLE_DIGEST_INTERVALS
+    this.nextDigestMs = nowMs + settings.digestIntervalMs * (isIdle ? IDLE_DIGEST_INTERVALS : 1)
   }
 
   /** Returns from the idle digest interval to the normal one. */
   private wake(): void {
-    const { nowMs, settings } = this.env
-    const rested = this.restingCount > RESTING_INTERVALS
-    this.restingCount = 0
-    if (!rested || this.nextDigestMs === undefined) return
+    const { nowMs, settings } = this.context
+    const wasIdle = this.idleIntervals > IDLE_DIGEST_INTERVALS
+    this.idleIntervals = 0
+    if (!wasIdle || this.nextDigestMs === undefined) return
     // Keep this node's phase. All members wake on the same update, and should not send digests in lockstep.
     while (this.nextDigestMs > nowMs + settings.digestIntervalMs)
       this.nextDigestMs -= settings.digestIntervalMs
   }
 
   /** Frees the part of the change log that the published view and all links have consumed. */
-  private forgetOrder(): void {
-    const { state } = this.env
-    let told = Math.min(state.viewedEnd, this.pushedEnd)
-    for (const { cursor } of this.links.values()) if (cursor !== undefined && cursor < told) told = cursor
-    state.log.letGo(told)
+  private truncateLog(): void {
+    const { state } = this.context
+    let consumed = Math.min(state.viewedEnd, this.pushedEnd)
+    for (const { cursor } of this.links.values())
+      if (cursor !== undefined && cursor < consumed) consumed = cursor
+    state.log.truncate(consumed)
   }
 
   /**
@@ -434,8 +440,8 @@ export class Links {
    * without changes, but only a bounded number of times.
    */
   private isQuiet(): boolean {
-    const { end } = this.env.state.log
-    if (end === this.comparedEnd) this.forgetOrder()
+    const { end } = this.context.state.log
+    if (end === this.comparedEnd) this.truncateLog()
     const isQuiet = end === this.comparedEnd || ++this.comparisonsSkipped > COMPARISONS_SKIPPED_MAX
     this.comparedEnd = end
     if (isQuiet) this.comparisonsSkipped = 0
@@ -446,11 +452,12 @@ export class Links {
    * Offers admission again to peers that act as members but remain unknown here. The member that admitted
    * them probably failed before it could gossip the admission.
    */
-  private answerStrangers(): void {
-    const { nowMs, state } = this.env
+  private inviteUnknownPeers(): void {
+    const { nowMs, state } = this.context
     for (const { peer, vectorOwed, owedSinceMs } of this.links.values()) {
-      if (!vectorOwed || state.members.has(peer.uid) || nowMs < owedSinceMs + STRANGER_AFTER_MS) continue
-      this.greet(peer.uid)
+      if (!vectorOwed || state.members.has(peer.uid) || nowMs < owedSinceMs + UNKNOWN_PEER_TIMEOUT_MS)
+        continue
+      this.offerAdmission(peer.uid)
     }
   }
 }

@@ -5,7 +5,7 @@
  * hops.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { ringPosition } from '../model/hash.js'
 
@@ -16,30 +16,30 @@ const RINGS = 3
  * Minimum interval between changes of gossip peers. Each change costs a vector exchange, and nearer peers
  * keep appearing while members join.
  */
-const CHOICE_INTERVAL_MS = 100
+const PEER_CHOICE_INTERVAL_MS = 100
 
 /** An incarnation's position on each gossip ring. */
-export type Places = readonly number[]
+export type RingPositions = readonly number[]
 
 export interface Followable {
   readonly uid: Uid
-  readonly places: Places
+  readonly positions: RingPositions
 }
 
-export function placesOf(uid: Uid): Places {
-  const places: number[] = []
-  for (let ring = 0; ring < RINGS; ring++) places.push(ringPosition(uid, ring))
-  return places
+export function ringPositionsOf(uid: Uid): RingPositions {
+  const positions: number[] = []
+  for (let ring = 0; ring < RINGS; ring++) positions.push(ringPosition(uid, ring))
+  return positions
 }
 
 /** Returns the nearest of `peers` in both directions on each ring. */
-export function neighboursOf(self: Places, peers: readonly Followable[]): ReadonlySet<Uid> {
+export function neighboursOf(self: RingPositions, peers: readonly Followable[]): ReadonlySet<Uid> {
   const neighbours = new Set<Uid>()
   const [first] = peers
   if (first === undefined) return neighbours
   for (let ring = 0; ring < RINGS; ring++) {
     const distance = (peer: Followable): number =>
-      ((peer.places[ring] as number) - (self[ring] as number)) >>> 0
+      ((peer.positions[ring] as number) - (self[ring] as number)) >>> 0
     let [next, previous] = [first, first]
     for (const peer of peers) {
       if (distance(peer) < distance(next)) next = peer
@@ -50,19 +50,19 @@ export function neighboursOf(self: Places, peers: readonly Followable[]): Readon
   return neighbours
 }
 
-export class Following {
-  private readonly env: Env
-  private readonly places: Places
+export class GossipPeers {
+  private readonly context: Context
+  private readonly positions: RingPositions
   private chosen: ReadonlySet<Uid> = new Set()
   private chosenMs = Number.NEGATIVE_INFINITY
   /** The inputs of the last choice. */
   private basis: readonly unknown[] = []
   /** The inputs have changed since the last choice. */
-  private isOpen = false
+  private isStale = false
 
-  constructor(env: Env) {
-    this.env = env
-    this.places = placesOf(env.self)
+  constructor(context: Context) {
+    this.context = context
+    this.positions = ringPositionsOf(context.self)
   }
 
   /**
@@ -70,33 +70,33 @@ export class Following {
    * opens or closes.
    */
   choose(links: ReadonlyMap<Uid, Followable>, linksVersion: number): ReadonlySet<Uid> {
-    const { state, verdicts, self, nowMs } = this.env
+    const { state, verdicts, self, nowMs } = this.context
     const basis = [linksVersion, state.membersVersion, verdicts, state.rows.get(self)]
-    this.isOpen ||= basis.some((value, i) => value !== this.basis[i])
-    if (!this.isOpen) return this.chosen
+    this.isStale ||= basis.some((value, i) => value !== this.basis[i])
+    if (!this.isStale) return this.chosen
     const hasOne = [...this.chosen].some((uid) => links.has(uid))
-    if (hasOne && nowMs < this.chosenMs + CHOICE_INTERVAL_MS) return this.chosen
-    this.isOpen = false
+    if (hasOne && nowMs < this.chosenMs + PEER_CHOICE_INTERVAL_MS) return this.chosen
+    this.isStale = false
     this.basis = basis
     this.chosenMs = nowMs
-    const well = this.wellAmong(links)
-    this.chosen = this.withOwnZone(neighboursOf(this.places, well), well)
+    const healthy = this.healthyAmong(links)
+    this.chosen = this.withOwnZone(neighboursOf(this.positions, healthy), healthy)
     return this.chosen
   }
 
   /**
    * Adds the ring neighbours within this node's zone, so that updates spread in a zone without leaving it.
    */
-  private withOwnZone(chosen: ReadonlySet<Uid>, well: readonly Followable[]): ReadonlySet<Uid> {
-    const { settings, state } = this.env
+  private withOwnZone(chosen: ReadonlySet<Uid>, healthy: readonly Followable[]): ReadonlySet<Uid> {
+    const { settings, state } = this.context
     const zone = settings.site?.zone
     if (zone === undefined) return chosen
-    const near = well.filter(({ uid }) => state.living(uid)?.site?.zone === zone)
-    return new Set([...chosen, ...neighboursOf(this.places, near)])
+    const near = healthy.filter(({ uid }) => state.living(uid)?.site?.zone === zone)
+    return new Set([...chosen, ...neighboursOf(this.positions, near)])
   }
 
   nextDeadline(): number | undefined {
-    return this.isOpen ? this.chosenMs + CHOICE_INTERVAL_MS : undefined
+    return this.isStale ? this.chosenMs + PEER_CHOICE_INTERVAL_MS : undefined
   }
 
   /**
@@ -104,14 +104,14 @@ export class Following {
    * there are none, verdicts are ignored. Otherwise two members could consider each other unreachable
    * forever, because neither receives the other's updates.
    */
-  private wellAmong(links: ReadonlyMap<Uid, Followable>): Followable[] {
-    const { state, verdicts, self } = this.env
-    const accused = new Set(state.rows.get(self)?.rows.map((row) => row.subject))
+  private healthyAmong(links: ReadonlyMap<Uid, Followable>): Followable[] {
+    const { state, verdicts, self } = this.context
+    const suspected = new Set(state.rows.get(self)?.rows.map((row) => row.subject))
     const heard = [...links.values()].filter(({ uid }) => {
       const status = state.living(uid)?.status
-      return status !== undefined && status !== 'down' && !accused.has(uid)
+      return status !== undefined && status !== 'down' && !suspected.has(uid)
     })
-    const well = heard.filter(({ uid }) => !verdicts.status.has(uid))
-    return well.length > 0 ? well : heard
+    const healthy = heard.filter(({ uid }) => !verdicts.status.has(uid))
+    return healthy.length > 0 ? healthy : heard
   }
 }

@@ -4,7 +4,7 @@
  * another uid: a copied configuration must not kill a healthy member.
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import { shutdownPhase } from '../leave/cluster-shutdown.js'
 import { type Address, NO_UID, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import { digestOf } from '../model/config-check.js'
@@ -67,7 +67,7 @@ const ASKS_WITHIN_MS = 3000
 const VERIFY_TIMEOUT_MS = 15_000
 
 export class Admission {
-  private readonly env: Env
+  private readonly context: Context
   private readonly hooks: AdmissionHooks
   private readonly pending = new Map<Uid, PendingJoin>()
   /** Of whom it is not known yet whether the nodeId is theirs, or whether this cluster goes on; nothing is done for them. */
@@ -92,8 +92,8 @@ export class Admission {
   /** Outsiders found where a member used to be, and until when they are called. */
   private readonly invited = new Map<Uid, { readonly address: Address; readonly untilMs: number }>()
 
-  constructor(env: Env, hooks: AdmissionHooks) {
-    this.env = env
+  constructor(context: Context, hooks: AdmissionHooks) {
+    this.context = context
     this.hooks = hooks
   }
 
@@ -103,30 +103,30 @@ export class Admission {
       this.callIn(from)
       return
     }
-    if (this.env.isMember) return this.env.send(from, { type: 'initJoinNack', reason: 'closing' })
+    if (this.context.isMember) return this.context.send(from, { type: 'initJoinNack', reason: 'closing' })
     this.asked.add(from)
-    this.env.send(from, { type: 'initJoinNack', reason: 'notJoined', ...this.hooks.names() })
+    this.context.send(from, { type: 'initJoinNack', reason: 'notJoined', ...this.hooks.names() })
   }
 
   /** Nobody is left here who could let anybody in: outsiders found the next cluster as if this node were one of them. */
   private declineAsOutsider(from: Uid): void {
-    this.env.send(from, { type: 'initJoinNack', reason: 'notJoined', named: NO_UID })
+    this.context.send(from, { type: 'initJoinNack', reason: 'notJoined', named: NO_UID })
   }
 
   /** This node has become a member: whoever asked in vain may come in now. So may other outsiders, whose links close before their questions come. */
   opened(linked: readonly UniqueAddress[]): void {
-    for (const { uid } of linked) if (!this.env.state.members.has(uid)) this.asked.add(uid)
+    for (const { uid } of linked) if (!this.context.state.members.has(uid)) this.asked.add(uid)
     for (const uid of [...this.asked].sort()) this.callIn(uid)
     this.asked.clear()
   }
 
   private callIn(outsider: Uid): void {
-    this.env.send(outsider, this.acknowledgement(outsider))
-    if (!this.env.state.members.has(outsider)) this.expected.add(outsider)
+    this.context.send(outsider, this.acknowledgement(outsider))
+    if (!this.context.state.members.has(outsider)) this.expected.add(outsider)
   }
 
   private acknowledgement(to: Uid): Message {
-    const founder = this.env.state.lineage?.founder
+    const founder = this.context.state.lineage?.founder
     const evidence = this.hooks.evidenceFor?.(to)
     return { type: 'initJoinAck', ...(founder !== undefined && { founder }), ...(evidence && { evidence }) }
   }
@@ -136,14 +136,16 @@ export class Admission {
    * reached, and about to found a second cluster: this one calls it in.
    */
   invite(outsider: UniqueAddress): void {
-    if (!this.mayAdmit() || this.env.state.members.has(outsider.uid) || this.invited.has(outsider.uid)) return
+    if (!this.mayAdmit() || this.context.state.members.has(outsider.uid) || this.invited.has(outsider.uid))
+      return
     if (this.invited.size >= CORE_LIMITS.pendingJoinsMax) return
-    this.invited.set(outsider.uid, { address: outsider.address, untilMs: this.env.nowMs + INVITE_MS })
-    this.env.calls.connect('invitation', outsider.address, outsider.uid)
+    this.invited.set(outsider.uid, { address: outsider.address, untilMs: this.context.nowMs + INVITE_MS })
+    this.context.dialTargets.connect('invitation', outsider.address, outsider.uid)
   }
 
   linkUp(peer: UniqueAddress): void {
-    if (this.invited.has(peer.uid) && this.mayAdmit()) this.env.send(peer.uid, this.acknowledgement(peer.uid))
+    if (this.invited.has(peer.uid) && this.mayAdmit())
+      this.context.send(peer.uid, this.acknowledgement(peer.uid))
   }
 
   linkDown(uid: Uid): void {
@@ -159,17 +161,20 @@ export class Admission {
     this.expected.delete(peer.uid)
     if (this.hooks.isLeftOver()) return this.declineAsOutsider(peer.uid)
     if (!this.mayAdmit()) {
-      this.env.send(peer.uid, { type: 'initJoinNack', reason: this.env.isMember ? 'closing' : 'notJoined' })
+      this.context.send(peer.uid, {
+        type: 'initJoinNack',
+        reason: this.context.isMember ? 'closing' : 'notJoined',
+      })
       return
     }
-    const known = this.env.state.members.get(peer.uid)
+    const known = this.context.state.members.get(peer.uid)
     if (known !== undefined && known.status !== 'removed' && known.nodeId === peer.nodeId) {
       this.welcome(peer.uid)
       return
     }
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     const join = { peer, request, sinceMs: this.pending.get(peer.uid)?.sinceMs ?? nowMs, askedMs: nowMs }
-    const verdict = this.env.settings.identify?.(peer, request.proof) ?? 'owner'
+    const verdict = this.context.settings.identify?.(peer, request.proof) ?? 'owner'
     if (verdict === 'unknown' || this.hooks.isLooking?.() === true) return this.postpone(join)
     const refusal = verdict === 'impostor' ? 'notTheOwner' : this.refusalOf(peer, known, request)
     if (refusal !== undefined) this.refuse(peer, refusal)
@@ -195,17 +200,17 @@ export class Admission {
   }
 
   /** Lets in whoever no longer stands against a living member; refuses whoever has waited too long. */
-  settle(): void {
-    if (this.newcomers.size === 0) this.env.calls.only('welcome', [])
-    const { membersVersion, members } = this.env.state
+  evaluate(): void {
+    if (this.newcomers.size === 0) this.context.dialTargets.setTargets('welcome', [])
+    const { membersVersion, members } = this.context.state
     if (membersVersion !== this.expectedVersion)
       for (const uid of this.expected) if (members.has(uid)) this.expected.delete(uid)
     this.expectedVersion = membersVersion
     for (const [uid, { address, untilMs }] of this.invited) {
-      const isOver = this.env.state.members.has(uid) || this.isSucceeded(uid, address)
-      if (!isOver && this.env.nowMs < untilMs) continue
+      const isOver = this.context.state.members.has(uid) || this.isSucceeded(uid, address)
+      if (!isOver && this.context.nowMs < untilMs) continue
       this.invited.delete(uid)
-      this.env.calls.disconnect('invitation', address)
+      this.context.dialTargets.disconnect('invitation', address)
     }
     if (this.postponed.size === 0 && this.pending.size === 0) return
     const postponed = [...this.postponed.values()]
@@ -214,7 +219,7 @@ export class Admission {
     for (const [joiner, request] of [...this.pending]) {
       const conflicts = this.conflicts(request.peer)
       // Whoever still wants in has asked again meanwhile: it may have gone, and nobody is to make room for it.
-      const stillAsks = this.env.nowMs < request.askedMs + ASKS_WITHIN_MS
+      const stillAsks = this.context.nowMs < request.askedMs + ASKS_WITHIN_MS
       if (conflicts.length === 0) {
         this.pending.delete(joiner)
         if (!stillAsks) continue
@@ -224,7 +229,7 @@ export class Admission {
       }
       for (const holder of conflicts) if (stillAsks && this.isGone(holder)) this.replace(holder)
       const holder = conflicts.find((m) => m.status !== 'down' && !(this.isForLease && this.isMissing(m)))
-      if (holder !== undefined && this.env.nowMs >= request.sinceMs + VERIFY_TIMEOUT_MS) {
+      if (holder !== undefined && this.context.nowMs >= request.sinceMs + VERIFY_TIMEOUT_MS) {
         this.pending.delete(joiner)
         this.refuse(request.peer, this.conflictReason(holder, request.peer))
       }
@@ -235,29 +240,29 @@ export class Admission {
    * Tells newcomers that they are in, and of everybody else: all at once, when nobody is left who was told to ask and has not,
    * or when that takes too long. Where a thousand start together, each so learns of the others by one message instead of a thousand.
    */
-  welcomeNewcomers(): void {
+  welcomeJoiners(): void {
     if (this.newcomers.size === 0 || this.isGathering) return
-    const { state, dates, self, nowMs } = this.env
+    const { state, dates, self, nowMs } = this.context
     // Not taken for known by them yet: they may have asked elsewhere meanwhile, and then drop this.
     const message: Message = { type: 'welcome', state: state.whole(), date: dates.own(self, nowMs) }
     for (const uid of this.newcomers) {
       this.welcomedMs.set(uid, nowMs)
-      this.env.send(uid, message)
+      this.context.send(uid, message)
     }
     this.newcomers.clear()
   }
 
   /** Newcomers wait for others to be welcomed with them. */
   get isGathering(): boolean {
-    return this.newcomers.size > 0 && this.env.nowMs < this.welcomeAtMs()
+    return this.newcomers.size > 0 && this.context.nowMs < this.welcomeAtMs()
   }
 
   private welcomeAtMs(): number {
     const { size } = this.newcomers
     const crowd = size + this.expected.size
     if (this.expected.size > 0 && crowd >= LARGE_FROM_MEMBERS) {
-      const patienceMs = WELCOME_WAIT_MS + this.expected.size * PACE.crowdMs + this.env.worstLagMs * 2
-      const longestMs = Math.min(CROWD_WAIT_MS, this.env.settings.joinTimeoutMs * PATIENCE_SHARE)
+      const patienceMs = WELCOME_WAIT_MS + this.expected.size * PACE.crowdMs + this.context.worstLagMs * 2
+      const longestMs = Math.min(CROWD_WAIT_MS, this.context.settings.joinTimeoutMs * PATIENCE_SHARE)
       return Math.min(this.newestMs + patienceMs, this.newcomersSinceMs + longestMs)
     }
     const waitMs = this.expected.size === 0 ? 0 : EXPECTED_WAIT_MS + this.expected.size * PACE.welcomeMs
@@ -268,7 +273,7 @@ export class Admission {
   }
 
   nextDeadline(): number | undefined {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     if (this.pending.size + this.invited.size + this.newcomers.size + this.postponed.size === 0)
       return undefined
     const ends = [...this.pending.values()].map(({ sinceMs }) => sinceMs + VERIFY_TIMEOUT_MS)
@@ -280,9 +285,9 @@ export class Admission {
 
   /** A younger incarnation has joined from there: whoever goes on calling the elder one would refuse the links of the younger. */
   private isSucceeded(uid: Uid, address: Address): boolean {
-    return this.env
+    return this.context
       .living()
-      .some((m) => m.uid > uid && sameAddress(m.address, address) && !this.env.isUnreachable(m.uid))
+      .some((m) => m.uid > uid && sameAddress(m.address, address) && !this.context.isUnreachable(m.uid))
   }
 
   /** Newcomers that asked here and stand against a living member. */
@@ -294,8 +299,8 @@ export class Admission {
 
   /** A cluster that gives way lets nobody in: whoever asks finds the other one. */
   private mayAdmit(): boolean {
-    if (this.env.state.yieldsTo.length > 0) return false
-    const status = this.env.selfEntry?.status
+    if (this.context.state.yieldsTo.length > 0) return false
+    const status = this.context.selfEntry?.status
     return status === 'up' || status === 'weaklyUp' || status === 'joining' || status === 'leaving'
   }
 
@@ -306,17 +311,20 @@ export class Admission {
   ): JoinRefusal | undefined {
     if (known?.status === 'removed') return 'removedIncarnation'
     if (known !== undefined) return 'uidCollision'
-    if (this.env.state.isForgotten(peer.uid)) return 'olderIncarnation'
+    if (this.context.state.isForgotten(peer.uid)) return 'olderIncarnation'
     if (request.redraws === true && this.mayBeForgotten(peer.uid)) return 'olderIncarnation'
     if (request.redraws === true && this.wouldReplaceInVain(peer)) return 'olderIncarnation'
-    if (shutdownPhase(this.env) !== 'none') return 'shuttingDown'
+    if (shutdownPhase(this.context) !== 'none') return 'shuttingDown'
     if (request.configuration !== undefined && !this.isConfiguredAs(request.configuration))
       return 'incompatibleConfiguration'
-    const living = this.env.living()
-    if (living.length >= CORE_LIMITS.membersMax || this.env.state.members.size >= CORE_LIMITS.tombstonesMax) {
+    const living = this.context.living()
+    if (
+      living.length >= CORE_LIMITS.membersMax ||
+      this.context.state.members.size >= CORE_LIMITS.tombstonesMax
+    ) {
       return 'clusterFull'
     }
-    for (const member of this.env.state.members.values()) {
+    for (const member of this.context.state.members.values()) {
       if (member.nodeId !== peer.nodeId || member.uid < peer.uid) continue
       // Whether the holder of the place is still there is asked once the newcomer is the younger one.
       const isOlder = request.redraws === true || member.status === 'removed' || member.status === 'down'
@@ -326,7 +334,7 @@ export class Admission {
   }
 
   private isConfiguredAs({ high, low }: Digest): boolean {
-    this.configuration ??= digestOf(this.env.settings.configuration)
+    this.configuration ??= digestOf(this.context.settings.configuration)
     return this.configuration.high === high && this.configuration.low === low
   }
 
@@ -341,23 +349,23 @@ export class Admission {
       this.refuse(peer, 'clusterFull')
       return
     }
-    if (conflicts.some((m) => m.uid === this.env.self)) {
+    if (conflicts.some((m) => m.uid === this.context.self)) {
       // Nothing to verify: this node lives.
-      this.refuse(peer, this.conflictReason(this.env.selfEntry as MemberEntry, peer))
+      this.refuse(peer, this.conflictReason(this.context.selfEntry as MemberEntry, peer))
       return
     }
     this.pending.set(peer.uid, join)
     for (const holder of conflicts) {
       if (holder.status === 'down') continue
       if (this.isGone(holder)) this.replace(holder)
-      else this.env.emit({ type: 'probe', uid: holder.uid, address: holder.address })
+      else this.context.emit({ type: 'probe', uid: holder.uid, address: holder.address })
     }
     const replacing = this.conflicts(peer).every((m) => m.status === 'down')
-    this.env.send(peer.uid, { type: 'joinPending', reason: replacing ? 'replacing' : 'verifying' })
+    this.context.send(peer.uid, { type: 'joinPending', reason: replacing ? 'replacing' : 'verifying' })
   }
 
   private conflicts(peer: UniqueAddress): MemberEntry[] {
-    return this.env
+    return this.context
       .living()
       .filter((m) => m.uid !== peer.uid && (m.nodeId === peer.nodeId || sameAddress(m.address, peer.address)))
   }
@@ -372,21 +380,23 @@ export class Admission {
 
   private isMissing({ uid }: MemberEntry): boolean {
     // Right after a cut has healed others may still accuse whom this node hears.
-    return this.env.isUnreachable(uid) && !this.hooks.hears(uid) && this.hooks.mayBeCleared?.(uid) !== true
+    return (
+      this.context.isUnreachable(uid) && !this.hooks.hears(uid) && this.hooks.mayBeCleared?.(uid) !== true
+    )
   }
 
   /** Whoever cannot be reached may hold the lease, and go on: nobody takes its place before the lease has decided. */
   private get isForLease(): boolean {
-    return this.env.settings.downing.decidesByLease === true
+    return this.context.settings.downing.decidesByLease === true
   }
 
   private replace(holder: MemberEntry): void {
-    if (holder.uid === this.env.self) return
-    this.env.state.changeMember(holder.uid, { status: 'down', downReason: 'replaced' })
+    if (holder.uid === this.context.self) return
+    this.context.state.changeMember(holder.uid, { status: 'down', downReason: 'replaced' })
   }
 
   private admit({ peer, request }: PendingJoin): void {
-    this.env.state.addMember({
+    this.context.state.addMember({
       uid: peer.uid,
       nodeId: peer.nodeId,
       address: peer.address,
@@ -399,7 +409,7 @@ export class Admission {
       downReason: 'none',
     })
     // Nobody looks for a member: the call that has found this one would end, and take the link with it before the welcome.
-    this.env.calls.keep('welcome', peer.address)
+    this.context.dialTargets.keep('welcome', peer.address)
     this.welcome(peer.uid)
   }
 
@@ -407,10 +417,10 @@ export class Admission {
   private welcome(uid: Uid): void {
     // Nobody new: hundreds that ask again would put off the welcome of all.
     if (this.newcomers.has(uid)) return
-    const againMs = this.env.living().length * PACE.welcomeAgainMs
-    if (this.env.nowMs < (this.welcomedMs.get(uid) ?? Number.NEGATIVE_INFINITY) + againMs) return
-    if (this.newcomers.size === 0) this.newcomersSinceMs = this.env.nowMs
-    this.newestMs = this.env.nowMs
+    const againMs = this.context.living().length * PACE.welcomeAgainMs
+    if (this.context.nowMs < (this.welcomedMs.get(uid) ?? Number.NEGATIVE_INFINITY) + againMs) return
+    if (this.newcomers.size === 0) this.newcomersSinceMs = this.context.nowMs
+    this.newestMs = this.context.nowMs
     this.newcomers.add(uid)
   }
 
@@ -419,15 +429,15 @@ export class Admission {
    * take it for removed. Only where the clock of its host is behind does a uid lie below a tombstone.
    */
   private mayBeForgotten(uid: Uid): boolean {
-    return this.env.state.tombstones().some((m) => m.uid > uid)
+    return this.context.state.tombstones().some((m) => m.uid > uid)
   }
 
   /** Whoever is marked will have a tombstone when the place is free: nobody is to be ended for a newcomer that is refused then. */
   private wouldReplaceInVain(peer: UniqueAddress): boolean {
-    if (this.env.count('down') === 0) return false
+    if (this.context.count('down') === 0) return false
     const isAbove = ({ status, uid }: MemberEntry) => status === 'down' && uid > peer.uid
     const mayRun = (m: MemberEntry) => m.status !== 'down' && !sameAddress(m.address, peer.address)
-    return this.env.living().some(isAbove) && this.conflicts(peer).some(mayRun)
+    return this.context.living().some(isAbove) && this.conflicts(peer).some(mayRun)
   }
 
   /**
@@ -435,8 +445,8 @@ export class Admission {
    * rise, and the clock of a host may have been wrong when the last one was drawn.
    */
   private newestOf({ nodeId, uid }: UniqueAddress): Uid {
-    let newest = this.env.state.floor > uid ? this.env.state.floor : uid
-    for (const member of this.env.state.members.values())
+    let newest = this.context.state.floor > uid ? this.context.state.floor : uid
+    for (const member of this.context.state.members.values())
       if (
         (member.nodeId === nodeId || member.status === 'removed' || member.status === 'down') &&
         member.uid > newest
@@ -446,10 +456,10 @@ export class Admission {
   }
 
   private refuse(peer: UniqueAddress, reason: JoinRefusal): void {
-    const configuration = reason === 'incompatibleConfiguration' ? this.env.settings.configuration : []
+    const configuration = reason === 'incompatibleConfiguration' ? this.context.settings.configuration : []
     const isPast = reason === 'olderIncarnation' || reason === 'removedIncarnation'
     const above = isPast ? { above: this.newestOf(peer) } : {}
-    this.env.send(peer.uid, { type: 'joinRefused', reason, configuration, ...above })
-    this.env.publish({ type: 'joinRejected', node: peer, reason })
+    this.context.send(peer.uid, { type: 'joinRefused', reason, configuration, ...above })
+    this.context.publish({ type: 'joinRejected', node: peer, reason })
   }
 }

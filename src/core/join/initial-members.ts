@@ -3,79 +3,81 @@
  * quiet time; without the founder nobody can agree, and the others start over.
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import type { Epochs } from '../convergence/epochs.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import { memberView } from '../view/published-view.js'
 
 export class InitialMembers {
-  private readonly env: Env
+  private readonly context: Context
   private readonly epochs: Epochs
   /** Members that cannot be reached, and since when. */
   private readonly silentSinceMs = new Map<Uid, number>()
 
-  constructor(env: Env, epochs: Epochs) {
-    this.env = env
+  constructor(context: Context, epochs: Epochs) {
+    this.context = context
     this.epochs = epochs
   }
 
-  settle(): void {
-    const { env, silentSinceMs } = this
-    if (env.formed) return silentSinceMs.size === 0 ? undefined : silentSinceMs.clear()
+  evaluate(): void {
+    const { context, silentSinceMs } = this
+    if (context.formed) return silentSinceMs.size === 0 ? undefined : silentSinceMs.clear()
     const silent = this.silent()
     for (const uid of silentSinceMs.keys()) if (!silent.has(uid)) silentSinceMs.delete(uid)
-    for (const uid of silent) if (!silentSinceMs.has(uid)) silentSinceMs.set(uid, env.nowMs)
+    for (const uid of silent) if (!silentSinceMs.has(uid)) silentSinceMs.set(uid, context.nowMs)
     for (const [uid, sinceMs] of silentSinceMs) {
-      const member = env.state.living(uid)
-      if (member === undefined || env.nowMs < sinceMs + this.patienceMs()) continue
+      const member = context.state.living(uid)
+      if (member === undefined || context.nowMs < sinceMs + this.patienceMs()) continue
       // Also where it has been replaced since: nobody can agree to that without it.
-      if (this.epochs.isAwaited(member) || env.agreement.counts(member)) return this.startOver(member)
+      if (this.epochs.isAwaited(member) || context.voters.counts(member)) return this.startOver(member)
       const decides =
-        this.epochs.isLeader && env.selfEntry !== undefined && env.agreement.counts(env.selfEntry)
-      if (env.settings.downing.stableAfterMs > 0 && decides && this.epochs.hasConverged) this.remove(member)
+        this.epochs.isLeader && context.selfEntry !== undefined && context.voters.counts(context.selfEntry)
+      if (context.settings.downing.stableAfterMs > 0 && decides && this.epochs.hasConverged)
+        this.remove(member)
     }
   }
 
   /** Time that was not ours is not time that others were silent. */
-  excuse(gapMs: number): void {
+  discountPause(gapMs: number): void {
     for (const [uid, sinceMs] of this.silentSinceMs)
-      this.silentSinceMs.set(uid, Math.min(this.env.nowMs, sinceMs + gapMs))
+      this.silentSinceMs.set(uid, Math.min(this.context.nowMs, sinceMs + gapMs))
   }
 
   nextDeadline(): number | undefined {
     if (this.silentSinceMs.size === 0) return undefined
     const ends = [...this.silentSinceMs.values()].map((sinceMs) => sinceMs + this.patienceMs())
-    return earliest(...ends.filter((at) => at > this.env.nowMs))
+    return earliest(...ends.filter((at) => at > this.context.nowMs))
   }
 
   /** Also a founder that is marked as down here: it may live, and is not listened to. */
   private silent(): ReadonlySet<Uid> {
-    const { env } = this
-    const marked = env.count('down') === 0 ? [] : env.agreement.counted().filter((m) => m.status === 'down')
-    const unreachable = [...env.verdicts.status.keys()].filter((uid) => env.isUnreachable(uid))
+    const { context } = this
+    const marked =
+      context.count('down') === 0 ? [] : context.voters.counted().filter((m) => m.status === 'down')
+    const unreachable = [...context.verdicts.status.keys()].filter((uid) => context.isUnreachable(uid))
     return new Set([...unreachable, ...marked.map(({ uid }) => uid)])
   }
 
   private patienceMs(): number {
-    const { downing, joinTimeoutMs } = this.env.settings
+    const { downing, joinTimeoutMs } = this.context.settings
     return downing.stableAfterMs === 0 ? joinTimeoutMs : downing.stableAfterMs
   }
 
   private remove(member: MemberEntry): void {
-    const { env } = this
-    env.state.changeMember(member.uid, { status: 'removed', cause: 'downed' })
-    env.publish({
+    const { context } = this
+    context.state.changeMember(member.uid, { status: 'removed', cause: 'downed' })
+    context.publish({
       type: 'downingDecision',
-      strategy: env.settings.downing.name,
+      strategy: context.settings.downing.name,
       decision: 'downUnreachable',
-      down: [memberView(member, env)],
+      down: [memberView(member, context)],
       evidence: { why: 'a newcomer fell silent before the first members were up' },
     })
   }
 
   private startOver({ nodeId }: MemberEntry): void {
     const detail = `${nodeId} cannot be reached any more, and without it the first members cannot come up`
-    this.env.end('joinTimeout', detail)
+    this.context.end('joinTimeout', detail)
   }
 }

@@ -3,7 +3,7 @@
  * state. Whoever answers as a member lets this node in, and that goes before founding a cluster at any time (`founding.ts`).
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import type { FormationTracker } from '../founding/formation-facts.js'
 import { FOUNDING_REASONS, Founding, type FoundingReason, type Peer } from '../founding/founding.js'
 import {
@@ -17,8 +17,8 @@ import {
 import { differences, digestOf } from '../model/config-check.js'
 import type { Delta, Discovered, JoinRefusal, JoinRequest, MemberEntry, Message } from '../model/model.js'
 import { isSameCluster } from '../state/lineage.js'
-import { standingOf } from '../state/member-status.js'
-import { Stranding } from './orphaned-joiner.js'
+import { effectiveStatus } from '../state/member-status.js'
+import { OrphanedJoiner } from './orphaned-joiner.js'
 
 /** A member that was asked for admission and says nothing for this share of the whole time is given up for another. */
 export const PATIENCE_SHARE = 0.2
@@ -35,7 +35,7 @@ const UNANSWERED_MAX = 32
 type Phase = 'idle' | 'seeking' | 'asking' | 'done'
 
 export class Joining {
-  private readonly env: Env
+  private readonly context: Context
   private phase: Phase = 'idle'
   private startedMs = 0
   private retryAtMs: number | undefined
@@ -50,7 +50,7 @@ export class Joining {
   /** The time to join was made longer for a member that made room. */
   private wasPutOff = false
   private readonly founding: Founding
-  readonly stranding: Stranding
+  readonly orphanedJoiner: OrphanedJoiner
   /** Peers that have spoken as members. */
   private readonly members = new Set<Uid>()
   private memberHeardMs = Number.NEGATIVE_INFINITY
@@ -74,12 +74,12 @@ export class Joining {
   firstAskedMs = Number.POSITIVE_INFINITY
 
   constructor(
-    env: Env,
+    context: Context,
     private readonly formation: FormationTracker,
   ) {
-    this.env = env
-    this.founding = new Founding(env, this.linked)
-    this.stranding = new Stranding(env, () => this.removed())
+    this.context = context
+    this.founding = new Founding(context, this.linked)
+    this.orphanedJoiner = new OrphanedJoiner(context, () => this.removed())
   }
 
   get done(): boolean {
@@ -91,11 +91,11 @@ export class Joining {
     if (this.done) return
     if (discovered !== undefined) this.founding.discovered = discovered
     const isFirst = this.phase === 'idle'
-    const { settings, nowMs } = this.env
+    const { settings, nowMs } = this.context
     if (isFirst) {
       this.phase = 'seeking'
       this.startedMs = nowMs
-      this.env.dates.start(nowMs)
+      this.context.dates.start(nowMs)
       this.patienceMs = nowMs
       this.retryAtMs = nowMs + settings.joinRetryMs
       this.founding.start()
@@ -106,30 +106,30 @@ export class Joining {
   }
 
   private updateContacts(): void {
-    const { founding, env } = this
+    const { founding, context } = this
     const before = founding.contacts.dialled
     founding.updateContacts()
     const { dialled } = founding.contacts
-    for (const address of dialled) env.calls.connect('joining', address)
+    for (const address of dialled) context.dialTargets.connect('joining', address)
     // The member that is being asked for admission must keep its link.
     if (this.phase === 'asking') return
     for (const address of before)
-      if (!dialled.some((at) => sameAddress(at, address))) env.calls.disconnect('joining', address)
+      if (!dialled.some((at) => sameAddress(at, address))) context.dialTargets.disconnect('joining', address)
   }
 
   /** This process stood still. */
-  excuse(gapMs: number): void {
+  discountPause(gapMs: number): void {
     if (this.done) return
     this.founding.discountPause(gapMs)
     // Answers wait to be read: it would ask to be let in, and give up in the same step.
-    if (gapMs >= this.env.settings.fenceAfterMs)
-      this.patienceMs = Math.min(this.env.nowMs, this.patienceMs + gapMs)
+    if (gapMs >= this.context.settings.fenceAfterMs)
+      this.patienceMs = Math.min(this.context.nowMs, this.patienceMs + gapMs)
   }
 
   /** Whom this node, which is outside, would have found a cluster. */
   tell(): { readonly named: Uid; readonly remembers?: boolean } {
     const named = this.hearsMember && !this.isClosing ? NO_UID : this.founding.lowestCandidate()
-    const remembers = this.env.settings.lastMembers.some(({ isFormer }) => isFormer !== true)
+    const remembers = this.context.settings.lastMembers.some(({ isFormer }) => isFormer !== true)
     return { named, ...(remembers && { remembers }) }
   }
 
@@ -148,7 +148,7 @@ export class Joining {
   answers(peer: UniqueAddress): void {
     if (this.phase !== 'seeking') return
     const linked = this.linked.get(peer.uid)
-    if (linked === undefined) this.env.calls.connectNow('joining', peer)
+    if (linked === undefined) this.context.dialTargets.connectNow('joining', peer)
     else if (linked.isForeign === true) this.inquire(linked)
   }
 
@@ -164,7 +164,7 @@ export class Joining {
 
   /** Links to those that were asked are kept only where the overlay wants them. */
   letGo(): void {
-    this.env.calls.only('joining', [])
+    this.context.dialTargets.setTargets('joining', [])
   }
 
   linkUp(node: UniqueAddress): void {
@@ -178,20 +178,20 @@ export class Joining {
 
   /** The peer may be a seed that is listed under another name. Only a probe reports which node answers where. */
   private resolveNames(peer: Peer): void {
-    const { founding, env } = this
-    if (founding.contacts.dialled.some((at) => sameAddress(env.dials.resolve(at), peer.address))) return
-    for (const address of founding.unlinked()) env.calls.again(address)
+    const { founding, context } = this
+    if (founding.contacts.dialled.some((at) => sameAddress(context.dials.resolve(at), peer.address))) return
+    for (const address of founding.unlinked()) context.dialTargets.redial(address)
   }
 
   linkDown(uid: Uid): void {
     const peer = this.linked.get(uid)
     // Some member had called this node in, and will not do so again: it may have removed it meanwhile, and say so. Or it has ended, which only a call shows.
     if (!this.done && peer !== undefined && this.members.has(uid))
-      this.env.calls.connect('joining', peer.address)
+      this.context.dialTargets.connect('joining', peer.address)
     this.linked.delete(uid)
-    if (this.members.delete(uid)) this.memberHeardMs = this.env.nowMs
+    if (this.members.delete(uid)) this.memberHeardMs = this.context.nowMs
     this.givenUp.delete(uid)
-    this.stranding.linkDown(uid)
+    this.orphanedJoiner.linkDown(uid)
     if (uid !== this.target || this.phase !== 'asking') return
     if (this.isPlaceHeld && !this.wasPutOff) {
       // Making room for this node costs the link: it may be a member by now.
@@ -204,7 +204,7 @@ export class Joining {
 
   /** A member has just said that somebody else has the nodeId or the address of this node, and is not removed yet. */
   get isPlaceHeld(): boolean {
-    return this.phase === 'asking' && this.env.nowMs < this.pendingMs + RELINKS_MS
+    return this.phase === 'asking' && this.context.nowMs < this.pendingMs + RELINKS_MS
   }
 
   /** `peak`: of its cluster, where the peer tells of that unasked. */
@@ -220,20 +220,20 @@ export class Joining {
     if (this.phase !== 'seeking') return
     if (this.isElsewhere(from, founder)) {
       // Making room for this node may cost the link: it would go from one cluster to the next for ever.
-      if (this.env.nowMs < this.pendingMs + RELINKS_MS) return
-      return this.startOver(this.linked.get(from)?.address, 'olderIncarnation', this.env.self)
+      if (this.context.nowMs < this.pendingMs + RELINKS_MS) return
+      return this.startOver(this.linked.get(from)?.address, 'olderIncarnation', this.context.self)
     }
     if (this.asked === undefined) this.allowForAnswer()
-    this.asked = { by: from, founder, atMs: this.env.nowMs }
+    this.asked = { by: from, founder, atMs: this.context.nowMs }
     this.phase = 'asking'
     this.target = from
-    this.heardMs = this.env.nowMs
+    this.heardMs = this.context.nowMs
     this.ask()
   }
 
   /** Whoever asks in its last moment, and gives up, leaves a dead member behind. */
   private allowForAnswer(): void {
-    const { nowMs, settings } = this.env
+    const { nowMs, settings } = this.context
     this.answerDueMs = nowMs + Math.min(settings.joinRetryMs, settings.joinTimeoutMs * PATIENCE_SHARE)
     this.patienceMs = Math.max(this.patienceMs, this.answerDueMs - settings.joinTimeoutMs)
   }
@@ -243,7 +243,7 @@ export class Joining {
    * would go from one cluster to the next for ever.
    */
   private betterOffer(): Address | undefined {
-    const { nowMs, settings } = this.env
+    const { nowMs, settings } = this.context
     if (this.otherOffer === undefined || !this.isPlaceHeld) return undefined
     const asked = this.linked.get(this.target as Uid)
     if (asked === undefined || settings.clusterAt.some((at) => sameAddress(at, asked.address)))
@@ -257,7 +257,7 @@ export class Joining {
     // A cluster may begin anew while it makes room for this very node.
     if (this.asked === undefined || this.asked.by === from) return false
     if (this.asked.founder !== undefined && founder !== undefined) return this.asked.founder !== founder
-    return this.env.nowMs >= this.asked.atMs + CLUSTER_GONE_MS
+    return this.context.nowMs >= this.asked.atMs + CLUSTER_GONE_MS
   }
 
   nack(from: Uid, word: Extract<Message, { type: 'initJoinNack' }>): void {
@@ -271,7 +271,7 @@ export class Joining {
     if (this.isClosing) this.speaks(from)
     else {
       this.members.delete(from)
-      peer.answer = { ...word, atMs: this.env.nowMs }
+      peer.answer = { ...word, atMs: this.context.nowMs }
       peer.unanswered = 0
     }
   }
@@ -280,13 +280,13 @@ export class Joining {
     noteMember(this.linked.get(member) as Peer, false)
     this.founding.withdraw()
     this.members.add(member)
-    this.memberHeardMs = this.env.nowMs
+    this.memberHeardMs = this.context.nowMs
   }
 
   /** A member is verifying an older incarnation: there is a cluster, and the request is repeated. */
   pending(from: Uid): void {
     if (this.linked.has(from)) this.speaks(from)
-    if (from === this.target) this.heardMs = this.pendingMs = this.env.nowMs
+    if (from === this.target) this.heardMs = this.pendingMs = this.context.nowMs
   }
 
   /** True when `from` was asked for admission and grants it: the state has this node in it. Each request is granted once. */
@@ -295,36 +295,36 @@ export class Joining {
       this.mayGrantLate(from) ||
       (this.done ? this.askedAgain.delete(from) : this.phase === 'asking' && from === this.target)
     // A cluster that has begun anew may have the same founder, and its state must not be mixed with this one.
-    const isStranger = this.stranding.hasAsked(from) && !this.env.state.members.has(from)
-    if (isStranger && !isSameCluster(state.lineage, this.env.state.lineage)) return false
-    return asked && state.members.some((m) => m.uid === this.env.self && m.status !== 'removed')
+    const isStranger = this.orphanedJoiner.hasAsked(from) && !this.context.state.members.has(from)
+    if (isStranger && !isSameCluster(state.lineage, this.context.state.lineage)) return false
+    return asked && state.members.some((m) => m.uid === this.context.self && m.status !== 'removed')
   }
 
   /** This newcomer was let in by members that were left behind: it takes one for up whose successor is up there, and of whom nobody would tell it. */
   isOutdatedBy({ members }: Delta): boolean {
-    if (this.env.selfEntry?.upNumber !== 0) return false
+    if (this.context.selfEntry?.upNumber !== 0) return false
     const known = new Set(members.map(({ uid }) => uid))
     const isSucceeded = ({ uid, nodeId }: MemberEntry) =>
       members.some((m) => m.status === 'up' && m.nodeId === nodeId && m.uid > uid)
-    return this.env.living().some((m) => m.status === 'up' && !known.has(m.uid) && isSucceeded(m))
+    return this.context.living().some((m) => m.status === 'up' && !known.has(m.uid) && isSucceeded(m))
   }
 
   /** A welcome that a cut has held back for a quiet time may be to a cluster that has removed this node, or has ended: it is asked for again. */
   private mayGrantLate(from: Uid): boolean {
     const heardMs = this.givenUp.get(from)
     if (heardMs === undefined) return false
-    return this.done || this.env.nowMs < heardMs + this.welcomeHoldsMs
+    return this.done || this.context.nowMs < heardMs + this.welcomeHoldsMs
   }
 
   private get welcomeHoldsMs(): number {
-    return Math.max(CLUSTER_GONE_MS, this.env.settings.downing.stableAfterMs || Number.POSITIVE_INFINITY)
+    return Math.max(CLUSTER_GONE_MS, this.context.settings.downing.stableAfterMs || Number.POSITIVE_INFINITY)
   }
 
   /** Admitted, or founder: from here on this node speaks for itself. */
   enter(): void {
     this.phase = 'done'
-    const { metadata } = this.env.settings
-    if (metadata.length > 0) this.env.state.putMetadata(metadata)
+    const { metadata } = this.context.settings
+    if (metadata.length > 0) this.context.state.putMetadata(metadata)
   }
 
   /**
@@ -332,7 +332,7 @@ export class Joining {
    * another one.
    */
   removed(at?: Address): void {
-    if (this.phase !== 'idle') this.startOver(at, 'removedIncarnation', this.env.self)
+    if (this.phase !== 'idle') this.startOver(at, 'removedIncarnation', this.context.self)
   }
 
   /** There is a cluster `at` this address: the next incarnation is to ask there, and must not help others to found one. */
@@ -341,7 +341,7 @@ export class Joining {
       ...(above !== undefined && { above }),
       ...(at !== undefined && { seeds: [at] }),
     }
-    this.env.end('joinRefused', reason, next)
+    this.context.end('joinRefused', reason, next)
   }
 
   /** `above`: an incarnation with a higher uid is let in, also where this one was by somebody who did not live to tell. */
@@ -352,35 +352,35 @@ export class Joining {
       this.startOver(this.linked.get(from)?.address, reason, above)
       return
     }
-    const { here, there } = differences(this.env.settings.configuration, configuration)
+    const { here, there } = differences(this.context.settings.configuration, configuration)
     const by = this.linked.get(from)
-    if (this.env.settings.enforceConfiguration || !this.checked || by === undefined) {
-      this.env.end('joinRefused', `${reason}: here ${here.join(', ')}; there ${there.join(', ')}`)
+    if (this.context.settings.enforceConfiguration || !this.checked || by === undefined) {
+      this.context.end('joinRefused', `${reason}: here ${here.join(', ')}; there ${there.join(', ')}`)
       return
     }
     this.checked = false
-    this.env.publish({ type: 'configurationDiffers', by, here, there })
+    this.context.publish({ type: 'configurationDiffers', by, here, there })
     this.ask()
   }
 
   /** For a node that was let in elsewhere. Word of that may be under way, and of the end of whoever holds its place: it has the time to join. */
   private isFinal(above: Uid | undefined): boolean {
-    const { nowMs, settings } = this.env
+    const { nowMs, settings } = this.context
     this.refusedMs ??= nowMs
     return above !== undefined || nowMs >= this.refusedMs + settings.joinTimeoutMs
   }
 
   tick(): void {
-    if (this.done) this.stranding.tick(this.startedMs)
+    if (this.done) this.orphanedJoiner.tick(this.startedMs)
     if (this.phase !== 'seeking' && this.phase !== 'asking') return
-    const { nowMs, settings } = this.env
+    const { nowMs, settings } = this.context
     if (this.isTimeoutSuspended) this.patienceMs = nowMs
     if (nowMs >= this.patienceMs + settings.joinTimeoutMs) {
-      this.env.end('joinTimeout', this.describeContacts())
+      this.context.end('joinTimeout', this.describeContacts())
       return
     }
     const better = this.betterOffer()
-    if (better !== undefined) return this.startOver(better, 'olderIncarnation', this.env.self)
+    if (better !== undefined) return this.startOver(better, 'olderIncarnation', this.context.self)
     this.foundIfDue()
     if (this.phase === 'seeking') this.founding.dialIfDue()
     if (this.done || this.retryAtMs === undefined || nowMs < this.retryAtMs) return
@@ -402,12 +402,12 @@ export class Joining {
    */
   private get isTimeoutSuspended(): boolean {
     const hasCluster = this.members.size > 0 && this.hearsMember
-    if (this.env.settings.requiredContactPoints !== undefined) return !hasCluster || this.isClosing
+    if (this.context.settings.requiredContactPoints !== undefined) return !hasCluster || this.isClosing
     return !hasCluster && this.founding.contacts.mayFound && !this.founding.isRejected
   }
 
   private describeContacts(): string {
-    const { dials, nowMs } = this.env
+    const { dials, nowMs } = this.context
     const unlinked = this.founding.unlinked()
     const linked = this.founding.contacts.dialled.length - unlinked.length
     const refusing = unlinked.filter((address) => dials.refusals(address, nowMs) !== undefined).length
@@ -417,14 +417,14 @@ export class Joining {
   }
 
   nextDeadline(): number | undefined {
-    const { settings } = this.env
-    if (this.done) return this.stranding.nextDeadline(this.startedMs)
+    const { settings } = this.context
+    if (this.done) return this.orphanedJoiner.nextDeadline(this.startedMs)
     if (this.phase === 'idle') return undefined
     return earliest(
       this.retryAtMs,
       this.patienceMs + settings.joinTimeoutMs,
       this.phase === 'seeking' ? this.founding.nextDeadline() : undefined,
-      this.memberGoneMs > this.env.nowMs ? this.memberGoneMs : undefined,
+      this.memberGoneMs > this.context.nowMs ? this.memberGoneMs : undefined,
     )
   }
 
@@ -437,33 +437,33 @@ export class Joining {
     if (++peer.unanswered > UNANSWERED_MAX) return
     // F3: only higher addresses defer. A lower node of 0.2.0 would wait for this one if it got the flag.
     const isAboutToFound =
-      this.founding.isCandidate && compareAddress(this.env.settings.self.address, peer.address) < 0
-    this.env.send(peer.uid, { type: 'initJoin', ...(isAboutToFound && { isAboutToFound }) })
+      this.founding.isCandidate && compareAddress(this.context.settings.self.address, peer.address) < 0
+    this.context.send(peer.uid, { type: 'initJoin', ...(isAboutToFound && { isAboutToFound }) })
   }
 
   /** Admitted by members that did not live to tell the others: a newcomer asks again, one that is up is known to all. */
   private askAgain(from: Uid, founder: Uid | undefined): void {
-    const { selfEntry, state } = this.env
-    const standing = selfEntry && standingOf(selfEntry)
+    const { selfEntry, state } = this.context
+    const standing = selfEntry && effectiveStatus(selfEntry)
     if (standing !== 'joining' && standing !== 'weaklyUp') return
-    const isKnownThere = this.stranding.hasAsked(from)
+    const isKnownThere = this.orphanedJoiner.hasAsked(from)
     const isFellow = isKnownThere && founder !== undefined && founder === state.lineage?.founder
     if (state.living(from) === undefined && !isFellow) return
     if (selfEntry?.status === 'leaving' && !isKnownThere)
-      return this.env.end('left', 'left; those that go on have never known it')
+      return this.context.end('left', 'left; those that go on have never known it')
     this.askedAgain.add(from)
-    this.env.send(from, { type: 'join', request: this.request() })
+    this.context.send(from, { type: 'join', request: this.request() })
   }
 
   private request(): JoinRequest {
-    const { roles, appVersion, site, configuration, proof } = this.env.settings
+    const { roles, appVersion, site, configuration, proof } = this.context.settings
     const digest = this.checked ? digestOf(configuration) : undefined
     return { roles, appVersion, configuration: digest, proof, redraws: true, ...(site && { site }) }
   }
 
   private ask(): void {
-    this.firstAskedMs = Math.min(this.firstAskedMs, this.env.nowMs)
-    this.env.send(this.target as Uid, { type: 'join', request: this.request() })
+    this.firstAskedMs = Math.min(this.firstAskedMs, this.context.nowMs)
+    this.context.send(this.target as Uid, { type: 'join', request: this.request() })
   }
 
   private seekAgain(): void {
@@ -472,12 +472,12 @@ export class Joining {
   }
 
   private get hearsMember(): boolean {
-    return this.env.nowMs < this.memberGoneMs
+    return this.context.nowMs < this.memberGoneMs
   }
 
   /** When whoever has spoken as a member last is taken for gone, or cut off: before the time to join is over. */
   private get memberGoneMs(): number {
-    return this.memberHeardMs + Math.min(CLUSTER_GONE_MS, this.env.settings.joinTimeoutMs / 2)
+    return this.memberHeardMs + Math.min(CLUSTER_GONE_MS, this.context.settings.joinTimeoutMs / 2)
   }
 
   private foundIfDue(): void {
@@ -492,11 +492,11 @@ export class Joining {
    * the first ones are to come up together.
    */
   private found(reason: FoundingReason): void {
-    const { self, roles, appVersion, site } = this.env.settings
-    const alone = this.env.isEnough([{ uid: self.uid, status: 'up', roles }])
+    const { self, roles, appVersion, site } = this.context.settings
+    const alone = this.context.hasMinMembers([{ uid: self.uid, status: 'up', roles }])
     // From its first word on it goes before a member that is left over from the last cluster, which has no peak.
-    this.env.state.lineage = { generation: 0, founder: self.uid, peak: alone ? 1 : 0 }
-    this.env.state.addMember({
+    this.context.state.lineage = { generation: 0, founder: self.uid, peak: alone ? 1 : 0 }
+    this.context.state.addMember({
       uid: self.uid,
       nodeId: self.nodeId,
       address: self.address,
@@ -510,14 +510,14 @@ export class Joining {
     })
     this.formation.founded(reason)
     // If there was a cluster, it may have admitted any of the peers without their knowing.
-    const wasCluster = Number.isFinite(this.memberHeardMs) || this.env.settings.clusterAt.length > 0
+    const wasCluster = Number.isFinite(this.memberHeardMs) || this.context.settings.clusterAt.length > 0
     const peers = [...this.linked.values()].filter(({ answer }) => answer && (answer.remembers || wasCluster))
     const returning = [...new Set(peers.map(({ nodeId }) => nodeId))]
     const newestUid = peers
       .map(({ uid }) => uid)
       .sort()
       .at(-1)
-    this.env.publish({
+    this.context.publish({
       type: 'clusterFounded',
       why: FOUNDING_REASONS[reason],
       ...(newestUid !== undefined && { returning, newestUid }),

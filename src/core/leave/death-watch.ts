@@ -4,7 +4,7 @@
  * quarantines it. Without that option, unreachability alone never fires a watch.
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
 import type { Notice, TerminationCause } from '../model/model.js'
 
@@ -16,20 +16,20 @@ interface Watch {
 }
 
 export interface DeathWatchHooks {
-  tell(node: UniqueAddress, notice: Notice): void
+  send(node: UniqueAddress, notice: Notice): void
   /** Called when a watch times out. The node must then be quarantined. */
   failed(node: UniqueAddress): void
 }
 
 export class DeathWatch {
-  private readonly env: Env
+  private readonly context: Context
   private readonly hooks: DeathWatchHooks
   private readonly watches = new Map<Uid, Watch>()
   /** The members that watch this node. */
   private readonly watchers = new Set<Uid>()
 
-  constructor(env: Env, hooks: DeathWatchHooks) {
-    this.env = env
+  constructor(context: Context, hooks: DeathWatchHooks) {
+    this.context = context
     this.hooks = hooks
   }
 
@@ -37,42 +37,42 @@ export class DeathWatch {
    * Starts a watch, or replaces its `failAfterMs`. A watch on a removed incarnation fires in the same step.
    */
   watch(uid: Uid, failAfterMs: number | undefined): void {
-    const entry = this.env.state.members.get(uid)
-    if (entry === undefined || uid === this.env.self) return
+    const entry = this.context.state.members.get(uid)
+    if (entry === undefined || uid === this.context.self) return
     const { nodeId, address } = entry
     const node = { uid, nodeId, address }
     const known = this.watches.get(uid)
     this.watches.set(uid, { node, failAfterMs, unreachableSinceMs: known?.unreachableSinceMs })
-    if (known === undefined && entry.status !== 'removed') this.hooks.tell(node, 'watch')
+    if (known === undefined && entry.status !== 'removed') this.hooks.send(node, 'watch')
   }
 
   unwatch(uid: Uid): void {
     const watch = this.watches.get(uid)
     if (watch === undefined) return
     this.watches.delete(uid)
-    if (this.env.state.living(uid) !== undefined) this.hooks.tell(watch.node, 'unwatch')
+    if (this.context.state.living(uid) !== undefined) this.hooks.send(watch.node, 'unwatch')
   }
 
-  hear(from: Uid, notice: 'watch' | 'unwatch' | 'ended'): void {
+  receive(from: Uid, notice: 'watch' | 'unwatch' | 'ended'): void {
     if (notice === 'watch') this.watchers.add(from)
     else if (notice === 'unwatch') this.watchers.delete(from)
     else this.fire(from, 'ended')
   }
 
   /** Notifies the watchers of this node's graceful exit, so that they need not wait for its removal. */
-  sayGoodbye(): void {
+  announceExit(): void {
     for (const uid of [...this.watchers].sort()) {
-      const entry = this.env.state.living(uid)
-      if (entry !== undefined) this.hooks.tell(entry, 'ended')
+      const entry = this.context.state.living(uid)
+      if (entry !== undefined) this.hooks.send(entry, 'ended')
     }
     this.watchers.clear()
   }
 
   /** Fires the watches whose member has been unreachable for `failAfterMs`. */
-  time(): void {
-    const { nowMs } = this.env
+  checkTimeouts(): void {
+    const { nowMs } = this.context
     for (const watch of [...this.watches.values()]) {
-      if (!this.env.isUnreachable(watch.node.uid)) watch.unreachableSinceMs = undefined
+      if (!this.context.isUnreachable(watch.node.uid)) watch.unreachableSinceMs = undefined
       else watch.unreachableSinceMs ??= nowMs
       const { node, failAfterMs, unreachableSinceMs } = watch
       if (failAfterMs === undefined || unreachableSinceMs === undefined) continue
@@ -83,20 +83,21 @@ export class DeathWatch {
   }
 
   /** Fires the watches of removed members. Call it after `memberRemoved` is published. */
-  settle(): void {
-    for (const uid of this.watchers) if (this.env.state.living(uid) === undefined) this.watchers.delete(uid)
+  evaluate(): void {
+    for (const uid of this.watchers)
+      if (this.context.state.living(uid) === undefined) this.watchers.delete(uid)
     for (const uid of [...this.watches.keys()]) {
-      const entry = this.env.state.members.get(uid)
+      const entry = this.context.state.members.get(uid)
       if (entry === undefined) this.fire(uid, 'downed')
       else if (entry.cause !== 'none') this.fire(uid, entry.cause)
     }
   }
 
   /** Excludes a local pause from the time that members have been unreachable. */
-  excuse(gapMs: number): void {
+  discountPause(gapMs: number): void {
     for (const watch of this.watches.values()) {
       if (watch.unreachableSinceMs === undefined) continue
-      watch.unreachableSinceMs = Math.min(this.env.nowMs, watch.unreachableSinceMs + gapMs)
+      watch.unreachableSinceMs = Math.min(this.context.nowMs, watch.unreachableSinceMs + gapMs)
     }
   }
 
@@ -113,6 +114,6 @@ export class DeathWatch {
     const watch = this.watches.get(uid)
     if (watch === undefined) return
     this.watches.delete(uid)
-    this.env.publish({ type: 'terminated', node: watch.node, cause })
+    this.context.publish({ type: 'terminated', node: watch.node, cause })
   }
 }

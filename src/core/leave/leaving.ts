@@ -3,8 +3,8 @@
  * other members that have left.
  */
 
-import { type Env, earliest } from '../context/context.js'
-import type { Links } from '../gossip/gossip-links.js'
+import { type Context, earliest } from '../context/context.js'
+import type { GossipLinks } from '../gossip/gossip-links.js'
 import type { Uid } from '../model/address.js'
 import type { TerminationReason } from '../model/model.js'
 
@@ -12,21 +12,21 @@ import type { TerminationReason } from '../model/model.js'
 const EXIT_WAIT_MS = 5000
 
 /** How long the link to a member that has left stays open, so that it learns of its removal. */
-const FAREWELL_MS = 2000
+const LINK_LINGER_MS = 2000
 
-export class Departure {
-  private readonly env: Env
-  private readonly links: Links
-  private readonly farewells = new Map<Uid, number>()
+export class Leaving {
+  private readonly context: Context
+  private readonly links: GossipLinks
+  private readonly lingering = new Map<Uid, number>()
   private seenVersion = -1
   private exitingSinceMs: number | undefined
   /** This node has nothing left to finish. */
   private ready: boolean
 
-  constructor(env: Env, links: Links) {
-    this.env = env
+  constructor(context: Context, links: GossipLinks) {
+    this.context = context
     this.links = links
-    this.ready = env.settings.holdExit !== true
+    this.ready = context.settings.holdExit !== true
   }
 
   /** Called when the I/O layer has finished its work before the exit. */
@@ -39,11 +39,11 @@ export class Departure {
    * first time.
    */
   confirmExit(): boolean {
-    const own = this.env.state.ownPresence
-    if (!this.ready || this.env.selfEntry?.status !== 'exiting') return false
+    const own = this.context.state.ownPresence
+    if (!this.ready || this.context.selfEntry?.status !== 'exiting') return false
     if (own.exitConfirmed) return false
-    this.env.state.putPresence({ ...own, exitConfirmed: true })
-    this.exitingSinceMs = this.env.nowMs
+    this.context.state.putPresence({ ...own, exitConfirmed: true })
+    this.exitingSinceMs = this.context.nowMs
     return true
   }
 
@@ -51,28 +51,28 @@ export class Departure {
    * If this node is down, confirms that it has stopped, so that others no longer count it. The confirmation
    * is gossiped with all its state, because a quorum without it must know what it acknowledged.
    */
-  sayLastWord(): void {
-    const { state, selfEntry } = this.env
+  confirmDown(): void {
+    const { state, selfEntry } = this.context
     if (selfEntry?.status !== 'down') return
     state.putPresence({ ...state.ownPresence, exitConfirmed: true })
   }
 
   /** Closes the links to members that have left, after `LINK_LINGER_MS`. */
-  bidFarewell(): void {
-    const { env } = this
-    const version = env.state.membersVersion + this.links.version
+  closeLingeringLinks(): void {
+    const { context } = this
+    const version = context.state.membersVersion + this.links.version
     if (version !== this.seenVersion) {
       this.seenVersion = version
-      for (const { uid, cause } of env.state.tombstones()) {
-        if (cause === 'left' && this.links.peer(uid) !== undefined && !this.farewells.has(uid))
-          this.farewells.set(uid, env.nowMs + FAREWELL_MS)
+      for (const { uid, cause } of context.state.tombstones()) {
+        if (cause === 'left' && this.links.peer(uid) !== undefined && !this.lingering.has(uid))
+          this.lingering.set(uid, context.nowMs + LINK_LINGER_MS)
       }
     }
-    for (const [uid, at] of this.farewells) {
-      if (env.nowMs < at) continue
-      this.farewells.delete(uid)
+    for (const [uid, at] of this.lingering) {
+      if (context.nowMs < at) continue
+      this.lingering.delete(uid)
       const peer = this.links.peer(uid)
-      if (peer !== undefined) env.calls.letGo(peer.address)
+      if (peer !== undefined) context.dialTargets.closeIfUnused(peer.address)
     }
   }
 
@@ -80,14 +80,14 @@ export class Departure {
    * Returns why this node must terminate, if it is down, is removed, or has timed out waiting for its
    * removal.
    */
-  ending(): { readonly reason: TerminationReason; readonly detail: string } | undefined {
-    const entry = this.env.selfEntry
+  termination(): { readonly reason: TerminationReason; readonly detail: string } | undefined {
+    const entry = this.context.selfEntry
     if (entry === undefined) return undefined
     if (entry.status === 'down' || entry.cause === 'downed')
       return { reason: 'downed', detail: `marked down (${entry.downReason})` }
     if (entry.status === 'removed') return { reason: 'left', detail: 'left the cluster gracefully' }
     const waitedOut =
-      this.exitingSinceMs !== undefined && this.env.nowMs >= this.exitingSinceMs + EXIT_WAIT_MS
+      this.exitingSinceMs !== undefined && this.context.nowMs >= this.exitingSinceMs + EXIT_WAIT_MS
     return waitedOut
       ? { reason: 'left', detail: 'left, but timed out waiting to see its own removal' }
       : undefined
@@ -95,6 +95,6 @@ export class Departure {
 
   nextDeadline(): number | undefined {
     const exit = this.exitingSinceMs === undefined ? undefined : this.exitingSinceMs + EXIT_WAIT_MS
-    return earliest(exit, ...this.farewells.values())
+    return earliest(exit, ...this.lingering.values())
   }
 }

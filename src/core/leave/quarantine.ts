@@ -4,19 +4,19 @@
  * cluster, including that member.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
 import type { QuarantineCause, QuarantinedNode } from '../model/model.js'
 
 export class Quarantine {
-  private readonly env: Env
+  private readonly context: Context
   private readonly nodes = new Map<Uid, QuarantinedNode>()
   private seenVersion = -1
   private list: readonly QuarantinedNode[] | undefined
-  private readonly untold: QuarantinedNode[] = []
+  private readonly unpublished: QuarantinedNode[] = []
 
-  constructor(env: Env) {
-    this.env = env
+  constructor(context: Context) {
+    this.context = context
   }
 
   has(uid: Uid): boolean {
@@ -35,28 +35,28 @@ export class Quarantine {
 
   /** Quarantines an incarnation other than this node. The event is queued for `publish`. */
   add({ uid, nodeId, address }: UniqueAddress, reason: QuarantineCause): void {
-    if (uid === this.env.self || this.nodes.has(uid)) return
+    if (uid === this.context.self || this.nodes.has(uid)) return
     const node = { uid, nodeId, address, reason }
     this.nodes.set(uid, node)
     this.list = undefined
-    this.env.emit({ type: 'quarantine', uid, reason })
-    this.untold.push(node)
+    this.context.emit({ type: 'quarantine', uid, reason })
+    this.unpublished.push(node)
   }
 
   /**
    * Publishes the queued events. Call it after the view is refreshed, so that a removal precedes its
    * quarantine.
    */
-  tell(): void {
-    if (this.untold.length === 0) return
-    for (const node of this.untold.splice(0)) this.env.publish({ type: 'quarantined', node })
+  publish(): void {
+    if (this.unpublished.length === 0) return
+    for (const node of this.unpublished.splice(0)) this.context.publish({ type: 'quarantined', node })
   }
 
   /**
    * Quarantines members removed after downing, and drops pruned ones, which the floor keeps out from then on.
    */
-  settle(): void {
-    const { state } = this.env
+  evaluate(): void {
+    const { state } = this.context
     if (state.membersVersion === this.seenVersion) return
     this.seenVersion = state.membersVersion
     for (const entry of state.tombstones()) if (entry.cause === 'downed') this.add(entry, 'removedAfterDown')

@@ -9,7 +9,7 @@
  * - This node heard the old incarnation so recently that it cannot have made a downing decision meanwhile.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import { type Address, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 
@@ -17,27 +17,27 @@ import type { MemberEntry } from '../model/model.js'
  * A restarted member must have been heard within this fraction of `stableAfterMs`. With the detection time
  * added, that is less than half.
  */
-const HEARD_WITHIN = 0.25
+const RECENTLY_HEARD_SHARE = 0.25
 
 /** Minimum interval between probes of a replaced member. An inconclusive result can arrive immediately. */
-const AGAIN_MS = 1000
+const RESTART_PROBE_INTERVAL_MS = 1000
 
 /**
  * How long a member must stay unsuspected to count as heard again. Longer than failure detection takes,
  * whatever `stableAfterMs` is.
  */
-const DOUBT_MS = 10_000
+const HEARD_AGAIN_AFTER_MS = 10_000
 
-interface Call {
+interface Probe {
   readonly sinceMs: number
   isRefused: boolean
   isAnswered: boolean
 }
 
-export class Restarts {
-  private readonly env: Env
+export class RestartDetection {
+  private readonly context: Context
   private readonly isWatched: (uid: Uid) => boolean
-  private readonly newcomers: () => readonly UniqueAddress[]
+  private readonly joiners: () => readonly UniqueAddress[]
   /** When this node began to suspect each silent member. */
   private readonly silentSinceMs = new Map<Uid, number>()
   /**
@@ -49,13 +49,13 @@ export class Restarts {
   private allDoubtedUntilMs = Number.NEGATIVE_INFINITY
   private readonly proven = new Set<Uid>()
   /** Probes of replaced members' addresses, which find out what process answers there. */
-  private readonly called = new Map<Uid, Call>()
+  private readonly probes = new Map<Uid, Probe>()
 
   /** `joiners` returns the nodes that are waiting for admission at this node. */
-  constructor(env: Env, isWatched: (uid: Uid) => boolean, newcomers: () => readonly UniqueAddress[]) {
-    this.env = env
+  constructor(context: Context, isWatched: (uid: Uid) => boolean, joiners: () => readonly UniqueAddress[]) {
+    this.context = context
     this.isWatched = isWatched
-    this.newcomers = newcomers
+    this.joiners = joiners
   }
 
   suspicion(uid: Uid, suspected: boolean): void {
@@ -71,15 +71,15 @@ export class Restarts {
   }
 
   private doubt(uid: Uid): void {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     for (const [known, untilMs] of this.doubtedUntilMs)
       if (untilMs <= nowMs) this.doubtedUntilMs.delete(known)
-    this.doubtedUntilMs.set(uid, Math.max(nowMs + DOUBT_MS, this.doubtedUntilMs.get(uid) ?? 0))
+    this.doubtedUntilMs.set(uid, Math.max(nowMs + HEARD_AGAIN_AFTER_MS, this.doubtedUntilMs.get(uid) ?? 0))
   }
 
   /** Handles another incarnation answering at the address of `expected`. */
   answered(expected: Uid, actual: UniqueAddress): void {
-    const { state } = this.env
+    const { state } = this.context
     const known = state.living(expected)
     if (known === undefined || known.nodeId !== actual.nodeId || !sameAddress(known.address, actual.address))
       return
@@ -88,29 +88,29 @@ export class Restarts {
 
   /** Handles a probe result. `gone` without a refused connection means that another incarnation answered. */
   probed(uid: Uid, outcome: 'alive' | 'gone' | 'unknown'): void {
-    const call = this.called.get(uid)
-    if (call === undefined) return
-    call.isAnswered = true
-    if (outcome === 'gone' && (!call.isRefused || this.hasSuccessor(uid))) this.proven.add(uid)
+    const probe = this.probes.get(uid)
+    if (probe === undefined) return
+    probe.isAnswered = true
+    if (outcome === 'gone' && (!probe.isRefused || this.hasSuccessor(uid))) this.proven.add(uid)
   }
 
   private hasSuccessor(uid: Uid): boolean {
-    const member = this.env.state.living(uid)
-    return this.newcomers().some(
+    const member = this.context.state.living(uid)
+    return this.joiners().some(
       ({ nodeId, address }) => nodeId === member?.nodeId && address.host === member.address.host,
     )
   }
 
   refused(address: Address): void {
-    for (const [uid, call] of this.called) {
-      const member = this.env.state.living(uid)
-      if (member !== undefined && sameAddress(member.address, address)) call.isRefused = true
+    for (const [uid, probe] of this.probes) {
+      const member = this.context.state.living(uid)
+      if (member !== undefined && sameAddress(member.address, address)) probe.isRefused = true
     }
   }
 
   /** Returns when an unsuspected member was last heard for certain: now, or never if it is in doubt. */
   private heardMs(uid: Uid): number {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     return nowMs < (this.doubtedUntilMs.get(uid) ?? this.allDoubtedUntilMs) ? Number.NEGATIVE_INFINITY : nowMs
   }
 
@@ -119,35 +119,37 @@ export class Restarts {
   }
 
   private isLongSilent(uid: Uid): boolean {
-    const { nowMs, settings } = this.env
+    const { nowMs, settings } = this.context
     const silentMs = nowMs - (this.silentSinceMs.get(uid) ?? this.heardMs(uid))
-    return silentMs >= HEARD_WITHIN * settings.downing.stableAfterMs
+    return silentMs >= RECENTLY_HEARD_SHARE * settings.downing.stableAfterMs
   }
 
   /**
    * Probes a replaced member's address. If the new incarnation dialled first, this node has not yet checked
    * it.
    */
-  private call({ uid, address }: MemberEntry): void {
-    const { nowMs } = this.env
-    const last = this.called.get(uid)
-    const isOpen = last !== undefined && (!last.isAnswered || nowMs < last.sinceMs + AGAIN_MS)
+  private probe({ uid, address }: MemberEntry): void {
+    const { nowMs } = this.context
+    const last = this.probes.get(uid)
+    const isOpen =
+      last !== undefined && (!last.isAnswered || nowMs < last.sinceMs + RESTART_PROBE_INTERVAL_MS)
     if (isOpen || !this.wasHeard(uid)) return
-    this.called.set(uid, { sinceMs: nowMs, isRefused: false, isAnswered: false })
-    this.env.emit({ type: 'probe', uid, address })
+    this.probes.set(uid, { sinceMs: nowMs, isRefused: false, isAnswered: false })
+    this.context.emit({ type: 'probe', uid, address })
   }
 
   /**
    * Discards all evidence after a local pause. It is out of date, and a restarted referee may have formed a
    * cluster since.
    */
-  forget(): void {
+  discardEvidence(): void {
     this.proven.clear()
-    this.env.agreement.forgetRestarts()
-    const untilMs = this.env.nowMs + Math.max(DOUBT_MS, this.env.settings.downing.stableAfterMs)
+    this.context.voters.forgetRestarts()
+    const untilMs =
+      this.context.nowMs + Math.max(HEARD_AGAIN_AFTER_MS, this.context.settings.downing.stableAfterMs)
     this.doubtedUntilMs.clear()
-    if (!this.env.isMember) this.allDoubtedUntilMs = untilMs
-    for (const { uid } of this.env.living()) this.doubtedUntilMs.set(uid, untilMs)
+    if (!this.context.isMember) this.allDoubtedUntilMs = untilMs
+    for (const { uid } of this.context.living()) this.doubtedUntilMs.set(uid, untilMs)
     for (const uid of this.silentSinceMs.keys()) this.silentSinceMs.set(uid, Number.NEGATIVE_INFINITY)
   }
 
@@ -156,26 +158,27 @@ export class Restarts {
    * crashed since.
    */
   welcomed(askedMs: number): void {
-    if (this.env.nowMs - askedMs >= HEARD_WITHIN * this.env.settings.downing.stableAfterMs) this.forget()
+    if (this.context.nowMs - askedMs >= RECENTLY_HEARD_SHARE * this.context.settings.downing.stableAfterMs)
+      this.discardEvidence()
     // This node has never heard the members that were downed before it joined.
-    for (const { uid, status } of this.env.count('down') > 0 ? this.env.living() : [])
+    for (const { uid, status } of this.context.count('down') > 0 ? this.context.living() : [])
       if (status === 'down') this.silentSinceMs.set(uid, Number.NEGATIVE_INFINITY)
   }
 
-  settle(): void {
-    const { state } = this.env
-    if (this.env.count('down') > 0)
-      for (const member of this.env.living())
-        if (this.isReplaced(member) && this.env.agreement.counts(member) && !this.proven.has(member.uid))
-          this.call(member)
-    for (const uid of this.called.keys()) if (state.living(uid) === undefined) this.called.delete(uid)
+  evaluate(): void {
+    const { state } = this.context
+    if (this.context.count('down') > 0)
+      for (const member of this.context.living())
+        if (this.isReplaced(member) && this.context.voters.counts(member) && !this.proven.has(member.uid))
+          this.probe(member)
+    for (const uid of this.probes.keys()) if (state.living(uid) === undefined) this.probes.delete(uid)
     for (const uid of this.silentSinceMs.keys())
       if (state.living(uid) === undefined) this.silentSinceMs.delete(uid)
     for (const uid of this.proven) {
       const member = state.living(uid)
       if (member === undefined) this.proven.delete(uid)
       else if (this.isReplaced(member)) {
-        this.env.agreement.noteRestart(uid)
+        this.context.voters.noteRestart(uid)
         this.proven.delete(uid)
       }
     }

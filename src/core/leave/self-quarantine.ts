@@ -1,19 +1,19 @@
 /** Decides whether this node terminates when it learns that another node has quarantined it. */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import type { Joining } from '../join/joining.js'
-import type { Meeting } from '../merge/cluster-merge.js'
+import type { ClusterMerge } from '../merge/cluster-merge.js'
 import type { Address, Uid } from '../model/address.js'
 import type { QuarantineCause, TerminationReason } from '../model/model.js'
 import { endsByQuarantine } from '../state/member-status.js'
 
-export class OwnQuarantine {
-  private accusedVersion = -1
+export class SelfQuarantine {
+  private seenRowsVersion = -1
 
   constructor(
-    private readonly env: Env,
+    private readonly context: Context,
     private readonly joining: Joining,
-    private readonly meeting: Meeting,
+    private readonly clusterMerge: ClusterMerge,
     private readonly end: (reason: TerminationReason, detail: string) => void,
   ) {}
 
@@ -21,27 +21,27 @@ export class OwnQuarantine {
    * Handles a quarantine by a peer. Only a current member that is not down can end this node's membership.
    */
   by(by: Uid, reason: QuarantineCause, at?: Address): void {
-    if (!this.env.isMember) return this.joining.removed(at)
-    if (at !== undefined) this.meeting.refusedBy(by, at)
-    const entry = this.env.state.living(by)
-    if (entry === undefined || !endsByQuarantine(this.env.selfEntry?.status, entry.status)) return
+    if (!this.context.isMember) return this.joining.removed(at)
+    if (at !== undefined) this.clusterMerge.refusedBy(by, at)
+    const entry = this.context.state.living(by)
+    if (entry === undefined || !endsByQuarantine(this.context.selfEntry?.status, entry.status)) return
     const { uid, nodeId, address } = entry
     // The admitting member may have failed before it gossiped the admission. This joiner then looks removed,
     // but never was.
-    if (reason === 'removedAfterDown' && this.env.selfEntry?.status === 'joining')
+    if (reason === 'removedAfterDown' && this.context.selfEntry?.status === 'joining')
       return this.joining.removed(address)
-    this.env.publish({ type: 'thisNodeQuarantined', by: { uid, nodeId, address }, reason })
+    this.context.publish({ type: 'thisNodeQuarantined', by: { uid, nodeId, address }, reason })
     this.end('quarantined', `${nodeId} has quarantined this incarnation: ${reason}`)
   }
 
   /** Checks whether any member's row says that it has quarantined this node. */
-  settle(): void {
-    const { state, self } = this.env
-    if (state.rowsVersion === this.accusedVersion) return
-    this.accusedVersion = state.rowsVersion
+  evaluate(): void {
+    const { state, self } = this.context
+    if (state.rowsVersion === this.seenRowsVersion) return
+    this.seenRowsVersion = state.rowsVersion
     for (const { observer, rows } of state.rows.values()) {
       const cause = rows.find((row) => row.subject === self)?.quarantine ?? 'none'
-      if (cause !== 'none' && !this.env.ended) this.by(observer, cause)
+      if (cause !== 'none' && !this.context.ended) this.by(observer, cause)
     }
   }
 }

@@ -7,7 +7,7 @@
  * its number.
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { Notice, QuarantinedNode } from '../model/model.js'
@@ -32,17 +32,17 @@ export interface SystemMessageHooks {
 }
 
 export class SystemMessages {
-  private readonly env: Env
+  private readonly context: Context
   private readonly quarantine: Quarantine
   private readonly hooks: SystemMessageHooks
   private readonly outboxes = new Map<Uid, Outbox>()
   /** The number of the last notice delivered from each peer. */
-  private readonly taken = new Map<Uid, number>()
+  private readonly delivered = new Map<Uid, number>()
   private seenVersion = -1
   private seenQuarantined: readonly QuarantinedNode[] = []
 
-  constructor(env: Env, quarantine: Quarantine, hooks: SystemMessageHooks) {
-    this.env = env
+  constructor(context: Context, quarantine: Quarantine, hooks: SystemMessageHooks) {
+    this.context = context
     this.quarantine = quarantine
     this.hooks = hooks
   }
@@ -50,7 +50,7 @@ export class SystemMessages {
   /** Queues a notice and sends it if possible. Does nothing if the peer is quarantined. */
   send(peer: UniqueAddress, notice: Notice): void {
     if (this.quarantine.has(peer.uid)) return
-    const { nowMs, settings } = this.env
+    const { nowMs, settings } = this.context
     let box = this.outboxes.get(peer.uid)
     if (box === undefined) {
       box = { peer, notices: [], first: 1, sent: 0, resendAtMs: nowMs, dialled: false }
@@ -58,8 +58,8 @@ export class SystemMessages {
     }
     if (box.notices.length === 0) box.resendAtMs = nowMs + settings.systemResendMs
     const waiting = box.notices.splice(box.sent)
-    box.notices.push(...waiting.filter((other) => !isSettledBy(other, notice)), notice)
-    if (this.reaches(box)) this.sendWaiting(box)
+    box.notices.push(...waiting.filter((other) => !isSupersededBy(other, notice)), notice)
+    if (this.ensureLink(box)) this.sendWaiting(box)
   }
 
   linkUp(uid: Uid): void {
@@ -68,47 +68,47 @@ export class SystemMessages {
   }
 
   receive(from: Uid, number: number, notice: Notice): void {
-    const last = this.taken.get(from) ?? 0
+    const last = this.delivered.get(from) ?? 0
     const isNext = number === last + 1
-    if (isNext) this.taken.set(from, number)
+    if (isNext) this.delivered.set(from, number)
     // Acks are cumulative. After a gap or a duplicate, repeat the last one; the sender resends the rest.
     const arrived = isNext ? number : last
-    if (arrived > 0) this.env.send(from, { type: 'systemAck', number: arrived })
+    if (arrived > 0) this.context.send(from, { type: 'systemAck', number: arrived })
     if (isNext) this.hooks.deliver(from, notice)
   }
 
   acknowledge(from: Uid, number: number): void {
     const box = this.outboxes.get(from)
     if (box === undefined || number < box.first || number >= box.first + box.sent) return
-    const taken = number - box.first + 1
-    box.notices = box.notices.slice(taken)
+    const acked = number - box.first + 1
+    box.notices = box.notices.slice(acked)
     box.first = number + 1
-    box.sent -= taken
+    box.sent -= acked
     if (box.notices.length === 0) this.release(box)
-    else if (this.reaches(box)) this.sendWaiting(box)
+    else if (this.ensureLink(box)) this.sendWaiting(box)
   }
 
   /** Resends overdue notices, and drops the state of removed and quarantined peers. */
-  settle(): void {
+  evaluate(): void {
     this.forgetGone()
     for (const box of this.outboxes.values())
-      if (this.isWaiting(box) && this.env.nowMs >= box.resendAtMs) this.sendAgain(box)
+      if (this.needsResend(box) && this.context.nowMs >= box.resendAtMs) this.sendAgain(box)
   }
 
   nextDeadline(): number | undefined {
     let deadline: number | undefined
     for (const box of this.outboxes.values())
-      if (this.isWaiting(box)) deadline = earliest(deadline, box.resendAtMs)
+      if (this.needsResend(box)) deadline = earliest(deadline, box.resendAtMs)
     return deadline
   }
 
   /** Whether to resend. Not to an unreachable peer: its link may stay open and would buffer every copy. */
-  private isWaiting({ notices, peer }: Outbox): boolean {
-    return notices.length > 0 && !this.env.isUnreachable(peer.uid)
+  private needsResend({ notices, peer }: Outbox): boolean {
+    return notices.length > 0 && !this.context.isUnreachable(peer.uid)
   }
 
   private forgetGone(): void {
-    const { membersVersion } = this.env.state
+    const { membersVersion } = this.context.state
     const quarantined = this.quarantine.all()
     if (membersVersion === this.seenVersion && quarantined === this.seenQuarantined) return
     this.seenVersion = membersVersion
@@ -118,30 +118,30 @@ export class SystemMessages {
       this.outboxes.delete(box.peer.uid)
       this.release(box)
     }
-    for (const uid of this.taken.keys()) if (this.isGone(uid)) this.taken.delete(uid)
+    for (const uid of this.delivered.keys()) if (this.isGone(uid)) this.delivered.delete(uid)
   }
 
   private isGone(uid: Uid): boolean {
-    return this.env.state.living(uid) === undefined || this.quarantine.has(uid)
+    return this.context.state.living(uid) === undefined || this.quarantine.has(uid)
   }
 
   /** Returns true if the peer is linked. Otherwise requests a link. */
-  private reaches(box: Outbox): boolean {
+  private ensureLink(box: Outbox): boolean {
     const { uid, address } = box.peer
     if (this.hooks.isLinked(uid)) return true
-    if (!box.dialled) this.env.calls.connect('messages', address, uid)
+    if (!box.dialled) this.context.dialTargets.connect('messages', address, uid)
     box.dialled = true
     return false
   }
 
   private release(box: Outbox): void {
-    if (box.dialled) this.env.calls.disconnect('messages', box.peer.address)
+    if (box.dialled) this.context.dialTargets.disconnect('messages', box.peer.address)
     box.dialled = false
   }
 
   private sendAgain(box: Outbox): void {
-    box.resendAtMs = this.env.nowMs + this.env.settings.systemResendMs
-    if (!this.reaches(box)) return
+    box.resendAtMs = this.context.nowMs + this.context.settings.systemResendMs
+    if (!this.ensureLink(box)) return
     box.sent = 0
     this.sendWaiting(box)
   }
@@ -150,7 +150,7 @@ export class SystemMessages {
   private sendWaiting(box: Outbox): void {
     const { uid } = box.peer
     for (; box.sent < Math.min(box.notices.length, CORE_LIMITS.systemMessagesMax); box.sent++)
-      this.env.send(uid, {
+      this.context.send(uid, {
         type: 'system',
         number: box.first + box.sent,
         notice: box.notices[box.sent] as Notice,
@@ -158,9 +158,9 @@ export class SystemMessages {
   }
 }
 
-const OF_WATCHES: ReadonlySet<Notice> = new Set(['watch', 'unwatch'])
+const WATCH_NOTICES: ReadonlySet<Notice> = new Set(['watch', 'unwatch'])
 
 /** Whether `later` makes an unsent `notice` unnecessary. */
-function isSettledBy(notice: Notice, later: Notice): boolean {
-  return notice === later || (OF_WATCHES.has(notice) && OF_WATCHES.has(later))
+function isSupersededBy(notice: Notice, later: Notice): boolean {
+  return notice === later || (WATCH_NOTICES.has(notice) && WATCH_NOTICES.has(later))
 }

@@ -3,7 +3,7 @@
  * reached it proves nothing. A node joins or merges only if seeds, discovery or a common incarnation connect
  * the two sides. Either side may find the proof; it then vouches for it to the other.
  */
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import { configuredSeeds } from '../founding/contacts.js'
 import {
   type Address,
@@ -33,15 +33,15 @@ export class ClusterIdentity {
 
   /** `peerOf` returns the node at the other end of a link. */
   constructor(
-    private readonly env: Env,
+    private readonly context: Context,
     private readonly peerOf: (uid: Uid) => UniqueAddress | undefined,
   ) {
-    this.seeds = configuredSeeds(env.settings)
+    this.seeds = configuredSeeds(context.settings)
   }
 
   noteDiscovered(addresses: readonly Address[]): void {
     this.discovered = addresses
-    this.discoveredUntilMs = this.env.nowMs + DISCOVERED_VALID_MS
+    this.discoveredUntilMs = this.context.nowMs + DISCOVERED_VALID_MS
   }
 
   /** `peer` answered a dial to `address`. Behind a load balancer, another node may answer the next one. */
@@ -51,7 +51,7 @@ export class ClusterIdentity {
 
   /** What this member sends with an `initJoinAck`. */
   evidenceFor(to: Uid): IdentityEvidence {
-    const { state, settings, dials } = this.env
+    const { state, settings, dials } = this.context
     const peer = this.peerOf(to)
     if (peer !== undefined && this.knows(peer)) return { isVouched: true, seeds: [], incarnations: [] }
     // Every node knows its own earlier incarnations, so those of the two ends are the best evidence.
@@ -84,10 +84,10 @@ export class ClusterIdentity {
   }
 
   private knows({ uid, nodeId, address }: UniqueAddress): boolean {
-    const { settings, calls } = this.env
+    const { settings, dialTargets } = this.context
     if (this.related.has(uid) || this.isListed(address) || this.hasKnown(uid)) return true
     // A related member has named this address as that of its leader.
-    if (calls.isCalled('meeting', address)) return true
+    if (dialTargets.isTarget('meeting', address)) return true
     // Files of 0.2.0 have no uids.
     return settings.lastMembers.some(
       (m) => m.uid === undefined && m.nodeId === nodeId && sameAddress(m.address, address),
@@ -95,29 +95,29 @@ export class ClusterIdentity {
   }
 
   private hasKnown(uid: Uid): boolean {
-    const { state, settings } = this.env
+    const { state, settings } = this.context
     if (state.members.has(uid) || uid === state.lineage?.founder) return true
     return settings.lastMembers.some((member) => member.uid === uid)
   }
 
   /** A member that has died stays in the view for a while, and its address may have been reused already. */
   private hasMemberAt(seed: Address, peer: UniqueAddress): boolean {
-    const { env } = this
+    const { context } = this
     if (sameAddress(seed, peer.address)) return false
-    return env
+    return context
       .living()
-      .some((m) => sameAddress(m.address, seed) && m.status !== 'down' && !env.isUnreachable(m.uid))
+      .some((m) => sameAddress(m.address, seed) && m.status !== 'down' && !context.isUnreachable(m.uid))
   }
 
   private isListed(address: Address): boolean {
     return this.listed().some(
-      (at) => sameAddress(at, address) || sameAddress(this.env.dials.resolve(at), address),
+      (at) => sameAddress(at, address) || sameAddress(this.context.dials.resolve(at), address),
     )
   }
 
-  /** Until a node has joined, `env.seeds` includes the cluster that its previous incarnation was sent to. */
+  /** Until a node has joined, `context.seeds` includes the cluster that its previous incarnation was sent to. */
   private listed(): readonly Address[] {
-    const { isMember, seeds, nowMs } = this.env
+    const { isMember, seeds, nowMs } = this.context
     if (!isMember) return [...seeds, ...this.discovered]
     return nowMs < this.discoveredUntilMs ? [...this.seeds, ...this.discovered] : this.seeds
   }

@@ -5,17 +5,17 @@
  * same. Both find the same one that gives way (`lineage.ts`): its members stop what they run and join the other.
  */
 
-import { type Env, earliest } from '../context/context.js'
-import type { Links } from '../gossip/gossip-links.js'
+import { type Context, earliest } from '../context/context.js'
+import type { GossipLinks } from '../gossip/gossip-links.js'
 import { prepareShutdown, shutdownPhase } from '../leave/cluster-shutdown.js'
 import { type Address, formatAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import { digestOf } from '../model/config-check.js'
 import type { ClusterCard, Digest, Lineage, MemberEntry, OtherCluster } from '../model/model.js'
-import { givesWay, isSameCluster, precedes } from '../state/lineage.js'
+import { isSameCluster, precedes, shouldYield } from '../state/lineage.js'
 import { ClusterIdentity } from './cluster-identity.js'
 import { ClusterSearch } from './cluster-search.js'
-import { Estrangement } from './mutual-removal.js'
-import { Twins } from './same-lineage.js'
+import { MutualRemoval } from './mutual-removal.js'
+import { SameLineage } from './same-lineage.js'
 
 /** Between two words to a member of another cluster: one of the two may have grown. */
 const GREET_INTERVAL_MS = 1000
@@ -47,8 +47,8 @@ interface Judgement {
   readonly why: string
 }
 
-export class Meeting {
-  private readonly env: Env
+export class ClusterMerge {
+  private readonly context: Context
   private readonly leader: () => MemberEntry | undefined
   private readonly isFenced: () => boolean
   /** Members of other clusters that are linked here. */
@@ -59,8 +59,8 @@ export class Meeting {
   private readonly answeredMs = new Map<Uid, number>()
   /** By lineage: what users were told last, and when it was heard of last. */
   private readonly told = new Map<string, { outcome: OtherCluster['outcome']; heardMs: number }>()
-  private readonly estrangement: Estrangement
-  private readonly twins: Twins
+  private readonly mutualRemoval: MutualRemoval
+  private readonly sameLineage: SameLineage
   readonly identity: ClusterIdentity
   readonly search: ClusterSearch
   private list: readonly OtherCluster[] = []
@@ -75,25 +75,25 @@ export class Meeting {
 
   /** `isFenced`: this node stood still, and what it missed is not known yet. */
   constructor(
-    env: Env,
+    context: Context,
     leader: () => MemberEntry | undefined,
     isFenced: () => boolean,
-    private readonly links: Pick<Links, 'peer' | 'peers' | 'flushNow'>,
+    private readonly links: Pick<GossipLinks, 'peer' | 'peers' | 'flushNow'>,
   ) {
-    this.env = env
+    this.context = context
     this.leader = leader
     this.isFenced = isFenced
-    this.configuration = digestOf(env.settings.configuration)
-    this.estrangement = new Estrangement(env)
-    this.identity = new ClusterIdentity(env, (uid) => links.peer(uid))
-    this.twins = new Twins(env)
-    this.search = new ClusterSearch(env, {
+    this.configuration = digestOf(context.settings.configuration)
+    this.mutualRemoval = new MutualRemoval(context)
+    this.identity = new ClusterIdentity(context, (uid) => links.peer(uid))
+    this.sameLineage = new SameLineage(context)
+    this.search = new ClusterSearch(context, {
       leads: () => this.leads,
       isLeftOver: () => this.isLeftOver,
       peers: () => links.peers(),
-      lostAt: () => this.estrangement.addresses(),
-      vacated: () => this.estrangement.vacated,
-      leftAt: () => this.estrangement.left,
+      lostAt: () => this.mutualRemoval.addresses(),
+      vacated: () => this.mutualRemoval.vacated,
+      leftAt: () => this.mutualRemoval.left,
       answer: (uid) => this.answer(uid),
     })
   }
@@ -105,15 +105,15 @@ export class Meeting {
 
   /** Whoever stood still while all others ended is nobody's cluster any more: they may have founded the next one. */
   private get lineage(): Lineage | undefined {
-    const { lineage } = this.env.state
+    const { lineage } = this.context.state
     return this.isLeftOver && lineage !== undefined ? { ...lineage, peak: 0 } : lineage
   }
 
   get isLeftOver(): boolean {
-    const { env } = this
+    const { context } = this
     const isGone = ({ uid, status }: MemberEntry): boolean =>
-      uid === env.self || status === 'down' || this.elsewhere.has(uid)
-    return this.isFenced() && env.living().every(isGone)
+      uid === context.self || status === 'down' || this.elsewhere.has(uid)
+    return this.isFenced() && context.living().every(isGone)
   }
 
   /** This node stood still, and does not know yet whether its cluster is still there: others must not give way to it. */
@@ -122,12 +122,12 @@ export class Meeting {
   }
 
   private get isYielding(): boolean {
-    return this.env.state.yieldsTo.length > 0
+    return this.context.state.yieldsTo.length > 0
   }
 
   /** What this node tells outsiders and others of its cluster. */
   card(): ClusterCard {
-    const { self } = this.env
+    const { self } = this.context
     const { lineage } = this
     const leader = this.leader()
     if (lineage !== undefined) this.claim(lineage)
@@ -139,33 +139,33 @@ export class Meeting {
   }
 
   sendCard(to: Uid): void {
-    this.env.send(to, { type: 'initJoinAck', ...this.card(), evidence: this.identity.evidenceFor(to) })
+    this.context.send(to, { type: 'initJoinAck', ...this.card(), evidence: this.identity.evidenceFor(to) })
   }
 
   private claim(lineage: Lineage): void {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     const others = this.claims.filter((one) => nowMs < one.untilMs && !isSameCluster(one.lineage, lineage))
     this.claims = [...others, { lineage, untilMs: nowMs + YIELD_WAIT_MS }]
   }
 
   private hasClaimedMore(lineage: Lineage): boolean {
-    return this.claims.some((one) => this.env.nowMs < one.untilMs && givesWay(lineage, one.lineage))
+    return this.claims.some((one) => this.context.nowMs < one.untilMs && shouldYield(lineage, one.lineage))
   }
 
   /** Somebody speaks as a member. */
   hear(peer: UniqueAddress, card: ClusterCard): void {
-    const { env } = this
-    if (!env.isMember) return
+    const { context } = this
+    if (!context.isMember) return
     if (card.lineage !== undefined && this.isOwn(peer.uid, card.lineage)) {
       this.contacts.delete(peer.uid)
       this.elsewhere.delete(peer.uid)
-      if (env.state.members.has(peer.uid)) return
+      if (context.state.members.has(peer.uid)) return
       const isUndisputed = !this.isFenced() && !this.isYielding && this.list.length === 0
-      this.twins.hear(peer.uid, card.leader, this.leads && isUndisputed)
+      this.sameLineage.hear(peer.uid, card.leader, this.leads && isUndisputed)
       // Only one of two clusters may have an address of the other.
       return this.answer(peer.uid)
     }
-    if (env.state.members.has(peer.uid)) {
+    if (context.state.members.has(peer.uid)) {
       // It was let in here, and has founded a cluster or come into another one before it heard so.
       if (card.lineage !== undefined) {
         this.elsewhere.add(peer.uid)
@@ -174,7 +174,7 @@ export class Meeting {
       if (!this.isAhead(card)) return
     }
     const known = this.contacts.get(peer.uid)
-    const { nowMs } = env
+    const { nowMs } = context
     if (card.lineage?.peak === 0) this.over = { by: peer.uid, lineage: card.lineage, atMs: nowMs }
     if (known !== undefined) {
       known.card = card
@@ -184,20 +184,20 @@ export class Meeting {
 
   /** A member that has spoken here may have yet to hear that this cluster has begun anew. */
   private isOwn(uid: Uid, lineage: Lineage): boolean {
-    const { state } = this.env
+    const { state } = this.context
     if (isSameCluster(lineage, state.lineage)) return true
     return state.living(uid) !== undefined && state.presences.has(uid) && precedes(lineage, state.lineage)
   }
 
   /** What a member says to outsiders: here it may be of another cluster by now, which is told of this one, and answers. */
   hearOf({ uid }: UniqueAddress, founder: Uid): void {
-    if (this.env.isMember && founder !== this.env.state.lineage?.founder) this.answer(uid)
+    if (this.context.isMember && founder !== this.context.state.lineage?.founder) this.answer(uid)
   }
 
   /** This cluster would give way to that one. */
   private isAhead({ lineage }: ClusterCard): boolean {
     const own = this.lineage
-    return own !== undefined && lineage !== undefined && givesWay(own, lineage)
+    return own !== undefined && lineage !== undefined && shouldYield(own, lineage)
   }
 
   /** A member here that is one of another cluster, and says nothing in this one. */
@@ -207,14 +207,14 @@ export class Meeting {
   }
 
   private isOld({ sinceMs }: Contact): boolean {
-    return this.env.nowMs >= sinceMs + STRANGE_AFTER_MS
+    return this.context.nowMs >= sinceMs + STRANGE_AFTER_MS
   }
 
   answer(uid: Uid): void {
-    const { env } = this
-    if (!env.isMember || this.isInDoubt || this.isYielding) return
-    if (env.nowMs < (this.answeredMs.get(uid) ?? Number.NEGATIVE_INFINITY) + GREET_INTERVAL_MS) return
-    this.answeredMs.set(uid, env.nowMs)
+    const { context } = this
+    if (!context.isMember || this.isInDoubt || this.isYielding) return
+    if (context.nowMs < (this.answeredMs.get(uid) ?? Number.NEGATIVE_INFINITY) + GREET_INTERVAL_MS) return
+    this.answeredMs.set(uid, context.nowMs)
     this.sendCard(uid)
   }
 
@@ -226,23 +226,23 @@ export class Meeting {
   /** Somebody who was called has quarantined this node. */
   refusedBy(uid: Uid, address: Address): void {
     this.search.noteClosed(address)
-    this.estrangement.refusedBy(uid, address)
+    this.mutualRemoval.refusedBy(uid, address)
   }
 
   /** Somebody answers a call whom this node has quarantined. */
   quarantinedAnswers(address: Address): void {
     this.search.noteClosed(address)
-    this.estrangement.answers(address)
+    this.mutualRemoval.answers(address)
   }
 
   linkUp(peer: UniqueAddress): void {
-    this.estrangement.succeeded(peer)
+    this.mutualRemoval.succeeded(peer)
     this.search.linkUp(peer)
   }
 
   linkDown(uid: Uid): void {
     this.answeredMs.delete(uid)
-    this.twins.forget(uid)
+    this.sameLineage.forget(uid)
     this.contacts.delete(uid)
     this.elsewhere.delete(uid)
   }
@@ -251,48 +251,48 @@ export class Meeting {
    * Looks for others, and draws the conclusions of having met some. `isDowningDue`: the strategy is about to decide on those that are missing. In a
    * cluster that gives way they have gone ahead, and this node follows them instead.
    */
-  settle(isDowningDue = false): void {
-    this.search.settle()
+  evaluate(isDowningDue = false): void {
+    this.search.evaluate()
     this.judge()
-    const { env } = this
-    const { yieldsTo } = env.state
-    if (env.ended || yieldsTo.length === 0) return
-    this.yieldingSinceMs ??= env.nowMs
-    const isOverdue = env.nowMs >= this.yieldingSinceMs + YIELD_WAIT_MS
-    if (isOverdue || isDowningDue || shutdownPhase(env) === 'ready') this.goOver(yieldsTo)
+    const { context } = this
+    const { yieldsTo } = context.state
+    if (context.ended || yieldsTo.length === 0) return
+    this.yieldingSinceMs ??= context.nowMs
+    const isOverdue = context.nowMs >= this.yieldingSinceMs + YIELD_WAIT_MS
+    if (isOverdue || isDowningDue || shutdownPhase(context) === 'ready') this.goOver(yieldsTo)
   }
 
   nextDeadline(): number | undefined {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     const ends: number[] = []
     for (const { greetedMs, sinceMs } of this.contacts.values())
       ends.push(greetedMs + GREET_INTERVAL_MS, sinceMs + STRANGE_AFTER_MS)
     // What was said of the present lineage holds nothing up.
     for (const { lineage, untilMs } of this.claims)
-      if (this.contacts.size > 0 && !isSameCluster(lineage, this.env.state.lineage)) ends.push(untilMs)
+      if (this.contacts.size > 0 && !isSameCluster(lineage, this.context.state.lineage)) ends.push(untilMs)
     if (this.leftOverMs !== undefined && this.contacts.size > 0)
       ends.push(this.leftOverMs + GREET_INTERVAL_MS)
     if (this.yieldingSinceMs !== undefined) ends.push(this.yieldingSinceMs + YIELD_WAIT_MS)
     return earliest(
-      this.estrangement.nextDeadline(),
+      this.mutualRemoval.nextDeadline(),
       this.search.nextDeadline(),
       ...ends.filter((at) => at > nowMs),
     )
   }
 
   private get leads(): boolean {
-    return this.leader()?.uid === this.env.self
+    return this.leader()?.uid === this.context.self
   }
 
   private judge(): void {
-    const { env } = this
-    this.leftOverMs = this.isLeftOver ? (this.leftOverMs ?? env.nowMs) : undefined
+    const { context } = this
+    this.leftOverMs = this.isLeftOver ? (this.leftOverMs ?? context.nowMs) : undefined
     const list: OtherCluster[] = []
     for (const contact of [...this.contacts.values()]) {
       const { peer, card } = contact
-      if (env.state.members.has(peer.uid)) {
+      if (context.state.members.has(peer.uid)) {
         // It has joined this cluster, or been a member of it all along; else it goes on telling of the other one.
-        if (!this.isAhead(card) || env.nowMs >= contact.heardMs + STRANGE_AFTER_MS)
+        if (!this.isAhead(card) || context.nowMs >= contact.heardMs + STRANGE_AFTER_MS)
           this.contacts.delete(peer.uid)
         if (!this.isElsewhere(peer.uid)) continue
       }
@@ -304,40 +304,40 @@ export class Meeting {
       this.greet(contact)
       if (judgement.outcome === 'yields')
         this.giveWay([card.leader, peer.address], this.isLeaderLate(contact))
-      if (env.ended) return
+      if (context.ended) return
     }
-    const outcast = this.estrangement.outcast()
-    if (outcast !== undefined && env.settings.yieldsToOthers) {
+    const outcast = this.mutualRemoval.outcast()
+    if (outcast !== undefined && context.settings.yieldsToOthers) {
       this.tell(outcast)
       return this.goOver([outcast.address])
     }
-    const estranged = this.estrangement.judge()
+    const estranged = this.mutualRemoval.judge()
     if (estranged !== undefined) {
-      const other = env.settings.yieldsToOthers ? estranged : { ...estranged, outcome: 'stays' as const }
+      const other = context.settings.yieldsToOthers ? estranged : { ...estranged, outcome: 'stays' as const }
       list.push(other)
       this.tell(other)
-      if (other.outcome === 'yields') this.giveWay(this.estrangement.whereabouts())
-      if (env.ended) return
+      if (other.outcome === 'yields') this.giveWay(this.mutualRemoval.whereabouts())
+      if (context.ended) return
     }
     // Their leader decides for them: it has to hear of this cluster.
     const leaders = [...this.contacts.values()].flatMap(({ card }) => card.leader ?? [])
-    env.calls.only('meeting', [...(this.leads ? leaders : []), ...this.twins.leaders()])
+    context.dialTargets.setTargets('meeting', [...(this.leads ? leaders : []), ...this.sameLineage.leaders()])
     if (!isSameList(list, this.list)) this.list = list
   }
 
   /** Nobody is up here, and nobody is in reach who could end the doubt: this node would wait beside that cluster until it gives up. */
   private hasNothingToLose(card: ClusterCard): boolean {
-    const { env } = this
-    const isLost = ({ uid }: MemberEntry) => uid === env.self || env.isUnreachable(uid)
-    return !env.formed && this.isAhead(card) && env.living().every(isLost)
+    const { context } = this
+    const isLost = ({ uid }: MemberEntry) => uid === context.self || context.isUnreachable(uid)
+    return !context.formed && this.isAhead(card) && context.living().every(isLost)
   }
 
   private judgementOf(contact: Contact): Judgement | undefined {
     const { card } = contact
-    const { env } = this
+    const { context } = this
     const own = this.lineage
-    const isAlone = env.living().length === 1
-    if (!env.settings.yieldsToOthers)
+    const isAlone = context.living().length === 1
+    if (!context.settings.yieldsToOthers)
       return {
         outcome: 'stays',
         why: 'this node is set up to tell of it only; stop one of the two, or let them join',
@@ -360,8 +360,8 @@ export class Meeting {
   }
 
   private compare(contact: Contact, own: Lineage, other: Lineage): Judgement | undefined {
-    const { nowMs } = this.env
-    const yields = givesWay(own, other)
+    const { nowMs } = this.context
+    const yields = shouldYield(own, other)
     contact.behindMs = yields ? (contact.behindMs ?? nowMs) : undefined
     if (!yields) this.claim(own)
     // This lineage has just begun anew, and the others may be giving way to the last one.
@@ -384,56 +384,58 @@ export class Meeting {
   /** It spoke while this cluster had other members, and may have given way to them. Then its link closes in a moment; else it speaks again. */
   private isOvertaken({ heardMs }: Contact): boolean {
     const { leftOverMs } = this
-    return leftOverMs !== undefined && heardMs < leftOverMs && this.env.nowMs < leftOverMs + GREET_INTERVAL_MS
+    return (
+      leftOverMs !== undefined && heardMs < leftOverMs && this.context.nowMs < leftOverMs + GREET_INTERVAL_MS
+    )
   }
 
   /** Whoever has said so gives way to this cluster, and the word of another member may be from before its end. */
   private isSaidToBeOver({ peer, card }: Contact): boolean {
     const { over } = this
-    if (over === undefined || over.by === peer.uid || this.env.nowMs >= over.atMs + YIELD_WAIT_MS)
+    if (over === undefined || over.by === peer.uid || this.context.nowMs >= over.atMs + YIELD_WAIT_MS)
       return false
     return isSameCluster(over.lineage, card.lineage)
   }
 
   /** It may never hear of the other cluster: where that one has quarantined it, say. */
   private isLeaderLate({ behindMs }: Contact): boolean {
-    return behindMs !== undefined && this.env.nowMs >= behindMs + 2 * YIELD_WAIT_MS
+    return behindMs !== undefined && this.context.nowMs >= behindMs + 2 * YIELD_WAIT_MS
   }
 
   private tell(other: OtherCluster): void {
     const { uid, nodeId, address, lineage, outcome, why } = other
     const key = lineage === undefined ? 'unknown' : `${lineage.founder} ${lineage.generation}`
     const before = this.told.get(key)
-    const isNews = before?.outcome !== outcome || this.env.nowMs >= before.heardMs + NEWS_AFTER_MS
+    const isNews = before?.outcome !== outcome || this.context.nowMs >= before.heardMs + NEWS_AFTER_MS
     this.told.delete(key)
-    this.told.set(key, { outcome, heardMs: this.env.nowMs })
+    this.told.set(key, { outcome, heardMs: this.context.nowMs })
     for (const old of this.told.keys()) if (this.told.size > CONTACTS_MAX) this.told.delete(old)
     if (isNews)
-      this.env.publish({ type: 'otherCluster', by: { uid, nodeId, address }, lineage, outcome, why })
+      this.context.publish({ type: 'otherCluster', by: { uid, nodeId, address }, lineage, outcome, why })
   }
 
   /** A cluster that gives way has nobody give way to it: that may be all that is left of the one that it follows. */
   private greet(contact: Contact): void {
-    const { env } = this
-    if (env.nowMs < contact.greetedMs + GREET_INTERVAL_MS) return
-    contact.greetedMs = env.nowMs
+    const { context } = this
+    if (context.nowMs < contact.greetedMs + GREET_INTERVAL_MS) return
+    contact.greetedMs = context.nowMs
     if (this.isYielding && !this.isAhead(contact.card))
-      env.send(contact.peer.uid, { type: 'initJoinNack', reason: 'closing' })
+      context.send(contact.peer.uid, { type: 'initJoinNack', reason: 'closing' })
     else this.sendCard(contact.peer.uid)
   }
 
   /** Alone at once; else all together, as soon as everybody knows. The leader alone decides, for it alone may raise the peak. */
   private giveWay(there: readonly (Address | undefined)[], isLeaderLate = false): void {
-    const { env } = this
+    const { context } = this
     const addresses = there.flatMap((address) => address ?? [])
-    if (env.living().length === 1 || this.isLeftOver) this.goOver(addresses)
+    if (context.living().length === 1 || this.isLeftOver) this.goOver(addresses)
     else if (
       (this.leads || isLeaderLate || this.isElsewhere(this.leader()?.uid)) &&
-      env.state.yieldsTo.length === 0
+      context.state.yieldsTo.length === 0
     ) {
-      env.state.yieldsTo = addresses
-      env.state.yieldsBy = env.self
-      prepareShutdown(env)
+      context.state.yieldsTo = addresses
+      context.state.yieldsBy = context.self
+      prepareShutdown(context)
     }
   }
 
@@ -441,7 +443,7 @@ export class Meeting {
     const there = addresses.map(formatAddress).join(', ')
     // The others wait for its word that it knows.
     this.links.flushNow()
-    this.env.end('yielded', `this cluster has given way to the one of ${there}`, { seeds: addresses })
+    this.context.end('yielded', `this cluster has given way to the one of ${there}`, { seeds: addresses })
   }
 }
 
@@ -460,9 +462,9 @@ function isSameList(a: readonly OtherCluster[], b: readonly OtherCluster[]): boo
  * The most members that were ever settled at once: all that count have just reported this leader's cut. A cluster that was founded by an older
  * release has no lineage until none of its members is of one.
  */
-export function notePeak({ state, agreement, self }: Env, settled: number): void {
+export function notePeak({ state, voters, self }: Context, settled: number): void {
   const { lineage } = state
-  if (state.yieldsTo.length > 0 || (lineage === undefined && !agreement.asksSettled())) return
+  if (state.yieldsTo.length > 0 || (lineage === undefined && !voters.asksSettled())) return
   if (settled > (lineage?.peak ?? 0))
     state.lineage = { generation: 0, founder: self, ...lineage, peak: settled }
 }

@@ -5,7 +5,7 @@
  * wrong both may, and then found one cluster together.
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import { distinct } from '../founding/contacts.js'
 import {
   type Address,
@@ -49,8 +49,8 @@ interface Other {
   refuses: boolean
 }
 
-export class Estrangement {
-  private readonly env: Env
+export class MutualRemoval {
+  private readonly context: Context
   private readonly lost = new Map<Uid, Lost>()
   /** Members that have said their last word: their processes may answer for a moment yet. */
   private readonly ended = new Set<Uid>()
@@ -74,18 +74,18 @@ export class Estrangement {
   private expectedMs: number | undefined
   private isOverdue = false
 
-  constructor(env: Env) {
-    this.env = env
+  constructor(context: Context) {
+    this.context = context
   }
 
   /** A call was refused: the node there has quarantined this one. It may have come to the other side after it was removed from here. */
   refusedBy(uid: Uid, address: Address): void {
     this.note()
-    if (this.env.state.living(uid) !== undefined) return
+    if (this.context.state.living(uid) !== undefined) return
     const lost = this.lost.get(uid) ?? this.lostAt(address)
     if (lost !== undefined) this.met(uid, address, lost, true)
-    else if (!this.env.state.members.has(uid)) {
-      const { nowMs } = this.env
+    else if (!this.context.state.members.has(uid)) {
+      const { nowMs } = this.context
       this.refusal ??= { uid, address, sinceMs: nowMs, heardMs: nowMs }
       this.refusal.heardMs = nowMs
     }
@@ -110,17 +110,17 @@ export class Estrangement {
 
   /** Some time after the first sign of another side all that are known of it are called again, and have had the time to answer. */
   private isConfirmed(sinceMs: number): boolean {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     if (nowMs < sinceMs + GATHER_MS) return false
     if (this.calledMs === undefined || this.calledMs < sinceMs) this.callAll()
     return nowMs >= (this.calledMs as number) + CONFIRM_MS
   }
 
   private callAll(): void {
-    this.calledMs = this.env.nowMs
+    this.calledMs = this.context.nowMs
     const signs = [...this.others.values()]
     for (const { address } of this.refusal === undefined ? signs : [...signs, this.refusal])
-      this.env.calls.again(address)
+      this.context.dialTargets.redial(address)
   }
 
   /** A removed member is alive. */
@@ -137,7 +137,7 @@ export class Estrangement {
   }
 
   private met(uid: Uid, address: Address, lost: Lost, refuses: boolean): void {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     const known = this.others.get(uid)
     if (known !== undefined) {
       known.heardMs = nowMs
@@ -166,7 +166,7 @@ export class Estrangement {
       if (heardMs < (this.calledMs as number)) this.others.delete(other)
     if (this.others.size === 0) return this.settled()
     const theirs = [...this.others.keys()].sort()
-    const ours = this.env
+    const ours = this.context
       .living()
       .flatMap((m) => (first.companions.has(m.uid) ? m.uid : []))
       .sort()
@@ -190,7 +190,7 @@ export class Estrangement {
 
   /** Each side may have counted members that the other does not know of, and both wait: whoever finds that out gives way. */
   private expect(): void {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     this.expectedMs ??= nowMs
     if (nowMs < this.expectedMs + GIVES_WAY_WITHIN_MS) return
     this.isOverdue = true
@@ -204,7 +204,7 @@ export class Estrangement {
     if (this.refusal !== undefined) ends.push(this.refusal.sinceMs + GATHER_MS)
     if (this.others.size > 0) ends.push(this.sinceMs() + GATHER_MS)
     if (this.calledMs !== undefined) ends.push(this.calledMs + CONFIRM_MS)
-    return earliest(...ends.filter((at) => at > this.env.nowMs))
+    return earliest(...ends.filter((at) => at > this.context.nowMs))
   }
 
   private sinceMs(): number {
@@ -223,9 +223,9 @@ export class Estrangement {
   }
 
   private note(): void {
-    const { state, agreement } = this.env
-    if (this.env.count('down') > 0)
-      for (const member of this.env.living()) if (agreement.isOver(member)) this.ended.add(member.uid)
+    const { state, voters } = this.context
+    if (this.context.count('down') > 0)
+      for (const member of this.context.living()) if (voters.isOver(member)) this.ended.add(member.uid)
     if (state.membersVersion === this.seenVersion) return
     this.seenVersion = state.membersVersion
     let companions: ReadonlySet<Uid> | undefined
@@ -235,7 +235,7 @@ export class Estrangement {
         this.left = distinct([address, ...this.left]).slice(0, VACATED_MAX)
       }
       if (cause !== 'downed' || this.known.has(uid)) continue
-      companions ??= new Set(this.env.living().map((m) => m.uid))
+      companions ??= new Set(this.context.living().map((m) => m.uid))
       this.known.add(uid)
       this.lost.set(uid, { node: { uid, nodeId, address }, companions })
     }
@@ -254,6 +254,6 @@ export class Estrangement {
   }
 
   private isBack({ uid, nodeId }: UniqueAddress): boolean {
-    return this.env.living().some((m) => m.nodeId === nodeId && m.uid > uid)
+    return this.context.living().some((m) => m.nodeId === nodeId && m.uid > uid)
   }
 }

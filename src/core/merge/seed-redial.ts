@@ -3,7 +3,7 @@
  * the next a second after its start, while the transport may leave ten between two dials. So they are called more often, as long as a restart is likely.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import { LISTEN_MS } from '../founding/contacts.js'
 import { type Address, sameAddress } from '../model/address.js'
 
@@ -18,7 +18,7 @@ const ANSWERED_AFTER_MS = 60_000
 /** Discovery may have named hundreds. */
 const CALLED_MAX = 5
 
-export class UnawareSeeds {
+export class SeedRedial {
   private seeds: readonly Address[] = []
   private untilMs: number | undefined
   private readonly unanswered = new Set<Address>()
@@ -27,11 +27,11 @@ export class UnawareSeeds {
   /** Seeds that this node has seen as members. A tombstone does not tell that: it may have come with the welcome. */
   private met: readonly Address[] = []
 
-  constructor(private readonly env: Env) {}
+  constructor(private readonly context: Context) {}
 
   /** To be called when members change. `isWanted`: this node leads a cluster without a seed. */
   choose(isWanted: boolean): void {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     const first = this.sought().slice(0, CALLED_MAX)
     this.met = first.filter((seed) => this.met.includes(seed) || this.isMember(seed))
     this.seeds = isWanted ? first.filter((seed) => this.isOnly(seed) || !this.knowsThisNode(seed)) : []
@@ -45,7 +45,7 @@ export class UnawareSeeds {
   missed(address: Address): void {
     const seed = this.seeds.find((one) => sameAddress(one, address))
     if (seed === undefined) return
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     if (this.isOnly(seed)) {
       // A seed that is listed by another name than it advertises is never seen to come and go.
       if (nowMs >= this.missedMs + ANSWERED_AFTER_MS) this.untilMs = nowMs + CALLS_FOR_MS
@@ -53,13 +53,13 @@ export class UnawareSeeds {
     }
     if (nowMs >= (this.untilMs ?? 0)) return
     this.unanswered.add(seed)
-    this.callMs ??= this.env.nowMs + CALL_INTERVAL_MS
+    this.callMs ??= this.context.nowMs + CALL_INTERVAL_MS
   }
 
   callIfDue(): void {
-    if (this.callMs === undefined || this.env.nowMs < this.callMs) return
+    if (this.callMs === undefined || this.context.nowMs < this.callMs) return
     this.callMs = undefined
-    for (const seed of this.unanswered) this.env.calls.again(seed)
+    for (const seed of this.unanswered) this.context.dialTargets.redial(seed)
     this.unanswered.clear()
   }
 
@@ -69,24 +69,24 @@ export class UnawareSeeds {
 
   /** The only seed knows nothing of the addresses that this node was sent to. */
   sought(): readonly Address[] {
-    const { seeds } = this.env
+    const { seeds } = this.context
     const last = seeds.at(-1)
     return last !== undefined && this.isOnly(last) ? [last] : seeds
   }
 
   /** It may be back without its disk, and has nobody to ask. Addresses that this node was sent to stand before those that it was given. */
   private isOnly(seed: Address): boolean {
-    const { seeds, settings } = this.env
+    const { seeds, settings } = this.context
     return seeds.length === settings.clusterAt.length + 1 && sameAddress(seed, seeds.at(-1) as Address)
   }
 
   private isMember(seed: Address): boolean {
-    return this.env.living().some(({ address }) => sameAddress(address, seed))
+    return this.context.living().some(({ address }) => sameAddress(address, seed))
   }
 
   /** It has been a member beside this node at its present address. */
   private knowsThisNode(seed: Address): boolean {
-    const { settings } = this.env
+    const { settings } = this.context
     const isRemembered = (at: Address) => settings.lastMembers.some(({ address }) => sameAddress(address, at))
     return this.met.includes(seed) || (isRemembered(seed) && isRemembered(settings.self.address))
   }

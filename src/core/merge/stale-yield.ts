@@ -7,7 +7,7 @@ import type { Uid } from '../model/address.js'
 import type { Delta } from '../model/model.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
 
-export class Defectors {
+export class StaleYield {
   private uids: readonly Uid[] = []
 
   constructor(private readonly state: ReplicatedState) {}
@@ -21,7 +21,7 @@ export class Defectors {
     const { state } = this
     if (yieldsBy === undefined || state.living(from) === undefined) return false
     // A member of 9bb8f11 would pass on the shutdown all the same, and not where to go.
-    if (state.newest.shuttingDown || state.hasHeardOld) return false
+    if (state.newest.shuttingDown || state.hasSeenLegacyAck) return false
     if (state.members.get(yieldsBy)?.status !== 'removed' && !state.isForgotten(yieldsBy)) return false
     this.uids = [...this.uids.filter((uid) => state.living(uid) !== undefined), from]
     return true

@@ -119,9 +119,6 @@ export interface Broadcast {
   readonly bytes: Uint8Array
 }
 
-/** Highest sequence known of each origin. */
-export type VersionVector = ReadonlyMap<Uid, number>
-
 /**
  * A batch of changes to the replicated state. `vector` holds stamps that the receiver knows once it has
  * merged them.
@@ -136,7 +133,7 @@ export interface Delta {
   /** Committed members: those that every voter is known to see as up (`state/committed-members.ts`). */
   readonly settled?: readonly Uid[] | undefined
   /** More committed members, in compressed form (`gossip/committed-summary.ts`). */
-  readonly settledTo?: SettledTo | undefined
+  readonly settledTo?: CommittedRange | undefined
   /** The lineage of the sender's cluster, if known and not sent before. */
   readonly lineage?: Lineage | undefined
   /** Addresses of another cluster of the same name, to which this one yields. */
@@ -146,7 +143,7 @@ export interface Delta {
 }
 
 /** Stands for all current members with an `upNumber` from 1 to this one. `digest` is a hash of their uids. */
-export interface SettledTo {
+export interface CommittedRange {
   readonly upNumber: number
   readonly digest: Digest
 }
@@ -314,8 +311,6 @@ export type Message =
   /** All system messages up to `number` have arrived. */
   | { readonly type: 'systemAck'; readonly number: number }
   | DataCenterMessage
-
-export type MessageType = Message['type']
 
 /** A member's description of its cluster, sent to a joiner or to a member of another cluster. */
 export interface ClusterCard {

@@ -7,11 +7,11 @@
  */
 export const PACE = {
   /** Between two rule evaluations caused by gossip. Gossip is forwarded meanwhile. */
-  settleMs: 0.05,
+  evaluateMs: 0.05,
   /** Between two deferrable evaluations in a large cluster, per suspicion. */
   rowMs: 0.1,
   /** Before evaluating suspicions that are still too few for a verdict. */
-  hearsayMs: 2,
+  debounceMs: 2,
   /** Between two pushes on one link, in addition to `pushIntervalMinMs`. */
   pushMs: 0.02,
   /** Added to that per suspicion. A partition causes a constant stream of updates as it begins or heals. */
@@ -19,35 +19,35 @@ export const PACE = {
   /** Replaces `evaluateMs` and `pushMs` if the only changes are roll call answers and epoch acks. */
   answerMs: 0.1,
   /** Before pushing further suspicions of members that are already unreachable. */
-  surplusMs: 2,
+  redundantPushMs: 2,
   /** Between two roll calls. Every member answers each one. */
   rollCallMs: 4,
   /** Added to `rollCallTimeoutMs`, because answers are batched at each hop. */
-  answersMs: 1,
+  rollCallTimeoutMs: 1,
   /** Between two updates of one node's suspicions. */
-  taleMs: 0.5,
+  suspicionUpdateMs: 0.5,
   /** Between the last verdict of a batch and its publication. */
-  gatherCutMs: 0.05,
+  verdictBatchMs: 0.05,
   /** The minimum duration of a stall before it is reported, whatever the transport's threshold. */
   stallMs: 10,
   /** The most that local event loop lag adds to that. */
   stallLagMs: 20,
   /** Between two stall reports of one node. On an overloaded host, reporting stalls makes them worse. */
-  stallTellMs: 20,
+  stallUpdateMs: 20,
   /** Before `convergenceBlocked` is published. */
   blockedMs: 5,
   /** Between two epochs of one leader, per member that had to acknowledge the last one. */
-  cutMs: 1,
+  epochMs: 1,
   /** Before repeating a vector exchange. */
   vectorMs: 10,
   /** Between two rounds of a membership check. */
-  inquireMs: 2,
+  membershipCheckMs: 2,
   /** Before members fall back from the ack tree to gossip. */
-  reportMs: 5,
+  ackMs: 5,
   /** Before welcoming joiners, per node that is expected to join with them. */
   welcomeMs: 1,
   /** After joining, while the node's links are still opening and silence does not suggest a partition. */
-  newMs: 10,
+  justJoinedMs: 10,
   /** Before resending the welcome to a joiner that asks again. */
   welcomeAgainMs: 5,
   /** After the last admission of a batch, per admitted joiner, in case more follow. */

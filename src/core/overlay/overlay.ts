@@ -7,24 +7,24 @@
  * an update reaches N nodes in O(log N) hops over O(K) links per node.
  */
 
-import { type Roster, rosterOf } from '../collections/uid-index.js'
+import { type UidIndex, uidIndexOf } from '../collections/uid-index.js'
 import type { Uid } from '../model/address.js'
-import { Topology } from './rings.js'
+import { RingTopology } from './rings.js'
 
 /** The last topology built. Nodes in one process mostly know the same members, and share it. */
 let latest:
-  | { readonly topology: Topology; readonly roster: Roster; readonly observersMax: number }
+  | { readonly topology: RingTopology; readonly uidIndex: UidIndex; readonly observersMax: number }
   | undefined
 
 /** The rings kept closed during a large partition: those that gossip uses (`gossip/gossip-peers.ts`). */
-const RINGS_IN_CUT = 3
+const RINGS_IN_PARTITION = 3
 
 export class Overlay {
   private readonly observersMax: number
-  private roster = rosterOf([])
-  private known: Topology | undefined
+  private uidIndex = uidIndexOf([])
+  private cachedTopology: RingTopology | undefined
   /** Cached result of `watchedBy`, valid while all its subjects are reachable. */
-  private undisturbed: { readonly observer: Uid; readonly subjects: readonly Uid[] } | undefined
+  private cachedSubjects: { readonly observer: Uid; readonly subjects: readonly Uid[] } | undefined
 
   /** `observersMax` is K, the number of rings. */
   constructor(observersMax: number) {
@@ -33,35 +33,35 @@ export class Overlay {
 
   /** Sets the current members, sorted by uid. Cheap if they have not changed. */
   update(members: readonly Uid[]): void {
-    const roster = rosterOf(members)
-    if (roster === this.roster) return
-    this.roster = roster
-    this.known = undefined
-    this.undisturbed = undefined
+    const uidIndex = uidIndexOf(members)
+    if (uidIndex === this.uidIndex) return
+    this.uidIndex = uidIndex
+    this.cachedTopology = undefined
+    this.cachedSubjects = undefined
   }
 
   /** The full observer graph, built on demand. */
-  get topology(): Topology {
-    if (this.known !== undefined) return this.known
-    const { roster, observersMax } = this
-    if (latest?.observersMax !== observersMax || latest.roster !== roster)
-      latest = { topology: new Topology(roster, observersMax), roster, observersMax }
-    this.known = latest.topology
-    return this.known
+  get topology(): RingTopology {
+    if (this.cachedTopology !== undefined) return this.cachedTopology
+    const { uidIndex, observersMax } = this
+    if (latest?.observersMax !== observersMax || latest.uidIndex !== uidIndex)
+      latest = { topology: new RingTopology(uidIndex, observersMax), uidIndex, observersMax }
+    this.cachedTopology = latest.topology
+    return this.cachedTopology
   }
 
   /** Returns the members that `observer` watches when all are reachable. */
   subjectsOf(observer: Uid): readonly Uid[] {
     const { topology } = this
-    const place = topology.placeOf(observer)
-    return place === undefined ? [] : this.named(topology.subjectsOf(place))
+    const slot = topology.slotOf(observer)
+    return slot === undefined ? [] : this.toUids(topology.subjectsOf(slot))
   }
 
   /** Returns the members that watch `subject`: the inverse of `subjectsOf`. */
   observersOf(subject: Uid): readonly Uid[] {
     const { topology } = this
-    const place = topology.placeOf(subject)
-    return place === undefined ? [] : this.named(topology.observersOf(place))
+    const slot = topology.slotOf(subject)
+    return slot === undefined ? [] : this.toUids(topology.observersOf(slot))
   }
 
   /**
@@ -70,19 +70,19 @@ export class Overlay {
    * building the topology, which every membership change invalidates.
    */
   watchedBy(observer: Uid, unreachable: (uid: Uid) => boolean): readonly Uid[] {
-    const { roster, observersMax } = this
-    const { uids } = roster
-    const place = roster.placeOf(observer)
-    if (place === undefined) return []
+    const { uidIndex, observersMax } = this
+    const { uids } = uidIndex
+    const slot = uidIndex.slotOf(observer)
+    if (slot === undefined) return []
     if (uids.length <= observersMax + 1) return uids.filter((uid) => uid !== observer)
     // Fast path: most failures affect none of this observer's subjects.
-    if (this.undisturbed?.observer === observer && !this.undisturbed.subjects.some(unreachable))
-      return this.undisturbed.subjects
+    if (this.cachedSubjects?.observer === observer && !this.cachedSubjects.subjects.some(unreachable))
+      return this.cachedSubjects.subjects
     const chosen = new Set<Uid>()
     for (let ring = 0; ring < observersMax; ring++)
-      walk(roster, roster.positionsOn(ring), place, unreachable, chosen)
+      walk(uidIndex, uidIndex.positionsOn(ring), slot, unreachable, chosen)
     const subjects = [...chosen]
-    if (!subjects.some(unreachable)) this.undisturbed = { observer, subjects }
+    if (!subjects.some(unreachable)) this.cachedSubjects = { observer, subjects }
     return subjects
   }
 
@@ -92,18 +92,18 @@ export class Overlay {
    * every skipped member would double the suspicions, and make each node of a small side dial the whole
    * cluster.
    */
-  watchedInCut(observer: Uid, unreachable: (uid: Uid) => boolean): readonly Uid[] {
-    const { roster, observersMax } = this
-    const place = roster.placeOf(observer)
-    if (place === undefined) return []
+  watchedInPartition(observer: Uid, unreachable: (uid: Uid) => boolean): readonly Uid[] {
+    const { uidIndex, observersMax } = this
+    const slot = uidIndex.slotOf(observer)
+    if (slot === undefined) return []
     const met = new Set<Uid>()
-    for (let ring = 0; ring < Math.min(observersMax, RINGS_IN_CUT); ring++)
-      walk(roster, roster.positionsOn(ring), place, unreachable, met)
+    for (let ring = 0; ring < Math.min(observersMax, RINGS_IN_PARTITION); ring++)
+      walk(uidIndex, uidIndex.positionsOn(ring), slot, unreachable, met)
     return [...new Set([...this.subjectsOf(observer), ...[...met].filter((uid) => !unreachable(uid))])]
   }
 
-  private named(places: Int32Array): readonly Uid[] {
-    return Array.from(places, (place) => this.roster.uids[place] as Uid)
+  private toUids(slots: Int32Array): readonly Uid[] {
+    return Array.from(slots, (slot) => this.uidIndex.uids[slot] as Uid)
   }
 }
 
@@ -115,7 +115,7 @@ const SIGN = 1 << 31
  * A linear scan is cheaper than sorting each ring after every membership change.
  */
 function walk(
-  { uids }: Roster,
+  { uids }: UidIndex,
   positions: Int32Array,
   observer: number,
   unreachable: (uid: Uid) => boolean,
@@ -124,19 +124,19 @@ function walk(
   const start = positions[observer] as number
   let nearest = -1
   let nearestDistance = 0
-  const met: { readonly place: number; readonly distance: number }[] = []
-  for (let place = 0; place < uids.length; place++) {
-    const distance = (((positions[place] as number) - start) | 0) ^ SIGN
-    if ((nearest >= 0 && distance >= nearestDistance) || place === observer) continue
-    const uid = uids[place] as Uid
+  const met: { readonly slot: number; readonly distance: number }[] = []
+  for (let slot = 0; slot < uids.length; slot++) {
+    const distance = (((positions[slot] as number) - start) | 0) ^ SIGN
+    if ((nearest >= 0 && distance >= nearestDistance) || slot === observer) continue
+    const uid = uids[slot] as Uid
     if (chosen.has(uid)) continue
-    if (unreachable(uid)) met.push({ place, distance })
+    if (unreachable(uid)) met.push({ slot, distance })
     else {
-      nearest = place
+      nearest = slot
       nearestDistance = distance
     }
   }
-  for (const { place, distance } of met.sort((a, b) => a.distance - b.distance))
-    if (nearest < 0 || distance < nearestDistance) chosen.add(uids[place] as Uid)
+  for (const { slot, distance } of met.sort((a, b) => a.distance - b.distance))
+    if (nearest < 0 || distance < nearestDistance) chosen.add(uids[slot] as Uid)
   if (nearest >= 0) chosen.add(uids[nearest] as Uid)
 }

@@ -3,12 +3,12 @@
  * identified by slot: their index in uid order. Instances are immutable and shared.
  */
 
-import type { Roster } from '../collections/uid-index.js'
+import type { UidIndex } from '../collections/uid-index.js'
 import type { Uid } from '../model/address.js'
 import { ringPosition } from '../model/hash.js'
 
-export class Topology {
-  private readonly roster: Roster
+export class RingTopology {
+  private readonly uidIndex: UidIndex
   /** The number of subjects per observer. */
   readonly degree: number
   /** The `degree` subjects of each observer, concatenated. */
@@ -17,12 +17,12 @@ export class Topology {
   private readonly observers: Int32Array
   private readonly starts: Int32Array
 
-  constructor(roster: Roster, ringCount: number) {
-    this.roster = roster
-    const { uids } = roster
+  constructor(uidIndex: UidIndex, ringCount: number) {
+    this.uidIndex = uidIndex
+    const { uids } = uidIndex
     const isMesh = uids.length <= ringCount + 1
     this.degree = isMesh ? Math.max(0, uids.length - 1) : ringCount
-    this.subjects = isMesh ? everybodyElse(uids.length) : successors(uids, ringCount)
+    this.subjects = isMesh ? fullMesh(uids.length) : successors(uids, ringCount)
     this.starts = new Int32Array(uids.length + 1)
     this.observers = new Int32Array(this.subjects.length)
     this.invert()
@@ -30,11 +30,11 @@ export class Topology {
 
   /** Sorted. */
   get uids(): readonly Uid[] {
-    return this.roster.uids
+    return this.uidIndex.uids
   }
 
-  placeOf(uid: Uid): number | undefined {
-    return this.roster.placeOf(uid)
+  slotOf(uid: Uid): number | undefined {
+    return this.uidIndex.slotOf(uid)
   }
 
   /** Returns the observer's subjects, in ring order. */
@@ -64,7 +64,7 @@ export class Topology {
   }
 }
 
-function everybodyElse(count: number): Int32Array {
+function fullMesh(count: number): Int32Array {
   const all = Array.from({ length: count }, (_, i) => i)
   return Int32Array.from(all.flatMap((observer) => all.filter((subject) => subject !== observer)))
 }
@@ -86,8 +86,8 @@ function successors(uids: readonly Uid[], ringCount: number): Int32Array {
   return chosen
 }
 
-function isAmong(places: Int32Array, from: number, to: number, place: number): boolean {
-  for (let i = from; i < to; i++) if (places[i] === place) return true
+function isAmong(slots: Int32Array, from: number, to: number, slot: number): boolean {
+  for (let i = from; i < to; i++) if (slots[i] === slot) return true
   return false
 }
 
@@ -96,7 +96,7 @@ function ringOrder(uids: readonly Uid[], ring: number): Int32Array {
   // Pack position and slot into one number, so that the native sort needs no comparator.
   const count = uids.length
   const keys = new Float64Array(count)
-  for (let place = 0; place < count; place++) keys[place] = ringPosition(uids[place]!, ring) * count + place
+  for (let slot = 0; slot < count; slot++) keys[slot] = ringPosition(uids[slot]!, ring) * count + slot
   keys.sort()
   const order = new Int32Array(count)
   for (let at = 0; at < count; at++) order[at] = keys[at]! - Math.floor(keys[at]! / count) * count

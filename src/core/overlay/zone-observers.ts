@@ -9,74 +9,77 @@
 import type { Uid } from '../model/address.js'
 import { ringPosition } from '../model/hash.js'
 import type { MemberEntry } from '../model/model.js'
-import type { Topology } from './rings.js'
+import type { RingTopology } from './rings.js'
 
-const MATES = 3
+const SAME_ZONE_OBSERVERS = 3
 
 /** Limit on a member's extra subjects in other zones. It protects the first member of a new zone. */
-const ABROAD_MAX = 32
+const CROSS_ZONE_SUBJECTS_MAX = 32
 
-const NOBODY: readonly Uid[] = []
+const NO_UIDS: readonly Uid[] = []
 
 export class ZoneObservers {
-  private readonly mates = new Map<Uid, readonly Uid[]>()
-  private readonly abroad = new Map<Uid, Uid>()
+  private readonly sameZone = new Map<Uid, readonly Uid[]>()
+  private readonly crossZone = new Map<Uid, Uid>()
   private readonly subjects = new Map<Uid, Uid[]>()
 
   /** `living` must list the members of `topology` in the same order. */
-  constructor(living: readonly MemberEntry[], topology: Topology) {
+  constructor(living: readonly MemberEntry[], topology: RingTopology) {
     const zones = new Map<string | undefined, Uid[]>()
     for (const { uid, site } of living) append(zones, site?.zone, uid)
     for (const [zone, uids] of zones) {
-      this.linkMates(uids)
-      const isAbroad = (place: number): boolean => living[place]?.site?.zone !== zone
+      this.assignSameZone(uids)
+      const isInOtherZone = (slot: number): boolean => living[slot]?.site?.zone !== zone
       const unseen = uids.filter(
-        (uid) => !topology.observersOf(topology.placeOf(uid) as number).some(isAbroad),
+        (uid) => !topology.observersOf(topology.slotOf(uid) as number).some(isInOtherZone),
       )
       if (unseen.length > 0)
-        this.linkAbroad(
+        this.assignCrossZone(
           unseen,
-          topology.uids.filter((_, place) => isAbroad(place)),
+          topology.uids.filter((_, slot) => isInOtherZone(slot)),
         )
     }
   }
 
   /** Returns the subject's extra observers in its own zone. */
-  matesOf(subject: Uid): readonly Uid[] {
-    return this.mates.get(subject) ?? NOBODY
+  sameZoneObserversOf(subject: Uid): readonly Uid[] {
+    return this.sameZone.get(subject) ?? NO_UIDS
   }
 
   observersOf(subject: Uid): readonly Uid[] {
-    const abroad = this.abroad.get(subject)
-    return abroad === undefined ? this.matesOf(subject) : [...this.matesOf(subject), abroad]
+    const crossZone = this.crossZone.get(subject)
+    return crossZone === undefined
+      ? this.sameZoneObserversOf(subject)
+      : [...this.sameZoneObserversOf(subject), crossZone]
   }
 
   subjectsOf(observer: Uid): readonly Uid[] {
-    return this.subjects.get(observer) ?? NOBODY
+    return this.subjects.get(observer) ?? NO_UIDS
   }
 
-  private linkMates(uids: readonly Uid[]): void {
+  private assignSameZone(uids: readonly Uid[]): void {
     const ring = uids
       .map((uid) => ({ uid, position: ringPosition(uid, 0) }))
       .sort((a, b) => a.position - b.position)
       .map(({ uid }) => uid)
-    const count = Math.min(MATES, ring.length - 1)
+    const count = Math.min(SAME_ZONE_OBSERVERS, ring.length - 1)
     for (const [at, subject] of ring.entries()) {
-      const mates = Array.from({ length: count }, (_, i) => ring.at(at - i - 1) as Uid)
-      this.mates.set(subject, mates)
-      for (const mate of mates) append(this.subjects, mate, subject)
+      const sameZone = Array.from({ length: count }, (_, i) => ring.at(at - i - 1) as Uid)
+      this.sameZone.set(subject, sameZone)
+      for (const observer of sameZone) append(this.subjects, observer, subject)
     }
   }
 
-  private linkAbroad(unseen: readonly Uid[], others: readonly Uid[]): void {
+  private assignCrossZone(unseen: readonly Uid[], others: readonly Uid[]): void {
     const free = [...others]
     for (const subject of unseen) {
       while (free.length > 0) {
         const at = (ringPosition(subject, 0) >>> 0) % free.length
         const observer = free[at] as Uid
-        if (this.subjectsOf(observer).length >= MATES + ABROAD_MAX) free.splice(at, 1)
+        if (this.subjectsOf(observer).length >= SAME_ZONE_OBSERVERS + CROSS_ZONE_SUBJECTS_MAX)
+          free.splice(at, 1)
         else {
-          this.abroad.set(subject, observer)
+          this.crossZone.set(subject, observer)
           append(this.subjects, observer, subject)
           break
         }
@@ -92,9 +95,9 @@ function append<Key>(lists: Map<Key, Uid[]>, key: Key, uid: Uid): void {
 }
 
 /** Cache shared by the nodes of one process that know the same members. */
-const known = new WeakMap<readonly MemberEntry[], { topology: Topology; observers: ZoneObservers }>()
+const known = new WeakMap<readonly MemberEntry[], { topology: RingTopology; observers: ZoneObservers }>()
 
-export function zoneObserversOf(living: readonly MemberEntry[], topology: Topology): ZoneObservers {
+export function zoneObserversOf(living: readonly MemberEntry[], topology: RingTopology): ZoneObservers {
   let found = known.get(living)
   if (found?.topology !== topology) {
     found = { topology, observers: new ZoneObservers(living, topology) }

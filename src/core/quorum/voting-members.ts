@@ -22,7 +22,7 @@ interface Count {
   readonly quorum: Quorum
 }
 
-export class Agreement {
+export class VotingMembers {
   private viewed: { readonly version: number; readonly digest: Digest } | undefined
   /** Members whose process was replaced by its restart, as this node has found out for itself (`restarts.ts`). */
   private readonly restarted = new Set<Uid>()
@@ -37,8 +37,8 @@ export class Agreement {
 
   /** Rises with whatever changes who counts. */
   get version(): number {
-    const { membersVersion, lastWordsVersion, floorVersion, settled } = this.state
-    return membersVersion + lastWordsVersion + floorVersion + settled.version + this.findings
+    const { membersVersion, exitConfirmationsVersion, floorVersion, committed } = this.state
+    return membersVersion + exitConfirmationsVersion + floorVersion + committed.version + this.findings
   }
 
   /** Digest of this node's view; the same object until the view changes. */
@@ -82,7 +82,7 @@ export class Agreement {
   /** Until it is removed, whatever is said against it. */
   counts(member: MemberEntry): boolean {
     const { uid, status, upNumber } = member
-    if (upNumber === 0 && !this.state.settled.has(uid)) return false
+    if (upNumber === 0 && !this.state.committed.has(uid)) return false
     return status !== 'removed' && !this.hasEnded(member) && !this.isRuledOut(member)
   }
 
@@ -97,7 +97,7 @@ export class Agreement {
   }
 
   /** Whether those that are `reached` may remove the others that count. Whoever remains when nobody is missing always may. */
-  isEnough(reached: (uid: Uid) => boolean): boolean {
+  hasQuorum(reached: (uid: Uid) => boolean): boolean {
     const { all, settled, quorum } = this.counting()
     if (all.every((m) => reached(m.uid))) return true
     // Nobody is up yet: without the founder the others start over (`formation.ts`), whatever the strategy.
@@ -138,7 +138,7 @@ export class Agreement {
 
   /** Members of 9bb8f11 and older pass on nothing of who is settled. Beside one of them only those that count are asked. */
   asksSettled(): boolean {
-    if (!this.state.hasHeardOld) return true
+    if (!this.state.hasSeenLegacyAck) return true
     return this.counting().all.every(({ uid }) => {
       const presence = this.state.presences.get(uid)
       return presence === undefined || presence.reportNumber === 0 || presence.view !== undefined
@@ -157,19 +157,19 @@ export class Agreement {
 
   /** Both lists are ordered by uid: no place has to be looked up. */
   private settledOf(members: readonly MemberEntry[]): readonly MemberEntry[] {
-    const { members: all, settled } = this.state
+    const { members: all, committed } = this.state
     let place = 0
     const chosen = members.filter((member) => {
       while (all.at(place) !== member) place++
-      return settled.hasPlace(place)
+      return committed.hasSlot(place)
     })
     // As a rule all are, and one list is kept for both.
     return chosen.length === members.length ? members : chosen
   }
 
   private digest(): Digest {
-    const { seats, members, floor } = this.state
-    const { highs, lows, uids } = seats.roster
+    const { slots, members, floor } = this.state
+    const { highs, lows, uids } = slots.uidIndex
     const digest = new VectorDigest()
     for (let place = 0; place < uids.length; place++) {
       const member = members.at(place)

@@ -18,7 +18,7 @@ import type { AggregationPolicy } from '../model/settings.js'
 import type { Overlay } from '../overlay/overlay.js'
 import type { ZoneObservers } from '../overlay/zone-observers.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
-import { type BadStatus, Evidence, type IsFresh, type Word } from './suspicion-index.js'
+import { type BadStatus, type IsNewObserver, type Suspicion, SuspicionIndex } from './suspicion-index.js'
 
 export interface Verdicts {
   /** Members known to be alive by fresh evidence. */
@@ -29,16 +29,16 @@ export interface Verdicts {
    * Under `any`, the members at fault for one-way failures. Suspicions by or of them do not indicate a bad
    * link.
    */
-  readonly culprits: ReadonlySet<Uid>
+  readonly faulty: ReadonlySet<Uid>
   /**
    * True if a member is reachable only because roll call answers are pending. The verdicts must be recomputed
    * soon.
    */
-  readonly isOpen: boolean
+  readonly isProvisional: boolean
 }
 
-const NOBODY: ReadonlySet<Uid> = new Set()
-const NO_PLACES: ReadonlySet<number> = new Set()
+const NO_UIDS: ReadonlySet<Uid> = new Set()
+const NO_SLOTS: ReadonlySet<number> = new Set()
 
 export type Confirmed = Pick<ReadonlySet<Uid>, 'has' | typeof Symbol.iterator>
 
@@ -49,9 +49,9 @@ export interface ReachabilityInputs {
   /** The current members, in uid order. */
   readonly living: readonly MemberEntry[]
   /** Members whose roll call answer has timed out. */
-  readonly unheard: ReadonlySet<Uid>
+  readonly timedOut: ReadonlySet<Uid>
   /** Observers whose suspicions may predate a healed partition (`stale-observers.ts`). */
-  readonly unsettled: ReadonlySet<Uid>
+  readonly stale: ReadonlySet<Uid>
   /** Whether the member has answered every roll call except one that has only just opened. */
   readonly isAnswering?: (uid: Uid) => boolean
   /**
@@ -59,66 +59,66 @@ export interface ReachabilityInputs {
    * unnoticed.
    */
   readonly wasLate?: ((observer: Uid, subject: Uid) => boolean) | undefined
-  readonly isFresh?: IsFresh | undefined
+  readonly isNewObserver?: IsNewObserver | undefined
   readonly zones?: ZoneObservers | undefined
 }
 
 export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
-  const { state, overlay, policy, living, unheard, unsettled, isAnswering = () => false, isFresh } = inputs
-  if (state.newest.rollCall === 0 && everybodyIsQuiet(state))
-    return { confirmed: new Everybody(living), status: new Map(), culprits: NOBODY, isOpen: false }
-  const evidence = new Evidence(state, overlay.topology, living, unheard, unsettled, isFresh)
-  const { self, confirmed } = evidence
-  const nameOf = (place: number): Uid => evidence.topology.uids[place] as Uid
+  const { state, overlay, policy, living, timedOut, stale, isAnswering = () => false, isNewObserver } = inputs
+  if (state.newest.rollCall === 0 && hasNoRows(state))
+    return { confirmed: new AllMembers(living), status: new Map(), faulty: NO_UIDS, isProvisional: false }
+  const index = new SuspicionIndex(state, overlay.topology, living, timedOut, stale, isNewObserver)
+  const { self, confirmed } = index
+  const uidAt = (slot: number): Uid => index.topology.uids[slot] as Uid
   // Under `quorum`, faulty members are simply outvoted.
-  const culprits = policy === 'any' ? evidence.culprits() : NO_PLACES
+  const faulty = policy === 'any' ? index.faulty() : NO_SLOTS
   const status = new Map<Uid, BadStatus>()
-  let isOpen = false
-  const mayAnswer = (place: number): boolean => {
-    const may = isAnswering(nameOf(place))
-    isOpen ||= may
+  let isProvisional = false
+  const mayAnswer = (slot: number): boolean => {
+    const may = isAnswering(uidAt(slot))
+    isProvisional ||= may
     return may
   }
-  const isHeardOnTime = (place: number): boolean => {
+  const isHeardOnTime = (slot: number): boolean => {
     const { wasLate } = inputs
-    const isSo =
-      wasLate !== undefined &&
-      isClearedByPunctual(place, evidence, (at) => wasLate(nameOf(at), nameOf(place)))
-    isOpen ||= isSo
-    return isSo
+    const isCleared =
+      wasLate !== undefined && isClearedByPunctual(slot, index, (at) => wasLate(uidAt(at), uidAt(slot)))
+    isProvisional ||= isCleared
+    return isCleared
   }
-  for (const place of new Set([...evidence.suspects(), ...culprits])) {
-    let verdict = place === self ? 'reachable' : verdictOn(place, evidence, culprits, policy, mayAnswer)
-    if (verdict === 'unreachable' && policy === 'quorum' && isHeardOnTime(place)) verdict = 'reachable'
-    const mates = policy === 'quorum' && place !== self ? inputs.zones?.matesOf(nameOf(place)) : undefined
-    if (mates !== undefined && isMissedAtHome(place, mates, evidence, mayAnswer))
-      status.set(nameOf(place), 'unreachable')
-    else if (verdict !== 'reachable') status.set(nameOf(place), verdict)
+  for (const slot of new Set([...index.suspects(), ...faulty])) {
+    let verdict = slot === self ? 'reachable' : verdictOn(slot, index, faulty, policy, mayAnswer)
+    if (verdict === 'unreachable' && policy === 'quorum' && isHeardOnTime(slot)) verdict = 'reachable'
+    const zoneObservers =
+      policy === 'quorum' && slot !== self ? inputs.zones?.sameZoneObserversOf(uidAt(slot)) : undefined
+    if (zoneObservers !== undefined && isUnreachableInOwnZone(slot, zoneObservers, index, mayAnswer))
+      status.set(uidAt(slot), 'unreachable')
+    else if (verdict !== 'reachable') status.set(uidAt(slot), verdict)
   }
-  const names = culprits.size === 0 ? NOBODY : new Set([...culprits].map(nameOf))
-  return { confirmed, status, culprits: names, isOpen }
+  const names = faulty.size === 0 ? NO_UIDS : new Set([...faulty].map(uidAt))
+  return { confirmed, status, faulty: names, isProvisional }
 }
 
 /**
  * Groups the rows about current members by subject. Skips downed observers, and rows by or about `faulty`
  * members.
  */
-export function collectAccusations(
+export function collectSuspicions(
   state: ReplicatedState,
-  culprits: ReadonlySet<Uid> = NOBODY,
+  faulty: ReadonlySet<Uid> = NO_UIDS,
 ): Map<Uid, Map<Uid, BadStatus>> {
-  const accusations = new Map<Uid, Map<Uid, BadStatus>>()
+  const suspicions = new Map<Uid, Map<Uid, BadStatus>>()
   for (const entry of state.rows.values()) {
     const observer = state.living(entry.observer)
-    if (observer === undefined || observer.status === 'down' || culprits.has(observer.uid)) continue
+    if (observer === undefined || observer.status === 'down' || faulty.has(observer.uid)) continue
     for (const row of entry.rows) {
-      if (state.living(row.subject) === undefined || culprits.has(row.subject)) continue
-      const accusers = accusations.get(row.subject) ?? new Map<Uid, BadStatus>()
-      accusers.set(entry.observer, row.status)
-      accusations.set(row.subject, accusers)
+      if (state.living(row.subject) === undefined || faulty.has(row.subject)) continue
+      const observers = suspicions.get(row.subject) ?? new Map<Uid, BadStatus>()
+      observers.set(entry.observer, row.status)
+      suspicions.set(row.subject, observers)
     }
   }
-  return accusations
+  return suspicions
 }
 
 /**
@@ -130,7 +130,7 @@ export function degradedLinks(
 ): (readonly [observer: Uid, subject: Uid])[] {
   const links: (readonly [Uid, Uid])[] = []
   const isShared = (subject: Uid) => subject !== state.self && status.get(subject) === 'unreachable'
-  if ([...state.tally.silent.keys()].every(isShared)) return links
+  if ([...state.suspicionCounts.bySuspect.keys()].every(isShared)) return links
   for (const { observer, rows } of state.rows.values()) {
     if (rows.length === 0 || !confirmed.has(observer) || state.living(observer)?.status === 'down') continue
     for (const row of rows) {
@@ -142,7 +142,7 @@ export function degradedLinks(
 }
 
 /** A set view of the sorted member list, which avoids building a `Set`. */
-class Everybody implements Confirmed {
+class AllMembers implements Confirmed {
   /** The index to try before a binary search. Most callers look members up in order. */
   private next = 0
 
@@ -166,110 +166,112 @@ class Everybody implements Confirmed {
   }
 }
 
-function everybodyIsQuiet(state: ReplicatedState): boolean {
+function hasNoRows(state: ReplicatedState): boolean {
   for (const { rows } of state.rows.values()) if (rows.length > 0) return false
   return true
 }
 
 function verdictOn(
   subject: number,
-  evidence: Evidence,
-  culprits: ReadonlySet<number>,
+  index: SuspicionIndex,
+  faulty: ReadonlySet<number>,
   policy: AggregationPolicy,
-  mayAnswer: (place: number) => boolean,
+  mayAnswer: (slot: number) => boolean,
 ): RowStatus {
-  if (evidence.isUnheard(subject) && !evidence.confirmed.hasPlace(subject)) return 'unreachable'
-  if (culprits.has(subject)) return 'unreachable'
+  if (index.hasTimedOut(subject) && !index.confirmed.hasSlot(subject)) return 'unreachable'
+  if (faulty.has(subject)) return 'unreachable'
   if (policy === 'quorum')
-    return evidence.wordsOn(subject).length === 0
-      ? 'reachable'
-      : verdictOfQuorum(subject, evidence, mayAnswer)
-  const words = evidence
-    .wordsOn(subject)
+    return index.suspicionsOf(subject).length === 0 ? 'reachable' : verdictOfQuorum(subject, index, mayAnswer)
+  const suspicions = index
+    .suspicionsOf(subject)
     .filter(
-      ({ observer }) =>
-        !culprits.has(observer) && !evidence.isUnheard(observer) && !evidence.isStalled(observer),
+      ({ observer }) => !faulty.has(observer) && !index.hasTimedOut(observer) && !index.isStalled(observer),
     )
-  if (words.length === 0) return 'reachable'
-  return words.some((word) => word.status === 'unreachable') ? 'unreachable' : 'stalled'
+  if (suspicions.length === 0) return 'reachable'
+  return suspicions.some((suspicion) => suspicion.status === 'unreachable') ? 'unreachable' : 'stalled'
 }
 
 function verdictOfQuorum(
   subject: number,
-  evidence: Evidence,
-  mayAnswer: (place: number) => boolean,
+  index: SuspicionIndex,
+  mayAnswer: (slot: number) => boolean,
 ): RowStatus {
-  const { confirmed, topology } = evidence
-  const count = new Count()
+  const { confirmed, topology } = index
+  const count = new VoteCount()
   for (const observer of topology.observersOf(subject)) {
-    if (confirmed.hasPlace(observer) && isVoice(observer, subject, evidence, mayAnswer))
-      count.add(evidence.wordOf(observer, subject))
+    if (confirmed.hasSlot(observer) && voteCounts(observer, subject, index, mayAnswer))
+      count.add(index.statusBy(observer, subject))
   }
-  if (count.voices === 0) {
-    for (const word of evidence.wordsOn(subject))
-      if (confirmed.hasPlace(word.observer) && !isOutdated(word, evidence)) count.add(word.status)
+  if (count.votes === 0) {
+    for (const suspicion of index.suspicionsOf(subject))
+      if (confirmed.hasSlot(suspicion.observer) && !isOutdated(suspicion, index)) count.add(suspicion.status)
   }
-  const { voices, unreachable, stalled } = count
+  const { votes, unreachable, stalled } = count
   // If the subject answered the newest roll call, it is alive, and a single suspicion indicates a bad link.
   const isAboutLink = unreachable < 2 && topology.uids.length > 2
-  const isAlive = (): boolean => evidence.hasAnswered(subject) || mayAnswer(subject)
-  if (unreachable * 2 > voices && !(isAboutLink && isAlive())) return 'unreachable'
+  const isAlive = (): boolean => index.hasAnswered(subject) || mayAnswer(subject)
+  if (unreachable * 2 > votes && !(isAboutLink && isAlive())) return 'unreachable'
   // A process reports its own stall in its heartbeats, so this needs no quorum. The stalled member may also
   // be this node's only source of other votes.
-  if (evidence.wordOf(evidence.self, subject) === 'stalled') return 'stalled'
-  return stalled > 0 && (unreachable + stalled) * 2 > voices ? 'stalled' : 'reachable'
+  if (index.statusBy(index.self, subject) === 'stalled') return 'stalled'
+  return stalled > 0 && (unreachable + stalled) * 2 > votes ? 'stalled' : 'reachable'
 }
 
 /** Whether some observer hears the subject, and the majority against it depends on late observers. */
 function isClearedByPunctual(
   subject: number,
-  evidence: Evidence,
-  wasLate: (place: number) => boolean,
+  index: SuspicionIndex,
+  wasLate: (slot: number) => boolean,
 ): boolean {
-  const { confirmed, topology } = evidence
-  if (!confirmed.hasPlace(subject) || evidence.isUnheard(subject)) return false
-  let [hearing, accusing, late] = [0, 0, 0]
+  const { confirmed, topology } = index
+  if (!confirmed.hasSlot(subject) || index.hasTimedOut(subject)) return false
+  let [hearing, suspecting, late] = [0, 0, 0]
   for (const observer of topology.observersOf(subject)) {
-    if (!confirmed.hasPlace(observer)) continue
-    if (!evidence.accuses(observer, subject)) hearing += Number(evidence.isContent(observer, subject))
+    if (!confirmed.hasSlot(observer)) continue
+    if (!index.reportsUnreachable(observer, subject)) hearing += Number(index.vouchesFor(observer, subject))
     else if (wasLate(observer)) late++
-    else if (!evidence.isUnsettled(observer)) accusing++
+    else if (!index.isStale(observer)) suspecting++
   }
-  return late > 0 && hearing > 0 && accusing <= hearing
+  return late > 0 && hearing > 0 && suspecting <= hearing
 }
 
 /**
  * Whether at least two confirmed observers in the subject's own zone exist, and all of them suspect it. The
  * verdict then does not wait for other zones.
  */
-function isMissedAtHome(
+function isUnreachableInOwnZone(
   subject: number,
-  mates: readonly Uid[],
-  evidence: Evidence,
-  mayAnswer: (place: number) => boolean,
+  zoneObservers: readonly Uid[],
+  index: SuspicionIndex,
+  mayAnswer: (slot: number) => boolean,
 ): boolean {
-  const { confirmed, topology } = evidence
-  const there = mates.map((uid) => topology.placeOf(uid) as number).filter((mate) => confirmed.hasPlace(mate))
+  const { confirmed, topology } = index
+  const there = zoneObservers
+    .map((uid) => topology.slotOf(uid) as number)
+    .filter((observer) => confirmed.hasSlot(observer))
   return (
     there.length > 1 &&
-    there.every((mate) => evidence.accuses(mate, subject) && isVoice(mate, subject, evidence, mayAnswer))
+    there.every(
+      (observer) =>
+        index.reportsUnreachable(observer, subject) && voteCounts(observer, subject, index, mayAnswer),
+    )
   )
 }
 
-class Count {
-  voices = 0
+class VoteCount {
+  votes = 0
   unreachable = 0
   stalled = 0
 
-  add(word: BadStatus | undefined): void {
-    this.voices++
-    if (word === 'unreachable') this.unreachable++
-    else if (word === 'stalled') this.stalled++
+  add(suspicion: BadStatus | undefined): void {
+    this.votes++
+    if (suspicion === 'unreachable') this.unreachable++
+    else if (suspicion === 'stalled') this.stalled++
   }
 }
 
-function isOutdated({ observer, status }: Word, evidence: Evidence): boolean {
-  return evidence.isStalled(observer) || (status === 'unreachable' && evidence.isUnsettled(observer))
+function isOutdated({ observer, status }: Suspicion, index: SuspicionIndex): boolean {
+  return index.isStalled(observer) || (status === 'unreachable' && index.isStale(observer))
 }
 
 /**
@@ -281,16 +283,16 @@ function isOutdated({ observer, status }: Word, evidence: Evidence): boolean {
  * - the observer suspects this node too, so the fault is probably in its own inbound traffic;
  * - the two suspect each other, and the subject is confirmed or may still answer: that is a bad link.
  */
-function isVoice(
+function voteCounts(
   observer: number,
   subject: number,
-  evidence: Evidence,
-  mayAnswer: (place: number) => boolean,
+  index: SuspicionIndex,
+  mayAnswer: (slot: number) => boolean,
 ): boolean {
-  const word = evidence.wordOf(observer, subject)
-  if (word === undefined) return evidence.isContent(observer, subject)
-  if (isOutdated({ observer, status: word }, evidence)) return false
-  if (word === 'unreachable' && evidence.accuses(observer, evidence.self)) return false
-  const areBothEnds = word === 'unreachable' && evidence.accuses(subject, observer)
-  return !(areBothEnds && (evidence.confirmed.hasPlace(subject) || mayAnswer(subject)))
+  const suspicion = index.statusBy(observer, subject)
+  if (suspicion === undefined) return index.vouchesFor(observer, subject)
+  if (isOutdated({ observer, status: suspicion }, index)) return false
+  if (suspicion === 'unreachable' && index.reportsUnreachable(observer, index.self)) return false
+  const areBothEnds = suspicion === 'unreachable' && index.reportsUnreachable(subject, observer)
+  return !(areBothEnds && (index.confirmed.hasSlot(subject) || mayAnswer(subject)))
 }

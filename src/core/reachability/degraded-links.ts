@@ -3,7 +3,7 @@
  * that the cluster as a whole can reach.
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Member } from '../model/model.js'
 import { degradedLinks, type Verdicts } from './aggregate.js'
@@ -15,99 +15,100 @@ const DEGRADED_AFTER_MS = 3000
  * Minimum interval between scans for degraded links. A partition makes thousands of links look bad until its
  * verdicts are in.
  */
-const LOOK_INTERVAL_MS = 500
+const LINK_SCAN_INTERVAL_MS = 500
 
-interface BadLink {
+interface DegradedLink {
   readonly observer: Uid
   readonly subject: Uid
   readonly sinceMs: number
-  told: boolean
+  published: boolean
 }
 
-export class BadLinks {
-  private readonly env: Env
-  private readonly links = new Map<string, BadLink>()
-  private lookedMs = Number.NEGATIVE_INFINITY
+export class DegradedLinks {
+  private readonly context: Context
+  private readonly links = new Map<string, DegradedLink>()
+  private scannedMs = Number.NEGATIVE_INFINITY
   private seenRows = -1
   private seenVerdicts: Verdicts | undefined
   /** Rows or verdicts have changed since the last scan. */
   private isStale = false
   /** The last scan was deferred. Nothing is published until one completes. */
-  private waits = false
-  private toldList: readonly BadLink[] | undefined
+  private isDeferred = false
+  private publishedList: readonly DegradedLink[] | undefined
 
   /** `isInFlux` returns true while a partition is still being detected or is healing. */
   constructor(
-    env: Env,
+    context: Context,
     private readonly isInFlux: () => boolean,
   ) {
-    this.env = env
+    this.context = context
   }
 
   /** Publishes the links that have been bad long enough, and those that have recovered. */
   refresh(viewOf: (uid: Uid) => Member | undefined): void {
-    const { state, verdicts, nowMs } = this.env
+    const { state, verdicts, nowMs } = this.context
     this.isStale ||= state.rowsVersion !== this.seenRows || verdicts !== this.seenVerdicts
     this.seenRows = state.rowsVersion
     this.seenVerdicts = verdicts
-    if (this.isStale && nowMs >= this.lookedMs + LOOK_INTERVAL_MS) this.look(viewOf)
-    if (this.waits) return
+    if (this.isStale && nowMs >= this.scannedMs + LINK_SCAN_INTERVAL_MS) this.scan(viewOf)
+    if (this.isDeferred) return
     for (const link of this.links.values()) {
-      if (link.told || nowMs < link.sinceMs + DEGRADED_AFTER_MS) continue
-      link.told = true
-      this.tell('linkDegraded', link, viewOf)
+      if (link.published || nowMs < link.sinceMs + DEGRADED_AFTER_MS) continue
+      link.published = true
+      this.publish('linkDegraded', link, viewOf)
     }
   }
 
   /** Returns the links published as degraded; the same list until it changes. */
-  told(): readonly Pick<BadLink, 'observer' | 'subject'>[] {
-    this.toldList ??= [...this.links.values()].filter(({ told }) => told)
-    return this.toldList
+  published(): readonly Pick<DegradedLink, 'observer' | 'subject'>[] {
+    this.publishedList ??= [...this.links.values()].filter(({ published }) => published)
+    return this.publishedList
   }
 
   /** Returns all links that are bad now, including those not yet published. */
   current(): { observer: Uid; subject: Uid; sinceMs: number }[] {
-    return degradedLinks(this.env.state, this.env.verdicts).map(([observer, subject]) => {
-      const sinceMs = this.links.get(observer + subject)?.sinceMs ?? this.env.nowMs
+    return degradedLinks(this.context.state, this.context.verdicts).map(([observer, subject]) => {
+      const sinceMs = this.links.get(observer + subject)?.sinceMs ?? this.context.nowMs
       return { observer, subject, sinceMs }
     })
   }
 
   nextDeadline(): number | undefined {
-    let deadline = this.isStale ? this.lookedMs + LOOK_INTERVAL_MS : undefined
-    if (this.waits) return deadline
-    for (const { told, sinceMs } of this.links.values())
-      if (!told) deadline = earliest(deadline, sinceMs + DEGRADED_AFTER_MS)
+    let deadline = this.isStale ? this.scannedMs + LINK_SCAN_INTERVAL_MS : undefined
+    if (this.isDeferred) return deadline
+    for (const { published, sinceMs } of this.links.values())
+      if (!published) deadline = earliest(deadline, sinceMs + DEGRADED_AFTER_MS)
     return deadline
   }
 
-  private look(viewOf: (uid: Uid) => Member | undefined): void {
-    const { state, verdicts, nowMs } = this.env
-    this.lookedMs = nowMs
+  private scan(viewOf: (uid: Uid) => Member | undefined): void {
+    const { state, verdicts, nowMs } = this.context
+    this.scannedMs = nowMs
     // In a large cluster, detecting a partition can take longer than `DEGRADED_AFTER_MS`.
-    this.waits = this.env.isLarge && state.rowCount > this.env.settings.observersMax && this.isInFlux()
-    if (this.waits) return
+    this.isDeferred =
+      this.context.isLarge && state.rowCount > this.context.settings.observersMax && this.isInFlux()
+    if (this.isDeferred) return
     this.isStale = false
     const found = new Set<string>()
     for (const [observer, subject] of degradedLinks(state, verdicts)) {
       const key = observer + subject
       found.add(key)
-      if (!this.links.has(key)) this.links.set(key, { observer, subject, sinceMs: nowMs, told: false })
+      if (!this.links.has(key)) this.links.set(key, { observer, subject, sinceMs: nowMs, published: false })
     }
     for (const [key, link] of this.links) {
       if (found.has(key)) continue
       this.links.delete(key)
-      if (link.told) this.tell('linkRestored', link, viewOf)
+      if (link.published) this.publish('linkRestored', link, viewOf)
     }
   }
 
-  private tell(
+  private publish(
     type: 'linkDegraded' | 'linkRestored',
-    link: BadLink,
+    link: DegradedLink,
     viewOf: (uid: Uid) => Member | undefined,
   ): void {
-    this.toldList = undefined
+    this.publishedList = undefined
     const [observer, subject] = [viewOf(link.observer), viewOf(link.subject)]
-    if (observer !== undefined && subject !== undefined) this.env.publish({ type, observer, subject })
+    if (observer !== undefined && subject !== undefined) this.context.publish({ type, observer, subject })
   }
 }

@@ -6,49 +6,50 @@
  * this node is suspected; otherwise the next roll call would miss the same members again.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import type { RollCall } from './roll-call.js'
 
 /** How long direct probes wait before moving on to other members. Doubles each round, up to the maximum. */
-const TRY_MS = 1500
-const TRY_MS_MAX = 60_000
+const PROBE_ROUND_MS = 1500
+const PROBE_ROUND_MS_MAX = 60_000
 
-export class Seeking {
-  private readonly env: Env
+export class DirectProbes {
+  private readonly context: Context
   private readonly rollCall: RollCall
-  private readonly sought = new Map<Uid, MemberEntry>()
-  private settledFor: readonly unknown[] = []
-  private latest: Uid
-  private waitMs = TRY_MS
+  private readonly targets = new Map<Uid, MemberEntry>()
+  private evaluatedFor: readonly unknown[] = []
+  private lastTarget: Uid
+  private waitMs = PROBE_ROUND_MS
   /** When to try other members. Undefined if all candidates are already being dialled. */
-  private othersMs: number | undefined
+  private rotateAtMs: number | undefined
 
-  constructor(env: Env, rollCall: RollCall) {
-    this.env = env
+  constructor(context: Context, rollCall: RollCall) {
+    this.context = context
     this.rollCall = rollCall
-    this.latest = env.self
+    this.lastTarget = context.self
   }
 
-  settle(): void {
-    const { env, sought } = this
-    const { status } = env.verdicts
-    const unheard = this.rollCall.unheard()
-    const isHeard = !this.rollCall.isAccused(env.self)
-    const basis = [env.living(), status, unheard, isHeard]
-    const isDue = this.othersMs !== undefined && env.nowMs >= this.othersMs
-    if (!isDue && basis.every((value, i) => value === this.settledFor[i])) return
-    this.settledFor = basis
+  evaluate(): void {
+    const { context, targets } = this
+    const { status } = context.verdicts
+    const timedOut = this.rollCall.timedOut()
+    const isHeard = !this.rollCall.isSuspected(context.self)
+    const basis = [context.living(), status, timedOut, isHeard]
+    const isDue = this.rotateAtMs !== undefined && context.nowMs >= this.rotateAtMs
+    if (!isDue && basis.every((value, i) => value === this.evaluatedFor[i])) return
+    this.evaluatedFor = basis
     // While this node is suspected, these links may be its only source of gossip.
     const isOver = status.size === 0 && isHeard
-    if (isOver) this.waitMs = TRY_MS
-    for (const uid of sought.keys())
-      if (isOver || env.state.living(uid) === undefined || (isDue && unheard.has(uid))) sought.delete(uid)
-    this.choose(unheard, isDue)
-    env.calls.only(
+    if (isOver) this.waitMs = PROBE_ROUND_MS
+    for (const uid of targets.keys())
+      if (isOver || context.state.living(uid) === undefined || (isDue && timedOut.has(uid)))
+        targets.delete(uid)
+    this.choose(timedOut, isDue)
+    context.dialTargets.setTargets(
       'rollCall',
-      [...sought.values()].map(({ address }) => address),
+      [...targets.values()].map(({ address }) => address),
     )
   }
 
@@ -57,35 +58,36 @@ export class Seeking {
    * answers.
    */
   linkUp(uid: Uid): void {
-    if (!this.sought.has(uid)) return
-    const { high, low } = this.env.state.digest
-    this.env.send(uid, { type: 'digest', high, low })
+    if (!this.targets.has(uid)) return
+    const { high, low } = this.context.state.digest
+    this.context.send(uid, { type: 'digest', high, low })
   }
 
   nextDeadline(): number | undefined {
-    return this.env.isMember ? this.othersMs : undefined
+    return this.context.isMember ? this.rotateAtMs : undefined
   }
 
   /**
    * Picks targets round-robin in uid order. It starts after this node's uid, so nodes pick different targets.
    */
-  private choose(unheard: ReadonlySet<Uid>, isDue: boolean): void {
-    const { env, sought } = this
-    const missing = unheard.size === 0 ? [] : env.living().filter((member) => this.isMissing(member, unheard))
-    const next = missing.findIndex(({ uid }) => uid > this.latest)
-    for (let i = 0; i < missing.length && sought.size < env.settings.observersMax; i++) {
+  private choose(timedOut: ReadonlySet<Uid>, isDue: boolean): void {
+    const { context, targets } = this
+    const missing =
+      timedOut.size === 0 ? [] : context.living().filter((member) => this.isMissing(member, timedOut))
+    const next = missing.findIndex(({ uid }) => uid > this.lastTarget)
+    for (let i = 0; i < missing.length && targets.size < context.settings.observersMax; i++) {
       const member = missing[(Math.max(next, 0) + i) % missing.length] as MemberEntry
-      sought.set(member.uid, member)
-      this.latest = member.uid
+      targets.set(member.uid, member)
+      this.lastTarget = member.uid
     }
-    if (missing.every(({ uid }) => sought.has(uid))) this.othersMs = undefined
-    else if (isDue || this.othersMs === undefined) {
-      this.othersMs = env.nowMs + this.waitMs
-      this.waitMs = Math.min(TRY_MS_MAX, 2 * this.waitMs)
+    if (missing.every(({ uid }) => targets.has(uid))) this.rotateAtMs = undefined
+    else if (isDue || this.rotateAtMs === undefined) {
+      this.rotateAtMs = context.nowMs + this.waitMs
+      this.waitMs = Math.min(PROBE_ROUND_MS_MAX, 2 * this.waitMs)
     }
   }
 
-  private isMissing({ uid, status }: MemberEntry, unheard: ReadonlySet<Uid>): boolean {
-    return unheard.has(uid) && status !== 'down' && !this.rollCall.isAccused(uid)
+  private isMissing({ uid, status }: MemberEntry, timedOut: ReadonlySet<Uid>): boolean {
+    return timedOut.has(uid) && status !== 'down' && !this.rollCall.isSuspected(uid)
   }
 }

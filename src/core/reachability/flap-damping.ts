@@ -5,21 +5,21 @@
  */
 
 /** Half-life of a peer's flap penalty. */
-const HALF_LIFE_MS = 60_000
+const FLAP_HALF_LIFE_MS = 60_000
 /** How long a suspicion is held at a flap penalty of 2. Grows exponentially, up to the maximum. */
-const HOLD_MS = 5000
-const HOLD_MS_MAX = 30_000
+const FLAP_HOLD_MS = 5000
+const FLAP_HOLD_MS_MAX = 30_000
 /** Flap damping treats a verdict as the first one after this long without any. */
-const VERDICT_COUNTS_MS = 2 * HALF_LIFE_MS
+const FLAP_VERDICT_MEMORY_MS = 2 * FLAP_HALF_LIFE_MS
 
 export class FlapDamping {
   private penalty = 0
   private atMs = 0
   private isUnreachable = false
   /** When the peer was last published as unreachable. */
-  private convictedMs = Number.NEGATIVE_INFINITY
+  private lastUnreachableMs = Number.NEGATIVE_INFINITY
 
-  fall(nowMs: number): void {
+  recordFlap(nowMs: number): void {
     this.penalty = this.penaltyAt(nowMs) + 1
     this.atMs = nowMs
   }
@@ -29,10 +29,10 @@ export class FlapDamping {
    * only a link and are forgiven. A hold for them could outlast `stableAfterMs`, and get a member downed that
    * was unreachable for a second.
    */
-  told(isUnreachable: boolean, nowMs: number): boolean {
+  recordVerdict(isUnreachable: boolean, nowMs: number): boolean {
     const isNew = isUnreachable && !this.isUnreachable
-    const isFirst = isNew && nowMs >= this.convictedMs + VERDICT_COUNTS_MS
-    if (isUnreachable || this.isUnreachable) this.convictedMs = nowMs
+    const isFirst = isNew && nowMs >= this.lastUnreachableMs + FLAP_VERDICT_MEMORY_MS
+    if (isUnreachable || this.isUnreachable) this.lastUnreachableMs = nowMs
     this.isUnreachable = isUnreachable
     if (!isFirst) return false
     this.penalty = Math.min(1, this.penaltyAt(nowMs))
@@ -43,10 +43,10 @@ export class FlapDamping {
   /** Returns how long the peer must be heard continuously to count as reachable: 0 after a single flap. */
   holdMs(nowMs: number): number {
     const repeated = this.penaltyAt(nowMs) - 1
-    return repeated <= 0 ? 0 : Math.min(HOLD_MS_MAX, Math.round(HOLD_MS * (2 ** repeated - 1)))
+    return repeated <= 0 ? 0 : Math.min(FLAP_HOLD_MS_MAX, Math.round(FLAP_HOLD_MS * (2 ** repeated - 1)))
   }
 
   private penaltyAt(nowMs: number): number {
-    return this.penalty * 2 ** ((this.atMs - nowMs) / HALF_LIFE_MS)
+    return this.penalty * 2 ** ((this.atMs - nowMs) / FLAP_HALF_LIFE_MS)
   }
 }

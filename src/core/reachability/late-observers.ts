@@ -4,15 +4,15 @@
  * lack of a suspicion must not clear a member that is already unreachable.
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 
 /** The time a new observer needs to suspect a subject that it has never heard. */
-export const FINDS_OUT_MS = 12_000
+export const OBSERVER_WARM_UP_MS = 12_000
 
 export class LateObservers {
   /** Members that are up but have not written a presence. */
-  private unspoken: readonly Uid[] = []
+  private withoutPresence: readonly Uid[] = []
   /** Members that have written their first presence since, and when the warm-up of each ends. */
   private readonly untilMs = new Map<Uid, number>()
   /**
@@ -20,25 +20,25 @@ export class LateObservers {
    */
   private wasLarge = false
 
-  constructor(private readonly env: Env) {}
+  constructor(private readonly context: Context) {}
 
   /** Returns true if a member has just written its first presence. */
-  settle(): boolean {
-    const { verdicts, isLarge, state, nowMs, self } = this.env
+  evaluate(): boolean {
+    const { verdicts, isLarge, state, nowMs, self } = this.context
     this.wasLarge ||= isLarge
     if (verdicts.status.size === 0 || this.wasLarge) {
       if (this.isAny) this.untilMs.clear()
-      if (this.unspoken.length > 0) this.unspoken = []
+      if (this.withoutPresence.length > 0) this.withoutPresence = []
       return false
     }
     for (const [uid, untilMs] of this.untilMs) if (nowMs >= untilMs) this.untilMs.delete(uid)
-    const spoken = this.unspoken.filter((uid) => state.presences.has(uid))
-    for (const uid of spoken) this.untilMs.set(uid, nowMs + FINDS_OUT_MS)
-    this.unspoken = this.env
+    const started = this.withoutPresence.filter((uid) => state.presences.has(uid))
+    for (const uid of started) this.untilMs.set(uid, nowMs + OBSERVER_WARM_UP_MS)
+    this.withoutPresence = this.context
       .living()
       .filter(({ uid, status }) => status === 'up' && uid !== self && !state.presences.has(uid))
       .map(({ uid }) => uid)
-    return spoken.length > 0
+    return started.length > 0
   }
 
   get isAny(): boolean {
@@ -49,7 +49,7 @@ export class LateObservers {
     return this.untilMs.has(uid)
   }
 
-  excuse(gapMs: number): void {
+  discountPause(gapMs: number): void {
     for (const [uid, untilMs] of this.untilMs) this.untilMs.set(uid, untilMs + gapMs)
   }
 

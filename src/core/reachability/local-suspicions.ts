@@ -3,7 +3,7 @@
  * detector's events for them, and writes the resulting suspicions to the replicated state as its own rows.
  */
 
-import { type Env, earliest, nextAfter, type ToldStatus } from '../context/context.js'
+import { type Context, earliest, nextAfter, type PublishedStatus } from '../context/context.js'
 import type { Quarantine } from '../leave/quarantine.js'
 import type { Address, Uid } from '../model/address.js'
 import type { MemberEntry, Row } from '../model/model.js'
@@ -19,27 +19,27 @@ const FLAPPING_SHARE_MAX = 0.25
 /**
  * Suspicion updates are not rate-limited if the interval would be shorter than this: it would batch nothing.
  */
-const TALE_MS_MIN = 20
+const SUSPICION_BATCH_MS_MIN = 20
 
 /**
  * A peer's event loop lag must be this multiple of the local lag to count as a stall. Processes on one
  * overloaded host get unequal shares of it.
  */
-const STALL_LAGS = 5
+const STALL_LAG_FACTOR = 5
 /**
  * Caps that allowance, so that one long local pause does not hide other members' stalls. `PACE.stallLagMs` is
  * added per member.
  */
-const LAG_MS_MAX = 10_000
+const STALL_ALLOWANCE_MS_MAX = 10_000
 
 /**
  * A member with fewer observers that are up keeps its previous observers for a while after the rings change.
  */
 const OBSERVERS_FEW = 3
 /** How long a previous observer keeps watching a member that has few observers after the rings change. */
-const HANDOVER_MS = 5000
+const OBSERVER_HANDOVER_MS = 5000
 
-interface Sighting {
+interface PeerHealth {
   silent: boolean
   readonly damping: FlapDamping
   /** Flap damping: the peer is heard again, but stays suspected until this time. */
@@ -54,101 +54,102 @@ interface Sighting {
 /** Why this node suspects a peer that it watches, most severe first. */
 export type Sight = 'gone' | 'silent' | 'flapping' | 'stalled'
 
-export class Observation {
-  private readonly env: Env
+export class LocalSuspicions {
+  private readonly context: Context
   private readonly quarantine: Quarantine
   private readonly rollCall: RollCall
-  private readonly sightings = new Map<Uid, Sighting>()
+  private readonly peers = new Map<Uid, PeerHealth>()
   private readonly watched = new Map<Uid, Address>()
   /**
    * Rate limits: the earliest time for the next update that adds suspicions, and for one that adds only
    * stalls.
    */
-  private nextTaleMs = 0
-  private nextStallTaleMs = 0
+  private nextUpdateMs = 0
+  private nextStallUpdateMs = 0
   /** When to withdraw the suspicions of recovered peers while others are still suspected. */
-  private returnsMs: number | undefined
+  private recoveriesDueMs: number | undefined
   private wanted: ReadonlySet<Uid> = new Set()
   /** The inputs from which `wanted` was computed. */
   private wantedFor: readonly unknown[] = []
-  private told: ToldStatus | undefined
+  private publishedStatus: PublishedStatus | undefined
 
-  constructor(env: Env, quarantine: Quarantine, rollCall: RollCall) {
-    this.env = env
+  constructor(context: Context, quarantine: Quarantine, rollCall: RollCall) {
+    this.context = context
     this.quarantine = quarantine
     this.rollCall = rollCall
   }
 
   suspicion(uid: Uid, suspected: boolean, cause: 'silence' | 'gone'): void {
-    const sighting = this.sighting(uid)
-    if (sighting === undefined) return
+    const health = this.health(uid)
+    if (health === undefined) return
     this.noteVerdicts()
-    if (!suspected) this.heardAgain(sighting)
-    else if (cause === 'gone') sighting.gone = true
+    if (!suspected) this.heardAgain(health)
+    else if (cause === 'gone') health.gone = true
     else {
-      sighting.silent = true
+      health.silent = true
       // A flap during the hold is invisible to other members, so the hold is long enough: add no penalty.
-      const isHeld = this.env.nowMs < (sighting.heldUntilMs ?? Number.NEGATIVE_INFINITY)
-      sighting.heldUntilMs = undefined
-      if (!isHeld && this.isAlone()) sighting.damping.fall(this.env.nowMs)
+      const isHeld = this.context.nowMs < (health.heldUntilMs ?? Number.NEGATIVE_INFINITY)
+      health.heldUntilMs = undefined
+      if (!isHeld && this.areFewSilent()) health.damping.recordFlap(this.context.nowMs)
     }
   }
 
-  private heardAgain(sighting: Sighting): void {
-    const { nowMs, settings } = this.env
-    const holdMs = sighting.silent && settings.dampsFlapping ? sighting.damping.holdMs(nowMs) : 0
-    if (holdMs > 0) sighting.heldUntilMs = nowMs + holdMs
-    sighting.silent = false
-    sighting.gone = false
+  private heardAgain(health: PeerHealth): void {
+    const { nowMs, settings } = this.context
+    const holdMs = health.silent && settings.dampsFlapping ? health.damping.holdMs(nowMs) : 0
+    if (holdMs > 0) health.heldUntilMs = nowMs + holdMs
+    health.silent = false
+    health.gone = false
   }
 
   private noteVerdicts(): void {
-    const { told, nowMs } = this.env
-    if (told === this.told) return
-    this.told = told
-    for (const [uid, sighting] of this.sightings)
-      if (sighting.damping.told(told.get(uid) === 'unreachable', nowMs)) sighting.heldUntilMs = undefined
+    const { publishedStatus, nowMs } = this.context
+    if (publishedStatus === this.publishedStatus) return
+    this.publishedStatus = publishedStatus
+    for (const [uid, health] of this.peers)
+      if (health.damping.recordVerdict(publishedStatus.get(uid) === 'unreachable', nowMs))
+        health.heldUntilMs = undefined
   }
 
   /** Whether so few peers are silent that the fault is theirs, and not a partition or this node's. */
-  private isAlone(): boolean {
+  private areFewSilent(): boolean {
     let silent = 0
-    for (const sighting of this.sightings.values()) if (sighting.silent) silent++
-    return silent <= this.sightings.size * FLAPPING_SHARE_MAX
+    for (const health of this.peers.values()) if (health.silent) silent++
+    return silent <= this.peers.size * FLAPPING_SHARE_MAX
   }
 
-  private isHeld({ heldUntilMs }: Sighting): boolean {
-    return heldUntilMs !== undefined && heldUntilMs > this.env.nowMs
+  private isHeld({ heldUntilMs }: PeerHealth): boolean {
+    return heldUntilMs !== undefined && heldUntilMs > this.context.nowMs
   }
 
   stalled(uid: Uid, stalled: boolean, loopAgeMs: number): void {
-    const sighting = this.sighting(uid)
-    if (sighting === undefined) return
-    sighting.stalledSinceMs = stalled ? this.env.nowMs - loopAgeMs : undefined
+    const health = this.health(uid)
+    if (health === undefined) return
+    health.stalledSinceMs = stalled ? this.context.nowMs - loopAgeMs : undefined
   }
 
   /** Excludes a local pause from the age of peers' stalls, because the pause may have been a clock jump. */
   paused(gapMs: number): void {
-    for (const sighting of this.sightings.values()) {
-      const { stalledSinceMs } = sighting
+    for (const health of this.peers.values()) {
+      const { stalledSinceMs } = health
       if (stalledSinceMs !== undefined)
-        sighting.stalledSinceMs = Math.min(this.env.nowMs, stalledSinceMs + gapMs)
+        health.stalledSinceMs = Math.min(this.context.nowMs, stalledSinceMs + gapMs)
     }
   }
 
   /** Whether this node's transport reports the peer's process as gone. */
   seesGone(uid: Uid): boolean {
-    return this.sightings.get(uid)?.gone ?? false
+    return this.peers.get(uid)?.gone ?? false
   }
 
   /** Returns why this node suspects the peer, or undefined if the peer is healthy or not watched. */
-  sees(uid: Uid): Sight | undefined {
-    const sighting = this.sightings.get(uid)
-    if (sighting === undefined) return undefined
-    if (sighting.gone) return 'gone'
-    if (sighting.silent) return 'silent'
-    if (this.isHeld(sighting)) return 'flapping'
-    return sighting.stalledSinceMs === undefined ? undefined : 'stalled'
+  suspicionOf(uid: Uid): Sight | undefined {
+    const health = this.peers.get(uid)
+    if (health === undefined) return undefined
+    if (health.gone) return 'gone'
+    if (health.silent) return 'silent'
+    if (this.isHeld(health)) return 'flapping'
+    return health.stalledSinceMs === undefined ? undefined : 'stalled'
   }
 
   /**
@@ -156,24 +157,24 @@ export class Observation {
    * removed.
    */
   reconcileWatches(): void {
-    const { env } = this
-    const wanted = this.whomToWatch()
-    for (const [uid, sighting] of this.sightings) {
+    const { context } = this
+    const wanted = this.subjectsToWatch()
+    for (const [uid, health] of this.peers) {
       if (wanted.has(uid)) {
-        sighting.handedOverMs = undefined
+        health.handedOverMs = undefined
         continue
       }
-      const isMember = env.state.living(uid) !== undefined && !this.quarantine.has(uid)
-      if (isMember && (this.isAgainst(sighting) || this.isHandingOver(uid, sighting))) continue
+      const isMember = context.state.living(uid) !== undefined && !this.quarantine.has(uid)
+      if (isMember && (this.isSuspected(health) || this.isHandingOver(uid, health))) continue
       this.watched.delete(uid)
-      this.sightings.delete(uid)
-      env.emit({ type: 'unwatch', uid })
+      this.peers.delete(uid)
+      context.emit({ type: 'unwatch', uid })
     }
     for (const uid of wanted) {
-      const entry = this.watched.has(uid) ? undefined : env.state.living(uid)
+      const entry = this.watched.has(uid) ? undefined : context.state.living(uid)
       if (entry === undefined) continue
       this.watched.set(uid, entry.address)
-      this.sightings.set(uid, {
+      this.peers.set(uid, {
         silent: false,
         damping: new FlapDamping(),
         heldUntilMs: undefined,
@@ -181,7 +182,7 @@ export class Observation {
         stalledSinceMs: undefined,
         handedOverMs: undefined,
       })
-      env.emit({ type: 'watch', uid, address: entry.address })
+      context.emit({ type: 'watch', uid, address: entry.address })
     }
   }
 
@@ -189,32 +190,35 @@ export class Observation {
    * Whether to keep watching a former subject. Its new observers have no heartbeat history, so they would be
    * much slower to detect a failure just before the change.
    */
-  private isHandingOver(uid: Uid, sighting: Sighting): boolean {
-    const { env } = this
-    if (env.isLarge || !env.isMember) return false
-    const isUp = (observer: Uid) => env.state.living(observer)?.status === 'up'
-    const areFew = () => env.overlay.observersOf(uid).filter(isUp).length < OBSERVERS_FEW
-    sighting.handedOverMs ??= env.nowMs + (areFew() ? HANDOVER_MS : 0)
-    return env.nowMs < sighting.handedOverMs
+  private isHandingOver(uid: Uid, health: PeerHealth): boolean {
+    const { context } = this
+    if (context.isLarge || !context.isMember) return false
+    const isUp = (observer: Uid) => context.state.living(observer)?.status === 'up'
+    const areFew = () => context.overlay.observersOf(uid).filter(isUp).length < OBSERVERS_FEW
+    health.handedOverMs ??= context.nowMs + (areFew() ? OBSERVER_HANDOVER_MS : 0)
+    return context.nowMs < health.handedOverMs
   }
 
   /** Returns the peers that the overlay assigns to this node; the same set until an input changes. */
-  private whomToWatch(): ReadonlySet<Uid> {
-    const { env, quarantine } = this
+  private subjectsToWatch(): ReadonlySet<Uid> {
+    const { context, quarantine } = this
     // If this node is at fault for one-way failures, it hears of its suspects only through other members. It
     // must watch past them to notice when that path fails too.
-    const unheard = env.verdicts.culprits.has(env.self) ? env.state.rows.get(env.self) : undefined
-    const basis = [env.living(), env.verdicts.status, quarantine.all(), unheard]
+    const rowsIfFaulty = context.verdicts.faulty.has(context.self)
+      ? context.state.rows.get(context.self)
+      : undefined
+    const basis = [context.living(), context.verdicts.status, quarantine.all(), rowsIfFaulty]
     if (basis.every((value, i) => value === this.wantedFor[i])) return this.wanted
-    const { status } = env.verdicts
+    const { status } = context.verdicts
     // Watch past stalled members too, since they report nothing on their subjects. But many stalls mean
     // overloaded hosts, where more links would add load.
-    const areFew = status.size <= 2 * env.settings.observersMax
-    const isPassed = (uid: Uid): boolean =>
-      (areFew ? status.has(uid) : env.isUnreachable(uid)) || (unheard !== undefined && this.accuses(uid))
-    const way = areFew || !env.isLarge ? 'watchedBy' : 'watchedInCut'
-    const subjects = env.isMember ? env.overlay[way](env.self, isPassed) : []
-    const ofZones = env.zoneObservers()?.subjectsOf(env.self) ?? []
+    const areFew = status.size <= 2 * context.settings.observersMax
+    const isSkipped = (uid: Uid): boolean =>
+      (areFew ? status.has(uid) : context.isUnreachable(uid)) ||
+      (rowsIfFaulty !== undefined && this.suspects(uid))
+    const method = areFew || !context.isLarge ? 'watchedBy' : 'watchedInPartition'
+    const subjects = context.isMember ? context.overlay[method](context.self, isSkipped) : []
+    const ofZones = context.zoneObservers()?.subjectsOf(context.self) ?? []
     this.wanted = new Set([...subjects, ...ofZones].filter((uid) => !quarantine.has(uid)))
     this.wantedFor = basis
     return this.wanted
@@ -228,7 +232,7 @@ export class Observation {
    * Writes this node's rows if they changed, subject to rate limits. A new suspicion may open a roll call.
    */
   updateRows(): void {
-    const { state, self, nowMs } = this.env
+    const { state, self, nowMs } = this.context
     this.noteVerdicts()
     const own = state.rows.get(self)
     const rows = this.ownRows()
@@ -238,15 +242,15 @@ export class Observation {
     const worse = rows.filter(
       ({ subject, status }) => status !== before.get(subject) && before.get(subject) !== 'unreachable',
     )
-    if (this.gathersReturns(worse.length === 0 && rows.length > 0)) return
-    const areGone = worse.every(({ subject }) => this.sees(subject) === 'gone')
+    if (this.batchesRecoveries(worse.length === 0 && rows.length > 0)) return
+    const areGone = worse.every(({ subject }) => this.suspicionOf(subject) === 'gone')
     // Batch the updates: in a partition, every node suspects many peers in quick succession.
-    if (!areGone && nowMs < this.nextTaleMs) return
+    if (!areGone && nowMs < this.nextUpdateMs) return
     const isStall = worse.length > 0 && worse.every(({ status }) => status === 'stalled')
-    if (isStall && nowMs < this.nextStallTaleMs) return
-    if (isStall) this.nextStallTaleMs = nowMs + this.env.pauseMs(PACE.stallTellMs)
-    const taleMs = this.env.pauseMs(PACE.taleMs)
-    if (!areGone && taleMs >= TALE_MS_MIN) this.nextTaleMs = nowMs + taleMs
+    if (isStall && nowMs < this.nextStallUpdateMs) return
+    if (isStall) this.nextStallUpdateMs = nowMs + this.context.scaledDelayMs(PACE.stallUpdateMs)
+    const intervalMs = this.context.scaledDelayMs(PACE.suspicionUpdateMs)
+    if (!areGone && intervalMs >= SUSPICION_BATCH_MS_MIN) this.nextUpdateMs = nowMs + intervalMs
     const cause = isStall ? 'stall' : areGone ? 'gone' : 'silence'
     state.putRows({
       rows,
@@ -258,80 +262,87 @@ export class Observation {
    * Whether to delay an update that withdraws only some suspicions. When a partition heals in a large
    * cluster, every node hears its peers again one by one.
    */
-  private gathersReturns(areSomeBack: boolean): boolean {
-    const { env } = this
-    if (areSomeBack && env.isLarge) {
-      this.returnsMs ??= env.nowMs + env.pauseMs(PACE.taleMs)
-      if (env.nowMs < this.returnsMs) return true
+  private batchesRecoveries(areSomeBack: boolean): boolean {
+    const { context } = this
+    if (areSomeBack && context.isLarge) {
+      this.recoveriesDueMs ??= context.nowMs + context.scaledDelayMs(PACE.suspicionUpdateMs)
+      if (context.nowMs < this.recoveriesDueMs) return true
     }
-    this.returnsMs = undefined
+    this.recoveriesDueMs = undefined
     return false
   }
 
   nextDeadline(): number | undefined {
-    const { nowMs } = this.env
-    let deadline = nextAfter(nowMs, nextAfter(nowMs, this.nextTaleMs, this.nextStallTaleMs), this.returnsMs)
-    for (const { stalledSinceMs, heldUntilMs, handedOverMs } of this.sightings.values()) {
+    const { nowMs } = this.context
+    let deadline = nextAfter(
+      nowMs,
+      nextAfter(nowMs, this.nextUpdateMs, this.nextStallUpdateMs),
+      this.recoveriesDueMs,
+    )
+    for (const { stalledSinceMs, heldUntilMs, handedOverMs } of this.peers.values()) {
       deadline = earliest(deadline, nextAfter(nowMs, handedOverMs))
       // A verdict published in this step may end the hold.
       if (heldUntilMs !== undefined && heldUntilMs > nowMs)
-        deadline = earliest(deadline, this.told === this.env.told ? heldUntilMs : nowMs)
+        deadline = earliest(
+          deadline,
+          this.publishedStatus === this.context.publishedStatus ? heldUntilMs : nowMs,
+        )
       if (stalledSinceMs === undefined) continue
-      for (const afterMs of [this.stalledAfterMs(), this.env.settings.maxLoopStallMs]) {
+      for (const afterMs of [this.stalledAfterMs(), this.context.settings.maxLoopStallMs]) {
         const at = stalledSinceMs + afterMs
-        if (at > this.env.nowMs) deadline = earliest(deadline, at)
+        if (at > this.context.nowMs) deadline = earliest(deadline, at)
       }
     }
     return deadline
   }
 
-  private sighting(uid: Uid): Sighting | undefined {
-    return this.watched.has(uid) ? this.sightings.get(uid) : undefined
+  private health(uid: Uid): PeerHealth | undefined {
+    return this.watched.has(uid) ? this.peers.get(uid) : undefined
   }
 
-  private accuses(uid: Uid): boolean {
-    const sighting = this.sightings.get(uid)
-    return sighting !== undefined && this.isAgainst(sighting)
+  private suspects(uid: Uid): boolean {
+    const health = this.peers.get(uid)
+    return health !== undefined && this.isSuspected(health)
   }
 
-  private isAgainst(sighting: Sighting): boolean {
-    const { silent, gone, stalledSinceMs } = sighting
-    return silent || gone || stalledSinceMs !== undefined || this.isHeld(sighting)
+  private isSuspected(health: PeerHealth): boolean {
+    const { silent, gone, stalledSinceMs } = health
+    return silent || gone || stalledSinceMs !== undefined || this.isHeld(health)
   }
 
   private ownRows(): Row[] {
     const rows: Row[] = []
     for (const { uid, reason } of this.quarantine.all()) {
-      if (this.env.state.living(uid) === undefined) continue
+      if (this.context.state.living(uid) === undefined) continue
       rows.push({ subject: uid, status: 'unreachable', quarantine: reason })
     }
-    for (const [uid, sighting] of this.sightings) {
-      if (!this.isAgainst(sighting)) continue
-      const entry = this.env.state.living(uid)
+    for (const [uid, health] of this.peers) {
+      if (!this.isSuspected(health)) continue
+      const entry = this.context.state.living(uid)
       if (entry === undefined || this.quarantine.has(uid)) continue
-      const status = this.judge(entry, sighting)
+      const status = this.rowStatusOf(entry, health)
       if (status !== undefined) rows.push({ subject: uid, status, quarantine: 'none' })
     }
     return rows.sort((a, b) => (a.subject < b.subject ? -1 : 1))
   }
 
-  private judge(entry: MemberEntry, sighting: Sighting): Row['status'] | undefined {
+  private rowStatusOf(entry: MemberEntry, health: PeerHealth): Row['status'] | undefined {
     // A leaving member is expected to close its connections, so only silence counts against it.
     const expected = entry.status === 'leaving' || entry.status === 'exiting'
-    if (sighting.silent || (sighting.gone && !expected) || this.isHeld(sighting)) return 'unreachable'
-    if (sighting.stalledSinceMs === undefined) return undefined
+    if (health.silent || (health.gone && !expected) || this.isHeld(health)) return 'unreachable'
+    if (health.stalledSinceMs === undefined) return undefined
     // Use the same arithmetic as `nextDeadline`, or rounding could keep the deadline from ever being met.
-    const isStalledFor = (ms: number) => this.env.nowMs >= (sighting.stalledSinceMs as number) + ms
+    const isStalledFor = (ms: number) => this.context.nowMs >= (health.stalledSinceMs as number) + ms
     // Liveness: a hung application must not stay a member forever because its native thread sends heartbeats.
-    if (isStalledFor(this.env.settings.maxLoopStallMs)) return 'unreachable'
+    if (isStalledFor(this.context.settings.maxLoopStallMs)) return 'unreachable'
     return isStalledFor(this.stalledAfterMs()) ? 'stalled' : undefined
   }
 
   /** Returns how long a peer's event loop must be blocked before this node reports it as stalled. */
   private stalledAfterMs(): number {
-    const { worstLagMs, settings } = this.env
-    const members = this.env.living().length
-    const lagMs = Math.min(worstLagMs * STALL_LAGS, LAG_MS_MAX + members * PACE.stallLagMs)
+    const { worstLagMs, settings } = this.context
+    const members = this.context.living().length
+    const lagMs = Math.min(worstLagMs * STALL_LAG_FACTOR, STALL_ALLOWANCE_MS_MAX + members * PACE.stallLagMs)
     return Math.min(Math.max(members * PACE.stallMs, lagMs), settings.maxLoopStallMs)
   }
 }

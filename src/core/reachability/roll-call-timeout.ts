@@ -4,37 +4,39 @@
  * progress. A fixed timeout would mark this node's own side unreachable.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { LATE_MS, PACE } from '../model/pacing.js'
 
 /** Gossip hops for a roll call and its answer in a large cluster. Each hop may lag as much as this node. */
-export const HOPS = 8
+export const ROUND_TRIP_HOPS = 8
 
-export class AnswerTime {
+export class RollCallTimeout {
   private lastAnswerMs = Number.NEGATIVE_INFINITY
-  private underWay: { readonly version: number; readonly isSo: boolean } | undefined
+  private underWay: { readonly version: number; readonly value: boolean } | undefined
 
   constructor(
-    private readonly env: Env,
-    private readonly debts: ReadonlyMap<Uid, { readonly isOverdue: boolean }>,
+    private readonly context: Context,
+    private readonly pending: ReadonlyMap<Uid, { readonly isOverdue: boolean }>,
   ) {}
 
   answered(): void {
-    this.lastAnswerMs = this.env.nowMs
+    this.lastAnswerMs = this.context.nowMs
   }
 
-  excuse(gapMs: number): void {
-    this.lastAnswerMs = Math.min(this.env.nowMs, this.lastAnswerMs + gapMs)
+  discountPause(gapMs: number): void {
+    this.lastAnswerMs = Math.min(this.context.nowMs, this.lastAnswerMs + gapMs)
   }
 
   /** Returns the base timeout. Lag is capped at `LATE_MS`, because longer delays are discounted as pauses. */
   timeoutMs(): number {
-    const { env } = this
-    const { rollCallTimeoutMs } = env.settings
-    if (!env.isLarge) return rollCallTimeoutMs
-    const waysMs = env.living().length * PACE.answersMs + Math.min(env.worstLagMs, LATE_MS) * HOPS
-    return rollCallTimeoutMs + env.withinPatience(waysMs + env.rowsPauseMs())
+    const { context } = this
+    const { rollCallTimeoutMs } = context.settings
+    if (!context.isLarge) return rollCallTimeoutMs
+    const relayMs =
+      context.living().length * PACE.rollCallTimeoutMs +
+      Math.min(context.worstLagMs, LATE_MS) * ROUND_TRIP_HOPS
+    return rollCallTimeoutMs + context.capDetectionDelay(relayMs + context.suspicionsDelayMs())
   }
 
   /**
@@ -42,10 +44,10 @@ export class AnswerTime {
    * up to a bound, while answers are still arriving or expected.
    */
   dueTimes(): (sinceMs: number) => number {
-    const { env } = this
+    const { context } = this
     const timeoutMs = this.timeoutMs()
-    if (!env.isLarge) return (sinceMs) => sinceMs + timeoutMs
-    const longestMs = env.settings.rollCallTimeoutMs + env.withinPatience(Number.POSITIVE_INFINITY)
+    if (!context.isLarge) return (sinceMs) => sinceMs + timeoutMs
+    const longestMs = context.settings.rollCallTimeoutMs + context.capDetectionDelay(Number.POSITIVE_INFINITY)
     const quietMs = this.isAnswerUnderWay() ? Number.POSITIVE_INFINITY : this.lastAnswerMs + timeoutMs
     return (sinceMs) => Math.min(sinceMs + longestMs, Math.max(sinceMs + timeoutMs, quietMs))
   }
@@ -54,20 +56,20 @@ export class AnswerTime {
    * Whether a member that owes an answer is heard by an observer that has answered, and so is on this side.
    */
   private isAnswerUnderWay(): boolean {
-    const { rollCallVersion, rowsVersion, membersVersion } = this.env.state
+    const { rollCallVersion, rowsVersion, membersVersion } = this.context.state
     const version = rollCallVersion + rowsVersion + membersVersion
-    if (this.underWay?.version !== version) this.underWay = { version, isSo: this.findHeardDebtor() }
-    return this.underWay.isSo
+    if (this.underWay?.version !== version) this.underWay = { version, value: this.isAnyPendingHeard() }
+    return this.underWay.value
   }
 
-  private findHeardDebtor(): boolean {
-    const { overlay, state } = this.env
+  private isAnyPendingHeard(): boolean {
+    const { overlay, state } = this.context
     const hears = (observer: Uid, uid: Uid): boolean =>
-      !this.debts.has(observer) &&
+      !this.pending.has(observer) &&
       !state.rows
         .get(observer)
         ?.rows.some(({ subject, status }) => subject === uid && status === 'unreachable')
-    for (const [uid, { isOverdue }] of this.debts)
+    for (const [uid, { isOverdue }] of this.pending)
       if (!isOverdue && overlay.observersOf(uid).some((observer) => hears(observer, uid))) return true
     return false
   }

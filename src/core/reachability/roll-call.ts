@@ -15,15 +15,15 @@
  * a link is bad. One that does not becomes unreachable, and both sides see the same partition.
  */
 
-import { type Env, earliest, nextAfter } from '../context/context.js'
+import { type Context, earliest, nextAfter } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
-import { AnswerTime, HOPS } from './roll-call-timeout.js'
-import type { Returns } from './stale-observers.js'
-import { Accusations } from './suspicions-by-subject.js'
+import { ROUND_TRIP_HOPS, RollCallTimeout } from './roll-call-timeout.js'
+import type { StaleObservers } from './stale-observers.js'
+import { SuspicionsBySubject } from './suspicions-by-subject.js'
 
-interface Debt {
+interface PendingAnswer {
   readonly uid: Uid
   /** The oldest roll call that the member has not answered. */
   readonly call: number
@@ -41,43 +41,43 @@ interface Debt {
 
 export interface RollCallPorts {
   isLinked(uid: Uid): boolean
-  readonly returns: Pick<Returns, 'unsettled' | 'areManyBack' | 'noteLate'>
+  readonly staleObservers: Pick<StaleObservers, 'all' | 'isPartitionHealing' | 'noteLate'>
 }
 
 /**
  * After this fraction of the roll call timeout, linked members that owe an answer are asked directly. A
  * partition may have broken every gossip path to them.
  */
-const ASK_AT = 0.5
+const ASK_DIRECTLY_SHARE = 0.5
 
 /**
  * The time a roll call takes to spread. One that arrives this long after a suspicion was opened after it, and
  * covers it.
  */
-const SPREAD_MS = 100
+const ROLL_CALL_SPREAD_MS = 100
 
 /** Delay of the roll call for a single crashed process, so that one roll call serves all its observers. */
-const GONE_WAIT_MS = 2 * SPREAD_MS
+const GONE_WAIT_MS = 2 * ROLL_CALL_SPREAD_MS
 
 /**
  * Multiplies the roll call timeout for members that are not suspected. The result should stay below
  * `stableAfterMs`.
  */
-const SLOW_TIMES = 3
+const UNSUSPECTED_TIMEOUT_FACTOR = 3
 
 /** Interval of the idle steps that measure event loop lag during a roll call in a large cluster. */
-const PULSE_MS = 250
+const LAG_PULSE_MS = 250
 
 /** No roll call is opened if the expected number of undetected failures is at most this. */
-const HIDDEN_MAX = 0.001
+const UNDETECTED_FAILURES_MAX = 0.001
 
 /** How far a challenge raises the roll call number: more than the other side can open before it times out. */
-const CHALLENGE = 256
+const CHALLENGE_STEP = 256
 
 /**
  * Delay before a challenge. While a partition heals, stale suspicions arrive shortly before their withdrawal.
  */
-const TAKEN_BACK_MS = 200
+const CHALLENGE_DELAY_MS = 200
 
 /** The time a roll call answer takes to arrive by gossip in a healthy cluster. */
 export const ANSWERS_WITHIN_MS = 500
@@ -86,28 +86,28 @@ export const ANSWERS_WITHIN_MS = 500
  * Interval between roll calls for a member that this node suspects but that passes for alive. Doubles each
  * time, up to the maximum.
  */
-const DOUBT_MS = 2000
-const DOUBT_MS_MAX = 60_000
+const RECHECK_MS = 2000
+const RECHECK_MS_MAX = 60_000
 
 export class RollCall {
-  private readonly env: Env
+  private readonly context: Context
   private readonly ports: RollCallPorts
-  private readonly answerTime: AnswerTime
+  private readonly timeout: RollCallTimeout
   private newestSinceMs = Number.NEGATIVE_INFINITY
   /** The oldest local suspicion that still needs a roll call, and when one may be opened. */
-  private awaited: { readonly sinceMs: number; callMs: number } | undefined
+  private deferred: { readonly sinceMs: number; callMs: number } | undefined
   /** No roll call has been opened since this node's last suspicion. */
   private isUncalled = false
-  private readonly debts = new Map<Uid, Debt>()
+  private readonly pending = new Map<Uid, PendingAnswer>()
   /** Members that answered late since the last evaluation. */
-  private readonly latecomers: Uid[] = []
+  private readonly answeredLate: Uid[] = []
   private memberSinceMs: number | undefined
   private trackedVersion = -1
   private notedCall = 0
   private trackedCall = 0
   private trackedMembers: readonly MemberEntry[] = []
-  private unheardSet: ReadonlySet<Uid> = new Set()
-  private accused: Accusations | undefined
+  private timedOutSet: ReadonlySet<Uid> = new Set()
+  private cachedSuspicions: SuspicionsBySubject | undefined
   /** The observers suspecting this node that were already challenged, and when the next challenge is due. */
   private challenged: ReadonlySet<Uid> = new Set()
   private challengeMs: number | undefined
@@ -115,12 +115,12 @@ export class RollCall {
    * Members that this node suspects but that pass for alive, with the time and back-off of the next roll
    * call.
    */
-  private doubt: { readonly subjects: ReadonlySet<Uid>; dueMs: number; waitMs: number } | undefined
+  private recheck: { readonly subjects: ReadonlySet<Uid>; dueMs: number; waitMs: number } | undefined
 
-  constructor(env: Env, ports: RollCallPorts) {
-    this.env = env
+  constructor(context: Context, ports: RollCallPorts) {
+    this.context = context
     this.ports = ports
-    this.answerTime = new AnswerTime(env, this.debts)
+    this.timeout = new RollCallTimeout(context, this.pending)
   }
 
   /**
@@ -129,20 +129,20 @@ export class RollCall {
    *
    * `cause` is the most severe new suspicion. `suspectCount` is the number of peers that this node suspects.
    */
-  open(cause: 'silence' | 'gone' | 'stall', accused: number): number {
-    const { state, nowMs } = this.env
+  open(cause: 'silence' | 'gone' | 'stall', suspectCount: number): number {
+    const { state, nowMs } = this.context
     // Stalls in a large cluster suggest overload. The stalled members' subjects are checked once those
     // members resume or become unreachable.
-    if (cause === 'stall' && this.env.isLarge) return state.newest.rollCall
+    if (cause === 'stall' && this.context.isLarge) return state.newest.rollCall
     this.noteCallIfLarge()
     this.isUncalled = true
-    if (!this.mayHideOthers(accused)) return state.newest.rollCall
-    const intervalMs = cause === 'stall' ? this.env.pauseMs(PACE.stallTellMs) : this.intervalMs()
+    if (!this.mayHaveUndetectedFailures(suspectCount)) return state.newest.rollCall
+    const intervalMs = cause === 'stall' ? this.context.scaledDelayMs(PACE.stallUpdateMs) : this.intervalMs()
     const callMs =
       cause === 'gone' && this.suspects().size <= 1 ? nowMs + GONE_WAIT_MS : this.newestSinceMs + intervalMs
     if (nowMs >= callMs) return state.newest.rollCall + 1
-    if (this.awaited === undefined) this.awaited = { sinceMs: nowMs, callMs }
-    else this.awaited.callMs = Math.min(this.awaited.callMs, callMs)
+    if (this.deferred === undefined) this.deferred = { sinceMs: nowMs, callMs }
+    else this.deferred.callMs = Math.min(this.deferred.callMs, callMs)
     return state.newest.rollCall
   }
 
@@ -150,51 +150,55 @@ export class RollCall {
    * Whether a member may have failed together with all its observers, which only a roll call detects. If a
    * fraction g of N members is missing, the expected number of such members is N * g^(K + 1).
    */
-  private mayHideOthers(accused: number): boolean {
-    const { observersMax } = this.env.settings
-    const members = this.env.living().length
+  private mayHaveUndetectedFailures(suspectCount: number): boolean {
+    const { observersMax } = this.context.settings
+    const members = this.context.living().length
     if (members <= observersMax + 1) return true
-    if (this.isNew()) return false
+    if (this.hasJustJoined()) return false
     // Failures within a zone are correlated, so the estimate does not apply.
-    if (this.env.census().zones > 1 && Math.max(accused, this.accusations().silent.size) > 1) return true
+    if (this.context.memberCounts().zones > 1 && Math.max(suspectCount, this.suspicions().bySuspect.size) > 1)
+      return true
     // This node's subjects are a small sample. Use it only if half are suspected, which suggests a minority
     // side.
-    const own = accused / observersMax
-    const share = Math.max(own < 0.5 ? 0 : own, this.accusations().silent.size / members)
-    return members * share ** (observersMax + 1) > HIDDEN_MAX
+    const own = suspectCount / observersMax
+    const share = Math.max(own < 0.5 ? 0 : own, this.suspicions().bySuspect.size / members)
+    return members * share ** (observersMax + 1) > UNDETECTED_FAILURES_MAX
   }
 
   /**
    * Whether this node joined so recently that its links may still be opening. In a mass join that takes
    * seconds.
    */
-  private isNew(): boolean {
-    const { nowMs, settings } = this.env
-    const members = this.env.living().length
-    return members > settings.observersMax + 1 && nowMs < (this.memberSinceMs ?? nowMs) + members * PACE.newMs
+  private hasJustJoined(): boolean {
+    const { nowMs, settings } = this.context
+    const members = this.context.living().length
+    return (
+      members > settings.observersMax + 1 &&
+      nowMs < (this.memberSinceMs ?? nowMs) + members * PACE.justJoinedMs
+    )
   }
 
   /** Opens the roll calls that are due, answers the newest one, and tracks which members owe an answer. */
-  attend(): void {
-    const { state, nowMs } = this.env
+  evaluate(): void {
+    const { state, nowMs } = this.context
     this.memberSinceMs ??= nowMs
     this.noteCallIfLarge()
-    this.tellOfLate()
-    if (this.awaited !== undefined && this.suspects().size > 1)
-      this.awaited.callMs = Math.min(this.awaited.callMs, this.newestSinceMs + this.intervalMs())
-    if (this.awaited !== undefined && nowMs >= this.awaited.callMs) {
+    this.noteLateMembers()
+    if (this.deferred !== undefined && this.suspects().size > 1)
+      this.deferred.callMs = Math.min(this.deferred.callMs, this.newestSinceMs + this.intervalMs())
+    if (this.deferred !== undefined && nowMs >= this.deferred.callMs) {
       // Skip the deferred roll call if no suspect needs it any more. Beyond a full mesh it is expensive.
-      const isSparse = this.env.living().length > this.env.settings.observersMax + 1
-      if (isSparse && !this.isAnySuspectUncalled()) this.awaited = undefined
-      else this.callAgain()
+      const isSparse = this.context.living().length > this.context.settings.observersMax + 1
+      if (isSparse && !this.isAnySuspectUncalled()) this.deferred = undefined
+      else this.openNext()
     }
-    this.challengeAccusers()
-    this.doubtAnswers()
+    this.challengeObservers()
+    this.recheckAnswers()
     this.answer()
     this.track(state.newest.rollCall)
-    if (this.debts.size === 0) return
-    const askedSinceMs = nowMs - ASK_AT * this.answerTime.timeoutMs()
-    for (const { uid, asked, sinceMs } of this.debts.values())
+    if (this.pending.size === 0) return
+    const askedSinceMs = nowMs - ASK_DIRECTLY_SHARE * this.timeout.timeoutMs()
+    for (const { uid, asked, sinceMs } of this.pending.values())
       if (!asked && sinceMs < askedSinceMs + 1) this.ask(uid)
   }
 
@@ -202,37 +206,37 @@ export class RollCall {
    * Passes late members to `StaleObservers`: their suspicions may date from a time when they were
    * partitioned.
    */
-  private tellOfLate(): void {
-    const { env, debts, latecomers } = this
-    if (!env.isLarge || debts.size + latecomers.length === 0)
-      return this.ports.returns.noteLate([], [], this.unheardSet)
-    this.track(env.state.newest.rollCall)
-    const { silent } = this.accusations()
-    const owing = [...silent.keys()].filter((uid) => this.isLate(debts.get(uid)))
-    this.ports.returns.noteLate(owing, latecomers.splice(0), silent)
+  private noteLateMembers(): void {
+    const { context, pending, answeredLate } = this
+    if (!context.isLarge || pending.size + answeredLate.length === 0)
+      return this.ports.staleObservers.noteLate([], [], this.timedOutSet)
+    this.track(context.state.newest.rollCall)
+    const { bySuspect } = this.suspicions()
+    const owing = [...bySuspect.keys()].filter((uid) => this.isLate(pending.get(uid)))
+    this.ports.staleObservers.noteLate(owing, answeredLate.splice(0), bySuspect)
   }
 
   get isOwed(): boolean {
-    return this.debts.size > 0
+    return this.pending.size > 0
   }
 
   /** Returns the members that owe an answer, and since when. */
-  owed(): Iterable<Pick<Debt, 'uid' | 'heardMs' | 'sinceMs'>> {
-    return this.debts.values()
+  owed(): Iterable<Pick<PendingAnswer, 'uid' | 'heardMs' | 'sinceMs'>> {
+    return this.pending.values()
   }
 
   owes(uid: Uid): boolean {
-    return this.debts.has(uid)
+    return this.pending.has(uid)
   }
 
-  private isLate(debt: Debt | undefined): boolean {
-    const { nowMs, settings, isLarge } = this.env
-    return debt !== undefined && isLarge && nowMs >= debt.heardMs + settings.rollCallTimeoutMs
+  private isLate(answer: PendingAnswer | undefined): boolean {
+    const { nowMs, settings, isLarge } = this.context
+    return answer !== undefined && isLarge && nowMs >= answer.heardMs + settings.rollCallTimeoutMs
   }
 
   private isAnySuspectUncalled(): boolean {
     const suspects = [...this.suspects().keys()]
-    return this.env.isLarge ? suspects.some((uid) => this.mayHaveAnswered(uid)) : suspects.length > 0
+    return this.context.isLarge ? suspects.some((uid) => this.mayHaveAnswered(uid)) : suspects.length > 0
   }
 
   /**
@@ -240,7 +244,7 @@ export class RollCall {
    * timeouts are running.
    */
   answer(): void {
-    const { state } = this.env
+    const { state } = this.context
     const { rollCall } = state.newest
     this.noteCall()
     const own = state.ownPresence
@@ -249,28 +253,28 @@ export class RollCall {
   }
 
   /** Opens a challenge if an observer that this node hears has begun to suspect this node. */
-  private challengeAccusers(): void {
-    const { env } = this
-    const { status, confirmed } = env.verdicts
-    const { accusers, own } = this.accusations()
-    if (accusers.length === 0 && this.challenged.size === 0 && this.challengeMs === undefined) return
+  private challengeObservers(): void {
+    const { context } = this
+    const { status, confirmed } = context.verdicts
+    const { suspectingSelf, own } = this.suspicions()
+    if (suspectingSelf.length === 0 && this.challenged.size === 0 && this.challengeMs === undefined) return
     // An observer that cannot be reached at all is challenged only once it is heard again.
     const isHeard = (uid: Uid): boolean => !own.has(uid) && (!status.has(uid) || confirmed.has(uid))
     // In a large cluster, skip observers that just recovered: they are about to withdraw their suspicions.
-    const justBack = env.isLarge ? this.ports.returns.unsettled() : undefined
-    const heard = accusers.filter((uid) => isHeard(uid) && justBack?.has(uid) !== true)
+    const justBack = context.isLarge ? this.ports.staleObservers.all() : undefined
+    const heard = suspectingSelf.filter((uid) => isHeard(uid) && justBack?.has(uid) !== true)
     const known = heard.filter((uid) => this.challenged.has(uid))
-    if (known.length === heard.length || !this.mayHideOthers(0)) {
+    if (known.length === heard.length || !this.mayHaveUndetectedFailures(0)) {
       this.challenged = new Set(known)
       this.challengeMs = undefined
       return
     }
-    this.challengeMs ??= Math.max(env.nowMs + TAKEN_BACK_MS, this.newestSinceMs + this.intervalMs())
-    if (env.nowMs >= this.challengeMs) this.challengeMs = this.putOffMs() ?? this.challengeMs
-    if (env.nowMs < this.challengeMs) return
+    this.challengeMs ??= Math.max(context.nowMs + CHALLENGE_DELAY_MS, this.newestSinceMs + this.intervalMs())
+    if (context.nowMs >= this.challengeMs) this.challengeMs = this.deferredUntilMs() ?? this.challengeMs
+    if (context.nowMs < this.challengeMs) return
     this.challenged = new Set(heard)
     this.challengeMs = undefined
-    this.callAgain(CHALLENGE)
+    this.openNext(CHALLENGE_STEP)
   }
 
   /**
@@ -278,25 +282,25 @@ export class RollCall {
    * partition use the same numbers, so the answer may predate the suspicion. With few observers, it would
    * hide the failure forever.
    */
-  private doubtAnswers(): void {
-    const { env } = this
-    const { own } = this.accusations()
+  private recheckAnswers(): void {
+    const { context } = this
+    const { own } = this.suspicions()
     const subjects = [...own].filter((uid) => this.mayHaveAnswered(uid) && this.passesForAlive(uid))
     const isLeftToThis = subjects.some((uid) => this.watchesAlone(uid))
-    if (subjects.length === 0 || !(isLeftToThis || this.mayHideOthers(own.size))) {
-      this.doubt = undefined
+    if (subjects.length === 0 || !(isLeftToThis || this.mayHaveUndetectedFailures(own.size))) {
+      this.recheck = undefined
       return
     }
-    const isKnown = subjects.every((uid) => this.doubt?.subjects.has(uid))
-    if (this.doubt === undefined || !isKnown) {
-      const waitMs = Math.max(DOUBT_MS, this.intervalMs())
-      this.doubt = { subjects: new Set(subjects), dueMs: env.nowMs + waitMs, waitMs }
+    const isKnown = subjects.every((uid) => this.recheck?.subjects.has(uid))
+    if (this.recheck === undefined || !isKnown) {
+      const waitMs = Math.max(RECHECK_MS, this.intervalMs())
+      this.recheck = { subjects: new Set(subjects), dueMs: context.nowMs + waitMs, waitMs }
     }
-    if (env.nowMs >= this.doubt.dueMs) this.doubt.dueMs = this.putOffMs() ?? this.doubt.dueMs
-    if (env.nowMs < this.doubt.dueMs) return
-    this.doubt.waitMs = Math.min(DOUBT_MS_MAX, 2 * this.doubt.waitMs)
-    this.doubt.dueMs = env.nowMs + this.doubt.waitMs
-    this.callAgain()
+    if (context.nowMs >= this.recheck.dueMs) this.recheck.dueMs = this.deferredUntilMs() ?? this.recheck.dueMs
+    if (context.nowMs < this.recheck.dueMs) return
+    this.recheck.waitMs = Math.min(RECHECK_MS_MAX, 2 * this.recheck.waitMs)
+    this.recheck.dueMs = context.nowMs + this.recheck.waitMs
+    this.openNext()
   }
 
   /**
@@ -304,19 +308,20 @@ export class RollCall {
    * anyway.
    */
   private mayHaveAnswered(uid: Uid): boolean {
-    return this.env.state.living(uid) !== undefined && !(this.env.isLarge && this.debts.has(uid))
+    return this.context.state.living(uid) !== undefined && !(this.context.isLarge && this.pending.has(uid))
   }
 
   /**
    * Returns when to retry a low-priority roll call (about a link, or after a local pause), or undefined if it
    * may open now. A large cluster defers it during the rate limit and while a partition heals.
    */
-  putOffMs(): number | undefined {
-    const { nowMs, isLarge } = this.env
+  deferredUntilMs(): number | undefined {
+    const { nowMs, isLarge } = this.context
     if (!isLarge) return undefined
     this.noteCall()
-    const waits = nowMs < this.newestSinceMs + this.intervalMs() || this.ports.returns.areManyBack()
-    return waits ? nowMs + DOUBT_MS : undefined
+    const waits =
+      nowMs < this.newestSinceMs + this.intervalMs() || this.ports.staleObservers.isPartitionHealing()
+    return waits ? nowMs + RECHECK_MS : undefined
   }
 
   /**
@@ -324,7 +329,7 @@ export class RollCall {
    * the newest roll call, however old.
    */
   private watchesAlone(uid: Uid): boolean {
-    const { overlay, verdicts, self } = this.env
+    const { overlay, verdicts, self } = this.context
     return overlay.observersOf(uid).every((observer) => observer === self || verdicts.status.has(observer))
   }
 
@@ -333,9 +338,9 @@ export class RollCall {
    * suspects two members that have answered is considered at fault, even if they crashed afterwards.
    */
   private passesForAlive(uid: Uid): boolean {
-    const { settings, verdicts } = this.env
+    const { settings, verdicts } = this.context
     if (settings.aggregation !== 'any') return !verdicts.status.has(uid)
-    return this.isUncalled && !this.debts.has(uid) && verdicts.culprits.has(this.env.self)
+    return this.isUncalled && !this.pending.has(uid) && verdicts.faulty.has(this.context.self)
   }
 
   /**
@@ -344,29 +349,33 @@ export class RollCall {
    * reaches them.
    */
   ask(uid: Uid): void {
-    const { env } = this
-    const debt = this.debts.get(uid)
-    if (debt === undefined || debt.asked || env.told.get(uid) === 'unreachable') return
-    if (env.nowMs < debt.sinceMs + ASK_AT * this.answerTime.timeoutMs() || !this.ports.isLinked(uid)) return
-    debt.asked = true
-    const { high, low } = env.state.digest
-    env.send(uid, { type: 'digest', high, low })
+    const { context } = this
+    const answer = this.pending.get(uid)
+    if (answer === undefined || answer.asked || context.publishedStatus.get(uid) === 'unreachable') return
+    if (
+      context.nowMs < answer.sinceMs + ASK_DIRECTLY_SHARE * this.timeout.timeoutMs() ||
+      !this.ports.isLinked(uid)
+    )
+      return
+    answer.asked = true
+    const { high, low } = context.state.digest
+    context.send(uid, { type: 'digest', high, low })
   }
 
   /** Returns the members whose answer has timed out; the same set until it changes. */
-  unheard(): ReadonlySet<Uid> {
-    const { nowMs } = this.env
-    if (this.debts.size + this.unheardSet.size === 0) return this.unheardSet
+  timedOut(): ReadonlySet<Uid> {
+    const { nowMs } = this.context
+    if (this.pending.size + this.timedOutSet.size === 0) return this.timedOutSet
     const dueMs = this.dueTimes()
-    const unheard: Uid[] = []
-    const { isLarge } = this.env
-    for (const debt of this.debts.values()) {
-      debt.isOverdue = nowMs >= dueMs(debt) || (isLarge && debt.isOverdue)
-      if (debt.isOverdue) unheard.push(debt.uid)
+    const timedOut: Uid[] = []
+    const { isLarge } = this.context
+    for (const answer of this.pending.values()) {
+      answer.isOverdue = nowMs >= dueMs(answer) || (isLarge && answer.isOverdue)
+      if (answer.isOverdue) timedOut.push(answer.uid)
     }
-    if (unheard.length !== this.unheardSet.size || unheard.some((uid) => !this.unheardSet.has(uid)))
-      this.unheardSet = new Set(unheard)
-    return this.unheardSet
+    if (timedOut.length !== this.timedOutSet.size || timedOut.some((uid) => !this.timedOutSet.has(uid)))
+      this.timedOutSet = new Set(timedOut)
+    return this.timedOutSet
   }
 
   /**
@@ -374,56 +383,63 @@ export class RollCall {
    * would briefly make it look silent.
    */
   isAnswering(uid: Uid): boolean {
-    const debt = this.debts.get(uid)
-    return debt !== undefined && this.env.nowMs < debt.sinceMs + ANSWERS_WITHIN_MS
+    const answer = this.pending.get(uid)
+    return answer !== undefined && this.context.nowMs < answer.sinceMs + ANSWERS_WITHIN_MS
   }
 
   /** Whether any observer reports the member unreachable. */
-  isAccused(uid: Uid): boolean {
-    return this.accusations().silent.has(uid)
+  isSuspected(uid: Uid): boolean {
+    return this.suspicions().bySuspect.has(uid)
   }
 
   /**
    * Returns a function that gives the deadline of a pending answer. A member gets longer if it is not
    * suspected and this node sees no sign of a partition: it is then probably on an overloaded host.
    */
-  private dueTimes(): (debt: Debt) => number {
-    const timeoutMs = this.answerTime.timeoutMs()
-    const { silent } = this.accusations()
-    const deaf = this.accusations().deaf()
-    const slowMs = this.slowMs(deaf)
-    const hasDoubts = silent.size > 0 && slowMs !== timeoutMs
-    const dueMs = this.answerTime.dueTimes()
+  private dueTimes(): (answer: PendingAnswer) => number {
+    const timeoutMs = this.timeout.timeoutMs()
+    const { bySuspect } = this.suspicions()
+    const inboundLost = this.suspicions().inboundLost()
+    const slowMs = this.slowMs(inboundLost)
+    const hasDoubts = bySuspect.size > 0 && slowMs !== timeoutMs
+    const dueMs = this.timeout.dueTimes()
     return ({ uid, sinceMs }) =>
-      Math.max(dueMs(sinceMs), hasDoubts && (silent.has(uid) || deaf.has(uid)) ? 0 : sinceMs + slowMs)
+      Math.max(
+        dueMs(sinceMs),
+        hasDoubts && (bySuspect.has(uid) || inboundLost.has(uid)) ? 0 : sinceMs + slowMs,
+      )
   }
 
   /** Returns the earliest deadline for answers to a roll call that started at `sinceMs`. */
   answersDueMs(sinceMs: number): number {
-    return this.answerTime.dueTimes()(sinceMs)
+    return this.timeout.dueTimes()(sinceMs)
   }
 
   /** Returns the timeout for members that are not suspected. */
-  private slowMs(deaf: ReadonlySet<Uid>): number {
-    const { nowMs, settings, isLarge, worstLagMs } = this.env
-    const patienceMs = this.answerTime.timeoutMs()
-    if (this.accusations().isCutOff && !this.isNew()) return patienceMs
-    for (const uid of deaf)
-      if (nowMs >= (this.debts.get(uid)?.sinceMs ?? nowMs) + patienceMs) return patienceMs
-    return Math.max(patienceMs, settings.rollCallTimeoutMs * SLOW_TIMES + (isLarge ? worstLagMs * HOPS : 0))
+  private slowMs(inboundLost: ReadonlySet<Uid>): number {
+    const { nowMs, settings, isLarge, worstLagMs } = this.context
+    const timeoutMs = this.timeout.timeoutMs()
+    if (this.suspicions().mayBePartitioned && !this.hasJustJoined()) return timeoutMs
+    for (const uid of inboundLost)
+      if (nowMs >= (this.pending.get(uid)?.sinceMs ?? nowMs) + timeoutMs) return timeoutMs
+    return Math.max(
+      timeoutMs,
+      settings.rollCallTimeoutMs * UNSUSPECTED_TIMEOUT_FACTOR + (isLarge ? worstLagMs * ROUND_TRIP_HOPS : 0),
+    )
   }
 
-  private accusations(): Accusations {
-    if (this.accused?.version !== this.env.state.rowsVersion) this.accused = new Accusations(this.env)
-    return this.accused
+  private suspicions(): SuspicionsBySubject {
+    if (this.cachedSuspicions?.version !== this.context.state.rowsVersion)
+      this.cachedSuspicions = new SuspicionsBySubject(this.context)
+    return this.cachedSuspicions
   }
 
   /** Whether a member without a verdict still owes an answer and has time left. */
   isOpen(): boolean {
-    const { nowMs, verdicts } = this.env
-    if (this.debts.size === 0) return false
-    const dueMs = this.answerTime.dueTimes()
-    for (const [uid, { sinceMs }] of this.debts) {
+    const { nowMs, verdicts } = this.context
+    if (this.pending.size === 0) return false
+    const dueMs = this.timeout.dueTimes()
+    for (const [uid, { sinceMs }] of this.pending) {
       if (!verdicts.status.has(uid) && nowMs < dueMs(sinceMs)) return true
     }
     return false
@@ -433,26 +449,29 @@ export class RollCall {
    * Returns the suspects not yet published as unreachable, each with the number of observers that suspect it.
    */
   suspects(): ReadonlyMap<Uid, number> {
-    return this.env.told.size === 0 ? this.env.state.tally.silent : this.accusations().suspects()
+    return this.context.publishedStatus.size === 0
+      ? this.context.state.suspicionCounts.bySuspect
+      : this.suspicions().suspects()
   }
 
   /** Extends the timeouts by a local pause, so that no peer is blamed for it. */
-  excuse(gapMs: number): void {
-    this.answerTime.excuse(gapMs)
-    for (const debt of this.debts.values()) debt.sinceMs = Math.min(this.env.nowMs, debt.sinceMs + gapMs)
+  discountPause(gapMs: number): void {
+    this.timeout.discountPause(gapMs)
+    for (const answer of this.pending.values())
+      answer.sinceMs = Math.min(this.context.nowMs, answer.sinceMs + gapMs)
   }
 
   nextDeadline(): number | undefined {
-    let deadline = earliest(this.awaited?.callMs, this.challengeMs, this.doubt?.dueMs)
-    const { nowMs } = this.env
-    if (this.debts.size === 0) return deadline
-    const openMs = this.answerTime.dueTimes()
-    const timeoutMs = this.answerTime.timeoutMs()
+    let deadline = earliest(this.deferred?.callMs, this.challengeMs, this.recheck?.dueMs)
+    const { nowMs } = this.context
+    if (this.pending.size === 0) return deadline
+    const openMs = this.timeout.dueTimes()
+    const timeoutMs = this.timeout.timeoutMs()
     const dueMs = this.dueTimes()
-    for (const debt of this.debts.values()) {
-      const { sinceMs, asked } = debt
-      const askMs = asked ? undefined : sinceMs + ASK_AT * timeoutMs
-      const atMs = nextAfter(nowMs, nextAfter(nowMs, askMs, openMs(sinceMs)), dueMs(debt))
+    for (const answer of this.pending.values()) {
+      const { sinceMs, asked } = answer
+      const askMs = asked ? undefined : sinceMs + ASK_DIRECTLY_SHARE * timeoutMs
+      const atMs = nextAfter(nowMs, nextAfter(nowMs, askMs, openMs(sinceMs)), dueMs(answer))
       if (atMs !== undefined && (deadline === undefined || atMs < deadline)) deadline = atMs
     }
     return deadline
@@ -463,12 +482,12 @@ export class RollCall {
    * lag.
    */
   nextPulseMs(): number | undefined {
-    const { nowMs, isLarge } = this.env
-    return isLarge && this.debts.size > this.unheardSet.size ? nowMs + PULSE_MS : undefined
+    const { nowMs, isLarge } = this.context
+    return isLarge && this.pending.size > this.timedOutSet.size ? nowMs + LAG_PULSE_MS : undefined
   }
 
   private intervalMs(): number {
-    return this.env.pauseMs(PACE.rollCallMs)
+    return this.context.scaledDelayMs(PACE.rollCallMs)
   }
 
   /**
@@ -476,36 +495,36 @@ export class RollCall {
    * step, and every relaying node would otherwise raise the number again.
    */
   private noteCallIfLarge(): void {
-    if (this.env.isLarge) this.noteCall()
+    if (this.context.isLarge) this.noteCall()
   }
 
   private noteCall(): void {
-    const { nowMs, state } = this.env
+    const { nowMs, state } = this.context
     if (state.newest.rollCall <= this.notedCall) return
     this.notedCall = state.newest.rollCall
     this.newestSinceMs = nowMs
     this.isUncalled = false
-    if (this.awaited === undefined) return
-    if (nowMs >= this.awaited.sinceMs + SPREAD_MS) this.awaited = undefined
-    else this.awaited.callMs = Math.max(this.awaited.callMs, nowMs + this.intervalMs())
+    if (this.deferred === undefined) return
+    if (nowMs >= this.deferred.sinceMs + ROLL_CALL_SPREAD_MS) this.deferred = undefined
+    else this.deferred.callMs = Math.max(this.deferred.callMs, nowMs + this.intervalMs())
   }
 
-  private callAgain(step = 1): void {
-    const { state } = this.env
-    this.awaited = undefined
+  private openNext(step = 1): void {
+    const { state } = this.context
+    this.deferred = undefined
     state.putPresence({ ...state.ownPresence, rollCall: state.newest.rollCall + step })
   }
 
   private track(newest: number): void {
-    const { state } = this.env
-    const living = this.env.living()
+    const { state } = this.context
+    const living = this.context.living()
     // There has never been a roll call.
     if (newest === 0) return
     if (newest !== this.trackedCall || living !== this.trackedMembers) {
-      for (const uid of this.debts.keys()) if (state.living(uid) === undefined) this.debts.delete(uid)
-      for (const { uid } of living) this.reckon(uid, newest)
+      for (const uid of this.pending.keys()) if (state.living(uid) === undefined) this.pending.delete(uid)
+      for (const { uid } of living) this.trackMember(uid, newest)
     } else if (state.rollCallVersion !== this.trackedVersion) {
-      for (const uid of this.debts.keys()) this.reckon(uid, newest)
+      for (const uid of this.pending.keys()) this.trackMember(uid, newest)
     }
     this.trackedCall = newest
     this.notedCall = newest
@@ -514,14 +533,14 @@ export class RollCall {
   }
 
   /** Creates, renews or clears the member's pending answer. */
-  private reckon(uid: Uid, newest: number): void {
-    const { state, self, nowMs } = this.env
+  private trackMember(uid: Uid, newest: number): void {
+    const { state, self, nowMs } = this.context
     const answered = state.presences.get(uid)?.rollCall ?? 0
-    const debt = this.debts.get(uid)
-    if (uid !== self && answered < (debt?.call ?? 0)) return
-    if (this.isLate(debt)) this.latecomers.push(uid)
+    const answer = this.pending.get(uid)
+    if (uid !== self && answered < (answer?.call ?? 0)) return
+    if (this.isLate(answer)) this.answeredLate.push(uid)
     if (uid !== self && answered < newest)
-      this.debts.set(uid, {
+      this.pending.set(uid, {
         uid,
         call: newest,
         sinceMs: nowMs,
@@ -529,6 +548,6 @@ export class RollCall {
         asked: false,
         isOverdue: false,
       })
-    else if (this.debts.delete(uid)) this.answerTime.answered()
+    else if (this.pending.delete(uid)) this.timeout.answered()
   }
 }

@@ -4,21 +4,21 @@
  * they have had time to reconnect and withdraw them.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
-import { HOPS } from './roll-call-timeout.js'
-import { Accusations } from './suspicions-by-subject.js'
+import { ROUND_TRIP_HOPS } from './roll-call-timeout.js'
+import { SuspicionsBySubject } from './suspicions-by-subject.js'
 
 /**
  * How long a recovered observer's suspicions are ignored. Covers a lost connection attempt, the back-off and
  * a second attempt on a busy host.
  */
-const SETTLE_MS = 5000
+const STALE_OBSERVER_MS = 5000
 
-export class Returns {
-  private readonly env: Env
+export class StaleObservers {
+  private readonly context: Context
   /** When each observer became reachable again. */
-  private readonly backMs = new Map<Uid, number>()
+  private readonly recoveredMs = new Map<Uid, number>()
   private away: readonly Uid[] = []
   /**
    * Suspected members with a late roll call answer. In a large cluster, a partition may heal before they get
@@ -28,43 +28,44 @@ export class Returns {
   /** Members that answered late without being suspected, and when the last one did. */
   private readonly answeredLate = new Set<Uid>()
   private answeredMs = 0
-  private unsettledSet: ReadonlySet<Uid> = new Set()
-  private accusations: Accusations | undefined
+  private staleSet: ReadonlySet<Uid> = new Set()
+  private suspicions: SuspicionsBySubject | undefined
 
-  constructor(env: Env) {
-    this.env = env
+  constructor(context: Context) {
+    this.context = context
   }
 
   /** Returns the stale observers, including those still unreachable; the same set until it changes. */
-  unsettled(): ReadonlySet<Uid> {
-    const { nowMs } = this.env
-    if (this.away.length + this.late.length + this.backMs.size + this.unsettledSet.size === 0)
-      return this.unsettledSet
-    const settleMs = this.settleMs()
-    for (const [uid, backMs] of this.backMs) if (nowMs >= backMs + settleMs) this.backMs.delete(uid)
-    const uids = new Set([...this.away, ...this.late, ...this.backMs.keys()])
-    if (uids.size !== this.unsettledSet.size || [...uids].some((uid) => !this.unsettledSet.has(uid)))
-      this.unsettledSet = uids
-    return this.unsettledSet
+  all(): ReadonlySet<Uid> {
+    const { nowMs } = this.context
+    if (this.away.length + this.late.length + this.recoveredMs.size + this.staleSet.size === 0)
+      return this.staleSet
+    const graceMs = this.graceMs()
+    for (const [uid, recoveredMs] of this.recoveredMs)
+      if (nowMs >= recoveredMs + graceMs) this.recoveredMs.delete(uid)
+    const uids = new Set([...this.away, ...this.late, ...this.recoveredMs.keys()])
+    if (uids.size !== this.staleSet.size || [...uids].some((uid) => !this.staleSet.has(uid)))
+      this.staleSet = uids
+    return this.staleSet
   }
 
   /**
    * Records members that are late for a roll call. `owing` are suspected and have not answered; `answered`
    * just did. Those of the latter that are `suspected` were partitioned away, and the others may have been.
    */
-  noteLate(owing: readonly Uid[], answered: readonly Uid[], accused: Pick<ReadonlySet<Uid>, 'has'>): void {
-    const { nowMs } = this.env
+  noteLate(owing: readonly Uid[], answered: readonly Uid[], suspected: Pick<ReadonlySet<Uid>, 'has'>): void {
+    const { nowMs } = this.context
     this.late = owing
     if (answered.length > 0) this.answeredMs = nowMs
-    else if (this.answeredLate.size > 0 && nowMs >= this.answeredMs + this.settleMs())
+    else if (this.answeredLate.size > 0 && nowMs >= this.answeredMs + this.graceMs())
       this.answeredLate.clear()
     for (const uid of answered) {
-      if (accused.has(uid)) this.backMs.set(uid, nowMs)
+      if (suspected.has(uid)) this.recoveredMs.set(uid, nowMs)
       else this.answeredLate.add(uid)
     }
   }
 
-  get wasAnybodyLate(): boolean {
+  get hasLateAnswers(): boolean {
     return this.answeredLate.size > 0
   }
 
@@ -74,46 +75,48 @@ export class Returns {
 
   /** Whether a partition is healing and every observer that suspects this member was behind it. */
   mayBeCleared(uid: Uid): boolean {
-    if (this.backMs.size === 0) return false
-    if (this.accusations?.version !== this.env.state.rowsVersion) this.accusations = new Accusations(this.env)
-    const accusers = this.accusations.against(uid)
-    const wasAway = (observer: Uid) => this.backMs.has(observer) || this.away.includes(observer)
-    return accusers.length > 0 && accusers.every(wasAway)
+    if (this.recoveredMs.size === 0) return false
+    if (this.suspicions?.version !== this.context.state.rowsVersion)
+      this.suspicions = new SuspicionsBySubject(this.context)
+    const observers = this.suspicions.observersSuspecting(uid)
+    const wasAway = (observer: Uid) => this.recoveredMs.has(observer) || this.away.includes(observer)
+    return observers.length > 0 && observers.every(wasAway)
   }
 
   /** Whether more members have recovered than flapping explains, which means that a partition is healing. */
-  areManyBack(): boolean {
-    return this.backMs.size > this.env.settings.observersMax
+  isPartitionHealing(): boolean {
+    return this.recoveredMs.size > this.context.settings.observersMax
   }
 
   /** Called after new verdicts. A member is away if it is unreachable and not confirmed alive. */
-  judged(): void {
-    const { verdicts, state, nowMs } = this.env
+  verdictsChanged(): void {
+    const { verdicts, state, nowMs } = this.context
     const isAway = (uid: Uid): boolean =>
       verdicts.status.get(uid) === 'unreachable' && !verdicts.confirmed.has(uid)
     for (const uid of this.away)
-      if (!isAway(uid) && state.living(uid) !== undefined) this.backMs.set(uid, nowMs)
+      if (!isAway(uid) && state.living(uid) !== undefined) this.recoveredMs.set(uid, nowMs)
     this.away = [...verdicts.status.keys()].filter(isAway)
-    for (const uid of this.away) this.backMs.delete(uid)
+    for (const uid of this.away) this.recoveredMs.delete(uid)
   }
 
   /** Extends the grace periods by a local pause, during which no withdrawal could be received. */
-  excuse(gapMs: number): void {
-    this.answeredMs = Math.min(this.env.nowMs, this.answeredMs + gapMs)
-    for (const [uid, backMs] of this.backMs) this.backMs.set(uid, Math.min(this.env.nowMs, backMs + gapMs))
+  discountPause(gapMs: number): void {
+    this.answeredMs = Math.min(this.context.nowMs, this.answeredMs + gapMs)
+    for (const [uid, recoveredMs] of this.recoveredMs)
+      this.recoveredMs.set(uid, Math.min(this.context.nowMs, recoveredMs + gapMs))
   }
 
   nextDeadline(): number | undefined {
     let firstMs = Number.POSITIVE_INFINITY
-    for (const backMs of this.backMs.values()) firstMs = Math.min(firstMs, backMs)
-    return this.backMs.size === 0 ? undefined : firstMs + this.settleMs()
+    for (const recoveredMs of this.recoveredMs.values()) firstMs = Math.min(firstMs, recoveredMs)
+    return this.recoveredMs.size === 0 ? undefined : firstMs + this.graceMs()
   }
 
   /**
    * Returns the grace period. In a large cluster, a withdrawal takes several hops that may each lag like this
    * node.
    */
-  private settleMs(): number {
-    return SETTLE_MS + (this.env.isLarge ? this.env.worstLagMs * HOPS : 0)
+  private graceMs(): number {
+    return STALE_OBSERVER_MS + (this.context.isLarge ? this.context.worstLagMs * ROUND_TRIP_HOPS : 0)
   }
 }

@@ -7,42 +7,44 @@
  * `any`, or there are several zones.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import { PACE } from '../model/pacing.js'
-import type { Cuts } from './partition-batching.js'
+import type { PartitionBatching } from './partition-batching.js'
 
 /** The longest that suspicions wait to be evaluated. One caused by a bad link may remain the only one. */
-const WAIT_MS_MAX = 500
+const DEBOUNCE_MS_MAX = 500
 
 const AT_ONCE = Number.NEGATIVE_INFINITY
 
-export class Hearsay {
+export class SuspicionDebounce {
   /** When the first suspicion arrived after a period without any. */
   private sinceMs: number | undefined
 
   constructor(
-    private readonly env: Env,
-    private readonly cuts: Pick<Cuts, 'suspects' | 'earliestMs'>,
+    private readonly context: Context,
+    private readonly batching: Pick<PartitionBatching, 'suspects' | 'earliestMs'>,
   ) {}
 
-  looked(): void {
-    if (this.env.state.rowCount === 0) this.sinceMs = undefined
+  evaluated(): void {
+    if (this.context.state.rowCount === 0) this.sinceMs = undefined
   }
 
   /** Returns the time until which evaluation can wait. It is in the past if evaluation cannot wait. */
   untilMs(): number {
-    const { env } = this
-    if (env.state.rowCount === 0 || !env.isLarge) return AT_ONCE
-    this.sinceMs ??= env.nowMs
-    const latestMs = this.sinceMs + Math.min(env.pauseMs(PACE.hearsayMs), WAIT_MS_MAX)
-    if (env.nowMs >= latestMs || env.verdicts.status.size > 0 || this.doFewConvict()) return AT_ONCE
-    const suspects = this.cuts.suspects()
-    if (suspects.has(env.self)) return AT_ONCE
-    for (const accusers of suspects.values()) if (accusers * 2 < env.settings.observersMax) return latestMs
-    return Math.min(latestMs, this.cuts.earliestMs())
+    const { context } = this
+    if (context.state.rowCount === 0 || !context.isLarge) return AT_ONCE
+    this.sinceMs ??= context.nowMs
+    const latestMs = this.sinceMs + Math.min(context.scaledDelayMs(PACE.debounceMs), DEBOUNCE_MS_MAX)
+    if (context.nowMs >= latestMs || context.verdicts.status.size > 0 || this.doFewSuspicionsSuffice())
+      return AT_ONCE
+    const suspects = this.batching.suspects()
+    if (suspects.has(context.self)) return AT_ONCE
+    for (const observers of suspects.values())
+      if (observers * 2 < context.settings.observersMax) return latestMs
+    return Math.min(latestMs, this.batching.earliestMs())
   }
 
-  private doFewConvict(): boolean {
-    return this.env.settings.aggregation === 'any' || this.env.census().zones > 1
+  private doFewSuspicionsSuffice(): boolean {
+    return this.context.settings.aggregation === 'any' || this.context.memberCounts().zones > 1
   }
 }

@@ -5,89 +5,89 @@
  */
 import type { Uid } from '../model/address.js'
 import type { MemberEntry, RowStatus } from '../model/model.js'
-import type { Topology } from '../overlay/rings.js'
+import type { RingTopology } from '../overlay/rings.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
 
 export type BadStatus = Exclude<RowStatus, 'reachable'>
 
 /** One observer's suspicion of a subject. */
-export interface Word {
+export interface Suspicion {
   readonly observer: number
   readonly status: BadStatus
 }
 
 /** Whether `observer` began to watch an unreachable subject too recently to have suspected it. */
-export type IsFresh = (observer: number, subject: number) => boolean
+export type IsNewObserver = (observer: number, subject: number) => boolean
 
-const NO_WORDS: readonly Word[] = []
+const NO_SUSPICIONS: readonly Suspicion[] = []
 
 /** Bit flags, stored in one byte per member. */
 const CONFIRMED = 1
 const ANSWERED = 2
-const UNHEARD = 4
-const UNSETTLED = 8
+const TIMED_OUT = 4
+const STALE = 8
 const STALLED = 16
 
 /** The members known to be alive, by uid or by slot. */
 class ConfirmedMembers {
   constructor(
-    private readonly topology: Topology,
+    private readonly topology: RingTopology,
     private readonly flags: Uint8Array,
   ) {}
 
-  hasPlace(place: number): boolean {
-    return ((this.flags[place] as number) & CONFIRMED) !== 0
+  hasSlot(slot: number): boolean {
+    return ((this.flags[slot] as number) & CONFIRMED) !== 0
   }
 
   has(uid: Uid): boolean {
-    const place = this.topology.placeOf(uid)
-    return place !== undefined && this.hasPlace(place)
+    const slot = this.topology.slotOf(uid)
+    return slot !== undefined && this.hasSlot(slot)
   }
 
   *[Symbol.iterator](): Generator<Uid, undefined> {
-    for (const [place, uid] of this.topology.uids.entries()) if (this.hasPlace(place)) yield uid
+    for (const [slot, uid] of this.topology.uids.entries()) if (this.hasSlot(slot)) yield uid
     return undefined
   }
 }
 
-export class Evidence {
-  readonly topology: Topology
+export class SuspicionIndex {
+  readonly topology: RingTopology
   readonly self: number
   /** The suspicions of each subject, excluding those by downed observers. */
-  private readonly words: (Word[] | undefined)[]
+  private readonly suspicions: (Suspicion[] | undefined)[]
   private readonly flags: Uint8Array
   private readonly suspected: number[] = []
   /** True if some member is still heard, but suspects responsive members and answers no roll call. */
-  private readonly isAnybodyDeaf: boolean
+  private readonly hasAnyLostInbound: boolean
   readonly confirmed: ConfirmedMembers
 
   /** `living` must list the members of `topology` in the same order. */
   constructor(
     state: ReplicatedState,
-    topology: Topology,
+    topology: RingTopology,
     private readonly living: readonly MemberEntry[],
-    unheard: ReadonlySet<Uid>,
-    unsettled: ReadonlySet<Uid>,
-    private readonly isFresh: IsFresh | undefined,
+    timedOut: ReadonlySet<Uid>,
+    stale: ReadonlySet<Uid>,
+    private readonly isNewObserver: IsNewObserver | undefined,
   ) {
     this.topology = topology
-    this.self = topology.placeOf(state.self) ?? -1
+    this.self = topology.slotOf(state.self) ?? -1
     const count = topology.uids.length
-    this.words = new Array(count).fill(undefined)
+    this.suspicions = new Array(count).fill(undefined)
     this.flags = new Uint8Array(count)
     this.confirmed = new ConfirmedMembers(topology, this.flags)
     const { rollCall } = state.newest
     // Fast path: a few failures in a large cluster open no roll call, so all members count as confirmed.
     if (rollCall === 0) this.flags.fill(ANSWERED | CONFIRMED)
     else this.collectAnswers(state, rollCall)
-    this.collectWords(state)
-    for (const uid of unheard) {
-      const place = this.flagUid(uid, UNHEARD)
-      if (place !== undefined && this.words[place] === undefined) this.suspected.push(place)
+    this.collectSuspicions(state)
+    for (const uid of timedOut) {
+      const slot = this.flagUid(uid, TIMED_OUT)
+      if (slot !== undefined && this.suspicions[slot] === undefined) this.suspected.push(slot)
     }
-    for (const uid of unsettled) this.flagUid(uid, UNSETTLED)
+    for (const uid of stale) this.flagUid(uid, STALE)
     this.suspected.sort((a, b) => a - b)
-    this.isAnybodyDeaf = unheard.size > 0 && this.findDeaf()
+    this.hasAnyLostInbound = timedOut.size > 0 && this.detectInboundLoss()
     if (rollCall > 0) this.confirm()
   }
 
@@ -96,54 +96,55 @@ export class Evidence {
     return this.suspected
   }
 
-  wordsOn(subject: number): readonly Word[] {
-    return this.words[subject] ?? NO_WORDS
+  suspicionsOf(subject: number): readonly Suspicion[] {
+    return this.suspicions[subject] ?? NO_SUSPICIONS
   }
 
-  wordOf(observer: number, subject: number): BadStatus | undefined {
-    for (const word of this.wordsOn(subject)) if (word.observer === observer) return word.status
+  statusBy(observer: number, subject: number): BadStatus | undefined {
+    for (const suspicion of this.suspicionsOf(subject))
+      if (suspicion.observer === observer) return suspicion.status
     return undefined
   }
 
-  accuses(observer: number, subject: number): boolean {
-    return this.wordOf(observer, subject) === 'unreachable'
+  reportsUnreachable(observer: number, subject: number): boolean {
+    return this.statusBy(observer, subject) === 'unreachable'
   }
 
   /** Whether the member has answered the newest roll call. */
-  hasAnswered(place: number): boolean {
-    return this.has(place, ANSWERED)
+  hasAnswered(slot: number): boolean {
+    return this.has(slot, ANSWERED)
   }
 
   /**
    * Whether the *absence* of a suspicion by `observer` is evidence. It is not if the observer is stalled (it
    * cannot write rows), has timed out (it may be partitioned away), or has only just joined.
    */
-  isWitness(observer: number): boolean {
+  isCredible(observer: number): boolean {
     if (observer === this.self) return true
     const { status } = this.living[observer] as MemberEntry
     const works = status === 'up' || status === 'leaving' || status === 'exiting'
-    return works && !this.has(observer, UNHEARD | STALLED)
+    return works && !this.has(observer, TIMED_OUT | STALLED)
   }
 
   /**
    * For an observer without a row on the subject: whether it is credible and has watched the subject long
    * enough.
    */
-  isContent(observer: number, subject: number): boolean {
-    return this.isWitness(observer) && this.isFresh?.(observer, subject) !== true
+  vouchesFor(observer: number, subject: number): boolean {
+    return this.isCredible(observer) && this.isNewObserver?.(observer, subject) !== true
   }
 
   /** Whether the member's roll call answer has timed out. */
-  isUnheard(place: number): boolean {
-    return this.has(place, UNHEARD)
+  hasTimedOut(slot: number): boolean {
+    return this.has(slot, TIMED_OUT)
   }
 
   /**
    * Whether the member receives nothing from this side, although it may be heard here. Once one such member
    * is found, all timed-out members are treated alike, since some have no subject on this side to suspect.
    */
-  isDeaf(place: number): boolean {
-    return this.isAnybodyDeaf && this.isUnheard(place) && !this.isStalled(place)
+  hasLostInbound(slot: number): boolean {
+    return this.hasAnyLostInbound && this.hasTimedOut(slot) && !this.isStalled(slot)
   }
 
   /**
@@ -151,29 +152,33 @@ export class Evidence {
    * each one-way link, the end with more such links (the observer in a tie). An isolated bad link blames
    * neither end.
    */
-  culprits(): ReadonlySet<number> {
+  faulty(): ReadonlySet<number> {
     const links = [...this.oneWayLinks()]
     const unheardBy = countOf(links.map(([, subject]) => subject))
     const doesNotHear = countOf(links.map(([observer]) => observer))
-    const culprits = new Set<number>()
-    for (const place of this.suspected) if (this.isDeaf(place)) culprits.add(place)
+    const faulty = new Set<number>()
+    for (const slot of this.suspected) if (this.hasLostInbound(slot)) faulty.add(slot)
     for (const [observer, subject] of links) {
-      const [deaf, mute] = [doesNotHear.get(observer) as number, unheardBy.get(subject) as number]
-      if (deaf > 1 || mute > 1) culprits.add(deaf >= mute ? observer : subject)
+      const [inboundFailures, outboundFailures] = [
+        doesNotHear.get(observer) as number,
+        unheardBy.get(subject) as number,
+      ]
+      if (inboundFailures > 1 || outboundFailures > 1)
+        faulty.add(inboundFailures >= outboundFailures ? observer : subject)
     }
-    return culprits
+    return faulty
   }
 
   /** Yields the pairs in which the observer suspects a live subject that does not suspect it back. */
   private *oneWayLinks(): Generator<readonly [observer: number, subject: number], undefined> {
     for (const subject of this.suspected) {
-      if (!this.isLiving(subject)) continue
-      for (const { observer, status } of this.wordsOn(subject))
+      if (!this.isKnownAlive(subject)) continue
+      for (const { observer, status } of this.suspicionsOf(subject))
         if (
           status === 'unreachable' &&
-          !this.isDeaf(observer) &&
+          !this.hasLostInbound(observer) &&
           !this.isStalled(observer) &&
-          !this.accuses(subject, observer)
+          !this.reportsUnreachable(subject, observer)
         )
           yield [observer, subject]
     }
@@ -181,88 +186,88 @@ export class Evidence {
   }
 
   /** Whether at least one observer that answers roll calls does not suspect the member. */
-  private isHeard(place: number): boolean {
+  private isHeard(slot: number): boolean {
     return this.topology
-      .observersOf(place)
-      .some((observer) => !this.isUnheard(observer) && !this.accuses(observer, place))
+      .observersOf(slot)
+      .some((observer) => !this.hasTimedOut(observer) && !this.reportsUnreachable(observer, slot))
   }
 
-  private isLiving(place: number): boolean {
-    return place === this.self || this.hasAnswered(place)
+  private isKnownAlive(slot: number): boolean {
+    return slot === this.self || this.hasAnswered(slot)
   }
 
-  private findDeaf(): boolean {
+  private detectInboundLoss(): boolean {
     for (const subject of this.suspected) {
       // Test for a timeout rather than an answer: just after a roll call opens, no member has answered it.
-      if (this.isUnheard(subject)) continue
-      const isDeaf = ({ observer, status }: Word): boolean =>
+      if (this.hasTimedOut(subject)) continue
+      const hasLostInbound = ({ observer, status }: Suspicion): boolean =>
         status === 'unreachable' &&
-        this.isUnheard(observer) &&
+        this.hasTimedOut(observer) &&
         !this.isStalled(observer) &&
         this.isHeard(observer)
-      if (this.wordsOn(subject).some(isDeaf)) return true
+      if (this.suspicionsOf(subject).some(hasLostInbound)) return true
     }
     return false
   }
 
   /** Whether the observer's suspicions may date from a partition (`stale-observers.ts`). */
-  isUnsettled(place: number): boolean {
-    return this.has(place, UNSETTLED)
+  isStale(slot: number): boolean {
+    return this.has(slot, STALE)
   }
 
   /** Whether the member's event loop is reported blocked, so that its rows are out of date. */
-  isStalled(place: number): boolean {
-    return this.has(place, STALLED)
+  isStalled(slot: number): boolean {
+    return this.has(slot, STALLED)
   }
 
   /**
    * Whether a confirmed member reports this one as stalled. That proves that its heartbeats arrive, even if
    * the reporter is a joiner or not a regular observer.
    */
-  private isHeardStalled(place: number): boolean {
-    return this.wordsOn(place).some(
+  private isHeardStalled(slot: number): boolean {
+    return this.suspicionsOf(slot).some(
       ({ observer, status }) =>
         status === 'stalled' &&
         (observer === this.self || this.hasAnswered(observer)) &&
-        this.confirmed.hasPlace(observer),
+        this.confirmed.hasSlot(observer),
     )
   }
 
-  private has(place: number, flags: number): boolean {
-    return ((this.flags[place] as number) & flags) !== 0
+  private has(slot: number, flags: number): boolean {
+    return ((this.flags[slot] as number) & flags) !== 0
   }
 
-  private flag(place: number, flags: number): void {
-    this.flags[place] = (this.flags[place] as number) | flags
+  private flag(slot: number, flags: number): void {
+    this.flags[slot] = (this.flags[slot] as number) | flags
   }
 
   private flagUid(uid: Uid, flags: number): number | undefined {
-    const place = this.topology.placeOf(uid)
-    if (place !== undefined) this.flag(place, flags)
-    return place
+    const slot = this.topology.slotOf(uid)
+    if (slot !== undefined) this.flag(slot, flags)
+    return slot
   }
 
   private collectAnswers({ presences }: ReplicatedState, rollCall: number): void {
     const { uids } = this.topology
-    for (let place = 0; place < uids.length; place++)
-      if ((presences.get(uids[place] as Uid)?.rollCall ?? 0) >= rollCall) this.flag(place, ANSWERED)
+    for (let slot = 0; slot < uids.length; slot++)
+      if ((presences.get(uids[slot] as Uid)?.rollCall ?? 0) >= rollCall) this.flag(slot, ANSWERED)
   }
 
-  private collectWords(state: ReplicatedState): void {
-    const { topology, words } = this
+  private collectSuspicions(state: ReplicatedState): void {
+    const { topology, suspicions } = this
     for (const entry of state.rows.values()) {
-      const observer = topology.placeOf(entry.observer)
+      const observer = topology.slotOf(entry.observer)
       if (observer === undefined || this.living[observer]?.status === 'down') continue
       for (const { subject, status } of entry.rows) {
-        const place = topology.placeOf(subject)
-        if (place === undefined) continue
+        const slot = topology.slotOf(subject)
+        if (slot === undefined) continue
         // This node knows that its own event loop runs, and the observer may fail before it withdraws the
         // row.
-        if (status === 'stalled' && place !== this.self) this.flag(place, STALLED)
-        const known = words[place]
+        if (status === 'stalled' && slot !== this.self) this.flag(slot, STALLED)
+        const known = suspicions[slot]
         if (known === undefined) {
-          words[place] = [{ observer, status }]
-          this.suspected.push(place)
+          suspicions[slot] = [{ observer, status }]
+          this.suspected.push(slot)
         } else known.push({ observer, status })
       }
     }
@@ -278,28 +283,33 @@ export class Evidence {
     const { topology, confirmed, self } = this
     const count = topology.uids.length
     const queue: number[] = []
-    const add = (place: number): void => {
-      this.flag(place, CONFIRMED)
-      queue.push(place)
+    const add = (slot: number): void => {
+      this.flag(slot, CONFIRMED)
+      queue.push(slot)
     }
-    for (let place = 0; place < count; place++) if (place === self || this.hasAnswered(place)) add(place)
+    for (let slot = 0; slot < count; slot++) if (slot === self || this.hasAnswered(slot)) add(slot)
     for (let next = 0; next < queue.length && queue.length < count; next++) {
       const observer = queue[next] as number
-      if (!this.isWitness(observer)) continue
+      if (!this.isCredible(observer)) continue
       for (let ring = 0; ring < topology.degree; ring++) {
         const subject = topology.subjectOn(observer, ring)
-        if (confirmed.hasPlace(subject) || this.accuses(observer, subject) || this.isDeaf(subject)) continue
-        if (this.isContent(observer, subject)) add(subject)
+        if (
+          confirmed.hasSlot(subject) ||
+          this.reportsUnreachable(observer, subject) ||
+          this.hasLostInbound(subject)
+        )
+          continue
+        if (this.vouchesFor(observer, subject)) add(subject)
       }
     }
-    for (const place of this.suspected)
-      if (this.isStalled(place) && !confirmed.hasPlace(place) && this.isHeardStalled(place))
-        this.flag(place, CONFIRMED)
+    for (const slot of this.suspected)
+      if (this.isStalled(slot) && !confirmed.hasSlot(slot) && this.isHeardStalled(slot))
+        this.flag(slot, CONFIRMED)
   }
 }
 
-function countOf(places: readonly number[]): ReadonlyMap<number, number> {
+function countOf(slots: readonly number[]): ReadonlyMap<number, number> {
   const counts = new Map<number, number>()
-  for (const place of places) counts.set(place, (counts.get(place) ?? 0) + 1)
+  for (const slot of slots) counts.set(slot, (counts.get(slot) ?? 0) + 1)
   return counts
 }

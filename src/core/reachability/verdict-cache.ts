@@ -3,86 +3,91 @@
  * grace period has ended.
  */
 
-import { type Env, earliest } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
-import type { Topology } from '../overlay/rings.js'
+import type { RingTopology } from '../overlay/rings.js'
 import { computeVerdicts, type Verdicts } from './aggregate.js'
-import { FINDS_OUT_MS, LateObservers } from './late-observers.js'
+import { LateObservers, OBSERVER_WARM_UP_MS } from './late-observers.js'
 import { ANSWERS_WITHIN_MS, type RollCall } from './roll-call.js'
-import type { Returns } from './stale-observers.js'
-import type { IsFresh } from './suspicion-index.js'
+import type { StaleObservers } from './stale-observers.js'
+import type { IsNewObserver } from './suspicion-index.js'
 
-export class Judgement {
+export class VerdictCache {
   private version = -1
-  private unheard: ReadonlySet<Uid> | undefined
-  private unsettled: ReadonlySet<Uid> | undefined
+  private timedOut: ReadonlySet<Uid> | undefined
+  private stale: ReadonlySet<Uid> | undefined
   /** When the verdicts must be recomputed even if no input changes. */
-  private againMs: number | undefined
-  private topology: Topology | undefined
+  private recomputeAtMs: number | undefined
+  private topology: RingTopology | undefined
   /** The topology before the last membership changes, and when the new observers' warm-up ends. */
-  private former: { readonly topology: Topology; untilMs: number } | undefined
+  private former: { readonly topology: RingTopology; untilMs: number } | undefined
   private readonly late: LateObservers
 
   constructor(
-    private readonly env: Env,
+    private readonly context: Context,
     private readonly rollCall: RollCall,
-    private readonly returns: Returns,
+    private readonly staleObservers: StaleObservers,
   ) {
-    this.late = new LateObservers(env)
+    this.late = new LateObservers(context)
   }
 
-  settle(): void {
-    const { env } = this
+  evaluate(): void {
+    const { context } = this
     // Freeze the verdicts once this node is down. Its suspicions no longer count, so its suspects would
     // appear to recover just before it terminates.
-    if (env.selfEntry?.status === 'down') return
-    const { membersVersion, rowsVersion, rollCallVersion } = env.state
+    if (context.selfEntry?.status === 'down') return
+    const { membersVersion, rowsVersion, rollCallVersion } = context.state
     const version = membersVersion + rowsVersion + rollCallVersion
-    const unheard = this.rollCall.unheard()
-    const unsettled = this.returns.unsettled()
-    if (this.late.settle()) this.againMs = env.nowMs
-    const isFresh = this.freshness()
-    const isSame = version === this.version && unheard === this.unheard && unsettled === this.unsettled
-    if (isSame && (this.againMs === undefined || env.nowMs < this.againMs)) return
+    const timedOut = this.rollCall.timedOut()
+    const stale = this.staleObservers.all()
+    if (this.late.evaluate()) this.recomputeAtMs = context.nowMs
+    const isNewObserver = this.newObserverTest()
+    const isSame = version === this.version && timedOut === this.timedOut && stale === this.stale
+    if (isSame && (this.recomputeAtMs === undefined || context.nowMs < this.recomputeAtMs)) return
     this.version = version
-    this.unheard = unheard
-    this.unsettled = unsettled
-    const { status: before } = env.verdicts
-    const { confirmed, status, culprits, isOpen } = computeVerdicts({
-      state: env.state,
-      overlay: env.overlay,
-      policy: env.settings.aggregation,
-      living: env.living(),
-      unheard,
-      unsettled,
+    this.timedOut = timedOut
+    this.stale = stale
+    const { status: before } = context.verdicts
+    const { confirmed, status, faulty, isProvisional } = computeVerdicts({
+      state: context.state,
+      overlay: context.overlay,
+      policy: context.settings.aggregation,
+      living: context.living(),
+      timedOut,
+      stale,
       // A member that already has a verdict gets no grace period from a new roll call.
       isAnswering: (uid) => !before.has(uid) && this.rollCall.isAnswering(uid),
       // Neither a new roll call nor slow answers may clear a member that is published as unreachable.
       wasLate:
-        env.isLarge && (this.rollCall.isOwed || this.returns.wasAnybodyLate)
+        context.isLarge && (this.rollCall.isOwed || this.staleObservers.hasLateAnswers)
           ? (uid, subject) =>
-              env.told.get(subject) !== 'unreachable' &&
-              (this.rollCall.owes(uid) || this.returns.mayHaveBeenAway(uid))
+              context.publishedStatus.get(subject) !== 'unreachable' &&
+              (this.rollCall.owes(uid) || this.staleObservers.mayHaveBeenAway(uid))
           : undefined,
-      isFresh,
-      zones: env.zoneObservers(),
+      isNewObserver,
+      zones: context.zoneObservers(),
     })
-    this.againMs = earliest(
-      isOpen ? env.nowMs + ANSWERS_WITHIN_MS : undefined,
+    this.recomputeAtMs = earliest(
+      isProvisional ? context.nowMs + ANSWERS_WITHIN_MS : undefined,
       this.former?.untilMs,
       this.late.nextDeadline(),
     )
     // Keep the same map if nothing changed: most rules detect changes by its identity.
-    env.verdicts = { confirmed, status: isSameStatus(before, status) ? before : status, culprits, isOpen }
-    this.returns.judged()
+    context.verdicts = {
+      confirmed,
+      status: isSameStatus(before, status) ? before : status,
+      faulty,
+      isProvisional,
+    }
+    this.staleObservers.verdictsChanged()
   }
 
   /**
    * Returns a test for observers that only just took over an unreachable subject, or undefined if there are
    * none. They must not vouch for it yet: it would briefly become reachable, which restarts `stableAfterMs`.
    */
-  private freshness(): IsFresh | undefined {
-    const { overlay, verdicts, nowMs } = this.env
+  private newObserverTest(): IsNewObserver | undefined {
+    const { overlay, verdicts, nowMs } = this.context
     const before = verdicts.status
     if (before.size === 0) {
       this.former = undefined
@@ -91,7 +96,7 @@ export class Judgement {
     }
     const { topology } = overlay
     if (this.topology !== undefined && this.topology !== topology)
-      this.former = { topology: this.former?.topology ?? this.topology, untilMs: nowMs + FINDS_OUT_MS }
+      this.former = { topology: this.former?.topology ?? this.topology, untilMs: nowMs + OBSERVER_WARM_UP_MS }
     this.topology = topology
     if (this.former !== undefined && nowMs >= this.former.untilMs) this.former = undefined
     const former = this.former?.topology
@@ -101,20 +106,20 @@ export class Judgement {
       if (before.get(uid) !== 'unreachable') return false
       if (this.late.has(topology.uids[observer] as Uid)) return true
       if (former === undefined) return false
-      const place = former.placeOf(uid)
-      const by = former.placeOf(topology.uids[observer] as Uid)
-      return place === undefined || by === undefined || !former.observersOf(place).includes(by)
+      const slot = former.slotOf(uid)
+      const by = former.slotOf(topology.uids[observer] as Uid)
+      return slot === undefined || by === undefined || !former.observersOf(slot).includes(by)
     }
   }
 
   /** Extends the new observers' warm-up by a local pause. */
-  excuse(gapMs: number): void {
+  discountPause(gapMs: number): void {
     if (this.former !== undefined) this.former.untilMs += gapMs
-    this.late.excuse(gapMs)
+    this.late.discountPause(gapMs)
   }
 
   nextDeadline(): number | undefined {
-    return this.againMs
+    return this.recomputeAtMs
   }
 }
 

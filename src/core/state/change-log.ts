@@ -6,7 +6,7 @@
  * The log is compacted: each item has one position, and an update moves it to the end.
  */
 
-import { type Column, type Move, moved, type Seats } from '../collections/slots.js'
+import { type Column, reindexed, type SlotMove, type Slots } from '../collections/slots.js'
 import type { Uid } from '../model/address.js'
 
 export const ITEM_KINDS = [
@@ -27,7 +27,7 @@ const BITS = 30
 const RECENT = 256
 
 /** The log positions of all items of one kind, indexed by slot. */
-class Marks {
+class KindPositions {
   /** 0 means that the item is not in the log. */
   positions: Float64Array
   /** One bit for each neighbour that sent us the item, and so does not need it back. */
@@ -39,24 +39,24 @@ class Marks {
     this.knownBy = new Int32Array(count)
   }
 
-  reseat(move: Move): void {
-    this.positions = moved(this.positions, move)
-    this.knownBy = moved(this.knownBy, move)
+  reindex(move: SlotMove): void {
+    this.positions = reindexed(this.positions, move)
+    this.knownBy = reindexed(this.knownBy, move)
   }
 }
 
-export class LearnLog implements Column {
+export class ChangeLog implements Column {
   /** Each neighbour's bit in `knownBy`. */
   private readonly neighbours = new Map<Uid, number>()
   private next = 1
   private afterUrgent = 1
   /** Indexed by item kind, and allocated on first use. */
-  private readonly marks: (Marks | undefined)[] = ITEM_KINDS.map(() => undefined)
+  private readonly marks: (KindPositions | undefined)[] = ITEM_KINDS.map(() => undefined)
   /** Ring buffer of the newest items, each encoded as `slot * ITEM_KINDS.length + kind`, or -1. */
   private readonly recent = new Int32Array(RECENT).fill(-1)
 
-  constructor(private readonly seats: Seats) {
-    seats.add(this)
+  constructor(private readonly slots: Slots) {
+    slots.add(this)
   }
 
   /** The cursor of a link that has been sent everything. */
@@ -73,35 +73,35 @@ export class LearnLog implements Column {
    * Moves an item to the end of the log. `from` is the neighbour that sent it, or undefined for a local
    * change. `isUrgent` means that other members must act on it.
    */
-  append(kind: ItemKind, place: number, from: Uid | undefined, isUrgent: boolean): void {
+  append(kind: ItemKind, slot: number, from: Uid | undefined, isUrgent: boolean): void {
     const code = ITEM_KINDS.indexOf(kind)
     const marks = this.marksOf(code)
     const position = this.next++
     if (isUrgent) this.afterUrgent = this.next
-    marks.positions[place] = position
-    marks.knownBy[place] = from === undefined ? 0 : this.bitOf(from)
+    marks.positions[slot] = position
+    marks.knownBy[slot] = from === undefined ? 0 : this.bitOf(from)
     marks.newest = position
-    this.recent[position & (RECENT - 1)] = place * ITEM_KINDS.length + code
+    this.recent[position & (RECENT - 1)] = slot * ITEM_KINDS.length + code
   }
 
-  forget(kind: ItemKind, place: number): void {
+  forget(kind: ItemKind, slot: number): void {
     const marks = this.marks[ITEM_KINDS.indexOf(kind)]
-    if (marks !== undefined) marks.positions[place] = 0
+    if (marks !== undefined) marks.positions[slot] = 0
   }
 
   /**
    * Frees the kinds with no item at or after `cursor`, the lowest cursor in use. An idle cluster then spends
    * no memory on log positions.
    */
-  letGo(cursor: number): void {
+  truncate(cursor: number): void {
     for (const [code, marks] of this.marks.entries())
       if (marks !== undefined && marks.newest < cursor) this.marks[code] = undefined
   }
 
   /** Records that the neighbour sent an item that this node already had. */
-  noteKnownBy(neighbour: Uid, kind: ItemKind, place: number): void {
+  noteKnownBy(neighbour: Uid, kind: ItemKind, slot: number): void {
     const marks = this.marks[ITEM_KINDS.indexOf(kind)]
-    if (marks !== undefined) marks.knownBy[place]! |= this.bitOf(neighbour)
+    if (marks !== undefined) marks.knownBy[slot]! |= this.bitOf(neighbour)
   }
 
   /** Records that the neighbour has every item of this kind. */
@@ -109,22 +109,22 @@ export class LearnLog implements Column {
     const marks = this.marks[ITEM_KINDS.indexOf(kind)]
     if (marks === undefined) return
     const bit = this.bitOf(neighbour)
-    for (let place = 0; place < marks.knownBy.length; place++) marks.knownBy[place]! |= bit
+    for (let slot = 0; slot < marks.knownBy.length; slot++) marks.knownBy[slot]! |= bit
   }
 
   /** Visits the items at or after `cursor`, skipping those that the neighbour `except` sent. */
-  since(cursor: number, except: Uid, visit: (kind: ItemKind, place: number) => void): void {
+  since(cursor: number, except: Uid, visit: (kind: ItemKind, slot: number) => void): void {
     const bit = this.neighbours.get(except) ?? 0
     if (cursor < this.next - RECENT) return this.search(cursor, bit, visit)
     for (let position = Math.max(cursor, 1); position < this.next; position++) {
       const item = this.recent[position & (RECENT - 1)] as number
       if (item < 0) continue
       const code = item % ITEM_KINDS.length
-      const place = (item - code) / ITEM_KINDS.length
-      const marks = this.marks[code] as Marks
+      const slot = (item - code) / ITEM_KINDS.length
+      const marks = this.marks[code] as KindPositions
       // A different position means that the item was updated or forgotten since.
-      if (marks.positions[place] === position && ((marks.knownBy[place] as number) & bit) === 0)
-        visit(ITEM_KINDS[code] as ItemKind, place)
+      if (marks.positions[slot] === position && ((marks.knownBy[slot] as number) & bit) === 0)
+        visit(ITEM_KINDS[code] as ItemKind, slot)
     }
   }
 
@@ -137,35 +137,35 @@ export class LearnLog implements Column {
     return isKnown
   }
 
-  reseat(move: Move): void {
-    for (const marks of this.marks) marks?.reseat(move)
-    if (move.kept === move.now.length) return
+  reindex(move: SlotMove): void {
+    for (const marks of this.marks) marks?.reindex(move)
+    if (move.unmoved === move.newSlots.length) return
     for (let i = 0; i < RECENT; i++) {
       const item = this.recent[i] as number
       if (item < 0) continue
       const code = item % ITEM_KINDS.length
-      const place = move.now[(item - code) / ITEM_KINDS.length] as number
-      this.recent[i] = place < 0 ? -1 : place * ITEM_KINDS.length + code
+      const slot = move.newSlots[(item - code) / ITEM_KINDS.length] as number
+      this.recent[i] = slot < 0 ? -1 : slot * ITEM_KINDS.length + code
     }
   }
 
-  private search(cursor: number, bit: number, visit: (kind: ItemKind, place: number) => void): void {
+  private search(cursor: number, bit: number, visit: (kind: ItemKind, slot: number) => void): void {
     for (let code = 0; code < this.marks.length; code++) {
       const marks = this.marks[code]
       if (marks === undefined || marks.newest < cursor) continue
       const { positions, knownBy } = marks
-      for (let place = 0; place < positions.length; place++) {
-        const position = positions[place] as number
-        if (position !== 0 && position >= cursor && ((knownBy[place] as number) & bit) === 0)
-          visit(ITEM_KINDS[code] as ItemKind, place)
+      for (let slot = 0; slot < positions.length; slot++) {
+        const position = positions[slot] as number
+        if (position !== 0 && position >= cursor && ((knownBy[slot] as number) & bit) === 0)
+          visit(ITEM_KINDS[code] as ItemKind, slot)
       }
     }
   }
 
-  private marksOf(code: number): Marks {
+  private marksOf(code: number): KindPositions {
     const known = this.marks[code]
     if (known !== undefined) return known
-    const marks = new Marks(this.seats.count)
+    const marks = new KindPositions(this.slots.count)
     this.marks[code] = marks
     return marks
   }

@@ -4,8 +4,8 @@
  * acknowledged, so a node that has the announcement also has the set. `Delta.settled` carries it.
  */
 
-import { Table } from '../collections/entry-table.js'
-import type { Seats } from '../collections/slots.js'
+import { EntryTable } from '../collections/entry-table.js'
+import type { Slots } from '../collections/slots.js'
 import type { Uid } from '../model/address.js'
 
 type Stamp = readonly [origin: Uid, seq: number]
@@ -13,21 +13,21 @@ type Stamp = readonly [origin: Uid, seq: number]
 interface Entry {
   readonly seq: 1
   /** A node that has these stamps knows that the member is committed. Empty if no stamp implies it. */
-  readonly told: readonly Stamp[]
+  readonly impliedBy: readonly Stamp[]
 }
 
-function isLacked({ told }: Entry, lacks: (origin: Uid, seq: number) => boolean): boolean {
-  return told.length === 0 || told.some(([origin, seq]) => lacks(origin, seq))
+function isLacked({ impliedBy }: Entry, lacks: (origin: Uid, seq: number) => boolean): boolean {
+  return impliedBy.length === 0 || impliedBy.some(([origin, seq]) => lacks(origin, seq))
 }
 
-export class Settled {
+export class CommittedMembers {
   /** Incremented when a member is added. */
   version = 0
-  private readonly entries: Table<Entry>
-  private latest: Entry = { seq: 1, told: [] }
+  private readonly entries: EntryTable<Entry>
+  private latest: Entry = { seq: 1, impliedBy: [] }
 
-  constructor(private readonly seats: Seats) {
-    this.entries = new Table<Entry>(seats)
+  constructor(private readonly slots: Slots) {
+    this.entries = new EntryTable<Entry>(slots)
   }
 
   get size(): number {
@@ -38,14 +38,14 @@ export class Settled {
     return this.entries.size > 0 && this.entries.has(uid)
   }
 
-  hasPlace(place: number): boolean {
-    return this.entries.at(place) !== undefined
+  hasSlot(slot: number): boolean {
+    return this.entries.at(slot) !== undefined
   }
 
   /** Commits the member in an allocated slot. Members committed together share one list of stamps. */
-  put(place: number, told: readonly Stamp[]): void {
-    if (this.latest.told !== told) this.latest = { seq: 1, told }
-    this.entries.put(place, this.latest)
+  put(slot: number, impliedBy: readonly Stamp[]): void {
+    if (this.latest.impliedBy !== impliedBy) this.latest = { seq: 1, impliedBy }
+    this.entries.put(slot, this.latest)
     this.version++
   }
 
@@ -58,13 +58,13 @@ export class Settled {
     const unknown: Uid[] = []
     let known: Entry | undefined
     let lacked: Entry | undefined
-    const { uids } = this.seats.roster
-    for (let place = 0; place < uids.length; place++) {
-      const entry = this.entries.at(place)
+    const { uids } = this.slots.uidIndex
+    for (let slot = 0; slot < uids.length; slot++) {
+      const entry = this.entries.at(slot)
       if (entry === undefined || entry === known) continue
       if (entry === lacked || isLacked(entry, lacks)) {
         lacked = entry
-        unknown.push(uids[place] as Uid)
+        unknown.push(uids[slot] as Uid)
       } else known = entry
     }
     return unknown

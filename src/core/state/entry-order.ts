@@ -32,6 +32,6 @@ function upOrder(entry: MemberEntry): number {
  * Detects that one node downed a joiner while another promoted it. The `down` entry wins the merge, and its
  * `upNumber` of 0 hides the promotion. For safety, the member must still count as a voter.
  */
-export function hidesThatItWasUp(a: MemberEntry, b: MemberEntry): boolean {
+export function hidesPromotion(a: MemberEntry, b: MemberEntry): boolean {
   return (a.status === 'down' || b.status === 'down') && a.upNumber > 0 !== b.upNumber > 0
 }

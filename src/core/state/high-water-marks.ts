@@ -18,15 +18,15 @@ export function compareEpochs(a: Epoch, b: Epoch): number {
   return a.leader < b.leader ? -1 : a.leader > b.leader ? 1 : 0
 }
 
-export function reportOf(presence: Pick<PresenceEntry, 'reportNumber' | 'reportLeader'>): Epoch {
+export function ackedEpochOf(presence: Pick<PresenceEntry, 'reportNumber' | 'reportLeader'>): Epoch {
   return { number: presence.reportNumber, leader: presence.reportLeader }
 }
 
-export class Newest {
+export class HighWaterMarks {
   /** The highest epoch that a current member has started. */
-  cut = NO_EPOCH
+  startedEpoch = NO_EPOCH
   /** The highest epoch that a current member has acknowledged. */
-  reported = NO_EPOCH
+  ackedEpoch = NO_EPOCH
   /**
    * The highest roll call, or 0 if there was none. Answers count too, because the member that opened it may
    * have been removed.
@@ -41,8 +41,10 @@ export class Newest {
 
   note(presence: PresenceEntry): void {
     const { uid, cut, reportNumber, rollCall, shuttingDown } = presence
-    if (cut > 0 && cut >= this.cut.number) this.cut = highest(this.cut, { number: cut, leader: uid })
-    if (reportNumber >= this.reported.number) this.reported = highest(this.reported, reportOf(presence))
+    if (cut > 0 && cut >= this.startedEpoch.number)
+      this.startedEpoch = highest(this.startedEpoch, { number: cut, leader: uid })
+    if (reportNumber >= this.ackedEpoch.number)
+      this.ackedEpoch = highest(this.ackedEpoch, ackedEpochOf(presence))
     if (rollCall > this.rollCall) this.rollCall = rollCall
     if (shuttingDown) this.shuttingDown = true
   }

@@ -23,7 +23,7 @@ export function mergeLineages(a: Lineage | undefined, b: Lineage | undefined): L
  * Returns the lineage of a cluster that continues without members that may also continue. That happens on an
  * operator's command, or under a strategy without a quorum rule.
  */
-export function begunAnew(before: Lineage | undefined, founder: Uid, peak: number): Lineage {
+export function nextGeneration(before: Lineage | undefined, founder: Uid, peak: number): Lineage {
   return { generation: (before?.generation ?? 0) + 1, founder, peak }
 }
 
@@ -37,7 +37,7 @@ export function precedes(a: Lineage, b: Lineage | undefined): boolean {
 }
 
 /** Whether the cluster with lineage `own` yields to the one with lineage `other`. */
-export function givesWay(own: Lineage, other: Lineage): boolean {
+export function shouldYield(own: Lineage, other: Lineage): boolean {
   if (own.peak !== other.peak) return own.peak < other.peak
   return own.founder === other.founder ? own.generation < other.generation : own.founder > other.founder
 }

@@ -1,9 +1,9 @@
 /** Statistics over the current (not removed) members, computed once per member set. */
 import { compareAddress, type Uid } from '../model/address.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
-import { standingOf } from './member-status.js'
+import { effectiveStatus } from './member-status.js'
 
-export interface Census {
+export interface MemberCounts {
   /** The number of members in each status. */
   readonly counts: ReadonlyMap<MemberStatus, number>
   /** Every role that a member has, sorted. */
@@ -19,21 +19,21 @@ export interface Census {
 }
 
 /** A member set with its statistics. */
-export interface Counted {
+export interface CountedMembers {
   readonly members: readonly MemberEntry[]
-  readonly census: Census
+  readonly memberCounts: MemberCounts
 }
 
 /** Cache size. While changes spread, the nodes of one process see a few different member sets. */
 const RECENT_MAX = 16
 
 /** Recent results, shared by the nodes of one process that hold identical entries. */
-const recent: Counted[] = []
+const recent: CountedMembers[] = []
 
-export function countMembers(living: readonly MemberEntry[]): Counted {
+export function countMembers(living: readonly MemberEntry[]): CountedMembers {
   const known = recent.find(({ members }) => areSame(members, living))
   if (known !== undefined) return known
-  const counted = { members: living, census: censusOf(living) }
+  const counted = { members: living, memberCounts: computeCounts(living) }
   if (recent.unshift(counted) > RECENT_MAX) recent.pop()
   return counted
 }
@@ -45,7 +45,7 @@ function areSame(a: readonly MemberEntry[], b: readonly MemberEntry[]): boolean 
   return true
 }
 
-function censusOf(living: readonly MemberEntry[]): Census {
+function computeCounts(living: readonly MemberEntry[]): MemberCounts {
   const counts = new Map<MemberStatus, number>()
   const roles = new Set<string>()
   const zones = new Set<string>()
@@ -63,7 +63,7 @@ function censusOf(living: readonly MemberEntry[]): Census {
       zones.add(member.site.zone)
       zoned++
     }
-    const standing = standingOf(member)
+    const standing = effectiveStatus(member)
     if (standing !== 'up' && standing !== 'leaving') continue
     if (lowestUp === undefined || compareAddress(member.address, lowestUp.address) < 0) lowestUp = member
   }

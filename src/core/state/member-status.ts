@@ -11,7 +11,7 @@ export function counts({ status }: WithStatus): boolean {
 }
 
 /** Whether the member is not up yet. The other side of a partition may already have promoted it. */
-export function isNewcomer({ status }: WithStatus): boolean {
+export function isJoiner({ status }: WithStatus): boolean {
   return status === 'joining' || status === 'weaklyUp'
 }
 
@@ -29,12 +29,15 @@ export function isDownable({ status }: WithStatus): boolean {
  * Returns the status to use for leadership and downing. A member that leaves before it was ever up is treated
  * as `joining`, so that leaving does not give it the rights of a full member.
  */
-export function standingOf({ status, upNumber }: Pick<MemberEntry, 'status' | 'upNumber'>): MemberStatus {
+export function effectiveStatus({
+  status,
+  upNumber,
+}: Pick<MemberEntry, 'status' | 'upNumber'>): MemberStatus {
   return status === 'leaving' && upNumber === 0 ? 'joining' : status
 }
 
 /** Whether a member in this status may make downing decisions for others. */
-export function isEntitled(status: MemberStatus | undefined): boolean {
+export function mayDecide(status: MemberStatus | undefined): boolean {
   return status === 'up' || status === 'leaving' || status === 'weaklyUp'
 }
 

@@ -8,8 +8,8 @@
  * or below the floor was removed or is too old to join, so it stays out at no cost in memory.
  */
 
-import { Table } from '../collections/entry-table.js'
-import { Seats } from '../collections/slots.js'
+import { EntryTable } from '../collections/entry-table.js'
+import { Slots } from '../collections/slots.js'
 import { type Address, NO_UID, type Uid } from '../model/address.js'
 import { deltaOf, hasOnlyRows, stamped } from '../model/entry-factories.js'
 import { VectorDigest } from '../model/hash.js'
@@ -24,13 +24,13 @@ import type {
   PresenceEntry,
   RowsEntry,
 } from '../model/model.js'
-import { type ItemKind, LearnLog } from './change-log.js'
-import { Settled } from './committed-members.js'
-import { compareMemberEntries, hidesThatItWasUp, statusRank } from './entry-order.js'
-import { Newest } from './high-water-marks.js'
+import { ChangeLog, type ItemKind } from './change-log.js'
+import { CommittedMembers } from './committed-members.js'
+import { compareMemberEntries, hidesPromotion, statusRank } from './entry-order.js'
+import { HighWaterMarks } from './high-water-marks.js'
 import { mergeLineages } from './lineage.js'
-import { RowTally } from './suspicion-counts.js'
-import { type Knowledge, VersionVector } from './version-vector.js'
+import { SuspicionCounts } from './suspicion-counts.js'
+import { type VectorLookup, VersionVector } from './version-vector.js'
 
 /** The fields of a member entry that a local change may set. */
 export type MemberChange = Partial<Pick<MemberEntry, 'status' | 'upNumber' | 'cause' | 'downReason'>>
@@ -40,7 +40,7 @@ const OWNED_KINDS = ['rows', 'presence', 'metadata', 'broadcasts'] as const sati
 type OwnedKind = (typeof OWNED_KINDS)[number]
 
 /** The presence of a member that has not written one yet. */
-const SILENT = {
+const INITIAL_PRESENCE = {
   rollCall: 0,
   cut: 0,
   reportNumber: 0,
@@ -68,28 +68,28 @@ function onlyAnswers(before: PresenceEntry | undefined, after: PresenceEntry): b
 }
 
 /** The unstamped fields that describe the cluster as a whole. */
-export type Agreement = Pick<Delta, 'lineage' | 'yieldsTo' | 'yieldsBy'>
+export type ClusterIdentity = Pick<Delta, 'lineage' | 'yieldsTo' | 'yieldsBy'>
 
 const NOWHERE: readonly Address[] = []
 
 export class ReplicatedState {
   readonly self: Uid
-  readonly seats = new Seats()
+  readonly slots = new Slots()
   /** Includes tombstones. */
-  readonly members = new Table<MemberEntry>(this.seats)
-  readonly presences = new Table<PresenceEntry>(this.seats)
+  readonly members = new EntryTable<MemberEntry>(this.slots)
+  readonly presences = new EntryTable<PresenceEntry>(this.slots)
   /** Rows, metadata and broadcasts are sparse, so they use plain maps. */
   readonly rows = new Map<Uid, RowsEntry>()
   readonly metadata = new Map<Uid, MetadataEntry>()
   readonly broadcasts = new Map<Uid, BroadcastsEntry>()
-  readonly vector = new VersionVector(this.seats)
+  readonly vector = new VersionVector(this.slots)
   /**
    * Digest of the version vector over current members only. Nodes prune tombstones at different times, and
    * their digests must agree meanwhile.
    */
   readonly digest = new VectorDigest()
-  readonly log = new LearnLog(this.seats)
-  readonly settled = new Settled(this.seats)
+  readonly log = new ChangeLog(this.slots)
+  readonly committed = new CommittedMembers(this.slots)
   /** The tombstone watermark: non-members up to this uid can never join. It only rises. */
   floor: Uid = NO_UID
   /** Incremented when the floor rises. */
@@ -103,14 +103,14 @@ export class ReplicatedState {
   yieldsTo: readonly Address[] = NOWHERE
   /** The member that decided to yield. */
   yieldsBy: Uid | undefined
-  private agreed: Agreement = {}
+  private cachedIdentity: ClusterIdentity = {}
   /** Incremented on every change. Components use this and the narrower counters below as cache keys. */
   version = 0
   /** Incremented when a member entry changes. */
   membersVersion = 0
   /** Incremented when a rows entry changes. */
   rowsVersion = 0
-  readonly tally = new RowTally()
+  readonly suspicionCounts = new SuspicionCounts()
   /** Incremented when a member's metadata changes. */
   metadataVersion = 0
   /** Incremented when a broadcasts entry changes. */
@@ -118,33 +118,33 @@ export class ReplicatedState {
   /** Incremented when a member answers a newer roll call. */
   rollCallVersion = 0
   /** Incremented when a member confirms its exit. */
-  lastWordsVersion = 0
+  exitConfirmationsVersion = 0
 
   /** The end of the change log at the last call of `changedSince`. */
   viewedEnd = 0
 
   /** The neighbour that delivered the highest epoch, or undefined if this node started it. */
-  newestCutFrom: Uid | undefined
+  newestEpochFrom: Uid | undefined
 
   /** True once a member has acknowledged an epoch without a view digest, as 0.1.0 and older do. */
-  hasHeardOld = false
+  hasSeenLegacyAck = false
 
   private removed: { readonly version: number; readonly entries: readonly MemberEntry[] } | undefined
 
   /** Cache for `newest`. Cleared on a removal, since the removed member may have held a maximum. */
-  private summary: Newest | undefined
+  private summary: HighWaterMarks | undefined
 
   constructor(self: Uid) {
     this.self = self
   }
 
   get rowCount(): number {
-    return this.tally.count
+    return this.suspicionCounts.count
   }
 
-  get newest(): Newest {
+  get newest(): HighWaterMarks {
     if (this.summary === undefined) {
-      this.summary = new Newest()
+      this.summary = new HighWaterMarks()
       for (const entry of this.rows.values()) this.summary.noteRows(entry)
       for (const entry of this.presences.values()) this.summary.note(entry)
     }
@@ -184,16 +184,16 @@ export class ReplicatedState {
   addMember(entry: Omit<MemberEntry, 'origin' | 'seq'>): void {
     const seq = this.stamp()
     this.storeMember(stamped(entry, this.self, seq), undefined)
-    if (entry.uid === this.self) this.storeSettled([entry.uid], [[this.self, seq]], undefined)
+    if (entry.uid === this.self) this.storeCommitted([entry.uid], [[this.self, seq]], undefined)
   }
 
   /**
    * Marks members as committed. The caller must make a stamped change in the same step, because that stamp is
    * what announces the commit.
    */
-  settle(uids: readonly Uid[]): void {
+  commit(uids: readonly Uid[]): void {
     const next = Math.max(this.vector.get(this.self) ?? 0, ADMISSION_SEQ) + 1
-    this.storeSettled(uids, [[this.self, next]], undefined)
+    this.storeCommitted(uids, [[this.self, next]], undefined)
   }
 
   /** Advances a member's status. Does nothing unless the new status is higher. */
@@ -211,7 +211,7 @@ export class ReplicatedState {
 
   /** This node's presence, or the defaults if it has not written one. */
   get ownPresence(): Omit<PresenceEntry, 'uid' | 'seq' | 'floor'> {
-    return this.presences.get(this.self) ?? SILENT
+    return this.presences.get(this.self) ?? INITIAL_PRESENCE
   }
 
   /** Replaces this node's presence. The entry carries the current floor, which is how the floor spreads. */
@@ -241,7 +241,7 @@ export class ReplicatedState {
     this.version++
     this.membersVersion++
     this.members.delete(uid)
-    this.seats.unseat(uid)
+    this.slots.release(uid)
   }
 
   /**
@@ -251,7 +251,7 @@ export class ReplicatedState {
    * Entries that the neighbour has not received yet are skipped, because a joiner may have been admitted with
    * a uid below a floor that was still spreading.
    */
-  buryForgotten(vector: Knowledge, floor: Uid): void {
+  removePrunedByPeer(vector: VectorLookup, floor: Uid): void {
     for (const { uid, status, origin, seq } of this.members.values()) {
       if (uid > floor) break
       if (vector.has(uid) || status === 'removed') continue
@@ -287,70 +287,70 @@ export class ReplicatedState {
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i] as RowsEntry
       const known = this.rows.get(entry.observer)?.seq ?? 0
-      if (this.isNews('rows', entry.observer, entry.seq, known, from)) this.storeRows(entry, from)
+      if (this.isNewer('rows', entry.observer, entry.seq, known, from)) this.storeRows(entry, from)
     }
   }
 
   private mergeEntries(delta: Delta, from: Uid): void {
     const floorBefore = this.floor
-    const isNewcomer = this.members.size === 0
+    const isJoiner = this.members.size === 0
     for (const { floor } of delta.presences) this.raiseFloor(floor)
-    const strangers = this.strangersOf(delta, floorBefore, isNewcomer)
-    if (strangers.length > 0) this.seats.seat(strangers)
+    const unknown = this.uidsWithoutSlot(delta, floorBefore, isJoiner)
+    if (unknown.length > 0) this.slots.allocate(unknown)
     const hidden: Uid[] = []
     for (const entry of delta.members) {
       // Skip stale entries of pruned members. A joiner keeps all tombstones, because one below the floor may
       // be recent and other members may learn of it from this node.
-      const isPast = (entry.status === 'removed' && !isNewcomer) || entry.uid <= floorBefore
+      const isPast = (entry.status === 'removed' && !isJoiner) || entry.uid <= floorBefore
       if (isPast && this.isForgotten(entry.uid)) continue
       const current = this.members.get(entry.uid)
-      const isNews = current === undefined || (current !== entry && compareMemberEntries(entry, current) > 0)
-      if (current !== undefined && hidesThatItWasUp(entry, current)) hidden.push(entry.uid)
-      if (isNews) this.storeMember(entry, from)
+      const isNewer = current === undefined || (current !== entry && compareMemberEntries(entry, current) > 0)
+      if (current !== undefined && hidesPromotion(entry, current)) hidden.push(entry.uid)
+      if (isNewer) this.storeMember(entry, from)
       else if (current.seq === entry.seq && current.origin === entry.origin)
-        this.log.noteKnownBy(from, 'member', this.seats.placeOf(entry.uid) as number)
-      this.hear(entry.origin, entry.seq, from, isNews)
+        this.log.noteKnownBy(from, 'member', this.slots.slotOf(entry.uid) as number)
+      this.recordStamp(entry.origin, entry.seq, from, isNewer)
     }
     this.mergeRows(delta.rows, from)
     for (const entry of delta.presences) {
       const known = this.presences.seqOf(entry.uid)
-      if (this.isNews('presence', entry.uid, entry.seq, known, from)) this.storePresence(entry, from)
+      if (this.isNewer('presence', entry.uid, entry.seq, known, from)) this.storePresence(entry, from)
     }
     for (const entry of delta.metadata) {
       const known = this.metadata.get(entry.uid)?.seq ?? 0
-      if (this.isNews('metadata', entry.uid, entry.seq, known, from)) this.storeMetadata(entry, from)
+      if (this.isNewer('metadata', entry.uid, entry.seq, known, from)) this.storeMetadata(entry, from)
     }
     for (const entry of delta.broadcasts) {
       const known = this.broadcasts.get(entry.uid)?.seq ?? 0
-      if (this.isNews('broadcasts', entry.uid, entry.seq, known, from)) this.storeBroadcasts(entry, from)
+      if (this.isNewer('broadcasts', entry.uid, entry.seq, known, from)) this.storeBroadcasts(entry, from)
     }
-    for (const [origin, seq] of delta.vector) this.hear(origin, seq, from, false)
-    if (delta.settled !== undefined) this.storeSettled(delta.settled, this.wordsOfLeaders(delta), from)
-    if (hidden.length > 0) this.storeSettled(hidden, [], undefined)
+    for (const [origin, seq] of delta.vector) this.recordStamp(origin, seq, from, false)
+    if (delta.settled !== undefined) this.storeCommitted(delta.settled, this.leaderStamps(delta), from)
+    if (hidden.length > 0) this.storeCommitted(hidden, [], undefined)
   }
 
   /** Returns the leader stamps that imply knowledge of the members that the delta commits. */
-  private wordsOfLeaders({ presences }: Delta): readonly VectorComponent[] {
-    const words = presences.filter(({ cut }) => cut > 0)
-    const leader = this.presences.get(this.newest.cut.leader)
-    if (words.length === 0 && leader !== undefined) words.push(leader)
-    return words.map(({ uid, seq }) => [uid, seq])
+  private leaderStamps({ presences }: Delta): readonly VectorComponent[] {
+    const entries = presences.filter(({ cut }) => cut > 0)
+    const leader = this.presences.get(this.newest.startedEpoch.leader)
+    if (entries.length === 0 && leader !== undefined) entries.push(leader)
+    return entries.map(({ uid, seq }) => [uid, seq])
   }
 
   /** Returns the uids in the delta that need a slot, so that they can be allocated in one batch. */
-  private strangersOf(delta: Delta, floorBefore: Uid, isNewcomer: boolean): readonly Uid[] {
-    const strangers: Uid[] = []
+  private uidsWithoutSlot(delta: Delta, floorBefore: Uid, isJoiner: boolean): readonly Uid[] {
+    const unknown: Uid[] = []
     const note = (uid: Uid, isWelcome: boolean): void => {
-      if (this.seats.placeOf(uid) === undefined && (isWelcome || !this.isForgotten(uid))) strangers.push(uid)
+      if (this.slots.slotOf(uid) === undefined && (isWelcome || !this.isForgotten(uid))) unknown.push(uid)
     }
     let last: Uid | undefined
     for (const { uid, origin, status } of delta.members) {
-      note(uid, (status !== 'removed' || isNewcomer) && uid > floorBefore)
+      note(uid, (status !== 'removed' || isJoiner) && uid > floorBefore)
       if (origin !== last) note(origin, false)
       last = origin
     }
     for (const [origin] of delta.vector) note(origin, false)
-    return strangers
+    return unknown
   }
 
   /**
@@ -364,36 +364,36 @@ export class ReplicatedState {
     const metadata: MetadataEntry[] = []
     const broadcasts: BroadcastsEntry[] = []
     const vector: VectorComponent[] = []
-    const settled: Uid[] = []
+    const committed: Uid[] = []
     let isEmpty = true
-    this.log.since(cursor, peer, (kind, place) => {
+    this.log.since(cursor, peer, (kind, slot) => {
       isEmpty = false
-      const uid = this.seats.roster.uids[place] as Uid
-      if (kind === 'member') members.push(this.members.at(place) as MemberEntry)
-      else if (kind === 'presence') presences.push(this.presences.at(place) as PresenceEntry)
-      else if (kind === 'vector') vector.push([uid, this.vector.at(place)])
+      const uid = this.slots.uidIndex.uids[slot] as Uid
+      if (kind === 'member') members.push(this.members.at(slot) as MemberEntry)
+      else if (kind === 'presence') presences.push(this.presences.at(slot) as PresenceEntry)
+      else if (kind === 'vector') vector.push([uid, this.vector.at(slot)])
       else if (kind === 'rows') rows.push(this.rows.get(uid) as RowsEntry)
       else if (kind === 'metadata') metadata.push(this.metadata.get(uid) as MetadataEntry)
-      else if (kind === 'settled') settled.push(uid)
+      else if (kind === 'settled') committed.push(uid)
       else broadcasts.push(this.broadcasts.get(uid) as BroadcastsEntry)
     })
     if (isEmpty) return undefined
-    const words = { members, rows, presences, metadata, broadcasts, vector }
-    return deltaOf(words, { settled }, {})
+    const entries = { members, rows, presences, metadata, broadcasts, vector }
+    return deltaOf(entries, { settled: committed }, {})
   }
 
   /** Returns the slots of members whose entry or metadata changed at or after `cursor`. */
   changedSince(cursor: number): number[] {
     this.viewedEnd = this.log.end
-    const places: number[] = []
-    this.log.since(cursor, NO_UID, (kind, place) => {
-      if (kind === 'member' || kind === 'metadata') places.push(place)
+    const slots: number[] = []
+    this.log.since(cursor, NO_UID, (kind, slot) => {
+      if (kind === 'member' || kind === 'metadata') slots.push(slot)
     })
-    return places
+    return slots
   }
 
   /** Returns everything that a node with this version vector and floor may lack. */
-  deltaFor(vector: Knowledge, floor: Uid = NO_UID): Delta {
+  deltaFor(vector: VectorLookup, floor: Uid = NO_UID): Delta {
     // Cache the last lookup: most entries have the same origin, the leader.
     let last: Uid | undefined
     let known: number | undefined
@@ -404,40 +404,43 @@ export class ReplicatedState {
       // If the peer pruned the origin, it has all of that origin's changes.
       return origin > floor || this.living(origin) !== undefined
     }
-    const settled = this.settled.unknownTo(lacks)
+    const committed = this.committed.unknownTo(lacks)
     const stamps = this.vector.above(ADMISSION_SEQ).filter(([origin, seq]) => lacks(origin, seq))
     // Fast path: most neighbours lack nothing. Compare floors too, since pruned origins are not in the
     // vector.
-    const isAbreast = stamps.length === 0 && floor >= this.floor
+    const isUpToDate = stamps.length === 0 && floor >= this.floor
     // A joiner admitted behind a partition may become known only after the member that admitted it was
     // pruned. The vector cannot show that gap, so always send such entries.
     const isStray = ({ status, origin }: MemberEntry) =>
       status === 'joining' && origin <= floor && !vector.has(origin)
-    const isLacked = (e: MemberEntry) => isStray(e) || (!isAbreast && lacks(e.origin, e.seq))
-    const words = {
-      members: isAbreast && floor === NO_UID ? [] : this.members.values().filter(isLacked),
+    const isLacked = (e: MemberEntry) => isStray(e) || (!isUpToDate && lacks(e.origin, e.seq))
+    const entries = {
+      members: isUpToDate && floor === NO_UID ? [] : this.members.values().filter(isLacked),
       rows: [...this.rows.values()].filter((e) => lacks(e.observer, e.seq)),
-      presences: isAbreast ? [] : this.presences.values().filter((e) => lacks(e.uid, e.seq)),
+      presences: isUpToDate ? [] : this.presences.values().filter((e) => lacks(e.uid, e.seq)),
       metadata: [...this.metadata.values()].filter((e) => lacks(e.uid, e.seq)),
       broadcasts: [...this.broadcasts.values()].filter((e) => lacks(e.uid, e.seq)),
       vector: stamps,
     }
-    return deltaOf(words, { settled }, this.agreement())
+    return deltaOf(entries, { settled: committed }, this.clusterIdentity())
   }
 
   /** Returns the same object until one of its fields changes. */
-  agreement(): Agreement {
+  clusterIdentity(): ClusterIdentity {
     const { lineage, yieldsTo, yieldsBy } = this
-    if (this.agreed.lineage !== lineage || (this.agreed.yieldsTo ?? NOWHERE) !== yieldsTo)
-      this.agreed = { ...(lineage && { lineage }), ...(yieldsTo.length > 0 && { yieldsTo, yieldsBy }) }
-    return this.agreed
+    if (this.cachedIdentity.lineage !== lineage || (this.cachedIdentity.yieldsTo ?? NOWHERE) !== yieldsTo)
+      this.cachedIdentity = {
+        ...(lineage && { lineage }),
+        ...(yieldsTo.length > 0 && { yieldsTo, yieldsBy }),
+      }
+    return this.cachedIdentity
   }
 
   /**
    * Returns the version vector to send. It omits members that have changed nothing since their admission,
    * except this node and those at or below the floor, whose absence would mean "pruned".
    */
-  spokenVector(): VectorComponent[] {
+  compactVector(): VectorComponent[] {
     return this.vector.above(ADMISSION_SEQ, this.floor, this.self)
   }
 
@@ -447,101 +450,105 @@ export class ReplicatedState {
   }
 
   /** Whether a member's own entry is newer than the `known` one. Records its stamp in either case. */
-  private isNews(kind: OwnedKind, uid: Uid, seq: number, known: number, from: Uid): boolean {
+  private isNewer(kind: OwnedKind, uid: Uid, seq: number, known: number, from: Uid): boolean {
     if (seq === known) {
-      this.log.noteKnownBy(from, kind, this.placeOf(uid))
+      this.log.noteKnownBy(from, kind, this.slotOf(uid))
       return false
     }
-    const isNews = seq > known && this.living(uid) !== undefined
-    this.hear(uid, seq, from, isNews)
-    return isNews
+    const isNewer = seq > known && this.living(uid) !== undefined
+    this.recordStamp(uid, seq, from, isNewer)
+    return isNewer
   }
 
   private storeMember(entry: MemberEntry, from: Uid | undefined): void {
     const { uid } = entry
-    const place = this.placeOf(uid)
-    const before = this.members.at(place)
+    const slot = this.slotOf(uid)
+    const before = this.members.at(slot)
     const wasLiving = before !== undefined && before.status !== 'removed'
-    this.members.put(place, entry)
+    this.members.put(slot, entry)
     // Knowing a member implies knowing its admission stamp.
-    if (this.vector.at(place) < ADMISSION_SEQ) this.vector.put(place, ADMISSION_SEQ)
+    if (this.vector.at(slot) < ADMISSION_SEQ) this.vector.put(slot, ADMISSION_SEQ)
     if (before !== undefined && this.vector.get(before.origin) === before.seq) this.keepStamp(before.origin)
     this.membersVersion++
-    this.learned('member', place, from)
+    this.logChange('member', slot, from)
     const isLiving = entry.status !== 'removed'
-    if (wasLiving !== isLiving) this.note(place, this.vector.at(place), undefined)
+    if (wasLiving !== isLiving) this.note(slot, this.vector.at(slot), undefined)
     if (isLiving) return
-    this.tally.replace(this.rows.get(uid), undefined)
+    this.suspicionCounts.replace(this.rows.get(uid), undefined)
     if (this.rows.delete(uid)) this.rowsVersion++
     this.presences.delete(uid)
     this.summary = undefined
     this.metadata.delete(uid)
     this.broadcasts.delete(uid)
-    for (const kind of OWNED_KINDS) this.log.forget(kind, place)
+    for (const kind of OWNED_KINDS) this.log.forget(kind, slot)
     if (this.vector.has(uid)) this.keepStamp(uid)
-    this.settled.delete(uid)
-    this.log.forget('settled', place)
+    this.committed.delete(uid)
+    this.log.forget('settled', slot)
   }
 
   /** Commits the current members among `uids`. See `CommittedMembers` for `impliedBy`. */
-  private storeSettled(uids: readonly Uid[], told: readonly VectorComponent[], from: Uid | undefined): void {
+  private storeCommitted(
+    uids: readonly Uid[],
+    impliedBy: readonly VectorComponent[],
+    from: Uid | undefined,
+  ): void {
     for (const uid of uids) {
-      const place = this.seats.placeOf(uid)
-      if (place === undefined || (this.members.at(place)?.status ?? 'removed') === 'removed') continue
-      if (this.settled.hasPlace(place)) {
-        if (from !== undefined) this.log.noteKnownBy(from, 'settled', place)
+      const slot = this.slots.slotOf(uid)
+      if (slot === undefined || (this.members.at(slot)?.status ?? 'removed') === 'removed') continue
+      if (this.committed.hasSlot(slot)) {
+        if (from !== undefined) this.log.noteKnownBy(from, 'settled', slot)
         continue
       }
-      this.settled.put(place, told)
-      this.learned('settled', place, from, false)
+      this.committed.put(slot, impliedBy)
+      this.logChange('settled', slot, from, false)
     }
   }
 
   private storeRows(entry: RowsEntry, from: Uid | undefined): void {
-    this.tally.replace(this.rows.get(entry.observer), entry)
+    this.suspicionCounts.replace(this.rows.get(entry.observer), entry)
     this.rows.set(entry.observer, entry)
     this.summary?.noteRows(entry)
     this.rowsVersion++
-    this.learned('rows', this.placeOf(entry.observer), from)
+    this.logChange('rows', this.slotOf(entry.observer), from)
   }
 
   private storePresence(entry: PresenceEntry, from: Uid | undefined): void {
-    const place = this.placeOf(entry.uid)
-    const before = this.presences.at(place)
+    const slot = this.slotOf(entry.uid)
+    const before = this.presences.at(slot)
     if ((before?.rollCall ?? 0) !== entry.rollCall) this.rollCallVersion++
-    if ((before?.exitConfirmed ?? false) !== entry.exitConfirmed) this.lastWordsVersion++
-    this.hasHeardOld ||= entry.reportNumber !== 0 && entry.view === undefined
+    if ((before?.exitConfirmed ?? false) !== entry.exitConfirmed) this.exitConfirmationsVersion++
+    this.hasSeenLegacyAck ||= entry.reportNumber !== 0 && entry.view === undefined
     const isAnswer = entry.rollCall <= this.newest.rollCall && onlyAnswers(before, entry)
-    this.presences.put(place, entry)
-    const { cut } = this.newest
+    this.presences.put(slot, entry)
+    const { startedEpoch } = this.newest
     this.newest.note(entry)
-    if (cut !== this.newest.cut) this.newestCutFrom = from
-    this.learned('presence', place, from, !isAnswer)
+    if (startedEpoch !== this.newest.startedEpoch) this.newestEpochFrom = from
+    this.logChange('presence', slot, from, !isAnswer)
   }
 
   private storeMetadata(entry: MetadataEntry, from: Uid | undefined): void {
     this.metadata.set(entry.uid, entry)
     this.metadataVersion++
-    this.learned('metadata', this.placeOf(entry.uid), from)
+    this.logChange('metadata', this.slotOf(entry.uid), from)
   }
 
   private storeBroadcasts(entry: BroadcastsEntry, from: Uid | undefined): void {
     this.broadcasts.set(entry.uid, entry)
     this.broadcastsVersion++
-    this.learned('broadcasts', this.placeOf(entry.uid), from)
+    this.logChange('broadcasts', this.slotOf(entry.uid), from)
   }
 
-  private learned(kind: ItemKind, place: number, from: Uid | undefined, isUrgent = true): void {
+  private logChange(kind: ItemKind, slot: number, from: Uid | undefined, isUrgent = true): void {
     this.version++
-    this.log.append(kind, place, from, isUrgent)
+    this.log.append(kind, slot, from, isUrgent)
   }
 
   /** Allocates this node's next sequence number. The caller must store an entry with it. */
   private stamp(): number {
-    const place = this.placeOf(this.self)
-    const seq = Math.max(this.vector.at(place), ADMISSION_SEQ) + 1
-    this.raise(place, seq)
-    this.log.forget('vector', place)
+    const slot = this.slotOf(this.self)
+    const seq = Math.max(this.vector.at(slot), ADMISSION_SEQ) + 1
+    this.raise(slot, seq)
+    this.log.forget('vector', slot)
     return seq
   }
 
@@ -549,14 +556,14 @@ export class ReplicatedState {
    * Raises the version vector to a stamp received from a neighbour. Deltas have no gaps, so all earlier
    * changes of the origin are known too. The stamp gets its own log item unless a stored entry `carries` it.
    */
-  private hear(origin: Uid, seq: number, from: Uid, carries: boolean): void {
+  private recordStamp(origin: Uid, seq: number, from: Uid, carries: boolean): void {
     // Only this node advances its own sequence.
     if (origin === this.self || this.isForgotten(origin)) return
-    const place = this.placeOf(origin)
-    if (seq <= this.vector.at(place)) return
-    this.raise(place, seq)
-    if (carries) this.log.forget('vector', place)
-    else this.learned('vector', place, from, false)
+    const slot = this.slotOf(origin)
+    if (seq <= this.vector.at(slot)) return
+    this.raise(slot, seq)
+    if (carries) this.log.forget('vector', slot)
+    else this.logChange('vector', slot, from, false)
   }
 
   /**
@@ -564,26 +571,26 @@ export class ReplicatedState {
    * replacement may not have that stamp.
    */
   private keepStamp(origin: Uid): void {
-    this.log.append('vector', this.placeOf(origin), undefined, false)
+    this.log.append('vector', this.slotOf(origin), undefined, false)
   }
 
-  private raise(place: number, seq: number): void {
-    const status = this.members.at(place)?.status
-    if (status !== undefined && status !== 'removed') this.note(place, this.vector.at(place), seq)
-    this.vector.put(place, seq)
+  private raise(slot: number, seq: number): void {
+    const status = this.members.at(slot)?.status
+    if (status !== undefined && status !== 'removed') this.note(slot, this.vector.at(slot), seq)
+    this.vector.put(slot, seq)
   }
 
   /** Updates a member's component in the digest. If `to` is undefined, toggles the component in or out. */
-  private note(place: number, from: number, to: number | undefined): void {
-    const { highs, lows } = this.seats.roster
-    this.digest.exchange(highs[place] as number, lows[place] as number, from, to)
+  private note(slot: number, from: number, to: number | undefined): void {
+    const { highs, lows } = this.slots.uidIndex
+    this.digest.exchange(highs[slot] as number, lows[slot] as number, from, to)
   }
 
   /** Returns the uid's slot, allocating one if needed. */
-  private placeOf(uid: Uid): number {
-    const place = this.seats.placeOf(uid)
-    if (place !== undefined) return place
-    this.seats.seat([uid])
-    return this.seats.placeOf(uid) as number
+  private slotOf(uid: Uid): number {
+    const slot = this.slots.slotOf(uid)
+    if (slot !== undefined) return slot
+    this.slots.allocate([uid])
+    return this.slots.slotOf(uid) as number
   }
 }

@@ -10,16 +10,18 @@ import type { ReplicatedState } from './replicated-state.js'
 
 type IsStamp = (origin: Uid, seq: number) => boolean
 
-export function isPlausible(state: ReplicatedState, delta: Delta): boolean {
+export function isValidDelta(state: ReplicatedState, delta: Delta): boolean {
   if (delta.members.length > CORE_LIMITS.membersMax + CORE_LIMITS.tombstonesMax) return false
   // A peer cannot hold a stamp of this node that this node has not issued.
   const own = state.vector.get(state.self) ?? 0
   const isStamp: IsStamp = (origin, seq) =>
     origin !== NO_UID && seq > 0 && seq <= (origin === state.self ? own : CORE_LIMITS.sequenceMax)
-  return areRowsSound(delta.rows, isStamp) && (hasOnlyRows(delta) || areOthersSound(state, delta, isStamp))
+  return (
+    areRowsValid(delta.rows, isStamp) && (hasOnlyRows(delta) || areOtherEntriesValid(state, delta, isStamp))
+  )
 }
 
-function areRowsSound(entries: Delta['rows'], isStamp: IsStamp): boolean {
+function areRowsValid(entries: Delta['rows'], isStamp: IsStamp): boolean {
   for (let i = 0; i < entries.length; i++) {
     const { observer, seq, rows } = entries[i]!
     if (!isStamp(observer, seq)) return false
@@ -28,10 +30,10 @@ function areRowsSound(entries: Delta['rows'], isStamp: IsStamp): boolean {
   return true
 }
 
-function areOthersSound(state: ReplicatedState, delta: Delta, isStamp: IsStamp): boolean {
+function areOtherEntriesValid(state: ReplicatedState, delta: Delta, isStamp: IsStamp): boolean {
   return (
     delta.vector.every(([, seq]) => seq <= CORE_LIMITS.sequenceMax) &&
-    delta.members.every((entry) => isStamp(entry.origin, entry.seq) && isSound(state, entry)) &&
+    delta.members.every((entry) => isStamp(entry.origin, entry.seq) && isValidMember(state, entry)) &&
     delta.presences.every((entry) => isStamp(entry.uid, entry.seq)) &&
     delta.metadata.every((entry) => isStamp(entry.uid, entry.seq)) &&
     delta.broadcasts.every((entry) => isStamp(entry.uid, entry.seq))
@@ -41,7 +43,7 @@ function areOthersSound(state: ReplicatedState, delta: Delta, isStamp: IsStamp):
 /**
  * An entry has a cause exactly if it is a tombstone, and an incarnation never changes its nodeId or address.
  */
-function isSound(state: ReplicatedState, entry: MemberEntry): boolean {
+function isValidMember(state: ReplicatedState, entry: MemberEntry): boolean {
   if ((entry.status === 'removed') !== (entry.cause !== 'none')) return false
   const known = state.members.get(entry.uid)
   return (

@@ -1,21 +1,21 @@
 /** The version vector: the highest known sequence number of each origin, stored by slot. */
 
-import { type Column, type Move, moved, type Seats } from '../collections/slots.js'
+import { type Column, reindexed, type SlotMove, type Slots } from '../collections/slots.js'
 import { NO_UID, type Uid } from '../model/address.js'
 
 /** Read access to a version vector, either this node's or a peer's. */
-export interface Knowledge {
+export interface VectorLookup {
   /** Returns undefined for an unknown origin. */
   get(origin: Uid): number | undefined
   has(origin: Uid): boolean
 }
 
-export class VersionVector implements Column, Knowledge {
+export class VersionVector implements Column, VectorLookup {
   private seqs: Uint32Array
 
-  constructor(private readonly seats: Seats) {
-    this.seqs = new Uint32Array(seats.count)
-    seats.add(this)
+  constructor(private readonly slots: Slots) {
+    this.seqs = new Uint32Array(slots.count)
+    slots.add(this)
   }
 
   get size(): number {
@@ -23,8 +23,8 @@ export class VersionVector implements Column, Knowledge {
   }
 
   get(origin: Uid): number | undefined {
-    const place = this.seats.placeOf(origin)
-    return place === undefined ? undefined : this.seqs[place] || undefined
+    const slot = this.slots.slotOf(origin)
+    return slot === undefined ? undefined : this.seqs[slot] || undefined
   }
 
   has(origin: Uid): boolean {
@@ -32,12 +32,12 @@ export class VersionVector implements Column, Knowledge {
   }
 
   /** Returns 0 for an unknown origin. */
-  at(place: number): number {
-    return this.seqs[place] as number
+  at(slot: number): number {
+    return this.seqs[slot] as number
   }
 
-  put(place: number, seq: number): void {
-    this.seqs[place] = seq
+  put(slot: number, seq: number): void {
+    this.seqs[slot] = seq
   }
 
   /**
@@ -45,28 +45,28 @@ export class VersionVector implements Column, Knowledge {
    */
   above(seqMax: number, floor: Uid = NO_UID, origin: Uid = NO_UID): [origin: Uid, seq: number][] {
     const { seqs } = this
-    const own = this.seats.placeOf(origin)
-    const { uids } = this.seats.roster
+    const own = this.slots.slotOf(origin)
+    const { uids } = this.slots.uidIndex
     const chosen: [Uid, number][] = []
     let old = 0
     while (old < uids.length && (uids[old] as Uid) <= floor) old++
-    for (let place = 0; place < uids.length; place++) {
-      const seq = seqs[place] as number
-      if (seq > (place < old || place === own ? 0 : seqMax)) chosen.push([uids[place] as Uid, seq])
+    for (let slot = 0; slot < uids.length; slot++) {
+      const seq = seqs[slot] as number
+      if (seq > (slot < old || slot === own ? 0 : seqMax)) chosen.push([uids[slot] as Uid, seq])
     }
     return chosen
   }
 
   *[Symbol.iterator](): Generator<[Uid, number], undefined> {
-    const { uids } = this.seats.roster
-    for (let place = 0; place < this.seqs.length; place++) {
-      const seq = this.at(place)
-      if (seq !== 0) yield [uids[place] as Uid, seq]
+    const { uids } = this.slots.uidIndex
+    for (let slot = 0; slot < this.seqs.length; slot++) {
+      const seq = this.at(slot)
+      if (seq !== 0) yield [uids[slot] as Uid, seq]
     }
     return undefined
   }
 
-  reseat(move: Move): void {
-    this.seqs = moved(this.seqs, move)
+  reindex(move: SlotMove): void {
+    this.seqs = reindexed(this.seqs, move)
   }
 }

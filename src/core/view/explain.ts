@@ -3,7 +3,7 @@
  * it. The I/O layer turns them into text.
  */
 
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import type { DowningDriver } from '../downing/driver.js'
 import type { Admission } from '../join/admission.js'
 import { compareAddress, type Uid, type UniqueAddress } from '../model/address.js'
@@ -17,9 +17,9 @@ import type {
   RowStatus,
 } from '../model/model.js'
 import type { ZonePair } from '../model/zones.js'
-import type { Observation, Sight } from '../reachability/local-suspicions.js'
+import type { LocalSuspicions, Sight } from '../reachability/local-suspicions.js'
 import type { RollCall } from '../reachability/roll-call.js'
-import type { View } from './published-view.js'
+import type { PublishedView } from './published-view.js'
 
 /** What a joining or departing member is waiting for. */
 export type Awaited =
@@ -149,36 +149,36 @@ export interface ClusterFacts {
 }
 
 /** The components that `explain` reads. */
-export interface ExplainedParts {
-  readonly env: Env
-  readonly view: View
-  readonly observation: Observation
+export interface ExplainedComponents {
+  readonly context: Context
+  readonly view: PublishedView
+  readonly localSuspicions: LocalSuspicions
   readonly rollCall: RollCall
   readonly admission: Admission
   readonly downing: DowningDriver
 }
 
-const SETTLED: ReadonlySet<MemberStatus> = new Set(['up', 'leaving'])
+const FULL_MEMBER_STATUSES: ReadonlySet<MemberStatus> = new Set(['up', 'leaving'])
 
-export function explain(parts: ExplainedParts, nowMs: number): ClusterFacts {
-  const { env, view, admission, downing } = parts
+export function explain(components: ExplainedComponents, nowMs: number): ClusterFacts {
+  const { context, view, admission, downing } = components
   const state = view.state()
   const { formed, shutdown, fenced } = state
-  const { minMembers, minMembersByRole, downing: strategy } = env.settings
+  const { minMembers, minMembersByRole, downing: strategy } = context.settings
   const { decideAtMs, downAllAtMs, lease } = downing.waitsFor()
   const blockedSinceMs = view.blockedSince()
   const age = (sinceMs: number): number => Math.max(0, nowMs - sinceMs)
   const left = (atMs: number | undefined) => (atMs === undefined ? undefined : Math.max(0, atMs - nowMs))
   return {
     cluster: state.cluster,
-    self: env.self,
+    self: context.self,
     phase: { formed, minMembers, minMembersByRole, shutdown, fenced },
     convergence: {
       converged: state.converged,
       blockedForMs: blockedSinceMs === undefined ? undefined : age(blockedSinceMs),
       blockers: state.blockers,
     },
-    leadership: { leader: state.leader?.uid, skipped: skippedLeaders(env, state) },
+    leadership: { leader: state.leader?.uid, skipped: skippedLeaders(context, state) },
     downing: {
       strategy: strategy.name,
       stableAfterMs: strategy.stableAfterMs,
@@ -187,24 +187,24 @@ export function explain(parts: ExplainedParts, nowMs: number): ClusterFacts {
       downsAllInMs: left(downAllAtMs),
       awaitsLease: lease,
       responsible: state.leader?.uid,
-      notEnough: notEnough(env),
+      notEnough: notEnough(context),
     },
-    members: memberFacts(parts, state, age),
+    members: memberFacts(components, state, age),
     badLinks: view.badLinks().map(({ sinceMs, ...link }) => ({ ...link, forMs: age(sinceMs) })),
     admissions: admission.waiting().map(({ peer, heldBy, sinceMs }) => {
       return { ...peer, heldBy, forMs: age(sinceMs) }
     }),
     quarantined: quarantineFacts(state),
     otherClusters: state.otherClusters,
-    zonesApart: view.zoneCuts.pairsApart,
+    zonesApart: view.zonePartitions.degradedPairs,
   }
 }
 
-function notEnough({ agreement, settings, state, verdicts }: Env): DowningFacts['notEnough'] {
+function notEnough({ voters, settings, state, verdicts }: Context): DowningFacts['notEnough'] {
   if (settings.downing.decidesByLease === true) return undefined
   const isReached = (uid: Uid): boolean =>
     state.members.get(uid)?.status !== 'down' && verdicts.status.get(uid) !== 'unreachable'
-  return agreement.isEnough(isReached) ? undefined : agreement.tally(isReached)
+  return voters.hasQuorum(isReached) ? undefined : voters.tally(isReached)
 }
 
 /**
@@ -223,12 +223,14 @@ function isUndecided({ status }: Member): boolean {
 }
 
 /** Returns the up or leaving members that were passed over as leader, with the reason. */
-function skippedLeaders(env: Env, { members, leader }: ClusterState): LeaderFacts['skipped'] {
-  const { confirmed, status } = env.verdicts
+function skippedLeaders(context: Context, { members, leader }: ClusterState): LeaderFacts['skipped'] {
+  const { confirmed, status } = context.verdicts
   const before = members.filter(
     (m) =>
-      SETTLED.has(m.status) &&
-      (leader === undefined || !SETTLED.has(leader.status) || compareAddress(m.address, leader.address) < 0),
+      FULL_MEMBER_STATUSES.has(m.status) &&
+      (leader === undefined ||
+        !FULL_MEMBER_STATUSES.has(leader.status) ||
+        compareAddress(m.address, leader.address) < 0),
   )
   return before.flatMap(({ uid }) => {
     const reason = status.get(uid) ?? (confirmed.has(uid) ? undefined : 'unconfirmed')
@@ -237,28 +239,31 @@ function skippedLeaders(env: Env, { members, leader }: ClusterState): LeaderFact
 }
 
 function memberFacts(
-  { env, observation, rollCall }: ExplainedParts,
+  { context, localSuspicions, rollCall }: ExplainedComponents,
   state: ClusterState,
   age: (sinceMs: number) => number,
 ): MemberFacts[] {
-  const accusations = accusationsBySubject(env)
-  const newest = env.state.newest.rollCall
-  const unheard = rollCall.unheard()
+  const suspicions = suspicionsBySubject(context)
+  const newest = context.state.newest.rollCall
+  const timedOut = rollCall.timedOut()
   return state.members.map((member) => {
     const { uid } = member
-    const presence = env.state.presences.get(uid)
-    const since = env.chronicle.of(uid)
+    const presence = context.state.presences.get(uid)
+    const since = context.statusTimes.of(uid)
     return {
       ...member,
       statusForMs: age(since.statusSinceMs),
       reachabilityForMs: age(since.reachabilitySinceMs),
       observers: [
-        ...new Set([...env.overlay.observersOf(uid), ...(env.zoneObservers()?.observersOf(uid) ?? [])]),
+        ...new Set([
+          ...context.overlay.observersOf(uid),
+          ...(context.zoneObservers()?.observersOf(uid) ?? []),
+        ]),
       ],
-      accusers: accusations.get(uid) ?? [],
-      rollCall: (presence?.rollCall ?? 0) >= newest ? 'answered' : unheard.has(uid) ? 'unheard' : 'awaited',
-      confirmed: env.verdicts.confirmed.has(uid),
-      seenHere: observation.sees(uid),
+      accusers: suspicions.get(uid) ?? [],
+      rollCall: (presence?.rollCall ?? 0) >= newest ? 'answered' : timedOut.has(uid) ? 'unheard' : 'awaited',
+      confirmed: context.verdicts.confirmed.has(uid),
+      seenHere: localSuspicions.suspicionOf(uid),
       waitsFor: awaited(member, presence?.exitConfirmed ?? false, state),
     }
   })
@@ -282,10 +287,10 @@ function awaited(
   return blockers.length > 0 ? 'convergence' : 'leader'
 }
 
-function accusationsBySubject(env: Env): ReadonlyMap<Uid, readonly Accusation[]> {
+function suspicionsBySubject(context: Context): ReadonlyMap<Uid, readonly Accusation[]> {
   const bySubject = new Map<Uid, Accusation[]>()
-  for (const { uid: observer } of env.living()) {
-    for (const { subject, status, quarantine } of env.state.rows.get(observer)?.rows ?? []) {
+  for (const { uid: observer } of context.living()) {
+    for (const { subject, status, quarantine } of context.state.rows.get(observer)?.rows ?? []) {
       const known = bySubject.get(subject)
       if (known === undefined) bySubject.set(subject, [{ observer, status, quarantine }])
       else known.push({ observer, status, quarantine })

@@ -4,13 +4,13 @@
  * zones, convergence.
  */
 
-import { PlaceMap } from '../collections/slot-map.js'
-import { type Env, earliest } from '../context/context.js'
+import { SlotMap } from '../collections/slot-map.js'
+import { type Context, earliest } from '../context/context.js'
 import type { Epochs } from '../convergence/epochs.js'
-import type { Fence } from '../fencing/self-fence.js'
+import type { SelfFence } from '../fencing/self-fence.js'
 import { shutdownPhase } from '../leave/cluster-shutdown.js'
 import type { Quarantine } from '../leave/quarantine.js'
-import type { Meeting } from '../merge/cluster-merge.js'
+import type { ClusterMerge } from '../merge/cluster-merge.js'
 import { compareAddress, type Uid } from '../model/address.js'
 import type {
   Blocker,
@@ -22,8 +22,8 @@ import type {
   RowStatus,
 } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
-import { BadLinks } from '../reachability/degraded-links.js'
-import { ZoneCuts } from '../reachability/zone-partitions.js'
+import { DegradedLinks } from '../reachability/degraded-links.js'
+import { ZonePartitions } from '../reachability/zone-partitions.js'
 
 /**
  * How long convergence must be blocked before `convergenceBlocked`, and the minimum interval between two such
@@ -49,20 +49,20 @@ const sharedViews = new WeakMap<MemberEntry, Member>()
  * Converts an entry to a public `Member`. Nodes in one process share the object if the member is reachable
  * and has no metadata.
  */
-export function memberView(entry: MemberEntry, env: Env): Member {
-  const { told, state } = env
-  const isTold = told.size > 0 && told.has(entry.uid)
-  if (isTold || (state.metadata.size > 0 && state.metadata.has(entry.uid))) return viewOf(entry, env)
+export function memberView(entry: MemberEntry, context: Context): Member {
+  const { publishedStatus, state } = context
+  const hasVerdict = publishedStatus.size > 0 && publishedStatus.has(entry.uid)
+  if (hasVerdict || (state.metadata.size > 0 && state.metadata.has(entry.uid))) return viewOf(entry, context)
   let member = sharedViews.get(entry)
   if (member === undefined) {
-    member = viewOf(entry, env)
+    member = viewOf(entry, context)
     sharedViews.set(entry, member)
   }
   return member
 }
 
-function viewOf(entry: MemberEntry, { state, told }: Env): Member {
-  const words = state.metadata.get(entry.uid)
+function viewOf(entry: MemberEntry, { state, publishedStatus }: Context): Member {
+  const metadataEntry = state.metadata.get(entry.uid)
   return {
     uid: entry.uid,
     nodeId: entry.nodeId,
@@ -71,14 +71,14 @@ function viewOf(entry: MemberEntry, { state, told }: Env): Member {
     appVersion: entry.appVersion,
     status: entry.status,
     upNumber: entry.upNumber,
-    metadata: words === undefined ? NO_METADATA : Object.fromEntries(words.metadata),
-    metadataVersion: words?.seq ?? 0,
-    reachability: told.get(entry.uid) ?? 'reachable',
+    metadata: metadataEntry === undefined ? NO_METADATA : Object.fromEntries(metadataEntry.metadata),
+    metadataVersion: metadataEntry?.seq ?? 0,
+    reachability: publishedStatus.get(entry.uid) ?? 'reachable',
     ...entry.site,
   }
 }
 
-function removalMarginMs({ settings: { downing } }: Env): number {
+function removalMarginMs({ settings: { downing } }: Context): number {
   return downing.downRemovalMarginMs ?? downing.stableAfterMs
 }
 
@@ -123,45 +123,45 @@ const NO_FACTS: Facts = {
   otherClusters: [],
 }
 
-export class View {
-  private readonly env: Env
+export class PublishedView {
+  private readonly context: Context
   private readonly epochs: Epochs
   private readonly quarantine: Quarantine
-  private readonly fence: Fence
-  private readonly meeting: Meeting
-  private readonly links: BadLinks
-  readonly zoneCuts: ZoneCuts
-  private readonly byUid: PlaceMap<Member>
+  private readonly fence: SelfFence
+  private readonly clusterMerge: ClusterMerge
+  private readonly links: DegradedLinks
+  readonly zonePartitions: ZonePartitions
+  private readonly byUid: SlotMap<Member>
   private facts = NO_FACTS
   private ordered: readonly Member[] | undefined
   private snapshot: ClusterState | undefined
   private builtVersion = -1
-  private builtVerdicts: Env['verdicts'] | undefined
-  private builtTold: Env['told'] = new Map()
+  private builtVerdicts: Context['verdicts'] | undefined
+  private builtStatus: Context['publishedStatus'] = new Map()
   /** The position in the change log up to which `byUid` is current. */
   private cursor = 0
   private blockedSinceMs: number | undefined
-  private blockedTold = ''
-  private blockedToldMs = Number.NEGATIVE_INFINITY
+  private publishedBlockers = ''
+  private blockersPublishedMs = Number.NEGATIVE_INFINITY
 
   constructor(
-    env: Env,
+    context: Context,
     epochs: Epochs,
     quarantine: Quarantine,
-    fence: Fence,
-    meeting: Meeting,
+    fence: SelfFence,
+    clusterMerge: ClusterMerge,
     isInFlux: () => boolean,
   ) {
-    this.env = env
+    this.context = context
     this.epochs = epochs
     this.quarantine = quarantine
     this.fence = fence
-    this.meeting = meeting
-    this.byUid = new PlaceMap(env.state.seats)
-    this.links = new BadLinks(env, isInFlux)
-    this.zoneCuts = new ZoneCuts(env, {
+    this.clusterMerge = clusterMerge
+    this.byUid = new SlotMap(context.state.slots)
+    this.links = new DegradedLinks(context, isInFlux)
+    this.zonePartitions = new ZonePartitions(context, {
       members: () => this.state().members,
-      badLinks: () => this.links.told(),
+      badLinks: () => this.links.published(),
     })
   }
 
@@ -173,7 +173,7 @@ export class View {
 
   /** Returns `state().self` without building the snapshot. A joining node reads it once per member event. */
   self(): Member {
-    return this.snapshot?.self ?? this.byUid.get(this.env.self) ?? this.outsider()
+    return this.snapshot?.self ?? this.byUid.get(this.context.self) ?? this.selfAsNonMember()
   }
 
   get memberCount(): number {
@@ -197,33 +197,33 @@ export class View {
 
   /** Updates the view and publishes an event for each change since the last call. */
   refresh(): void {
-    const { state, verdicts, told } = this.env
+    const { state, verdicts, publishedStatus } = this.context
     const before = this.facts
     const same =
       state.version === this.builtVersion &&
       verdicts === this.builtVerdicts &&
-      told === this.builtTold &&
-      before.fenced === this.fence.holdsWork &&
+      publishedStatus === this.builtStatus &&
+      before.fenced === this.fence.isWorkSuspended &&
       before.quarantined === this.quarantine.all() &&
-      before.otherClusters === this.meeting.others()
+      before.otherClusters === this.clusterMerge.others()
     if (!same) this.renew(before)
     this.builtVersion = state.version
     this.builtVerdicts = verdicts
-    this.builtTold = told
+    this.builtStatus = publishedStatus
     this.links.refresh((uid) => this.byUid.get(uid))
-    this.zoneCuts.settle()
+    this.zonePartitions.evaluate()
     this.publishConvergence(before)
   }
 
   nextDeadline(): number | undefined {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     const blocked =
       this.blockedSinceMs === undefined
         ? undefined
-        : Math.max(this.blockedSinceMs, this.blockedToldMs) + this.blockedAfterMs()
+        : Math.max(this.blockedSinceMs, this.blockersPublishedMs) + this.blockedAfterMs()
     return earliest(
       this.links.nextDeadline(),
-      this.zoneCuts.nextDeadline(),
+      this.zonePartitions.nextDeadline(),
       blocked !== undefined && blocked > nowMs ? blocked : undefined,
     )
   }
@@ -232,9 +232,10 @@ export class View {
    * Returns the delay of `convergenceBlocked`. It grows with cluster size and, in a large cluster, with lag.
    */
   private blockedAfterMs(): number {
-    const { env, byUid } = this
+    const { context, byUid } = this
     return (
-      CONVERGENCE_BLOCKED_AFTER_MS + (env.isLarge ? env.pauseMs(PACE.blockedMs) : byUid.size * PACE.blockedMs)
+      CONVERGENCE_BLOCKED_AFTER_MS +
+      (context.isLarge ? context.scaledDelayMs(PACE.blockedMs) : byUid.size * PACE.blockedMs)
     )
   }
 
@@ -250,20 +251,20 @@ export class View {
     this.publishLeaders(before)
     const { shutdown } = this.facts
     if (shutdown === before.shutdown) return
-    this.env.publish({ type: shutdown === 'ready' ? 'shutdownReady' : 'shutdownPreparing' })
+    this.context.publish({ type: shutdown === 'ready' ? 'shutdownReady' : 'shutdownPreparing' })
   }
 
   /** Updates `byUid` and returns the members that changed, ordered by address. */
   private takeChanges(): Change[] {
-    const { env, byUid } = this
+    const { context, byUid } = this
     const changes: Change[] = []
-    const { seats, members } = env.state
-    for (const place of this.newsOf()) {
-      const before = byUid.at(place)
-      const entry = members.at(place)
-      const after = entry === undefined || entry.status === 'removed' ? undefined : memberView(entry, env)
-      if (after === undefined) byUid.delete(seats.roster.uids[place] as Uid)
-      else if (before === undefined || !sameMember(before, after)) byUid.put(place, after)
+    const { slots, members } = context.state
+    for (const slot of this.changedSlots()) {
+      const before = byUid.at(slot)
+      const entry = members.at(slot)
+      const after = entry === undefined || entry.status === 'removed' ? undefined : memberView(entry, context)
+      if (after === undefined) byUid.delete(slots.uidIndex.uids[slot] as Uid)
+      else if (before === undefined || !sameMember(before, after)) byUid.put(slot, after)
       else continue
       if (before !== undefined || after !== undefined) changes.push({ before, after })
     }
@@ -271,52 +272,52 @@ export class View {
   }
 
   /** Returns the slots of the members that may have changed, possibly with duplicates. */
-  private newsOf(): readonly number[] {
-    const { state, told } = this.env
-    const places = state.changedSince(this.cursor)
+  private changedSlots(): readonly number[] {
+    const { state, publishedStatus } = this.context
+    const slots = state.changedSince(this.cursor)
     this.cursor = state.log.end
-    if (told === this.builtTold) return places
+    if (publishedStatus === this.builtStatus) return slots
     const add = (uid: Uid): void => {
-      const place = state.seats.placeOf(uid)
-      if (place !== undefined) places.push(place)
+      const slot = state.slots.slotOf(uid)
+      if (slot !== undefined) slots.push(slot)
     }
-    for (const [uid, status] of told) if (this.builtTold.get(uid) !== status) add(uid)
-    for (const uid of this.builtTold.keys()) if (!told.has(uid)) add(uid)
-    return places
+    for (const [uid, status] of publishedStatus) if (this.builtStatus.get(uid) !== status) add(uid)
+    for (const uid of this.builtStatus.keys()) if (!publishedStatus.has(uid)) add(uid)
+    return slots
   }
 
   private findFacts(): Facts {
-    const { env } = this
+    const { context } = this
     const epoch = this.epochs.highest()
     const leader = this.epochs.leader()?.uid
-    const isBlocked = env.isMember && !this.epochs.isClear(epoch)
-    const { formed } = env
-    const shutdown = shutdownPhase(env)
+    const isBlocked = context.isMember && !this.epochs.isUnblocked(epoch)
+    const { formed } = context
+    const shutdown = shutdownPhase(context)
     // Joiners that cannot be promoted yet do not prevent convergence.
     const mayWait = !formed || shutdown !== 'none'
-    const settled = mayWait ? env.count('up', 'joining') : env.count('up')
-    const agreed = env.isMember && !isBlocked && epoch.leader === leader
+    const steadyCount = mayWait ? context.count('up', 'joining') : context.count('up')
+    const agreed = context.isMember && !isBlocked && epoch.leader === leader
     return {
       leader,
       roleLeaders: this.roleLeaders(),
       formed,
       shutdown,
-      fenced: this.fence.holdsWork,
-      converged: agreed && settled === env.living().length && env.agreement.isSettled,
+      fenced: this.fence.isWorkSuspended,
+      converged: agreed && steadyCount === context.living().length && context.voters.isSettled,
       isBlocked,
       quarantined: this.quarantine.all(),
-      otherClusters: this.meeting.others(),
+      otherClusters: this.clusterMerge.others(),
     }
   }
 
   private build(): ClusterState {
-    const { env, byUid, facts } = this
+    const { context, byUid, facts } = this
     const { leader, roleLeaders, isBlocked } = facts
     this.ordered ??= byUid.values().toSorted(byAddress)
     const members = this.ordered
     return {
-      cluster: env.settings.cluster,
-      self: byUid.get(env.self) ?? this.outsider(),
+      cluster: context.settings.cluster,
+      self: byUid.get(context.self) ?? this.selfAsNonMember(),
       members,
       unreachable: members.filter((m) => m.reachability === 'unreachable'),
       stalled: members.filter((m) => m.reachability === 'stalled'),
@@ -335,7 +336,7 @@ export class View {
   }
 
   private roleLeaders(): ReadonlyMap<string, Uid> {
-    const { roles } = this.env.census()
+    const { roles } = this.context.memberCounts()
     if (roles.length === 0) return NO_FACTS.roleLeaders
     const leaders = new Map<string, Uid>()
     for (const role of roles) {
@@ -346,9 +347,9 @@ export class View {
   }
 
   /** Describes this node while it is not a member. */
-  private outsider(): Member {
-    const { self, roles, appVersion, site, metadata } = this.env.settings
-    const entry = this.env.selfEntry
+  private selfAsNonMember(): Member {
+    const { self, roles, appVersion, site, metadata } = this.context.settings
+    const entry = this.context.selfEntry
     return {
       roles,
       ...self,
@@ -363,43 +364,44 @@ export class View {
   }
 
   private publishLeaders(before: Facts): void {
-    const { env, byUid, facts } = this
+    const { context, byUid, facts } = this
     const viewOf = (uid: Uid | undefined): Member | undefined =>
       uid === undefined ? undefined : byUid.get(uid)
-    if (before.leader !== facts.leader) env.publish({ type: 'leaderChanged', leader: viewOf(facts.leader) })
+    if (before.leader !== facts.leader)
+      context.publish({ type: 'leaderChanged', leader: viewOf(facts.leader) })
     if (before.roleLeaders.size === 0 && facts.roleLeaders.size === 0) return
     const roles = new Set([...before.roleLeaders.keys(), ...facts.roleLeaders.keys()])
     for (const role of [...roles].sort()) {
       const leader = facts.roleLeaders.get(role)
       if (before.roleLeaders.get(role) !== leader)
-        env.publish({ type: 'roleLeaderChanged', role, leader: viewOf(leader) })
+        context.publish({ type: 'roleLeaderChanged', role, leader: viewOf(leader) })
     }
   }
 
   private publishMembership(changes: readonly Change[]): void {
-    const { env } = this
+    const { context } = this
     for (const { before, after } of changes) {
       if (before === undefined || after !== undefined) continue
-      const { cause, downReason: reason } = env.state.members.get(before.uid) ?? FORGOTTEN
+      const { cause, downReason: reason } = context.state.members.get(before.uid) ?? FORGOTTEN
       const mayRunOn = cause === 'downed' || reason !== 'none'
-      env.publish({
+      context.publish({
         type: 'memberRemoved',
         member: { ...before, status: 'removed' },
         cause,
         ...(cause === 'downed' && { reason }),
-        ...(mayRunOn && { downRemovalMarginMs: removalMarginMs(env) }),
+        ...(mayRunOn && { downRemovalMarginMs: removalMarginMs(context) }),
       })
     }
     for (const { before, after: member } of changes) {
       if (member === undefined) continue
       if (before !== undefined && before.metadataVersion !== member.metadataVersion)
-        env.publish({ type: 'metadataChanged', member })
+        context.publish({ type: 'metadataChanged', member })
       if (before?.status === member.status) continue
       const { status } = member
       if (status === 'down') {
-        const reason = env.state.members.get(member.uid)?.downReason ?? 'none'
-        env.publish({ type: 'memberDowned', member, reason })
-      } else if (status !== 'removed') env.publish({ type: STATUS_EVENT[status], member })
+        const reason = context.state.members.get(member.uid)?.downReason ?? 'none'
+        context.publish({ type: 'memberDowned', member, reason })
+      } else if (status !== 'removed') context.publish({ type: STATUS_EVENT[status], member })
     }
   }
 
@@ -409,7 +411,7 @@ export class View {
         after !== undefined && after.reachability !== (before?.reachability ?? 'reachable'),
     )
     if (moved.length === 0) return
-    const tell = (
+    const publish = (
       type: 'unreachable' | 'reachable' | 'stalled' | 'recovered',
       applies: (was: RowStatus, is: RowStatus) => boolean,
     ): void => {
@@ -417,35 +419,35 @@ export class View {
       for (const { before, after } of moved)
         if (after !== undefined && applies(before?.reachability ?? 'reachable', after.reachability))
           members.push(after)
-      if (members.length > 0) this.env.publish({ type, members })
+      if (members.length > 0) this.context.publish({ type, members })
     }
-    tell('unreachable', (_, is) => is === 'unreachable')
-    tell('reachable', (was) => was === 'unreachable')
-    tell('stalled', (_, is) => is === 'stalled')
-    tell('recovered', (was, is) => was === 'stalled' && is === 'reachable')
+    publish('unreachable', (_, is) => is === 'unreachable')
+    publish('reachable', (was) => was === 'unreachable')
+    publish('stalled', (_, is) => is === 'stalled')
+    publish('recovered', (was, is) => was === 'stalled' && is === 'reachable')
   }
 
   /** Publishes `convergenceReached`, and `convergenceBlocked` (rate-limited) whenever the blockers change. */
   private publishConvergence(before: Facts): void {
-    const { nowMs } = this.env
+    const { nowMs } = this.context
     const { converged, isBlocked } = this.facts
-    if (converged && !before.converged) this.env.publish({ type: 'convergenceReached' })
+    if (converged && !before.converged) this.context.publish({ type: 'convergenceReached' })
     if (!isBlocked) {
       this.blockedSinceMs = undefined
-      this.blockedTold = ''
-      this.blockedToldMs = Number.NEGATIVE_INFINITY
+      this.publishedBlockers = ''
+      this.blockersPublishedMs = Number.NEGATIVE_INFINITY
       return
     }
     this.blockedSinceMs ??= nowMs
-    if (nowMs < Math.max(this.blockedSinceMs, this.blockedToldMs) + this.blockedAfterMs()) return
+    if (nowMs < Math.max(this.blockedSinceMs, this.blockersPublishedMs) + this.blockedAfterMs()) return
     const blockers = this.epochs.blockers(this.epochs.highest())
-    const told = blockers.map((b: Blocker) => `${b.uid}${b.reason}`).join()
-    const isNews = told !== this.blockedTold
+    const blockersKey = blockers.map((b: Blocker) => `${b.uid}${b.reason}`).join()
+    const hasChanged = blockersKey !== this.publishedBlockers
     // Listing hundreds of blockers costs more than the rest of a step, so a large cluster also rate-limits
     // the check.
-    if (isNews || this.env.isLarge) this.blockedToldMs = nowMs
-    if (!isNews) return
-    this.blockedTold = told
-    this.env.publish({ type: 'convergenceBlocked', by: blockers })
+    if (hasChanged || this.context.isLarge) this.blockersPublishedMs = nowMs
+    if (!hasChanged) return
+    this.publishedBlockers = blockersKey
+    this.context.publish({ type: 'convergenceBlocked', by: blockers })
   }
 }

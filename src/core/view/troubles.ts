@@ -2,9 +2,9 @@
  * A health summary for `cluster.troubles()`. It is much cheaper than `explain`, which visits every member's
  * observers.
  */
-import type { Env } from '../context/context.js'
+import type { Context } from '../context/context.js'
 import type { Member } from '../model/model.js'
-import type { View } from './published-view.js'
+import type { PublishedView } from './published-view.js'
 
 /** How long each kind of problem has lasted, in milliseconds. 0 if there is no such problem. */
 export interface Troubles {
@@ -16,10 +16,10 @@ export interface Troubles {
   readonly stalledForMs: number
 }
 
-export function troublesOf(env: Env, view: View, nowMs: number): Troubles {
+export function troublesOf(context: Context, view: PublishedView, nowMs: number): Troubles {
   const { unreachable, stalled } = view.state()
   const longest = (members: readonly Member[]): number => {
-    const ages = members.map(({ uid }) => nowMs - env.chronicle.of(uid).reachabilitySinceMs)
+    const ages = members.map(({ uid }) => nowMs - context.statusTimes.of(uid).reachabilitySinceMs)
     return Math.max(0, ...ages)
   }
   return {

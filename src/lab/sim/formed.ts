@@ -11,7 +11,7 @@ import { type Address, NO_UID, type Uid, type UniqueAddress } from '../../core/m
 import type { Effect, Input } from '../../core/model/machine-io.js'
 import type { Delta, Digest, Message } from '../../core/model/model.js'
 import { LARGE_FROM_MEMBERS, PACE } from '../../core/model/pacing.js'
-import { Agreement } from '../../core/quorum/voting-members.js'
+import { VotingMembers } from '../../core/quorum/voting-members.js'
 import { ReplicatedState } from '../../core/state/replicated-state.js'
 
 export interface Actor {
@@ -145,7 +145,7 @@ export class PlayedFormation {
 function viewOf(state: Delta): Digest {
   const known = new ReplicatedState(NO_UID)
   known.merge(state, NO_UID)
-  return new Agreement(known, manual()).view()
+  return new VotingMembers(known, manual()).view()
 }
 
 function joinOf(roles: readonly string[]): Message {

@@ -24,7 +24,7 @@ describe('observers', () => {
       const { living, overlay, zones } = observersAmong(sizes)
       const zoneOf = new Map(living.map(({ uid, site }) => [uid, site?.zone]))
       const seenFromAbroad = living.filter(({ uid }) => {
-        expect(zones.matesOf(uid).map((mate) => zoneOf.get(mate))).toContain(zoneOf.get(uid))
+        expect(zones.sameZoneObserversOf(uid).map((mate) => zoneOf.get(mate))).toContain(zoneOf.get(uid))
         for (const observer of zones.observersOf(uid)) expect(zones.subjectsOf(observer)).toContain(uid)
         expect(zones.subjectsOf(uid).length).toBeLessThanOrEqual(35)
         const all = [...overlay.observersOf(uid), ...zones.observersOf(uid)]

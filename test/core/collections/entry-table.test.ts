@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { Table } from '../../../src/core/collections/entry-table.js'
-import { Seats } from '../../../src/core/collections/slots.js'
+import { EntryTable } from '../../../src/core/collections/entry-table.js'
+import { Slots } from '../../../src/core/collections/slots.js'
 import { makeUid, type Uid } from '../../../src/core/model/address.js'
-import { LearnLog } from '../../../src/core/state/change-log.js'
+import { ChangeLog } from '../../../src/core/state/change-log.js'
 import { VersionVector } from '../../../src/core/state/version-vector.js'
 
 const uidOf = (number: number): Uid => makeUid(1_700_000_000_000 + number, 0)
@@ -18,25 +18,25 @@ describe('columns indexed by slot', () => {
   it('behave like a map in uid order while slots are allocated and released', () => {
     fc.assert(
       fc.property(steps, (all) => {
-        const seats = new Seats()
-        const table = new Table<{ readonly seq: number }>(seats)
-        const vector = new VersionVector(seats)
+        const slots = new Slots()
+        const table = new EntryTable<{ readonly seq: number }>(slots)
+        const vector = new VersionVector(slots)
         const expected = new Map<Uid, { readonly seq: number }>()
         for (const [i, { does, uid }] of all.entries()) {
           const key = uidOf(uid)
           if (does === 'put') {
             const entry = { seq: i + 1 }
-            seats.seat([key])
-            const place = seats.placeOf(key) as number
-            table.put(place, entry)
-            vector.put(place, entry.seq)
+            slots.allocate([key])
+            const slot = slots.slotOf(key) as number
+            table.put(slot, entry)
+            vector.put(slot, entry.seq)
             expected.set(key, entry)
           } else if (does === 'delete') {
             expect(table.delete(key)).toBe(expected.delete(key))
-            const place = seats.placeOf(key)
-            if (place !== undefined) vector.put(place, 0)
+            const slot = slots.slotOf(key)
+            if (slot !== undefined) vector.put(slot, 0)
           } else {
-            seats.unseat(key)
+            slots.release(key)
             expected.delete(key)
           }
           const sorted = [...expected].sort(([a], [b]) => (a < b ? -1 : 1))
@@ -52,8 +52,8 @@ describe('columns indexed by slot', () => {
   it('find all changes since any log position, even after slots have moved', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(400), { maxLength: 600 }), fc.nat(600), (learned, from) => {
-        const seats = new Seats()
-        const log = new LearnLog(seats)
+        const slots = new Slots()
+        const log = new ChangeLog(slots)
         let cursor = log.end
         const expected = new Set<Uid>()
         for (const [i, number] of learned.entries()) {
@@ -62,12 +62,12 @@ describe('columns indexed by slot', () => {
             expected.clear()
           }
           const uid = uidOf(number)
-          seats.seat([uid])
-          log.append('presence', seats.placeOf(uid) as number, undefined, false)
+          slots.allocate([uid])
+          log.append('presence', slots.slotOf(uid) as number, undefined, false)
           expected.add(uid)
         }
         const found: (Uid | undefined)[] = []
-        log.since(cursor, uidOf(999), (_, place) => found.push(seats.roster.uids[place]))
+        log.since(cursor, uidOf(999), (_, slot) => found.push(slots.uidIndex.uids[slot]))
         expect(found.toSorted()).toEqual([...expected].toSorted())
       }),
     )

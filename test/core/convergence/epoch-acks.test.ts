@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Reports } from '../../../src/core/convergence/epoch-acks.js'
+import { EpochAcks } from '../../../src/core/convergence/epoch-acks.js'
 import type { Digest } from '../../../src/core/model/model.js'
 import { range, Scene, uid } from '../scene.js'
 
@@ -8,69 +8,65 @@ const SECOND = { number: 2, leader: uid(2) }
 
 function setUp() {
   const s = new Scene(50)
-  const reports = new Reports(s.env, () => [uid(3), uid(4)])
-  const hear = (members: number[], view?: Digest, epoch = FIRST) =>
-    reports.receive(uid(3), { type: 'report', ...epoch, members: members.map(uid), view })
-  reports.begin(FIRST, uid(2), true)
-  return { s, reports, hear, step: s.stepper(() => reports.flush()) }
+  const acks = new EpochAcks(s.context, () => [uid(3), uid(4)])
+  const receive = (members: number[], view?: Digest, epoch = FIRST) =>
+    acks.receive(uid(3), { type: 'report', ...epoch, members: members.map(uid), view })
+  acks.begin(FIRST, uid(2), true)
+  return { s, acks, receive, step: s.stepper(() => acks.flush()) }
 }
 
 it('forwards each ack of the current epoch once, subject to a rate limit', () => {
-  const { s, reports, hear, step } = setUp()
+  const { s, acks, receive, step } = setUp()
   expect(step().sent()).toEqual([
-    { type: 'report', ...FIRST, members: [uid(1)], view: s.env.agreement.view() },
+    { type: 'report', ...FIRST, members: [uid(1)], view: s.context.voters.view() },
   ])
-  const { version } = reports
-  hear([3, 3, 99])
-  hear([5], undefined, SECOND)
-  expect(reports.version).toBeGreaterThan(version)
-  expect(reports.nextDeadline()).toBe(6)
+  const { version } = acks
+  receive([3, 3, 99])
+  receive([5], undefined, SECOND)
+  expect(acks.version).toBeGreaterThan(version)
+  expect(acks.nextDeadline()).toBe(6)
   expect(step(5).sent()).toEqual([])
   expect(step(6).sent()).toEqual([{ type: 'report', ...FIRST, members: [uid(3)] }])
-  expect(reports.nextDeadline()).toBe(1250)
+  expect(acks.nextDeadline()).toBe(1250)
   s.time(1250)
-  expect([reports.isOverdue, reports.nextDeadline()]).toEqual([true, undefined])
+  expect([acks.isOverdue, acks.nextDeadline()]).toEqual([true, undefined])
 })
 
 it('resends all acks to a neighbour other than its children when the parent is lost', () => {
-  const { reports, hear, step } = setUp()
-  hear([3])
-  step().did()
-  reports.lost(uid(4), () => true)
-  expect(step(10).did()).toEqual([])
-  reports.lost(uid(2), () => true)
-  expect(step().did()).toEqual(['report 4', 'report 4'])
+  const { acks, receive, step } = setUp()
+  receive([3])
+  step().effects()
+  acks.lost(uid(4), () => true)
+  expect(step(10).effects()).toEqual([])
+  acks.lost(uid(2), () => true)
+  expect(step().effects()).toEqual(['report 4', 'report 4'])
 })
 
 it('does not resend acks that the leader no longer needs', () => {
-  const { reports, hear, step } = setUp()
-  hear([3])
-  step().did()
-  reports.lost(uid(2), () => false)
-  expect(step(10).did()).toEqual([])
+  const { acks, receive, step } = setUp()
+  receive([3])
+  step().effects()
+  acks.lost(uid(2), () => false)
+  expect(step(10).effects()).toEqual([])
 })
 
 it('starts each epoch without the previous acks', () => {
-  const { reports, hear, step } = setUp()
-  hear([3])
-  step(2000).did()
-  reports.begin(SECOND, undefined, true)
-  expect([reports.isOverdue, reports.has(uid(3), SECOND), reports.has(uid(1), FIRST)]).toEqual([
-    false,
-    false,
-    false,
-  ])
-  expect(step().did()).toEqual(['report 3'])
+  const { acks, receive, step } = setUp()
+  receive([3])
+  step(2000).effects()
+  acks.begin(SECOND, undefined, true)
+  expect([acks.isOverdue, acks.has(uid(3), SECOND), acks.has(uid(1), FIRST)]).toEqual([false, false, false])
+  expect(step().effects()).toEqual(['report 3'])
 })
 
 it('tracks up to eight distinct views', () => {
-  const { reports, hear } = setUp()
-  for (const n of range(2, 9)) hear([n], { high: 0, low: n })
-  hear([10], { high: 0, low: 8 })
-  expect(range(1, 10).filter((n) => !reports.has(uid(n), FIRST))).toEqual([9])
+  const { acks, receive } = setUp()
+  for (const n of range(2, 9)) receive([n], { high: 0, low: n })
+  receive([10], { high: 0, low: 8 })
+  expect(range(1, 10).filter((n) => !acks.has(uid(n), FIRST))).toEqual([9])
   expect(
     range(1, 10).filter((n) =>
-      reports.has(uid(n), FIRST, [
+      acks.has(uid(n), FIRST, [
         { high: 1, low: 2 },
         { high: 0, low: 8 },
       ]),
@@ -79,11 +75,11 @@ it('tracks up to eight distinct views', () => {
 })
 
 it('sends nothing as the leader, or when it acknowledges by gossip', () => {
-  const { reports, hear, step } = setUp()
+  const { acks, receive, step } = setUp()
   const own = { number: 3, leader: uid(1) }
-  reports.begin(SECOND, uid(2), false)
-  expect(step().did()).toEqual([])
-  reports.begin(own, undefined, true)
-  hear([3], undefined, own)
-  expect(step().did()).toEqual([])
+  acks.begin(SECOND, uid(2), false)
+  expect(step().effects()).toEqual([])
+  acks.begin(own, undefined, true)
+  receive([3], undefined, own)
+  expect(step().effects()).toEqual([])
 })

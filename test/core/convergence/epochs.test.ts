@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest'
-import { Reports } from '../../../src/core/convergence/epoch-acks.js'
+import { EpochAcks } from '../../../src/core/convergence/epoch-acks.js'
 import { Epochs } from '../../../src/core/convergence/epochs.js'
 import { at, peer, range, Scene, type Setup, uid } from '../scene.js'
 
 function setUp(count = 3, setup: Setup = {}) {
   const s = new Scene(count, setup)
-  const reports = new Reports(s.env, () => [])
-  const epochs = new Epochs(s.env, reports)
-  const step = s.stepper(() => epochs.cutIfNeeded())
-  return { s, epochs, reports, cut: (ms?: number) => step(ms).state.ownPresence.cut }
+  const acks = new EpochAcks(s.context, () => [])
+  const epochs = new Epochs(s.context, acks)
+  const step = s.stepper(() => epochs.startIfNeeded())
+  return { s, epochs, acks, epochAt: (ms?: number) => step(ms).state.ownPresence.cut }
 }
 
 it('selects the leader by status, then founder, then address and uid', () => {
@@ -28,62 +28,62 @@ it('selects the leader by status, then founder, then address and uid', () => {
 })
 
 it('starts a new epoch when the last has converged and is stale, subject to a rate limit', () => {
-  const { s, epochs, cut } = setUp()
-  cut()
+  const { s, epochs, epochAt } = setUp()
+  epochAt()
   s.admit(4)
-  expect(cut(50)).toBe(1)
-  expect(s.env.living().map((m) => epochs.covers(m))).toEqual([true, true, true, false])
-  s.report(2, 3)
-  expect(cut()).toBe(2)
-  s.report(2, 3)
-  cut()
+  expect(epochAt(50)).toBe(1)
+  expect(s.context.living().map((m) => epochs.covers(m))).toEqual([true, true, true, false])
+  s.ack(2, 3)
+  expect(epochAt()).toBe(2)
+  s.ack(2, 3)
+  epochAt()
   s.move(4, 'up', { upNumber: 4 })
-  expect([cut(51), epochs.nextDeadline()]).toEqual([2, 52])
-  s.misses([], [1])
-  cut()
+  expect([epochAt(51), epochs.nextDeadline()]).toEqual([2, 52])
+  s.setVerdicts([], [1])
+  epochAt()
   expect(epochs.nextDeadline()).toBeUndefined()
-  s.misses([])
-  expect(cut(52)).toBe(3)
+  s.setVerdicts([])
+  expect(epochAt(52)).toBe(3)
 })
 
 it('ignores an ack in a view that it never had, and starts a new epoch if its view changed', () => {
-  const { s, epochs, cut } = setUp(4)
-  cut()
-  s.report(2, 3, 4)
-  s.says(2, { view: { high: 1, low: 1 } })
+  const { s, epochs, epochAt } = setUp(4)
+  epochAt()
+  s.ack(2, 3, 4)
+  s.setPresence(2, { view: { high: 1, low: 1 } })
   s.move(4, 'down')
   expect(epochs.hasConverged).toBe(false)
-  expect([102, 103].map(cut)).toEqual([1, 2])
+  expect([102, 103].map(epochAt)).toEqual([1, 2])
 })
 
 it('starts a new epoch for an ack in another view, but not for a missing ack', () => {
-  const { s, epochs, cut } = setUp()
-  cut()
-  s.report(2)
-  expect(cut(5000)).toBe(1)
-  s.report(3)
-  s.says(3, { view: { high: 1, low: 1 } })
-  expect(cut()).toBe(2)
-  s.report(2, 3)
-  s.says(3, { view: { high: 1, low: 1 } })
-  expect([cut(6001), epochs.nextDeadline(), cut(6002)]).toEqual([2, 6002, 3])
-  s.report(2, 3)
-  expect([epochs.hasConverged, cut(9000)]).toEqual([true, 3])
+  const { s, epochs, epochAt } = setUp()
+  epochAt()
+  s.ack(2)
+  expect(epochAt(5000)).toBe(1)
+  s.ack(3)
+  s.setPresence(3, { view: { high: 1, low: 1 } })
+  expect(epochAt()).toBe(2)
+  s.ack(2, 3)
+  s.setPresence(3, { view: { high: 1, low: 1 } })
+  expect([epochAt(6001), epochs.nextDeadline(), epochAt(6002)]).toEqual([2, 6002, 3])
+  s.ack(2, 3)
+  expect([epochs.hasConverged, epochAt(9000)]).toEqual([true, 3])
 })
 
 it('does so for the oldest member too, but not while a member is unreachable', () => {
-  const { s, epochs, cut } = setUp(0, { self: peer(2) })
+  const { s, epochs, epochAt } = setUp(0, { self: peer(2) })
   s.add(1, { address: at(9) })
   s.add(2)
   s.add(3)
   for (const number of [1, 2]) {
-    expect(cut()).toBe(number)
-    s.report(1, 3)
-    s.says(1, { view: { high: 1, low: 1 } })
-    if (number === 2) s.misses([3])
-    cut()
-    epochs.isClear(epochs.highest())
-    expect(cut(number * 5000)).toBe(2)
+    expect(epochAt()).toBe(number)
+    s.ack(1, 3)
+    s.setPresence(1, { view: { high: 1, low: 1 } })
+    if (number === 2) s.setVerdicts([3])
+    epochAt()
+    epochs.isUnblocked(epochs.highest())
+    expect(epochAt(number * 5000)).toBe(2)
   }
 })
 
@@ -91,13 +91,13 @@ it.each([
   [31, true],
   [32, false],
 ])('after %i view changes, accepts an ack in the last view: %s', (changes, expected) => {
-  const { s, epochs, cut } = setUp(2)
-  cut()
+  const { s, epochs, epochAt } = setUp(2)
+  epochAt()
   for (const n of range(3, changes + 2)) {
     s.admit(n, { status: 'down' })
-    cut()
+    epochAt()
   }
-  s.report(2)
+  s.ack(2)
   expect(epochs.hasConverged).toBe(expected)
 })
 
@@ -105,35 +105,35 @@ it.each([
   ['any', 2],
   ['quorum', 1],
 ] as const)('under %s, is at epoch %i after a suspicion', (aggregation, expected) => {
-  const { s, cut } = setUp(3, { aggregation })
-  cut()
-  s.report(2, 3)
-  s.accuses(2, [3])
-  expect(cut(50)).toBe(expected)
+  const { s, epochAt } = setUp(3, { aggregation })
+  epochAt()
+  s.ack(2, 3)
+  s.suspects(2, [3])
+  expect(epochAt(50)).toBe(expected)
 })
 
 it('outbids any started or acknowledged epoch, at most ten times a second', () => {
-  const { s, epochs, cut } = setUp()
-  cut()
-  s.says(2, { reportNumber: 5, reportLeader: uid(9) })
-  expect(cut()).toBe(6)
-  s.says(2, { cut: 6 })
-  s.report(3)
-  epochs.report()
-  expect([epochs.hasConverged, cut(99), epochs.nextDeadline(), cut(100)]).toEqual([false, 6, 100, 7])
+  const { s, epochs, epochAt } = setUp()
+  epochAt()
+  s.setPresence(2, { reportNumber: 5, reportLeader: uid(9) })
+  expect(epochAt()).toBe(6)
+  s.setPresence(2, { cut: 6 })
+  s.ack(3)
+  epochs.acknowledge()
+  expect([epochs.hasConverged, epochAt(99), epochs.nextDeadline(), epochAt(100)]).toEqual([false, 6, 100, 7])
 })
 
 it('lists the members that block convergence, with reasons', () => {
-  const { s, epochs, cut } = setUp(9)
+  const { s, epochs, epochAt } = setUp(9)
   s.move(6, 'down')
   s.move(7, 'exiting')
   s.move(8, 'exiting')
-  s.says(8, { exitConfirmed: true })
+  s.setPresence(8, { exitConfirmed: true })
   s.admit(10)
-  cut()
-  s.report(9)
-  s.says(5, { reportNumber: 1, reportLeader: uid(9) })
-  s.misses([2, 7], [4], [3])
+  epochAt()
+  s.ack(9)
+  s.setPresence(5, { reportNumber: 1, reportLeader: uid(9) })
+  s.setVerdicts([2, 7], [4], [3])
   expect(epochs.blockers(epochs.highest()).map((b) => `${b.nodeId} ${b.reason}`)).toEqual([
     'n2 unreachable',
     'n3 unconfirmed',
@@ -143,14 +143,14 @@ it('lists the members that block convergence, with reasons', () => {
 })
 
 it('converges only while all voters are reachable and form a quorum', () => {
-  const { s, epochs, reports, cut } = setUp()
-  cut()
-  epochs.heed()
+  const { s, epochs, acks, epochAt } = setUp()
+  epochAt()
+  epochs.trackHighest()
   expect(epochs.hasConverged).toBe(false)
-  reports.receive(uid(2), { type: 'report', ...epochs.highest(), members: [uid(2), uid(3)] })
-  epochs.heed()
+  acks.receive(uid(2), { type: 'report', ...epochs.highest(), members: [uid(2), uid(3)] })
+  epochs.trackHighest()
   expect([epochs.hasConverged, epochs.isKnownToAll()]).toEqual([true, true])
-  s.misses([2])
+  s.setVerdicts([2])
   expect(epochs.hasConverged).toBe(false)
   s.move(2, 'down')
   s.move(3, 'down')
@@ -158,34 +158,34 @@ it('converges only while all voters are reachable and form a quorum', () => {
 })
 
 it('commits, once, the covered members that are not down', () => {
-  const { s, epochs, cut } = setUp()
+  const { s, epochs, epochAt } = setUp()
   s.add(4)
   s.add(5, { status: 'down' })
-  cut()
+  epochAt()
   s.add(6)
   epochs.conclude()
   const { version } = s.state
   epochs.conclude()
-  expect([4, 5, 6].filter((n) => s.state.settled.has(uid(n)))).toEqual([4])
+  expect([4, 5, 6].filter((n) => s.state.committed.has(uid(n)))).toEqual([4])
   expect(s.state.version).toBe(version)
-  s.misses([5], [3], [2])
-  expect(epochs.isClear(epochs.highest())).toBe(true)
-  s.says(3, { rollCall: 1 })
-  expect(epochs.isClear(epochs.highest())).toBe(false)
+  s.setVerdicts([5], [3], [2])
+  expect(epochs.isUnblocked(epochs.highest())).toBe(true)
+  s.setPresence(3, { rollCall: 1 })
+  expect(epochs.isUnblocked(epochs.highest())).toBe(false)
 })
 
 it('finds the members alive since a given time with a single epoch', () => {
-  const { s, epochs, cut } = setUp()
-  cut()
-  s.report(2, 3)
+  const { s, epochs, epochAt } = setUp()
+  epochAt()
+  s.ack(2, 3)
   s.time(10)
   expect([...epochs.seenSince(10)]).toEqual([uid(1)])
-  epochs.cutAfter(10)
-  s.report(2)
-  epochs.cutAfter(10)
+  epochs.ensureStartedSince(10)
+  s.ack(2)
+  epochs.ensureStartedSince(10)
   expect([...epochs.seenSince(10)]).toEqual([uid(1), uid(2)])
-  s.misses([], [1])
-  epochs.cutAfter(20)
+  s.setVerdicts([], [1])
+  epochs.ensureStartedSince(20)
   expect(s.state.ownPresence.cut).toBe(2)
 })
 
@@ -199,10 +199,10 @@ it.each([
   'among %i members under %s %s, acknowledges by gossip at %s',
   (count, aggregation, how, expected) => {
     const { s, epochs } = setUp(count, { aggregation })
-    const step = s.stepper(() => epochs.report())
-    s.says(2, { cut: 1 })
-    if (how === 'concluded') s.report(2)
-    if (how === 'missing') s.misses([3])
+    const step = s.stepper(() => epochs.acknowledge())
+    s.setPresence(2, { cut: 1 })
+    if (how === 'concluded') s.ack(2)
+    if (how === 'missing') s.setVerdicts([3])
     expect([0, 1159, 1160].find((ms) => step(ms).state.ownPresence.reportNumber === 1)).toBe(expected)
   },
 )

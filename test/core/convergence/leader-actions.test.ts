@@ -1,25 +1,25 @@
 import { expect, it } from 'vitest'
-import { Reports } from '../../../src/core/convergence/epoch-acks.js'
+import { EpochAcks } from '../../../src/core/convergence/epoch-acks.js'
 import { Epochs } from '../../../src/core/convergence/epochs.js'
-import { Leadership } from '../../../src/core/convergence/leader-actions.js'
-import { Pruning } from '../../../src/core/convergence/tombstone-pruning.js'
+import { LeaderActions } from '../../../src/core/convergence/leader-actions.js'
+import { TombstonePruning } from '../../../src/core/convergence/tombstone-pruning.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { InitialMembers } from '../../../src/core/join/initial-members.js'
 import { prepareShutdown } from '../../../src/core/leave/cluster-shutdown.js'
 import { NO_UID } from '../../../src/core/model/address.js'
-import { begunAnew } from '../../../src/core/state/lineage.js'
+import { nextGeneration } from '../../../src/core/state/lineage.js'
 import { numberOf, peer, range, Scene, type Setup, uid } from '../scene.js'
 
 function setUp(count = 3, setup: Setup = {}) {
   const s = new Scene(count, setup)
-  const epochs = new Epochs(s.env, new Reports(s.env, () => []))
-  const leader = new Leadership(s.env, epochs, () => new Set())
-  const formation = new InitialMembers(s.env, epochs)
-  const pruning = new Pruning(s.env, epochs)
+  const epochs = new Epochs(s.context, new EpochAcks(s.context, () => []))
+  const leader = new LeaderActions(s.context, epochs, () => new Set())
+  const formation = new InitialMembers(s.context, epochs)
+  const pruning = new TombstonePruning(s.context, epochs)
   const agree = (...members: number[]) => {
-    epochs.cutAfter(Number.POSITIVE_INFINITY)
-    s.report(...members)
+    epochs.ensureStartedSince(Number.POSITIVE_INFINITY)
+    s.ack(...members)
   }
   return {
     s,
@@ -28,8 +28,8 @@ function setUp(count = 3, setup: Setup = {}) {
     pruning,
     agree,
     act: s.stepper(() => leader.act()),
-    form: s.stepper(() => formation.settle()),
-    prune: s.stepper(() => pruning.settle()),
+    form: s.stepper(() => formation.evaluate()),
+    prune: s.stepper(() => pruning.evaluate()),
   }
 }
 
@@ -38,12 +38,12 @@ it('promotes covered, reachable joiners in address order, and downs duplicates',
   s.move(3, 'down')
   for (const who of [peer(4, 4, 50), peer(5), peer(6, 2, 6), peer(7, 4, 7), peer(8, 5, 8), peer(9, 3, 9)])
     s.admit(numberOf(who.uid), who)
-  s.misses([5])
+  s.setVerdicts([5])
   agree(2)
   s.admit(10)
   expect(
     act()
-      .env.living()
+      .context.living()
       .slice(3)
       .map((m) => `${m.status} ${m.upNumber} ${m.downReason}`),
   ).toEqual([
@@ -61,21 +61,21 @@ it('makes healthy joiners weakly up each time convergence stays blocked', () => 
   const { s, leader, agree, act } = setUp()
   act()
   for (const n of range(4, 6)) s.admit(n)
-  s.misses([], [1])
+  s.setVerdicts([], [1])
   act(50)
-  s.misses([3], [5], [6])
+  s.setVerdicts([3], [5], [6])
   act(100)
   expect([act(7099).status(4), leader.nextDeadline()]).toEqual(['joining', 7100])
   act(7100)
   expect([4, 5, 6].map((n) => s.status(n))).toEqual(['weaklyUp', 'joining', 'joining'])
   expect(leader.nextDeadline()).toBeUndefined()
-  s.misses([])
+  s.setVerdicts([])
   agree(2, 3)
   act()
   s.admit(7)
   act(8000)
   expect(leader.nextDeadline()).toBe(15_000)
-  prepareShutdown(s.env)
+  prepareShutdown(s.context)
   act(15_000)
   agree(...range(2, 6))
   expect(act().status(7)).toBe('joining')
@@ -93,8 +93,8 @@ it('removes exited and unreachable members, and other downed ones after ten seco
   const { s, leader, agree, act } = setUp(9)
   const causes = () => range(4, 9).map((n) => s.state.members.get(uid(n))?.cause)
   for (const n of range(4, 9)) s.move(n, n < 7 ? 'down' : 'exiting')
-  for (const n of [4, 7]) s.says(n, { exitConfirmed: true })
-  s.misses([5, 8])
+  for (const n of [4, 7]) s.setPresence(n, { exitConfirmed: true })
+  s.setVerdicts([5, 8])
   agree(2, 3, 9)
   act(100)
   act(10_099)
@@ -112,10 +112,10 @@ it.each([
   'starts a new lineage only if the removed member may continue: %#',
   (downing, exitConfirmed, generation) => {
     const { s, leader, agree, act } = setUp(3, { downing })
-    s.state.lineage = begunAnew(undefined, uid(1), 2)
+    s.state.lineage = nextGeneration(undefined, uid(1), 2)
     s.move(3, 'down')
-    s.says(3, { exitConfirmed })
-    s.misses([3])
+    s.setPresence(3, { exitConfirmed })
+    s.setVerdicts([3])
     agree(2)
     act()
     expect(act().state.lineage).toEqual({ generation, founder: uid(1), peak: 2 })
@@ -128,24 +128,24 @@ it('counts initial members by their acks, and waits while the silent ones could 
   for (const n of range(1, 5)) s.admit(n)
   agree(2)
   expect(act().status(1)).toBe('joining')
-  s.report(3)
-  s.misses([4, 5])
+  s.ack(3)
+  s.setVerdicts([4, 5])
   expect(act().status(1)).toBe('up')
 })
 
 it('removes an initial joiner that has been unreachable for stableAfterMs', () => {
   const { s, formation, agree, form } = setUp(0)
   for (const n of range(1, 3)) s.admit(n)
-  s.misses([2])
+  s.setVerdicts([2])
   form()
-  s.misses([], [2])
+  s.setVerdicts([], [2])
   form()
-  s.misses([2])
+  s.setVerdicts([2])
   form(100)
   form(1000)
-  formation.excuse(200)
+  formation.discountPause(200)
   expect(formation.nextDeadline()).toBe(5300)
-  formation.excuse(9000)
+  formation.discountPause(9000)
   expect(formation.nextDeadline()).toBe(6000)
   expect([form(6000).status(2), formation.nextDeadline()]).toEqual(['joining', undefined])
   agree()
@@ -153,7 +153,7 @@ it('removes an initial joiner that has been unreachable for stableAfterMs', () =
     { strategy: 'keepMajority', decision: 'downUnreachable', down: [peer(2)] },
   ])
   expect(s.state.members.get(uid(2))?.cause).toBe('downed')
-  s.misses([3])
+  s.setVerdicts([3])
   form()
   s.add(4)
   form()
@@ -168,14 +168,14 @@ it.each(['silent', 'down'])(
     s.admit(2)
     s.admit(3)
     agree()
-    s.misses([3])
+    s.setVerdicts([3])
     form()
-    expect(form(30_000).did()).toEqual([])
-    s.state.settle([uid(2)])
+    expect(form(30_000).effects()).toEqual([])
+    s.state.commit([uid(2)])
     if (how === 'down') s.move(2, 'down')
-    else s.misses([2])
+    else s.setVerdicts([2])
     form()
-    expect([form(59_999).did(), form(60_000).did()]).toEqual([[], ['terminate joinTimeout']])
+    expect([form(59_999).effects(), form(60_000).effects()]).toEqual([[], ['terminate joinTimeout']])
   },
 )
 
@@ -188,11 +188,11 @@ it('raises the floor up to the first tombstone that must stay, once all have ack
   prune()
   expect(pruning.nextDeadline()).toBe(1000)
   s.remove(2)
-  s.misses([4])
+  s.setVerdicts([4])
   agree(7)
   prune(2000)
   expect(prune(8000).state.floor).toBe(NO_UID)
-  s.report(4)
+  s.ack(4)
   expect(prune(8999).state.floor).toBe(NO_UID)
   expect([prune(9000).state.presences.get(uid(6))?.floor, s.status(1)]).toEqual([uid(1), undefined])
   expect(prune(10_000).state.floor).toBe(uid(3))
@@ -202,7 +202,7 @@ it('raises the floor up to the first tombstone that must stay, once all have ack
   prune()
   expect(prune(20_000).state.floor).toBe(uid(3))
   agree(7)
-  s.misses([], [6])
+  s.setVerdicts([], [6])
   expect(prune(21_000).state.floor).toBe(uid(3))
 })
 
@@ -226,9 +226,9 @@ it.each([
 ])('with %i members, a leader that lagged 2 s makes a joiner weakly up at %i ms', (count, atMs) => {
   const { s, leader, act } = setUp(count)
   s.admit(40)
-  s.misses([3])
+  s.setVerdicts([3])
   act(100)
   s.time(3000)
-  leader.excuse(2000)
+  leader.discountPause(2000)
   expect(leader.nextDeadline()).toBe(atMs)
 })

@@ -1,32 +1,32 @@
 /** Competing leaders, and the removal of downed members that keep running. */
 import { expect, it } from 'vitest'
-import { Env } from '../../../src/core/context/context.js'
-import { Reports } from '../../../src/core/convergence/epoch-acks.js'
+import { Context } from '../../../src/core/context/context.js'
+import { EpochAcks } from '../../../src/core/convergence/epoch-acks.js'
 import { Epochs } from '../../../src/core/convergence/epochs.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { act, answer, play, putPresence, UIDS, uid } from '../histories.js'
 import { settingsOf, TestMachines, type TestNode } from '../machines.js'
 
 it('two competing leaders outbid each other only a few times a second', () => {
-  const env = new Env(settingsOf({ uid: uid(0), nodeId: 'n0', address: { host: 'h', port: 1 } }))
-  const epochs = new Epochs(env, new Reports(env, () => []))
+  const context = new Context(settingsOf({ uid: uid(0), nodeId: 'n0', address: { host: 'h', port: 1 } }))
+  const epochs = new Epochs(context, new EpochAcks(context, () => []))
   const [, other] = play([])
   for (const subject of [0, 1]) {
-    act([env.state], 0, { do: 'add', subject })
-    act([env.state], 0, { do: 'move', subject, status: 'up', upNumber: subject + 1 })
+    act([context.state], 0, { do: 'add', subject })
+    act([context.state], 0, { do: 'move', subject, status: 'up', upNumber: subject + 1 })
   }
-  other!.merge(answer(env.state, other!), env.self)
-  env.verdicts = { ...env.verdicts, confirmed: new Set(UIDS) }
+  other!.merge(answer(context.state, other!), context.self)
+  context.verdicts = { ...context.verdicts, confirmed: new Set(UIDS) }
   let cuts = 0
-  for (env.nowMs = 1000; env.nowMs < 3000; env.nowMs += 2) {
-    const before = env.state.ownPresence.cut
-    epochs.cutIfNeeded()
-    const { cut } = env.state.ownPresence
+  for (context.nowMs = 1000; context.nowMs < 3000; context.nowMs += 2) {
+    const before = context.state.ownPresence.cut
+    epochs.startIfNeeded()
+    const { cut } = context.state.ownPresence
     if (cut === before) continue
     cuts += 1
     // The other leader responds at network speed.
     putPresence(other!, 0, cut + 1)
-    env.state.merge(answer(other!, env.state), other!.self)
+    context.state.merge(answer(other!, context.state), other!.self)
   }
   expect(cuts).toBeGreaterThan(10)
   expect(cuts).toBeLessThanOrEqual(21)

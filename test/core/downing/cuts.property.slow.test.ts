@@ -11,7 +11,7 @@ import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum
 import type { DowningStrategy, Observation } from '../../../src/core/downing/strategy.js'
 import type { MemberStatus } from '../../../src/core/model/model.js'
 import { counts } from '../../../src/core/state/member-status.js'
-import { cleanCut } from './cuts.js'
+import { cleanPartition } from './cuts.js'
 
 interface Drawn {
   readonly status: MemberStatus
@@ -47,7 +47,7 @@ const memberships = fc
 const LATER: Partial<Record<MemberStatus, MemberStatus>> = { up: 'leaving', leaving: 'exiting' }
 
 function seenFrom(left: boolean, members: readonly Drawn[], informed = false): Observation {
-  return cleanCut(
+  return cleanPartition(
     members.map((m, i) => {
       const status = (informed && m.late && LATER[m.status]) || m.status
       return {
@@ -64,7 +64,7 @@ function seenFrom(left: boolean, members: readonly Drawn[], informed = false): O
 }
 
 /** Whether a counted member of this side survives this side's decision. */
-function goesOn(strategy: DowningStrategy, observation: Observation, hasLease: boolean): boolean {
+function survives(strategy: DowningStrategy, observation: Observation, hasLease: boolean): boolean {
   const decided = decide(strategy, observation)
   const { down } = decided.lease === undefined || hasLease ? decided : reverse(decided, observation)
   return observation.members.some((m) => m.reachable && counts(m) && !down.includes(m))
@@ -74,7 +74,7 @@ function holds(strategy: DowningStrategy, differing: boolean): void {
   const runs = fc.property(memberships, fc.boolean(), fc.boolean(), (members, leaseLeft, informedLeft) => {
     const left = seenFrom(true, members, differing && informedLeft)
     const right = seenFrom(false, members, differing && !informedLeft)
-    expect(goesOn(strategy, left, leaseLeft) && goesOn(strategy, right, !leaseLeft)).toBe(false)
+    expect(survives(strategy, left, leaseLeft) && survives(strategy, right, !leaseLeft)).toBe(false)
   })
   fc.assert(runs, { numRuns: 5000 })
 }

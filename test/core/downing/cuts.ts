@@ -25,11 +25,13 @@ export function observe(partition: string): Observation {
       upNumber: word.charCodeAt(0),
       reachable,
     }))
-  return cleanCut([...parse(here, true), ...parse(there, false)].sort((a, b) => (a.uid < b.uid ? -1 : 1)))
+  return cleanPartition(
+    [...parse(here, true), ...parse(there, false)].sort((a, b) => (a.uid < b.uid ? -1 : 1)),
+  )
 }
 
 /** Builds an observation in which each member of this side is alive and suspects all of the other side. */
-export function cleanCut(members: readonly ObservedMember[]): Observation {
+export function cleanPartition(members: readonly ObservedMember[]): Observation {
   const here = members.filter((m) => m.reachable).map((m) => m.uid)
   const there = members.filter((m) => !m.reachable).map((m) => m.uid)
   return {

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest'
-import { Reports } from '../../../src/core/convergence/epoch-acks.js'
+import { EpochAcks } from '../../../src/core/convergence/epoch-acks.js'
 import { Epochs } from '../../../src/core/convergence/epochs.js'
 import { DowningDriver } from '../../../src/core/downing/driver.js'
-import { LeaseHold } from '../../../src/core/downing/lease/holder.js'
-import { shownMembers, timedMembers } from '../../../src/core/downing/quorum-observation.js'
+import { LeaseHolder } from '../../../src/core/downing/lease/holder.js'
+import { quorumObservation, timedMembers } from '../../../src/core/downing/quorum-observation.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum.js'
-import { Minority } from '../../../src/core/fencing/minority-timer.js'
+import { MinorityTimer } from '../../../src/core/fencing/minority-timer.js'
 import { delta, entry, numberOf, peer, range, Scene, type Setup, uid } from '../scene.js'
 
 const LEASE = leaseMajorityRule({ stableAfterMs: 5000 })
@@ -16,8 +16,8 @@ const REFUSED = { outcome: 'refused', holder: undefined, detail: 'taken' } as co
 
 function setUp(setup: Setup = {}, isFenced = false) {
   const s = new Scene(5, setup)
-  const epochs = new Epochs(s.env, new Reports(s.env, () => []))
-  const driver = new DowningDriver(s.env, epochs, () => isFenced)
+  const epochs = new Epochs(s.context, new EpochAcks(s.context, () => []))
+  const driver = new DowningDriver(s.context, epochs, () => isFenced)
   const step = s.stepper(() => {
     for (const _ of [1, 2]) {
       driver.observe()
@@ -25,18 +25,18 @@ function setUp(setup: Setup = {}, isFenced = false) {
     }
   })
   const miss = (...all: number[]) => {
-    s.misses(all)
+    s.setVerdicts(all)
     return step()
   }
   const down = () => range(1, 9).filter((n) => s.status(n) === 'down')
   /** Downs the last member by command. The `knowing` members acknowledge it. */
-  const order = (knowing = [2, 3, 4]) => {
+  const downByCommand = (knowing = [2, 3, 4]) => {
     s.move(5, 'down', { downReason: 'operator' })
-    epochs.cutIfNeeded()
-    s.report(...knowing)
+    epochs.startIfNeeded()
+    s.ack(...knowing)
   }
   step()
-  return { s, driver, step, miss, down, order }
+  return { s, driver, step, miss, down, downByCommand }
 }
 
 it('publishes a decision to do nothing once per partition', () => {
@@ -63,7 +63,7 @@ it('extends stableAfterMs by event loop lag, and restarts it after a pause', () 
   const { s, driver, miss } = setUp()
   miss(5)
   s.time(1000)
-  driver.excuse(300)
+  driver.discountPause(300)
   expect(driver.waitsFor()).toEqual({ decideAtMs: 5300, downAllAtMs: 9300, lease: false })
   driver.restart(1)
   expect(driver.nextDeadline()).toBe(6001)
@@ -75,7 +75,7 @@ it('leaves the decision to the leader on the winning side, and decides again if 
     downing: keepMajority({ stableAfterMs: 5000, downAllWhenUnstableMs: false }),
   })
   miss(5)
-  expect(step(5001).did()).toEqual([])
+  expect(step(5001).effects()).toEqual([])
   miss(3, 4, 5)
   step(10_002)
   expect(down()).toEqual([2])
@@ -103,7 +103,7 @@ it('does not treat a member that downs itself as a decision', () => {
   s.state.merge(delta({ members: [entry(2, { status: 'down', downReason: 'strategy' })] }), uid(2))
   step()
   expect(driver.waitsFor().downAllAtMs).toBe(9000)
-  s.says(2, { exitConfirmed: true })
+  s.setPresence(2, { exitConfirmed: true })
   step()
   expect(driver.nextDeadline()).toBeUndefined()
 })
@@ -128,10 +128,10 @@ it.each(['quorum', 'any'] as const)(
     miss(5, 6)
     s.time(1)
     miss(5, 6, 7)
-    step(5001).did()
+    step(5001).effects()
     expect(down()).toEqual([5, 6])
     miss(5, 6)
-    expect(step(11_000).did()).toEqual([])
+    expect(step(11_000).effects()).toEqual([])
   },
 )
 
@@ -164,7 +164,7 @@ it('under any, starts an epoch halfway through stableAfterMs', () => {
 
 it.each([
   ['restart', 5000, true, true],
-  ['excuse', 5000, true, true],
+  ['discountPause', 5000, true, true],
   ['restart', 4999, true, false],
   ['restart', 5000, false, false],
 ] as const)(
@@ -173,7 +173,7 @@ it.each([
     const { driver, step, miss } = setUp({ downing: { ...LEASE, forgetsRemoved } })
     miss(5)
     driver[how](gapMs)
-    expect(step(5001).did()).toEqual([ends ? 'downingDecision' : 'acquireLease'])
+    expect(step(5001).effects()).toEqual([ends ? 'downingDecision' : 'acquireLease'])
   },
 )
 
@@ -184,26 +184,26 @@ it.each([true, false])('considers a pause from before this partition only while 
   miss()
   driver.restart(5000)
   miss(5)
-  expect(step(5001).did()).toEqual([isFenced ? 'downingDecision' : 'acquireLease'])
+  expect(step(5001).effects()).toEqual([isFenced ? 'downingDecision' : 'acquireLease'])
 })
 
 it("acts once the lease has recorded the targets, and releases it to the next partition's majority", () => {
   const { s, driver, step, miss } = setUp({ downing: LEASE })
   miss(5)
-  step(5001).did()
+  step(5001).effects()
   expect([driver.nextDeadline(), driver.waitsFor().lease]).toEqual([undefined, true])
   driver.leaseAnswered({ outcome: 'granted', token: 7, removed: [] })
-  expect(step().did()).toEqual([])
-  s.report(2, 3)
-  expect(step().did()).toEqual(['noteLease'])
+  expect(step().effects()).toEqual([])
+  s.ack(2, 3)
+  expect(step().effects()).toEqual(['noteLease'])
   for (const _ of [1, 2]) driver.leaseAnswered({ outcome: 'noted', removed: [uid(5)] })
   expect(step().events()).toMatchObject([{ down: [peer(5)], evidence: { leaseToken: 7 } }])
   expect([s.status(5), driver.nextDeadline()]).toEqual(['down', undefined])
   s.remove(5)
   step()
   expect(driver.nextDeadline()).toBe(45_001)
-  expect(miss(4).did()).toEqual([])
-  expect(miss(2, 3, 4).did()).toEqual(['releaseLease'])
+  expect(miss(4).effects()).toEqual([])
+  expect(miss(2, 3, 4).effects()).toEqual(['releaseLease'])
 })
 
 /** Only two of the four members that the leader counts on its side acknowledge. */
@@ -211,20 +211,20 @@ function giveBack() {
   const all = setUp({ downing: LEASE })
   const { s, driver, step, miss } = all
   miss(5)
-  step(5001).did()
+  step(5001).effects()
   driver.leaseAnswered({ outcome: 'granted', token: 7, removed: [] })
   step()
-  s.report(2)
-  expect([step().did(), driver.nextDeadline()]).toEqual([[], 9001])
-  expect(step(9001).did()).toEqual(['releaseLease'])
+  s.ack(2)
+  expect([step().effects(), driver.nextDeadline()]).toEqual([[], 9001])
+  expect(step(9001).effects()).toEqual(['releaseLease'])
   return all
 }
 
 it('releases the lease if too few acknowledge, and requests it again when more do', () => {
   const { s, step } = giveBack()
-  expect(step(10_000).did()).toEqual([])
-  s.report(3)
-  expect(step().did()).toEqual(['acquireLease'])
+  expect(step(10_000).effects()).toEqual([])
+  s.ack(3)
+  expect(step().effects()).toEqual(['acquireLease'])
 })
 
 it.each([
@@ -233,9 +233,9 @@ it.each([
 ] as const)('requests a released lease again at the down-all deadline: %o', (answer, ended) => {
   const { driver, step, miss, down } = giveBack()
   miss(3, 4, 5)
-  expect(step(13_001).did()).toEqual(['acquireLease'])
+  expect(step(13_001).effects()).toEqual(['acquireLease'])
   driver.leaseAnswered(answer)
-  expect(step().did()).not.toContain('releaseLease')
+  expect(step().effects()).not.toContain('releaseLease')
   expect(down()).toEqual(ended)
 })
 
@@ -244,8 +244,8 @@ it('keeps a lease without a record, and decides with it even if another node lea
   miss(1, 5)
   step(5001)
   driver.leaseAnswered({ outcome: 'granted', token: 7 })
-  s.did()
-  expect(miss(3, 4, 5).did()).toEqual([])
+  s.effects()
+  expect(miss(3, 4, 5).effects()).toEqual([])
   step(10_002)
   expect(down()).toEqual([3, 4, 5])
 })
@@ -256,48 +256,48 @@ it('drops a decision if the lease is lost before recording it', () => {
   step(5001)
   driver.leaseAnswered({ outcome: 'granted', token: 7, removed: [] })
   step()
-  s.report(2, 3)
+  s.ack(2, 3)
   step()
   driver.leaseAnswered({ outcome: 'lost', detail: 'late' })
   expect(s.events()).toEqual([
     { type: 'downingWarning', strategy: 'leaseMajority', warning: 'the lease was lost: late' },
   ])
-  expect([step().did(), down()]).toEqual([['acquireLease'], []])
+  expect([step().effects(), down()]).toEqual([['acquireLease'], []])
   driver.leaseAnswered({ outcome: 'granted', token: 8, removed: [uid(4)] })
   expect(down()).toEqual([4])
 })
 
 it('requests the lease once each time a member downed by command becomes unreachable', () => {
-  const { s, driver, step, miss, order } = setUp({ downing: LEASE })
-  order()
-  expect(miss(4).did()).toEqual([])
-  expect(miss(5).did()).toEqual(['acquireLease'])
+  const { s, driver, step, miss, downByCommand } = setUp({ downing: LEASE })
+  downByCommand()
+  expect(miss(4).effects()).toEqual([])
+  expect(miss(5).effects()).toEqual(['acquireLease'])
   driver.leaseAnswered(REFUSED)
-  expect(step().did()).toEqual([])
+  expect(step().effects()).toEqual([])
   miss()
-  expect(miss(5).did()).toEqual(['acquireLease'])
+  expect(miss(5).effects()).toEqual(['acquireLease'])
   driver.leaseAnswered({ outcome: 'granted', token: 1, removed: [] })
-  expect([step().did(), s.status(5)]).toEqual([['noteLease'], 'down'])
+  expect([step().effects(), s.status(5)]).toEqual([['noteLease'], 'down'])
   driver.leaseAnswered({ outcome: 'noted', removed: [uid(5)] })
   expect([step().status(5), driver.nextDeadline()]).toEqual(['removed', 40_000])
 })
 
 it('removes a member downed by command with a lease that it holds, even if another node leads', () => {
-  const { s, driver, step, miss, order } = setUp({ downing: LEASE, self: peer(2) })
-  s.misses([5], [1])
-  order([1, 3, 4])
-  expect(step().did()).toEqual(['acquireLease'])
+  const { s, driver, step, miss, downByCommand } = setUp({ downing: LEASE, self: peer(2) })
+  s.setVerdicts([5], [1])
+  downByCommand([1, 3, 4])
+  expect(step().effects()).toEqual(['acquireLease'])
   driver.leaseAnswered({ outcome: 'granted', token: 1 })
   s.move(4, 'down', { downReason: 'operator' })
   expect(miss(4, 5).status(4)).toBe('removed')
 })
 
 it('does not request the lease for a down command until all have acknowledged it', () => {
-  const { s, step, miss, order } = setUp({ downing: LEASE })
-  order([2, 3])
-  expect(miss(5).did()).toEqual([])
-  s.report(4)
-  expect(step().did()).toEqual(['acquireLease'])
+  const { s, step, miss, downByCommand } = setUp({ downing: LEASE })
+  downByCommand([2, 3])
+  expect(miss(5).effects()).toEqual([])
+  s.ack(4)
+  expect(step().effects()).toEqual(['acquireLease'])
 })
 
 it.each<Setup>([{}, { downing: LEASE, self: peer(2) }])(
@@ -305,14 +305,14 @@ it.each<Setup>([{}, { downing: LEASE, self: peer(2) }])(
   (setup) => {
     const { s, miss } = setUp(setup)
     s.move(5, 'down', { downReason: 'operator' })
-    expect(miss(5).did()).toEqual([])
+    expect(miss(5).effects()).toEqual([])
   },
 )
 
 it('under any, downs only itself if the lease is refused', () => {
   const { s, driver, step, miss, down } = setUp({ downing: LEASE, aggregation: 'any' })
   miss(4, 5)
-  step(2500).report(4)
+  step(2500).ack(4)
   step(5001)
   driver.leaseAnswered(REFUSED)
   expect(down()).toEqual([1])
@@ -321,15 +321,19 @@ it('under any, downs only itself if the lease is refused', () => {
 
 it("does not hold a new lease for the previous lease's targets", () => {
   const s = new Scene(3)
-  const hold = new LeaseHold(s.env)
-  hold.used([uid(2)])
+  const hold = new LeaseHolder(s.context)
+  hold.holdUntilRemoved([uid(2)])
   hold.request({ acquireDelayMs: 0, releaseAfterMs: 100 }, 'verdict')
   hold.answered({ outcome: 'granted', token: 1, removed: [uid(2)] })
   hold.tick()
   expect(hold.nextDeadline()).toBe(100)
-  expect([hold.isSpare, hold.notes([uid(2), uid(3)]), hold.isSpare]).toEqual([true, false, false])
+  expect([hold.canReleaseEarly, hold.ensureRecorded([uid(2), uid(3)]), hold.canReleaseEarly]).toEqual([
+    true,
+    false,
+    false,
+  ])
   hold.answered({ outcome: 'noted', removed: [uid(3)] })
-  expect(hold.notes([uid(3)])).toBe(true)
+  expect(hold.ensureRecorded([uid(3)])).toBe(true)
 })
 
 it.each([
@@ -337,10 +341,10 @@ it.each([
   ['any', ['1 2', '1 4', '5 3']],
 ] as const)('under %s, passes the suspicions %j to the strategy', (aggregation, expected) => {
   const { s, driver } = setUp({ aggregation })
-  s.accuses(5, [4, 3])
-  s.accuses(1, [4, 2])
-  s.accuses(2, [5], 'stalled')
-  s.misses([4, 5])
+  s.suspects(5, [4, 3])
+  s.suspects(1, [4, 2])
+  s.suspects(2, [5], 'stalled')
+  s.setVerdicts([4, 5])
   expect(
     driver.observation().accusations.map((a) => `${numberOf(a.observer)} ${numberOf(a.subject)}`),
   ).toEqual(expected)
@@ -352,7 +356,7 @@ it('shows all voters as up, and reachable joiners as joining', () => {
   s.move(3, 'down')
   s.move(4, 'exiting')
   s.move(5, 'exiting')
-  s.says(5, { exitConfirmed: true })
+  s.setPresence(5, { exitConfirmed: true })
   s.admit(6, { status: 'leaving' })
   s.admit(7, { status: 'down' })
   expect(driver.observation().members.map((m) => `${m.nodeId} ${m.status} ${m.reachable}`)).toEqual([
@@ -362,23 +366,27 @@ it('shows all voters as up, and reachable joiners as joining', () => {
     'n4 up true',
     'n6 joining true',
   ])
-  expect(timedMembers(s.env).map((m) => m.status)).toEqual(['up', 'leaving', 'up', 'up', 'joining'])
-  expect(shownMembers(s.env).silent).toEqual([])
+  expect(timedMembers(s.context).map((m) => m.status)).toEqual(['up', 'leaving', 'up', 'up', 'joining'])
+  expect(quorumObservation(s.context).unreachableJoiners).toEqual([])
 })
 
 it('neither decides nor fences before the cluster has formed', () => {
   const s = new Scene(0)
-  const driver = new DowningDriver(s.env, new Epochs(s.env, new Reports(s.env, () => [])), () => false)
-  const minority = new Minority(s.env, { owed: () => [] })
+  const driver = new DowningDriver(
+    s.context,
+    new Epochs(s.context, new EpochAcks(s.context, () => [])),
+    () => false,
+  )
+  const minority = new MinorityTimer(s.context, { owed: () => [] })
   s.admit(1)
   s.admit(2)
-  s.state.settle([uid(2)])
-  s.misses([2])
+  s.state.commit([uid(2)])
+  s.setVerdicts([2])
   driver.observe()
   minority.overdueMs()
   s.time(60_000)
   driver.decideIfDue()
-  expect([s.did(), minority.overdueMs()]).toEqual([[], undefined])
+  expect([s.effects(), minority.overdueMs()]).toEqual([[], undefined])
 })
 
 it('waits another stableAfterMs if the lease holder is on its own side', () => {
@@ -390,16 +398,16 @@ it('waits another stableAfterMs if the lease holder is on its own side', () => {
 })
 
 it('removes a member downed by command at once under a lease without a record', () => {
-  const { driver, step, miss, order } = setUp({ downing: LEASE })
-  order()
+  const { driver, step, miss, downByCommand } = setUp({ downing: LEASE })
+  downByCommand()
   miss(5)
   driver.leaseAnswered({ outcome: 'granted', token: 1 })
   expect(step().status(5)).toBe('removed')
 })
 
 it('downs itself if the lease is refused for a decision, after a refusal for a command', () => {
-  const { s, driver, step, miss, order } = setUp({ downing: LEASE })
-  order()
+  const { s, driver, step, miss, downByCommand } = setUp({ downing: LEASE })
+  downByCommand()
   miss(5)
   driver.leaseAnswered(REFUSED)
   step(5001)

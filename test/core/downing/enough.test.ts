@@ -2,18 +2,18 @@ import { expect, it } from 'vitest'
 import { strategyOf } from '../../../src/core/downing/by-name.js'
 import { cautionOf, decide, reverse } from '../../../src/core/downing/decide.js'
 import { decideAll } from '../../../src/core/downing/decide-all.js'
-import { shownMembers } from '../../../src/core/downing/quorum-observation.js'
-import { DowningTiming } from '../../../src/core/downing/stable-after.js'
+import { quorumObservation } from '../../../src/core/downing/quorum-observation.js'
+import { StableAfterTimer } from '../../../src/core/downing/stable-after.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { keepOldest } from '../../../src/core/downing/strategies/keep-oldest.js'
 import { keepReferee } from '../../../src/core/downing/strategies/keep-referee.js'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum.js'
 import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
-import { judge } from '../../../src/core/downing/verdict-checks.js'
+import { decideForSide } from '../../../src/core/downing/verdict-checks.js'
 import { DOWNING_DECISIONS } from '../../../src/core/model/model.js'
 import { Scene } from '../scene.js'
-import { cleanCut, observe } from './cuts.js'
+import { cleanPartition, observe } from './cuts.js'
 
 it.each<[DowningStrategy, string[], string[]]>([
   [keepMajority(), ['A D | B C', 'B C | A'], ['B C | A D', 'A | B C']],
@@ -122,18 +122,21 @@ it.each([
   ['downUnreachable', [4, 5], false, 'n4'],
   ['downNothing', [3, 4, 5], false, ''],
   ['downAll', [], false, ''],
-] as const)('with decision %s and %j unreachable, this side loses: %s', (decision, missing, isOver, down) => {
-  const s = new Scene(5, { downing: { ...keepMajority(), decide: () => ({ decision, evidence: {} }) } })
-  s.move(5, 'exiting')
-  s.misses(missing)
-  const verdict = judge(s.env, cleanCut(shownMembers(s.env).members), [], false)
-  expect([verdict.isOver, verdict.down.map((m) => m.nodeId).join()]).toEqual([isOver, down])
-})
+] as const)(
+  'with decision %s and %j unreachable, this side loses: %s',
+  (decision, missing, hasLost, down) => {
+    const s = new Scene(5, { downing: { ...keepMajority(), decide: () => ({ decision, evidence: {} }) } })
+    s.move(5, 'exiting')
+    s.setVerdicts(missing)
+    const verdict = decideForSide(s.context, cleanPartition(quorumObservation(s.context).members), [], false)
+    expect([verdict.hasLost, verdict.down.map((m) => m.nodeId).join()]).toEqual([hasLost, down])
+  },
+)
 
 it('does not count a local pause against a joiner', () => {
-  const timing = new DowningTiming({ stableAfterMs: 1000 })
+  const timing = new StableAfterTimer({ stableAfterMs: 1000 })
   timing.observe([{ uid: 'A', status: 'joining' }], () => false, 100)
-  timing.excuse(300, 500)
+  timing.discountPause(300, 500)
   expect([timing.decideAtMs(), timing.isOverdue('A', 1400), timing.isOverdue('A', 1401)]).toEqual([
     1400,
     false,

@@ -160,35 +160,35 @@ describe('a side that detects failures one by one', () => {
 })
 
 describe('an unreachable joiner that a downed member may have promoted', () => {
-  function asksForNewcomer() {
+  function requestLeaseForJoiner() {
     const all = cluster()
     const { machines, nodes, n1, n5, answer, asked } = all
     machines.kill(n5)
     machines.run(500)
-    const newcomer = machines.start(6)
+    const joiner = machines.start(6)
     asked(n1)
-    for (const node of nodes) if (node !== newcomer) machines.cut(node, newcomer)
+    for (const node of nodes) if (node !== joiner) machines.cut(node, joiner)
     machines.run(2000)
     answer(n1, GRANTED)
     answer(n1, { outcome: 'lost', detail: 'it ran out' })
     machines.runUntil(() => n1.leaseRequests.length === 2, 9000)
-    expect(machines.member(n1, newcomer)).toMatchObject({ upNumber: 0 })
+    expect(machines.member(n1, joiner)).toMatchObject({ upNumber: 0 })
     expect(machines.member(n1, n5)).toBeUndefined()
-    return { ...all, newcomer }
+    return { ...all, joiner }
   }
 
   it('downs no member while this side holds the lease, and is removed after the grant', () => {
-    const { machines, n1, n2, newcomer, answer } = asksForNewcomer()
+    const { machines, n1, n2, joiner, answer } = requestLeaseForJoiner()
     answer(n1, { outcome: 'refused', holder: n2.self.uid, detail: 'taken' })
     machines.runUntil(() => n1.leaseRequests.length === 3, 5100)
     answer(n1, GRANTED)
     machines.run(1000)
-    expect([n1.terminated, machines.member(n1, newcomer)]).toEqual([undefined, undefined])
+    expect([n1.terminated, machines.member(n1, joiner)]).toEqual([undefined, undefined])
   })
 
   it.each(['it', 'a stranger', 'an unnamed node'])('downs this side if %s holds the lease', (who) => {
-    const { n1, n2, n3, n4, newcomer, answer, asked } = asksForNewcomer()
-    const holder = { it: newcomer.self.uid, 'a stranger': '7fffffffffffffff' }[who]
+    const { n1, n2, n3, n4, joiner, answer, asked } = requestLeaseForJoiner()
+    const holder = { it: joiner.self.uid, 'a stranger': '7fffffffffffffff' }[who]
     for (const node of [n1, n2, n3, n4]) {
       asked(node)
       answer(node, { outcome: 'refused', holder, detail: 'taken' })

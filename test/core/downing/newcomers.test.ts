@@ -11,13 +11,13 @@ for (const [aggregation, decides] of Object.entries(DECIDES)) {
     // No joiner is promoted while two members cannot reach each other.
     cluster.cut(second, third)
     cluster.run(500)
-    const newcomer = cluster.start(4)
-    cluster.runUntil(() => cluster.member(newcomer, newcomer)?.status === 'joining', 3000)
+    const joiner = cluster.start(4)
+    cluster.runUntil(() => cluster.member(joiner, joiner)?.status === 'joining', 3000)
     for (const node of [first, second, third]) cluster.kill(node)
-    cluster.input(newcomer, { type: 'leave', uid: newcomer.self.uid })
-    expect(cluster.member(newcomer, newcomer)).toMatchObject({ status: 'leaving', upNumber: 0 })
+    cluster.input(joiner, { type: 'leave', uid: joiner.self.uid })
+    expect(cluster.member(joiner, joiner)).toMatchObject({ status: 'leaving', upNumber: 0 })
     cluster.run(20_000)
-    const decisions = newcomer.events.filter((event) => event.type === 'downingDecision')
+    const decisions = joiner.events.filter((event) => event.type === 'downingDecision')
     expect(decisions.map(({ down }) => down.map(({ nodeId }) => nodeId))).toEqual(decides)
   })
 }

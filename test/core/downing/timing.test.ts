@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { DowningTiming, type TimedMember } from '../../../src/core/downing/stable-after.js'
+import { StableAfterTimer, type TimedMember } from '../../../src/core/downing/stable-after.js'
 import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
 import type { MemberStatus } from '../../../src/core/model/model.js'
 
@@ -15,7 +15,7 @@ function members(text: string): (TimedMember & { reachable: boolean })[] {
 
 /** Replays timed observations. `due` then returns what is due at a given time. */
 function play(times: Times, seen: readonly (readonly [atMs: number, members: string])[]) {
-  const timing = new DowningTiming(times)
+  const timing = new StableAfterTimer(times)
   for (const [atMs, text] of seen) {
     const all = members(text)
     const absent = new Set(all.filter((m) => !m.reachable).map((m) => m.uid))
@@ -118,7 +118,7 @@ describe('the stable-after timer', () => {
 
   it('restarts after a decision', () => {
     const { timing, due } = play(TIMES, [[0, 'A B-']])
-    timing.asked(1500, false)
+    timing.strategyRan(1500, false)
     expect([due(2500), due(2501)]).toEqual([undefined, 'decide'])
   })
 })
@@ -126,7 +126,7 @@ describe('the stable-after timer', () => {
 describe('local lag and pauses', () => {
   it('extend the timer after lag, and restart it after a pause', () => {
     const late = play(TIMES, [[0, 'A B-']])
-    late.timing.excuse(400, 900)
+    late.timing.discountPause(400, 900)
     expect([late.due(1400), late.due(1401)]).toEqual([undefined, 'decide'])
     const paused = play(TIMES, [[0, 'A B-']])
     paused.timing.restart(900)
@@ -135,7 +135,7 @@ describe('local lag and pauses', () => {
 
   it('never move a start time into the future', () => {
     const { timing, due } = play(TIMES, [[0, 'A B-']])
-    timing.excuse(60_000, 500)
+    timing.discountPause(60_000, 500)
     expect(due(1501)).toBe('decide')
   })
 
@@ -144,7 +144,7 @@ describe('local lag and pauses', () => {
       [0, 'A B-'],
       [900, 'A B- C-'],
     ])
-    timing.excuse(300, 1000)
+    timing.discountPause(300, 1000)
     expect([due(1800), due(1801)]).toEqual([undefined, 'downAll'])
   })
 })
@@ -174,7 +174,7 @@ describe('instability', () => {
       [0, 'A B-'],
       [1400, 'A B- C-'],
     ])
-    timing.asked(1450, true)
+    timing.strategyRan(1450, true)
     expect(due(2400)).toBeUndefined()
   })
 

@@ -2,27 +2,27 @@ import { expect, it } from 'vitest'
 import { downAll } from '../../../src/core/downing/strategies/down-all.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
-import { Fence } from '../../../src/core/fencing/self-fence.js'
-import { Links } from '../../../src/core/gossip/gossip-links.js'
+import { SelfFence } from '../../../src/core/fencing/self-fence.js'
+import { GossipLinks } from '../../../src/core/gossip/gossip-links.js'
 import { NO_UID } from '../../../src/core/model/address.js'
 import { at, peer, range, Scene, type Setup, uid } from '../scene.js'
 
 function setUp(count = 3, setup: Setup = {}) {
   const s = new Scene(count, { downing: keepMajority({ downRemovalMarginMs: 10_000 }), ...setup })
-  const links = new Links(s.env, () => {})
+  const links = new GossipLinks(s.context, () => {})
   const calls = { putOffMs: undefined as number | undefined, owing: [] as number[], heardMs: 0 }
-  const fence = new Fence(s.env, links, {
-    putOffMs: () => calls.putOffMs,
+  const fence = new SelfFence(s.context, links, {
+    deferredUntilMs: () => calls.putOffMs,
     owed: () => calls.owing.map((n) => ({ uid: uid(n), heardMs: calls.heardMs, sinceMs: calls.heardMs })),
   })
   links.up(peer(2), 1)
   const answer = (n: number, answers: number) =>
-    fence.hear(uid(n), { type: 'digest', high: 0, low: 0, answers })
+    fence.receive(uid(n), { type: 'digest', high: 0, low: 0, answers })
   const questions = () => {
     links.flush()
     return s.sent().flatMap((m) => (m.type === 'digest' ? (m.asks ?? []) : []))
   }
-  return { s, fence, calls, answer, questions, step: s.stepper(() => fence.settle()) }
+  return { s, fence, calls, answer, questions, step: s.stepper(() => fence.evaluate()) }
 }
 
 it('fences, checks its membership and resumes, after each pause', () => {
@@ -30,7 +30,7 @@ it('fences, checks its membership and resumes, after each pause', () => {
   s.move(2, 'leaving')
   for (const n of [1, 2]) {
     fence.paused(4999)
-    expect(fence.isUp).toBe(false)
+    expect(fence.isChecking).toBe(false)
     fence.paused(5000)
     expect(fence.isUrgent).toBe(true)
     expect(step().events()).toEqual([{ type: 'selfFenced', gapMs: 5000, cause: 'stoodStill' }])
@@ -39,9 +39,9 @@ it('fences, checks its membership and resumes, after each pause', () => {
     answer(2, n)
     answer(3, 0)
     expect(fence.isUrgent).toBe(true)
-    expect(step(n * 1000).did()).toEqual(['selfConfirmed'])
+    expect(step(n * 1000).effects()).toEqual(['selfConfirmed'])
     answer(2, n)
-    expect([fence.isUrgent, fence.holdsWork, questions()]).toEqual([false, false, []])
+    expect([fence.isUrgent, fence.isWorkSuspended, questions()]).toEqual([false, false, []])
   }
 })
 
@@ -54,7 +54,7 @@ it('ignores stale answers and those of members that are not up, and asks again w
   fence.paused(5000)
   answer(2, 1)
   for (const n of [3, 4, 9]) answer(n, 2)
-  expect(step().did()).toEqual(['selfFenced'])
+  expect(step().effects()).toEqual(['selfFenced'])
   expect(questions()).toEqual([2])
   fence.late(9999)
   step()
@@ -73,10 +73,15 @@ it('needs a quorum in a new roll call after each long pause, but not after a lat
     answer(2, n)
     step()
     step()
-    expect([fence.isUp, fence.isUrgent, s.state.newest.rollCall, questions()]).toEqual([true, false, n, []])
+    expect([fence.isChecking, fence.isUrgent, s.state.newest.rollCall, questions()]).toEqual([
+      true,
+      false,
+      n,
+      [],
+    ])
   }
-  s.says(2, { rollCall: 2 })
-  expect(step().did()).toEqual(['selfConfirmed'])
+  s.setPresence(2, { rollCall: 2 })
+  expect(step().effects()).toEqual(['selfConfirmed'])
   fence.paused(5000)
   step()
   answer(2, 3)
@@ -88,12 +93,12 @@ it.each([true, false])('defers its roll call, and reuses that of another member:
   calls.putOffMs = 2000
   fence.paused(10_000)
   answer(2, 1)
-  expect([step().did(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([['selfFenced'], 0, 2000])
-  if (isOthers) s.says(3, { rollCall: 1 })
+  expect([step().effects(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([['selfFenced'], 0, 2000])
+  if (isOthers) s.setPresence(3, { rollCall: 1 })
   else calls.putOffMs = undefined
-  expect([step(2000).did(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([[], 1, undefined])
-  s.says(2, { rollCall: 1 })
-  expect(step().did()).toEqual(['selfConfirmed'])
+  expect([step(2000).effects(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([[], 1, undefined])
+  s.setPresence(2, { rollCall: 1 })
+  expect(step().effects()).toEqual(['selfConfirmed'])
 })
 
 it('needs no roll call under a strategy without a quorum rule', () => {
@@ -108,31 +113,31 @@ it("accepts a joiner's answer before the cluster has formed", () => {
   s.admit(2)
   s.admit(3, { status: 'down' })
   fence.paused(50_000)
-  expect(fence.isUp).toBe(false)
+  expect(fence.isChecking).toBe(false)
   s.admit(1)
   fence.paused(50_000)
   answer(3, 1)
-  expect(step().did()).toEqual(['selfFenced'])
+  expect(step().effects()).toEqual(['selfFenced'])
   answer(2, 1)
-  expect(step().did()).toEqual(['selfConfirmed'])
+  expect(step().effects()).toEqual(['selfConfirmed'])
   expect(s.state.newest.rollCall).toBe(0)
 })
 
 it('checks with an older release by one new stamp per pause', () => {
   const { s, fence, step } = setUp()
   const hear = (seq: number) =>
-    fence.hear(uid(2), { type: 'vector', vector: [[uid(1), seq]], floor: NO_UID, reply: false })
+    fence.receive(uid(2), { type: 'vector', vector: [[uid(1), seq]], floor: NO_UID, reply: false })
   const own = s.state.vector.get(uid(1)) ?? 0
   fence.paused(5000)
   hear(own)
-  s.says(2, { reportNumber: 1 })
+  s.setPresence(2, { reportNumber: 1 })
   step()
   fence.paused(5000)
   hear(own + 1)
   s.admit(4)
-  expect(step().did()).toEqual(['selfFenced'])
+  expect(step().effects()).toEqual(['selfFenced'])
   hear(own + 2)
-  expect(step().did()).toEqual(['selfConfirmed'])
+  expect(step().effects()).toEqual(['selfConfirmed'])
 })
 
 it.each<Setup>([{ seeds: [at(2)] }, { lastMembers: [peer(2)] }])(
@@ -142,10 +147,10 @@ it.each<Setup>([{ seeds: [at(2)] }, { lastMembers: [peer(2)] }])(
     fence.paused(5000)
     step()
     fence.paused(5000)
-    step(1000).did()
-    expect(step(2999).did()).toEqual([])
+    step(1000).effects()
+    expect(step(2999).effects()).toEqual([])
     expect(fence.nextDeadline()).toBe(3000)
-    expect(step(3000).did()).toEqual(['selfConfirmed'])
+    expect(step(3000).effects()).toEqual(['selfConfirmed'])
   },
 )
 
@@ -159,9 +164,9 @@ it.each([
   (status, exitConfirmed) => {
     const { s, fence } = setUp(2, { lastMembers: [peer(1)] })
     s.move(2, status)
-    s.says(2, { exitConfirmed })
+    s.setPresence(2, { exitConfirmed })
     fence.paused(5000)
-    expect(fence.isUp).toBe(!exitConfirmed)
+    expect(fence.isChecking).toBe(!exitConfirmed)
   },
 )
 
@@ -170,26 +175,26 @@ it('never resumes once it is down', () => {
   fence.paused(5000)
   answer(2, 1)
   s.move(1, 'down')
-  expect(step().did()).toEqual(['selfFenced'])
+  expect(step().effects()).toEqual(['selfFenced'])
 })
 
 it('suspends work each time it lacks a quorum for too long', () => {
   const { s, fence, answer, step } = setUp()
-  s.misses([2, 3])
+  s.setVerdicts([2, 3])
   step()
-  s.misses([2, 3])
-  expect(step(29_999).did()).toEqual([])
+  s.setVerdicts([2, 3])
+  expect(step(29_999).effects()).toEqual([])
   expect(fence.nextDeadline()).toBe(30_000)
   step(30_000)
   fence.paused(5000)
   answer(2, 1)
   expect(step().events()).toEqual([{ type: 'selfFenced', gapMs: 30_000, cause: 'tooFew' }])
-  s.misses([2])
+  s.setVerdicts([2])
   step()
   answer(3, 2)
-  expect(step().did()).toEqual([])
-  s.says(3, { rollCall: s.state.newest.rollCall })
-  expect(step().did()).toEqual(['selfConfirmed'])
+  expect(step().effects()).toEqual([])
+  s.setPresence(3, { rollCall: s.state.newest.rollCall })
+  expect(step().effects()).toEqual(['selfConfirmed'])
   s.move(3, 'down')
   step()
   expect(fence.nextDeadline()).toBe(60_000)
@@ -206,9 +211,9 @@ it.each([
     s.time(n * lateMs)
     fence.late(lateMs)
   }
-  s.misses([2, 3])
+  s.setVerdicts([2, 3])
   step(turns * lateMs + agoMs)
-  expect(fence.nextDeadline()).toBe(s.env.nowMs + ms)
+  expect(fence.nextDeadline()).toBe(s.context.nowMs + ms)
 })
 
 it.each([
@@ -220,20 +225,20 @@ it.each([
   const { s, fence, calls, answer, step } = setUp()
   for (const round of [1, 2]) {
     for (const _ of range(1, turns)) {
-      s.time(s.env.nowMs + 4000)
+      s.time(s.context.nowMs + 4000)
       fence.late(4000)
     }
-    Object.assign(calls, { owing, heardMs: s.env.nowMs })
+    Object.assign(calls, { owing, heardMs: s.context.nowMs })
     step()
     expect(fence.nextDeadline()).toBe(turns > 0 ? calls.heardMs + ms : undefined)
-    expect(step(calls.heardMs + ms - 1).did()).toEqual([])
-    expect(step(calls.heardMs + ms).did()).toEqual(holds ? ['selfFenced'] : [])
+    expect(step(calls.heardMs + ms - 1).effects()).toEqual([])
+    expect(step(calls.heardMs + ms).effects()).toEqual(holds ? ['selfFenced'] : [])
     calls.owing = []
     step()
     answer(2, round)
     step()
-    s.says(2, { rollCall: s.state.newest.rollCall })
-    expect(step().did()).toEqual(holds ? ['selfConfirmed'] : [])
+    s.setPresence(2, { rollCall: s.state.newest.rollCall })
+    expect(step().effects()).toEqual(holds ? ['selfConfirmed'] : [])
   }
 })
 
@@ -243,7 +248,7 @@ it.each([
   [keepMajority({ stableAfterMs: 0 }), undefined],
 ])('leaves time for a downing decision before it fences: %#', (downing, ms) => {
   const { s, fence, step } = setUp(3, { downing })
-  s.misses([2, 3])
+  s.setVerdicts([2, 3])
   step()
   expect(fence.nextDeadline()).toBe(ms)
 })

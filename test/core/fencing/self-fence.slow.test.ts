@@ -11,8 +11,8 @@ const FENCE_MS = 5000
  * With this strategy no pause in these tests is long enough for a removal, so one neighbour's answer
  * suffices.
  */
-const PATIENT = { downing: keepMajority({ stableAfterMs: 120_000 }) }
-const told = (node: SimNode) =>
+const SLOW_DOWNING = { downing: keepMajority({ stableAfterMs: 120_000 }) }
+const fenceEvents = (node: SimNode) =>
   node.events
     .map(({ event }) => event.type)
     .filter((type) => type === 'selfFenced' || type === 'selfConfirmed')
@@ -25,14 +25,14 @@ describe('a paused node', () => {
     sim.runFor(60_000)
     sim.resume(sleeper)
     expect(sleeper.state.fenced).toBe(true)
-    expect(told(sleeper)).toEqual(['selfFenced'])
+    expect(fenceEvents(sleeper)).toEqual(['selfFenced'])
     sim.runUntil(() => !sleeper.state.fenced, 3000, 'it is confirmed')
-    expect(told(sleeper)).toEqual(['selfFenced', 'selfConfirmed'])
+    expect(fenceEvents(sleeper)).toEqual(['selfFenced', 'selfConfirmed'])
     sim.runUntil(() => sim.agree(3), 3000, 'all is well')
   })
 
   it('ignores answers from before the pause', () => {
-    const net = new TestMachines(PATIENT)
+    const net = new TestMachines(SLOW_DOWNING)
     const [sleeper, peer, other] = net.form(3) as [TestNode, TestNode, TestNode]
     // The peers send only what the test injects.
     for (const node of [peer, other]) node.alive = false
@@ -68,7 +68,7 @@ describe('a paused node', () => {
   })
 
   it('checks with a new stamp if a member runs 0.1.0', () => {
-    const net = new TestMachines(PATIENT)
+    const net = new TestMachines(SLOW_DOWNING)
     const [sleeper, peer, other] = net.form(3) as [TestNode, TestNode, TestNode]
     for (const node of [peer, other]) node.alive = false
     const session = sleeper.linked.get(peer.self.uid) ?? 0
@@ -91,11 +91,11 @@ describe('a paused node', () => {
       expect(sleeper.machine.state().fenced).toBe(fenced)
     }
     net.input(sleeper, { type: 'paused', gapMs: 60_000 })
-    const stamp = sleeper.machine['env'].state.ownPresence
+    const stamp = sleeper.machine['context'].state.ownPresence
     // A membership change meanwhile needs no new stamp.
     net.input(sleeper, { type: 'down', uid: other.self.uid })
     net.run(20)
-    expect(sleeper.machine['env'].state.ownPresence).toBe(stamp)
+    expect(sleeper.machine['context'].state.ownPresence).toBe(stamp)
   })
 
   it('is not confirmed by a node removed with it, after a pause longer than stableAfterMs', () => {
@@ -107,7 +107,7 @@ describe('a paused node', () => {
     sim.runFor(60_000)
     for (const node of sleepers) sim.resume(node)
     sim.runUntil(() => sleepers.every(({ ended }) => ended === 'downed'), 30_000, 'both end')
-    expect(sleepers.map(told)).toEqual([['selfFenced'], ['selfFenced']])
+    expect(sleepers.map(fenceEvents)).toEqual([['selfFenced'], ['selfFenced']])
   })
 
   it('resumes each time all members were paused together', () => {
@@ -118,7 +118,7 @@ describe('a paused node', () => {
       sim.runFor(60_000)
       for (const node of nodes) sim.resume(node)
       sim.runFor(1000)
-      expect(nodes.map((node) => told(node).length)).toEqual(nodes.map(() => 2 * times))
+      expect(nodes.map((node) => fenceEvents(node).length)).toEqual(nodes.map(() => 2 * times))
     }
   })
 
@@ -130,7 +130,7 @@ describe('a paused node', () => {
     sim.resume(sleeper)
     sim.runFor(3000)
     expect(sleeper.eventsOf('selfPaused').length).toBeGreaterThan(0)
-    expect(told(sleeper)).toEqual([])
+    expect(fenceEvents(sleeper)).toEqual([])
   })
 
   it('never resumes if it was removed meanwhile', () => {
@@ -141,7 +141,7 @@ describe('a paused node', () => {
     sim.runFor(60_000)
     sim.resume(sleeper)
     sim.runUntil(() => sleeper.ended !== undefined, 5000, 'it is told')
-    expect(told(sleeper)).toEqual(['selfFenced'])
+    expect(fenceEvents(sleeper)).toEqual(['selfFenced'])
   })
 
   it('stays fenced while no member is reachable', () => {
@@ -167,7 +167,7 @@ describe('a paused node', () => {
     expect(node.state.fenced).toBe(true)
     sim.runFor(2001)
     expect(node.state.fenced).toBe(false)
-    expect(told(node)).toEqual(['selfFenced', 'selfConfirmed'])
+    expect(fenceEvents(node)).toEqual(['selfFenced', 'selfConfirmed'])
   })
 })
 
@@ -184,7 +184,7 @@ describe('the minority side of a partition', () => {
     expect(one.events.map(({ event }) => event)).toContainEqual(
       expect.objectContaining({ type: 'selfFenced', cause: 'tooFew' }),
     )
-    expect(nodes.slice(0, 3).flatMap(told)).toEqual([])
+    expect(nodes.slice(0, 3).flatMap(fenceEvents)).toEqual([])
   })
 
   it('publishes no reachable event as it terminates', () => {

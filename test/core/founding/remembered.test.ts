@@ -1,11 +1,11 @@
 /** What a node remembers of others counts for as long as it holds: after that the next time is like the first. */
 import { describe, expect, it } from 'vitest'
-import { Env } from '../../../src/core/context/context.js'
-import { Calls } from '../../../src/core/context/dial-targets.js'
-import { Inquiry } from '../../../src/core/fencing/membership-check.js'
+import { Context } from '../../../src/core/context/context.js'
+import { DialTargets } from '../../../src/core/context/dial-targets.js'
+import { MembershipCheck } from '../../../src/core/fencing/membership-check.js'
 import { DeathWatch } from '../../../src/core/leave/death-watch.js'
 import { Quarantine } from '../../../src/core/leave/quarantine.js'
-import { Restarts } from '../../../src/core/leave/restart-detection.js'
+import { RestartDetection } from '../../../src/core/leave/restart-detection.js'
 import { SystemMessages } from '../../../src/core/leave/system-messages.js'
 import { Machine } from '../../../src/core/machine.js'
 import { makeUid } from '../../../src/core/model/address.js'
@@ -23,18 +23,18 @@ const nodeOf = (number: number, start = 1000) => ({
 const peer = nodeOf(2)
 
 /** Of node 1, which has node 2 for a member. */
-function withPeer(): Env {
-  const env = new Env(settingsOf(nodeOf(1)))
+function withPeer(): Context {
+  const context = new Context(settingsOf(nodeOf(1)))
   for (const [index, node] of [nodeOf(1), peer].entries())
-    env.state.addMember({
+    context.state.addMember({
       ...{ ...node, roles: [], appVersion: '', status: 'up', upNumber: index + 1 },
       ...{ cause: 'none', downReason: 'none' },
     })
-  return env
+  return context
 }
 
-function isUnreachable(env: Env, is: boolean): void {
-  env.verdicts = { ...env.verdicts, status: new Map(is ? [[peer.uid, 'unreachable']] : []) }
+function isUnreachable(context: Context, is: boolean): void {
+  context.verdicts = { ...context.verdicts, status: new Map(is ? [[peer.uid, 'unreachable']] : []) }
 }
 
 it('a link that comes and goes is held back, and forgiven after some quiet minutes', () => {
@@ -42,7 +42,7 @@ it('a link that comes and goes is held back, and forgiven after some quiet minut
   let nowMs = 0
   const holds = () =>
     [1, 2, 3].map(() => {
-      damping.fall(nowMs)
+      damping.recordFlap(nowMs)
       return damping.holdMs(nowMs)
     })
   const first = holds()
@@ -52,86 +52,86 @@ it('a link that comes and goes is held back, and forgiven after some quiet minut
 })
 
 it('a member that was silent once, and is heard again, counts as heard until it is silent again', () => {
-  const env = withPeer()
-  const restarts = new Restarts(
-    env,
+  const context = withPeer()
+  const restarts = new RestartDetection(
+    context,
     () => true,
     () => [],
   )
   for (const _ of [1, 2]) {
     restarts.suspicion(peer.uid, true)
-    env.nowMs += 60_000
+    context.nowMs += 60_000
     restarts.suspicion(peer.uid, false)
-    env.nowMs += 60_000
+    context.nowMs += 60_000
   }
   restarts.suspicion(peer.uid, true)
-  env.nowMs += 100
+  context.nowMs += 100
   // Its process has been replaced: it can say no last word.
   restarts.answered(peer.uid, { ...peer, uid: makeUid(2000, 2) })
-  env.state.changeMember(peer.uid, { status: 'down', downReason: 'replaced' })
-  restarts.settle()
-  expect(env.agreement.hasEnded(env.state.members.get(peer.uid)!)).toBe(true)
+  context.state.changeMember(peer.uid, { status: 'down', downReason: 'replaced' })
+  restarts.evaluate()
+  expect(context.voters.hasEnded(context.state.members.get(peer.uid)!)).toBe(true)
 })
 
 describe('a watch', () => {
   it('counts each time that its node is unreachable for itself', () => {
-    const env = withPeer()
+    const context = withPeer()
     const failed: string[] = []
-    const watch = new DeathWatch(env, { tell: () => {}, failed: ({ nodeId }) => failed.push(nodeId) })
+    const watch = new DeathWatch(context, { send: () => {}, failed: ({ nodeId }) => failed.push(nodeId) })
     watch.watch(peer.uid, 5000)
     for (const _ of [1, 2, 3]) {
-      isUnreachable(env, true)
-      watch.time()
-      expect(watch.nextDeadline()).toBe(env.nowMs + 5000)
-      env.nowMs += 4000
-      watch.time()
-      isUnreachable(env, false)
-      watch.time()
+      isUnreachable(context, true)
+      watch.checkTimeouts()
+      expect(watch.nextDeadline()).toBe(context.nowMs + 5000)
+      context.nowMs += 4000
+      watch.checkTimeouts()
+      isUnreachable(context, false)
+      watch.checkTimeouts()
       expect([watch.nextDeadline(), failed]).toEqual([undefined, []])
-      env.nowMs += 4000
+      context.nowMs += 4000
     }
-    isUnreachable(env, true)
-    watch.time()
-    env.nowMs += 5000
-    watch.time()
+    isUnreachable(context, true)
+    watch.checkTimeouts()
+    context.nowMs += 5000
+    watch.checkTimeouts()
     expect(failed).toEqual(['n2'])
   })
 
   it('is told and taken back as often as it is wished for, and nobody says goodbye to who has gone', () => {
-    const env = withPeer()
+    const context = withPeer()
     const told: Notice[] = []
-    const watch = new DeathWatch(env, { tell: (_, notice) => told.push(notice), failed: () => {} })
+    const watch = new DeathWatch(context, { send: (_, notice) => told.push(notice), failed: () => {} })
     for (const _ of [1, 2]) {
       watch.watch(peer.uid, undefined)
       watch.watch(peer.uid, 1000)
       watch.unwatch(peer.uid)
       watch.unwatch(peer.uid)
-      watch.hear(peer.uid, 'watch')
-      watch.hear(peer.uid, 'unwatch')
+      watch.receive(peer.uid, 'watch')
+      watch.receive(peer.uid, 'unwatch')
     }
-    watch.sayGoodbye()
+    watch.announceExit()
     expect(told).toEqual(['watch', 'unwatch', 'watch', 'unwatch'])
-    watch.hear(peer.uid, 'watch')
-    watch.sayGoodbye()
-    watch.sayGoodbye()
+    watch.receive(peer.uid, 'watch')
+    watch.announceExit()
+    watch.announceExit()
     expect(told.slice(4)).toEqual(['ended'])
   })
 })
 
 it('notices are sent, sent again, acknowledged and called for in each round as in the first', () => {
-  const env = withPeer()
+  const context = withPeer()
   let isLinked = false
-  const messages = new SystemMessages(env, new Quarantine(env), {
+  const messages = new SystemMessages(context, new Quarantine(context), {
     isLinked: () => isLinked,
     deliver: () => {},
   })
   const effects = () =>
-    env
+    context
       .takeEffects()
       .map((effect) =>
         effect.type === 'send' && effect.message.type === 'system' ? effect.message.number : effect.type,
       )
-  const { systemResendMs } = env.settings
+  const { systemResendMs } = context.settings
   for (let number = 1; number < 9; number += 2) {
     isLinked = false
     messages.send(peer, 'watch')
@@ -141,35 +141,35 @@ it('notices are sent, sent again, acknowledged and called for in each round as i
     messages.send(peer, 'unwatch')
     expect(effects()).toEqual([number, number + 1])
     messages.acknowledge(peer.uid, number)
-    expect([effects(), messages.nextDeadline()]).toEqual([[], env.nowMs + systemResendMs])
-    env.nowMs += systemResendMs
-    messages.settle()
+    expect([effects(), messages.nextDeadline()]).toEqual([[], context.nowMs + systemResendMs])
+    context.nowMs += systemResendMs
+    messages.evaluate()
     expect(effects()).toEqual([number + 1])
     messages.acknowledge(peer.uid, number + 1)
     expect([effects(), messages.nextDeadline()]).toEqual([['disconnect'], undefined])
-    env.nowMs += 60_000
+    context.nowMs += 60_000
   }
 })
 
 it('an address is called for as long as anybody wants it, and a link that nobody wants is let go', () => {
   const calls: string[] = []
   const address = at(7)
-  const wishes = new Calls((effect) => calls.push(effect.type))
+  const wishes = new DialTargets((effect) => calls.push(effect.type))
   for (const _ of [1, 2, 3]) {
     wishes.connect('joining', address)
     wishes.connect('messages', address)
-    wishes.letGo(address)
+    wishes.closeIfUnused(address)
     wishes.disconnect('joining', address)
     wishes.disconnect('joining', address)
     expect(calls.splice(0)).toEqual(['connect'])
     wishes.disconnect('messages', address)
     expect(calls.splice(0)).toEqual(['disconnect'])
-    wishes.letGo(address)
+    wishes.closeIfUnused(address)
     expect(calls.splice(0)).toEqual(['disconnect'])
   }
   for (const ports of [[1, 2], [2, 3], []]) {
-    wishes.only('search', ports.map(at))
-    expect([1, 2, 3].filter((port) => wishes.isCalled('search', at(port)))).toEqual(ports)
+    wishes.setTargets('search', ports.map(at))
+    expect([1, 2, 3].filter((port) => wishes.isTarget('search', at(port)))).toEqual(ports)
   }
   expect(calls).toEqual(['connect', 'connect', 'disconnect', 'connect', 'disconnect', 'disconnect'])
 })
@@ -198,17 +198,17 @@ it('another cluster is told of for as long as one of its members is linked', () 
 })
 
 it('a quarantine is told once, and who did not answer is asked again', () => {
-  const env = withPeer()
-  const quarantine = new Quarantine(env)
-  const inquiry = new Inquiry(env)
+  const context = withPeer()
+  const quarantine = new Quarantine(context)
+  const inquiry = new MembershipCheck(context)
   inquiry.begin({ number: 1, byVector: false })
   for (const number of [3, 4]) {
     quarantine.add(nodeOf(number), 'operator')
-    for (const _ of [1, 2]) quarantine.tell()
-    expect(env.takeEffects().map(({ type }) => type)).toEqual(['quarantine', 'publish'])
+    for (const _ of [1, 2]) quarantine.publish()
+    expect(context.takeEffects().map(({ type }) => type)).toEqual(['quarantine', 'publish'])
 
     expect([inquiry.mayAsk(peer.uid), inquiry.mayAsk(peer.uid)]).toEqual([true, false])
-    env.nowMs = inquiry.nextDeadline()!
+    context.nowMs = inquiry.nextDeadline()!
     inquiry.tick()
   }
 })

@@ -12,15 +12,15 @@ function hearsOfThird(missed: readonly number[], status: MemberStatus = 'joining
   const s = new Scene(1, { self: peer(2) })
   s.admit(2, { status })
   s.state.lineage = lineage
-  const joining = new Joining(s.env, new FormationTracker(s.env))
+  const joining = new Joining(s.context, new FormationTracker(s.context))
   joining.enter()
-  s.misses(missed)
-  joining.stranding.knownTo(uid(3))
+  s.setVerdicts(missed)
+  joining.orphanedJoiner.knownTo(uid(3))
   return { s, joining }
 }
 
 it('leaves it to gossip while a member that is up can be reached', () => {
-  expect(hearsOfThird([]).s.did()).toEqual([])
+  expect(hearsOfThird([]).s.effects()).toEqual([])
 })
 
 it.each(['joining', 'weaklyUp', 'leaving'] as const)(
@@ -28,7 +28,7 @@ it.each(['joining', 'weaklyUp', 'leaving'] as const)(
   (status) => {
     const { s, joining } = hearsOfThird([1], status)
     joining.ack(uid(3), uid(1))
-    expect(s.did()).toEqual(['initJoin 3', 'join 3'])
+    expect(s.effects()).toEqual(['initJoin 3', 'join 3'])
     expect(joining.expectsWelcome(uid(3), delta({ members, lineage }))).toBe(true)
     expect(joining.expectsWelcome(uid(3), delta({ members, lineage }))).toBe(false)
   },
@@ -38,7 +38,7 @@ it('takes nothing from another cluster, nor from one that has begun anew', () =>
   const { s, joining } = hearsOfThird([1])
   joining.ack(uid(3), uid(3))
   joining.ack(uid(3), undefined)
-  expect(s.did()).toEqual(['initJoin 3'])
+  expect(s.effects()).toEqual(['initJoin 3'])
   joining.ack(uid(3), uid(1))
   const later = delta({ members, lineage: { ...lineage, generation: 1 } })
   expect(joining.expectsWelcome(uid(3), later)).toBe(false)
@@ -48,5 +48,5 @@ it('forgets its question with the link', () => {
   const { s, joining } = hearsOfThird([1])
   joining.linkDown(uid(3))
   joining.ack(uid(3), uid(1))
-  expect(s.did()).toEqual(['initJoin 3'])
+  expect(s.effects()).toEqual(['initJoin 3'])
 })

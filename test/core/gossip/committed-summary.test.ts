@@ -2,7 +2,7 @@
  * Long lists of committed members are sent as a summary. Nothing is lost if the receiver cannot expand it.
  */
 import { describe, expect, it } from 'vitest'
-import { Shorthand } from '../../../src/core/gossip/committed-summary.js'
+import { CommittedSummary } from '../../../src/core/gossip/committed-summary.js'
 import { makeUid, type Uid } from '../../../src/core/model/address.js'
 import type { Delta, Message } from '../../../src/core/model/model.js'
 import { ReplicatedState } from '../../../src/core/state/replicated-state.js'
@@ -11,13 +11,13 @@ import { TestMachines, type TestNode } from '../machines.js'
 const uid = (number: number): Uid => makeUid(1_700_000_000_000 + number, number)
 
 /** Returns the leader of a cluster of `size`, and the delta in which it commits all members. */
-function settledCluster(size: number): { readonly leader: ReplicatedState; readonly word: Delta } {
+function committedCluster(size: number): { readonly leader: ReplicatedState; readonly commit: Delta } {
   const leader = new ReplicatedState(uid(1))
   for (let number = 1; number <= size; number++) addUp(leader, number, number)
   const before = leader.log.end
-  leader.settle(Array.from({ length: size - 1 }, (_, i) => uid(i + 2)))
+  leader.commit(Array.from({ length: size - 1 }, (_, i) => uid(i + 2)))
   leader.putPresence({ ...leader.ownPresence, cut: 1 })
-  return { leader, word: leader.deltaSince(before, uid(2)) as Delta }
+  return { leader, commit: leader.deltaSince(before, uid(2)) as Delta }
 }
 
 function addUp(state: ReplicatedState, number: number, upNumber: number): void {
@@ -36,46 +36,46 @@ function addUp(state: ReplicatedState, number: number, upNumber: number): void {
 
 describe('the summary of committed members', () => {
   it('expands to the original list on a node that knows the same members', () => {
-    const { leader, word } = settledCluster(9)
-    const short = new Shorthand(leader).shorten(word)
+    const { leader, commit } = committedCluster(9)
+    const short = new CommittedSummary(leader).shorten(commit)
     expect(short.settled).toBeUndefined()
     expect(short.settledTo?.upNumber).toBe(9)
     const other = new ReplicatedState(uid(2))
     other.merge({ ...leader.whole(), settled: [] }, uid(1))
-    expect(new Shorthand(other).expand(uid(1), short)?.settled?.toSorted()).toEqual(
-      [uid(1), ...(word.settled ?? [])].toSorted(),
+    expect(new CommittedSummary(other).expand(uid(1), short)?.settled?.toSorted()).toEqual(
+      [uid(1), ...(commit.settled ?? [])].toSorted(),
     )
   })
 
   it('includes the members that arrive in the same delta', () => {
-    const { leader } = settledCluster(9)
+    const { leader } = committedCluster(9)
     const all = leader.whole()
     const { settled: _, ...rest } = all
-    const short = { ...rest, settledTo: new Shorthand(leader).shorten(all).settledTo }
-    expect(new Shorthand(new ReplicatedState(uid(2))).expand(uid(1), short)?.settled?.toSorted()).toEqual(
-      all.settled?.toSorted(),
-    )
+    const short = { ...rest, settledTo: new CommittedSummary(leader).shorten(all).settledTo }
+    expect(
+      new CommittedSummary(new ReplicatedState(uid(2))).expand(uid(1), short)?.settled?.toSorted(),
+    ).toEqual(all.settled?.toSorted())
   })
 
   it('cannot be expanded by a node that knows one member more or fewer', () => {
-    const { leader, word } = settledCluster(9)
-    const short = new Shorthand(leader).shorten(word)
+    const { leader, commit } = committedCluster(9)
+    const short = new CommittedSummary(leader).shorten(commit)
     const more = new ReplicatedState(uid(2))
     more.merge(leader.whole(), uid(1))
     addUp(more, 20, 4)
-    expect(new Shorthand(more).expand(uid(1), short)).toBeUndefined()
+    expect(new CommittedSummary(more).expand(uid(1), short)).toBeUndefined()
     const less = new ReplicatedState(uid(3))
     less.merge(leader.whole(), uid(1))
     less.changeMember(uid(5), { status: 'removed', cause: 'left' })
-    expect(new Shorthand(less).expand(uid(1), short)).toBeUndefined()
+    expect(new CommittedSummary(less).expand(uid(1), short)).toBeUndefined()
   })
 
   it('is not used if the range has uncommitted members or the list is short', () => {
-    const { leader, word } = settledCluster(9)
+    const { leader, commit } = committedCluster(9)
     addUp(leader, 10, 5)
-    expect(new Shorthand(leader).shorten(word)).toBe(word)
-    const { leader: small, word: few } = settledCluster(3)
-    expect(new Shorthand(small).shorten(few)).toBe(few)
+    expect(new CommittedSummary(leader).shorten(commit)).toBe(commit)
+    const { leader: small, commit: few } = committedCluster(3)
+    expect(new CommittedSummary(small).shorten(few)).toBe(few)
   })
 })
 

@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest'
-import { Inquiry } from '../../../src/core/fencing/membership-check.js'
-import { Links } from '../../../src/core/gossip/gossip-links.js'
+import { MembershipCheck } from '../../../src/core/fencing/membership-check.js'
+import { GossipLinks } from '../../../src/core/gossip/gossip-links.js'
 import { neighboursOf } from '../../../src/core/gossip/gossip-peers.js'
 import { NO_UID, type Uid } from '../../../src/core/model/address.js'
 import type { Message } from '../../../src/core/model/model.js'
-import { begunAnew } from '../../../src/core/state/lineage.js'
+import { nextGeneration } from '../../../src/core/state/lineage.js'
 import { delta, numberOf, peer, range, Scene, uid } from '../scene.js'
 
 /** Links this node to node 2, which is up to date. Digests are compared at each full second. */
 function setUp(count = 3) {
   const s = new Scene(count, { random: () => 0.5 })
   const greeted: Uid[] = []
-  const links = new Links(s.env, (to) => greeted.push(to))
+  const links = new GossipLinks(s.context, (to) => greeted.push(to))
   const step = s.stepper(() => links.flush())
   const vector = (n: number, more: Partial<Extract<Message, { type: 'vector' }>> = {}) => {
     links.receiveVector(uid(n), {
@@ -30,8 +30,8 @@ function setUp(count = 3) {
   links.up(peer(2), 1)
   step()
   vector(2)
-  step().did()
-  return { s, links, greeted, step, vector, digest, news: () => s.state.putMetadata([]) }
+  step().effects()
+  return { s, links, greeted, step, vector, digest, update: () => s.state.putMetadata([]) }
 }
 
 it('closes a link only for the matching session, or when its peer is downed and removed', () => {
@@ -49,15 +49,15 @@ it('closes a link only for the matching session, or when its peer is downed and 
 })
 
 it('rate-limits pushes, delays answers longer, and sends the lineage once', () => {
-  const { s, links, step, news } = setUp(50)
-  const lineage = begunAnew(undefined, uid(1), 3)
+  const { s, links, step, update } = setUp(50)
+  const lineage = nextGeneration(undefined, uid(1), 3)
   s.state.lineage = lineage
-  s.says(3, {})
+  s.setPresence(3, {})
   expect(links.nextDeadline()).toBe(10)
-  news()
+  update()
   expect(step(5).sent()).toEqual([])
   expect(step(6).sent()).toMatchObject([{ delta: { lineage } }])
-  news()
+  update()
   expect(links.nextDeadline()).toBe(12)
   expect(step(12).sent()).toEqual([
     { type: 'gossip', delta: delta({ metadata: [...s.state.metadata.values()] }) },
@@ -66,10 +66,10 @@ it('rate-limits pushes, delays answers longer, and sends the lineage once', () =
 })
 
 it('stops pushing after a failed send, and retries the vector exchange at intervals', () => {
-  const { links, step, news } = setUp(150)
+  const { links, step, update } = setUp(150)
   links.sendFailed(uid(2))
-  news()
-  expect([10, 1000, 2000, 3000, 4000].map((ms) => step(ms).did().join())).toEqual([
+  update()
+  expect([10, 1000, 2000, 3000, 4000].map((ms) => step(ms).effects().join())).toEqual([
     '',
     '',
     'vector 2',
@@ -80,17 +80,17 @@ it('stops pushing after a failed send, and retries the vector exchange at interv
 
 it('repeats the initial sync whenever a link carries gossip again', () => {
   const { s, links, step, vector, digest } = setUp()
-  s.accuses(1, [2])
-  step(50).did()
+  s.suspects(1, [2])
+  step(50).effects()
   expect(links.nextDeadline()).toBe(100)
-  expect(step(100).did()).toEqual(['unfollow 2'])
+  expect(step(100).effects()).toEqual(['unfollow 2'])
   for (const _ of [1, 2]) {
     links.receiveFollow(uid(2), true)
-    expect(step().did()).toEqual(['vector 2'])
+    expect(step().effects()).toEqual(['vector 2'])
     links.receiveFollow(uid(2), false)
   }
   vector(2)
-  expect(digest(2, { asks: 1 }).did()).toEqual(['vector 2'])
+  expect(digest(2, { asks: 1 }).effects()).toEqual(['vector 2'])
   links.receiveFollow(uid(2), true)
   expect(vector(2).sent()).toMatchObject([{ type: 'vector', reply: false }])
 })
@@ -98,36 +98,36 @@ it('repeats the initial sync whenever a link carries gossip again', () => {
 it('replaces its last gossip peer at once, and follows an unreachable one only as a last resort', () => {
   const { s, links, step } = setUp(4)
   s.move(4, 'down')
-  s.misses([3])
+  s.setVerdicts([3])
   links.up(peer(3), 2)
   links.up(peer(4), 3)
-  expect(step(100).did()).toEqual(['gossip 2'])
+  expect(step(100).effects()).toEqual(['gossip 2'])
   links.down(uid(2), 1)
-  expect(step().did()).toEqual(['follow 3', 'vector 3'])
+  expect(step().effects()).toEqual(['follow 3', 'vector 3'])
   links.up(peer(2), 4)
-  expect(step(199).did()).toEqual([])
-  expect(step(200).did()).toContain('unfollow 3')
-  s.misses([])
-  expect(step(300).did()).toContain('follow 3')
+  expect(step(199).effects()).toEqual([])
+  expect(step(200).effects()).toContain('unfollow 3')
+  s.setVerdicts([])
+  expect(step(300).effects()).toContain('follow 3')
 })
 
 it('answers a vector according to its flags', () => {
   const { s, vector } = setUp()
-  expect(vector(2).did()).toEqual([])
-  expect(vector(2, { reply: true }).did()).toEqual(['vector 2'])
+  expect(vector(2).effects()).toEqual([])
+  expect(vector(2, { reply: true }).effects()).toEqual(['vector 2'])
   expect(vector(2, { insists: true }).sent()).toMatchObject([{ answers: true }])
   expect(vector(2, { vector: [] }).events()).toEqual([
     { type: 'messageDropped', from: uid(2), reason: 'malformed' },
   ])
   expect(vector(2, { vector: [...s.state.vector].slice(0, 2), floor: uid(3) }).status(3)).toBe('removed')
-  s.did()
+  s.effects()
   s.remove(2, 'left')
-  expect(vector(2, { reply: true }).did()).toEqual(['vector 2'])
+  expect(vector(2, { reply: true }).effects()).toEqual(['vector 2'])
 })
 
 it('keeps requesting a resync until it gets the answer', () => {
   const { links, step } = setUp()
-  links.understand(uid(2), {
+  links.expandGossip(uid(2), {
     type: 'gossip',
     delta: delta({ settledTo: { upNumber: 9, digest: { high: 1, low: 1 } } }),
   })
@@ -135,8 +135,8 @@ it('keeps requesting a resync until it gets the answer', () => {
     { insists: true, reply: false },
     { insists: true, reply: true },
   ])
-  links.understand(uid(2), { type: 'gossip', delta: delta(), answers: true })
-  expect(step(2000).did()).not.toContain('vector 2')
+  links.expandGossip(uid(2), { type: 'gossip', delta: delta(), answers: true })
+  expect(step(2000).effects()).not.toContain('vector 2')
 })
 
 it('offers admission to an unknown peer after two seconds, and syncs with it once it is a member', () => {
@@ -148,7 +148,7 @@ it('offers admission to an unknown peer after two seconds, and syncs with it onc
     vector(9)
   }
   expect(greeted).toEqual([])
-  step(3000).did()
+  step(3000).effects()
   s.admit(9)
   expect(
     step(4000)
@@ -156,8 +156,8 @@ it('offers admission to an unknown peer after two seconds, and syncs with it onc
       .filter((m) => m.type === 'vector'),
   ).toMatchObject([{ reply: true }])
   expect(greeted).toEqual([uid(9)])
-  s.accuses(1, [9])
-  step(4100).did()
+  s.suspects(1, [9])
+  step(4100).effects()
   links.receiveFollow(uid(9), true)
   expect(step().sent()).toMatchObject([{ reply: false }])
 })
@@ -166,84 +166,84 @@ it('exchanges vectors on a digest mismatch, subject to a rate limit', () => {
   const { s, links, digest } = setUp()
   links.up(peer(9), 2)
   digest(9, { high: 0 })
-  expect(digest(2).did()).toEqual([])
+  expect(digest(2).effects()).toEqual([])
   expect(digest(2, { high: 0 }).sent()).toMatchObject([{ reply: true }])
   s.time(29)
-  expect(digest(2, { low: 0 }).did()).toEqual([])
+  expect(digest(2, { low: 0 }).effects()).toEqual([])
   s.time(30)
-  expect(digest(2, { low: 0 }).did()).toEqual(['vector 2'])
+  expect(digest(2, { low: 0 }).effects()).toEqual(['vector 2'])
 })
 
 it('confirms a membership check after pushing all changes, but not to a downed member', () => {
-  const { s, digest, news } = setUp()
-  news()
+  const { s, digest, update } = setUp()
+  update()
   expect(digest(2, { asks: 7 }).sent()).toMatchObject([{ type: 'gossip' }, { answers: 7 }])
   s.move(2, 'down')
-  expect(digest(2, { asks: 8 }).did()).toEqual(['gossip 2'])
+  expect(digest(2, { asks: 8 }).effects()).toEqual(['gossip 2'])
 })
 
 it('compares digests when idle, and otherwise every eleventh interval', () => {
-  const { step, news } = setUp()
+  const { step, update } = setUp()
   expect(
     range(1, 25).filter((n) => {
-      if (n < 25) news()
+      if (n < 25) update()
       return step(n * 1000)
-        .did()
+        .effects()
         .includes('digest 2')
     }),
   ).toEqual([11, 22, 25])
 })
 
 it('pushes at once before terminating, or sends the full state to three peers', () => {
-  const { s, links, news } = setUp(6)
+  const { s, links, update } = setUp(6)
   for (const n of [9, 3, 4, 5, 6]) links.up(peer(n), n)
-  news()
+  update()
   links.flushNow()
-  expect(s.did()).toEqual(['gossip 2'])
+  expect(s.effects()).toEqual(['gossip 2'])
   links.down(uid(2), 1)
   links.flushNow()
-  expect(s.did()).toEqual(['gossip 3', 'gossip 4', 'gossip 5'])
+  expect(s.effects()).toEqual(['gossip 3', 'gossip 4', 'gossip 5'])
 })
 
 it('lists committed members explicitly in its last push', () => {
   const { s, links } = setUp()
   for (const n of [4, 5, 6]) s.add(n)
-  s.state.settle([4, 5, 6].map(uid))
+  s.state.commit([4, 5, 6].map(uid))
   links.flushNow()
   expect(s.sent()).toMatchObject([{ delta: { settled: [4, 5, 6].map(uid) } }])
 })
 
 it('checks membership by vector only with up-to-date peers, and retries', () => {
-  const { links, step, news } = setUp()
-  news()
-  links.inquire({ number: 1, byVector: true })
-  expect(step().did()).toEqual([])
-  expect(step(10).did()).toEqual(['gossip 2', 'vector 2'])
+  const { links, step, update } = setUp()
+  update()
+  links.checkMembership({ number: 1, byVector: true })
+  expect(step().effects()).toEqual([])
+  expect(step(10).effects()).toEqual(['gossip 2', 'vector 2'])
   expect(links.nextDeadline()).toBe(100)
-  expect(step(100).did()).toEqual(['vector 2'])
+  expect(step(100).effects()).toEqual(['vector 2'])
 })
 
 it('asks two neighbours at a time, and backs off up to ten seconds', () => {
   const s = new Scene(3)
-  const inquiry = new Inquiry(s.env)
-  const step = s.stepper(() => inquiry.tick())
+  const check = new MembershipCheck(s.context)
+  const step = s.stepper(() => check.tick())
   const asked = (ms?: number) => {
     step(ms)
-    return [2, 3, 4].filter((n) => inquiry.mayAsk(uid(n)))
+    return [2, 3, 4].filter((n) => check.mayAsk(uid(n)))
   }
-  inquiry.begin({ number: 1, byVector: false })
+  check.begin({ number: 1, byVector: false })
   expect([0, 99, 100, 200].map(asked)).toEqual([[2, 3], [], [4], [2, 3]])
-  expect(inquiry.nextDeadline()).toBe(400)
-  for (const _ of range(1, 20)) asked(inquiry.nextDeadline())
-  expect(inquiry.nextDeadline()).toBe(s.env.nowMs + 10_000)
+  expect(check.nextDeadline()).toBe(400)
+  for (const _ of range(1, 20)) asked(check.nextDeadline())
+  expect(check.nextDeadline()).toBe(s.context.nowMs + 10_000)
   for (const n of range(4, 60)) s.add(n)
-  inquiry.begin({ number: 2, byVector: false })
-  expect([asked(), inquiry.nextDeadline()]).toEqual([[2, 3], s.env.nowMs + 120])
+  check.begin({ number: 2, byVector: false })
+  expect([asked(), check.nextDeadline()]).toEqual([[2, 3], s.context.nowMs + 120])
 })
 
 it('truncates the change log when idle, once the view and all links have consumed it', () => {
-  const { step, news } = setUp()
-  for (const _ of range(1, 300)) news()
+  const { step, update } = setUp()
+  for (const _ of range(1, 300)) update()
   step(1000)
   expect(new Set(step(2000).state.changedSince(0)).size).toBe(3)
   expect(step(3000).state.changedSince(0)).toEqual([])
@@ -257,7 +257,7 @@ it('follows the nearest peer in both directions on each ring', () => {
     [60, 11, 62],
     [61, 62, 9],
     [62, 9, 11],
-  ].map((places, n) => ({ uid: uid(n), places }))
+  ].map((positions, n) => ({ uid: uid(n), positions }))
   expect([...neighboursOf([10, 10, 10], peers)].map(numberOf)).toEqual([1, 2, 3, 5, 4])
 })
 
@@ -267,40 +267,40 @@ it('in a large cluster, sends suspicions as one shared message to the neighbours
   links.receiveFollow(uid(3), true)
   step()
   vector(3)
-  step().did()
-  for (const n of [2, 3]) s.accuses(n, [20])
+  step().effects()
+  for (const n of [2, 3]) s.suspects(n, [20])
   const [one, other] = step(200)
     .sent()
     .filter(({ type }) => type === 'gossip')
   expect(one).toEqual({ type: 'gossip', delta: delta({ rows: [...s.state.rows.values()] }) })
   expect(other).toBe(one)
-  s.accuses(2, [20, 21])
-  expect(step(300).did()).toEqual(['gossip 3'])
+  s.suspects(2, [20, 21])
+  expect(step(300).effects()).toEqual(['gossip 3'])
 })
 
 it.each<[string, number, (s: Scene) => void]>([
-  ['another suspicion of it', 200, (s) => s.accuses(9, [20])],
-  ['a suspicion of another member', 110, (s) => s.accuses(9, [20, 21])],
-  ['a withdrawn suspicion', 110, (s) => s.accuses(3, [])],
-  ['a stall', 110, (s) => s.accuses(9, [20], 'stalled')],
+  ['another suspicion of it', 200, (s) => s.suspects(9, [20])],
+  ['a suspicion of another member', 110, (s) => s.suspects(9, [20, 21])],
+  ['a withdrawn suspicion', 110, (s) => s.suspects(3, [])],
+  ['a stall', 110, (s) => s.suspects(9, [20], 'stalled')],
   ['another change', 110, (s) => s.state.putMetadata([])],
 ])(
   "after pushing an unreachable member's suspicions at 100 ms, pushes %s at %i ms",
   (_, expected, change) => {
     const { s, step } = setUp(50)
-    for (const n of range(3, 8)) s.accuses(n, [20])
-    s.misses([20])
-    expect(step(100).did()).toEqual(['gossip 2'])
+    for (const n of range(3, 8)) s.suspects(n, [20])
+    s.setVerdicts([20])
+    expect(step(100).effects()).toEqual(['gossip 2'])
     change(s)
-    expect([110, 199, 200].filter((ms) => step(ms).did().includes('gossip 2'))).toEqual([expected])
+    expect([110, 199, 200].filter((ms) => step(ms).effects().includes('gossip 2'))).toEqual([expected])
   },
 )
 
 it('keeps pending suspicions in the change log even if all neighbours have synced them', () => {
   const { s, step, vector } = setUp(1200)
-  for (const n of range(3, 8)) s.accuses(n, [20])
-  s.misses([20])
-  step(100).accuses(9, [20])
+  for (const n of range(3, 8)) s.suspects(n, [20])
+  s.setVerdicts([20])
+  step(100).suspects(9, [20])
   s.state.changedSince(0)
   vector(2)
   expect(() => [200, 1000, 2000, 2500].map(step)).not.toThrow()

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { neighboursOf, placesOf } from '../../../src/core/gossip/gossip-peers.js'
+import { neighboursOf, ringPositionsOf } from '../../../src/core/gossip/gossip-peers.js'
 import { makeUid, type Uid } from '../../../src/core/model/address.js'
 import type { MemberStatus } from '../../../src/core/model/model.js'
 import { Overlay } from '../../../src/core/overlay/overlay.js'
@@ -15,8 +15,8 @@ function followed(members: readonly Uid[], observersMax: number): Map<Uid, Reado
   return new Map(
     members.map((uid) => {
       const links = new Set([...overlay.subjectsOf(uid), ...overlay.observersOf(uid)])
-      const peers = [...links].map((peer) => ({ uid: peer, places: placesOf(peer) }))
-      return [uid, neighboursOf(placesOf(uid), peers)]
+      const peers = [...links].map((peer) => ({ uid: peer, positions: ringPositionsOf(peer) }))
+      return [uid, neighboursOf(ringPositionsOf(uid), peers)]
     }),
   )
 }
@@ -79,11 +79,11 @@ describe('gossip peers', () => {
     const net = new TestMachines({ observersMax: 8 })
     const nodes = net.form(30)
     net.run(2000)
-    const places = placesOf((nodes[0] as TestNode).self.uid)
+    const positions = ringPositionsOf((nodes[0] as TestNode).self.uid)
     const linked = nodes
       .filter((n) => n.linked.has((nodes[0] as TestNode).self.uid))
-      .map((n) => ({ uid: n.self.uid, places: placesOf(n.self.uid) }))
-    const lost = neighboursOf(places, linked)
+      .map((n) => ({ uid: n.self.uid, positions: ringPositionsOf(n.self.uid) }))
+    const lost = neighboursOf(positions, linked)
     expect(lost.size).toBeGreaterThan(2)
     for (const node of nodes) if (lost.has(node.self.uid)) net.kill(node)
     const rest = nodes.filter((n) => n.alive)

@@ -13,7 +13,7 @@ const REQUEST: JoinRequest = { roles: ['a'], appVersion: '2', configuration: und
 
 function setUp(count = 3, setup: Setup = {}, hooks: Partial<AdmissionHooks> = {}) {
   const s = new Scene(count, setup)
-  const door = new Admission(s.env, {
+  const door = new Admission(s.context, {
     names: () => ({ named: uid(7) }),
     isLeftOver: () => false,
     seesGone: () => false,
@@ -21,8 +21,8 @@ function setUp(count = 3, setup: Setup = {}, hooks: Partial<AdmissionHooks> = {}
     ...hooks,
   })
   const step = s.stepper(() => {
-    door.settle()
-    door.welcomeNewcomers()
+    door.evaluate()
+    door.welcomeJoiners()
   })
   const join = (who: UniqueAddress, more: Partial<JoinRequest> = {}) => {
     door.join(who, { ...REQUEST, ...more })
@@ -40,7 +40,7 @@ it('calls in, once, whoever asked too early and is still linked', () => {
   s.add(1)
   door.opened([])
   door.opened([])
-  expect(s.did()).toEqual(['initJoinAck 4', 'initJoinAck 6'])
+  expect(s.effects()).toEqual(['initJoinAck 4', 'initJoinAck 6'])
 })
 
 it.each(['joining', 'weaklyUp', 'up', 'leaving'] as const)('offers admission while it is %s', (status) => {
@@ -54,12 +54,12 @@ it.each(['joining', 'weaklyUp', 'up', 'leaving'] as const)('offers admission whi
 it.each(['exits', 'gives way'])('lets in and invites nobody while it %s', (what) => {
   const { s, door, join } = setUp()
   door.invite(peer(6))
-  s.did()
+  s.effects()
   if (what === 'exits') s.move(1, 'exiting')
   else s.state.yieldsTo = [at(9)]
   door.invite(peer(7))
   door.linkUp(peer(6))
-  expect(s.did()).toEqual([])
+  expect(s.effects()).toEqual([])
   door.initJoin(uid(5))
   expect(join(peer(5)).sent()).toMatchObject([{ reason: 'closing' }, { reason: 'closing' }])
 })
@@ -76,23 +76,23 @@ it('invites an outsider for half a minute, or until it is in', () => {
   for (const n of [2, 5, 5, 6]) door.invite(peer(n))
   door.linkUp(peer(5))
   door.linkUp(peer(7))
-  expect(s.did()).toEqual(['connect 5', 'connect 6', 'initJoinAck 5'])
+  expect(s.effects()).toEqual(['connect 5', 'connect 6', 'initJoinAck 5'])
   s.admit(6)
   s.add(4, { address: at(5) })
   s.add(8, { address: at(5) })
-  s.misses([8])
-  expect(step(29_999).did()).toEqual(['disconnect 6'])
+  s.setVerdicts([8])
+  expect(step(29_999).effects()).toEqual(['disconnect 6'])
   expect(door.nextDeadline()).toBe(30_000)
-  expect(step(30_000).did()).toEqual(['disconnect 5'])
+  expect(step(30_000).effects()).toEqual(['disconnect 5'])
   door.invite(peer(5))
-  expect(s.did()).toEqual(['connect 5'])
+  expect(s.effects()).toEqual(['connect 5'])
 })
 
 it('invites, and keeps waiting, no more than so many', () => {
   const { s, door, join } = setUp()
   for (const n of range(10, 270)) door.invite(peer(n))
-  expect(s.did()).toHaveLength(256)
-  for (const n of range(10, 265)) join(peer(n, 2)).did()
+  expect(s.effects()).toHaveLength(256)
+  for (const n of range(10, 265)) join(peer(n, 2)).effects()
   expect(join(peer(300, 2)).sent()).toMatchObject([{ reason: 'clusterFull' }])
   expect(join(peer(265, 2)).sent()).toMatchObject([{ reason: 'verifying' }])
   door.linkDown(uid(10))
@@ -134,7 +134,7 @@ it('says why it refuses, and above which uid it would not', () => {
     expect(join(peer(40), { configuration: { ...digestOf(['a=1']), ...half } }).sent()).toMatchObject([
       { reason: 'incompatibleConfiguration', configuration: ['a=1'] },
     ])
-  prepareShutdown(s.env)
+  prepareShutdown(s.context)
   expect(join(peer(40)).events()).toEqual([{ type: 'joinRejected', node: peer(40), reason: 'shuttingDown' }])
 })
 
@@ -150,8 +150,8 @@ it.each([
 
 it('refuses once, when the holder of the place answers or the time is up', () => {
   const { s, door, join, step } = setUp()
-  expect(join(peer(5, 5, 2)).did()).toEqual(['probe 2', 'joinPending 5'])
-  join(peer(6, 3)).did()
+  expect(join(peer(5, 5, 2)).effects()).toEqual(['probe 2', 'joinPending 5'])
+  join(peer(6, 3)).effects()
   door.probed(uid(3), 'unknown')
   door.probed(uid(2), 'alive')
   expect(step(14_999).sent()).toMatchObject([{ reason: 'addressInUse' }])
@@ -166,12 +166,12 @@ it.each([
   [23_000, undefined],
 ])('waits for a holder that is down; removed at %i, the newcomer is %s', (ms, status) => {
   const { s, door, join, step } = setUp()
-  join(peer(5, 2)).did()
+  join(peer(5, 2)).effects()
   door.probed(uid(2), 'gone')
   door.probed(uid(2), 'alive')
-  expect(step(20_000).did()).toEqual([])
+  expect(step(20_000).effects()).toEqual([])
   expect(door.nextDeadline()).toBeUndefined()
-  expect(join(peer(5, 2)).env.takeEffects()).toMatchObject([{ message: { reason: 'replacing' } }])
+  expect(join(peer(5, 2)).context.takeEffects()).toMatchObject([{ message: { reason: 'replacing' } }])
   s.remove(2)
   expect(step(ms).status(5)).toBe(status)
   expect(door.waiting()).toEqual([])
@@ -185,7 +185,7 @@ it.each<[string, Setup, Partial<AdmissionHooks>, string, number]>([
 ])('judges a holder that is %s', (_, setup, hooks, status, waiting) => {
   const { s, door, join, step } = setUp(3, setup, hooks)
   join(peer(5, 2))
-  s.misses([2])
+  s.setVerdicts([2])
   expect(step().status(2)).toBe(status)
   step(15_000)
   expect(door.waiting()).toHaveLength(waiting)
@@ -195,12 +195,12 @@ it('gathers newcomers while others are expected, each time', () => {
   const { s, door, join, step } = setUp()
   for (const n of [2, 5, 6, 7, 8]) door.initJoin(uid(n))
   s.time(5000)
-  join(peer(5)).did()
+  join(peer(5)).effects()
   expect(door.nextDeadline()).toBe(5103)
   door.linkDown(uid(6))
   s.admit(7)
-  expect(step(5100).did()).toEqual([])
-  expect(step(5101).did()).toEqual(['welcome 5'])
+  expect(step(5100).effects()).toEqual([])
+  expect(step(5101).effects()).toEqual(['welcome 5'])
   s.time(6000)
   join(peer(9))
   s.time(6010)
@@ -211,7 +211,7 @@ it('gathers newcomers while others are expected, each time', () => {
   join(peer(8))
   expect(door.nextDeadline()).toBe(6011.5)
   door.linkDown(uid(9))
-  expect(step(6012).did()).toEqual(['welcome 10', 'welcome 8'])
+  expect(step(6012).effects()).toEqual(['welcome 10', 'welcome 8'])
 })
 
 it.each([
@@ -227,29 +227,29 @@ it.each([
 it('welcomes again after a pause, or on a new link', () => {
   const { s, door, join, step } = setUp()
   join(peer(5))
-  step(1).did()
+  step(1).effects()
   s.time(20)
   join(peer(5))
-  expect(step(21).did()).toEqual([])
+  expect(step(21).effects()).toEqual([])
   join(peer(5))
-  expect(step(22).did()).toEqual(['welcome 5'])
+  expect(step(22).effects()).toEqual(['welcome 5'])
   door.linkDown(uid(5))
   join(peer(5))
-  expect(step(23).did()).toEqual(['welcome 5'])
+  expect(step(23).effects()).toEqual(['welcome 5'])
 })
 
 it('waits for the rest of a crowd while more of it come, the longer the later its own turns are', () => {
   const { s, door, join, step } = setUp()
   for (const n of range(4, 43)) door.initJoin(uid(n))
   for (const n of range(4, 23)) join(peer(n))
-  s.did()
+  s.effects()
   expect(door.nextDeadline()).toBe(1100)
   s.time(1000)
   join(peer(24))
-  expect(step(2000).did()).toEqual([])
-  s.env.worstLagMs = 500
+  expect(step(2000).effects()).toEqual([])
+  s.context.worstLagMs = 500
   expect(door.nextDeadline()).toBe(3095)
-  s.env.worstLagMs = 60_000
-  expect(step(4999).did()).toEqual([])
-  expect(step(5000).did()).toHaveLength(21)
+  s.context.worstLagMs = 60_000
+  expect(step(4999).effects()).toEqual([])
+  expect(step(5000).effects()).toHaveLength(21)
 })

@@ -10,11 +10,11 @@ const WELCOME = delta({ members: [entry(1)] })
 /** Linked to its seeds 2 and 3. */
 function setUp(setup: Setup = {}) {
   const s = new Scene(0, { seeds: [at(2), at(3)], ...setup })
-  const joining = new Joining(s.env, new FormationTracker(s.env))
+  const joining = new Joining(s.context, new FormationTracker(s.context))
   joining.start()
   joining.linkUp(peer(2))
   joining.linkUp(peer(3))
-  s.did()
+  s.effects()
   const ack = (n: number, founder = 2) => {
     joining.ack(uid(n), uid(founder))
     return s
@@ -34,18 +34,18 @@ function admitted(status: MemberStatus = 'joining') {
 
 it('does nothing before it is started, and starts once', () => {
   const s = new Scene(0, { seeds: [at(2)] })
-  const joining = new Joining(s.env, new FormationTracker(s.env))
+  const joining = new Joining(s.context, new FormationTracker(s.context))
   joining.linkUp(peer(2))
   joining.order()
   joining.removed()
   s.time(50_000)
   joining.tick()
-  expect([s.did(), joining.nextDeadline()]).toEqual([[], undefined])
+  expect([s.effects(), joining.nextDeadline()]).toEqual([[], undefined])
   joining.start()
   joining.start()
   joining.tick()
   joining.letGo()
-  expect(s.did()).toEqual(['connect 2', 'initJoin 2', 'disconnect 2'])
+  expect(s.effects()).toEqual(['connect 2', 'initJoin 2', 'disconnect 2'])
   expect(joining.nextDeadline()).toBe(50_500)
 })
 
@@ -54,21 +54,21 @@ it('asks one member again and again, and gives it up when it is silent', () => {
   s.time(7000)
   ack(9)
   ack(2)
-  expect(ack(3).did()).toEqual(['join 2'])
-  expect(step().did()).toEqual(['join 2'])
-  expect(step(7499).did()).toEqual([])
+  expect(ack(3).effects()).toEqual(['join 2'])
+  expect(step().effects()).toEqual(['join 2'])
+  expect(step(7499).effects()).toEqual([])
   joining.linkUp(peer(2))
   joining.linkUp(peer(3))
-  expect(s.did()).toEqual(['join 2'])
+  expect(s.effects()).toEqual(['join 2'])
   s.time(8000)
   joining.pending(uid(2))
-  expect(step(13_500).did()).toEqual(['join 2'])
+  expect(step(13_500).effects()).toEqual(['join 2'])
   joining.pending(uid(3))
-  expect(step(14_000).did()).toEqual(['initJoin 2', 'initJoin 3'])
+  expect(step(14_000).effects()).toEqual(['initJoin 2', 'initJoin 3'])
   expect(joining.expectsWelcome(uid(2), WELCOME)).toBe(true)
   joining.linkDown(uid(2))
   expect(joining.expectsWelcome(uid(2), WELCOME)).toBe(false)
-  expect(step(14_500).did()).toEqual(['probe 2', 'initJoin 3'])
+  expect(step(14_500).effects()).toEqual(['probe 2', 'initJoin 3'])
 })
 
 it('waits for an answer once more where making room has cost the link, and not again', () => {
@@ -84,20 +84,20 @@ it('waits for an answer once more where making room has cost the link, and not a
     return joining.answerDueMs
   })
   expect(dueMs).toEqual([3500, 30_400, 30_400])
-  s.did()
-  expect(step(30_399).did()).toEqual(['probe 2', 'initJoin 3'])
-  expect(step(30_400).did()).toEqual([expect.stringContaining('joinTimeout')])
+  s.effects()
+  expect(step(30_399).effects()).toEqual(['probe 2', 'initJoin 3'])
+  expect(step(30_400).effects()).toEqual([expect.stringContaining('joinTimeout')])
 })
 
 it('takes a welcome or a refusal only from whom it has asked', () => {
   const { s, joining, ack } = setUp()
-  ack(2).did()
+  ack(2).effects()
   expect(joining.expectsWelcome(uid(3), WELCOME)).toBe(false)
   expect(
     joining.expectsWelcome(uid(2), delta({ members: [entry(2), entry(1, { status: 'removed' })] })),
   ).toBe(false)
   for (const n of [3, 2]) joining.refused(uid(n), 'olderIncarnation', [], uid(7))
-  expect(s.env.takeEffects()).toEqual([
+  expect(s.context.takeEffects()).toEqual([
     {
       type: 'terminate',
       reason: 'joinRefused',
@@ -113,9 +113,9 @@ it('calls back a member whose link has gone, and no non-member', () => {
   for (const n of [7, 6, 8]) ack(n)
   for (const n of [6, 8]) nack(n)
   joining.pending(uid(9))
-  s.did()
+  s.effects()
   for (const n of [6, 7, 8, 9]) joining.linkDown(uid(n))
-  expect(ack(2).did()).toEqual(['connect 7', 'connect 9', 'join 2'])
+  expect(ack(2).effects()).toEqual(['connect 7', 'connect 9', 'join 2'])
 })
 
 it.each([
@@ -131,14 +131,14 @@ it.each([
   joining.linkUp(peer(2))
   s.time(ms)
   joining.ack(uid(by), founder)
-  expect(s.env.ended).toBe(ends)
+  expect(s.context.ended).toBe(ends)
 })
 
 it('is free for another cluster once the first has declined', () => {
   const { ack, nack } = setUp()
   ack(2)
   nack(2, 'closing')
-  expect(ack(3, 9).did()).toEqual(['join 2', 'join 3'])
+  expect(ack(3, 9).effects()).toEqual(['join 2', 'join 3'])
 })
 
 it('asks once more without its configuration, where that may differ', () => {
@@ -146,12 +146,12 @@ it('asks once more without its configuration, where that may differ', () => {
   const refuse = s.stepper(() =>
     joining.refused(uid(2), 'incompatibleConfiguration', ['a=2', 'b=1'], undefined),
   )
-  ack(2).did()
-  expect(refuse().env.takeEffects()).toMatchObject([
+  ack(2).effects()
+  expect(refuse().context.takeEffects()).toMatchObject([
     { event: { by: peer(2), here: ['a=1'], there: ['a=2'] } },
     { message: { request: { configuration: undefined } } },
   ])
-  expect(refuse().env.takeEffects()).toMatchObject([
+  expect(refuse().context.takeEffects()).toMatchObject([
     { detail: 'incompatibleConfiguration: here a=1; there a=2' },
   ])
 })
@@ -163,10 +163,10 @@ it.each([
 ])('after a pause of %i gives up at %i', (gapMs, endMs) => {
   const { s, joining, step } = setUp()
   s.time(10_000)
-  joining.excuse(gapMs)
-  expect(step(endMs - 1).env.ended).toBe(false)
+  joining.discountPause(gapMs)
+  expect(step(endMs - 1).context.ended).toBe(false)
   expect(joining.nextDeadline()).toBe(endMs)
-  expect(step(endMs).did().at(-1)).toBe('terminate joinTimeout')
+  expect(step(endMs).effects().at(-1)).toBe('terminate joinTimeout')
 })
 
 it.each([
@@ -177,7 +177,7 @@ it.each([
   joining.pending(uid(2))
   s.time(29_500)
   if (how === 'closing') nack(2, 'closing')
-  expect(step(30_000).env.ended).toBe(ends)
+  expect(step(30_000).context.ended).toBe(ends)
 })
 
 it.each([
@@ -197,30 +197,30 @@ it.each([
 it('stops asking a peer that never answers, until its link is new', () => {
   const { s, joining, step } = setUp()
   for (const n of range(1, 40)) step(n * 500)
-  expect(s.did()).toHaveLength(62)
+  expect(s.effects()).toHaveLength(62)
   joining.linkUp(peer(2))
-  expect(s.did()).toEqual(['initJoin 2'])
+  expect(s.effects()).toEqual(['initJoin 2'])
 })
 
 it.each(['joining', 'weaklyUp'] as const)('asks again while %s, and takes one answer each time', (status) => {
   const { s, joining, ack } = admitted(status)
   ack(3)
-  expect(ack(2).did()).toEqual(['join 2'])
+  expect(ack(2).effects()).toEqual(['join 2'])
   expect([1, 2].map(() => joining.expectsWelcome(uid(2), WELCOME))).toEqual([true, false])
   ack(2)
   joining.refused(uid(2), 'clusterFull', [], undefined)
   joining.refused(uid(2), 'olderIncarnation', [], uid(5))
-  expect(s.env.ended).toBe(false)
+  expect(s.context.ended).toBe(false)
   ack(2)
   joining.refused(uid(2), 'olderIncarnation', [], uid(5))
-  expect(s.env.ended).toBe(true)
+  expect(s.context.ended).toBe(true)
   expect(joining.nextDeadline()).toBe(30_000)
 })
 
 it('does not ask again when it is up, or leaves', () => {
-  expect(admitted('up').ack(2).did()).toEqual([])
+  expect(admitted('up').ack(2).effects()).toEqual([])
   expect(admitted('up').joining.nextDeadline()).toBeUndefined()
-  expect(admitted('leaving').ack(2).did()).toEqual(['terminate left'])
+  expect(admitted('leaving').ack(2).effects()).toEqual(['terminate left'])
 })
 
 it.each([
@@ -230,24 +230,24 @@ it.each([
 ] as const)('ends as a newcomer that is %s without those that were up', (status, reason, cutOffMs) => {
   const one = admitted(status)
   one.s.move(2, 'down')
-  expect(one.step().did()).toEqual([`terminate ${reason}`])
+  expect(one.step().effects()).toEqual([`terminate ${reason}`])
   const { s, step } = admitted(status)
-  s.misses([2])
+  s.setVerdicts([2])
   step(1000)
-  expect(step(cutOffMs - 1).did()).toEqual([])
-  expect(step(cutOffMs).did()).toEqual([`terminate ${reason}`])
+  expect(step(cutOffMs - 1).effects()).toEqual([])
+  expect(step(cutOffMs).effects()).toEqual([`terminate ${reason}`])
 })
 
 it('gives the last member that was reached the time to answer, each time anew', () => {
   const { s, step, joining } = admitted()
   for (const atMs of [29_500, 40_000]) {
-    s.misses([])
+    s.setVerdicts([])
     step(atMs - 1)
-    s.misses([2])
-    expect([step(atMs).did(), joining.nextDeadline()]).toEqual([[], atMs + 2000])
-    expect(step(atMs + 1999).did()).toEqual([])
+    s.setVerdicts([2])
+    expect([step(atMs).effects(), joining.nextDeadline()]).toEqual([[], atMs + 2000])
+    expect(step(atMs + 1999).effects()).toEqual([])
   }
-  expect(step(42_000).did()).toEqual(['terminate joinTimeout'])
+  expect(step(42_000).effects()).toEqual(['terminate joinTimeout'])
 })
 
 it('is no orphan while somebody hands over, or where all have left', () => {
@@ -256,21 +256,21 @@ it('is no orphan while somebody hands over, or where all have left', () => {
   s.remove(3)
   for (const status of ['leaving', 'exiting'] as const) {
     s.move(2, status)
-    expect(step().env.ended).toBe(false)
+    expect(step().context.ended).toBe(false)
   }
   s.remove(2, 'left')
-  expect(step().env.ended).toBe(true)
+  expect(step().context.ended).toBe(true)
   const other = admitted()
   other.s.remove(2, 'left')
   other.s.admit(3, { status: 'down' })
-  expect(other.step().env.ended).toBe(false)
+  expect(other.step().context.ended).toBe(false)
 })
 
 it('founds alone later by the time that it stood still, and says who waits to return', () => {
   const { s, joining, step } = setUp({ seeds: [1, 2, 3, 4].map(at), foundAloneAfterMs: 2000 })
   joining.nack(uid(2), { type: 'initJoinNack', reason: 'notJoined', named: NO_UID, remembers: true })
   s.time(500)
-  joining.excuse(500)
+  joining.discountPause(500)
   expect(step(2499).status(1)).toBeUndefined()
   expect(step(2500).events().at(-1)).toMatchObject({ type: 'clusterFounded', returning: ['n2'] })
   expect(s.state.lineage).toEqual({ generation: 0, founder: uid(1), peak: 1 })
@@ -280,9 +280,9 @@ it('waits as a newcomer for as long as nobody is up, or somebody who is can be r
   const { s, joining, step } = setUp()
   s.admit(1)
   joining.enter()
-  expect([step(30_000).did(), joining.nextDeadline()]).toEqual([[], undefined])
+  expect([step(30_000).effects(), joining.nextDeadline()]).toEqual([[], undefined])
   s.add(2)
-  expect(step().did()).toEqual([])
+  expect(step().effects()).toEqual([])
 })
 
 it.each([
@@ -296,5 +296,5 @@ it.each([
   ack(3, founder)
   s.time(4500)
   joining.pending(uid(2))
-  expect([4999, 5000].map((ms) => step(ms).env.ended)).toEqual([false, goes])
+  expect([4999, 5000].map((ms) => step(ms).context.ended)).toEqual([false, goes])
 })

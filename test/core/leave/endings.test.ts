@@ -1,26 +1,26 @@
 import { expect, it } from 'vitest'
 import { Broadcasts } from '../../../src/core/gossip/broadcasts.js'
-import { Links } from '../../../src/core/gossip/gossip-links.js'
-import { LastWords } from '../../../src/core/leave/exit-confirmations.js'
-import { Departure } from '../../../src/core/leave/leaving.js'
+import { GossipLinks } from '../../../src/core/gossip/gossip-links.js'
+import { ExitConfirmations } from '../../../src/core/leave/exit-confirmations.js'
+import { Leaving } from '../../../src/core/leave/leaving.js'
 import { Quarantine } from '../../../src/core/leave/quarantine.js'
 import type { MemberEntry } from '../../../src/core/model/model.js'
 import { at, delta, entry, peer, presence, range, Scene, uid } from '../scene.js'
 
-const LAST = delta({ presences: [presence(2, { seq: 50, exitConfirmed: true })] })
+const CONFIRMATION = delta({ presences: [presence(2, { seq: 50, exitConfirmed: true })] })
 
-function lastWords() {
+function setUpConfirmations() {
   const s = new Scene(5)
-  const words = new LastWords(s.env)
+  const confirmations = new ExitConfirmations(s.context)
   s.move(2, 'down')
   s.move(4, 'down')
-  s.misses([5])
+  s.setVerdicts([5])
   return {
     s,
-    words,
+    confirmations,
     isTaken: () => {
-      words.settle()
-      words.hear(uid(2), LAST)
+      confirmations.evaluate()
+      confirmations.receive(uid(2), CONFIRMATION)
       return s.state.presences.has(uid(2))
     },
   }
@@ -31,17 +31,17 @@ it.each([
   [32, false],
   [33, false],
 ])('merges an exit confirmation together with %i buffered deltas: %s', (count, expected) => {
-  const { s, words, isTaken } = lastWords()
+  const { s, confirmations, isTaken } = setUpConfirmations()
   for (const n of range(1, count))
-    words.hear(
+    confirmations.receive(
       uid(2),
       delta({ members: [entry(10 + n)], presences: [presence(2), presence(3, { exitConfirmed: true })] }),
     )
-  expect(s.did()).toHaveLength(count)
+  expect(s.effects()).toHaveLength(count)
   expect([isTaken(), s.status(11) === 'up']).toEqual([expected, expected])
-  s.did()
+  s.effects()
   isTaken()
-  expect(s.did()).toHaveLength(expected ? 0 : 1)
+  expect(s.effects()).toHaveLength(expected ? 0 : 1)
 })
 
 it.each<[number, Partial<MemberEntry>, boolean]>([
@@ -52,14 +52,14 @@ it.each<[number, Partial<MemberEntry>, boolean]>([
   [5, { status: 'down' }, true],
   [9, { status: 'down' }, true],
 ])('accepts the exit confirmation of a member that sees %i as %o: %s', (n, more, expected) => {
-  const { words, isTaken } = lastWords()
-  words.hear(uid(2), delta({ members: [entry(n, more)] }))
+  const { confirmations, isTaken } = setUpConfirmations()
+  confirmations.receive(uid(2), delta({ members: [entry(n, more)] }))
   expect(isTaken()).toBe(expected)
 })
 
 it('drops the buffered deltas of a removed member', () => {
-  const { s, words, isTaken } = lastWords()
-  words.hear(uid(2), delta({ members: [entry(9)] }))
+  const { s, confirmations, isTaken } = setUpConfirmations()
+  confirmations.receive(uid(2), delta({ members: [entry(9)] }))
   s.remove(2)
   isTaken()
   expect(s.status(9)).toBeUndefined()
@@ -67,17 +67,17 @@ it('drops the buffered deltas of a removed member', () => {
 
 it('closes each link to a member that left once, after two seconds', () => {
   const s = new Scene(5)
-  const links = new Links(s.env, () => {})
-  const departure = new Departure(s.env, links)
-  const step = s.stepper(() => departure.bidFarewell())
+  const links = new GossipLinks(s.context, () => {})
+  const leaving = new Leaving(s.context, links)
+  const step = s.stepper(() => leaving.closeLingeringLinks())
   for (const n of [2, 4, 5]) links.up(peer(n), n)
   for (const n of [2, 3, 4]) s.remove(n, 'left')
   step()
   links.up(peer(3), 3)
   links.down(uid(4), 4)
   step(1000)
-  expect(departure.nextDeadline()).toBe(2000)
-  expect([1999, 2000, 3000, 9000].map((ms) => step(ms).did().join())).toEqual([
+  expect(leaving.nextDeadline()).toBe(2000)
+  expect([1999, 2000, 3000, 9000].map((ms) => step(ms).effects().join())).toEqual([
     '',
     'disconnect 2',
     'disconnect 3',
@@ -87,27 +87,23 @@ it('closes each link to a member that left once, after two seconds', () => {
 
 it.each(['left', 'downed'] as const)('confirms its exit once, and terminates when removed: %s', (cause) => {
   const s = new Scene(2)
-  const departure = new Departure(s.env, new Links(s.env, () => {}))
-  departure.sayLastWord()
+  const leaving = new Leaving(s.context, new GossipLinks(s.context, () => {}))
+  leaving.confirmDown()
   s.move(1, 'exiting')
   s.time(100)
-  expect([departure.confirmExit(), departure.confirmExit(), departure.nextDeadline()]).toEqual([
-    true,
-    false,
-    5100,
-  ])
+  expect([leaving.confirmExit(), leaving.confirmExit(), leaving.nextDeadline()]).toEqual([true, false, 5100])
   s.remove(1, cause)
-  expect(departure.ending()?.reason).toBe(cause)
-  s.env.end(cause, '')
-  s.env.end('yielded', '')
-  expect(s.did()).toEqual([`terminate ${cause}`])
+  expect(leaving.termination()?.reason).toBe(cause)
+  s.context.end(cause, '')
+  s.context.end('yielded', '')
+  expect(s.effects()).toEqual([`terminate ${cause}`])
 })
 
 it('quarantines with the first reason, never itself, and until the tombstone is pruned', () => {
   const s = new Scene(4)
-  const quarantine = new Quarantine(s.env)
+  const quarantine = new Quarantine(s.context)
   const all = () => {
-    quarantine.settle()
+    quarantine.evaluate()
     return quarantine.all().map((q) => `${q.nodeId} ${q.reason}`)
   }
   quarantine.add(peer(3), 'operator')
@@ -123,30 +119,30 @@ it('quarantines with the first reason, never itself, and until the tombstone is 
 })
 
 it('dials any incarnation once the requester that named one has released the address', () => {
-  const { env } = new Scene(0)
-  const { calls } = env
+  const { context } = new Scene(0)
+  const { dialTargets } = context
   const address = at(2)
-  calls.connect('search', address)
-  calls.connect('messages', address, uid(2))
-  calls.connect('joining', address)
-  calls.disconnect('meeting', address)
-  calls.disconnect('messages', address)
-  calls.connect('messages', address)
-  calls.disconnect('messages', address)
-  calls.only('search', [])
-  calls.letGo(address)
-  expect(env.takeEffects()).toEqual(
+  dialTargets.connect('search', address)
+  dialTargets.connect('messages', address, uid(2))
+  dialTargets.connect('joining', address)
+  dialTargets.disconnect('meeting', address)
+  dialTargets.disconnect('messages', address)
+  dialTargets.connect('messages', address)
+  dialTargets.disconnect('messages', address)
+  dialTargets.setTargets('search', [])
+  dialTargets.closeIfUnused(address)
+  expect(context.takeEffects()).toEqual(
     [undefined, uid(2), undefined].map((named) => ({ type: 'connect', address, uid: named })),
   )
 })
 
 it('expires broadcasts with the last one, and keeps no more than the limit', () => {
   const s = new Scene(2)
-  const all = new Broadcasts(s.env)
+  const all = new Broadcasts(s.context)
   const bytes = Uint8Array.of(1)
   const kept = (ms: number) => {
     s.time(ms)
-    all.settle(s.viewOf)
+    all.evaluate(s.viewOf)
     return s.state.broadcasts.get(uid(1))?.broadcasts
   }
   for (const n of range(0, 16)) {
@@ -156,10 +152,10 @@ it('expires broadcasts with the last one, and keeps no more than the limit', () 
   bytes[0] = 2
   expect(kept(10_001)).toEqual(range(1, 16).map(() => ({ name: 'a', bytes: Uint8Array.of(1) })))
   expect([all.roomInMs(9999), all.roomInMs(10_001), all.nextDeadline()]).toEqual([1, 0, 10_015])
-  s.did()
+  s.effects()
   all.send('b', bytes)
   expect(kept(20_000)).toHaveLength(15)
-  expect([kept(20_001), all.nextDeadline(), s.did()]).toEqual([[], undefined, ['broadcast']])
+  expect([kept(20_001), all.nextDeadline(), s.effects()]).toEqual([[], undefined, ['broadcast']])
   s.remove(1)
   all.send('c', bytes)
   expect(all.nextDeadline()).toBeUndefined()
@@ -172,20 +168,20 @@ it.each([
 ])(
   'a pause reported %i ms after a late step, lasting %i ms, leaves a lag of %i ms',
   (afterMs, gapMs, lagMs) => {
-    const { env } = new Scene(1)
-    env.beginStep(400, 0)
-    env.beginStep(5400, 4400)
-    env.beginStep(5400 + afterMs, undefined)
-    env.excuseLag(gapMs)
-    env.excuseLag(0)
-    expect(env.worstLagMs).toBeCloseTo(lagMs, 0)
+    const { context } = new Scene(1)
+    context.beginStep(400, 0)
+    context.beginStep(5400, 4400)
+    context.beginStep(5400 + afterMs, undefined)
+    context.discountPauseFromLag(gapMs)
+    context.discountPauseFromLag(0)
+    expect(context.worstLagMs).toBeCloseTo(lagMs, 0)
   },
 )
 
 it('delivers each broadcast once, and reports a single missed one', () => {
   const s = new Scene(3)
-  const all = new Broadcasts(s.env)
-  const step = s.stepper(() => all.settle(s.viewOf))
+  const all = new Broadcasts(s.context)
+  const step = s.stepper(() => all.evaluate(s.viewOf))
   const say = (n: number, sent: number) =>
     s.state.merge(
       delta({

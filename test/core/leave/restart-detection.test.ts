@@ -1,19 +1,19 @@
 import { expect, it } from 'vitest'
-import { Restarts } from '../../../src/core/leave/restart-detection.js'
+import { RestartDetection } from '../../../src/core/leave/restart-detection.js'
 import type { UniqueAddress } from '../../../src/core/model/address.js'
 import type { DownReason } from '../../../src/core/model/model.js'
 import { at, entry, peer, Scene, uid } from '../scene.js'
 
-function setUp(newcomers: UniqueAddress[] = [], isWatched = true, downReason: DownReason = 'replaced') {
+function setUp(joiners: UniqueAddress[] = [], isWatched = true, downReason: DownReason = 'replaced') {
   const s = new Scene(3)
-  const restarts = new Restarts(
-    s.env,
+  const restarts = new RestartDetection(
+    s.context,
     () => isWatched,
-    () => newcomers,
+    () => joiners,
   )
-  const step = s.stepper(() => restarts.settle())
+  const step = s.stepper(() => restarts.evaluate())
   s.move(2, 'down', { downReason })
-  return { s, restarts, step, hasEnded: (n = 2) => step().env.agreement.hasEnded(entry(n)) }
+  return { s, restarts, step, hasEnded: (n = 2) => step().context.voters.hasEnded(entry(n)) }
 }
 
 it.each([
@@ -36,28 +36,28 @@ it.each([
 
 it('probes again a second after an inconclusive probe, and stops once it has proof', () => {
   const { restarts, step, hasEnded } = setUp()
-  expect(step().did()).toEqual(['probe 2'])
-  expect(step(2000).did()).toEqual([])
+  expect(step().effects()).toEqual(['probe 2'])
+  expect(step(2000).effects()).toEqual([])
   restarts.probed(uid(2), 'unknown')
-  expect(step().did()).toEqual(['probe 2'])
+  expect(step().effects()).toEqual(['probe 2'])
   restarts.refused(at(2))
   restarts.probed(uid(2), 'alive')
-  expect(step(2999).did()).toEqual([])
-  expect(step(3000).did()).toEqual(['probe 2'])
+  expect(step(2999).effects()).toEqual([])
+  expect(step(3000).effects()).toEqual(['probe 2'])
   restarts.refused(at(3))
   restarts.probed(uid(2), 'gone')
-  const { version } = step(9000).env.agreement
+  const { version } = step(9000).context.voters
   expect(hasEnded()).toBe(true)
-  expect(step().did()).toEqual([])
-  expect(step().env.agreement.version).toBe(version)
+  expect(step().effects()).toEqual([])
+  expect(step().context.voters.version).toBe(version)
 })
 
 it.each([
   [peer(9, 2, 9), true],
   [peer(9), false],
   [{ ...peer(9, 2), address: { host: 'far', port: 2 } }, false],
-])('accepts a refused connection as proof only with a successor on that host: %#', (newcomer, expected) => {
-  const { restarts, step, hasEnded } = setUp([newcomer])
+])('accepts a refused connection as proof only with a successor on that host: %#', (joiner, expected) => {
+  const { restarts, step, hasEnded } = setUp([joiner])
   step()
   restarts.refused(at(2))
   restarts.probed(uid(2), 'gone')
@@ -65,11 +65,11 @@ it.each([
 })
 
 it('probes a member downed by an operator only if its successor is waiting', () => {
-  expect(setUp([], true, 'operator').step().did()).toEqual([])
+  expect(setUp([], true, 'operator').step().effects()).toEqual([])
   expect(
     setUp([peer(9, 2), peer(8, 3)], true, 'operator')
       .step()
-      .did(),
+      .effects(),
   ).toEqual(['probe 2'])
 })
 
@@ -85,10 +85,10 @@ it('keeps each proof until its member is replaced', () => {
 it('discards its proof after a process pause, and accepts no new one', () => {
   const { s, restarts, hasEnded } = setUp()
   restarts.answered(uid(2), peer(9, 2))
-  restarts.forget()
+  restarts.discardEvidence()
   restarts.answered(uid(2), peer(9, 2))
   expect(hasEnded()).toBe(false)
-  expect(s.did()).toEqual([])
+  expect(s.effects()).toEqual([])
 })
 
 it.each([
@@ -96,7 +96,7 @@ it.each([
   [10_000, true],
 ])('accepts proof again for a member unsuspected for %i ms after a pause: %s', (ms, expected) => {
   const { s, restarts, hasEnded } = setUp()
-  restarts.forget()
+  restarts.discardEvidence()
   s.time(ms)
   restarts.suspicion(uid(2), true)
   s.time(ms + 100)

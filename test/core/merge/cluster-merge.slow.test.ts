@@ -59,7 +59,7 @@ describe('two clusters meet', () => {
     const { sim } = world()
     const nodes = sim.form(3)
     const stateOf = (node: SimNode) =>
-      (node.machine as unknown as { env: { state: ReplicatedState } }).env.state
+      (node.machine as unknown as { context: { state: ReplicatedState } }).context.state
     for (const node of nodes) stateOf(node).lineage = undefined
     sim.start()
     sim.runUntil(() => sim.agree(4), 5000, 'a newcomer')

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { Estrangement } from '../../../src/core/merge/mutual-removal.js'
+import { MutualRemoval } from '../../../src/core/merge/mutual-removal.js'
 import { at, peer, range, Scene, type Setup, uid } from '../scene.js'
 
 function setUp(count: number, lost: number[], setup: Setup = {}) {
   const s = new Scene(count, setup)
-  const sides = new Estrangement(s.env)
+  const sides = new MutualRemoval(s.context)
   for (const n of lost) s.remove(n)
   const refuse = (...all: number[]) => {
     for (const n of all) sides.refusedBy(uid(n), at(n))
@@ -26,12 +26,12 @@ it.each([
   refuse(...lost)
   s.add(9)
   expect(outcome(9999)).toBe('waits')
-  expect(s.did()).toEqual([])
+  expect(s.effects()).toEqual([])
   expect(sides.nextDeadline()).toBe(10_000)
   outcome(10_000)
   refuse(...lost)
   expect(outcome(12_499)).toBe('waits')
-  expect(s.did()).toEqual(lost.map((n) => `probe ${n}`))
+  expect(s.effects()).toEqual(lost.map((n) => `probe ${n}`))
   expect(sides.nextDeadline()).toBe(12_500)
   expect(outcome(12_500)).toBe(expected)
 })
@@ -49,7 +49,7 @@ it('gives way itself where the other side does not, and is as patient with the n
     expect(outcome(ms + 17_500)).toBe('waits')
     refuse(3)
     expect(outcome(ms + 20_000)).toBe('yields')
-    expect(s.did()).toEqual(['probe 3', 'probe 3'])
+    expect(s.effects()).toEqual(['probe 3', 'probe 3'])
     sides.succeeded(peer(9, 3))
     expect(sides.judge()).toBeUndefined()
   }
@@ -71,7 +71,7 @@ it('sees a side only where somebody refuses, and answers the second call', () =>
 it('counts no member, nobody who has left or ended, and nobody who is back', () => {
   const { s, sides, refuse } = setUp(6, [5, 6])
   s.move(2, 'down')
-  s.says(2, { exitConfirmed: true })
+  s.setPresence(2, { exitConfirmed: true })
   sides.judge()
   s.remove(2)
   s.remove(3, 'left')
@@ -100,10 +100,10 @@ it('goes to a strange cluster that refuses it twice, and says so once', () => {
   const step = s.stepper(() => expect(sides.outcast()).toBeUndefined())
   refuse(8)
   expect(sides.nextDeadline()).toBe(10_000)
-  expect(step(10_000).did()).toEqual(['probe 8'])
+  expect(step(10_000).effects()).toEqual(['probe 8'])
   step(12_500)
   refuse(9)
-  expect(step(22_500).did()).toEqual(['probe 9'])
+  expect(step(22_500).effects()).toEqual(['probe 9'])
   refuse(9)
   s.time(25_000)
   expect(sides.outcast()).toMatchObject({

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
-import { Meeting } from '../../../src/core/merge/cluster-merge.js'
-import { givesWay } from '../../../src/core/state/lineage.js'
+import { ClusterMerge } from '../../../src/core/merge/cluster-merge.js'
+import { shouldYield } from '../../../src/core/state/lineage.js'
 import { Simulation } from '../../../src/lab/sim/simulation.js'
 import { at, peer, Scene, uid } from '../scene.js'
 
@@ -11,8 +11,8 @@ function setUp() {
   const s = new Scene(3)
   const node = { leader: 1, isFenced: false }
   s.state.lineage = lineage
-  const meeting = new Meeting(
-    s.env,
+  const clusterMerge = new ClusterMerge(
+    s.context,
     () => s.state.living(uid(node.leader)),
     () => node.isFenced,
     { peer: () => undefined, peers: () => [], flushNow() {} },
@@ -20,18 +20,18 @@ function setUp() {
   const generationsAt = (n: number, ...timesMs: number[]) =>
     timesMs.map((atMs) => {
       s.time(atMs)
-      meeting.hear(peer(n), { lineage: s.state.lineage })
+      clusterMerge.hear(peer(n), { lineage: s.state.lineage })
       return s.state.lineage?.generation
     })
-  return { s, node, meeting, generationsAt }
+  return { s, node, clusterMerge, generationsAt }
 }
 
 it('answers a stranger of its own lineage, and sets itself apart until they differ', () => {
   const { s, generationsAt } = setUp()
   const { version } = s.state
   expect(generationsAt(9, 0, 5000, 10_000)).toEqual([0, 0, 1])
-  expect(s.did()).toEqual(['initJoinAck 9', 'initJoinAck 9', 'initJoinAck 9'])
-  expect(givesWay(lineage, s.state.lineage!)).toBe(true)
+  expect(s.effects()).toEqual(['initJoinAck 9', 'initJoinAck 9', 'initJoinAck 9'])
+  expect(shouldYield(lineage, s.state.lineage!)).toBe(true)
   expect(s.state.version, 'its members hear of it').toBeGreaterThan(version)
   expect(generationsAt(9, 15_000, 20_000, 25_000)).toEqual([1, 1, 2])
 })
@@ -43,14 +43,14 @@ it('lets a larger cluster go first', () => {
 })
 
 it("calls the stranger's leader though it does not lead, until the stranger is a member", () => {
-  const { s, node, meeting } = setUp()
+  const { s, node, clusterMerge } = setUp()
   node.leader = 2
-  meeting.hear(peer(9), { lineage, leader: at(8) })
-  meeting.settle()
-  expect(s.did()).toEqual(['initJoinAck 9', 'connect 8'])
+  clusterMerge.hear(peer(9), { lineage, leader: at(8) })
+  clusterMerge.evaluate()
+  expect(s.effects()).toEqual(['initJoinAck 9', 'connect 8'])
   s.add(9)
-  meeting.settle()
-  expect(s.did()).toEqual(['disconnect 8'])
+  clusterMerge.evaluate()
+  expect(s.effects()).toEqual(['disconnect 8'])
 })
 
 it('lets an elder one go first', () => {
@@ -59,8 +59,8 @@ it('lets an elder one go first', () => {
 
 it.each<[string, (scene: ReturnType<typeof setUp>) => unknown]>([
   ['the stranger is known by now', ({ s }) => s.add(9)],
-  ['a member is missed, who may know it', ({ s }) => s.misses([3])],
-  ['the link is new', ({ meeting }) => meeting.linkDown(uid(9))],
+  ['a member is missed, who may know it', ({ s }) => s.setVerdicts([3])],
+  ['the link is new', ({ clusterMerge }) => clusterMerge.linkDown(uid(9))],
   ['another member leads', ({ node }) => Object.assign(node, { leader: 2 })],
   ['this node stood still', ({ node }) => Object.assign(node, { isFenced: true })],
 ])('keeps its lineage where %s', (_, change) => {

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { UnawareSeeds } from '../../../src/core/merge/seed-redial.js'
+import { SeedRedial } from '../../../src/core/merge/seed-redial.js'
 import { at, peer, Scene, type Setup } from '../scene.js'
 
 /** Node 2 was a member, and only node 9 answers. */
 function setUp(setup: Setup = {}) {
   const s = new Scene(2, { seeds: [2, 7, 8, 9].map(at), ...setup })
-  const seeds = new UnawareSeeds(s.env)
+  const seeds = new SeedRedial(s.context)
   seeds.choose(false)
   s.remove(2)
   seeds.choose(true)
@@ -30,14 +30,14 @@ it.each([
   'calls the seeds that do not know this node where it is now, and again those that refuse: %#',
   (lastMembers, calls) => {
     const { step } = setUp({ lastMembers })
-    expect(step(500).did()).toEqual(calls)
-    expect(step(1000).did()).toEqual(calls.filter((call) => call !== 'probe 9'))
+    expect(step(500).effects()).toEqual(calls)
+    expect(step(1000).effects()).toEqual(calls.filter((call) => call !== 'probe 9'))
   },
 )
 
 it('calls twice a second for five minutes, and again when the last seed is lost once more', () => {
   const { seeds, step } = setUp()
-  const callsAt = (ms: number) => step(ms).did().length > 0
+  const callsAt = (ms: number) => step(ms).effects().length > 0
   expect([499, 500, 999, 300_000, 301_000].filter(callsAt)).toEqual([500, 300_000])
   seeds.choose(true)
   expect([302_000, 302_500].filter(callsAt)).toEqual([])
@@ -50,17 +50,17 @@ it('calls the only seed though it was a member, also after being sent to others'
   expect(
     setUp({ seeds: [at(2)] })
       .step(500)
-      .did(),
+      .effects(),
   ).toEqual(['probe 2'])
   expect(
     setUp({ seeds: [at(7), at(2)], clusterAt: [at(7)] })
       .step(500)
-      .did(),
+      .effects(),
   ).toContain('probe 2')
 })
 
 it('calls the only seed for five minutes each time that it stops answering, by whatever name', () => {
   const { step } = setUp({ seeds: [at(7)] })
-  for (let ms = 10_000; ms < 400_000; ms += 10_000) step(ms).did()
-  expect([400_000, 600_000, 600_500].filter((ms) => step(ms).did().length > 0)).toEqual([600_500])
+  for (let ms = 10_000; ms < 400_000; ms += 10_000) step(ms).effects()
+  expect([400_000, 600_000, 600_500].filter((ms) => step(ms).effects().length > 0)).toEqual([600_500])
 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Defectors } from '../../../src/core/merge/stale-yield.js'
+import { StaleYield } from '../../../src/core/merge/stale-yield.js'
 import { at, delta, Scene, uid } from '../scene.js'
 
 const decidedBy = (n: number) => delta({ yieldsTo: [at(9)], yieldsBy: uid(n) })
@@ -7,34 +7,34 @@ const decidedBy = (n: number) => delta({ yieldsTo: [at(9)], yieldsBy: uid(n) })
 function withoutTheFourth() {
   const s = new Scene(4)
   s.move(4, 'removed', { cause: 'downed' })
-  return { state: s.state, defectors: new Defectors(s.state) }
+  return { state: s.state, staleYield: new StaleYield(s.state) }
 }
 
 it('whoever follows a removed member is not heard any more, and the others are', () => {
-  const { defectors } = withoutTheFourth()
-  expect(defectors.hear(uid(2), decidedBy(4))).toBe(true)
-  expect([2, 3].map((n) => defectors.has(uid(n)))).toEqual([true, false])
-  expect(defectors.hear(uid(3), decidedBy(4))).toBe(true)
-  expect([2, 3].map((n) => defectors.has(uid(n)))).toEqual([true, true])
+  const { staleYield } = withoutTheFourth()
+  expect(staleYield.hear(uid(2), decidedBy(4))).toBe(true)
+  expect([2, 3].map((n) => staleYield.has(uid(n)))).toEqual([true, false])
+  expect(staleYield.hear(uid(3), decidedBy(4))).toBe(true)
+  expect([2, 3].map((n) => staleYield.has(uid(n)))).toEqual([true, true])
 })
 
 it('the same where the removal is forgotten', () => {
-  const { state, defectors } = withoutTheFourth()
+  const { state, staleYield } = withoutTheFourth()
   state.raiseFloor(uid(4))
   state.forget(uid(4))
-  expect(defectors.hear(uid(2), decidedBy(4))).toBe(true)
+  expect(staleYield.hear(uid(2), decidedBy(4))).toBe(true)
 })
 
 it('the decision of a member holds, and is passed on with its name', () => {
-  const { state, defectors } = withoutTheFourth()
-  expect(defectors.hear(uid(2), decidedBy(3))).toBe(false)
+  const { state, staleYield } = withoutTheFourth()
+  expect(staleYield.hear(uid(2), decidedBy(3))).toBe(false)
   state.merge(decidedBy(3), uid(2))
   expect(state.whole()).toMatchObject({ yieldsTo: [at(9)], yieldsBy: uid(3) })
 })
 
 it.each(['shuts down already', 'has a released member'])('a cluster that %s hears everybody', (how) => {
-  const { state, defectors } = withoutTheFourth()
-  if (how === 'has a released member') state.hasHeardOld = true
+  const { state, staleYield } = withoutTheFourth()
+  if (how === 'has a released member') state.hasSeenLegacyAck = true
   else state.putPresence({ ...state.ownPresence, shuttingDown: true })
-  expect(defectors.hear(uid(2), decidedBy(4))).toBe(false)
+  expect(staleYield.hear(uid(2), decidedBy(4))).toBe(false)
 })

@@ -19,16 +19,16 @@ interface Situation {
   readonly answered?: string
   readonly down?: string
   /** The observers that have only just become reachable again. */
-  readonly unsettled?: string
+  readonly stale?: string
   readonly policy?: 'quorum' | 'any'
   readonly over?: boolean
 }
 
-interface Judgement extends Verdicts {
+interface Outcome extends Verdicts {
   readonly degraded: ReturnType<typeof degradedLinks>
 }
 
-function judge(s: Situation): Judgement {
+function verdictsFor(s: Situation): Outcome {
   const names = NAMES.slice(0, s.size)
   const state = new ReplicatedState(uidOf(s.self ?? 'A'))
   const member = (n: string) => ({
@@ -78,22 +78,22 @@ function judge(s: Situation): Judgement {
   )
   const overlay = new Overlay(10)
   overlay.update([...state.members.keys()])
-  const unheard = new Set(s.over ? names.filter((n) => !(s.answered ?? '').includes(n)).map(uidOf) : [])
+  const timedOut = new Set(s.over ? names.filter((n) => !(s.answered ?? '').includes(n)).map(uidOf) : [])
   const living = [...state.members.values()]
-  const unsettled = new Set([...(s.unsettled ?? '')].map(uidOf))
+  const stale = new Set([...(s.stale ?? '')].map(uidOf))
   const policy = s.policy ?? 'quorum'
-  const verdicts = computeVerdicts({ state, overlay, policy, living, unheard, unsettled })
+  const verdicts = computeVerdicts({ state, overlay, policy, living, timedOut, stale })
   return { ...verdicts, degraded: degradedLinks(state, verdicts) }
 }
 
-function words(verdicts: Verdicts): string {
+function statuses(verdicts: Verdicts): string {
   return [...verdicts.status]
     .map(([uid, status]) => `${nameOf(uid)}:${status}`)
     .sort()
     .join(' ')
 }
 
-function links(verdicts: Judgement): string {
+function links(verdicts: Outcome): string {
   return verdicts.degraded.map(([o, s]) => `${nameOf(o)}>${nameOf(s)}`).join(' ')
 }
 
@@ -154,64 +154,66 @@ describe('verdicts under quorum', () => {
     ['stalled by all', { size: 5, rows: ['A~E', 'B~E', 'C~E', 'D~E'], answered: 'ABCDE' }, 'E:stalled', ''],
     ['a downed observer does not count', { size: 3, rows: ['B>C'], down: 'B', answered: 'ABC' }, '', ''],
   ])('%s', (_, situation, expected, degraded) => {
-    const verdicts = judge(situation)
-    expect(words(verdicts)).toBe(expected)
+    const verdicts = verdictsFor(situation)
+    expect(statuses(verdicts)).toBe(expected)
     expect(links(verdicts)).toBe(degraded)
   })
 
   it('ignores a stalled observer, so that of three members the other one decides alone', () => {
-    expect(words(judge({ size: 3, rows: ['A~B', 'A>C'], answered: 'A' }))).toBe('B:stalled C:unreachable')
+    expect(statuses(verdictsFor({ size: 3, rows: ['A~B', 'A>C'], answered: 'A' }))).toBe(
+      'B:stalled C:unreachable',
+    )
   })
 
   it('does not let a stalled member vouch for members behind a partition', () => {
     const rows = ['A~C', 'B~C', 'A>D', 'A>E', 'B>D', 'B>E']
-    const verdicts = judge({ size: 5, rows, answered: 'ABC' })
+    const verdicts = verdictsFor({ size: 5, rows, answered: 'ABC' })
     expect([...verdicts.confirmed].map(nameOf).sort().join('')).toBe('ABC')
-    expect(words(verdicts)).toBe('C:stalled D:unreachable E:unreachable')
+    expect(statuses(verdicts)).toBe('C:stalled D:unreachable E:unreachable')
   })
 
   it('treats a single suspicion as a bad link if the subject has answered the roll call', () => {
-    expect(words(judge({ size: 3, rows: ['A>B', 'A~C', 'B~C'], answered: 'AB' }))).toBe('C:stalled')
-    expect(words(judge({ size: 3, rows: ['A>B', 'A~C', 'B~C'], answered: 'A' }))).toBe(
+    expect(statuses(verdictsFor({ size: 3, rows: ['A>B', 'A~C', 'B~C'], answered: 'AB' }))).toBe('C:stalled')
+    expect(statuses(verdictsFor({ size: 3, rows: ['A>B', 'A~C', 'B~C'], answered: 'A' }))).toBe(
       'B:unreachable C:stalled',
     )
   })
 
   it('remembers a roll call whose opener has left: answers keep its number', () => {
     const rows = ['A>E', 'B>E']
-    const verdicts = judge({ size: 5, rows, rollCall: 7, answered: 'AB', over: true })
+    const verdicts = verdictsFor({ size: 5, rows, rollCall: 7, answered: 'AB', over: true })
     expect([...verdicts.confirmed].map(nameOf).sort().join('')).toBe('ABCD')
   })
 
   it('after the roll call times out, marks members unreachable that no confirmed member hears', () => {
     const rows = ['A>D', 'A>E', 'B>D', 'B>E', 'C>D', 'C>E']
-    const verdicts = judge({ size: 5, rows, answered: 'ABC', over: true })
+    const verdicts = verdictsFor({ size: 5, rows, answered: 'ABC', over: true })
     expect([...verdicts.confirmed].map(nameOf).sort().join('')).toBe('ABC')
-    expect(words(verdicts)).toBe('D:unreachable E:unreachable')
+    expect(statuses(verdicts)).toBe('D:unreachable E:unreachable')
   })
 
   it('ignores the suspicions of stale observers', () => {
     // {A,B} | {C,D,E} has healed. C, D and E have answered, but have not heard B yet.
     const healed = { size: 5, rows: ['C>B', 'D>B', 'E>B'], answered: 'ABCDE' }
-    expect(words(judge(healed))).toBe('B:unreachable')
-    expect(words(judge({ ...healed, unsettled: 'CDE' }))).toBe('')
+    expect(statuses(verdictsFor(healed))).toBe('B:unreachable')
+    expect(statuses(verdictsFor({ ...healed, stale: 'CDE' }))).toBe('')
     const dead = { size: 5, rows: ['A>B', 'C>B', 'D>B', 'E>B'], answered: 'ACDE' }
-    expect(words(judge({ ...dead, unsettled: 'CDE' }))).toBe('B:unreachable')
+    expect(statuses(verdictsFor({ ...dead, stale: 'CDE' }))).toBe('B:unreachable')
   })
 
   it('marks all timed-out members unreachable if one of them has lost inbound traffic', () => {
     // {D,E} do not hear {A,B,C}, which hear them. E watches none of the three.
-    const deaf = { size: 5, rows: ['D>A', 'D>B', 'D>C'], answered: 'ABC' }
-    expect(words(judge(deaf))).toBe('')
-    expect(words(judge({ ...deaf, over: true }))).toBe('D:unreachable E:unreachable')
+    const oneWay = { size: 5, rows: ['D>A', 'D>B', 'D>C'], answered: 'ABC' }
+    expect(statuses(verdictsFor(oneWay))).toBe('')
+    expect(statuses(verdictsFor({ ...oneWay, over: true }))).toBe('D:unreachable E:unreachable')
     // No live member is suspected, so the slow member D stays reachable.
-    expect(words(judge({ size: 5, rows: ['A>E', 'B>E', 'C>E', 'D>E'], answered: 'ABC', over: true }))).toBe(
-      'E:unreachable',
-    )
+    expect(
+      statuses(verdictsFor({ size: 5, rows: ['A>E', 'B>E', 'C>E', 'D>E'], answered: 'ABC', over: true })),
+    ).toBe('E:unreachable')
   })
 
   it('never marks itself unreachable', () => {
-    expect(judge({ size: 3, rows: ['B>A', 'C>A'], answered: 'ABC' }).status.has(uidOf('A'))).toBe(false)
+    expect(verdictsFor({ size: 3, rows: ['B>A', 'C>A'], answered: 'ABC' }).status.has(uidOf('A'))).toBe(false)
   })
 })
 
@@ -245,6 +247,6 @@ describe('verdicts under any', () => {
       'E:stalled',
     ],
   ])('%s', (_, situation, expected) => {
-    expect(words(judge(situation))).toBe(expected)
+    expect(statuses(verdictsFor(situation))).toBe(expected)
   })
 })

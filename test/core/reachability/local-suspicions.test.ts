@@ -1,69 +1,73 @@
 import { expect, it } from 'vitest'
 import { Quarantine } from '../../../src/core/leave/quarantine.js'
 import { FlapDamping } from '../../../src/core/reachability/flap-damping.js'
-import { Observation } from '../../../src/core/reachability/local-suspicions.js'
+import { LocalSuspicions } from '../../../src/core/reachability/local-suspicions.js'
 import { RollCall } from '../../../src/core/reachability/roll-call.js'
-import { Returns } from '../../../src/core/reachability/stale-observers.js'
+import { StaleObservers } from '../../../src/core/reachability/stale-observers.js'
 import { numberOf, peer, range, Scene, type Setup, uid } from '../scene.js'
 
 function setUp(count = 5, setup: Setup = {}) {
   const s = new Scene(count, setup)
-  const quarantine = new Quarantine(s.env)
-  const eyes = new Observation(
-    s.env,
+  const quarantine = new Quarantine(s.context)
+  const suspicions = new LocalSuspicions(
+    s.context,
     quarantine,
-    new RollCall(s.env, { isLinked: () => true, returns: new Returns(s.env) }),
+    new RollCall(s.context, { isLinked: () => true, staleObservers: new StaleObservers(s.context) }),
   )
   const step = s.stepper(() => {
-    eyes.updateRows()
-    eyes.reconcileWatches()
+    suspicions.updateRows()
+    suspicions.reconcileWatches()
   })
-  step().did()
+  step().effects()
   const rows = (ms?: number) =>
     (step(ms).state.rows.get(uid(1))?.rows ?? [])
       .map((row) => `${numberOf(row.subject)} ${row.status}`)
       .join()
   const flap = (n: number) => {
-    for (const suspected of [true, false, true, false]) eyes.suspicion(uid(n), suspected, 'silence')
+    for (const suspected of [true, false, true, false]) suspicions.suspicion(uid(n), suspected, 'silence')
   }
-  return { s, eyes, quarantine, step, rows, flap }
+  return { s, suspicions, quarantine, step, rows, flap }
 }
 
 it('reports the most severe suspicion of a peer, and none once it recovers', () => {
-  const { eyes } = setUp()
+  const { suspicions } = setUp()
   const sights = []
-  eyes.stalled(uid(2), true, 0)
+  suspicions.stalled(uid(2), true, 0)
   for (const [suspected, cause] of [
     [true, 'silence'],
     [true, 'gone'],
     [false, 'gone'],
   ] as const) {
-    eyes.suspicion(uid(2), suspected, cause)
-    sights.push(eyes.sees(uid(2)), eyes.seesGone(uid(2)))
+    suspicions.suspicion(uid(2), suspected, cause)
+    sights.push(suspicions.suspicionOf(uid(2)), suspicions.seesGone(uid(2)))
   }
   expect(sights).toEqual(['silent', false, 'gone', true, 'stalled', false])
-  eyes.stalled(uid(2), false, 0)
-  expect(eyes.sees(uid(2))).toBeUndefined()
+  suspicions.stalled(uid(2), false, 0)
+  expect(suspicions.suspicionOf(uid(2))).toBeUndefined()
 })
 
 it('damps a flapping peer, but not one whose process was reported gone', () => {
-  const { eyes, rows, flap } = setUp()
+  const { suspicions, rows, flap } = setUp()
   flap(2)
-  expect([rows(4999), eyes.sees(uid(2)), eyes.nextDeadline()]).toEqual(['2 unreachable', 'flapping', 5000])
-  expect([rows(5000), eyes.nextDeadline()]).toEqual(['', undefined])
-  eyes.suspicion(uid(2), true, 'gone')
-  eyes.suspicion(uid(2), false, 'gone')
+  expect([rows(4999), suspicions.suspicionOf(uid(2)), suspicions.nextDeadline()]).toEqual([
+    '2 unreachable',
+    'flapping',
+    5000,
+  ])
+  expect([rows(5000), suspicions.nextDeadline()]).toEqual(['', undefined])
+  suspicions.suspicion(uid(2), true, 'gone')
+  suspicions.suspicion(uid(2), false, 'gone')
   expect(rows()).toBe('')
   flap(2)
   flap(2)
-  expect(eyes.nextDeadline(), 'flaps during a hold add nothing').toBe(18_503)
+  expect(suspicions.nextDeadline(), 'flaps during a hold add nothing').toBe(18_503)
   for (const atMs of [19_000, 49_000, 72_000, 102_000]) {
     expect(rows(atMs)).toBe('')
     flap(2)
   }
-  expect(eyes.nextDeadline()).toBe(126_777)
-  eyes.suspicion(uid(2), true, 'silence')
-  expect(eyes.nextDeadline()).toBeUndefined()
+  expect(suspicions.nextDeadline()).toBe(126_777)
+  suspicions.suspicion(uid(2), true, 'silence')
+  expect(suspicions.nextDeadline()).toBeUndefined()
 })
 
 it.each([
@@ -77,16 +81,16 @@ it.each([
 
 it('halves the penalty every minute after the last flap', () => {
   const damping = new FlapDamping()
-  for (const _ of range(1, 4)) damping.fall(600_000)
+  for (const _ of range(1, 4)) damping.recordFlap(600_000)
   expect([660_000, 720_000, 780_000].map((ms) => damping.holdMs(ms))).toEqual([5000, 0, 0])
 })
 
 it.each(['leaving', 'exiting'] as const)('suspects a member that is %s only for silence', (status) => {
-  const { s, eyes, rows } = setUp()
+  const { s, suspicions, rows } = setUp()
   s.move(2, status)
-  eyes.suspicion(uid(2), true, 'gone')
+  suspicions.suspicion(uid(2), true, 'gone')
   expect(rows()).toBe('')
-  eyes.suspicion(uid(2), true, 'silence')
+  suspicions.suspicion(uid(2), true, 'silence')
   expect(rows()).toBe('2 unreachable')
 })
 
@@ -95,55 +99,55 @@ it.each([
   [100, 500],
   [9000, 10_100],
 ])('with %i ms of local lag, reports a stall after %i ms, and finally unreachability', (lagMs, ms) => {
-  const { s, eyes, rows } = setUp()
-  s.env.worstLagMs = lagMs
+  const { s, suspicions, rows } = setUp()
+  s.context.worstLagMs = lagMs
   s.time(10)
-  eyes.stalled(uid(2), true, 10)
-  expect(eyes.nextDeadline()).toBe(ms)
+  suspicions.stalled(uid(2), true, 10)
+  expect(suspicions.nextDeadline()).toBe(ms)
   expect([ms - 1, ms, 29_999].map(rows)).toEqual(['', '2 stalled', '2 stalled'])
-  expect([eyes.nextDeadline(), rows(30_000)]).toEqual([30_000, '2 unreachable'])
+  expect([suspicions.nextDeadline(), rows(30_000)]).toEqual([30_000, '2 unreachable'])
 })
 
 it('batches stalls, and reports recoveries at once', () => {
-  const { eyes, rows } = setUp()
-  eyes.stalled(uid(3), true, 50)
+  const { suspicions, rows } = setUp()
+  suspicions.stalled(uid(3), true, 50)
   rows()
-  eyes.stalled(uid(2), true, 50)
-  expect([rows(99), eyes.nextDeadline(), rows(100)]).toEqual(['3 stalled', 100, '2 stalled,3 stalled'])
-  eyes.stalled(uid(2), false, 0)
+  suspicions.stalled(uid(2), true, 50)
+  expect([rows(99), suspicions.nextDeadline(), rows(100)]).toEqual(['3 stalled', 100, '2 stalled,3 stalled'])
+  suspicions.stalled(uid(2), false, 0)
   expect(rows()).toBe('3 stalled')
 })
 
 it('batches silent peers in a large cluster, and reports crashed processes at once', () => {
-  const { eyes, rows } = setUp(40, { observersMax: 40 })
+  const { suspicions, rows } = setUp(40, { observersMax: 40 })
   const count = (n: number, cause: 'gone' | 'silence') => {
-    eyes.suspicion(uid(n), true, cause)
+    suspicions.suspicion(uid(n), true, cause)
     return rows().split(',').length
   }
   expect([count(2, 'gone'), count(3, 'silence'), count(4, 'gone'), count(5, 'silence')]).toEqual([1, 2, 3, 3])
-  expect(eyes.nextDeadline()).toBe(20)
+  expect(suspicions.nextDeadline()).toBe(20)
   expect(rows(20)).toContain('5 unreachable')
 })
 
 it('opens a roll call only if a row gets worse', () => {
-  const { s, eyes, rows } = setUp()
-  eyes.suspicion(uid(2), true, 'silence')
+  const { s, suspicions, rows } = setUp()
+  suspicions.suspicion(uid(2), true, 'silence')
   rows()
-  eyes.suspicion(uid(2), false, 'silence')
-  eyes.stalled(uid(2), true, 50)
+  suspicions.suspicion(uid(2), false, 'silence')
+  suspicions.stalled(uid(2), true, 50)
   expect([rows(), s.state.rows.get(uid(1))?.rollCall]).toEqual(['2 stalled', 1])
 })
 
 it('writes quarantines to its rows, and stops watching quarantined and removed members', () => {
-  const { s, eyes, quarantine, step, rows } = setUp()
-  for (const n of [2, 3]) eyes.suspicion(uid(n), true, 'gone')
+  const { s, suspicions, quarantine, step, rows } = setUp()
+  for (const n of [2, 3]) suspicions.suspicion(uid(n), true, 'gone')
   step()
   quarantine.add(peer(3), 'operator')
-  expect(step().did()).toEqual(['quarantine 3', 'unwatch 3'])
+  expect(step().effects()).toEqual(['quarantine 3', 'unwatch 3'])
   expect(s.state.rows.get(uid(1))?.rows).toMatchObject([{ quarantine: 'none' }, { quarantine: 'operator' }])
   s.remove(2)
   s.remove(3)
-  expect([rows(), s.did(), eyes.sees(uid(2)), eyes.isWatching(uid(2))]).toEqual([
+  expect([rows(), s.effects(), suspicions.suspicionOf(uid(2)), suspicions.isWatching(uid(2))]).toEqual([
     '',
     ['unwatch 2'],
     undefined,
@@ -152,49 +156,49 @@ it('writes quarantines to its rows, and stops watching quarantined and removed m
 })
 
 it('keeps watching a suspect that the overlay no longer assigns to it', () => {
-  const { s, eyes, step, flap } = setUp(6)
+  const { s, suspicions, step, flap } = setUp(6)
   flap(2)
-  eyes.suspicion(uid(3), true, 'gone')
-  eyes.suspicion(uid(4), true, 'silence')
-  eyes.stalled(uid(5), true, 0)
+  suspicions.suspicion(uid(3), true, 'gone')
+  suspicions.suspicion(uid(4), true, 'silence')
+  suspicions.stalled(uid(5), true, 0)
   s.remove(1)
-  expect(step().did()).toEqual(['unwatch 6'])
+  expect(step().effects()).toEqual(['unwatch 6'])
 })
 
 it('watches past stalled members while they are few', () => {
-  const { s, eyes, step } = setUp(20, { observersMax: 2 })
-  const watched = () => range(2, 20).filter((n) => eyes.isWatching(uid(n)))
+  const { s, suspicions, step } = setUp(20, { observersMax: 2 })
+  const watched = () => range(2, 20).filter((n) => suspicions.isWatching(uid(n)))
   const first = watched()
   const rest = range(2, 20).filter((n) => !first.includes(n))
-  s.misses([], [...first, ...rest.slice(0, 2)])
+  s.setVerdicts([], [...first, ...rest.slice(0, 2)])
   step()
   expect(watched().length).toBeGreaterThan(2)
-  s.misses([], [...first, ...rest.slice(0, 3)])
+  s.setVerdicts([], [...first, ...rest.slice(0, 3)])
   step()
   step(5000)
   expect(watched()).toEqual(first)
 })
 
 it('batches recoveries in a large cluster until all are back or a delay has passed', () => {
-  const { s, eyes, rows, step } = setUp(100)
-  const [a, b, c] = s.env.overlay.subjectsOf(uid(1)).toSorted() as [string, string, string]
-  for (const subject of [a, b, c]) eyes.suspicion(subject, true, 'silence')
+  const { s, suspicions, rows, step } = setUp(100)
+  const [a, b, c] = s.context.overlay.subjectsOf(uid(1)).toSorted() as [string, string, string]
+  for (const subject of [a, b, c]) suspicions.suspicion(subject, true, 'silence')
   const all = rows(1000)
-  eyes.suspicion(a, false, 'silence')
+  suspicions.suspicion(a, false, 'silence')
   expect(rows(2000)).toBe(all)
-  expect(eyes.nextDeadline()).toBe(2050)
-  eyes.suspicion(b, false, 'silence')
+  expect(suspicions.nextDeadline()).toBe(2050)
+  suspicions.suspicion(b, false, 'silence')
   expect([2049, 2050].map(rows)).toEqual([all, `${numberOf(c)} unreachable`])
-  eyes.suspicion(c, false, 'silence')
+  suspicions.suspicion(c, false, 'silence')
   expect(step().state.rowCount).toBe(0)
 })
 
 it('forgives the flaps before a first verdict, but not before a second one', () => {
   const damping = new FlapDamping()
   const holdAfterVerdict = (atMs: number) => {
-    for (const _ of range(1, 4)) damping.fall(atMs)
-    const isFirst = damping.told(true, atMs)
-    damping.told(false, atMs)
+    for (const _ of range(1, 4)) damping.recordFlap(atMs)
+    const isFirst = damping.recordVerdict(true, atMs)
+    damping.recordVerdict(false, atMs)
     return [isFirst, damping.holdMs(atMs)]
   }
   expect([0, 119_999, 239_999].map(holdAfterVerdict)).toEqual([
@@ -208,19 +212,19 @@ it.each([
   [2, 5000],
   [8, 0],
 ])('with %i observers, keeps watching a reassigned subject for %i ms', (observersMax, forMs) => {
-  const { s, eyes, step } = setUp(6, { observersMax })
-  const before = s.env.overlay.subjectsOf(uid(1))
+  const { s, suspicions, step } = setUp(6, { observersMax })
+  const before = s.context.overlay.subjectsOf(uid(1))
   for (const n of range(7, 20)) s.add(n)
-  const passed = before.filter((subject) => !s.env.overlay.subjectsOf(uid(1)).includes(subject))
-  const isWatching = (ms: number) => step(ms) && passed.some((subject) => eyes.isWatching(subject))
+  const passed = before.filter((subject) => !s.context.overlay.subjectsOf(uid(1)).includes(subject))
+  const isWatching = (ms: number) => step(ms) && passed.some((subject) => suspicions.isWatching(subject))
   expect(passed).not.toEqual([])
-  expect([isWatching(0), eyes.nextDeadline() ?? 0]).toEqual([forMs > 0, forMs])
+  expect([isWatching(0), suspicions.nextDeadline() ?? 0]).toEqual([forMs > 0, forMs])
   expect([isWatching(4999), isWatching(5000)]).toEqual([forMs > 0, false])
 })
 
 it('does not treat a verdict right after a long one as a first verdict', () => {
   const damping = new FlapDamping()
-  damping.told(true, 0)
-  damping.told(false, 600_000)
-  expect(damping.told(true, 601_000)).toBe(false)
+  damping.recordVerdict(true, 0)
+  damping.recordVerdict(false, 600_000)
+  expect(damping.recordVerdict(true, 601_000)).toBe(false)
 })

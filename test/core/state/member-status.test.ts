@@ -3,26 +3,23 @@ import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-ma
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { goOnWithout, whatItTakes } from '../../../src/core/merge/force-new-cluster.js'
 import { sameView } from '../../../src/core/quorum/voting-members.js'
-import { givesWay, isSameCluster, mergeLineages } from '../../../src/core/state/lineage.js'
+import { isSameCluster, mergeLineages, shouldYield } from '../../../src/core/state/lineage.js'
 import { delta, entry, numberOf, range, Scene, uid } from '../scene.js'
 
 const isEnough = (s: Scene, ...reached: number[]) =>
-  s.env.agreement.isEnough((of) => reached.includes(numberOf(of)))
-const counted = (s: Scene) => s.env.agreement.counted().map((m) => numberOf(m.uid))
+  s.context.voters.hasQuorum((of) => reached.includes(numberOf(of)))
+const counted = (s: Scene) => s.context.voters.counted().map((m) => numberOf(m.uid))
 
 it('needs a quorum of both all voters and the committed ones, or only of all with an older release', () => {
   const s = new Scene(3)
   s.add(4)
   s.add(5)
-  s.says(3, {})
-  expect([isEnough(s, 1, 2), isEnough(s, 1, 4, 5), isEnough(s, 1, 2, 4), s.env.agreement.isSettled]).toEqual([
-    false,
-    false,
-    true,
-    false,
-  ])
-  s.says(2, { reportNumber: 1 })
-  expect([isEnough(s, 1, 4, 5), s.env.agreement.isSettled]).toEqual([true, true])
+  s.setPresence(3, {})
+  expect([isEnough(s, 1, 2), isEnough(s, 1, 4, 5), isEnough(s, 1, 2, 4), s.context.voters.isSettled]).toEqual(
+    [false, false, true, false],
+  )
+  s.setPresence(2, { reportNumber: 1 })
+  expect([isEnough(s, 1, 4, 5), s.context.voters.isSettled]).toEqual([true, true])
 })
 
 it('does not count members downed by the lease holder', () => {
@@ -36,7 +33,7 @@ it.each([4, 5])('of %i members, those that confirmed their exit do not count for
   const s = new Scene(count)
   for (const n of range(4, count)) {
     s.move(n, 'down')
-    s.says(n, { exitConfirmed: true })
+    s.setPresence(n, { exitConfirmed: true })
   }
   expect([counted(s), isEnough(s, 2, 3)]).toEqual([[1, 2, 3], true])
 })
@@ -56,43 +53,43 @@ it('treats a quorum rule that throws as absent, but always needs the founder', (
 
 it('changes the view digest only on transitions that affect the voters', () => {
   const s = new Scene(2)
-  const views = [s.env.agreement.view()]
+  const views = [s.context.voters.view()]
   for (const change of [
     () => s.admit(3),
     () => s.move(3, 'weaklyUp'),
     () => s.move(3, 'up'),
     () => s.move(3, 'leaving'),
     () => s.move(3, 'exiting'),
-    () => s.says(3, { exitConfirmed: true }),
+    () => s.setPresence(3, { exitConfirmed: true }),
     () => s.move(3, 'down'),
-    () => s.says(3, { exitConfirmed: false }),
+    () => s.setPresence(3, { exitConfirmed: false }),
     () => s.remove(3, 'left'),
     () => s.state.merge(delta({ members: [entry(3, { status: 'removed', cause: 'downed' })] }), uid(2)),
     () => s.state.raiseFloor(uid(3)),
   ]) {
     change()
-    views.push(s.env.agreement.view())
+    views.push(s.context.voters.view())
   }
   expect(views.map((view) => views.findIndex((other) => sameView(view, other)))).toEqual([
     0, 0, 0, 3, 3, 3, 6, 7, 8, 9, 10, 0,
   ])
   expect(views[1]).toBe(views[0])
-  expect(new Scene(0).env.agreement.view()).toEqual({ high: 0, low: 1 })
+  expect(new Scene(0).context.voters.view()).toEqual({ high: 0, low: 1 })
 })
 
 it('continues on command without downed and unreachable members, with a new lineage each time', () => {
   const s = new Scene(5)
-  goOnWithout(s.env)
-  expect([s.state.lineage, whatItTakes(s.env, 'n2')]).toEqual([undefined, undefined])
+  goOnWithout(s.context)
+  expect([s.state.lineage, whatItTakes(s.context, 'n2')]).toEqual([undefined, undefined])
   s.move(2, 'down')
-  goOnWithout(s.env)
-  s.misses([1, 3], [4])
-  goOnWithout(s.env)
+  goOnWithout(s.context)
+  s.setVerdicts([1, 3], [4])
+  goOnWithout(s.context)
   expect([counted(s), s.state.lineage]).toEqual([[1, 4, 5], { generation: 2, founder: uid(1), peak: 3 }])
   expect(s.state.members.get(uid(3))).toMatchObject({ cause: 'downed', downReason: 'operator' })
   s.remove(1)
-  s.misses([4])
-  goOnWithout(s.env)
+  s.setVerdicts([4])
+  goOnWithout(s.context)
   expect(s.status(4)).toBe('up')
 })
 
@@ -114,22 +111,22 @@ it('orders lineages the same way from both sides', () => {
     [of(0, 2, 1), of(0, 1, 1)],
     [of(0, 1, 1), of(1, 1, 1)],
   ] as const)
-    expect([givesWay(a, b), givesWay(b, a), isSameCluster(a, b)]).toEqual([true, false, false])
+    expect([shouldYield(a, b), shouldYield(b, a), isSameCluster(a, b)]).toEqual([true, false, false])
 })
 
 it('counts reachable joining and up members towards minMembers, per role', () => {
   const s = new Scene(1, { minMembers: 2, minMembersByRole: { a: 1, b: 1 } })
   const roles = ['a', 'b']
-  s.misses([3])
+  s.setVerdicts([3])
   expect(
     [
       entry(2, { roles, status: 'weaklyUp' }),
       entry(2, { roles: ['a'] }),
       entry(3, { roles }),
       entry(2, { roles, status: 'leaving' }),
-    ].map((m) => s.env.isEnough([entry(1), m])),
+    ].map((m) => s.context.hasMinMembers([entry(1), m])),
   ).toEqual([true, false, false, false])
-  expect(s.env.formed).toBe(true)
+  expect(s.context.formed).toBe(true)
   s.forget(1)
-  expect(s.env.formed).toBe(true)
+  expect(s.context.formed).toBe(true)
 })

@@ -4,13 +4,13 @@ import { NO_UID } from '../../../src/core/model/address.js'
 import type { Delta } from '../../../src/core/model/model.js'
 import { statusRank } from '../../../src/core/state/entry-order.js'
 import { ReplicatedState } from '../../../src/core/state/replicated-state.js'
-import { isPlausible } from '../../../src/core/state/validate-delta.js'
-import { act, answer, blank, exchange, history, merged, picture, play, UIDS, uid } from '../histories.js'
+import { isValidDelta } from '../../../src/core/state/validate-delta.js'
+import { act, answer, blank, exchange, history, merged, play, snapshotOf, UIDS, uid } from '../histories.js'
 
 const EMPTY: Delta = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }
 
 /** Returns the sequence numbers of each member's rows, presence, metadata and broadcasts. */
-function wordsOf(state: ReplicatedState): ReadonlyMap<string, readonly number[]> {
+function sequencesOf(state: ReplicatedState): ReadonlyMap<string, readonly number[]> {
   const { rows, presences, metadata, broadcasts } = state
   const seqs = (id: string) => [rows, presences, metadata, broadcasts].map((map) => map.get(id)?.seq ?? 0)
   return new Map(UIDS.map((id) => [id, seqs(id)]))
@@ -36,10 +36,10 @@ describe('replicated state', () => {
           const touched = states[what.do === 'tell' ? what.to : at] as ReplicatedState
           const members = new Map(touched.members)
           const vector = new Map(touched.vector)
-          const words = wordsOf(touched)
+          const sequences = sequencesOf(touched)
           act(states, at, what)
-          for (const [id, seqs] of words) {
-            const now = wordsOf(touched).get(id) ?? []
+          for (const [id, seqs] of sequences) {
+            const now = sequencesOf(touched).get(id) ?? []
             if (touched.living(id) === undefined) continue
             for (const [i, seq] of seqs.entries()) expect(now[i]).toBeGreaterThanOrEqual(seq)
           }
@@ -62,7 +62,7 @@ describe('replicated state', () => {
       fc.property(history, (actions) => {
         const states = play(actions)
         exchange(states)
-        const pictures = states.map(picture)
+        const pictures = states.map(snapshotOf)
         for (const other of pictures) expect(other).toEqual(pictures[0])
       }),
     )
@@ -73,19 +73,19 @@ describe('replicated state', () => {
     fc.assert(
       fc.property(history, delivered, (actions, picks) => {
         const states = play([])
-        const letters: { to: ReplicatedState; delta: Delta }[] = []
+        const inFlight: { to: ReplicatedState; delta: Delta }[] = []
         for (const [at, what] of actions) {
           const [from, to] = [states[at], states[what.do === 'tell' ? what.to : at]]
           if (from === undefined || to === undefined) continue
-          if (what.do === 'tell') letters.push({ to, delta: answer(from, to) })
+          if (what.do === 'tell') inFlight.push({ to, delta: answer(from, to) })
           else act(states, at, what)
         }
         for (const pick of picks) {
-          const letter = letters[pick % Math.max(1, letters.length)]
-          letter?.to.merge(letter.delta, uid(0))
+          const message = inFlight[pick % Math.max(1, inFlight.length)]
+          message?.to.merge(message.delta, uid(0))
         }
         exchange(states)
-        const pictures = states.map(picture)
+        const pictures = states.map(snapshotOf)
         for (const other of pictures) expect(other).toEqual(pictures[0])
       }),
     )
@@ -96,8 +96,8 @@ describe('replicated state', () => {
       fc.property(history, fc.nat(3), fc.nat(3), (actions, from, to) => {
         const states = play(actions)
         const [a, b] = [states[from], states[to]] as [ReplicatedState, ReplicatedState]
-        expect(isPlausible(b, a.deltaFor(b.vector))).toBe(true)
-        expect(isPlausible(b, a.whole())).toBe(true)
+        expect(isValidDelta(b, a.deltaFor(b.vector))).toBe(true)
+        expect(isValidDelta(b, a.whole())).toBe(true)
       }),
     )
   })
@@ -113,7 +113,7 @@ describe('replicated state', () => {
         for (const [at, what] of after) act(states, at, what)
         const delta = source.deltaSince(cursor, NO_UID)
         if (delta !== undefined) copy.merge(delta, source.self)
-        expect({ ...(picture(copy) as object) }).toEqual(picture(source))
+        expect({ ...(snapshotOf(copy) as object) }).toEqual(snapshotOf(source))
       }),
     )
   })
@@ -201,11 +201,11 @@ describe('delta validation', () => {
     ],
     ['an entry without an origin', { ...nothing, members: [{ ...entry, origin: NO_UID }] }],
   ])('rejects %s', (_, delta) => {
-    expect(isPlausible(base(), delta)).toBe(false)
+    expect(isValidDelta(base(), delta)).toBe(false)
   })
 
   it('accepts the same entry when it is valid', () => {
-    expect(isPlausible(base(), { ...nothing, members: [entry] })).toBe(true)
+    expect(isValidDelta(base(), { ...nothing, members: [entry] })).toBe(true)
   })
 
   it('never lets others move our own sequence', () => {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { rosterOf } from '../../../src/core/collections/uid-index.js'
-import { Shorthand } from '../../../src/core/gossip/committed-summary.js'
-import { placesOf } from '../../../src/core/gossip/gossip-peers.js'
+import { uidIndexOf } from '../../../src/core/collections/uid-index.js'
+import { CommittedSummary } from '../../../src/core/gossip/committed-summary.js'
+import { ringPositionsOf } from '../../../src/core/gossip/gossip-peers.js'
 import {
   addressKey,
   isUid,
@@ -13,12 +13,12 @@ import {
 import { digestOf } from '../../../src/core/model/config-check.js'
 import type { MemberEntry, PresenceEntry } from '../../../src/core/model/model.js'
 import { compareMemberEntries } from '../../../src/core/state/entry-order.js'
-import { Newest } from '../../../src/core/state/high-water-marks.js'
+import { HighWaterMarks } from '../../../src/core/state/high-water-marks.js'
 import { checkInvariants } from '../../../src/core/state/invariants.js'
-import { isPlausible } from '../../../src/core/state/validate-delta.js'
+import { isValidDelta } from '../../../src/core/state/validate-delta.js'
 import { at, delta, entry, numberOf, peer, presence, range, Scene, uid } from '../scene.js'
 
-const wordsOf = (n: number, seq = 5) => ({
+const ownEntriesOf = (n: number, seq = 5) => ({
   rows: [{ observer: uid(n), seq, rollCall: 4, rows: [] }],
   presences: [presence(n, { seq, cut: 3, shuttingDown: true })],
   metadata: [{ uid: uid(n), seq, metadata: [] }],
@@ -28,23 +28,23 @@ const wordsOf = (n: number, seq = 5) => ({
 it('keeps only the tombstone and stamp of a removed member, and nothing after pruning', () => {
   const s = new Scene(2)
   const { state } = s
-  state.merge(delta(wordsOf(2)), uid(2))
+  state.merge(delta(ownEntriesOf(2)), uid(2))
   expect(state.newest).toMatchObject({ rollCall: 4, shuttingDown: true })
   const { rowsVersion } = state
   s.remove(2)
-  state.merge(delta(wordsOf(2)), uid(2))
-  for (const told of [state.whole(), state.deltaSince(0, uid(9))]) {
-    expect(told).toMatchObject({
+  state.merge(delta(ownEntriesOf(2)), uid(2))
+  for (const sent of [state.whole(), state.deltaSince(0, uid(9))]) {
+    expect(sent).toMatchObject({
       rows: [],
       presences: [{ uid: uid(1) }],
       metadata: [],
       broadcasts: [],
       settled: [uid(1)],
     })
-    expect(told?.vector).toContainEqual([uid(2), 5])
+    expect(sent?.vector).toContainEqual([uid(2), 5])
   }
-  expect([state.newest, state.rowsVersion, state.presences.seqOf(uid(2)), state.settled.size]).toEqual([
-    new Newest(),
+  expect([state.newest, state.rowsVersion, state.presences.seqOf(uid(2)), state.committed.size]).toEqual([
+    new HighWaterMarks(),
     rowsVersion + 1,
     0,
     1,
@@ -58,7 +58,7 @@ it('keeps only the tombstone and stamp of a removed member, and nothing after pr
   state.forget(uid(2))
   expect(state.version).toBe(version + 2)
   state.merge(delta({ members: [entry(2)], vector: [[uid(2), 9]] }), uid(3))
-  expect([state.seats.count, state.vector.size, state.knows(uid(2), 99), state.knows(uid(1), 99)]).toEqual([
+  expect([state.slots.count, state.vector.size, state.knows(uid(2), 99), state.knows(uid(1), 99)]).toEqual([
     1,
     1,
     true,
@@ -68,11 +68,11 @@ it('keeps only the tombstone and stamp of a removed member, and nothing after pr
 
 it('recomputes the high-water marks after a removal', () => {
   const s = new Scene(4)
-  s.state.merge(delta(wordsOf(2)), uid(4))
-  s.says(3, { reportNumber: 3, reportLeader: uid(1) })
-  s.report(2)
-  expect(s.state.newestCutFrom).toBe(uid(4))
-  expect(s.state.newest.reported.leader).toBe(uid(2))
+  s.state.merge(delta(ownEntriesOf(2)), uid(4))
+  s.setPresence(3, { reportNumber: 3, reportLeader: uid(1) })
+  s.ack(2)
+  expect(s.state.newestEpochFrom).toBe(uid(4))
+  expect(s.state.newest.ackedEpoch.leader).toBe(uid(2))
   s.remove(4)
   expect(s.state.newest).toMatchObject({ rollCall: 4, cut: { number: 3 } })
 })
@@ -84,22 +84,22 @@ it.each<[Partial<PresenceEntry>, boolean]>([
   [{ exitConfirmed: true }, true],
   [{ shuttingDown: true }, true],
   [{ floor: uid(0) }, true],
-])('treats %o as urgent: %s', (words, isUrgent) => {
+])('treats %o as urgent: %s', (fields, isUrgent) => {
   const s = new Scene(3)
-  s.says(3, { rollCall: 1 })
-  s.says(2, {})
-  s.says(2, words)
+  s.setPresence(3, { rollCall: 1 })
+  s.setPresence(2, {})
+  s.setPresence(2, fields)
   expect(s.state.log.urgentEnd === s.state.log.end).toBe(isUrgent)
 })
 
 it('sends neither entries that the neighbour also sent nor stamps that an entry carries', () => {
   const s = new Scene(3)
   const { end } = s.state.log
-  const news = delta({ ...wordsOf(2), members: [entry(4)], settled: [uid(4)] })
+  const changes = delta({ ...ownEntriesOf(2), members: [entry(4)], settled: [uid(4)] })
   s.state.merge(delta({ vector: [[uid(2), 3]] }), uid(2))
-  s.state.merge(news, uid(2))
-  s.state.merge(news, uid(3))
-  expect([s.state.deltaSince(end, uid(3)), s.state.deltaSince(end, uid(4))]).toEqual([undefined, news])
+  s.state.merge(changes, uid(2))
+  s.state.merge(changes, uid(3))
+  expect([s.state.deltaSince(end, uid(3)), s.state.deltaSince(end, uid(4))]).toEqual([undefined, changes])
 })
 
 it('sends committed members to a peer that lacks the stamp that announced them', () => {
@@ -108,7 +108,7 @@ it('sends committed members to a peer that lacks the stamp that announced them',
   const knowledge = []
   for (const n of [3, 4, 5]) s.add(n)
   knowledge.push(new Map(state.vector))
-  state.settle([uid(3)])
+  state.commit([uid(3)])
   state.putPresence(state.ownPresence)
   knowledge.push(new Map(state.vector))
   state.merge(delta({ presences: [presence(2, { cut: 1 })], settled: [uid(4)] }), uid(2))
@@ -143,20 +143,20 @@ it('removes only members that a neighbour knew and has pruned', () => {
   const known = new Map([[uid(1), s.state.vector.get(uid(1)) ?? 0]])
   s.add(3)
   s.state.merge(delta({ members: [entry(4, { origin: uid(5) }), entry(0)] }), uid(5))
-  s.state.buryForgotten(known, uid(4))
-  expect(s.env.living().map((m) => numberOf(m.uid))).toEqual([1, 3, 4, 5])
+  s.state.removePrunedByPeer(known, uid(4))
+  expect(s.context.living().map((m) => numberOf(m.uid))).toEqual([1, 3, 4, 5])
 })
 
 it('includes itself, members with changes and all uids up to the floor in its vector', () => {
   const s = new Scene(0, { self: peer(5) })
   s.state.merge(delta({ members: range(1, 5).map((n) => entry(n, { origin: uid(4) })) }), uid(4))
   s.state.raiseFloor(uid(2))
-  expect(s.state.spokenVector().map(([of]) => numberOf(of))).toEqual([1, 2, 4, 5])
+  expect(s.state.compactVector().map(([of]) => numberOf(of))).toEqual([1, 2, 4, 5])
 })
 
 it('keeps the first yield target and the first reason for a status', () => {
   const s = new Scene(2)
-  s.state.agreement()
+  s.state.clusterIdentity()
   for (const n of [8, 9]) s.state.merge(delta({ yieldsTo: [at(n)] }), uid(2))
   for (const downReason of ['operator', 'strategy'] as const) s.move(2, 'down', { downReason })
   expect(s.state.whole()).toMatchObject({ yieldsTo: [at(8)], members: [{}, { downReason: 'operator' }] })
@@ -178,9 +178,10 @@ it.each(['rows', 'presences', 'metadata', 'broadcasts'] as const)(
   (kind) => {
     const { state } = new Scene(2)
     const own = state.vector.get(uid(1)) ?? 0
-    const believes = (n: number, seq: number) => isPlausible(state, delta({ [kind]: wordsOf(n, seq)[kind] }))
-    expect([believes(1, own), believes(2, 1), believes(2, 2 ** 31)]).not.toContain(false)
-    expect([believes(1, own + 1), believes(2, 0), believes(2, 2 ** 31 + 1)]).not.toContain(true)
+    const accepts = (n: number, seq: number) =>
+      isValidDelta(state, delta({ [kind]: ownEntriesOf(n, seq)[kind] }))
+    expect([accepts(1, own), accepts(2, 1), accepts(2, 2 ** 31)]).not.toContain(false)
+    expect([accepts(1, own + 1), accepts(2, 0), accepts(2, 2 ** 31 + 1)]).not.toContain(true)
   },
 )
 
@@ -188,10 +189,10 @@ it('rejects a member whose identity changed, and deltas beyond the limits', () =
   const { state } = new Scene(2)
   const many = (count: number) => ({ members: new Array<MemberEntry>(count).fill(entry(3)) })
   for (const more of [{ address: at(9) }, { nodeId: 'x' }, { origin: NO_UID }, { cause: 'left' as const }])
-    expect(isPlausible(state, delta({ members: [entry(2, more)] }))).toBe(false)
+    expect(isValidDelta(state, delta({ members: [entry(2, more)] }))).toBe(false)
   expect(
     [many(28_672), many(28_673), { vector: [[uid(2), 2 ** 31 + 1] as const] }].map((parts) =>
-      isPlausible(state, delta(parts)),
+      isValidDelta(state, delta(parts)),
     ),
   ).toEqual([true, false, false])
 })
@@ -200,11 +201,18 @@ it.each([
   [9, 1, 'not a member'],
   [2, 5, 'not in the vector'],
 ])('detects an invariant violation in entries of member %i with stamp %i', (n, seq, why) => {
-  const words = { ...presence(n, { seq }), observer: uid(n), rows: [], metadata: [], sent: 0, broadcasts: [] }
+  const fields = {
+    ...presence(n, { seq }),
+    observer: uid(n),
+    rows: [],
+    metadata: [],
+    sent: 0,
+    broadcasts: [],
+  }
   for (const kind of ['rows', 'presences', 'metadata', 'broadcasts'] as const) {
     const { state } = new Scene(2)
-    state.seats.seat([uid(n)])
-    state[kind].set(uid(n), words)
+    state.slots.allocate([uid(n)])
+    state[kind].set(uid(n), fields)
     expect(() => checkInvariants(state)).toThrow(why)
   }
 })
@@ -220,7 +228,7 @@ it('detects invariant violations in members and rows', () => {
     expect(() => checkInvariants(state)).toThrow(why)
   }
   const s = new Scene(2)
-  s.accuses(2, [2])
+  s.suspects(2, [2])
   expect(() => checkInvariants(s.state)).toThrow('suspects itself')
 })
 
@@ -228,7 +236,7 @@ it('truncates the change log only before all cursors', () => {
   const { state } = new Scene(2)
   const { end } = state.log
   state.putMetadata([])
-  state.log.letGo(end)
+  state.log.truncate(end)
   expect(state.deltaSince(end, uid(2))?.metadata).toHaveLength(1)
   for (const _ of range(1, 256)) state.putBroadcasts(0, [])
   for (const cursor of [0, end])
@@ -237,23 +245,23 @@ it('truncates the change log only before all cursors', () => {
 
 it('lists unnumbered committed members beside the summary, and does not echo it to its sender', () => {
   const s = new Scene(5)
-  const shorthand = new Shorthand(s.state)
-  const short = () => shorthand.shorten(s.state.whole())
-  shorthand.expand(uid(2), short())
+  const summary = new CommittedSummary(s.state)
+  const short = () => summary.shorten(s.state.whole())
+  summary.expand(uid(2), short())
   expect(s.state.deltaSince(0, uid(2))?.settled).toBeUndefined()
   s.remove(3)
   s.admit(6)
   s.add(7)
   short()
-  s.state.settle([uid(6)])
+  s.state.commit([uid(6)])
   expect(short()).toMatchObject({ settled: [uid(6)], settledTo: { upNumber: 5 } })
-  expect(shorthand.expand(uid(3), short())?.settled).toEqual([1, 2, 4, 5, 6].map(uid))
+  expect(summary.expand(uid(3), short())?.settled).toEqual([1, 2, 4, 5, 6].map(uid))
   s.add(8, { upNumber: 5 })
   expect(short().settledTo).toBeUndefined()
 })
 
 it('shares the 32 most recently used uid indexes', () => {
-  const ask = (first: number, last: number) => range(first, last).map((n) => rosterOf([uid(5000 + n)]))
+  const ask = (first: number, last: number) => range(first, last).map((n) => uidIndexOf([uid(5000 + n)]))
   const [one, two] = ask(1, 32)
   expect(ask(1, 1)[0]).toBe(one)
   ask(33, 33)
@@ -284,9 +292,9 @@ it('generates increasing uids, and parses ports up to 65535', () => {
 it('computes the same digests and ring positions as earlier releases', () => {
   const s = new Scene(3)
   expect(
-    [digestOf(['a=1', 'b=2']), s.state.digest, s.env.agreement.view()]
+    [digestOf(['a=1', 'b=2']), s.state.digest, s.context.voters.view()]
       .flatMap(({ high, low }) => [high, low])
-      .concat(placesOf(uid(1)))
+      .concat(ringPositionsOf(uid(1)))
       .join(' '),
   ).toBe('3219164005 4213129174 1573318703 1366844849 2834655721 2680309925 1457263681 2279510494 470113110')
 })

@@ -14,12 +14,12 @@ it('matches a recount of the rows after any sequence of changes', () => {
       const s = new Scene(9)
       for (const { observer, subjects, kind } of changes) {
         if (kind === 'removal') s.remove(observer)
-        else s.accuses(observer, subjects, kind)
+        else s.suspects(observer, subjects, kind)
       }
       const rows = [...s.state.rows.values()].flatMap(({ rows }) => rows)
       const silent = rows.filter(({ status }) => status === 'unreachable').map(({ subject }) => subject)
       const counts = new Map(silent.map((uid) => [uid, silent.filter((one) => one === uid).length]))
-      expect([s.state.rowCount, s.state.tally.silent]).toEqual([rows.length, counts])
+      expect([s.state.rowCount, s.state.suspicionCounts.bySuspect]).toEqual([rows.length, counts])
     }),
   )
 })

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Delta } from '../../../src/core/model/model.js'
 import type { ReplicatedState } from '../../../src/core/state/replicated-state.js'
-import { isPlausible } from '../../../src/core/state/validate-delta.js'
+import { isValidDelta } from '../../../src/core/state/validate-delta.js'
 import {
   act,
   answer,
@@ -11,9 +11,9 @@ import {
   exchange,
   type History,
   history,
-  picture,
   play,
   putPresence,
+  snapshotOf,
   UIDS,
   uid,
 } from '../histories.js'
@@ -79,7 +79,7 @@ class World {
 
 /** Returns the state without tombstones, which nodes may prune at different times. */
 function ofTheLiving(state: ReplicatedState): unknown {
-  const { members: _, vector: __, ...rest } = picture(state) as Record<string, unknown>
+  const { members: _, vector: __, ...rest } = snapshotOf(state) as Record<string, unknown>
   return { ...rest, floor: state.floor, members: UIDS.map((id) => state.living(id)) }
 }
 
@@ -127,7 +127,7 @@ describe('the floor', () => {
         exchange(world.members)
         for (const member of world.members) {
           const newcomer = blank()
-          expect(isPlausible(newcomer, member.whole())).toBe(true)
+          expect(isValidDelta(newcomer, member.whole())).toBe(true)
           newcomer.merge(member.whole(), member.self)
           expect(ofTheLiving(newcomer)).toEqual(ofTheLiving(member))
         }
@@ -145,7 +145,7 @@ describe('the floor', () => {
     here.forget(away.self)
     expect(here.members.has(away.self)).toBe(false)
     // It still considers itself a member, and receives a neighbour's vector.
-    away.buryForgotten(here.vector, here.floor)
+    away.removePrunedByPeer(here.vector, here.floor)
     expect(away.members.get(away.self)).toMatchObject({ status: 'removed', cause: 'downed' })
   })
 })

@@ -1,71 +1,74 @@
 import { expect, it } from 'vitest'
-import { Reports } from '../../../src/core/convergence/epoch-acks.js'
+import { EpochAcks } from '../../../src/core/convergence/epoch-acks.js'
 import { Epochs } from '../../../src/core/convergence/epochs.js'
 import { DowningDriver } from '../../../src/core/downing/driver.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
-import { Fence } from '../../../src/core/fencing/self-fence.js'
-import { Links } from '../../../src/core/gossip/gossip-links.js'
+import { SelfFence } from '../../../src/core/fencing/self-fence.js'
+import { GossipLinks } from '../../../src/core/gossip/gossip-links.js'
 import { Admission } from '../../../src/core/join/admission.js'
 import { prepareShutdown } from '../../../src/core/leave/cluster-shutdown.js'
 import { Quarantine } from '../../../src/core/leave/quarantine.js'
-import { Meeting } from '../../../src/core/merge/cluster-merge.js'
+import { ClusterMerge } from '../../../src/core/merge/cluster-merge.js'
 import { NO_UID } from '../../../src/core/model/address.js'
-import { Observation } from '../../../src/core/reachability/local-suspicions.js'
+import { LocalSuspicions } from '../../../src/core/reachability/local-suspicions.js'
 import { RollCall } from '../../../src/core/reachability/roll-call.js'
-import { Returns } from '../../../src/core/reachability/stale-observers.js'
+import { StaleObservers } from '../../../src/core/reachability/stale-observers.js'
 import { explain } from '../../../src/core/view/explain.js'
-import { View } from '../../../src/core/view/published-view.js'
+import { PublishedView } from '../../../src/core/view/published-view.js'
 import { troublesOf } from '../../../src/core/view/troubles.js'
 import { at, delta, entry, peer, range, Scene, type Setup, uid } from '../scene.js'
 
 function setUp(count = 4, setup: Setup = {}) {
   const s = new Scene(count, setup)
-  const { env } = s
-  const links = new Links(env, () => {})
-  const epochs = new Epochs(env, new Reports(env, () => []))
-  const quarantine = new Quarantine(env)
-  const fence = new Fence(env, links, { putOffMs: () => undefined, owed: () => [] })
-  const meeting = new Meeting(
-    env,
+  const { context } = s
+  const links = new GossipLinks(context, () => {})
+  const epochs = new Epochs(context, new EpochAcks(context, () => []))
+  const quarantine = new Quarantine(context)
+  const fence = new SelfFence(context, links, { deferredUntilMs: () => undefined, owed: () => [] })
+  const clusterMerge = new ClusterMerge(
+    context,
     () => epochs.leader(),
     () => false,
     links,
   )
-  const view = new View(env, epochs, quarantine, fence, meeting, () => false)
-  const rollCall = new RollCall(env, { isLinked: () => false, returns: new Returns(env) })
-  const admission = new Admission(env, {
+  const view = new PublishedView(context, epochs, quarantine, fence, clusterMerge, () => false)
+  const rollCall = new RollCall(context, {
+    isLinked: () => false,
+    staleObservers: new StaleObservers(context),
+  })
+  const admission = new Admission(context, {
     names: () => ({ named: NO_UID }),
     isLeftOver: () => false,
     seesGone: () => false,
     hears: () => false,
   })
-  const parts = {
-    env,
+  const components = {
+    context,
     view,
     rollCall,
     admission,
-    observation: new Observation(env, quarantine, rollCall),
-    downing: new DowningDriver(env, epochs, () => false),
+    localSuspicions: new LocalSuspicions(context, quarantine, rollCall),
+    downing: new DowningDriver(context, epochs, () => false),
   }
   const step = s.stepper(() => {
-    env.told = env.verdicts.status
+    context.publishedStatus = context.verdicts.status
     view.refresh()
   })
-  epochs.cutIfNeeded()
+  epochs.startIfNeeded()
   epochs.conclude()
-  step().did()
+  step().effects()
   return {
     s,
-    ...parts,
+    ...components,
     epochs,
     quarantine,
     fence,
-    meeting,
+    clusterMerge,
     step,
-    facts: (ms = env.nowMs) => {
+    facts: (ms = context.nowMs) => {
       step()
-      return explain(parts, ms)
+      return explain(components, ms)
     },
   }
 }
@@ -103,8 +106,8 @@ it('publishes removals first, then other changes by address, with causes and rea
 it('publishes the matching event for each change of reachability', () => {
   const { s, step } = setUp()
   const after = (unreachable: number[], stalled: number[]) => {
-    s.misses(unreachable, stalled)
-    return step().did().join()
+    s.setVerdicts(unreachable, stalled)
+    return step().effects().join()
   }
   expect([after([], [2]), after([2], []), after([], [2]), after([], [])]).toEqual([
     'stalled',
@@ -112,17 +115,17 @@ it('publishes the matching event for each change of reachability', () => {
     'reachable,stalled,convergenceReached',
     'recovered',
   ])
-  s.misses([2])
-  step().did()
+  s.setVerdicts([2])
+  step().effects()
   s.move(2, 'leaving')
-  expect(step().did()).toEqual(['memberLeft'])
+  expect(step().effects()).toEqual(['memberLeft'])
 })
 
 it("publishes each role's leader, including when there is none left", () => {
   const { s, view, step } = setUp()
   s.add(5, { roles: ['b', 'a'] })
   s.add(6, { roles: ['b'] })
-  step().did()
+  step().effects()
   s.remove(5)
   expect(step().events().slice(1)).toMatchObject([
     { role: 'a', leader: undefined },
@@ -132,7 +135,7 @@ it("publishes each role's leader, including when there is none left", () => {
 })
 
 it('keeps its snapshot until anything in it changes', () => {
-  const { s, view, quarantine, fence, meeting, step } = setUp(4, {
+  const { s, view, quarantine, fence, clusterMerge, step } = setUp(4, {
     yieldsToOthers: false,
     metadata: [['k', 'v']],
   })
@@ -145,16 +148,16 @@ it('keeps its snapshot until anything in it changes', () => {
   expect(now().quarantined).toHaveLength(1)
   fence.paused(5000)
   expect(now().fenced).toBe(true)
-  meeting.hear(peer(9), {})
-  meeting.settle()
+  clusterMerge.hear(peer(9), {})
+  clusterMerge.evaluate()
   expect(now().otherClusters).toHaveLength(1)
-  s.did()
+  s.effects()
   for (const a of ['1', '2']) {
     s.state.putMetadata([['a', a]])
     expect(step().events()).toMatchObject([{ type: 'metadataChanged', member: { metadata: { a } } }])
   }
   s.state.merge(delta({ members: [entry(4, { upNumber: 3 })] }), uid(2))
-  s.misses([4])
+  s.setVerdicts([4])
   expect(now().unreachable).toMatchObject([{ upNumber: 3 }])
   s.state.merge(delta({ members: [entry(3, { upNumber: 2 })] }), uid(2))
   expect(now().members[2]?.upNumber).toBe(2)
@@ -171,52 +174,52 @@ it('is converged when all members are committed under this leader, ignoring join
   }
   s.add(5)
   expect(converged()).toBe(false)
-  s.state.settle([uid(5)])
+  s.state.commit([uid(5)])
   expect(converged()).toBe(true)
-  s.misses([], [1])
+  s.setVerdicts([], [1])
   expect(converged()).toBe(false)
-  s.misses([])
+  s.setVerdicts([])
   s.admit(6)
   expect(converged()).toBe(false)
-  s.did()
-  prepareShutdown(s.env)
-  expect(step().did()).toEqual(['shutdownPreparing', 'convergenceReached'])
+  s.effects()
+  prepareShutdown(s.context)
+  expect(step().effects()).toEqual(['shutdownPreparing', 'convergenceReached'])
   s.move(2, 'down')
   s.move(3, 'exiting')
-  s.misses([4, 5])
-  step().did()
-  s.says(6, { shuttingDown: true })
-  expect(step().did()).toEqual(['shutdownReady'])
+  s.setVerdicts([4, 5])
+  step().effects()
+  s.setPresence(6, { shuttingDown: true })
+  expect(step().effects()).toEqual(['shutdownReady'])
 })
 
 it('publishes the blockers after a delay, when they change, and when blocked again', () => {
   const { s, view, step } = setUp()
-  const isTold = (ms: number) => step(ms).did().includes('convergenceBlocked')
-  s.misses([2])
-  expect([0, 1019, 1020].map(isTold)).toEqual([false, false, true])
+  const isPublished = (ms: number) => step(ms).effects().includes('convergenceBlocked')
+  s.setVerdicts([2])
+  expect([0, 1019, 1020].map(isPublished)).toEqual([false, false, true])
   expect(view.nextDeadline()).toBe(2040)
-  s.misses([2, 3])
-  expect([2039, 2040, 5000].map(isTold)).toEqual([false, true, false])
+  s.setVerdicts([2, 3])
+  expect([2039, 2040, 5000].map(isPublished)).toEqual([false, true, false])
   expect(view.nextDeadline()).toBeUndefined()
-  s.misses([])
+  s.setVerdicts([])
   step()
-  s.misses([2, 3])
-  expect([6000, 7019, 7020].map(isTold)).toEqual([false, false, true])
+  s.setVerdicts([2, 3])
+  expect([6000, 7019, 7020].map(isPublished)).toEqual([false, false, true])
 })
 
 it('publishes a link that has been bad for three seconds, and its recovery, each time', () => {
   const { s, view, step, facts } = setUp()
-  s.accuses(2, [3])
+  s.suspects(2, [3])
   step(1)
   expect(view.nextDeadline()).toBe(500)
   step(500)
-  s.accuses(2, [])
-  expect(step(1000).did()).toEqual([])
+  s.suspects(2, [])
+  expect(step(1000).effects()).toEqual([])
   for (const ms of [10_000, 20_000]) {
-    s.accuses(2, [3])
+    s.suspects(2, [3])
     step(ms)
-    s.misses([])
-    expect([step(ms + 2999).did(), view.nextDeadline(), facts().badLinks]).toEqual([
+    s.setVerdicts([])
+    expect([step(ms + 2999).effects(), view.nextDeadline(), facts().badLinks]).toEqual([
       [],
       ms + 3000,
       [{ observer: uid(2), subject: uid(3), forMs: 2999 }],
@@ -225,31 +228,31 @@ it('publishes a link that has been bad for three seconds, and its recovery, each
       { type: 'linkDegraded', observer: peer(2), subject: peer(3) },
     ])
     expect(view.nextDeadline()).toBeUndefined()
-    s.misses([], [], [2])
-    expect([step(ms + 3498).did(), step(ms + 3499).did()]).toEqual([[], ['linkRestored']])
-    s.misses([])
+    s.setVerdicts([], [], [2])
+    expect([step(ms + 3498).effects(), step(ms + 3499).effects()]).toEqual([[], ['linkRestored']])
+    s.setVerdicts([])
   }
 })
 
 it.each([2, 3])('does not publish linkRestored if member %i of the link is removed', (n) => {
   const { s, step } = setUp()
-  s.accuses(2, [3])
+  s.suspects(2, [3])
   step(500)
-  step(3500).did()
+  step(3500).effects()
   s.remove(n)
-  s.misses([])
-  expect(step().did()).toEqual(['memberRemoved'])
+  s.setVerdicts([])
+  expect(step().effects()).toEqual(['memberRemoved'])
 })
 
 it('tracks the ages of status and reachability separately', () => {
   const { s, view, step, facts } = setUp()
-  s.misses([2])
+  s.setVerdicts([2])
   step(100)
-  s.misses([2, 3], [4])
+  s.setVerdicts([2, 3], [4])
   step(200)
   s.move(2, 'leaving')
   step(300)
-  expect(troublesOf(s.env, view, 1000)).toEqual({
+  expect(troublesOf(s.context, view, 1000)).toEqual({
     blockedForMs: 900,
     unreachableForMs: 900,
     stalledForMs: 800,
@@ -261,7 +264,7 @@ it('tracks the ages of status and reachability separately', () => {
     '1000 800',
   ])
   expect(facts(0).convergence.blockedForMs).toBe(0)
-  s.misses([])
+  s.setVerdicts([])
   s.remove(2)
   s.move(3, 'down')
   s.move(4, 'exiting')
@@ -269,19 +272,19 @@ it('tracks the ages of status and reachability separately', () => {
   s.admit(6, { status: 'weaklyUp' })
   s.add(7)
   step(400)
-  expect(range(2, 7).map((n) => s.env.chronicle.of(uid(n)))).toEqual(
+  expect(range(2, 7).map((n) => s.context.statusTimes.of(uid(n)))).toEqual(
     [0, 400, 400, 400, 400, 400].map((ms) => ({ statusSinceMs: ms, reachabilitySinceMs: ms })),
   )
-  expect(troublesOf(s.env, view, 1000)).toEqual({ blockedForMs: 0, unreachableForMs: 0, stalledForMs: 0 })
+  expect(troublesOf(s.context, view, 1000)).toEqual({ blockedForMs: 0, unreachableForMs: 0, stalledForMs: 0 })
 })
 
 it('explains what each member waits for, and a missing quorum', () => {
   const { s, downing, facts } = setUp(6)
   for (const n of range(2, 6)) s.move(n, n < 4 ? 'down' : 'exiting')
-  s.says(6, { exitConfirmed: true })
+  s.setPresence(6, { exitConfirmed: true })
   s.admit(7, { status: 'weaklyUp' })
-  s.misses([3, 5])
-  prepareShutdown(s.env)
+  s.setVerdicts([3, 5])
+  prepareShutdown(s.context)
   downing.observe()
   expect(facts().members.map((m) => m.waitsFor)).toEqual([
     undefined,
@@ -308,12 +311,12 @@ it('explains roll calls, suspicions, quarantines and why a joiner leads', () => 
   const { s, rollCall, quarantine, facts } = setUp(3, { downing: leaseMajorityRule() })
   s.move(1, 'exiting')
   s.admit(4, { address: at(0) })
-  s.says(4, { rollCall: 1 })
-  s.accuses(4, [2])
-  s.accuses(3, [2], 'stalled')
-  s.misses([2], [3])
+  s.setPresence(4, { rollCall: 1 })
+  s.suspects(4, [2])
+  s.suspects(3, [2], 'stalled')
+  s.setVerdicts([2], [3])
   quarantine.add(peer(2), 'operator')
-  rollCall.attend()
+  rollCall.evaluate()
   s.time(1000)
   expect(facts()).toMatchObject({
     members: [

@@ -1,14 +1,14 @@
 /** An observer's reachability records, its subjects and its gossip peers. */
 import { describe, expect, it } from 'vitest'
-import { Env } from '../../../src/core/context/context.js'
+import { Context } from '../../../src/core/context/context.js'
 import { Quarantine } from '../../../src/core/leave/quarantine.js'
 import { makeUid, type UniqueAddress } from '../../../src/core/model/address.js'
 import type { Row } from '../../../src/core/model/model.js'
 import { Overlay } from '../../../src/core/overlay/overlay.js'
 import { computeVerdicts } from '../../../src/core/reachability/aggregate.js'
-import { Observation } from '../../../src/core/reachability/local-suspicions.js'
+import { LocalSuspicions } from '../../../src/core/reachability/local-suspicions.js'
 import { RollCall } from '../../../src/core/reachability/roll-call.js'
-import { Returns } from '../../../src/core/reachability/stale-observers.js'
+import { StaleObservers } from '../../../src/core/reachability/stale-observers.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { createRandom, pick, randomInteger } from '../../../src/time/random.js'
 import { settingsOf } from '../../core/machines.js'
@@ -22,12 +22,12 @@ const identity = (name: string): UniqueAddress => ({
 
 /** Node b, which watches a, c, d and e. */
 function observer() {
-  const env = new Env(settingsOf(identity('b')))
+  const env = new Context(settingsOf(identity('b')))
   const quarantine = new Quarantine(env)
-  const observation = new Observation(
+  const observation = new LocalSuspicions(
     env,
     quarantine,
-    new RollCall(env, { isLinked: () => false, returns: new Returns(env) }),
+    new RollCall(env, { isLinked: () => false, staleObservers: new StaleObservers(env) }),
   )
   const member = { roles: [], appVersion: '', status: 'up', cause: 'none', downReason: 'none' } as const
   for (const [i, name] of [...'abcde'].entries())
@@ -94,11 +94,11 @@ it('#23 after any number of joins, deaths and recoveries a node watches living m
   const observersMax = 4
   const random = createRandom(23)
   const self = { uid: makeUid(1, 1), nodeId: 'n0', address: { host: 'h', port: 1 } }
-  const env = new Env(settingsOf(self, { observersMax }))
-  const observation = new Observation(
+  const env = new Context(settingsOf(self, { observersMax }))
+  const observation = new LocalSuspicions(
     env,
     new Quarantine(env),
-    new RollCall(env, { isLinked: () => false, returns: new Returns(env) }),
+    new RollCall(env, { isLinked: () => false, staleObservers: new StaleObservers(env) }),
   )
   const member = { roles: [], appVersion: '', upNumber: 1, cause: 'none', downReason: 'none' } as const
   env.state.addMember({ ...self, ...member, status: 'up' })
@@ -126,8 +126,8 @@ it('#23 after any number of joins, deaths and recoveries a node watches living m
       overlay,
       policy: 'any',
       living,
-      unheard: new Set(),
-      unsettled: new Set(),
+      timedOut: new Set(),
+      stale: new Set(),
     })
     observation.reconcileWatches()
     for (const effect of env.takeEffects()) {

@@ -1,7 +1,7 @@
 /** Builds one node's view by hand: members, epoch acks and suspicions. */
 
-import { Env } from '../../../src/core/context/context.js'
-import { Reports } from '../../../src/core/convergence/epoch-acks.js'
+import { Context } from '../../../src/core/context/context.js'
+import { EpochAcks } from '../../../src/core/convergence/epoch-acks.js'
 import { Epochs } from '../../../src/core/convergence/epochs.js'
 import { makeUid, NO_UID, type Uid } from '../../../src/core/model/address.js'
 import type { MemberStatus } from '../../../src/core/model/model.js'
@@ -35,7 +35,7 @@ export function epochsOf(view: OneView): Epochs {
     nodeId: name,
     address: { host: 'h', port: name.charCodeAt(0) },
   })
-  const env = new Env(settingsOf(identity(self), { aggregation: policy }))
+  const env = new Context(settingsOf(identity(self), { aggregation: policy }))
   const cutter = seen.charAt(0)
   env.state.merge(
     {
@@ -82,10 +82,10 @@ export function epochsOf(view: OneView): Epochs {
     overlay,
     policy,
     living: env.living(),
-    unheard: new Set(),
-    unsettled: new Set(),
+    timedOut: new Set(),
+    stale: new Set(),
   })
-  return new Epochs(env, new Reports(env, () => []))
+  return new Epochs(env, new EpochAcks(env, () => []))
 }
 
 /** The members that block convergence, as in `b:unseen`. */

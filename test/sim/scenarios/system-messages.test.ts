@@ -1,6 +1,6 @@
 /** Reliable system messages, over a network that loses, duplicates and delays them. */
 import { describe, expect, it } from 'vitest'
-import { Env } from '../../../src/core/context/context.js'
+import { Context } from '../../../src/core/context/context.js'
 import { Quarantine } from '../../../src/core/leave/quarantine.js'
 import { SystemMessages } from '../../../src/core/leave/system-messages.js'
 import { makeUid, type Uid, type UniqueAddress } from '../../../src/core/model/address.js'
@@ -17,7 +17,7 @@ const TEN: readonly Notice[] = Array.from({ length: 10 }, (_, i) => (i % 3 === 0
 
 /** One end. */
 class End {
-  readonly env: Env
+  readonly env: Context
   readonly quarantine: Quarantine
   readonly system: SystemMessages
   readonly delivered: [from: Uid, notice: Notice][] = []
@@ -27,7 +27,7 @@ class End {
     readonly self: UniqueAddress,
     everybody: readonly UniqueAddress[],
   ) {
-    this.env = new Env(settingsOf(self))
+    this.env = new Context(settingsOf(self))
     this.quarantine = new Quarantine(this.env)
     this.system = new SystemMessages(this.env, this.quarantine, {
       isLinked: () => this.linked,
@@ -49,7 +49,7 @@ class End {
   /** Advances time and returns the effects. */
   at(nowMs: number): readonly Effect[] {
     this.env.nowMs = nowMs
-    this.system.settle()
+    this.system.evaluate()
     return this.env.takeEffects()
   }
 

@@ -8,7 +8,7 @@
  * node that finds itself in it terminates.
  */
 
-import type { Env } from '../../context/context.js'
+import type { Context } from '../../context/context.js'
 import type { Uid } from '../../model/address.js'
 import type { LeaseAnswer } from '../../model/machine-io.js'
 import type { LeaseTerms } from '../strategy.js'
@@ -24,18 +24,18 @@ type Phase =
  */
 export type LeasePurpose = 'verdict' | 'headStart' | 'order'
 
-export class LeaseHold {
-  private readonly env: Env
+export class LeaseHolder {
+  private readonly context: Context
   private phase: Phase = { name: 'none' }
   private releaseAfterMs = 0
   private readonly downed = new Set<Uid>()
   /** The removals recorded in the lease, or undefined if it cannot record any. */
-  private noted: ReadonlySet<Uid> | undefined
-  private isNoting = false
+  private recorded: ReadonlySet<Uid> | undefined
+  private isRecording = false
   purpose: LeasePurpose = 'verdict'
 
-  constructor(env: Env) {
-    this.env = env
+  constructor(context: Context) {
+    this.context = context
   }
 
   /** The fencing token while the lease is held. */
@@ -45,38 +45,38 @@ export class LeaseHold {
 
   /** True while a request is scheduled or in flight. No decision is made meanwhile. */
   get isPending(): boolean {
-    return this.phase.name === 'waiting' || this.phase.name === 'asked' || this.isNoting
+    return this.phase.name === 'waiting' || this.phase.name === 'asked' || this.isRecording
   }
 
   request({ acquireDelayMs, releaseAfterMs }: LeaseTerms, purpose: LeasePurpose): void {
     this.purpose = purpose
     this.releaseAfterMs = releaseAfterMs
     this.downed.clear()
-    this.phase = { name: 'waiting', askAtMs: this.env.nowMs + acquireDelayMs }
+    this.phase = { name: 'waiting', askAtMs: this.context.nowMs + acquireDelayMs }
   }
 
   answered(answer: LeaseAnswer): void {
-    this.isNoting = false
+    this.isRecording = false
     if (answer.outcome === 'granted') {
       this.phase = { name: 'held', token: answer.token, releaseAtMs: undefined }
-      this.noted = answer.removed === undefined ? undefined : new Set(answer.removed)
-    } else if (answer.outcome === 'noted') this.noted = new Set(answer.removed)
+      this.recorded = answer.removed === undefined ? undefined : new Set(answer.removed)
+    } else if (answer.outcome === 'noted') this.recorded = new Set(answer.removed)
     else this.phase = { name: 'none' }
   }
 
   /**
    * Returns true if these members may be removed. Otherwise starts recording them; a `lease` input follows.
    */
-  notes(uids: readonly Uid[]): boolean {
-    const { noted } = this
-    if (noted === undefined || uids.every((uid) => noted.has(uid))) return true
-    this.isNoting = true
-    this.env.emit({ type: 'noteLease', removed: uids })
+  ensureRecorded(uids: readonly Uid[]): boolean {
+    const { recorded } = this
+    if (recorded === undefined || uids.every((uid) => recorded.has(uid))) return true
+    this.isRecording = true
+    this.context.emit({ type: 'noteLease', removed: uids })
     return false
   }
 
   /** Keeps the lease until these members are removed. */
-  used(downed: readonly Uid[]): void {
+  holdUntilRemoved(downed: readonly Uid[]): void {
     for (const uid of downed) this.downed.add(uid)
     if (this.phase.name === 'held') this.phase.releaseAtMs = undefined
   }
@@ -85,34 +85,34 @@ export class LeaseHold {
    * Requests or releases the lease when due. If it `isNeeded` at release time, `releaseAfterMs` starts again.
    */
   tick(isNeeded = false): void {
-    const { env, phase } = this
-    if (phase.name === 'waiting' && env.nowMs >= phase.askAtMs) {
+    const { context, phase } = this
+    if (phase.name === 'waiting' && context.nowMs >= phase.askAtMs) {
       this.phase = { name: 'asked' }
-      env.emit({ type: 'acquireLease' })
+      context.emit({ type: 'acquireLease' })
     }
-    if (phase.name !== 'held' || this.isNoting) return
-    for (const uid of this.downed) if (env.state.living(uid) === undefined) this.downed.delete(uid)
+    if (phase.name !== 'held' || this.isRecording) return
+    for (const uid of this.downed) if (context.state.living(uid) === undefined) this.downed.delete(uid)
     if (this.downed.size > 0) return
-    phase.releaseAtMs ??= env.nowMs + this.releaseAfterMs
-    if (env.nowMs < phase.releaseAtMs) return
+    phase.releaseAtMs ??= context.nowMs + this.releaseAfterMs
+    if (context.nowMs < phase.releaseAtMs) return
     if (isNeeded) phase.releaseAtMs = undefined
     else this.release()
   }
 
   /** True if the lease is held and can safely be released early, because its record stops removed members. */
-  get isSpare(): boolean {
-    return this.phase.name === 'held' && !this.isNoting && this.noted !== undefined
+  get canReleaseEarly(): boolean {
+    return this.phase.name === 'held' && !this.isRecording && this.recorded !== undefined
   }
 
   release(): void {
     this.phase = { name: 'none' }
-    this.env.emit({ type: 'releaseLease' })
+    this.context.emit({ type: 'releaseLease' })
   }
 
   nextDeadline(): number | undefined {
     const { phase } = this
     if (phase.name === 'waiting') return phase.askAtMs
     // The lease is not released during a write, so wait for the answer instead of a timer.
-    return phase.name === 'held' && !this.isNoting ? phase.releaseAtMs : undefined
+    return phase.name === 'held' && !this.isRecording ? phase.releaseAtMs : undefined
   }
 }

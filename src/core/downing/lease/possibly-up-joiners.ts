@@ -4,32 +4,32 @@
  * others. For safety, its removal is recorded in the lease like that of a voter.
  */
 
-import type { Env } from '../../context/context.js'
+import type { Context } from '../../context/context.js'
 import type { Uid } from '../../model/address.js'
 import type { MemberEntry } from '../../model/model.js'
 import type { Decided } from '../decide.js'
 import type { LeaseTerms } from '../strategy.js'
 
-export class DoubtedNewcomers {
+export class PossiblyUpJoiners {
   private known: readonly MemberEntry[] = []
-  private doubted: ReadonlySet<Uid> = new Set()
+  private possiblyUp: ReadonlySet<Uid> = new Set()
 
-  constructor(private readonly env: Env) {}
+  constructor(private readonly context: Context) {}
 
   observe(): void {
-    const { env, known } = this
-    if (env.settings.downing.decidesByLease !== true || env.living() === known) return
-    this.known = env.living()
+    const { context, known } = this
+    if (context.settings.downing.decidesByLease !== true || context.living() === known) return
+    this.known = context.living()
     // Until this node is up, it cannot tell whether a removal preceded a join, so it considers all
     // tombstones.
-    const wasUp = known.some(({ uid, upNumber }) => uid === env.self && upNumber > 0)
-    const before = wasUp ? known : env.state.members.values()
+    const wasUp = known.some(({ uid, upNumber }) => uid === context.self && upNumber > 0)
+    const before = wasUp ? known : context.state.members.values()
     const isAnyDowned = before.some(({ uid, upNumber }) => {
-      const { status, cause } = env.state.members.get(uid) ?? {}
+      const { status, cause } = context.state.members.get(uid) ?? {}
       return upNumber > 0 && (status === 'down' || cause === 'downed')
     })
-    const newcomers = this.known.filter(({ upNumber }) => upNumber === 0).map(({ uid }) => uid)
-    this.doubted = new Set(newcomers.filter((uid) => isAnyDowned || this.doubted.has(uid)))
+    const joiners = this.known.filter(({ upNumber }) => upNumber === 0).map(({ uid }) => uid)
+    this.possiblyUp = new Set(joiners.filter((uid) => isAnyDowned || this.possiblyUp.has(uid)))
   }
 
   /**
@@ -37,15 +37,16 @@ export class DoubtedNewcomers {
    * holder may be either.
    */
   mayInclude(uid: Uid | undefined): boolean {
-    const isAnySilent = [...this.doubted].some((doubted) => this.env.isUnreachable(doubted))
+    const isAnySilent = [...this.possiblyUp].some((joiner) => this.context.isUnreachable(joiner))
     if (uid === undefined) return isAnySilent
-    return this.doubted.has(uid) || (isAnySilent && this.env.state.members.get(uid) === undefined)
+    return this.possiblyUp.has(uid) || (isAnySilent && this.context.state.members.get(uid) === undefined)
   }
 
   /** Returns the decision, changed to require the lease if it downs such a joiner. */
   withLease(decided: Decided): Decided {
-    if (decided.lease !== undefined || !decided.down.some(({ uid }) => this.doubted.has(uid))) return decided
-    const { releaseAfterMs = 0 } = this.env.settings.downing as Partial<LeaseTerms>
+    if (decided.lease !== undefined || !decided.down.some(({ uid }) => this.possiblyUp.has(uid)))
+      return decided
+    const { releaseAfterMs = 0 } = this.context.settings.downing as Partial<LeaseTerms>
     return { ...decided, lease: { acquireDelayMs: 0, releaseAfterMs } }
   }
 }

@@ -8,23 +8,23 @@ import type { Observation, ObservedAccusation, ObservedMember, Verdict } from '.
 
 export interface IndirectlyConnected {
   /** Members that are suspected and also suspect another member. */
-  readonly accusedObservers: ReadonlySet<Uid>
+  readonly suspectedObservers: ReadonlySet<Uid>
   /** The observer and subject of each suspicion whose subject is known to be alive. */
   readonly bothEnds: ReadonlySet<Uid>
 }
 
 export function indirectlyConnected(observation: Observation): IndirectlyConnected {
-  const accusations = heardAccusations(observation)
+  const accusations = countedSuspicions(observation)
   const subjects = new Set(accusations.map((a) => a.subject))
   const alive = accusations.filter((a) => observation.seenBy.has(a.subject))
   return {
-    accusedObservers: new Set(accusations.map((a) => a.observer).filter((uid) => subjects.has(uid))),
+    suspectedObservers: new Set(accusations.map((a) => a.observer).filter((uid) => subjects.has(uid))),
     bothEnds: new Set(alive.flatMap((a) => [a.observer, a.subject])),
   }
 }
 
-export function isIndirect({ accusedObservers, bothEnds }: IndirectlyConnected, uid: Uid): boolean {
-  return accusedObservers.has(uid) || bothEnds.has(uid)
+export function isIndirect({ suspectedObservers, bothEnds }: IndirectlyConnected, uid: Uid): boolean {
+  return suspectedObservers.has(uid) || bothEnds.has(uid)
 }
 
 /**
@@ -47,27 +47,27 @@ export function withoutIndirect(
   indirect: IndirectlyConnected,
   downable: ReadonlySet<Uid>,
 ): Observation {
-  const { accusedObservers, bothEnds } = indirect
+  const { suspectedObservers, bothEnds } = indirect
   const between = (set: ReadonlySet<Uid>, a: ObservedAccusation) => set.has(a.observer) && set.has(a.subject)
-  const heard = heardAccusations(observation)
+  const heard = countedSuspicions(observation)
   const accusations = heard.filter(
     (a) =>
       downable.has(a.observer) &&
       downable.has(a.subject) &&
-      !between(accusedObservers, a) &&
+      !between(suspectedObservers, a) &&
       !between(bothEnds, a),
   )
   const subjects = new Set(accusations.map((a) => a.subject))
-  const accused = new Set(heard.map((a) => a.subject))
+  const suspected = new Set(heard.map((a) => a.subject))
   // An unreachable member that is not suspected has all its observers on the other side, and stays
   // unreachable.
-  const isReachable = (m: ObservedMember) => !subjects.has(m.uid) && (m.reachable || accused.has(m.uid))
+  const isReachable = (m: ObservedMember) => !subjects.has(m.uid) && (m.reachable || suspected.has(m.uid))
   const members = observation.members.map((m) => ({ ...m, reachable: isReachable(m) }))
   return { ...observation, members, accusations }
 }
 
 /** Drops the suspicions of downed observers, which must not take a healthy member down with them. */
-function heardAccusations({ members, accusations }: Observation): readonly ObservedAccusation[] {
+function countedSuspicions({ members, accusations }: Observation): readonly ObservedAccusation[] {
   const down = new Set(members.filter((m) => m.status === 'down').map((m) => m.uid))
   return accusations.filter((a) => !down.has(a.observer))
 }

@@ -1,6 +1,6 @@
 /** The `keepMajority` strategy, and the majority tests that other strategies share. */
 import type { Uid } from '../../model/address.js'
-import { counts, isLeaving, isNewcomer, split, withRole } from '../../state/member-status.js'
+import { counts, isJoiner, isLeaving, split, withRole } from '../../state/member-status.js'
 import type { DowningStrategy, ObservedMember, Verdict } from '../strategy.js'
 import { indirectVerdict } from './indirectly-connected.js'
 import { type DowningOptions, roleSetting, timesOf } from './options.js'
@@ -37,7 +37,7 @@ function decideMajority(members: readonly ObservedMember[], role: string | undef
   if (plain.decision !== 'downUnreachable') return plain
   const again = majority(
     here.filter((m) => !isLeaving(m)),
-    eligible.filter((m) => !m.reachable && (counts(m) || isNewcomer(m))),
+    eligible.filter((m) => !m.reachable && (counts(m) || isJoiner(m))),
     counted.filter((m) => !isLeaving(m)),
   )
   if (again.decision === 'downUnreachable') return plain

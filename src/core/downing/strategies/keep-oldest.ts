@@ -1,6 +1,6 @@
 /** The `keepOldest` strategy. */
 import type { Uid } from '../../model/address.js'
-import { counts, isLeaving, isNewcomer, split, withRole } from '../../state/member-status.js'
+import { counts, isJoiner, isLeaving, split, withRole } from '../../state/member-status.js'
 import type { DowningStrategy, ObservedMember, Verdict } from '../strategy.js'
 import { indirectVerdict } from './indirectly-connected.js'
 import { type DowningOptions, roleSetting, timesOf } from './options.js'
@@ -39,7 +39,7 @@ function decideOldest(eligible: readonly ObservedMember[], downIfAlone: boolean)
   if (plain.decision !== 'downUnreachable') return plain
   const staying = counted.filter((m) => !isLeaving(m))
   // Joiners affect only whether the oldest member is alone.
-  const company = downIfAlone ? [...staying, ...eligible.filter(isNewcomer)] : staying
+  const company = downIfAlone ? [...staying, ...eligible.filter(isJoiner)] : staying
   const again = sideOfOldest(staying, company, downIfAlone)
   if (again.decision === 'downUnreachable') return plain
   const why = 'members that were joining or leaving may let the other side survive too'

@@ -17,7 +17,7 @@ export interface LeaseMajorityRule extends DowningOptions {
 export const LEASE_ANSWER_MS = 5000
 
 /** Added to the default `downAllWhenUnstableMs`, so that it cannot expire during a lease request. */
-const MARGIN_MS = 1000
+const LEASE_MARGIN_MS = 1000
 
 /**
  * Keeps the side that acquires the lease; the majority requests it first. This is only the rule: the I/O
@@ -27,7 +27,7 @@ export function leaseMajorityRule(options: LeaseMajorityRule = {}): DowningStrat
   const { role, acquireDelayMs = 2000, releaseAfterMs = 40_000 } = options
   return {
     name: 'leaseMajority',
-    ...timesOf(options, acquireDelayMs + LEASE_ANSWER_MS + MARGIN_MS),
+    ...timesOf(options, acquireDelayMs + LEASE_ANSWER_MS + LEASE_MARGIN_MS),
     settings: roleSetting(role),
     acquireDelayMs,
     releaseAfterMs,

@@ -3,13 +3,13 @@
  * Freezing a node also freezes its native thread.
  */
 
-import { rosterOf } from '../../../core/collections/uid-index.js'
+import { uidIndexOf } from '../../../core/collections/uid-index.js'
 import { keepMajority } from '../../../core/downing/strategies/keep-majority.js'
 import { manual } from '../../../core/downing/strategies/manual.js'
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent } from '../../../core/model/model.js'
 import { MACHINE_DEFAULTS } from '../../../core/model/settings.js'
-import { Topology } from '../../../core/overlay/rings.js'
+import { RingTopology } from '../../../core/overlay/rings.js'
 import type { VirtualClock } from '../../../time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/ways.js'
 import type { HeartbeatOptions } from '../../../transport/transport.js'
@@ -67,8 +67,8 @@ export class SkeinTestbed implements Testbed {
 
   subjectsOf(observer: number): readonly number[] {
     const members = this.nodeOf(observer).state.members.map(({ uid }) => uid)
-    const topology = new Topology(rosterOf(members.sort()), MACHINE_DEFAULTS.observersMax)
-    const place = topology.placeOf(this.nodeOf(observer).uid)
+    const topology = new RingTopology(uidIndexOf(members.sort()), MACHINE_DEFAULTS.observersMax)
+    const place = topology.slotOf(this.nodeOf(observer).uid)
     if (place === undefined) return []
     return Array.from(topology.subjectsOf(place), (at) => this.numbers.get(topology.uids[at]!)!)
   }
