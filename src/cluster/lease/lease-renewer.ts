@@ -2,7 +2,7 @@
  * Acquires, renews and releases the downing strategy's lease for the state machine. Errors and timeouts are
  * reported as answers, because the machine waits for one.
  */
-import { LEASE_ANSWER_MS } from '../../core/downing/strategies/lease-majority.js'
+import { LEASE_ANSWER_MS } from '../../core/downing/timing.js'
 import type { LeaseAnswer } from '../../core/model/machine-io.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Lease } from './lease.js'

@@ -26,30 +26,16 @@ import { ReplicatedState } from '../state/replicated-state.js'
 import { ClusterDate } from './cluster-date.js'
 import { DialTargets } from './dial-targets.js'
 import { StatusTimes } from './status-times.js'
+import {
+  DETECTION_DELAY_MS_MAX,
+  DETECTION_DELAY_SHARE,
+  LAG_HALF_LIFE_MS,
+  PAUSE_NOTICED_MS,
+  SLOW_LAG_MS,
+  TURNS_PER_EVALUATION,
+} from './timing.js'
 
 const ENTERING: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'])
-
-/** A process pause is reported within this time of the step that it delayed. */
-const PAUSE_NOTICED_MS = 1000
-
-/** Half-life of the measured event loop lag. */
-const LAG_HALF_LIFE_MS = 5000
-
-/** At this event loop lag, size-dependent delays double. */
-const SLOW_LAG_MS = 500
-
-/**
- * With many suspicions, a lagging node lets this many event loop turns pass between evaluations. Gossip
- * advances one hop in each.
- */
-const TURNS_PER_EVALUATION = 2
-
-/**
- * Limits on any delay of partition detection: this fraction of the strategy's shortest timeout, and a fixed
- * maximum.
- */
-const DETECTION_DELAY_SHARE = 0.25
-const DETECTION_DELAY_MS_MAX = 6000
 
 /** The members published to users as stalled or unreachable. */
 export type PublishedStatus = ReadonlyMap<Uid, Exclude<RowStatus, 'reachable'>>

@@ -16,11 +16,7 @@ import type { Digest, Message } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { sameView } from '../quorum/voting-members.js'
 import { compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'
-
-/**
- * Base timeout of the ack tree, after which members acknowledge by gossip. `PACE.ackMs` is added per member.
- */
-const ACK_TIMEOUT_MS = 1000
+import { ACK_TIMEOUT_MS } from './timing.js'
 
 /** Returns how long an epoch and its acks may take to travel. */
 export function ackTimeoutMs(context: Context): number {

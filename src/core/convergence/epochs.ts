@@ -18,6 +18,7 @@ import { ackedEpochOf, compareEpochs, type Epoch, NO_EPOCH } from '../state/high
 import { effectiveStatus } from '../state/member-status.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
 import { type EpochAcks, isOneOf } from './epoch-acks.js'
+import { OUTBID_INTERVAL_MS, VIEW_MISMATCH_RETRY_MS } from './timing.js'
 
 /** An epoch that this node started as leader. */
 interface OwnEpoch {
@@ -44,17 +45,6 @@ interface OwnEpoch {
 
 /** Limit on the views remembered per epoch. More changes than this lead to a new epoch anyway. */
 const VIEWS_MAX = 32
-
-/**
- * Minimum interval between competing epochs, so that two nodes that both act as leader do not outbid each
- * other at network speed.
- */
-const OUTBID_INTERVAL_MS = 100
-
-/**
- * Delay before a new epoch if a member acknowledged in another view. Gossip reconciles the views meanwhile.
- */
-const VIEW_MISMATCH_RETRY_MS = 1000
 
 const JOINER_STATUSES: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp'])
 

@@ -10,12 +10,7 @@ import { compareAddress, type Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import { nextGeneration } from '../state/lineage.js'
 import type { Epochs } from './epochs.js'
-
-/**
- * How long a downed member may stay reachable before it is removed anyway. A member terminates as soon as it
- * learns that it is down, so this one cannot hear this side, or has downed it.
- */
-const DOWN_REMOVAL_TIMEOUT_MS = 10_000
+import { DOWN_REMOVAL_TIMEOUT_MS } from './timing.js'
 
 export class LeaderActions {
   private readonly context: Context

@@ -11,9 +11,7 @@ import type { Context } from '../context/context.js'
 import { lastUidOf, NO_UID, startOf, type Uid } from '../model/address.js'
 import { BACKLOG_MS } from '../model/pacing.js'
 import type { Epochs } from './epochs.js'
-
-/** Pruning attempts per `tombstoneKeepMs`. Each raise of the floor costs every member one ack. */
-const PRUNE_ATTEMPTS = 8
+import { PRUNE_ATTEMPTS } from './timing.js'
 
 export class TombstonePruning {
   private readonly context: Context

@@ -15,12 +15,7 @@ import type { ClusterState, Delta } from '../model/model.js'
 import { LocalMembers } from './local-members.js'
 import { type DataCenter, type DataCenterMessage, EMPTY_DELTA } from './model.js'
 import { RemoteCenter } from './remote-center.js'
-
-/** Delay before resending after the transport rejected a message. */
-const RESEND_MS = 1000
-
-/** Interval between `hello` messages on idle remote links. Only traffic reveals that the peer is gone. */
-const HELLO_INTERVAL_MS = 10_000
+import { HELLO_INTERVAL_MS, RESEND_MS } from './timing.js'
 
 interface CenterLink {
   readonly peer: UniqueAddress

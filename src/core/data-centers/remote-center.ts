@@ -10,19 +10,9 @@ import { mix, ringPosition } from '../model/hash.js'
 import type { Delta, Member, MemberEntry } from '../model/model.js'
 import { type DataCenter, EMPTY_DELTA } from './model.js'
 import { RemoteMembers } from './remote-members.js'
+import { FIRST_CONTACT_TIMEOUT_MS, LOST_ROUND_MS, SEARCH_ROUND_MS, UNREACHABLE_AFTER_MS } from './timing.js'
 
 const TRIED_AT_ONCE = 4
-
-/** One round of the search for a source: a dial, a handshake and an answer between continents. */
-const SEARCH_ROUND_MS = 1500
-/** One round while the centre is not reachable. A silent link takes seconds to be redialled. */
-const LOST_ROUND_MS = 10_000
-
-/** A centre becomes unreachable after two rounds without a source. */
-const UNREACHABLE_AFTER_MS = 2 * SEARCH_ROUND_MS
-
-/** How long to search for a centre that peers announced but that has never answered. */
-const FIRST_CONTACT_TIMEOUT_MS = 60_000
 
 const HINTS_MAX = 16
 

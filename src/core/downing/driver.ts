@@ -27,10 +27,8 @@ import { observe, observedMembers } from './observation.js'
 import { hasOnlyJoiners, isReached, quorumObservation, timedMembers } from './quorum-observation.js'
 import { StableAfterTimer, type TimedMember } from './stable-after.js'
 import type { LeaseTerms, Observation } from './strategy.js'
+import { DOWN_ALL_SKEW_MS } from './timing.js'
 import { decideForSide, isAllowed } from './verdict-checks.js'
-
-/** The down-all deadlines of the members of one side differ by at most this. */
-const DOWN_ALL_SKEW_MS = 2000
 
 export class DowningDriver {
   private readonly context: Context

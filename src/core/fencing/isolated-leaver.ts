@@ -5,14 +5,10 @@
  * unreachable, without waiting for `stableAfterMs`, provided that side has a quorum and reaches all members
  * that stay.
  */
+
 import type { Context } from '../context/context.js'
 import { compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'
-
-/**
- * How long an isolated leaver waits before it fences itself. While a partition heals, the leader's gossip
- * arrives just before the leader counts as reachable. The other side waits 10 s beyond its removal margin.
- */
-const ISOLATED_LEAVER_GRACE_MS = 2000
+import { ISOLATED_LEAVER_GRACE_MS } from './timing.js'
 
 export class IsolatedLeaver {
   private epoch: Epoch = NO_EPOCH

@@ -2,12 +2,7 @@
  * Accumulated event loop lag, as a leaky bucket: each late step adds its delay, and time without lag drains
  * it. It estimates how late this node may be in detecting a partition.
  */
-
-/**
- * Cap on accumulated lag. A node detects the first silent peer within this time, however rarely its event
- * loop runs.
- */
-const ACCUMULATED_LAG_MS_MAX = 15_000
+import { ACCUMULATED_LAG_MS_MAX } from './timing.js'
 
 export class AccumulatedLag {
   private forMs = 0

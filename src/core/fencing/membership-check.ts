@@ -6,6 +6,7 @@
 import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { PACE } from '../model/pacing.js'
+import { MEMBERSHIP_CHECK_MS, MEMBERSHIP_CHECK_MS_MAX } from './timing.js'
 
 export interface Question {
   readonly number: number
@@ -15,13 +16,6 @@ export interface Question {
 
 /** The number of neighbours asked per round. */
 const ASKED_PER_ROUND = 2
-
-/**
- * Interval between rounds of a membership check. Doubles after all neighbours were asked, up to the maximum,
- * because a partitioned link buffers every retry.
- */
-const MEMBERSHIP_CHECK_MS = 100
-const MEMBERSHIP_CHECK_MS_MAX = 10_000
 
 export class MembershipCheck {
   question: Question | undefined

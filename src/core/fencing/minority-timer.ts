@@ -6,21 +6,13 @@
 
 import { type Context, earliest } from '../context/context.js'
 import { isReached } from '../downing/quorum-observation.js'
-import { LEASE_ANSWER_MS } from '../downing/strategies/lease-majority.js'
+import { LEASE_ANSWER_MS } from '../downing/timing.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import type { RollCall } from '../reachability/roll-call.js'
 import { AccumulatedLag } from './loop-lag.js'
 import { RollCallWallTimer } from './roll-call-wall-timer.js'
-
-/**
- * Minimum time between `stableAfterMs` and self-fencing, so that a punctual downing decision comes first even
- * with a removal margin of 0.
- */
-const MINORITY_MARGIN_MS_MIN = 3000
-
-/** The fraction of the removal margin by which a large cluster defers counting its quorum. */
-const QUORUM_COUNT_DELAY_SHARE = 0.25
+import { MINORITY_MARGIN_MS_MIN, QUORUM_COUNT_DELAY_SHARE } from './timing.js'
 
 export class MinorityTimer {
   private sinceMs: number | undefined

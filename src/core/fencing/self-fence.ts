@@ -20,12 +20,7 @@ import { sameAddress, type Uid } from '../model/address.js'
 import type { RollCall } from '../reachability/roll-call.js'
 import { IsolatedLeaver } from './isolated-leaver.js'
 import { MinorityTimer } from './minority-timer.js'
-
-/**
- * How long a fenced sole member searches for a cluster that others formed during its pause. It dials as soon
- * as it resumes.
- */
-const CLUSTER_SEARCH_MS = 2000
+import { CLUSTER_SEARCH_MS } from './timing.js'
 
 type Cause = 'stoodStill' | 'tooFew'
 

@@ -17,6 +17,7 @@ import type { ClusterIdentity } from '../state/replicated-state.js'
 import { CommittedSummary } from './committed-summary.js'
 import { GossipPeers, type RingPositions, ringPositionsOf } from './gossip-peers.js'
 import { RedundantSuspicions } from './redundant-suspicions.js'
+import { IDLE_DIGEST_INTERVALS, UNKNOWN_PEER_TIMEOUT_MS } from './timing.js'
 
 interface Link {
   readonly uid: Uid
@@ -45,17 +46,8 @@ interface Link {
 /** How many digest comparisons in a row may be skipped because the state is changing. */
 const COMPARISONS_SKIPPED_MAX = 10
 
-/**
- * After this many idle digest intervals, a large cluster multiplies the interval by the same number. Digests
- * are all that wakes its event loops.
- */
-const IDLE_DIGEST_INTERVALS = 5
-
 /** The number of peers to which a terminating node sends the full state, which is O(members) in size. */
 const FULL_STATE_PEERS_MAX = 3
-
-/** How long a peer may claim membership while unknown here. Longer than an admission takes to spread. */
-const UNKNOWN_PEER_TIMEOUT_MS = 2000
 
 /**
  * Up to this many rows entries, resending some to a neighbour is cheaper than encoding a separate message.

@@ -8,15 +8,10 @@
 import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { ringPosition } from '../model/hash.js'
+import { PEER_CHOICE_INTERVAL_MS } from './timing.js'
 
 /** The rings used for gossip. They give up to six peers, half of which can fail before gossip slows down. */
 const RINGS = 3
-
-/**
- * Minimum interval between changes of gossip peers. Each change costs a vector exchange, and nearer peers
- * keep appearing while members join.
- */
-const PEER_CHOICE_INTERVAL_MS = 100
 
 /** An incarnation's position on each gossip ring. */
 export type RingPositions = readonly number[]

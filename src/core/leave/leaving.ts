@@ -7,12 +7,7 @@ import { type Context, earliest } from '../context/context.js'
 import type { GossipLinks } from '../gossip/gossip-links.js'
 import type { Uid } from '../model/address.js'
 import type { TerminationReason } from '../model/model.js'
-
-/** How long an exiting node waits to see its own removal before it terminates anyway. */
-const EXIT_WAIT_MS = 5000
-
-/** How long the link to a member that has left stays open, so that it learns of its removal. */
-const LINK_LINGER_MS = 2000
+import { EXIT_WAIT_MS, LINK_LINGER_MS } from './timing.js'
 
 export class Leaving {
   private readonly context: Context

@@ -12,21 +12,7 @@
 import type { Context } from '../context/context.js'
 import { type Address, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
-
-/**
- * A restarted member must have been heard within this fraction of `stableAfterMs`. With the detection time
- * added, that is less than half.
- */
-const RECENTLY_HEARD_SHARE = 0.25
-
-/** Minimum interval between probes of a replaced member. An inconclusive result can arrive immediately. */
-const RESTART_PROBE_INTERVAL_MS = 1000
-
-/**
- * How long a member must stay unsuspected to count as heard again. Longer than failure detection takes,
- * whatever `stableAfterMs` is.
- */
-const HEARD_AGAIN_AFTER_MS = 10_000
+import { HEARD_AGAIN_AFTER_MS, RECENTLY_HEARD_SHARE, RESTART_PROBE_INTERVAL_MS } from './timing.js'
 
 interface Probe {
   readonly sinceMs: number

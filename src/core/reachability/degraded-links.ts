@@ -7,15 +7,7 @@ import { type Context, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Member } from '../model/model.js'
 import { degradedLinks, type Verdicts } from './aggregate.js'
-
-/** How long a link must be bad before `linkDegraded` is published. */
-const DEGRADED_AFTER_MS = 3000
-
-/**
- * Minimum interval between scans for degraded links. A partition makes thousands of links look bad until its
- * verdicts are in.
- */
-const LINK_SCAN_INTERVAL_MS = 500
+import { DEGRADED_AFTER_MS, LINK_SCAN_INTERVAL_MS } from './timing.js'
 
 interface DegradedLink {
   readonly observer: Uid

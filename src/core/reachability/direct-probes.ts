@@ -10,10 +10,7 @@ import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import type { RollCall } from './roll-call.js'
-
-/** How long direct probes wait before moving on to other members. Doubles each round, up to the maximum. */
-const PROBE_ROUND_MS = 1500
-const PROBE_ROUND_MS_MAX = 60_000
+import { PROBE_ROUND_MS, PROBE_ROUND_MS_MAX } from './timing.js'
 
 export class DirectProbes {
   private readonly context: Context

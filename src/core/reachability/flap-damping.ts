@@ -3,14 +3,7 @@
  * minute. The higher the penalty, the longer the peer must be heard before the suspicion is withdrawn. A node
  * behind a flapping link thus stays unreachable, and the downing strategy can decide on it once.
  */
-
-/** Half-life of a peer's flap penalty. */
-const FLAP_HALF_LIFE_MS = 60_000
-/** How long a suspicion is held at a flap penalty of 2. Grows exponentially, up to the maximum. */
-const FLAP_HOLD_MS = 5000
-const FLAP_HOLD_MS_MAX = 30_000
-/** Flap damping treats a verdict as the first one after this long without any. */
-const FLAP_VERDICT_MEMORY_MS = 2 * FLAP_HALF_LIFE_MS
+import { FLAP_HALF_LIFE_MS, FLAP_HOLD_MS, FLAP_HOLD_MS_MAX, FLAP_VERDICT_MEMORY_MS } from './timing.js'
 
 export class FlapDamping {
   private penalty = 0

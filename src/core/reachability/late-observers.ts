@@ -6,9 +6,7 @@
 
 import { type Context, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
-
-/** The time a new observer needs to suspect a subject that it has never heard. */
-export const OBSERVER_WARM_UP_MS = 12_000
+import { OBSERVER_WARM_UP_MS } from './timing.js'
 
 export class LateObservers {
   /** Members that are up but have not written a presence. */

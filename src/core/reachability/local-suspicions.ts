@@ -10,6 +10,12 @@ import type { MemberEntry, Row } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { FlapDamping } from './flap-damping.js'
 import type { RollCall } from './roll-call.js'
+import {
+  OBSERVER_HANDOVER_MS,
+  STALL_ALLOWANCE_MS_MAX,
+  STALL_LAG_FACTOR,
+  SUSPICION_BATCH_MS_MIN,
+} from './timing.js'
 
 /**
  * If more than this fraction of the watched peers is silent, the cause is a partition and no flap is counted.
@@ -17,27 +23,9 @@ import type { RollCall } from './roll-call.js'
 const FLAPPING_SHARE_MAX = 0.25
 
 /**
- * Suspicion updates are not rate-limited if the interval would be shorter than this: it would batch nothing.
- */
-const SUSPICION_BATCH_MS_MIN = 20
-
-/**
- * A peer's event loop lag must be this multiple of the local lag to count as a stall. Processes on one
- * overloaded host get unequal shares of it.
- */
-const STALL_LAG_FACTOR = 5
-/**
- * Caps that allowance, so that one long local pause does not hide other members' stalls. `PACE.stallLagMs` is
- * added per member.
- */
-const STALL_ALLOWANCE_MS_MAX = 10_000
-
-/**
  * A member with fewer observers that are up keeps its previous observers for a while after the rings change.
  */
 const OBSERVERS_FEW = 3
-/** How long a previous observer keeps watching a member that has few observers after the rings change. */
-const OBSERVER_HANDOVER_MS = 5000
 
 interface PeerHealth {
   silent: boolean

@@ -14,27 +14,13 @@ import type { Context, PublishedStatus } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { PACE } from '../model/pacing.js'
 import type { RollCall } from './roll-call.js'
-import { ROUND_TRIP_HOPS } from './roll-call-timeout.js'
-
-/**
- * Processes that crash together get their verdicts within this time of each other, even without a roll call.
- */
-const BATCH_WINDOW_MS = 10
-
-/**
- * How long a batch waits for a member that missed the roll call but is not suspected. It may be on this side
- * without a link, and answer as soon as it is dialled.
- */
-const BATCH_PROBE_WAIT_MS = 250
-
-/** A new verdict on a member that recovered within this time is held back. */
-const RECENT_RECOVERY_MS = 1000
-
-/**
- * The longest that a batch is held while `stableAfterMs` is running. Users need the rest of that time to
- * react.
- */
-const BATCH_HOLD_MS_MAX = 1900
+import {
+  BATCH_HOLD_MS_MAX,
+  BATCH_PROBE_WAIT_MS,
+  BATCH_WINDOW_MS,
+  RECENT_RECOVERY_MS,
+  ROUND_TRIP_HOPS,
+} from './timing.js'
 
 export class PartitionBatching {
   private readonly context: Context

@@ -7,9 +7,7 @@
 import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { LATE_MS, PACE } from '../model/pacing.js'
-
-/** Gossip hops for a roll call and its answer in a large cluster. Each hop may lag as much as this node. */
-export const ROUND_TRIP_HOPS = 8
+import { ROUND_TRIP_HOPS } from './timing.js'
 
 export class RollCallTimeout {
   private lastAnswerMs = Number.NEGATIVE_INFINITY

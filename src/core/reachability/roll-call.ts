@@ -19,9 +19,21 @@ import { type Context, earliest, nextAfter } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
-import { ROUND_TRIP_HOPS, RollCallTimeout } from './roll-call-timeout.js'
+import { RollCallTimeout } from './roll-call-timeout.js'
 import type { StaleObservers } from './stale-observers.js'
 import { SuspicionsBySubject } from './suspicions-by-subject.js'
+import {
+  ANSWERS_WITHIN_MS,
+  ASK_DIRECTLY_SHARE,
+  CHALLENGE_DELAY_MS,
+  GONE_WAIT_MS,
+  LAG_PULSE_MS,
+  RECHECK_MS,
+  RECHECK_MS_MAX,
+  ROLL_CALL_SPREAD_MS,
+  ROUND_TRIP_HOPS,
+  UNSUSPECTED_TIMEOUT_FACTOR,
+} from './timing.js'
 
 interface PendingAnswer {
   readonly uid: Uid
@@ -44,50 +56,11 @@ export interface RollCallPorts {
   readonly staleObservers: Pick<StaleObservers, 'all' | 'isPartitionHealing' | 'noteLate'>
 }
 
-/**
- * After this fraction of the roll call timeout, linked members that owe an answer are asked directly. A
- * partition may have broken every gossip path to them.
- */
-const ASK_DIRECTLY_SHARE = 0.5
-
-/**
- * The time a roll call takes to spread. One that arrives this long after a suspicion was opened after it, and
- * covers it.
- */
-const ROLL_CALL_SPREAD_MS = 100
-
-/** Delay of the roll call for a single crashed process, so that one roll call serves all its observers. */
-const GONE_WAIT_MS = 2 * ROLL_CALL_SPREAD_MS
-
-/**
- * Multiplies the roll call timeout for members that are not suspected. The result should stay below
- * `stableAfterMs`.
- */
-const UNSUSPECTED_TIMEOUT_FACTOR = 3
-
-/** Interval of the idle steps that measure event loop lag during a roll call in a large cluster. */
-const LAG_PULSE_MS = 250
-
 /** No roll call is opened if the expected number of undetected failures is at most this. */
 const UNDETECTED_FAILURES_MAX = 0.001
 
 /** How far a challenge raises the roll call number: more than the other side can open before it times out. */
 const CHALLENGE_STEP = 256
-
-/**
- * Delay before a challenge. While a partition heals, stale suspicions arrive shortly before their withdrawal.
- */
-const CHALLENGE_DELAY_MS = 200
-
-/** The time a roll call answer takes to arrive by gossip in a healthy cluster. */
-export const ANSWERS_WITHIN_MS = 500
-
-/**
- * Interval between roll calls for a member that this node suspects but that passes for alive. Doubles each
- * time, up to the maximum.
- */
-const RECHECK_MS = 2000
-const RECHECK_MS_MAX = 60_000
 
 export class RollCall {
   private readonly context: Context

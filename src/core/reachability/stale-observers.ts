@@ -6,14 +6,8 @@
 
 import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
-import { ROUND_TRIP_HOPS } from './roll-call-timeout.js'
 import { SuspicionsBySubject } from './suspicions-by-subject.js'
-
-/**
- * How long a recovered observer's suspicions are ignored. Covers a lost connection attempt, the back-off and
- * a second attempt on a busy host.
- */
-const STALE_OBSERVER_MS = 5000
+import { ROUND_TRIP_HOPS, STALE_OBSERVER_MS } from './timing.js'
 
 export class StaleObservers {
   private readonly context: Context

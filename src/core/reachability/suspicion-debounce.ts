@@ -10,9 +10,7 @@
 import type { Context } from '../context/context.js'
 import { PACE } from '../model/pacing.js'
 import type { PartitionBatching } from './partition-batching.js'
-
-/** The longest that suspicions wait to be evaluated. One caused by a bad link may remain the only one. */
-const DEBOUNCE_MS_MAX = 500
+import { DEBOUNCE_MS_MAX } from './timing.js'
 
 const AT_ONCE = Number.NEGATIVE_INFINITY
 

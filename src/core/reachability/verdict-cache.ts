@@ -7,10 +7,11 @@ import { type Context, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { RingTopology } from '../overlay/rings.js'
 import { computeVerdicts, type Verdicts } from './aggregate.js'
-import { LateObservers, OBSERVER_WARM_UP_MS } from './late-observers.js'
-import { ANSWERS_WITHIN_MS, type RollCall } from './roll-call.js'
+import { LateObservers } from './late-observers.js'
+import type { RollCall } from './roll-call.js'
 import type { StaleObservers } from './stale-observers.js'
 import type { IsNewObserver } from './suspicion-index.js'
+import { ANSWERS_WITHIN_MS, OBSERVER_WARM_UP_MS } from './timing.js'
 
 export class VerdictCache {
   private version = -1

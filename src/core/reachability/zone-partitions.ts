@@ -8,12 +8,7 @@ import { type Context, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Member } from '../model/model.js'
 import { type Zone, type ZonePair, zonesOf } from '../model/zones.js'
-
-/**
- * How long a zone event waits for further zones. Observers detect a partition within one heartbeat of each
- * other, and a roll call finds the rest.
- */
-const ZONE_BATCH_MS = 2500
+import { ZONE_BATCH_MS } from './timing.js'
 
 /** Limit on the zones remembered as unreachable. They outlive the removal of their members. */
 const LOST_MAX = 256

@@ -13,13 +13,8 @@ import { decide } from '../decide.js'
 import { hasOnlyJoiners, isReached } from '../quorum-observation.js'
 import type { StableAfterTimer } from '../stable-after.js'
 import type { LeaseTerms, Observation } from '../strategy.js'
+import { EARLY_ACQUIRE_GAIN_MS_MIN, VERDICT_WITHIN_MS } from '../timing.js'
 import type { LeaseHolder } from './holder.js'
-
-/** The lease is requested ahead of the decision only if that gains more than this time. */
-const EARLY_ACQUIRE_GAIN_MS_MIN = 250
-
-/** Observers with a heartbeat history suspect a failed member within this time of each other. */
-const VERDICT_WITHIN_MS = 1000
 
 export class AcquireDelay {
   /** When each member was first suspected, as of `rowsVersion`. */

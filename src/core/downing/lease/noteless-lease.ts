@@ -3,15 +3,11 @@
  * this node and released it again. A node that cannot rule that out downs itself instead of requesting the
  * lease.
  */
+
 import type { Context } from '../../context/context.js'
 import type { Decided } from '../decide.js'
 import type { StableAfterTimer } from '../stable-after.js'
-
-/**
- * Allowance for late timers, so that a punctual minority may request the lease even with a short
- * `releaseAfterMs`.
- */
-const TIMER_SLACK_MS = 250
+import { TIMER_SLACK_MS } from '../timing.js'
 
 /** Returns why this node must not request the lease, or undefined if it may. */
 export function whyLeaseIsUnsafe(

@@ -5,15 +5,14 @@
  * The leader acquires the lease, which keeps the minority out, and starts an epoch. It acts once a majority
  * has acknowledged, and otherwise releases the lease. This is for availability, not safety.
  */
+
 import { type Context, nextAfter } from '../../context/context.js'
 import type { Epochs } from '../../convergence/epochs.js'
 import { type Decided, decide } from '../decide.js'
 import type { StableAfterTimer } from '../stable-after.js'
 import type { LeaseTerms, Observation } from '../strategy.js'
+import { SIDE_SKEW_MS } from '../timing.js'
 import type { LeaseHolder } from './holder.js'
-
-/** The `stableAfterMs` timers of two sides' leaders expire within this time of each other. */
-const SIDE_SKEW_MS = 2000
 
 export class SideConfirmation {
   /** When the confirmation started. Cleared after a decision, or when all members are reachable. */

@@ -1,5 +1,7 @@
 /** The decision rule of the `leaseMajority` strategy. `../lease/` manages the lease. */
+
 import type { DowningStrategy, LeaseTerms } from '../strategy.js'
+import { LEASE_ANSWER_MS, LEASE_MARGIN_MS } from '../timing.js'
 import { indirectVerdict } from './indirectly-connected.js'
 import { isMinority } from './keep-majority.js'
 import { type DowningOptions, roleSetting, timesOf } from './options.js'
@@ -12,12 +14,6 @@ export interface LeaseMajorityRule extends DowningOptions {
   /** How long the lease is kept after all downed members are removed, 1_000 to 600_000. Default 40_000. */
   readonly releaseAfterMs?: number | undefined
 }
-
-/** A lease request that is not answered within this time counts as refused. */
-export const LEASE_ANSWER_MS = 5000
-
-/** Added to the default `downAllWhenUnstableMs`, so that it cannot expire during a lease request. */
-const LEASE_MARGIN_MS = 1000
 
 /**
  * Keeps the side that acquires the lease; the majority requests it first. This is only the rule: the I/O

@@ -1,5 +1,7 @@
 /** The timing options that all automatic strategies share. */
+
 import type { DowningStrategy } from '../strategy.js'
+import { STABLE_AFTER_MS, UNSTABLE_MIN_MS } from '../timing.js'
 
 export interface DowningOptions {
   /**
@@ -18,11 +20,6 @@ export interface DowningOptions {
    */
   readonly downRemovalMarginMs?: number | undefined
 }
-
-/** The default of `stableAfterMs`. */
-const STABLE_AFTER_MS = 20_000
-/** The lowest default of `downAllWhenUnstableMs`. */
-const UNSTABLE_MIN_MS = 4000
 
 /** Fills in the defaults. Ranges are validated when a node joins. */
 export function timesOf(

@@ -1,0 +1,34 @@
+/** Timing constants of convergence, grouped by their main user. */
+
+// epoch-acks.ts
+
+/**
+ * Base timeout of the ack tree, after which members acknowledge by gossip. `PACE.ackMs` is added per member.
+ */
+export const ACK_TIMEOUT_MS = 1000
+
+// epochs.ts
+
+/**
+ * Minimum interval between competing epochs, so that two nodes that both act as leader do not outbid each
+ * other at network speed.
+ */
+export const OUTBID_INTERVAL_MS = 100
+
+/**
+ * Delay before a new epoch if a member acknowledged in another view. Gossip reconciles the views meanwhile.
+ */
+export const VIEW_MISMATCH_RETRY_MS = 1000
+
+// leader-actions.ts
+
+/**
+ * How long a downed member may stay reachable before it is removed anyway. A member terminates as soon as it
+ * learns that it is down, so this one cannot hear this side, or has downed it.
+ */
+export const DOWN_REMOVAL_TIMEOUT_MS = 10_000
+
+// tombstone-pruning.ts
+
+/** Pruning attempts per `tombstoneKeepMs`. Each raise of the floor costs every member one ack. */
+export const PRUNE_ATTEMPTS = 8

@@ -1,0 +1,45 @@
+/** Timing constants of self-fencing, grouped by their main user. */
+
+// isolated-leaver.ts
+
+/**
+ * How long an isolated leaver waits before it fences itself. While a partition heals, the leader's gossip
+ * arrives just before the leader counts as reachable. The other side waits 10 s beyond its removal margin.
+ */
+export const ISOLATED_LEAVER_GRACE_MS = 2000
+
+// loop-lag.ts
+
+/**
+ * Cap on accumulated lag. A node detects the first silent peer within this time, however rarely its event
+ * loop runs.
+ */
+export const ACCUMULATED_LAG_MS_MAX = 15_000
+
+// membership-check.ts
+
+/**
+ * Interval between rounds of a membership check. Doubles after all neighbours were asked, up to the maximum,
+ * because a partitioned link buffers every retry.
+ */
+export const MEMBERSHIP_CHECK_MS = 100
+export const MEMBERSHIP_CHECK_MS_MAX = 10_000
+
+// minority-timer.ts
+
+/**
+ * Minimum time between `stableAfterMs` and self-fencing, so that a punctual downing decision comes first even
+ * with a removal margin of 0.
+ */
+export const MINORITY_MARGIN_MS_MIN = 3000
+
+/** The fraction of the removal margin by which a large cluster defers counting its quorum. */
+export const QUORUM_COUNT_DELAY_SHARE = 0.25
+
+// self-fence.ts
+
+/**
+ * How long a fenced sole member searches for a cluster that others formed during its pause. It dials as soon
+ * as it resumes.
+ */
+export const CLUSTER_SEARCH_MS = 2000
