@@ -25,7 +25,7 @@ describe('a large cluster', () => {
 
   it('brings up its first members although their epoch acks are lost', () => {
     const sim = new Simulation({ seed: 1, settings: { minMembers: SIZE } })
-    for (let i = 0; i < SIZE; i++) vi.spyOn(sim.start().machine['acks'], 'flush').mockReturnValue()
+    for (let i = 0; i < SIZE; i++) vi.spyOn(sim.start().machine['components'].acks, 'flush').mockReturnValue()
     sim.runUntil(() => sim.agree(SIZE), 15_000, 'all are up everywhere')
   })
 

@@ -1,0 +1,201 @@
+/**
+ * The input phase of a step (see `machine.ts`): routes each input and peer message to its components. They
+ * record it and may reply. Its wider consequences follow when the rules are evaluated (`rules.ts`).
+ */
+
+import type { Components } from './components.js'
+import type { MemberMessage } from './input-kinds.js'
+import type { Uid, UniqueAddress } from './model/address.js'
+import type { Input } from './model/machine-io.js'
+import type { Delta, Message } from './model/model.js'
+import { isValidDelta } from './state/validate-delta.js'
+
+/** Passes one input to the components that it concerns. */
+export function applyInput(components: Components, input: Input): void {
+  const { context } = components
+  switch (input.type) {
+    case 'join':
+      context.seeds = input.seeds ?? context.seeds
+      components.clusterMerge.identity.noteDiscovered(input.discovered?.candidates ?? input.seeds ?? [])
+      return components.joining.start(input.discovered)
+    case 'linkUp':
+      return linkUp(components, input.peer, input.session)
+    case 'linkDown':
+      return components.linkDown(input.uid, input.session)
+    case 'message':
+      return receive(components, input.from, input.message)
+    case 'sendFailed':
+      components.epochs.lost(input.to)
+      return components.links.sendFailed(input.to)
+    case 'suspicion':
+      components.restarts.suspicion(input.uid, input.suspected)
+      return components.localSuspicions.suspicion(input.uid, input.suspected, input.cause)
+    case 'stalled':
+      return components.localSuspicions.stalled(input.uid, input.stalled, input.loopAgeMs)
+    case 'identityChanged':
+      context.dials.answered(input.address ?? input.actual.address, input.actual)
+      components.clusterMerge.identity.answered(input.address ?? input.actual.address, input.actual)
+      components.restarts.answered(input.expected, input.actual)
+      components.admission.probed(input.expected, 'gone')
+      components.joining.answers(input.actual)
+      return components.admission.invite(input.actual)
+    case 'probed':
+      components.restarts.probed(input.uid, input.outcome)
+      return components.admission.probed(input.uid, input.outcome)
+    case 'quarantinedBy':
+      return components.selfQuarantine.by(input.uid, input.reason, input.address)
+    case 'quarantinedAnswers':
+      return components.clusterMerge.quarantinedAnswers(input.address)
+    case 'paused':
+      return paused(components, input.gapMs)
+    case 'lease':
+      return components.downing.leaseAnswered(input.answer)
+    case 'dialFailed':
+      context.dials.failed(input.address, input.isRefused, input.isAnswered === true, context.nowMs)
+      if (input.isRefused) components.restarts.refused(input.address)
+      components.downing.dialFailed(input.address, input.isRefused)
+      if (input.isAnswered !== true) components.clusterMerge.search.unaware.missed(input.address)
+      components.scheduler.requestBy(components.clusterMerge.search.unaware.nextDeadline())
+      if (!components.joining.done) components.scheduler.requestNow()
+      return
+    case 'probeAddresses':
+      return components.formation.probe(input.addresses)
+    case 'undiscovered':
+      components.formation.undiscovered = input.addresses
+      return
+    case 'selfFound':
+      context.dials.selfFound(input.address)
+      return components.joining.selfFound()
+    case 'deadline':
+      return
+    default:
+      return components.commands.execute(input)
+  }
+}
+
+function linkUp(components: Components, peer: UniqueAddress, session: number): void {
+  const { context } = components
+  if (components.quarantine.has(peer.uid)) return context.drop(peer.uid, 'removedIncarnation')
+  components.links.up(peer, session)
+  context.dials.linkUp(peer)
+  components.rollCall.ask(peer.uid)
+  components.directProbes.linkUp(peer.uid)
+  components.joining.linkUp(peer)
+  components.clusterMerge.linkUp(peer)
+  if (components.clusterMerge.search.isSought(peer)) {
+    components.admission.initJoin(peer.uid)
+    components.scheduler.requestBy(components.clusterMerge.nextDeadline())
+  } else components.admission.linkUp(peer)
+  components.system.linkUp(peer.uid)
+}
+
+/** Dispatches a peer's message, unless the peer is quarantined or its link has closed. */
+function receive(components: Components, from: Uid, message: Message): void {
+  const { context } = components
+  const isDowned = context.state.members.get(from)?.cause === 'downed'
+  if (isDowned || components.quarantine.has(from)) return context.drop(from, 'removedIncarnation')
+  const peer = components.links.peer(from)
+  if (peer === undefined) return context.drop(from, 'staleSession')
+  switch (message.type) {
+    case 'initJoin':
+      components.joining.askedBy(from, message.isAboutToFound === true)
+      return components.admission.initJoin(from)
+    case 'initJoinAck':
+      if (!components.clusterMerge.identity.accepts(peer, message.evidence)) {
+        // F5: the peer may still find proof in this node's evidence.
+        components.clusterMerge.answer(from)
+        return components.joining.foreignAck(from)
+      }
+      if (message.founder === undefined) components.clusterMerge.hear(peer, message)
+      else components.clusterMerge.hearOf(peer, message.founder)
+      return components.joining.ack(from, message.founder ?? message.lineage?.founder, message.lineage?.peak)
+    case 'initJoinNack':
+      components.clusterMerge.declinedBy(from)
+      return components.joining.nack(from, message)
+    case 'join':
+      return components.admission.join(peer, message.request)
+    case 'welcome':
+      if (!isValidDelta(context.state, message.state)) return context.drop(from, 'malformed')
+      return welcomed(components, from, message.state, message.date)
+    case 'joinRefused':
+      return components.joining.refused(from, message.reason, message.configuration, message.above)
+    case 'joinPending':
+      return components.joining.pending(from)
+    case 'dataCenter':
+      // This node has no data centre yet, as during a rolling upgrade that introduces them.
+      return
+    default:
+      return receiveFromMember(components, peer, message)
+  }
+}
+
+/** Dispatches a message between members, after checking the sender's status. */
+function receiveFromMember(components: Components, peer: UniqueAddress, message: MemberMessage): void {
+  const { context } = components
+  const { state } = context
+  const from = peer.uid
+  const entry = state.members.get(from)
+  // The sender acts as a member, but was removed so long ago that its tombstone is pruned.
+  if (context.isMember && state.isForgotten(from)) return components.quarantine.add(peer, 'removedAfterDown')
+  if (components.staleYield.has(from)) return context.drop(from, 'senderDown')
+  switch (message.type) {
+    case 'follow':
+    case 'unfollow':
+      return components.links.receiveFollow(from, message.type === 'follow')
+    case 'vector':
+      components.links.receiveVector(from, message)
+      components.joining.orphanedJoiner.knownTo(from)
+      return components.fence.receive(from, message)
+    case 'digest':
+      if (!context.isMember) return
+      if (message.answers !== undefined) return components.fence.receive(from, message)
+      return components.links.receiveDigest(from, message)
+    case 'report':
+      if (!context.isMember || entry === undefined) return context.drop(from, 'notMember')
+      if (entry.status === 'down') return context.drop(from, 'senderDown')
+      // This node's own ack is forwarded too, and implies that it has published the epoch's changes:
+      // evaluate now.
+      if (components.epochs.trackHighest()) components.scheduler.requestNow()
+      return components.acks.receive(from, message)
+    case 'gossip': {
+      if (!context.isMember || entry === undefined) return context.drop(from, 'notMember')
+      if (!isValidDelta(state, message.delta)) return context.drop(from, 'malformed')
+      const delta = components.links.expandGossip(from, message)
+      if (delta === undefined) return
+      if (components.staleYield.hear(from, delta)) return context.drop(from, 'senderDown')
+      return entry.status === 'down'
+        ? components.exitConfirmations.receive(from, delta)
+        : state.merge(delta, from)
+    }
+    case 'system':
+      if (!context.isMember || entry === undefined || entry.status === 'removed')
+        return context.drop(from, 'notMember')
+      if (entry.status === 'down') return context.drop(from, 'senderDown')
+      return components.system.receive(from, message.number, message.notice)
+    case 'systemAck':
+      return components.system.acknowledge(from, message.number)
+  }
+}
+
+function welcomed(components: Components, from: Uid, state: Delta, date: Uid | undefined): void {
+  const { context } = components
+  if (!components.joining.expectsWelcome(from, state)) return context.drop(from, 'unexpected')
+  if (components.joining.isOutdatedBy(state))
+    return components.joining.removed(components.links.peer(from)?.address)
+  context.dates.receive(date, context.nowMs)
+  context.state.merge(state, from)
+  if (components.joining.done) return
+  components.joining.enter()
+  components.restarts.welcomed(components.joining.firstAskedMs)
+}
+
+function paused(components: Components, gapMs: number): void {
+  const { context } = components
+  context.publish({ type: 'selfPaused', gapMs })
+  context.discountPauseFromLag(gapMs)
+  components.downing.restart(gapMs)
+  if (gapMs >= context.settings.fenceAfterMs) components.restarts.discardEvidence()
+  components.registry.discountPause(gapMs)
+  components.localSuspicions.paused(gapMs)
+  components.fence.paused(gapMs)
+}

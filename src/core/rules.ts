@@ -1,0 +1,201 @@
+/**
+ * The rules phase of a step (see `machine.ts`): the order in which the components act on the current state.
+ *
+ * One rule's change can enable another, so these four stages repeat until the state stops changing:
+ * 1. Observe: turn suspicions and roll call answers into reachability verdicts.
+ * 2. Participate: acknowledge epochs, admit joiners and meet other clusters.
+ * 3. Handle failures: run downing, exits and self-fencing on those verdicts.
+ * 4. Lead: on the leader, apply status transitions and start the next epoch.
+ *
+ * The remaining stages run once, on the final state, so that users never see an intermediate snapshot:
+ *
+ * 5. Connect: bring watches and links in line with the membership.
+ * 6. Publish: update the users' view and emit its events.
+ * 7. Terminate, if this node is down or removed. Users have then seen the events that explain why.
+ */
+
+import type { Components } from './components.js'
+import { type Context, earliest } from './context/context.js'
+import { ackTimeoutMs } from './convergence/epoch-acks.js'
+import { followShutdown } from './leave/cluster-shutdown.js'
+import { notePeak } from './merge/cluster-merge.js'
+import type { MemberEntry } from './model/model.js'
+import { checkInvariants, InvariantViolation } from './state/invariants.js'
+
+/** Limit on the rounds in one step. More would mean that the rules trigger each other forever. */
+const ROUNDS_MAX = 32
+
+export class Rules {
+  private readonly context: Context
+  /** The members from which the overlay was last built. */
+  private overlayMembers: readonly MemberEntry[] = []
+  private wasMember = false
+  /** When to release the links to the seeds after joining. */
+  private seedsUntilMs: number | undefined
+
+  constructor(private readonly components: Components) {
+    this.context = components.context
+  }
+
+  /** Evaluates the rules if an input `isUrgent`, self-fencing needs it, or the scheduler says so. */
+  evaluateIfDue(isUrgent: boolean): void {
+    const { context, fence, scheduler } = this.components
+    if (isUrgent || fence.isUrgent || context.nowMs >= scheduler.dueMs()) this.evaluate()
+    else if (context.isMember && scheduler.isPostponed) this.writeObservations()
+  }
+
+  /**
+   * Writes this node's suspicions and roll call answer. They are cheap, and other members are waiting for
+   * them.
+   */
+  private writeObservations(): void {
+    this.components.localSuspicions.updateRows()
+    this.components.rollCall.answer()
+  }
+
+  private evaluate(): void {
+    const { context, joining } = this.components
+    // First, because forming a cluster makes this node a member for all the rules below.
+    joining.tick()
+    if (context.ended) return
+    this.runToFixedPoint()
+    if (!context.ended) {
+      this.connect()
+      this.publish()
+      if (context.settings.assertInvariants) checkInvariants(context.state)
+    }
+    if (!context.ended) this.terminateIfDue()
+    this.scheduleNext()
+  }
+
+  private runToFixedPoint(): void {
+    const { context, quarantine } = this.components
+    for (let round = 0; ; round++) {
+      const { version } = context.state
+      // Quarantines feed this node's rows but are not replicated, so their changes are tracked separately.
+      quarantine.evaluate()
+      const quarantined = quarantine.all()
+      this.observe()
+      if (context.isMember) {
+        this.participate()
+        if (!context.ended) this.handleFailures()
+        if (!context.ended) this.lead()
+      }
+      if (context.ended || (context.state.version === version && quarantine.all() === quarantined)) return
+      if (round === ROUNDS_MAX)
+        throw new InvariantViolation('the rules did not reach a fixed point within one step')
+    }
+  }
+
+  /** Each call feeds the next: a new suspicion may open a roll call, and the verdicts read both. */
+  private observe(): void {
+    const { context, localSuspicions, rollCall, verdictCache } = this.components
+    this.updateOverlay()
+    if (context.isMember) {
+      localSuspicions.updateRows()
+      rollCall.evaluate()
+    }
+    verdictCache.evaluate()
+  }
+
+  /** Precedes downing: a node that is quarantined, yields or is orphaned ends here, and decides nothing. */
+  private participate(): void {
+    const { context, selfQuarantine, epochs, admission, clusterMerge, downing, joining } = this.components
+    selfQuarantine.evaluate()
+    // Before admission, which stops during a cluster shutdown.
+    followShutdown(context)
+    epochs.acknowledge()
+    admission.evaluate()
+    clusterMerge.evaluate(downing.isDue)
+    if (!context.ended) joining.orphanedJoiner.evaluate()
+  }
+
+  private handleFailures(): void {
+    const { restarts, downing, leaving, deathWatch, system } = this.components
+    const { fence, exitConfirmations, initialMembers, formation } = this.components
+    // Before downing, because a proven restart changes which members vote.
+    restarts.evaluate()
+    downing.observe()
+    downing.decideIfDue()
+    if (leaving.confirmExit()) deathWatch.announceExit()
+    deathWatch.checkTimeouts()
+    system.evaluate()
+    // After downing, so that a node that has just downed itself does not resume its work.
+    fence.evaluate()
+    exitConfirmations.evaluate()
+    initialMembers.evaluate()
+    formation.evaluate()
+  }
+
+  /** Comes last, so that a new epoch covers all changes of this round. Other members only keep timers here. */
+  private lead(): void {
+    const { context, epochs, leaderActions, admission, pruning } = this.components
+    if (epochs.isLeader && epochs.hasConverged) notePeak(context, context.count('up', 'leaving'))
+    // Liveness: act on the converged epoch before starting another, or later changes could starve it.
+    leaderActions.act()
+    // Speed: wait for a batch of joiners, so that one epoch promotes them all.
+    if (!admission.isGathering) epochs.startIfNeeded()
+    pruning.evaluate()
+  }
+
+  private connect(): void {
+    const { context, acks, admission, localSuspicions, directProbes, leaving } = this.components
+    // Before `finishJoining`, which may close the link to the seed that the acks go through.
+    acks.flush()
+    admission.welcomeJoiners()
+    localSuspicions.reconcileWatches()
+    if (context.isMember) directProbes.evaluate()
+    this.finishJoining()
+    leaving.closeLingeringLinks()
+  }
+
+  /** Publishes causes before consequences: `memberRemoved` precedes `quarantined` and `terminated`. */
+  private publish(): void {
+    const { context, partitionBatching, view, quarantine, deathWatch, broadcasts } = this.components
+    context.publishedStatus = partitionBatching.evaluate()
+    view.refresh()
+    quarantine.publish()
+    deathWatch.evaluate()
+    if (this.wasMember) broadcasts.evaluate((uid) => view.member(uid))
+  }
+
+  private terminateIfDue(): void {
+    const { leaving } = this.components
+    const termination = leaving.termination()
+    if (termination === undefined) return
+    leaving.confirmDown()
+    this.components.end(termination.reason, termination.detail)
+  }
+
+  /** Load may postpone any deadline except those of self-fencing, downing and held `unreachable` events. */
+  private scheduleNext(): void {
+    const { scheduler, registry, fence, downing, partitionBatching } = this.components
+    scheduler.done(
+      earliest(registry.nextDeadline(), this.seedsUntilMs),
+      earliest(fence.nextDeadline(), downing.nextDeadline(), partitionBatching.firmDeadline()),
+    )
+  }
+
+  private updateOverlay(): void {
+    const living = this.context.living()
+    if (living === this.overlayMembers) return
+    this.overlayMembers = living
+    this.context.overlay.update(this.context.memberCounts().uids)
+  }
+
+  /** On becoming a member, offers admission to waiting peers. Later releases the links to the seeds. */
+  private finishJoining(): void {
+    const { context } = this.components
+    if (!this.wasMember && context.isMember) {
+      this.wasMember = true
+      this.components.broadcasts.skip()
+      this.components.admission.opened(this.components.links.peers())
+      // In a large cluster, the seed may be this node's parent in the ack tree, so keep the link until the
+      // acks are through.
+      this.seedsUntilMs = context.nowMs + (context.isLarge ? ackTimeoutMs(context) : 0)
+    }
+    if (this.seedsUntilMs === undefined || context.nowMs < this.seedsUntilMs) return
+    this.seedsUntilMs = undefined
+    this.components.joining.letGo()
+  }
+}
