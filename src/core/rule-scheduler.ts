@@ -2,7 +2,7 @@
  * Decides when the machine next evaluates its rules. An optimisation: evaluation is O(members) or more, so
  * deferrable inputs are batched for a time that grows with the cluster. Gossip is forwarded meanwhile.
  */
-import { type Context, earliest } from './context/context.js'
+import { earliest, type ReadonlyContext } from './context/context.js'
 import { PACE } from './model/pacing.js'
 import type { SuspicionDebounce } from './reachability/suspicion-debounce.js'
 
@@ -19,7 +19,7 @@ export class RuleScheduler {
 
   /** `acksVersion` counts epoch acks, which the rules read but which are not in the replicated state. */
   constructor(
-    private readonly context: Context,
+    private readonly context: ReadonlyContext,
     private readonly acksVersion: () => number,
     private readonly debounce: SuspicionDebounce,
   ) {}

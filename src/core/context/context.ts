@@ -1,6 +1,9 @@
 /**
  * What the components of one machine share: the replicated state, the reachability verdicts, the time of the
- * step and the list of effects. Components that only read take the narrower `ReadonlyContext`.
+ * step and the list of effects. A component takes the narrowest of three types, which shows what it can do:
+ * - `ReadonlyContext`: read.
+ * - `EffectContext`: also send messages, publish events and dial.
+ * - `Context`: also change shared state and terminate the node.
  */
 
 import { DialLog } from '../founding/dial-log.js'
@@ -22,6 +25,7 @@ import { type ZoneObservers, zoneObserversOf } from '../overlay/zone-observers.j
 import { VotingMembers } from '../quorum/voting-members.js'
 import type { Verdicts } from '../reachability/aggregate.js'
 import { type CountedMembers, countMembers, type MemberCounts } from '../state/member-counts.js'
+import type { ReadonlyState } from '../state/readonly-state.js'
 import { ReplicatedState } from '../state/replicated-state.js'
 import { ClusterDate } from './cluster-date.js'
 import { DialTargets } from './dial-targets.js'
@@ -39,6 +43,46 @@ const ENTERING: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'
 
 /** The members published to users as stalled or unreachable. */
 export type PublishedStatus = ReadonlyMap<Uid, Exclude<RowStatus, 'reachable'>>
+
+type Queries =
+  | 'settings'
+  | 'seeds'
+  | 'self'
+  | 'selfEntry'
+  | 'isMember'
+  | 'ended'
+  | 'formed'
+  | 'nowMs'
+  | 'worstLagMs'
+  | 'scaledDelayMs'
+  | 'suspicionsDelayMs'
+  | 'capDetectionDelay'
+  | 'living'
+  | 'isLarge'
+  | 'count'
+  | 'memberCounts'
+  | 'hasMinMembers'
+  | 'zoneObservers'
+  | 'verdicts'
+  | 'publishedStatus'
+  | 'isUnreachable'
+
+/** The context of a component that only reads the shared state. */
+export interface ReadonlyContext extends Readonly<Pick<Context, Queries>> {
+  readonly state: ReadonlyState
+  readonly overlay: Omit<Overlay, 'update'>
+  readonly statusTimes: Pick<StatusTimes, 'of'>
+  readonly voters: Readonly<
+    Pick<
+      VotingMembers,
+      'version' | 'view' | 'counted' | 'counts' | 'hasQuorum' | 'tally' | 'isOver' | 'isRestarted'
+    >
+  >
+}
+
+/** The context of a component that emits effects, but leaves the replicated state and the verdicts alone. */
+export type EffectContext = ReadonlyContext &
+  Pick<Context, 'emit' | 'send' | 'publish' | 'drop' | 'dialTargets'>
 
 export class Context {
   readonly settings: MachineSettings

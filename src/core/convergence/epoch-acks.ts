@@ -10,7 +10,7 @@
  * instead, and acks are grouped by that digest.
  */
 
-import { type Context, nextAfter } from '../context/context.js'
+import { type EffectContext, nextAfter } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Digest, Message } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
@@ -19,7 +19,7 @@ import { compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.j
 import { ACK_TIMEOUT_MS } from './timing.js'
 
 /** Returns how long an epoch and its acks may take to travel. */
-export function ackTimeoutMs(context: Context): number {
+export function ackTimeoutMs(context: EffectContext): number {
   return ACK_TIMEOUT_MS + context.scaledDelayMs(PACE.ackMs)
 }
 
@@ -37,7 +37,7 @@ interface Group {
 }
 
 export class EpochAcks {
-  private readonly context: Context
+  private readonly context: EffectContext
   private epoch: Epoch = NO_EPOCH
   private groups: Group[] = []
   /** Incremented for each new ack. */
@@ -54,7 +54,7 @@ export class EpochAcks {
 
   /** `neighbours` returns the linked members. */
   constructor(
-    context: Context,
+    context: EffectContext,
     private readonly neighbours: () => readonly Uid[],
   ) {
     this.context = context

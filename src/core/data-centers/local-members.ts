@@ -3,7 +3,7 @@
  * metadata and published reachability.
  */
 
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Delta, MemberEntry, MetadataEntry, Row } from '../model/model.js'
 import { EMPTY_DELTA } from './model.js'
@@ -14,7 +14,7 @@ export class LocalMembers {
   private basis: readonly unknown[] = []
 
   constructor(
-    private readonly context: Context,
+    private readonly context: ReadonlyContext,
     private readonly name: string,
   ) {}
 

@@ -4,7 +4,7 @@
  * time. The centre becomes unreachable only if none answers in time.
  */
 
-import { type Context, earliest } from '../context/context.js'
+import { type EffectContext, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
 import { mix, ringPosition } from '../model/hash.js'
 import type { Delta, Member, MemberEntry } from '../model/model.js'
@@ -44,7 +44,7 @@ export class RemoteCenter {
   private cachedView: DataCenter | undefined
 
   constructor(
-    private readonly context: Context,
+    private readonly context: EffectContext,
     readonly name: string,
   ) {
     this.members = new RemoteMembers(name)

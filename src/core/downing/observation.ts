@@ -1,6 +1,6 @@
 /** Builds the `Observation` that a downing strategy receives. */
 
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import { compareAddress, type Uid } from '../model/address.js'
 import type { AggregationPolicy } from '../model/settings.js'
 import { collectSuspicions } from '../reachability/aggregate.js'
@@ -8,7 +8,7 @@ import type { Observation, ObservedAccusation, ObservedMember } from './strategy
 
 /** `seenBy` is used only under `any` aggregation. */
 export function observe(
-  context: Context,
+  context: ReadonlyContext,
   seenBy: ReadonlySet<Uid>,
   members: readonly ObservedMember[],
 ): Observation {
@@ -27,7 +27,7 @@ export function observe(
  * false, which callers use for members that have not been unreachable long enough.
  */
 export function observedMembers(
-  context: Context,
+  context: ReadonlyContext,
   isAbsent: (uid: Uid) => boolean = () => true,
 ): readonly ObservedMember[] {
   const living = context.living().toSorted((a, b) => compareAddress(a.address, b.address))
@@ -37,7 +37,7 @@ export function observedMembers(
   })
 }
 
-function suspicionsOf(context: Context): ObservedAccusation[] {
+function suspicionsOf(context: ReadonlyContext): ObservedAccusation[] {
   const found: ObservedAccusation[] = []
   for (const [subject, observers] of collectSuspicions(context.state, context.verdicts.faulty)) {
     for (const [observer, status] of observers)

@@ -6,7 +6,7 @@
  * losers. Changes that the other side may have missed are handled by `quorum/voting-members.ts`, not here.
  */
 
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import { compareAddress, type Uid } from '../model/address.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
 import { effectiveStatus } from '../state/member-status.js'
@@ -22,7 +22,7 @@ export interface QuorumObservation {
 
 /** See `observedMembers` for `isAbsent`. */
 export function quorumObservation(
-  context: Context,
+  context: ReadonlyContext,
   isAbsent: (uid: Uid) => boolean = () => true,
 ): QuorumObservation {
   const { voters } = context
@@ -46,7 +46,7 @@ export function quorumObservation(
 /**
  * Returns the corresponding list for the `stableAfterMs` timer, in uid order. Unchanged entries are reused.
  */
-export function timedMembers(context: Context): readonly TimedMember[] {
+export function timedMembers(context: ReadonlyContext): readonly TimedMember[] {
   const living = context.living()
   if (context.count('down', 'exiting', 'leaving') === 0) return living
   const { voters } = context
@@ -65,12 +65,15 @@ export function timedMembers(context: Context): readonly TimedMember[] {
  * joiners, or may remove them without the lease. It would then never read the lease's record, and both sides
  * would survive.
  */
-export function hasOnlyJoiners(context: Context): boolean {
+export function hasOnlyJoiners(context: ReadonlyContext): boolean {
   if (context.selfEntry?.upNumber !== 0) return false
   const counted = context.voters.counted()
   return counted.length > 0 && !counted.some((member) => isReached(context, member))
 }
 
-export function isReached(context: Context, { uid, status }: Pick<MemberEntry, 'uid' | 'status'>): boolean {
+export function isReached(
+  context: ReadonlyContext,
+  { uid, status }: Pick<MemberEntry, 'uid' | 'status'>,
+): boolean {
   return status !== 'down' && !context.isUnreachable(uid)
 }

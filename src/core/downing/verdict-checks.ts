@@ -2,7 +2,7 @@
  * Checks a strategy's decision against its quorum rule. For safety, a side with neither a quorum nor a lease
  * loses, whatever `decide` returned.
  */
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import type { MemberEntry } from '../model/model.js'
 import { isDownable } from '../state/member-status.js'
 import { type Decided, decide } from './decide.js'
@@ -17,7 +17,7 @@ export interface SideVerdict extends Decided {
  * Whether the decision may be applied: a lease guards it, or the members heard directly or indirectly are a
  * quorum. Always true without a quorum rule.
  */
-export function isAllowed({ voters }: Context, observation: Observation, decided: Decided): boolean {
+export function isAllowed({ voters }: ReadonlyContext, observation: Observation, decided: Decided): boolean {
   const here = new Set(observation.members.filter((m) => m.reachable).map((m) => m.uid))
   return (
     decided.lease !== undefined ||
@@ -30,7 +30,7 @@ export function isAllowed({ voters }: Context, observation: Observation, decided
  * down.
  */
 export function decideForSide(
-  context: Context,
+  context: ReadonlyContext,
   observation: Observation,
   unreachableJoiners: readonly MemberEntry[],
   hasLease: boolean,

@@ -6,7 +6,7 @@
  * that stay.
  */
 
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import { compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'
 import { ISOLATED_LEAVER_GRACE_MS } from './timing.js'
 
@@ -19,7 +19,7 @@ export class IsolatedLeaver {
   private mayHaveAckedEpoch = false
   private sinceMs: number | undefined
 
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: ReadonlyContext) {}
 
   /**
    * Returns how long this node has been isolated if it must fence itself, else undefined. Call it in every

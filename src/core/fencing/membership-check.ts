@@ -3,7 +3,7 @@
  * are asked at a time, because one answer suffices and on an overloaded host all nodes ask at once.
  */
 
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { PACE } from '../model/pacing.js'
 import { MEMBERSHIP_CHECK_MS, MEMBERSHIP_CHECK_MS_MAX } from './timing.js'
@@ -24,7 +24,7 @@ export class MembershipCheck {
   private nextRoundMs = 0
   private waitMs = MEMBERSHIP_CHECK_MS
 
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: ReadonlyContext) {}
 
   get isOpen(): boolean {
     return this.question !== undefined

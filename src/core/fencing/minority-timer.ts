@@ -4,7 +4,7 @@
  * get while the other side has long removed it. Changes in reachability do not restart this timer.
  */
 
-import { type Context, earliest } from '../context/context.js'
+import { earliest, type ReadonlyContext } from '../context/context.js'
 import { isReached } from '../downing/quorum-observation.js'
 import { LEASE_ANSWER_MS } from '../downing/timing.js'
 import type { Uid } from '../model/address.js'
@@ -31,7 +31,7 @@ export class MinorityTimer {
   private readonly wallTimer: RollCallWallTimer
 
   constructor(
-    private readonly context: Context,
+    private readonly context: ReadonlyContext,
     rollCall: Pick<RollCall, 'owed'>,
   ) {
     this.wallTimer = new RollCallWallTimer(context, rollCall, (lost) => this.lacksQuorumWithout(lost))

@@ -4,7 +4,7 @@
  * to detect a partition, while the other side takes over its work. This timer closes that safety gap.
  */
 
-import { type Context, earliest } from '../context/context.js'
+import { earliest, type ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { RollCall } from '../reachability/roll-call.js'
 import { AccumulatedLag } from './loop-lag.js'
@@ -28,7 +28,7 @@ export class RollCallWallTimer {
   private dueMs: number | undefined
 
   constructor(
-    private readonly context: Context,
+    private readonly context: ReadonlyContext,
     private readonly rollCall: Pick<RollCall, 'owed'>,
     private readonly lacksQuorumWithout: (lost: ReadonlySet<Uid>) => boolean,
   ) {}

@@ -5,7 +5,7 @@
  * hops.
  */
 
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { ringPosition } from '../model/hash.js'
 import { PEER_CHOICE_INTERVAL_MS } from './timing.js'
@@ -46,7 +46,7 @@ export function neighboursOf(self: RingPositions, peers: readonly Followable[]):
 }
 
 export class GossipPeers {
-  private readonly context: Context
+  private readonly context: ReadonlyContext
   private readonly positions: RingPositions
   private chosen: ReadonlySet<Uid> = new Set()
   private chosenMs = Number.NEGATIVE_INFINITY
@@ -55,7 +55,7 @@ export class GossipPeers {
   /** The inputs have changed since the last choice. */
   private isStale = false
 
-  constructor(context: Context) {
+  constructor(context: ReadonlyContext) {
     this.context = context
     this.positions = ringPositionsOf(context.self)
   }

@@ -3,13 +3,13 @@
  * optimisation for large clusters: neighbours already have enough suspicions for the verdict, so the rest can
  * be batched. They then do not delay members that have yet to learn of the failure.
  */
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 
 export class RedundantSuspicions {
   /** `version()` at the last push, if every suspect was unreachable by then. */
   private pushedVersion: number | undefined
 
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: ReadonlyContext) {}
 
   /** Called after each push to the neighbours. */
   pushed(): void {

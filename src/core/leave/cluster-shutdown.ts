@@ -3,7 +3,7 @@
  * stops admitting and promoting members. Once all have set the flag, they can leave in any order without
  * units being moved between them.
  */
-import type { Context } from '../context/context.js'
+import type { Context, ReadonlyContext } from '../context/context.js'
 import type { ClusterState } from '../model/model.js'
 
 /** Sets this node's shutdown flag. */
@@ -17,7 +17,7 @@ export function followShutdown(context: Context): void {
   if (context.state.newest.shuttingDown) prepareShutdown(context)
 }
 
-export function shutdownPhase(context: Context): ClusterState['shutdown'] {
+export function shutdownPhase(context: ReadonlyContext): ClusterState['shutdown'] {
   const knows = (uid: string): boolean => context.state.presences.get(uid)?.shuttingDown ?? false
   if (!knows(context.self)) return 'none'
   const all = context

@@ -4,7 +4,7 @@
  * quarantines it. Without that option, unreachability alone never fires a watch.
  */
 
-import { type Context, earliest } from '../context/context.js'
+import { type EffectContext, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
 import type { Notice, TerminationCause } from '../model/model.js'
 
@@ -22,13 +22,13 @@ export interface DeathWatchHooks {
 }
 
 export class DeathWatch {
-  private readonly context: Context
+  private readonly context: EffectContext
   private readonly hooks: DeathWatchHooks
   private readonly watches = new Map<Uid, Watch>()
   /** The members that watch this node. */
   private readonly watchers = new Set<Uid>()
 
-  constructor(context: Context, hooks: DeathWatchHooks) {
+  constructor(context: EffectContext, hooks: DeathWatchHooks) {
     this.context = context
     this.hooks = hooks
   }

@@ -4,18 +4,18 @@
  * cluster, including that member.
  */
 
-import type { Context } from '../context/context.js'
+import type { EffectContext } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
 import type { QuarantineCause, QuarantinedNode } from '../model/model.js'
 
 export class Quarantine {
-  private readonly context: Context
+  private readonly context: EffectContext
   private readonly nodes = new Map<Uid, QuarantinedNode>()
   private seenVersion = -1
   private list: readonly QuarantinedNode[] | undefined
   private readonly unpublished: QuarantinedNode[] = []
 
-  constructor(context: Context) {
+  constructor(context: EffectContext) {
     this.context = context
   }
 

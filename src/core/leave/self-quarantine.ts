@@ -1,6 +1,6 @@
 /** Decides whether this node terminates when it learns that another node has quarantined it. */
 
-import type { Context } from '../context/context.js'
+import type { EffectContext } from '../context/context.js'
 import type { Joining } from '../join/joining.js'
 import type { ClusterMerge } from '../merge/cluster-merge.js'
 import type { Address, Uid } from '../model/address.js'
@@ -11,7 +11,7 @@ export class SelfQuarantine {
   private seenRowsVersion = -1
 
   constructor(
-    private readonly context: Context,
+    private readonly context: EffectContext,
     private readonly joining: Joining,
     private readonly clusterMerge: ClusterMerge,
     private readonly end: (reason: TerminationReason, detail: string) => void,

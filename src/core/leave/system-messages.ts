@@ -7,7 +7,7 @@
  * its number.
  */
 
-import { type Context, earliest } from '../context/context.js'
+import { type EffectContext, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { Notice, QuarantinedNode } from '../model/model.js'
@@ -32,7 +32,7 @@ export interface SystemMessageHooks {
 }
 
 export class SystemMessages {
-  private readonly context: Context
+  private readonly context: EffectContext
   private readonly quarantine: Quarantine
   private readonly hooks: SystemMessageHooks
   private readonly outboxes = new Map<Uid, Outbox>()
@@ -41,7 +41,7 @@ export class SystemMessages {
   private seenVersion = -1
   private seenQuarantined: readonly QuarantinedNode[] = []
 
-  constructor(context: Context, quarantine: Quarantine, hooks: SystemMessageHooks) {
+  constructor(context: EffectContext, quarantine: Quarantine, hooks: SystemMessageHooks) {
     this.context = context
     this.quarantine = quarantine
     this.hooks = hooks

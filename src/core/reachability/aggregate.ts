@@ -17,7 +17,7 @@ import type { MemberEntry, RowStatus } from '../model/model.js'
 import type { AggregationPolicy } from '../model/settings.js'
 import type { Overlay } from '../overlay/overlay.js'
 import type { ZoneObservers } from '../overlay/zone-observers.js'
-import type { ReplicatedState } from '../state/replicated-state.js'
+import type { ReadonlyState } from '../state/readonly-state.js'
 import { type BadStatus, type IsNewObserver, type Suspicion, SuspicionIndex } from './suspicion-index.js'
 
 export interface Verdicts {
@@ -43,8 +43,8 @@ const NO_SLOTS: ReadonlySet<number> = new Set()
 export type Confirmed = Pick<ReadonlySet<Uid>, 'has' | typeof Symbol.iterator>
 
 export interface ReachabilityInputs {
-  readonly state: ReplicatedState
-  readonly overlay: Overlay
+  readonly state: ReadonlyState
+  readonly overlay: Pick<Overlay, 'topology'>
   readonly policy: AggregationPolicy
   /** The current members, in uid order. */
   readonly living: readonly MemberEntry[]
@@ -104,7 +104,7 @@ export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
  * members.
  */
 export function collectSuspicions(
-  state: ReplicatedState,
+  state: ReadonlyState,
   faulty: ReadonlySet<Uid> = NO_UIDS,
 ): Map<Uid, Map<Uid, BadStatus>> {
   const suspicions = new Map<Uid, Map<Uid, BadStatus>>()
@@ -125,7 +125,7 @@ export function collectSuspicions(
  * Returns the suspicions that did not lead to a verdict. They indicate bad links rather than failed members.
  */
 export function degradedLinks(
-  state: ReplicatedState,
+  state: ReadonlyState,
   { status, confirmed }: Verdicts,
 ): (readonly [observer: Uid, subject: Uid])[] {
   const links: (readonly [Uid, Uid])[] = []
@@ -166,7 +166,7 @@ class AllMembers implements Confirmed {
   }
 }
 
-function hasNoRows(state: ReplicatedState): boolean {
+function hasNoRows(state: ReadonlyState): boolean {
   for (const { rows } of state.rows.values()) if (rows.length > 0) return false
   return true
 }

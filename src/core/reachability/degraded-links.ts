@@ -3,7 +3,7 @@
  * that the cluster as a whole can reach.
  */
 
-import { type Context, earliest } from '../context/context.js'
+import { type EffectContext, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Member } from '../model/model.js'
 import { degradedLinks, type Verdicts } from './aggregate.js'
@@ -17,7 +17,7 @@ interface DegradedLink {
 }
 
 export class DegradedLinks {
-  private readonly context: Context
+  private readonly context: EffectContext
   private readonly links = new Map<string, DegradedLink>()
   private scannedMs = Number.NEGATIVE_INFINITY
   private seenRows = -1
@@ -30,7 +30,7 @@ export class DegradedLinks {
 
   /** `isInFlux` returns true while a partition is still being detected or is healing. */
   constructor(
-    context: Context,
+    context: EffectContext,
     private readonly isInFlux: () => boolean,
   ) {
     this.context = context

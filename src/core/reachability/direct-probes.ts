@@ -6,14 +6,14 @@
  * this node is suspected; otherwise the next roll call would miss the same members again.
  */
 
-import type { Context } from '../context/context.js'
+import type { EffectContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import type { RollCall } from './roll-call.js'
 import { PROBE_ROUND_MS, PROBE_ROUND_MS_MAX } from './timing.js'
 
 export class DirectProbes {
-  private readonly context: Context
+  private readonly context: EffectContext
   private readonly rollCall: RollCall
   private readonly targets = new Map<Uid, MemberEntry>()
   private evaluatedFor: readonly unknown[] = []
@@ -22,7 +22,7 @@ export class DirectProbes {
   /** When to try other members. Undefined if all candidates are already being dialled. */
   private rotateAtMs: number | undefined
 
-  constructor(context: Context, rollCall: RollCall) {
+  constructor(context: EffectContext, rollCall: RollCall) {
     this.context = context
     this.rollCall = rollCall
     this.lastTarget = context.self

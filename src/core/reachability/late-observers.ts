@@ -4,7 +4,7 @@
  * lack of a suspicion must not clear a member that is already unreachable.
  */
 
-import { type Context, earliest } from '../context/context.js'
+import { earliest, type ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { OBSERVER_WARM_UP_MS } from './timing.js'
 
@@ -18,7 +18,7 @@ export class LateObservers {
    */
   private wasLarge = false
 
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: ReadonlyContext) {}
 
   /** Returns true if a member has just written its first presence. */
   evaluate(): boolean {

@@ -10,7 +10,7 @@
  * limited to the start of the strategy's `stableAfterMs`.
  */
 
-import type { Context, PublishedStatus } from '../context/context.js'
+import type { PublishedStatus, ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { PACE } from '../model/pacing.js'
 import type { RollCall } from './roll-call.js'
@@ -23,7 +23,7 @@ import {
 } from './timing.js'
 
 export class PartitionBatching {
-  private readonly context: Context
+  private readonly context: ReadonlyContext
   private readonly rollCall: RollCall
   private published: PublishedStatus = new Map()
   private heldSinceMs: number | undefined
@@ -43,7 +43,7 @@ export class PartitionBatching {
    * pending.
    */
   constructor(
-    context: Context,
+    context: ReadonlyContext,
     rollCall: RollCall,
     private readonly stableSinceMs: () => number | undefined,
   ) {

@@ -4,7 +4,7 @@
  * progress. A fixed timeout would mark this node's own side unreachable.
  */
 
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { LATE_MS, PACE } from '../model/pacing.js'
 import { ROUND_TRIP_HOPS } from './timing.js'
@@ -14,7 +14,7 @@ export class RollCallTimeout {
   private underWay: { readonly version: number; readonly value: boolean } | undefined
 
   constructor(
-    private readonly context: Context,
+    private readonly context: ReadonlyContext,
     private readonly pending: ReadonlyMap<Uid, { readonly isOverdue: boolean }>,
   ) {}
 

@@ -4,13 +4,13 @@
  * they have had time to reconnect and withdraw them.
  */
 
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { SuspicionsBySubject } from './suspicions-by-subject.js'
 import { ROUND_TRIP_HOPS, STALE_OBSERVER_MS } from './timing.js'
 
 export class StaleObservers {
-  private readonly context: Context
+  private readonly context: ReadonlyContext
   /** When each observer became reachable again. */
   private readonly recoveredMs = new Map<Uid, number>()
   private away: readonly Uid[] = []
@@ -25,7 +25,7 @@ export class StaleObservers {
   private staleSet: ReadonlySet<Uid> = new Set()
   private suspicions: SuspicionsBySubject | undefined
 
-  constructor(context: Context) {
+  constructor(context: ReadonlyContext) {
     this.context = context
   }
 

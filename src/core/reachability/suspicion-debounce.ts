@@ -7,7 +7,7 @@
  * `any`, or there are several zones.
  */
 
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import { PACE } from '../model/pacing.js'
 import type { PartitionBatching } from './partition-batching.js'
 import { DEBOUNCE_MS_MAX } from './timing.js'
@@ -19,7 +19,7 @@ export class SuspicionDebounce {
   private sinceMs: number | undefined
 
   constructor(
-    private readonly context: Context,
+    private readonly context: ReadonlyContext,
     private readonly batching: Pick<PartitionBatching, 'suspects' | 'earliestMs'>,
   ) {}
 

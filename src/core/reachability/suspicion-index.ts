@@ -6,7 +6,7 @@
 import type { Uid } from '../model/address.js'
 import type { MemberEntry, RowStatus } from '../model/model.js'
 import type { RingTopology } from '../overlay/rings.js'
-import type { ReplicatedState } from '../state/replicated-state.js'
+import type { ReadonlyState } from '../state/readonly-state.js'
 
 export type BadStatus = Exclude<RowStatus, 'reachable'>
 
@@ -63,7 +63,7 @@ export class SuspicionIndex {
 
   /** `living` must list the members of `topology` in the same order. */
   constructor(
-    state: ReplicatedState,
+    state: ReadonlyState,
     topology: RingTopology,
     private readonly living: readonly MemberEntry[],
     timedOut: ReadonlySet<Uid>,
@@ -247,13 +247,13 @@ export class SuspicionIndex {
     return slot
   }
 
-  private collectAnswers({ presences }: ReplicatedState, rollCall: number): void {
+  private collectAnswers({ presences }: ReadonlyState, rollCall: number): void {
     const { uids } = this.topology
     for (let slot = 0; slot < uids.length; slot++)
       if ((presences.get(uids[slot] as Uid)?.rollCall ?? 0) >= rollCall) this.flag(slot, ANSWERED)
   }
 
-  private collectSuspicions(state: ReplicatedState): void {
+  private collectSuspicions(state: ReadonlyState): void {
     const { topology, suspicions } = this
     for (const entry of state.rows.values()) {
       const observer = topology.slotOf(entry.observer)

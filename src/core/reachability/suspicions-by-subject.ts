@@ -2,7 +2,7 @@
  * Lookups over the `unreachable` rows: which observers suspect which members. Valid for one `rowsVersion`.
  */
 
-import type { Context, PublishedStatus } from '../context/context.js'
+import type { PublishedStatus, ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 
 /** If this node suspects more than this fraction of its subjects, it may be in a partition. */
@@ -26,7 +26,7 @@ export class SuspicionsBySubject {
     | undefined
   private inboundLostCache: { readonly basis: readonly number[]; readonly uids: ReadonlySet<Uid> } | undefined
 
-  constructor(private readonly context: Context) {
+  constructor(private readonly context: ReadonlyContext) {
     const { state, self, settings } = context
     this.version = state.rowsVersion
     this.bySuspect = state.suspicionCounts.bySuspect
@@ -87,7 +87,7 @@ export class SuspicionsBySubject {
   }
 }
 
-function observersSuspectingSelf({ state, self }: Context): readonly Uid[] {
+function observersSuspectingSelf({ state, self }: ReadonlyContext): readonly Uid[] {
   const suspectingSelf: Uid[] = []
   for (const { observer, rows } of state.rows.values()) {
     if (!rows.some(({ subject, status }) => subject === self && status === 'unreachable')) continue

@@ -4,7 +4,7 @@
  * are informational: no decision depends on them.
  */
 
-import { type Context, earliest } from '../context/context.js'
+import { type EffectContext, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Member } from '../model/model.js'
 import { type Zone, type ZonePair, zonesOf } from '../model/zones.js'
@@ -29,7 +29,7 @@ export class ZonePartitions {
   private seen: readonly unknown[] = []
 
   constructor(
-    private readonly context: Context,
+    private readonly context: EffectContext,
     private readonly inputs: ZoneInputs,
   ) {}
 

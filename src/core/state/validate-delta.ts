@@ -6,11 +6,11 @@ import { NO_UID, sameAddress, type Uid } from '../model/address.js'
 import { hasOnlyRows } from '../model/entry-factories.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { Delta, MemberEntry } from '../model/model.js'
-import type { ReplicatedState } from './replicated-state.js'
+import type { ReadonlyState } from './readonly-state.js'
 
 type IsStamp = (origin: Uid, seq: number) => boolean
 
-export function isValidDelta(state: ReplicatedState, delta: Delta): boolean {
+export function isValidDelta(state: ReadonlyState, delta: Delta): boolean {
   if (delta.members.length > CORE_LIMITS.membersMax + CORE_LIMITS.tombstonesMax) return false
   // A peer cannot hold a stamp of this node that this node has not issued.
   const own = state.vector.get(state.self) ?? 0
@@ -30,7 +30,7 @@ function areRowsValid(entries: Delta['rows'], isStamp: IsStamp): boolean {
   return true
 }
 
-function areOtherEntriesValid(state: ReplicatedState, delta: Delta, isStamp: IsStamp): boolean {
+function areOtherEntriesValid(state: ReadonlyState, delta: Delta, isStamp: IsStamp): boolean {
   return (
     delta.vector.every(([, seq]) => seq <= CORE_LIMITS.sequenceMax) &&
     delta.members.every((entry) => isStamp(entry.origin, entry.seq) && isValidMember(state, entry)) &&
@@ -43,7 +43,7 @@ function areOtherEntriesValid(state: ReplicatedState, delta: Delta, isStamp: IsS
 /**
  * An entry has a cause exactly if it is a tombstone, and an incarnation never changes its nodeId or address.
  */
-function isValidMember(state: ReplicatedState, entry: MemberEntry): boolean {
+function isValidMember(state: ReadonlyState, entry: MemberEntry): boolean {
   if ((entry.status === 'removed') !== (entry.cause !== 'none')) return false
   const known = state.members.get(entry.uid)
   return (

@@ -3,7 +3,7 @@
  * it. The I/O layer turns them into text.
  */
 
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import type { DowningDriver } from '../downing/driver.js'
 import type { Admission } from '../join/admission.js'
 import { compareAddress, type Uid, type UniqueAddress } from '../model/address.js'
@@ -150,7 +150,7 @@ export interface ClusterFacts {
 
 /** The components that `explain` reads. */
 export interface ExplainedComponents {
-  readonly context: Context
+  readonly context: ReadonlyContext
   readonly view: PublishedView
   readonly localSuspicions: LocalSuspicions
   readonly rollCall: RollCall
@@ -200,7 +200,7 @@ export function explain(components: ExplainedComponents, nowMs: number): Cluster
   }
 }
 
-function notEnough({ voters, settings, state, verdicts }: Context): DowningFacts['notEnough'] {
+function notEnough({ voters, settings, state, verdicts }: ReadonlyContext): DowningFacts['notEnough'] {
   if (settings.downing.decidesByLease === true) return undefined
   const isReached = (uid: Uid): boolean =>
     state.members.get(uid)?.status !== 'down' && verdicts.status.get(uid) !== 'unreachable'
@@ -223,7 +223,7 @@ function isUndecided({ status }: Member): boolean {
 }
 
 /** Returns the up or leaving members that were passed over as leader, with the reason. */
-function skippedLeaders(context: Context, { members, leader }: ClusterState): LeaderFacts['skipped'] {
+function skippedLeaders(context: ReadonlyContext, { members, leader }: ClusterState): LeaderFacts['skipped'] {
   const { confirmed, status } = context.verdicts
   const before = members.filter(
     (m) =>
@@ -287,7 +287,7 @@ function awaited(
   return blockers.length > 0 ? 'convergence' : 'leader'
 }
 
-function suspicionsBySubject(context: Context): ReadonlyMap<Uid, readonly Accusation[]> {
+function suspicionsBySubject(context: ReadonlyContext): ReadonlyMap<Uid, readonly Accusation[]> {
   const bySubject = new Map<Uid, Accusation[]>()
   for (const { uid: observer } of context.living()) {
     for (const { subject, status, quarantine } of context.state.rows.get(observer)?.rows ?? []) {

@@ -5,7 +5,7 @@
  */
 
 import { SlotMap } from '../collections/slot-map.js'
-import { type Context, earliest } from '../context/context.js'
+import { type Context, earliest, type ReadonlyContext } from '../context/context.js'
 import type { Epochs } from '../convergence/epochs.js'
 import type { SelfFence } from '../fencing/self-fence.js'
 import { shutdownPhase } from '../leave/cluster-shutdown.js'
@@ -49,7 +49,7 @@ const sharedViews = new WeakMap<MemberEntry, Member>()
  * Converts an entry to a public `Member`. Nodes in one process share the object if the member is reachable
  * and has no metadata.
  */
-export function memberView(entry: MemberEntry, context: Context): Member {
+export function memberView(entry: MemberEntry, context: ReadonlyContext): Member {
   const { publishedStatus, state } = context
   const hasVerdict = publishedStatus.size > 0 && publishedStatus.has(entry.uid)
   if (hasVerdict || (state.metadata.size > 0 && state.metadata.has(entry.uid))) return viewOf(entry, context)
@@ -61,7 +61,7 @@ export function memberView(entry: MemberEntry, context: Context): Member {
   return member
 }
 
-function viewOf(entry: MemberEntry, { state, publishedStatus }: Context): Member {
+function viewOf(entry: MemberEntry, { state, publishedStatus }: ReadonlyContext): Member {
   const metadataEntry = state.metadata.get(entry.uid)
   return {
     uid: entry.uid,
@@ -78,7 +78,7 @@ function viewOf(entry: MemberEntry, { state, publishedStatus }: Context): Member
   }
 }
 
-function removalMarginMs({ settings: { downing } }: Context): number {
+function removalMarginMs({ settings: { downing } }: ReadonlyContext): number {
   return downing.downRemovalMarginMs ?? downing.stableAfterMs
 }
 

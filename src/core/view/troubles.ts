@@ -2,7 +2,7 @@
  * A health summary for `cluster.troubles()`. It is much cheaper than `explain`, which visits every member's
  * observers.
  */
-import type { Context } from '../context/context.js'
+import type { ReadonlyContext } from '../context/context.js'
 import type { Member } from '../model/model.js'
 import type { PublishedView } from './published-view.js'
 
@@ -16,7 +16,7 @@ export interface Troubles {
   readonly stalledForMs: number
 }
 
-export function troublesOf(context: Context, view: PublishedView, nowMs: number): Troubles {
+export function troublesOf(context: ReadonlyContext, view: PublishedView, nowMs: number): Troubles {
   const { unreachable, stalled } = view.state()
   const longest = (members: readonly Member[]): number => {
     const ages = members.map(({ uid }) => nowMs - context.statusTimes.of(uid).reachabilitySinceMs)

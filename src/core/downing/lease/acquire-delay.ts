@@ -4,7 +4,7 @@
  * Safety rests on the lease, which only one side gets.
  */
 
-import type { Context } from '../../context/context.js'
+import type { ReadonlyContext } from '../../context/context.js'
 import type { Epochs } from '../../convergence/epochs.js'
 import { type Address, sameAddress, type Uid } from '../../model/address.js'
 import type { MemberEntry } from '../../model/model.js'
@@ -26,7 +26,7 @@ export class AcquireDelay {
   private readonly dials = new Map<Uid, 'refused' | 'silent'>()
 
   constructor(
-    private readonly context: Context,
+    private readonly context: ReadonlyContext,
     private readonly epochs: Epochs,
     private readonly timing: StableAfterTimer,
     private readonly lease: LeaseHolder,

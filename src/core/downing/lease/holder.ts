@@ -8,7 +8,7 @@
  * node that finds itself in it terminates.
  */
 
-import type { Context } from '../../context/context.js'
+import type { EffectContext } from '../../context/context.js'
 import type { Uid } from '../../model/address.js'
 import type { LeaseAnswer } from '../../model/machine-io.js'
 import type { LeaseTerms } from '../strategy.js'
@@ -25,7 +25,7 @@ type Phase =
 export type LeasePurpose = 'verdict' | 'headStart' | 'order'
 
 export class LeaseHolder {
-  private readonly context: Context
+  private readonly context: EffectContext
   private phase: Phase = { name: 'none' }
   private releaseAfterMs = 0
   private readonly downed = new Set<Uid>()
@@ -34,7 +34,7 @@ export class LeaseHolder {
   private isRecording = false
   purpose: LeasePurpose = 'verdict'
 
-  constructor(context: Context) {
+  constructor(context: EffectContext) {
     this.context = context
   }
 

@@ -4,14 +4,14 @@
  * lease.
  */
 
-import type { Context } from '../../context/context.js'
+import type { ReadonlyContext } from '../../context/context.js'
 import type { Decided } from '../decide.js'
 import type { StableAfterTimer } from '../stable-after.js'
 import { TIMER_SLACK_MS } from '../timing.js'
 
 /** Returns why this node must not request the lease, or undefined if it may. */
 export function whyLeaseIsUnsafe(
-  context: Context,
+  context: ReadonlyContext,
   timing: StableAfterTimer,
   { lease, evidence }: Decided,
   wasPaused: boolean,

@@ -4,7 +4,7 @@
  * others. For safety, its removal is recorded in the lease like that of a voter.
  */
 
-import type { Context } from '../../context/context.js'
+import type { ReadonlyContext } from '../../context/context.js'
 import type { Uid } from '../../model/address.js'
 import type { MemberEntry } from '../../model/model.js'
 import type { Decided } from '../decide.js'
@@ -14,7 +14,7 @@ export class PossiblyUpJoiners {
   private known: readonly MemberEntry[] = []
   private possiblyUp: ReadonlySet<Uid> = new Set()
 
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: ReadonlyContext) {}
 
   observe(): void {
     const { context, known } = this

@@ -6,7 +6,7 @@
  * has acknowledged, and otherwise releases the lease. This is for availability, not safety.
  */
 
-import { type Context, nextAfter } from '../../context/context.js'
+import { nextAfter, type ReadonlyContext } from '../../context/context.js'
 import type { Epochs } from '../../convergence/epochs.js'
 import { type Decided, decide } from '../decide.js'
 import type { StableAfterTimer } from '../stable-after.js'
@@ -20,7 +20,7 @@ export class SideConfirmation {
   private isReleased = false
 
   constructor(
-    private readonly context: Context,
+    private readonly context: ReadonlyContext,
     private readonly epochs: Epochs,
     private readonly timing: StableAfterTimer,
     private readonly lease: LeaseHolder,
