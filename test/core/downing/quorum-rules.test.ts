@@ -13,7 +13,7 @@ import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
 import { decideForSide } from '../../../src/core/downing/verdict-checks.js'
 import { DOWNING_DECISIONS } from '../../../src/core/model/model.js'
 import { Scene } from '../scene.js'
-import { cleanPartition, observe } from './cuts.js'
+import { cleanPartition, observe } from './partitions.js'
 
 it.each<[DowningStrategy, string[], string[]]>([
   [keepMajority(), ['A D | B C', 'B C | A'], ['B C | A D', 'A | B C']],

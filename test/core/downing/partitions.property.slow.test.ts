@@ -11,7 +11,7 @@ import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum
 import type { DowningStrategy, Observation } from '../../../src/core/downing/strategy.js'
 import type { MemberStatus } from '../../../src/core/model/model.js'
 import { counts } from '../../../src/core/state/member-status.js'
-import { cleanPartition } from './cuts.js'
+import { cleanPartition } from './partitions.js'
 
 interface Drawn {
   readonly status: MemberStatus
