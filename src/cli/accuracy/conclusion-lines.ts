@@ -46,7 +46,9 @@ function outcomeText({ leaders, others, cases, leadingCases }: Ranking): string 
   if (leadingCases < cases) return `${leaders.join(', ')} unbeaten in ${leadingCases} of ${cases} cases`
   if (others.length === 0) return 'all tie'
   if (leaders.length === 1) return `${leaders[0]} leads`
-  return others.length < leaders.length ? `all tie except ${others.join(', ')}` : `${leaders.join(', ')} tie`
+  return others.length < leaders.length
+    ? `${others.join(', ')} behind, the rest tie`
+    : `${leaders.join(', ')} share the lead`
 }
 
 function liveLines(panels: readonly Panel[]): string[] {

@@ -12,7 +12,14 @@ const CAVEATS = {
   missed: 'No pause up to 30 s gives under 1 false positive per day. Investigate the outages in the trace.',
 }
 
-export function recommendationLines({ intervalMs, beats, lost, target, result }: Recommendation): string[] {
+export function recommendationLines({
+  intervalMs,
+  beats,
+  lost,
+  skippedLinks = 0,
+  target,
+  result,
+}: Recommendation): string[] {
   const {
     threshold,
     tdMeanMs = Number.NaN,
@@ -21,14 +28,17 @@ export function recommendationLines({ intervalMs, beats, lost, target, result }:
     mistakesUpper95,
     nodeDays = 0,
   } = result
-  const input = `Read ${beats} heartbeats (${lost} lost), ${timeText(intervalMs)} apart; evaluated ${timeText(nodeDays * DAY_MS)} of link time.`
+  const input = [
+    `Read ${beats} heartbeats (${lost} lost), ${timeText(intervalMs)} apart; evaluated ${timeText(nodeDays * DAY_MS)} of link time.`,
+    ...(skippedLinks > 0 ? [`Skipped ${skippedLinks} link(s) with too few heartbeats.`] : []),
+  ]
   if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max)
     return [
-      input,
+      ...input,
       `No recommendation: record again at an interval that skein supports (${timeText(INTERVAL_MS.min)} to ${timeText(INTERVAL_MS.max)}).`,
     ]
   return [
-    input,
+    ...input,
     'Recommended joinCluster options:',
     `  heartbeat: { intervalMs: ${intervalMs}, acceptablePauseMs: ${threshold} },`,
     `Expected detection time of a silent crash: mean ${timeText(tdMeanMs)}, p99 ${timeText(tdP99Ms)}.`,

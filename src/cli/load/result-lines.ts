@@ -84,7 +84,10 @@ function consequenceLines(result: LoadResult, paint: Paint): string[] {
     ),
     ...(users === undefined
       ? []
-      : [`${noticed}; longest wait ${timeText(stoodStillMs)}`, ...callLines(users)]),
+      : [
+          `${noticed}; longest ${units === undefined ? 'call' : 'call or unit handover'} ${timeText(stoodStillMs)}`,
+          ...callLines(users),
+        ]),
     ...(units === undefined ? [] : [unitsText(units)]),
     ...(Object.keys(troubles).length === 0 ? [] : [`error events: ${countsText(troubles)}`]),
     ...(Object.keys(counts).length === 0 ? [] : [`program counters: ${countsText(counts)}`]),

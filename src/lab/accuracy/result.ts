@@ -102,6 +102,8 @@ export interface Recommendation {
   /** Heartbeats in these links, and how many of them were lost. */
   readonly beats: number
   readonly lost: number
+  /** Links of the whole trace that had too few arrivals to evaluate. */
+  readonly skippedLinks?: number
   /**
    * Evidence for the target of one false positive per link and day:
    * - `proven`: the 95% upper bound meets it;

@@ -31,7 +31,7 @@ describe('the conclusion', () => {
       'Most often unbeaten (4 of 4 cases): a',
       'all tie: quiet network, route changes',
       'a leads: wide area',
-      'all tie except c: random loss',
+      'c behind, the rest tie: random loss',
     ])
   })
 

@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -122,6 +122,17 @@ describe("a user's own trace", () => {
       parameters: { intervalMs: 100, links: 2 },
     })
     expect(atDefault?.tmMeanMs).toBeCloseTo(2000 - 400, 0)
+  })
+
+  test('reports links that are too short to evaluate', async () => {
+    await writeFile(path, 'link,seq,send_us,recv_us\na,1,0,5\na,2,100000,100005\nb,1,0,5\n')
+    const skipped: unknown[] = []
+    await replayTrace(
+      path,
+      { detectors: [] },
+      { ...collector().reporter, recommendation: ({ skippedLinks }) => skipped.push(skippedLinks) },
+    )
+    expect(skipped).toEqual([1])
   })
 
   test('is not replayed through a detector that does not exist', async () => {

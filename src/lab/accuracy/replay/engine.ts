@@ -88,8 +88,9 @@ export async function replayTrace(
       `${path}: the trace is too short. A link needs two heartbeats with different send and arrival times.`,
     )
   let done = 0
+  const skippedLinks = groups.reduce((rest, { prepared }) => rest - prepared.links.length, trace.links.length)
   for (const { links, prepared } of groups) {
-    reporter.recommendation?.(recommend(prepared, links))
+    reporter.recommendation?.({ ...recommend(prepared, links), skippedLinks })
     const { intervalMs } = prepared
     const timing = trace.timing ?? (links.every(({ oneClock }) => oneClock) ? 'one clock' : 'two clocks')
     const name = {
