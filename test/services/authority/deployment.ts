@@ -18,7 +18,7 @@ export async function deploy<Count extends number>(count: Count, options: TestCl
   const faults: string[] = []
   const histories: string[] = []
   const expired: string[] = []
-  const hold = (next: Holding, test: TestCluster) => {
+  const hold = (next: Holding, test: Pick<TestCluster, 'running'>) => {
     for (const { name, node, fence, signal } of holdings) {
       if (name !== next.name) continue
       const works = !signal.aborted && test.running.includes(node) && node.explain().authority?.hasLease
@@ -64,7 +64,7 @@ export async function deploy<Count extends number>(count: Count, options: TestCl
     },
     /** Restarts nodes side by side, with the first three as seeds. */
     restart(...nodes: readonly Cluster[]) {
-      const seeds = test.nodes.slice(0, 3).map(({ self }) => self.address)
+      const seeds = (test.nodes as readonly Cluster[]).slice(0, 3).map(({ self }) => self.address)
       return Promise.all(nodes.map((node) => test.restart(node, { seeds })))
     },
     async [Symbol.asyncDispose]() {

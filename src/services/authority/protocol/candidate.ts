@@ -36,7 +36,8 @@ export class Candidate {
   #term: number | undefined
   #record: AuthorityRecord | undefined
   readonly #firstRound: number
-  readonly #sinceMs: number
+  /** When it began to poll, or to ask for promises. */
+  #sinceMs: number
   #polledAtMs: number
 
   /** `usedTerm`: the last term in which this node has written a record. */
@@ -110,6 +111,7 @@ export class Candidate {
     if (this.#term !== undefined && taken >= this.#term) this.#term = undefined
     if (this.#term === undefined && areEnough(answered.filter(({ status }) => status.follows === self.uid))) {
       this.#term = this.#termAbove(context, answered, taken)
+      this.#sinceMs = context.nowMs
       peers.round += 1
     }
     return answered.filter(hasPromised)

@@ -1,0 +1,46 @@
+/** The preallocated file that holds a voter's record. */
+import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { RegisterFile } from '../../../src/services/storage/register-file.js'
+
+async function written(...values: readonly string[]) {
+  const folder = await mkdtemp(join(tmpdir(), 'skein-register-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  const [path, onFault] = [join(folder, 'register'), vi.fn()]
+  const register = new RegisterFile(path, onFault)
+  expect(await register.read()).toBeUndefined()
+  for (const value of values) await register.write(Buffer.from(value))
+  const reopen = async () => (await new RegisterFile(path, onFault).read())?.toString()
+  const damage = async (half: number) => {
+    const file = await readFile(path)
+    await writeFile(path, file.fill(0xff, (half * file.length) / 2 + 8, (half * file.length) / 2 + 10))
+  }
+  return { path, register, onFault, reopen, damage }
+}
+
+test('a write reuses the space of the file, until the value outgrows it', async () => {
+  const { path, register, reopen } = await written('first')
+  const { ino, size } = await stat(path)
+  await register.write(Buffer.alloc(10_000, 'x'))
+  expect(await stat(path)).toMatchObject({ ino, size })
+  await register.write(Buffer.alloc(100_000, 'y'))
+  expect(await reopen()).toBe('y'.repeat(100_000))
+})
+
+test.each([0, 1])('damage to half %i does not roll the value back, and is repaired', async (half) => {
+  const { reopen, damage, onFault } = await written('old', 'new')
+  for (const damaged of [half, 1 - half]) {
+    await damage(damaged)
+    expect(await reopen()).toBe('new')
+  }
+  expect(onFault).not.toHaveBeenCalled()
+})
+
+test('a file with two damaged halves is set aside and reported', async () => {
+  const { path, reopen, damage, onFault } = await written('value')
+  for (const half of [0, 1]) await damage(half)
+  expect(await reopen()).toBeUndefined()
+  expect(onFault).toHaveBeenCalledWith(expect.objectContaining({ path, setAside: `${path}.damaged` }))
+})
