@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
-import { SharedLoops } from '../../src/lab/sim/shared-loops.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
+import { SharedLoops } from './shared-loops.js'
 
 it('sixty CPU-starved nodes form a cluster and converge', () => {
   const sim = new Simulation({

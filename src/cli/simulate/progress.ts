@@ -3,7 +3,7 @@ import { durationText } from '../../cluster/text/duration.js'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { StatusLine } from '../status-line.js'
 import { counted } from './report.js'
-import type { Tally } from './tally.js'
+import type { Tally } from './totals.js'
 
 export class SimulationProgress extends StatusLine {
   /** Failing plans that are being shrunk. */

@@ -4,7 +4,7 @@ import type { Plan } from '../../lab/sim/plan/plan.js'
 import { ownSettings, planLines } from '../../lab/sim/plan/plan-lines.js'
 import { type WorkCounts, workPerNode } from '../../lab/sim/work-counts.js'
 import type { Paint } from '../style.js'
-import type { Summary } from './tally.js'
+import type { Summary } from './totals.js'
 import type { Answer, Finding, Smaller } from './worker.js'
 
 /** Some violations list every node's view. */

@@ -5,10 +5,10 @@ import type { Plan } from '../../lab/sim/plan/plan.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../exit.js'
 import { linePrinter } from '../line-printer.js'
 import { painter, wantsColours } from '../style.js'
-import { PlanCrew } from './crew.js'
 import { SimulationProgress } from './progress.js'
 import { counted, type SeedReport, seedJson, seedLines, summaryLine, workText } from './report.js'
-import { Tally } from './tally.js'
+import { Tally } from './totals.js'
+import { PlanCrew } from './worker-pool.js'
 
 export interface Plans {
   readonly count: number

@@ -9,7 +9,7 @@ import type { Comeback } from '../../cluster/lifecycle/rejoin-policy.js'
 import { type Address, makeUid, sameAddress, startOf, type Uid } from '../../core/model/address.js'
 import type { Effect } from '../../core/model/machine-io.js'
 import { createRandom, type Random, randomInteger } from '../../time/random.js'
-import { Acquaintance } from './acquaintance.js'
+import { Acquaintance } from './known-addresses.js'
 import type { Plan } from './plan/plan.js'
 import { EPOCH_MS, FAREWELL_MS, type SimNode, type Simulation } from './simulation.js'
 

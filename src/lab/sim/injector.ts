@@ -1,10 +1,10 @@
 /** Injects the faults of a plan, and tracks which directed links are faulty. */
 import type { ClusterEvent } from '../../core/model/model.js'
 import { type Ending, SimulatedFleet } from './fleet.js'
+import { type WayFault, WayFaults } from './link-faults.js'
 import type { Fault, Plan } from './plan/plan.js'
 import type { SimNode, Simulation } from './simulation.js'
 import { isAwake } from './truth.js'
-import { type WayFault, WayFaults } from './way-faults.js'
 
 const LOSS = 0.3
 const SLOW_MS = 400

@@ -3,8 +3,8 @@
  * several correct views, the standing is `unclear`, and rules assert nothing.
  */
 import type { Uid } from '../../core/model/address.js'
+import type { WayFault } from './link-faults.js'
 import type { SimNode, Simulation } from './simulation.js'
-import type { WayFault } from './way-faults.js'
 
 /**
  * What an observer should conclude about a subject. `sound`: the subject has fault-free links to every node

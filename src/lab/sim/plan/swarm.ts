@@ -1,6 +1,7 @@
 /** The scenario `swarm`: random faults and a random configuration, both determined by the seed. */
 import { DOWNING_NAMES } from '../../../core/downing/by-name.js'
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
+import { drawStories } from './incidents.js'
 import {
   type Fault,
   type FaultKind,
@@ -11,7 +12,6 @@ import {
   TRIGGER_EVENTS,
 } from './plan.js'
 import { withRecoveryFaults } from './recovery-faults.js'
-import { drawStories } from './stories.js'
 
 /** Separates the plan's random stream from that of its run. */
 const SALT = 0x5eed

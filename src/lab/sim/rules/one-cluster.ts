@@ -8,7 +8,7 @@ import type { SimulatedFleet } from '../fleet.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { isAwake, type Truth } from '../truth.js'
-import { type Excuse, Excuses, type Member } from './excuses.js'
+import { type Excuse, Excuses, type Member } from './exemptions.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
 /** Time for two clusters to find each other, and for the members of one to rejoin the other. */

@@ -5,14 +5,14 @@ import { ownerOf, UNIT_PREFIX } from '../../../services/units/delivery/locate.js
 import { WORK_LIMITS } from '../../../services/units/limits.js'
 import type { SimulatedFleet } from '../fleet.js'
 import type { Plan } from '../plan/plan.js'
+import type { FaultOf } from '../services/network.js'
+import { type ShiftWatcher, Workshops } from '../services/process.js'
+import type { Shift } from '../services/unit-run.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import type { Truth } from '../truth.js'
-import type { FaultOf } from '../work/post.js'
-import type { Shift } from '../work/shift.js'
-import { type ShiftWatcher, Workshops } from '../work/workshop.js'
-import { KeptStateGoesOn, placeOf } from './kept-state.js'
 import type { OneCluster } from './one-cluster.js'
 import { type Rule, type Step, Violation } from './rule.js'
+import { KeptStateGoesOn, placeOf } from './saved-state.js'
 
 /** A cluster that has come to rest has all its units again within this time, and that of the last removal margin. */
 const OWNED_WITHIN_MS = 10_000

@@ -2,9 +2,9 @@
 import type { Plan } from '../plan/plan.js'
 import { type Rule, Violation } from '../rules/rule.js'
 import type { SimNode, Simulation } from '../simulation.js'
-import { CentersStandApart, KNOWN_WITHIN_MS } from './centers-stand-apart.js'
+import { CentersStandApart, KNOWN_WITHIN_MS } from './center-isolation.js'
 import { OtherCenters } from './other-centers.js'
-import { ZonesAreTold } from './zones-are-told.js'
+import { ZonesAreTold } from './zone-events.js'
 
 export class Sites {
   readonly rules: readonly Rule[]

@@ -4,8 +4,8 @@
 import { describe, expect, it } from 'vitest'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { manual } from '../../src/core/downing/strategies/manual.js'
-import { SharedLoops } from '../../src/lab/sim/shared-loops.js'
 import { type SimNode, Simulation, type SimulationOptions } from '../../src/lab/sim/simulation.js'
+import { SharedLoops } from './shared-loops.js'
 
 const SIZE = 64
 const OBSERVERS = 10

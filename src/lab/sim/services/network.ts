@@ -1,8 +1,8 @@
 /** Carries what services say to each other: late, out of order, lost, doubled, or held behind a cut. */
 import type { Random } from '../../../time/random.js'
+import type { WayFault } from '../link-faults.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
-import type { WayFault } from '../way-faults.js'
 
 /** These protocols say that they bear it on any way. */
 const REPEATING: ReadonlySet<string> = new Set(['skein:work', 'skein:directory'])

@@ -5,7 +5,7 @@ import type { ClusterEvent, ClusterState, Member } from '../../../core/model/mod
 import { SkeinError, type SkeinErrorCode } from '../../../errors.js'
 import type { ShellClock } from '../../../time/clock.js'
 import type { SimNode, Simulation } from '../simulation.js'
-import type { SimulatedPost } from './post.js'
+import type { SimulatedPost } from './network.js'
 
 type Chunks = AsyncIterable<Uint8Array>
 type Handler = (bytes: Uint8Array, context: { readonly from: SimNode }) => unknown

@@ -1,6 +1,6 @@
 /** Checks that exemptions are narrow. */
 import { expect, it } from 'vitest'
-import { Excuses, type Member } from '../../src/lab/sim/rules/excuses.js'
+import { Excuses, type Member } from '../../src/lab/sim/rules/exemptions.js'
 import type { SimNode } from '../../src/lab/sim/sim-node.js'
 
 function founder(uid: string, ended?: string): Member {

@@ -3,7 +3,7 @@ import { isSkeinError } from '../../../errors.js'
 import type { KeepState, RunningUnit, UnitContext } from '../../../services/units/unit.js'
 import type { SimNode } from '../sim-node.js'
 import { isAwake } from '../truth.js'
-import type { Workshop } from './workshop.js'
+import type { Workshop } from './process.js'
 
 const STEP_MS = 8000
 const STOP_MS = 500

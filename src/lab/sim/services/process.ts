@@ -20,8 +20,8 @@ import type { Step } from '../rules/rule.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { OpenDisk, SimulatedDisk } from './disk.js'
 import { SimulatedMember } from './member.js'
-import { type FaultOf, SimulatedPost } from './post.js'
-import { Shift } from './shift.js'
+import { type FaultOf, SimulatedPost } from './network.js'
+import { Shift } from './unit-run.js'
 
 /** So that units draw nothing of what the rest of the run draws. */
 const SALT = 0x0117
