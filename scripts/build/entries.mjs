@@ -21,7 +21,7 @@ const COMMAND = 'cli/main'
 /** Files that are copied into dist/entries unchanged. */
 const RUNTIME = new URL('./runtime/', import.meta.url)
 /** Never called. File tracers follow this path, and bundlers do not: see runtime/traced-files.js. */
-const TRACER_HINT = `const tracedFiles = () => __dirname + "/traced-files.js";\n`
+const TRACER_HINT = `function tracedFiles() { return __dirname + "/traced-files.js"; }\n`
 
 /** The exports whose module is among `sources`, which are paths relative to src. */
 export function exportsAmong(sources) {
