@@ -3,10 +3,13 @@
  * own lane and can be overtaken. The sender therefore puts a marker on the ordinary lane, and the receiver
  * holds back later messages until the marker's body has arrived.
  */
+
 import type { Uid } from '../core/model/address.js'
 import type { Sender } from '../messaging/messaging.js'
 import type { Cluster } from '../node/skein-node.js'
+import { bindContext } from '../platform/async-context.js'
 import { FRAMEWORK_LIMITS as LIMITS } from './limits.js'
+import { pacedSend } from './paced-send.js'
 
 /** A marker or body starts with its kind, followed by the 32-bit number that pairs the two. */
 const MARK = 0
@@ -22,20 +25,24 @@ export interface Receiver {
   onError(error: unknown): void
 }
 
-/** Returns and throws like `cluster.send`. `bytes` must not be empty. */
-export function sendInOrder(cluster: Cluster, to: Uid, topic: string, bytes: Uint8Array): boolean {
-  if (bytes.length <= LIMITS.largeMessageBytes) return cluster.send(to, topic, bytes)
+/** Returns and throws like `pacedSend`. `bytes` must not be empty, and must not be modified afterwards. */
+export function sendInOrder(
+  cluster: Cluster,
+  to: Uid,
+  topic: string,
+  bytes: Uint8Array,
+): Promise<void> | undefined {
+  if (bytes.length <= LIMITS.largeMessageBytes)
+    return pacedSend(cluster, to, bytes.length, () => cluster.send(to, topic, bytes))
   lastNumber = (lastNumber + 1) >>> 0
-  const large = largeTopic(topic)
-  cluster.send(to, large, headOf(MARK, lastNumber))
-  const head = headOf(BODY, lastNumber)
-  try {
-    return cluster.send(to, large, Buffer.concat([head, bytes]))
-  } catch (error) {
-    // An empty body tells the receiver to stop waiting for this marker.
-    cluster.send(to, large, head)
-    throw error
-  }
+  const number = lastNumber
+  let isBodySent = false
+  return pacedSend(cluster, to, bytes.length, () => {
+    // The body goes first, so that a refused body leaves no marker for the receiver to wait on.
+    if (!isBodySent) cluster.send(to, largeTopic(topic), Buffer.concat([headOf(BODY, number), bytes]))
+    isBodySent = true
+    return cluster.send(to, largeTopic(topic), headOf(MARK, number))
+  })
 }
 
 /**
@@ -86,12 +93,18 @@ function headOf(kind: number, number: number): Buffer {
   return head
 }
 
+/** A message that is held back. It is delivered in the async context that interceptors gave it on arrival. */
+interface Held {
+  readonly length: number
+  deliver(): void
+}
+
 /** Holds one sender's messages while a marker waits for its body, or a body for its marker. */
 class ReorderBuffer {
   /** Messages and marker numbers in send order. Entries before `#next` have been delivered. */
-  #places: (Uint8Array | number)[] = []
+  #places: (Held | number)[] = []
   #next = 0
-  readonly #bodies = new Map<number, Uint8Array>()
+  readonly #bodies = new Map<number, Held>()
   #bytes = 0
   readonly #timer = setTimeout(() => this.release(), LIMITS.reorderMs).unref()
   readonly #deliver: (bytes: Uint8Array) => void
@@ -103,7 +116,7 @@ class ReorderBuffer {
   }
 
   addMessage(bytes: Uint8Array): void {
-    this.#places.push(new Uint8Array(bytes))
+    this.#places.push(this.#hold(bytes))
     this.#bytes += bytes.length
     this.#advance()
   }
@@ -114,7 +127,7 @@ class ReorderBuffer {
   }
 
   addBody(number: number, bytes: Uint8Array): void {
-    this.#bodies.set(number, new Uint8Array(bytes))
+    this.#bodies.set(number, this.#hold(bytes))
     this.#bytes += bytes.length
     this.#advance()
   }
@@ -128,7 +141,7 @@ class ReorderBuffer {
     for (const body of this.#bodies.values()) messages.push(body)
     this.#bodies.clear()
     this.#end()
-    for (const message of messages) if (message !== undefined && message.length > 0) this.#deliver(message)
+    for (const message of messages) message?.deliver()
   }
 
   #advance(): void {
@@ -139,7 +152,7 @@ class ReorderBuffer {
       if (typeof place === 'number') this.#timer.refresh()
       this.#next += 1
       this.#bytes -= message.length
-      if (message.length > 0) this.#deliver(message)
+      message.deliver()
     }
     if (this.#next > 0 && 2 * this.#next >= this.#places.length) {
       this.#places = this.#places.slice(this.#next)
@@ -150,7 +163,13 @@ class ReorderBuffer {
     else if (count > LIMITS.reorderMessagesMax || this.#bytes > LIMITS.reorderBytesMax) this.release()
   }
 
-  #takeBody(number: number): Uint8Array | undefined {
+  #hold(borrowed: Uint8Array): Held {
+    const bytes = new Uint8Array(borrowed)
+    // Version 0.2.0 cancels a marker with an empty body.
+    return { length: bytes.length, deliver: bindContext(() => bytes.length > 0 && this.#deliver(bytes)) }
+  }
+
+  #takeBody(number: number): Held | undefined {
     const body = this.#bodies.get(number)
     this.#bodies.delete(number)
     return body

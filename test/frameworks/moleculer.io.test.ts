@@ -215,3 +215,16 @@ test('invalid configuration is reported when the broker is created', () => {
   made({ transporter: new SkeinTransporter(node), namespace: 'x'.repeat(57) })
   expect(fatal).toEqual([expect.stringContaining('a SkeinTransporter'), expect.stringContaining('namespace')])
 })
+
+test('a burst above the outbox limit is answered, and a packet that cannot be sent fails its call', async () => {
+  const { a, b } = await three({ messaging: { outboxBytesMax: 400_000, messageBytesMax: 100_000 } })
+  b.broker.createService({
+    name: 'pages',
+    actions: { get: ({ params }: Context<{ length: number }>) => 'x'.repeat(params.length) },
+  })
+  await a.broker.waitForServices('pages', 30_000, 5)
+  const get = (length: number, padding = '') => a.broker.call('pages.get', { length, padding })
+  expect(await Promise.all(Array.from({ length: 60 }, () => get(50_000)))).toHaveLength(60)
+  await expect(get(200_000)).rejects.toMatchObject({ type: 'RESPONSE_NOT_SENT' })
+  await expect(get(1, 'x'.repeat(200_000))).rejects.toMatchObject({ type: 'ERR_SKEIN_FRAME_TOO_LARGE' })
+})

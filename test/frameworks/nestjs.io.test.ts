@@ -1,4 +1,5 @@
 /** Real NestJS applications, each on a node of its own. */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import {
   type CallHandler,
   Controller,
@@ -354,4 +355,34 @@ test('wrong options are refused, without showing a secret', () => {
   expect(() => new SkeinClient({ cluster: later, service: 'x', emitTo: 'each' as never })).toThrow(
     'option emitTo',
   )
+})
+
+test('a call prefers the exact pattern to a wildcard, and an event reaches every match', async () => {
+  const { a, ask, client } = await service(1)
+  for (const pattern of ['>', 'sale.*', 'sale.done', 'other.*'])
+    a.strategy.addHandler(pattern, async () => a.seen.events.push(pattern), true)
+  a.strategy.addHandler('geo.*', async (_, context: SkeinContext) => context.getPattern())
+  a.strategy.addHandler('geo.area', async () => 'exact')
+  expect([await ask('geo.angle'), await ask('geo.area')]).toEqual([['geo.angle'], ['exact']])
+  await expect(ask('geo.a.b')).rejects.toMatch('no matching message handler')
+  client.emit('sale.done', 0)
+  await expect.poll(() => a.seen.events, SOON).toEqual(['sale.done', '>', 'sale.*'])
+})
+
+test('bursts of calls and results above the outbox limit succeed, each with its own headers', async () => {
+  const { a, front, ask } = await service(1, {
+    messaging: { outboxBytesMax: 400_000, highWaterBytes: 100_000 },
+  })
+  const tenant = new AsyncLocalStorage<string>()
+  front.use(({ headers }, next) => {
+    headers['tenant'] = tenant.getStore() ?? ''
+    return next()
+  })
+  a.strategy.addHandler('tenant', async (_, context: SkeinContext) => context.getHeaders()['tenant'])
+  const names = Array.from({ length: 60 }, (_, n) => `tenant-${n}`)
+  const page = 'x'.repeat(50_000)
+  expect((await Promise.all(names.map((name) => tenant.run(name, ask, 'tenant', page)))).flat()).toEqual(
+    names,
+  )
+  expect(await Promise.all(names.map(() => ask('texts', [page.length])))).toEqual(names.map(() => [page]))
 })

@@ -214,7 +214,24 @@ test('a closed server unregisters from its node, and another can reuse its key',
 
 test('wrong options are refused', async () => {
   const [node] = (await nodesOf(1)).nodes
-  expect(() => createAdapter(Promise.resolve(node) as never)).toThrow('await it')
+  expect(() => createAdapter(Promise.resolve(node) as never)).toThrow('await joinCluster()')
   expect(() => createAdapter(node, { key: '' })).toThrow('option key')
   expect(() => createAdapter(node, { requestsTimeout: 1 } as never)).toThrow('requestTimeoutMs')
+})
+
+test('a server reaches the others immediately after its node has joined', async () => {
+  const nodes = await nodesOf(2)
+  const running = await serve(nodes.nodes[0])
+  const job = new Server({ adapter: createAdapter(await nodes.add()) })
+  const deadLetters: unknown[] = []
+  nodes.nodes[1].on('deadLetter', (letter) => deadLetters.push(letter))
+  for (const n of [1, 2]) job.emit('done', n)
+  expect(await job.fetchSockets()).toHaveLength(1)
+  await expect
+    .poll(() => running.heard, SOON)
+    .toEqual([
+      ['done', 1],
+      ['done', 2],
+    ])
+  expect(deadLetters).toEqual([])
 })

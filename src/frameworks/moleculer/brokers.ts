@@ -22,6 +22,10 @@ export interface KnownBroker {
   isBehind: boolean
   /** True if it has sent a packet since the last heartbeat interval. */
   isHeard: boolean
+  /** False while it is known only from a registration, which may be stale. */
+  isConfirmed: boolean
+  /** True once its member has withdrawn or replaced its registration. */
+  isWithdrawn: boolean
 }
 
 export class KnownBrokers {
@@ -29,6 +33,8 @@ export class KnownBrokers {
   listener: BrokerListener | undefined
   /** The last registered instance id seen for each member. */
   #offered = new Map<Uid, string | undefined>()
+  /** Members whose registration is stale, because their broker has sent DISCONNECT. */
+  readonly #disconnected = new Set<Uid>()
   #answering: ReadonlyMap<Uid, boolean> = new Map()
   #availabilityState: ClusterState | undefined
 
@@ -37,30 +43,44 @@ export class KnownBrokers {
     this.#refreshAvailability(state)
     const before = this.#offered
     this.#offered = new Map(offers.map(({ member, metadata }) => [member.uid, metadata['instanceID']]))
+    const registered = new Map(offers.map(({ member, metadata }) => [member.uid, metadata['nodeID']]))
+    for (const uid of this.#disconnected)
+      if (before.get(uid) !== this.#offered.get(uid)) this.#disconnected.delete(uid)
     for (const [nodeID, broker] of [...this.all]) {
       const isAlive = this.#answering.get(broker.uid)
+      if (before.has(broker.uid) || registered.has(broker.uid))
+        broker.isWithdrawn = registered.get(broker.uid) !== nodeID
       if (isAlive === undefined) this.all.delete(nodeID)
       this.#setAlive(nodeID, broker, isAlive === true)
     }
-    for (const { member, metadata } of offers) {
-      const { nodeID, instanceID } = metadata
-      if (member.uid === state.self.uid || nodeID === undefined) continue
-      // A known registration may be stale, so use it again only to replace an unavailable broker with that
-      // nodeID.
-      const isNew = before.get(member.uid) !== instanceID
-      if (isNew || this.all.get(nodeID)?.isAlive === false) this.note(nodeID, member.uid, state)
-    }
+    for (const [uid, nodeID] of registered)
+      if (uid !== state.self.uid && nodeID !== undefined && !this.#disconnected.has(uid))
+        this.#claim(nodeID, uid, false)
   }
 
-  /** Records a broker. If two members claim one nodeID, an available member wins, then the younger one. */
-  note(nodeID: string, uid: Uid, state: ClusterState): KnownBroker {
+  /** Records a packet from a broker. */
+  heardFrom(nodeID: string, uid: Uid, state: ClusterState): void {
+    this.#refreshAvailability(state)
+    const broker = this.#claim(nodeID, uid, true)
+    broker.isHeard = true
+    broker.isConfirmed = true
+  }
+
+  #claim(nodeID: string, uid: Uid, isConfirmed: boolean): KnownBroker {
     const known = this.all.get(nodeID)
     if (known?.uid === uid) return known
-    this.#refreshAvailability(state)
-    const broker = { uid, isAlive: false, isDoubted: false, isBehind: false, isHeard: false }
+    const broker = {
+      uid,
+      isConfirmed,
+      isWithdrawn: false,
+      isAlive: false,
+      isDoubted: false,
+      isBehind: false,
+      isHeard: false,
+    }
     const isAlive = this.#answering.get(uid) === true
     if (known !== undefined) {
-      if (known.isAlive === isAlive ? known.uid > uid : known.isAlive) return broker
+      if (!replaces({ ...broker, isAlive }, known)) return broker
       this.#setAlive(nodeID, known, false)
     }
     this.all.set(nodeID, broker)
@@ -68,9 +88,12 @@ export class KnownBrokers {
     return broker
   }
 
-  /** Removes a broker that has sent DISCONNECT. */
-  forget(nodeID: string, uid: Uid): void {
-    if (this.all.get(nodeID)?.uid === uid) this.all.delete(nodeID)
+  /** Handles a DISCONNECT. Returns false if it is stale, because the broker already runs on another member. */
+  forget(nodeID: string, uid: Uid): boolean {
+    if (this.#offered.has(uid)) this.#disconnected.add(uid)
+    if ((this.all.get(nodeID)?.uid ?? uid) !== uid) return false
+    this.all.delete(nodeID)
+    return true
   }
 
   /** Removes brokers that had no registration in two consecutive reviews. Their DISCONNECT was lost. */
@@ -92,6 +115,7 @@ export class KnownBrokers {
     for (const [nodeID, broker] of all) this.#setAlive(nodeID, broker, false)
     this.listener = undefined
     this.#offered = new Map()
+    this.#disconnected.clear()
   }
 
   #refreshAvailability(state: ClusterState): void {
@@ -106,4 +130,14 @@ export class KnownBrokers {
     if (isAlive) this.listener?.onFound(nodeID)
     else this.listener?.onLost(nodeID)
   }
+}
+
+/**
+ * Decides between two members that claim one nodeID. In order, it prefers the one that is available, that is
+ * still registered, that has sent a packet, and that is younger.
+ */
+function replaces(claimant: KnownBroker, known: KnownBroker): boolean {
+  if (claimant.isAlive !== known.isAlive) return claimant.isAlive
+  if (known.isWithdrawn) return true
+  return claimant.isConfirmed === known.isConfirmed ? claimant.uid > known.uid : claimant.isConfirmed
 }

@@ -1,9 +1,10 @@
 /**
  * The moleculer discoverer, which derives broker availability from cluster membership instead of heartbeats.
  */
-import { Discoverers } from 'moleculer'
+
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { KnownBrokers } from './brokers.js'
+import { Discoverers } from './library.js'
 import { BROKERS_OF } from './transporter.js'
 
 type Base = InstanceType<typeof Discoverers.Base>
@@ -34,7 +35,11 @@ export class SkeinDiscoverer extends Discoverers.Base {
     const brokers = this.#brokers
     if (brokers === undefined) return
     brokers.listener = {
-      onFound: (nodeID) => void this.discoverNode(nodeID),
+      onFound: (nodeID) => {
+        void this.discoverNode(nodeID)
+        // If the broker has moved, the reply to its own DISCOVER may have gone to its previous member.
+        void this.sendLocalNodeInfo(nodeID)
+      },
       onLost: (nodeID) => this.remoteNodeDisconnected(nodeID, true),
     }
     const alive = [...brokers.all].filter(([, { isAlive }]) => isAlive)

@@ -1,5 +1,5 @@
 /** The moleculer transporter, which sends one broker's packets through a skein node. */
-import { Transporters } from 'moleculer'
+
 import { describeOptions } from '../../cluster/options/describe.js'
 import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
@@ -12,8 +12,18 @@ import { receiveInOrder, sendInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { KnownBrokers } from './brokers.js'
 import { decodeBrokerFrame, encodeBrokerFrame } from './frame.js'
+import { Errors, Transporters } from './library.js'
 
 type Base = InstanceType<typeof Transporters.Base>
+
+interface OutgoingPacket {
+  readonly type: string
+  readonly target?: string | null
+  readonly payload: { readonly id: string; readonly error?: { readonly type?: string } }
+}
+
+/** The `type` of the error that a caller gets in place of a response that could not be sent. */
+const RESPONSE_NOT_SENT = 'RESPONSE_NOT_SENT'
 
 /** Gives the discoverer access to its transporter's broker table. */
 export const BROKERS_OF = new WeakMap<object, KnownBrokers>()
@@ -118,10 +128,38 @@ export class SkeinTransporter extends Transporters.Base {
   }
 
   /**
-   * Sends a packet. It resolves when the outbox has room for more, which applies back-pressure to streams.
+   * Sends a packet. It resolves once the packet is in the outbox, which applies back-pressure to streams.
    */
   async send(_topic: string, data: Buffer, meta: Record<string, unknown>): Promise<void> {
-    const { type, target } = meta['packet'] as { type: string; target?: string | null }
+    const packet = meta['packet'] as OutgoingPacket
+    try {
+      await this.#send(packet, data)
+    } catch (error) {
+      this.#failCall(packet, error as SkeinError)
+      throw error
+    }
+  }
+
+  /** moleculer only logs a failed send, and calls have no timeout by default, so the caller would wait forever. */
+  #failCall({ type, target, payload }: OutgoingPacket, { message, code }: SkeinError): void {
+    if (type === 'REQ') {
+      this.transit.pendingRequests.get(payload.id)?.reject(new Errors.MoleculerError(message, 500, code))
+      this.transit.removePendingRequest(payload.id)
+    } else if (type === 'RES' && payload.error?.type !== RESPONSE_NOT_SENT) {
+      const error = {
+        name: 'MoleculerError',
+        message,
+        code: 500,
+        type: RESPONSE_NOT_SENT,
+        nodeID: this.nodeID,
+      }
+      const failure = { id: payload.id, meta: {}, headers: {}, success: false, data: null, error }
+      // If this fails too, the caller is gone. moleculer logs the original error.
+      this.publish({ type, target, payload: failure } as never).catch(() => {})
+    }
+  }
+
+  #send({ type, target }: OutgoingPacket, data: Buffer): Promise<unknown> {
     const cluster = this.#cluster
     if (cluster === undefined)
       throw new SkeinError('ERR_SKEIN_CLOSED', `the broker is not connected; a packet ${type} was not sent`)
@@ -133,7 +171,7 @@ export class SkeinTransporter extends Transporters.Base {
       const why = `no member runs the broker ${JSON.stringify(target)}; a packet ${type} was not sent`
       throw new SkeinError('ERR_SKEIN_NOT_MEMBER', why, { retryable: true })
     }
-    if (!this.#sendTo(cluster, uid, frame)) await cluster.peer(uid).drain()
+    return this.#sendTo(cluster, uid, frame)
   }
 
   #join(stop: AbortSignal): PromiseLike<Cluster> {
@@ -183,29 +221,30 @@ export class SkeinTransporter extends Transporters.Base {
 
   #take(cluster: Cluster, bytes: Uint8Array, from: Uid): void {
     const { command, cpu, nodeID, data } = decodeBrokerFrame(bytes)
-    if (command === 'DISCONNECT') this.#brokers.forget(nodeID, from)
-    else if (from !== cluster.self.uid) this.#brokers.note(nodeID, from, cluster.state).isHeard = true
+    if (command === 'DISCONNECT') {
+      if (this.#brokers.forget(nodeID, from)) this.receive(command, data)
+      // Another member may already have registered this nodeID.
+      return this.#brokers.update(cluster.state, cluster.registry.find(this.#topic))
+    }
+    if (from !== cluster.self.uid) this.#brokers.heardFrom(nodeID, from, cluster.state)
     const node = this.broker.registry.nodes.get(nodeID)
     if (node !== undefined && !node.local) node.cpu = cpu
     this.receive(command, data)
   }
 
   /** Includes unreachable brokers, whose packets wait for up to `unreachableTimeoutMs`. */
-  #sendToAll(cluster: Cluster, frame: Uint8Array): void {
-    const errors: unknown[] = []
-    for (const { uid } of this.#brokers.all.values()) {
-      try {
-        this.#sendTo(cluster, uid, frame)
-      } catch (error) {
-        errors.push(error)
-      }
-    }
-    if (errors.length > 0) throw errors[0]
+  #sendToAll(cluster: Cluster, frame: Uint8Array): Promise<unknown> {
+    const sends = [...this.#brokers.all.values()].map(({ uid, isAlive }) => {
+      const sent = this.#sendTo(cluster, uid, frame)
+      // An unreachable broker must not hold up the sender.
+      return isAlive ? sent : void sent.catch((error) => this.logger.warn('Unable to send a packet.', error))
+    })
+    return Promise.all(sends)
   }
 
-  #sendTo(cluster: Cluster, uid: Uid, frame: Uint8Array): boolean {
+  async #sendTo(cluster: Cluster, uid: Uid, frame: Uint8Array): Promise<void> {
     try {
-      return sendInOrder(cluster, uid, this.#topic, frame)
+      await sendInOrder(cluster, uid, this.#topic, frame)
     } catch (error) {
       this.#noteLoss(uid)
       throw error

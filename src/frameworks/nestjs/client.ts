@@ -1,10 +1,13 @@
 /** The NestJS client, which calls the instances of one service. */
+
 import { Logger } from '@nestjs/common'
 import { ClientProxy, type ReadPacket, type WritePacket } from '@nestjs/microservices'
 import type { EventOf, ShellEventType } from '../../cluster/events/events.js'
 import { SkeinError } from '../../errors.js'
 import type { Cluster } from '../../node/skein-node.js'
+import { bindContext } from '../../platform/async-context.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { checkFramework } from '../versions.js'
 import { type ClusterEvents, NodeBinding, withinGrace } from './binding.js'
 import { OpenCall } from './calls.js'
 import { ServiceConnection } from './connection.js'
@@ -29,6 +32,7 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
 
   constructor(options: NestClientOptions) {
     super()
+    checkFramework('@nestjs/microservices', this._status$ !== undefined)
     this.#settings = readClientOptions(options)
     this.#binding = new NodeBinding(this.#settings.cluster, (status) => this._status$.next(status))
     this.initializeSerializer(this.#settings.coding)
@@ -71,9 +75,10 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
   protected publish(packet: ReadPacket, callback: (packet: WritePacket) => void): () => void {
     // Chain the packets, so that an async deserializer cannot reorder them.
     let delivered: Promise<unknown> = Promise.resolve()
-    const deliver = (read: () => WritePacket | Promise<WritePacket>) => {
+    // Values arrive through a handler that all calls share, so restore this caller's async context.
+    const deliver = bindContext((read: () => WritePacket | Promise<WritePacket>) => {
       delivered = delivered.then(read).then(callback, (err) => callback({ err }))
-    }
+    })
     const call = new OpenCall({
       onPacket: (given, isLast) =>
         deliver(async () => {

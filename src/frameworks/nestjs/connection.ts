@@ -1,9 +1,12 @@
 /** Routes the calls and events of a connected NestJS client to the instances of its service. */
+
 import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import type { Router } from '../../messaging/routing/router.js'
 import type { Cluster } from '../../node/skein-node.js'
+import { inCleanContext } from '../../platform/async-context.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { drained, isCongested, isOutboxFull } from '../paced-send.js'
 import { canAnswer } from '../presence.js'
 import { type OpenCall, receiveValues } from './calls.js'
 import type { readClientOptions } from './options.js'
@@ -37,6 +40,8 @@ export class ServiceConnection {
   readonly #calls: SendQueue
   readonly #events: SendQueue
   readonly #cleanups: readonly (() => void)[]
+  /** Instances whose outbox is above its high-water mark. */
+  readonly #draining = new Set<Uid>()
   #eventsInFlight = 0
   #bytesInFlight = 0
 
@@ -53,7 +58,7 @@ export class ServiceConnection {
     // never retried.
     this.#router = registry.router(this.#callsTopic, { strategy, includeSelf: true, retryRatio: 1 })
     const hasInstance = () => this.#router.members().length > 0
-    this.#calls = new SendQueue(hasInstance, waitMs)
+    this.#calls = new SendQueue(hasInstance, waitMs, () => this.#hasRoomForCall())
     this.#events = new SendQueue(hasInstance, waitMs, () => this.#hasRoomForEvent())
     this.#cleanups = [
       receiveValues(cluster, onError),
@@ -67,12 +72,15 @@ export class ServiceConnection {
 
   /** Throws `ERR_SKEIN_OUTBOX_FULL`. */
   call(call: OpenCall, bytes: Uint8Array): void {
+    let retriesLeft = LIMITS.queuedMsMax / LIMITS.callRetryMs
     const go = () => {
       if (!call.isOpen) return
       this.#router
         .request(this.#callsTopic, bytes, { timeoutMs: NO_TIMEOUT.timeoutMs, signal: call.signal })
         .then((answer) => call.takeEnd(decodeFrame<EndFrame>(answer)))
         .catch((error) => {
+          // The outbox can also fill with unacknowledged data, for which there is no drain signal.
+          if (isOutboxFull(error) && retriesLeft-- > 0) return void setTimeout(go, LIMITS.callRetryMs)
           if (call.isOpen) this.#reportFailure(call, error)
           call.fail(error)
         })
@@ -96,6 +104,21 @@ export class ServiceConnection {
     this.#calls.end()
   }
 
+  /** False while the outboxes to all instances are congested. The queue then resumes when one has drained. */
+  #hasRoomForCall(): boolean {
+    const members = this.#router.members()
+    if (members.length === 0 || members.some(({ uid }) => !isCongested(this.#cluster, uid))) return true
+    for (const { uid } of members) {
+      if (this.#draining.has(uid)) continue
+      this.#draining.add(uid)
+      void drained(this.#cluster, uid).then(() => {
+        this.#draining.delete(uid)
+        this.#calls.advance()
+      })
+    }
+    return false
+  }
+
   #hasRoomForEvent(): boolean {
     return (
       this.#eventsInFlight < LIMITS.eventsInFlightMax && this.#bytesInFlight < LIMITS.eventsInFlightBytesMax
@@ -117,7 +140,7 @@ export class ServiceConnection {
     setImmediate(() => {
       this.#failed.delete(uid)
       try {
-        this.#cluster.send(uid, this.#failuresTopic, encodeFrame(numbers))
+        inCleanContext(() => this.#cluster.send(uid, this.#failuresTopic, encodeFrame(numbers)))
       } catch (error) {
         // If either node is no longer a member, the server has already ended these calls.
         if (!isSkeinError(error) || error.code === 'ERR_SKEIN_OUTBOX_FULL') this.#onError(error)

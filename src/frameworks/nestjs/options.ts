@@ -1,10 +1,12 @@
 /** The options of the NestJS server and client, and their validation. */
+
 import type { Deserializer, Serializer } from '@nestjs/microservices'
 import { type Check, integer, oneOf, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import { type ClusterSource, clusterSource } from '../cluster-option.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { WILDCARD_SYNTAXES } from './wildcards.js'
 
 interface NestOptions {
   /** The node, or a promise for it. Servers and clients can share one. The application must shut it down. */
@@ -20,6 +22,15 @@ interface NestOptions {
 export interface NestServerOptions extends NestOptions {
   /** How long `close` waits for running calls and events before it fails the calls. Default 10_000. */
   readonly gracePeriodMs?: number | undefined
+  /**
+   * The wildcard syntax of string patterns. A call goes to the exact match, or else to the first matching
+   * pattern. An event goes to all matching patterns. Default `nats`.
+   *
+   * - `nats`: `*` matches within one dot-separated token, and a final `>` matches the remaining tokens.
+   * - `redis`: globs with `*`, `?` and `[abc]`.
+   * - `mqtt`: `+` matches one slash-separated level, and a final `#` matches the remaining levels.
+   */
+  readonly wildcards?: 'nats' | 'redis' | 'mqtt' | 'none' | undefined
 }
 
 export interface NestClientOptions extends NestOptions {
@@ -32,7 +43,7 @@ export interface NestClientOptions extends NestOptions {
 }
 
 const SHARED = { cluster: true, service: true, serializer: true, deserializer: true } as const
-const OF_SERVER = namesOf<NestServerOptions>({ ...SHARED, gracePeriodMs: true })
+const OF_SERVER = namesOf<NestServerOptions>({ ...SHARED, gracePeriodMs: true, wildcards: true })
 const OF_CLIENT = namesOf<NestClientOptions>({ ...SHARED, strategy: true, emitTo: true, waitMs: true })
 const duration = integer(0, LIMITS.timeoutMsMax)
 
@@ -41,6 +52,7 @@ export function readServerOptions(options: NestServerOptions) {
   const reader = new Reader(options, '', OF_SERVER, new Map())
   return {
     ...readShared(reader),
+    wildcards: reader.optional('wildcards', oneOf(WILDCARD_SYNTAXES), 'nats'),
     gracePeriodMs: reader.optional('gracePeriodMs', duration, LIMITS.gracePeriodMs),
   }
 }

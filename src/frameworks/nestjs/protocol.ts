@@ -33,6 +33,11 @@ export function encodeFrame(frame: unknown): Buffer {
   return Buffer.from(JSON.stringify(frame))
 }
 
+/** Encodes a frame whose packet is already JSON. */
+export function frameWithJson(numbers: readonly number[], packet: string): Buffer {
+  return Buffer.from(`[${numbers.join()},${packet}]`)
+}
+
 export function decodeFrame<T>(bytes: Uint8Array): T {
   return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()) as T
 }

@@ -1,12 +1,14 @@
 /** Sends the result of one NestJS call: the handler's values, with back-pressure, then the final response. */
+
 import type { WritePacket } from '@nestjs/microservices'
 import type { Uid } from '../../core/model/address.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import type { MessageContext } from '../../messaging/messaging.js'
 import type { Cluster } from '../../node/skein-node.js'
+import { bindContext } from '../../platform/async-context.js'
 import { sendInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
-import { type EndFrame, encodeFrame, VALUES_TOPIC, type ValueFrame } from './protocol.js'
+import { type EndFrame, encodeFrame, frameWithJson, VALUES_TOPIC, type ValueFrame } from './protocol.js'
 
 /** The subset of an RxJS Observable that is used here. */
 export interface Values {
@@ -37,7 +39,7 @@ export class CallReply {
    */
   #first: WritePacket | undefined
   #count = 0
-  #unsent: Uint8Array[] = []
+  readonly #unsent = new Set<Uint8Array>()
   #unsentBytes = 0
   #isSending = false
   /** The final packet, held until the queued values have been sent. */
@@ -81,7 +83,7 @@ export class CallReply {
   /** Ends the call after the queued values have been sent. */
   end(last: WritePacket): void {
     if (this.#isOver || this.#last !== undefined) return
-    if (this.#first !== undefined && last.err === undefined) return this.#finish(this.#first)
+    if (this.#first !== undefined && last.err === undefined) return this.#finishWithValue(this.#first)
     this.#last = last
     this.#queueFirst()
     void this.#send()
@@ -99,7 +101,7 @@ export class CallReply {
 
   #add(packet: WritePacket): void {
     if (this.#isOver) return
-    if (this.#first === undefined && this.#count === 0 && this.#unsent.length === 0) {
+    if (this.#first === undefined && this.#count === 0 && this.#unsent.size === 0) {
       this.#first = packet
       return queueMicrotask(() => {
         this.#queueFirst()
@@ -121,55 +123,68 @@ export class CallReply {
     if (this.#isOver) return
     const { call, serialize } = this.#ports
     try {
-      const index = this.#count + this.#unsent.length
+      const index = this.#count + this.#unsent.size
       const bytes = encodeFrame([call, index, serialize(packet)] satisfies ValueFrame)
-      this.#unsent.push(bytes)
-      this.#unsentBytes += bytes.length
+      this.#queueFrame(bytes)
     } catch (error) {
       return this.fail(error)
     }
     if (this.#unsentBytes > LIMITS.unsentValuesBytesMax) this.fail(tooFast())
   }
 
-  async #send(): Promise<void> {
+  /** Sends the queued values. It is bound to this call, because a shared Subject emits in its producer's context. */
+  readonly #send = bindContext(async (): Promise<void> => {
     if (this.#isSending) return
     this.#isSending = true
     const { cluster, message } = this.#ports
     try {
-      while (this.#unsent.length > 0 && !this.#sendSome()) await cluster.peer(message.from.uid).drain()
+      for (const bytes of this.#unsent) {
+        const queued = sendInOrder(cluster, message.from.uid, VALUES_TOPIC, bytes)
+        if (queued !== undefined) await queued
+        this.#unsent.delete(bytes)
+        this.#count += 1
+        this.#unsentBytes -= bytes.length
+      }
       if (this.#last !== undefined) this.#finish(this.#last)
     } catch (error) {
       this.fail(error)
     }
     this.#isSending = false
+  })
+
+  /** Ends a call with its only value. Responses have no back-pressure, so a long value is streamed instead. */
+  #finishWithValue(value: WritePacket): void {
+    this.#first = undefined
+    try {
+      const json = JSON.stringify(this.#ports.serialize({ ...value, isDisposed: true }))
+      if (json.length <= LIMITS.inlineResultLengthMax) return this.#respond(frameWithJson([0], json))
+      this.#queueFrame(frameWithJson([this.#ports.call, 0], json))
+      this.end({})
+    } catch (error) {
+      this.fail(error)
+    }
   }
 
-  /** Sends queued values. Returns false if the outbox must drain first. */
-  #sendSome(): boolean {
-    const { cluster, message } = this.#ports
-    if (cluster.peer(message.from.uid).writableNeedDrain) return false
-    const before = this.#count
-    for (const bytes of this.#unsent) {
-      const hasRoom = sendInOrder(cluster, message.from.uid, VALUES_TOPIC, bytes)
-      this.#count += 1
-      this.#unsentBytes -= bytes.length
-      if (!hasRoom) break
-    }
-    this.#unsent = this.#unsent.slice(this.#count - before)
-    return this.#unsent.length === 0
+  #queueFrame(bytes: Uint8Array): void {
+    this.#unsent.add(bytes)
+    this.#unsentBytes += bytes.length
+  }
+
+  #respond(frame: Uint8Array): void {
+    this.#isOver = true
+    this.#unsent.clear()
+    this.#subscription?.unsubscribe()
+    this.#resolve(frame)
   }
 
   #finish(last: WritePacket): void {
     if (this.#isOver) return
-    this.#isOver = true
-    this.#unsent = []
-    this.#subscription?.unsubscribe()
     try {
       const packet = this.#ports.serialize({ ...last, isDisposed: true })
-      this.#resolve(encodeFrame([this.#count, packet] satisfies EndFrame))
+      this.#respond(encodeFrame([this.#count, packet] satisfies EndFrame))
     } catch (error) {
       this.#ports.onError(error)
-      this.#resolve(encodeFrame([this.#count, { err: INTERNAL_ERROR, isDisposed: true }] satisfies EndFrame))
+      this.#respond(encodeFrame([this.#count, { err: INTERNAL_ERROR, isDisposed: true }] satisfies EndFrame))
     }
   }
 }

@@ -1,7 +1,9 @@
 /**
  * Queues a NestJS client's calls or events, in order, while its service is starting, restarting or stalled.
  */
+
 import { SkeinError } from '../../errors.js'
+import { bindContext } from '../../platform/async-context.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 
 export class SendQueue {
@@ -30,7 +32,7 @@ export class SendQueue {
       const why = `${count} calls or events wait in this client; this one was not sent. Reduce the concurrency`
       throw new SkeinError('ERR_SKEIN_OUTBOX_FULL', why, { retryable: true })
     }
-    this.#waiting.push({ send, sinceMs: performance.now() })
+    this.#waiting.push({ send: bindContext(send), sinceMs: performance.now() })
     if (count === 0) this.advance()
   }
 

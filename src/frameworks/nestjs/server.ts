@@ -1,4 +1,5 @@
 /** The NestJS server, which runs one instance of a service. */
+
 import {
   type CustomTransportStrategy,
   type IncomingRequest,
@@ -11,6 +12,7 @@ import { SkeinError } from '../../errors.js'
 import type { DeadLetter, MessageContext } from '../../messaging/messaging.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { checkFramework } from '../versions.js'
 import { type ClusterEvents, NodeBinding, type TransportStatus, withinGrace } from './binding.js'
 import { SkeinContext } from './context.js'
 import { type NestServerOptions, readServerOptions } from './options.js'
@@ -23,6 +25,7 @@ import {
   VALUES_TOPIC,
 } from './protocol.js'
 import { CallReply } from './reply.js'
+import { WildcardPatterns } from './wildcards.js'
 
 /**
  * Restricts a handler in a hybrid application to this transport: `@MessagePattern('sum', SKEIN_TRANSPORT)`.
@@ -44,17 +47,25 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
   readonly #service: string
   readonly #gracePeriodMs: number
   readonly #binding: NodeBinding
+  readonly #wildcards: WildcardPatterns
   readonly #replies = new Set<CallReply>()
   readonly #events = new Set<Promise<unknown>>()
 
   constructor(options: NestServerOptions) {
     super()
-    const { cluster, service, gracePeriodMs, coding } = readServerOptions(options)
+    checkFramework('@nestjs/microservices', typeof this.onProcessingStartHook === 'function')
+    const { cluster, service, gracePeriodMs, coding, wildcards } = readServerOptions(options)
     this.#service = service
+    this.#wildcards = new WildcardPatterns(wildcards)
     this.#gracePeriodMs = gracePeriodMs
     this.#binding = new NodeBinding(cluster, (status) => this._status$.next(status))
     this.initializeSerializer(coding)
     this.initializeDeserializer(coding)
+  }
+
+  override addHandler(...given: Parameters<Server['addHandler']>): void {
+    super.addHandler(...given)
+    if (typeof given[0] === 'string') this.#wildcards.add(given[0])
   }
 
   listen(callback: (error?: unknown) => void): void {
@@ -121,7 +132,27 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
   async #runEvent(given: unknown, message: MessageContext): Promise<void> {
     const packet = await this.deserializer.deserialize(given)
     const context = contextOf(packet, message)
-    await this.handleEvent(context.getPattern(), packet, context)
+    const subject = context.getPattern()
+    const patterns = this.#wildcards
+      .matching(subject)
+      .filter((pattern) => this.getHandlerByPattern(pattern)?.isEventHandler)
+    // With no match at all, NestJS logs the missing handler.
+    if (patterns.length === 0 || this.getHandlerByPattern(subject)) patterns.unshift(subject)
+    await Promise.all(
+      patterns.map((pattern) =>
+        this.handleEvent(pattern, packet, context).catch((error) => this.logger.error(error)),
+      ),
+    )
+  }
+
+  #handlerForCall(subject: string) {
+    return (
+      this.getHandlerByPattern(subject) ??
+      this.#wildcards
+        .matching(subject)
+        .map((pattern) => this.getHandlerByPattern(pattern))
+        .find((handler) => !handler?.isEventHandler)
+    )
   }
 
   async #takeCall(cluster: Cluster, [call, given]: CallFrame, message: MessageContext): Promise<Uint8Array> {
@@ -134,7 +165,7 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
       onError: (error) => this.logger.error(error),
     })
     const context = contextOf(packet, message)
-    const handler = this.getHandlerByPattern(context.getPattern())
+    const handler = this.#handlerForCall(context.getPattern())
     if (!handler) {
       reply.end({ status: 'error', err: NO_HANDLER })
       return reply.answer

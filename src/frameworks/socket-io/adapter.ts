@@ -3,15 +3,21 @@
  * requests are implemented here, because the base class only counts responses and would wait for a dead
  * server until the timeout.
  */
-import {
-  Adapter,
-  type BroadcastOptions,
-  ClusterAdapter,
-  type ClusterMessage,
-  type ClusterResponse,
-  MessageType,
-} from 'socket.io-adapter'
+
+import type { BroadcastOptions, ClusterMessage, ClusterResponse, Session } from 'socket.io-adapter'
 import type { Uid } from '../../core/model/address.js'
+import { bindContext } from '../../platform/async-context.js'
+import type { Stamp } from './packet-log.js'
+import { Adapter, ClusterAdapter, MessageType } from './protocol.js'
+import {
+  type Archive,
+  type Claim,
+  type EventPacket,
+  isRecoverable,
+  Recovery,
+  randomId,
+  type SessionState,
+} from './recovery.js'
 import type { AdapterMessage, GroupAdapter, ServerGroup } from './server-group.js'
 
 type Answer = NonNullable<AdapterMessage['data']>
@@ -34,7 +40,8 @@ interface PendingRequest {
   readonly timer: NodeJS.Timeout
 }
 
-const ANSWERS = [
+const ANSWERS: readonly MessageType[] = [
+  MessageType.RESTORE_SESSION_RESPONSE,
   MessageType.FETCH_SOCKETS_RESPONSE,
   MessageType.SERVER_SIDE_EMIT_RESPONSE,
   MessageType.BROADCAST_CLIENT_COUNT,
@@ -48,15 +55,28 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
   readonly #group: ServerGroup
   readonly #timeoutMs: number
   readonly #open = new Map<string, PendingRequest>()
+  /** Undefined unless the server enables `connectionStateRecovery`. */
+  readonly #recovery: Recovery | undefined
+  readonly #origin = randomId()
+  #sequence = 0
 
   constructor(namespace: unknown, group: ServerGroup, timeoutMs: number) {
     super(namespace)
     this.#group = group
     this.#timeoutMs = timeoutMs
+    const recovery = this.nsp.server.opts?.connectionStateRecovery
+    this.#recovery = recovery ? new Recovery(recovery.maxDisconnectionDuration) : undefined
     group.add(this)
   }
 
   override close(): void {
+    const { successor } = this.#group
+    if (successor !== undefined)
+      for (const archive of this.#recovery?.handOver() ?? [])
+        this.#group.answer(successor, this.nsp.name, {
+          type: MessageType.HAND_OVER_SESSIONS,
+          data: { archive },
+        })
     this.#group.remove(this)
     this.keepWaitingFor(new Set())
   }
@@ -68,23 +88,26 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
   // The base class applies these four locally only after an await, which would let `socket.emit` overtake
   // `io.emit`.
 
-  override async broadcast(packet: unknown, options: BroadcastOptions): Promise<void> {
-    this.#tell(MessageType.BROADCAST, { packet }, options)
-    Adapter.prototype.broadcast.call(this, packet, options)
+  override async broadcast(packet: EventPacket, options: BroadcastOptions): Promise<void> {
+    // Stamp even without local recovery: a process that only emits need not have that option.
+    const isStamped = !options.flags?.local && isRecoverable(packet, options)
+    const stamp: Stamp | undefined = isStamped ? [this.#origin, ++this.#sequence, Date.now()] : undefined
+    this.#publishUnlessLocal(MessageType.BROADCAST, { packet, stamp }, options)
+    this.#broadcastLocally(packet, options, stamp)
   }
 
   override addSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
-    this.#tell(MessageType.SOCKETS_JOIN, { rooms }, options)
+    this.#publishUnlessLocal(MessageType.SOCKETS_JOIN, { rooms }, options)
     return super.addSockets(locally(options), rooms)
   }
 
   override delSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
-    this.#tell(MessageType.SOCKETS_LEAVE, { rooms }, options)
+    this.#publishUnlessLocal(MessageType.SOCKETS_LEAVE, { rooms }, options)
     return super.delSockets(locally(options), rooms)
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): Promise<void> {
-    this.#tell(MessageType.DISCONNECT_SOCKETS, { close }, options)
+    this.#publishUnlessLocal(MessageType.DISCONNECT_SOCKETS, { close }, options)
     return super.disconnectSockets(locally(options), close)
   }
 
@@ -107,7 +130,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     const responses: unknown[] = []
     this.#gather(MessageType.SERVER_SIDE_EMIT, { packet: packet.slice(0, -1) }, undefined, {
       take: (_, answer) => responses.push(answer['packet']) > 0,
-      onEnd: (error) => ack(error ?? null, responses),
+      onEnd: bindContext((error) => ack(error ?? null, responses)),
     })
   }
 
@@ -123,7 +146,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     ack: (response: unknown) => void,
   ): void {
     if (options.flags?.local) for (const _ of this.#group.answering) onCount(0)
-    else this.#gatherAcks(packet, options, onCount, ack)
+    else this.#gatherAcks(packet, options, bindContext(onCount), bindContext(ack))
     // A request to one absent client must time out. With no other server, withhold the local count to achieve
     // that.
     const { expectSingleResponse } = (options.flags ?? {}) as AckFlags
@@ -134,6 +157,36 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     super.broadcastWithAck(packet, locally(options), onOwnCount, ack)
   }
 
+  override persistSession(session: SessionState): void {
+    this.#recovery?.persist(session)
+  }
+
+  /** Resolves with null if the session cannot be recovered, which Socket.IO expects but does not declare. */
+  override async restoreSession(pid: string, offset: string): Promise<Session> {
+    let claim = this.#recovery?.claim(pid, offset)
+    if (claim === undefined)
+      claim = (await this.#claimRemotely(pid, offset)) ?? this.#recovery?.claim(pid, offset)
+    return (claim ? this.#recovery?.resume(claim) : null) as Session
+  }
+
+  /** Asks all other servers for a session. A closing server may hand it over to this one in the meantime. */
+  #claimRemotely(pid: string, offset: string): Promise<Claim | null> {
+    return new Promise((resolve) => {
+      this.#gather(MessageType.RESTORE_SESSION, { pid, offset }, undefined, {
+        take(_, { claim }) {
+          if (claim !== undefined) resolve(claim as Claim | null)
+          return true
+        },
+        onEnd: () => resolve(null),
+      })
+    })
+  }
+
+  #broadcastLocally(packet: EventPacket, options: BroadcastOptions, stamp: Stamp | undefined): void {
+    const recovery = isRecoverable(packet, options) ? this.#recovery : undefined
+    Adapter.prototype.broadcast.call(this, recovery?.record(packet, options, stamp) ?? packet, options)
+  }
+
   receive({ type, data }: AdapterMessage, from: Uid): void {
     const requestId = data?.requestId
     if (type === MessageType.ADAPTER_CLOSE) {
@@ -142,10 +195,17 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
       const open = this.#open.get(requestId!)
       if (open?.missing.has(from) && open.collector.take(type, data!, from)) this.#settle(requestId!, from)
     } else if (type === MessageType.BROADCAST && requestId === undefined) {
-      // Bypass `onMessage`, which would add an offset to the event under `connectionStateRecovery`.
       const { rooms, except, flags } = data!['opts'] as Required<ReturnType<typeof plain>>
       const options = { rooms: new Set(rooms), except: new Set(except), flags: flags ?? {} }
-      Adapter.prototype.broadcast.call(this, data!['packet'], options)
+      this.#broadcastLocally(data!['packet'] as EventPacket, options, data!['stamp'] as Stamp | undefined)
+    } else if (type === MessageType.RESTORE_SESSION) {
+      const claim = this.#recovery?.claim(data!['pid'] as string, data!['offset'] as string)
+      this.#group.answer(from, this.nsp.name, {
+        type: MessageType.RESTORE_SESSION_RESPONSE,
+        data: { requestId, claim },
+      })
+    } else if (type === MessageType.HAND_OVER_SESSIONS) {
+      this.#recovery?.inherit(data!['archive'] as Archive)
     } else this.onMessage({ type, data, uid: from, nsp: this.nsp.name } as ClusterMessage)
   }
 
@@ -165,7 +225,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     return Promise.resolve()
   }
 
-  #tell(type: MessageType, data: object, options: BroadcastOptions): void {
+  #publishUnlessLocal(type: MessageType, data: object, options: BroadcastOptions): void {
     if (!options.flags?.local)
       this.#group.publish(this.nsp.name, { type, data: { ...data, opts: plain(options) } })
   }

@@ -2,16 +2,16 @@
  * Connects one Socket.IO server to the others with the same key. The registry has one entry per server, not
  * per namespace, because dynamic namespaces can number in the thousands.
  */
-import { MessageType } from 'socket.io-adapter'
+
 import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import type { Offer } from '../../services/topics/registry.js'
 import { receiveInOrder, sendInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
-import { canAnswer } from '../presence.js'
 import { decodePacket, encodePacket } from './packet-codec.js'
+import { MessageType } from './protocol.js'
+import { ServerList } from './server-list.js'
 
 /** A message of Socket.IO's cluster adapter. `ADAPTER_CLOSE` also answers a request for a namespace that a server does not have. */
 export interface AdapterMessage {
@@ -29,14 +29,12 @@ export interface GroupAdapter {
   emit(event: 'error', error: unknown): unknown
 }
 
-interface Others {
-  readonly of: readonly Offer[]
-  /** Includes unreachable servers. Their messages stay queued, so a short partition loses nothing. */
-  readonly all: readonly Uid[]
-  readonly answering: ReadonlySet<Uid>
-}
-
-const REQUESTS = [MessageType.BROADCAST, MessageType.FETCH_SOCKETS, MessageType.SERVER_SIDE_EMIT]
+const REQUESTS: readonly MessageType[] = [
+  MessageType.BROADCAST,
+  MessageType.FETCH_SOCKETS,
+  MessageType.SERVER_SIDE_EMIT,
+  MessageType.RESTORE_SESSION,
+]
 
 export class ServerGroup {
   readonly #cluster: Cluster
@@ -45,18 +43,29 @@ export class ServerGroup {
   readonly #topic: string
   readonly #adapters = new Map<string, GroupAdapter>()
   #cleanups: (() => void)[] = []
-  #others: Others | undefined
+  readonly #servers: ServerList
   #warnedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(cluster: Cluster, key: string) {
     this.#cluster = cluster
     this.#key = key
     this.#topic = `socket.io/${key}`
+    this.#servers = new ServerList(cluster, this.#topic, () => {
+      for (const adapter of this.#adapters.values()) adapter.keepWaitingFor(this.answering)
+    })
   }
 
   /** The other servers that can be expected to respond. */
   get answering(): ReadonlySet<Uid> {
-    return this.#look().answering
+    return this.#servers.current.answering
+  }
+
+  /** The server to inherit this one's sessions. The youngest is the last to be replaced in a rolling deploy. */
+  get successor(): Uid | undefined {
+    return [...this.answering]
+      .filter((uid) => !this.#servers.greetings.has(uid))
+      .sort()
+      .at(-1)
   }
 
   add(adapter: GroupAdapter): void {
@@ -71,9 +80,13 @@ export class ServerGroup {
     if (this.#adapters.get(name) !== adapter) return
     this.#adapters.delete(name)
     // If the node has closed, the other servers learn that from the cluster.
-    this.publish(name, { type: MessageType.ADAPTER_CLOSE }, (error) => {
-      if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_CLOSED') this.report(error, name)
-    })
+    this.publish(
+      name,
+      { type: MessageType.ADAPTER_CLOSE, data: { isLast: this.#adapters.size === 0 } },
+      (error) => {
+        if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_CLOSED') this.report(error, name)
+      },
+    )
     if (this.#adapters.size === 0) for (const end of this.#cleanups.splice(0)) end()
   }
 
@@ -83,7 +96,7 @@ export class ServerGroup {
     { type, data }: AdapterMessage,
     onError = (error: unknown) => this.report(error, namespace),
   ): void {
-    const { all } = this.#look()
+    const { all } = this.#servers.current
     let bytes: Uint8Array
     try {
       if (all.length === 0) return
@@ -92,17 +105,23 @@ export class ServerGroup {
       return onError(error)
     }
     for (const uid of all) {
-      try {
-        sendInOrder(this.#cluster, uid, this.#topic, bytes)
-      } catch (error) {
-        onError(error)
-      }
+      const greeting = this.#servers.greetings.get(uid)
+      if (greeting === undefined) this.#send(uid, bytes, onError)
+      else void greeting.then((isServer) => isServer && this.#send(uid, bytes, onError))
+    }
+  }
+
+  #send(to: Uid, bytes: Uint8Array, onError: (error: unknown) => void): void {
+    try {
+      sendInOrder(this.#cluster, to, this.#topic, bytes)?.catch(onError)
+    } catch (error) {
+      onError(error)
     }
   }
 
   answer(to: Uid, namespace: string, { type, data }: AdapterMessage): void {
     try {
-      sendInOrder(this.#cluster, to, this.#topic, encodePacket([type, namespace, data]))
+      this.#send(to, encodePacket([type, namespace, data]), (error) => this.report(error, namespace))
     } catch (error) {
       this.report(error, namespace)
     }
@@ -128,13 +147,10 @@ export class ServerGroup {
     const { registry, self } = this.#cluster
     if (registry.find(this.#topic).some(({ member }) => member.uid === self.uid)) throw this.#keyTaken()
     this.#cleanups = [
-      registry.register(this.#topic),
+      ...this.#servers.open(),
       receiveInOrder(this.#cluster, this.#topic, {
         deliver: (bytes, from) => this.#receive(bytes, from.uid),
         onError: (error) => this.report(error),
-      }),
-      registry.subscribe(this.#topic, () => {
-        for (const adapter of this.#adapters.values()) adapter.keepWaitingFor(this.answering)
       }),
     ]
   }
@@ -147,20 +163,12 @@ export class ServerGroup {
 
   #receive(bytes: Uint8Array, from: Uid): void {
     const [type, namespace, data] = decodePacket(bytes) as [MessageType, string, AdapterMessage['data']]
+    if (type === MessageType.GREETING) return this.#servers.add(from)
+    if (type === MessageType.ADAPTER_CLOSE && data?.['isLast'] === true) this.#servers.remove(from)
     const adapter = this.#adapters.get(namespace)
     const requestId = data?.requestId
     if (adapter !== undefined) adapter.receive({ type, data }, from)
     else if (requestId !== undefined && REQUESTS.includes(type))
       this.answer(from, namespace, { type: MessageType.ADAPTER_CLOSE, data: { requestId } })
-  }
-
-  #look(): Others {
-    const offers = this.#cluster.registry.find(this.#topic)
-    if (this.#others?.of === offers) return this.#others
-    const self = this.#cluster.self.uid
-    const members = offers.map(({ member }) => member).filter((m) => m.uid !== self && m.status !== 'down')
-    const answering = new Set(members.filter(canAnswer).map(({ uid }) => uid))
-    this.#others = { of: offers, all: members.map(({ uid }) => uid), answering }
-    return this.#others
   }
 }

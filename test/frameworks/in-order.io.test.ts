@@ -1,9 +1,10 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { receiveInOrder, sendInOrder } from '../../src/frameworks/in-order.js'
 import { FRAMEWORK_LIMITS } from '../../src/frameworks/limits.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import type { TestClusterOptions } from '../../src/subpaths/testing.js'
-import { nodesOf } from './support.js'
+import { nodesOf, SOON } from './support.js'
 
 async function pair(options?: TestClusterOptions) {
   const nodes = await nodesOf(2, options)
@@ -68,3 +69,35 @@ test.each(['its time is over', 'the receiver ends'])(
     expect(heard).toEqual(['2x1'])
   },
 )
+
+test('a burst above the outbox limit arrives in order, each message in its own async context', async () => {
+  const nodes = await nodesOf(2, { messaging: { outboxBytesMax: 400_000, highWaterBytes: 100_000 } })
+  const [a, b] = nodes.nodes
+  const tenant = new AsyncLocalStorage<string>()
+  a.use(({ headers }, next) => {
+    headers['tenant'] = tenant.getStore()!
+    return next()
+  })
+  b.use(({ headers }, next) => tenant.run(headers['tenant']!, next))
+  const heard: unknown[] = []
+  receiveInOrder(b, 'line', {
+    deliver: ([n]) => heard.push([n, tenant.getStore()]),
+    onError: (error) => heard.push(error),
+  })
+  const sent = Array.from({ length: 40 }, (_, n) => [n, `tenant-${n}`] as const)
+  for (const [n, name] of sent)
+    tenant.run(name, sendInOrder, a, b.self.uid, 'line', Buffer.alloc(n % 5 === 0 ? 90_000 : 50_000, n))
+  await expect.poll(() => heard, SOON).toEqual(sent)
+})
+
+test('the queue is bounded, and its messages are rejected when the node closes', async () => {
+  const { nodes, a, b } = await pair()
+  nodes.cut(b)
+  const bytes = Buffer.alloc(FRAMEWORK_LIMITS.queuedBytesMax / 128)
+  const send = () => sendInOrder(a, b.self.uid, 'line', bytes)
+  send()
+  const queued = Promise.allSettled(Array.from({ length: 128 }, send))
+  expect(send).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_OUTBOX_FULL' }))
+  await nodes.advanceUntil(a.close())
+  expect(new Set((await queued).map(({ status }) => status))).toEqual(new Set(['rejected']))
+})

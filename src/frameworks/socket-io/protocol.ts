@@ -1,0 +1,22 @@
+/** The messages between Socket.IO servers: those of its cluster adapter, and skein's additions. */
+import * as library from 'socket.io-adapter'
+import { checkFramework } from '../versions.js'
+
+// Named imports would fail on an old version before this check could explain why.
+checkFramework('socket.io-adapter', library.ClusterAdapter !== undefined && library.MessageType !== undefined)
+
+export const Adapter: typeof library.Adapter = library.Adapter
+export const ClusterAdapter: typeof library.ClusterAdapter = library.ClusterAdapter
+
+/** Servers of version 0.2.0 ignore the added types. */
+export const MessageType = {
+  ...library.MessageType,
+  /** A starting server introduces itself. It is sent as a request, which fails on members without a server. */
+  GREETING: 100,
+  RESTORE_SESSION: 101,
+  RESTORE_SESSION_RESPONSE: 102,
+  /** A closing server passes its recoverable sessions to another one. */
+  HAND_OVER_SESSIONS: 103,
+} as const
+
+export type MessageType = number
