@@ -6,6 +6,7 @@ import { BOOTSTRAP_LIMITS } from '../bootstrap/limits.js'
 import { Lookout } from '../bootstrap/lookout.js'
 import { type ResolvedBootstrapOptions, resolveBootstrapOptions } from '../bootstrap/options.js'
 import { waitingText } from '../bootstrap/waiting.js'
+import { CertificateMonitor } from '../cluster/diagnostics/certificate-monitor.js'
 import type { Seeker } from '../cluster/lifecycle/incarnation.js'
 import type { FindSeeds } from '../cluster/lifecycle/supervisor.js'
 import type { Membership } from '../cluster/membership.js'
@@ -41,6 +42,9 @@ export class NodeManagement {
   #tls: TlsOptions | undefined
   #server: ManagementServer | undefined
   #opening: Promise<ManagementServer> | undefined
+  /** Set if the server has its own certificate. The node monitors a shared one. */
+  #certificate: CertificateMonitor | undefined
+  #publish: Publish = () => {}
   #isOver = false
   /** The address of the current incarnation. */
   #self: UniqueAddress | undefined
@@ -59,17 +63,33 @@ export class NodeManagement {
     const { tls, readTokens } = this.#checked
     this.#credentials = new Credentials(readTokens, bootstrap?.allowPlainHttp)
     if (tls !== undefined) this.#use(tls === true ? tlsOption(options.tls, 'tls') : tls)
+    if (typeof tls === 'object') this.#certificate = this.#monitor(tls)
   }
 
   /** Applies the node's new certificates, if the server shares them. */
   followTls(tls: CertificateOptions): void {
-    if (this.#checked.tls === true) this.#use(plainTls(tls))
+    if (this.#checked.tls !== true) return
+    this.#use(plainTls(tls))
+    this.#certificate?.stop()
+    this.#certificate = undefined
   }
 
   /** Replaces only the server's certificates. */
   setTls(tls: CertificateOptions): void {
     if (this.#tls === undefined) throw withoutTls()
-    this.#use(serverTls(tls, 'management.tls'))
+    const monitor = this.#certificate ?? this.#monitor(this.#tls)
+    monitor.replace(serverTls(tls, 'management.tls'), (next) => this.#use(next))
+    this.#certificate = monitor
+    if (this.#opening !== undefined && !this.#isOver) monitor.start()
+  }
+
+  #monitor(tls: TlsOptions): CertificateMonitor {
+    return new CertificateMonitor(tls, {
+      of: 'management',
+      host: undefined,
+      clock: systemClock,
+      publish: (event) => this.#publish(event),
+    })
   }
 
   #use(tls: TlsOptions): void {
@@ -103,6 +123,7 @@ export class NodeManagement {
       this.#bootstrap && new SeedSearch(this.#bootstrap, this.#options.name, self, publish, this.#credentials)
     this.#self = self
     this.#search = search
+    this.#publish = publish
     this.#opening ??= this.#open(node)
     const server = await this.#opening
     // The join was abandoned in the meantime. The server closes with the node.
@@ -136,7 +157,9 @@ export class NodeManagement {
   }
 
   async #open(node: Membership): Promise<ManagementServer> {
+    this.#certificate?.start()
     void node.closed.then(() => {
+      this.#certificate?.stop()
       this.#isOver = true
       this.#stop()
       return this.closed()

@@ -1,0 +1,70 @@
+/** Certificate checks of an embedded node: refusal in `setTls`, events, health and metrics. */
+import { X509Certificate } from 'node:crypto'
+import { expect, it, onTestFinished } from 'vitest'
+import { connectCluster, type EventOf, type JoinOptions, joinCluster } from '../../src/index.js'
+import { silent } from '../../src/options/network.js'
+import { Authority } from '../transport/tls-certificates.js'
+import { waitFor } from './support.js'
+
+const authority = new Authority('ours')
+const hosts = ['127.0.0.1']
+const listen = '127.0.0.1:0'
+const good = authority.issue({ hosts, days: 30 })
+const expiring = authority.issue({ hosts, days: 1, fromDays: -20 })
+const expired = authority.issue({ hosts, days: -1 })
+
+async function start(options: Partial<JoinOptions>) {
+  const faults: EventOf<'certificateFault'>[] = []
+  let url = ''
+  const node = await joinCluster({
+    name: 'shop',
+    listen,
+    logger: silent,
+    setup: (node) => {
+      node.on('certificateFault', (event) => faults.push(event))
+      node.on('managementListening', (event) => {
+        url = event.url
+      })
+    },
+    ...options,
+  })
+  onTestFinished(() => node.close())
+  return { node, faults, url }
+}
+
+it.each([
+  ['has expired', expired],
+  ['is not valid before', authority.issue({ hosts, fromDays: 1, days: 9 })],
+  ['does not name 127.0.0.1', authority.issue({ hosts: ['other.example'] })],
+  ['is signed by none', { ...good, ca: new Authority('theirs').pem }],
+])('setTls keeps the old certificate if the new one %s', async (text, tls) => {
+  const { node, faults } = await start({ tls: good })
+  const before = node.health()
+  expect(() => node.setTls(tls)).toThrow(text)
+  const client = await connectCluster({ name: 'shop', contacts: [node.self.address], tls: good })
+  onTestFinished(() => client.close())
+  expect([node.health(), faults]).toEqual([before, []])
+})
+
+it('warns before expiry, and shows a renewal in health and metrics', async () => {
+  const { node, faults, url } = await start({ tls: expiring, management: { listen } })
+  await waitFor(() => faults.length > 0)
+  expect(faults).toMatchObject([
+    { of: 'node', fault: 'expiring', validUntil: node.health().certificateExpiresAt },
+  ])
+  node.setTls(good)
+  expect(Date.parse(node.health().certificateExpiresAt!)).toBe(
+    Date.parse(new X509Certificate(good.cert).validTo),
+  )
+  expect(await (await fetch(new URL('/health/ready', url))).json()).toEqual(node.health())
+  const metrics = await (await fetch(new URL('/metrics', url))).text()
+  expect(Number(/^skein_certificate_expiry_seconds\S* (\S+)/m.exec(metrics)?.[1]) / 86_400).toBeCloseTo(30, 0)
+})
+
+it("checks the management server's own certificate", async () => {
+  const { node, faults } = await start({ management: { listen, tls: expired } })
+  await waitFor(() => faults.length > 0)
+  expect(faults).toMatchObject([{ of: 'management', fault: 'expired' }])
+  node.setTls({ cert: good.cert, key: good.key }, 'management')
+  expect(() => node.setTls(expired, 'management')).toThrow('has expired')
+})
