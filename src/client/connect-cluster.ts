@@ -58,11 +58,12 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
   // Use a short backoff, so that the client finds a restarted cluster within a second.
   const dial = options.dial ?? { backoffMaxMs: DIAL_DEFAULTS.backoffWatchedMaxMs }
   const diary = new JoinDiary(contacts)
-  const client = new LiveClient(
-    prepareTransport({ ...rest, dial, ...(await placeOf(reader, contacts)) }),
-    contacts,
+  const place = await placeOf(reader, contacts)
+  const client = new LiveClient(prepareTransport({ ...rest, dial, ...place }), contacts, {
     zone,
-  )
+    host: place.advertise.host,
+    tls: readAdmission(reader).tls,
+  })
   let timer: { cancel(): void } | undefined
   let giveUp = () => {}
   try {

@@ -30,9 +30,11 @@ export class Follower {
   contact: Sender | undefined
   /** Why the most recent failed poll failed. */
   fault: string | undefined
-  private readonly asking = new Set<Uid>()
+  private asking = new Set<Uid>()
   private searching: { cancel(): void } | undefined
   private isStopped = false
+  /** True from `refresh` until a member responds. The first member to respond becomes the contact. */
+  private isStale = false
 
   constructor(private readonly ports: FollowerPorts) {}
 
@@ -51,8 +53,25 @@ export class Follower {
   /** Polls `peer` as a candidate, if a search is in progress. */
   consider(peer: Sender): void {
     if (this.searching === undefined || this.asking.has(peer.uid)) return
-    this.asking.add(peer.uid)
-    void this.follow(peer).finally(() => this.asking.delete(peer.uid))
+    this.startPolling({ ...peer })
+  }
+
+  /** Abandons all pending polls, whose responses may be stale, and searches for a contact again. */
+  refresh(): void {
+    this.asking = new Set()
+    this.isStale = true
+    // Keep the contact until its new poll fails, so that its loss is reported as usual.
+    this.contact &&= { ...this.contact }
+    if (this.contact !== undefined) this.startPolling(this.contact)
+    this.searching?.cancel()
+    this.searching = undefined
+    this.search()
+  }
+
+  /** `peer` must be a new object: its identity tells this polling loop from an abandoned one. */
+  private startPolling(peer: Sender): void {
+    const asking = this.asking.add(peer.uid)
+    void this.follow(peer).finally(() => asking.delete(peer.uid))
   }
 
   stop(): void {
@@ -73,16 +92,22 @@ export class Follower {
 
   private async follow(peer: Sender): Promise<void> {
     try {
+      const { asking } = this
       const first = (await this.ask(peer))!
+      if (asking !== this.asking) return
       if (
         this.isStopped ||
-        (this.contact !== undefined && (this.searching === undefined || !isSteady(first, peer)))
+        (this.contact !== undefined &&
+          !this.isStale &&
+          (this.searching === undefined || !isSteady(first, peer)))
       )
         return
       this.contact = peer
+      this.isStale = false
       this.take(first, peer)
       while (this.contact === peer) {
         await new Promise<void>((resolve) => this.ports.clock.schedule(LIMITS.restMs, resolve))
+        if (this.contact !== peer) return
         const view = await this.ask(peer, this.view.version)
         if (view !== undefined && this.contact === peer) this.take(view, peer)
       }

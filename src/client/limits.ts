@@ -10,4 +10,7 @@ export const CLIENT_LIMITS = {
   /** A search polls this many connected peers, and as many members, every `searchMs`. */
   askedMax: 3,
   searchMs: 250,
+  /** A gap of `pauseMs` between two checks counts as a process pause. */
+  pauseCheckMs: 500,
+  pauseMs: 2000,
 } as const

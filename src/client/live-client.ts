@@ -1,6 +1,7 @@
 /** Implements `ClusterClient`: messaging to the members that a `Follower` reports. */
 
 import { type InspectOptions, inspect } from 'node:util'
+import { CertificateMonitor } from '../cluster/diagnostics/certificate-monitor.js'
 import { LinkWishes } from '../cluster/lifecycle/link-refs.js'
 import { findMember, type NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { WaitOptions } from '../cluster/waits.js'
@@ -14,7 +15,7 @@ import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { peerText } from '../messaging/failures.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import { LiveEndpoint } from '../messaging/live-endpoint.js'
-import type { Sender } from '../messaging/messaging.js'
+import type { Peer, RequestOptions, Sender } from '../messaging/messaging.js'
 import { type AnyTopic, Messenger } from '../messaging/messenger.js'
 import { Callees } from '../messaging/peers/dial-on-demand.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
@@ -33,9 +34,16 @@ import { inCleanContext } from '../platform/async-context.js'
 import { systemClock } from '../time/clock.js'
 import { Deadline } from '../time/deadlines.js'
 import { withLanes } from '../transport/data/lane-status.js'
-import type { CertificateOptions, PeerStatus, Transport, TransportEvent } from '../transport/transport.js'
+import type {
+  CertificateOptions,
+  PeerStatus,
+  TlsOptions,
+  Transport,
+  TransportEvent,
+} from '../transport/transport.js'
 import type { ClientEvent, ClusterClient } from './client.js'
 import { Follower } from './follower.js'
+import { isInUse, PauseRecovery } from './pause-recovery.js'
 
 const EVENT_TYPES: readonly ClientEvent['type'][] = [
   'membersChanged',
@@ -45,6 +53,13 @@ const EVENT_TYPES: readonly ClientEvent['type'][] = [
   'laneRejected',
 ]
 
+interface ClientSettings {
+  readonly zone: string | undefined
+  /** The advertised host. */
+  readonly host: string
+  readonly tls: TlsOptions | undefined
+}
+
 export class LiveClient extends Messenger<NodeReference> implements ClusterClient {
   readonly #parts: PreparedTransport
   readonly #live: LiveEndpoint
@@ -52,6 +67,10 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #callees: Callees
   readonly #everybody: AllMembers
   readonly #follower: Follower
+  readonly #recovery: PauseRecovery
+  readonly #certificate: CertificateMonitor | undefined
+  /** The number of the follower's pending requests on each link. */
+  readonly #polls = new WeakMap<PeerLink, number>()
   readonly #linked = new Map<Uid, Sender>()
   readonly #listeners = new Set<(event: ClientEvent) => void>()
   /** Wake the pending `until` calls when the members change or the client closes. */
@@ -62,7 +81,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   #starting: Promise<unknown> | undefined
   #closing: Promise<void> | undefined
 
-  constructor(parts: PreparedTransport, contacts: readonly Address[], zone: string | undefined) {
+  constructor(parts: PreparedTransport, contacts: readonly Address[], { zone, host, tls }: ClientSettings) {
     super()
     const { transport, messaging, dial, identity } = parts
     const wishes = new LinkWishes(transport)
@@ -89,13 +108,25 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     )
     this.#follower = new Follower({
       ...environment,
-      request: async (to, topic, version, options) => linkTo(to).request(topic, version, options),
+      request: (...poll) => this.#poll(...poll),
       dialContacts: (isWanted) => {
         for (const contact of contacts) forContacts[isWanted ? 'connect' : 'disconnect'](contact)
       },
       linked: () => [...this.#linked.values()],
       changed: () => this.#onChange(),
     })
+    // A user's request can detect the pause. The new polling loop must not inherit its async context.
+    this.#recovery = new PauseRecovery(systemClock, messaging.requestTimeoutMs, (ms) =>
+      inCleanContext(() => this.#onPause(ms)),
+    )
+    this.#certificate =
+      tls &&
+      new CertificateMonitor(tls, {
+        of: 'node',
+        host,
+        clock: systemClock,
+        publish: (event) => parts.log.warn({ event }, event.message),
+      })
     this.serve(endpoint.topics, (to) => linkTo(findMember(this.members, to)))
   }
 
@@ -126,13 +157,33 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     if (this.#closing !== undefined) return
     const { uid, nodeId } = this.#parts.identity
     this.#live.introduce({ uid, nodeId, address, bind: address })
+    this.#recovery.start()
+    this.#certificate?.start()
     this.#follower.search()
     await this.until((members) => members.length > 0)
   }
 
+  override request<Out>(
+    to: NodeReference,
+    topic: AnyTopic,
+    value: unknown,
+    options?: RequestOptions,
+  ): Promise<Out> {
+    return this.#recovery.request(
+      (...call) => super.request(to, ...call),
+      topic,
+      value,
+      options,
+    ) as Promise<Out>
+  }
+
+  override peer(to: NodeReference): Peer {
+    return this.#recovery.protect(super.peer(to))
+  }
+
   router(role: string, options: RouterOptions = {}): Router {
     this.#refuseIfClosed()
-    return createRouter(resolveRouterOptions(role, options), {
+    const router = createRouter(resolveRouterOptions(role, options), {
       state: () => this.#state,
       nowMs: () => this.#endpoint.plane.nowMs(),
       random: Math.random,
@@ -142,6 +193,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       },
       requestTimeoutMs: this.#endpoint.options.requestTimeoutMs,
     })
+    return this.#recovery.protect(router)
   }
 
   requestAll<Out>(topic: AnyTopic, value: unknown, options: RequestAllOptions = {}): Answers<Out> {
@@ -215,7 +267,8 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     const { transport } = this.#parts
     if (transport.setTls === undefined)
       throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport speaks no TLS')
-    transport.setTls(plainTls(tls))
+    if (this.#certificate === undefined) transport.setTls(plainTls(tls))
+    else this.#certificate.replace(plainTls(tls), (next) => transport.setTls?.(next))
   }
 
   close(): Promise<void> {
@@ -238,11 +291,30 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
 
   /** A link without a socket must be looked up again, because the lookup triggers a dial. */
   protected override isCurrent(link: PeerLink): boolean {
+    this.#recovery.check()
     return super.isCurrent(link) && link.association.hasSocket
+  }
+
+  async #poll(to: Sender, topic: string, version: string, options: RequestOptions): Promise<Uint8Array> {
+    const link = this.#linkTo(to)
+    this.#polls.set(link, (this.#polls.get(link) ?? 0) + 1)
+    try {
+      return await link.request(topic, version, options)
+    } finally {
+      this.#polls.set(link, this.#polls.get(link)! - 1)
+    }
+  }
+
+  #onPause(pauseMs: number): void {
+    const { plane } = this.#endpoint
+    for (const { client: link } of [...plane.associations()])
+      if (!isInUse(link, this.#polls.get(link) ?? 0, pauseMs)) plane.end(link.association, 'unreachable')
+    this.#follower.refresh()
   }
 
   #linkTo(member: Sender): PeerLink {
     this.#refuseIfClosed()
+    this.#recovery.check()
     return this.#callees.of(member)
   }
 
@@ -271,6 +343,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       this.#tell({ type: 'membersChanged', members })
     }
     const { contact } = this
+    if (contact !== undefined) this.#recovery.finish()
     if (contact?.uid !== this.#contact) {
       this.#contact = contact?.uid
       const { log } = this.#parts
@@ -310,6 +383,8 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
 
   async #shutDown(): Promise<void> {
     this.#follower.stop()
+    this.#recovery.stop()
+    this.#certificate?.stop()
     for (const look of [...this.#looks]) look()
     await this.#starting?.catch(() => {})
     await this.#endpoint.close(

@@ -43,6 +43,7 @@ it.each([
   expect(() => node.setTls(tls)).toThrow(text)
   const client = await connectCluster({ name: 'shop', contacts: [node.self.address], tls: good })
   onTestFinished(() => client.close())
+  expect(() => client.setTls(tls)).toThrow(text)
   expect([node.health(), faults]).toEqual([before, []])
 })
 

@@ -24,7 +24,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   options: 'errors core/model transport node:',
   messaging: `${BASE} wire transport node: npm:flatbuffers`,
   cluster: `${BASE} core detectors wire transport messaging node:`,
-  client: `${BASE} transport messaging cluster node:`,
+  client: `${BASE} wire/data-frame transport messaging cluster node:`,
   discovery: `${BASE} node:`,
   bootstrap: `${BASE} transport discovery node:`,
   arbiters: `${BASE} discovery cluster/lease node:`,
@@ -47,6 +47,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   'operate/management/dashboard': 'page core options transport/transport cluster',
 
   node: `${BASE} transport cluster bootstrap services operate`,
+  'node/settings': `${BASE} core/downing transport cluster bootstrap discovery operate node node:`,
   frameworks: `${BASE} messaging cluster services/topics node npm:@nestjs npm:moleculer npm:socket.io-adapter`,
   'test-cluster': `${BASE} core transport/memory cluster services node node:`,
   index: `${SERVICE} core detectors transport client bootstrap services operate node subpaths`,

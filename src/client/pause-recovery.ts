@@ -1,0 +1,125 @@
+/**
+ * Recovers a client from a process pause, such as the freeze of a serverless function between invocations.
+ * Meanwhile, members may have discarded their state for the client, or may have been replaced. A request on
+ * an old connection would then fail with an unknown outcome, and could not be retried safely.
+ *
+ * After a pause, the client therefore drops its idle associations before it sends anything, and fetches the
+ * member list again. A request that fails unhandled during that time is retried once, with the new list.
+ */
+import { isSkeinError } from '../errors.js'
+import { askTyped } from '../messaging/codecs/message-type.js'
+import type { RequestOptions } from '../messaging/messaging.js'
+import type { AnyTopic } from '../messaging/messenger.js'
+import type { PeerLink } from '../messaging/peers/peer-link.js'
+import { forgetAbort, whenAborted } from '../options/signals.js'
+import type { ShellClock } from '../time/clock.js'
+import { Deferred } from '../time/deferred.js'
+import { DataKind } from '../wire/data-frame.js'
+import { CLIENT_LIMITS } from './limits.js'
+
+const STALE_VIEW_CODES: readonly string[] = ['ERR_SKEIN_UNREACHABLE', 'ERR_SKEIN_NOT_MEMBER']
+
+type SendRequest = (topic: AnyTopic, value: unknown, options?: RequestOptions) => Promise<unknown>
+
+export class PauseRecovery {
+  #lastMs = Number.POSITIVE_INFINITY
+  #timer: { cancel(): void } | undefined
+  /** Set from a pause until the member list has been refreshed, or until `untilMs`. */
+  #refresh: { readonly done: Deferred<void>; readonly untilMs: number } | undefined
+  readonly #clock: ShellClock
+  readonly #requestTimeoutMs: number
+  readonly #onPause: (pauseMs: number) => void
+
+  constructor(clock: ShellClock, requestTimeoutMs: number, onPause: (pauseMs: number) => void) {
+    this.#clock = clock
+    this.#requestTimeoutMs = requestTimeoutMs
+    this.#onPause = onPause
+  }
+
+  start(): void {
+    this.#timer = this.#clock.schedule(CLIENT_LIMITS.pauseCheckMs, () => this.start())
+    this.check()
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.finish()
+  }
+
+  /** Detects a pause. Call it before each send, because user code can run before the overdue timer. */
+  check(): void {
+    if (this.#timer === undefined) return
+    // A suspended VM stops the monotonic clock, so use the wall clock. A jump is treated like a pause.
+    const nowMs = Date.now()
+    const pauseMs = nowMs - this.#lastMs
+    this.#lastMs = nowMs
+    if (pauseMs >= CLIENT_LIMITS.pauseMs) {
+      const untilMs = this.#clock.nowMs() + CLIENT_LIMITS.connectMs
+      this.#refresh = { done: this.#refresh?.done ?? new Deferred(), untilMs }
+      this.#onPause(pauseMs)
+    } else if (this.#refresh !== undefined && this.#clock.nowMs() >= this.#refresh.untilMs) this.finish()
+  }
+
+  /** Ends the recovery, and releases the requests that wait for their retry. */
+  finish(): void {
+    this.#refresh?.done.resolve()
+    this.#refresh = undefined
+  }
+
+  /** Sends a request. During a recovery, it may call `send` a second time within the request's timeout. */
+  request(send: SendRequest, topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<unknown> {
+    this.check()
+    if (this.#refresh === undefined) return send(topic, value, options)
+    // Encode or copy the value now, because the caller may change it before the retry.
+    if (typeof topic !== 'string')
+      return askTyped(
+        topic,
+        value,
+        (name, bytes) => this.request(send, name, bytes, options) as Promise<Uint8Array>,
+      )
+    const copy = value instanceof Uint8Array ? Buffer.from(value) : value
+    const refreshed = this.#refresh.done.promise
+    const untilMs = this.#clock.nowMs() + (options?.timeoutMs ?? this.#requestTimeoutMs)
+    return send(topic, value, options).catch(async (error: unknown) => {
+      if (!isSkeinError(error) || error.maybeHandled !== false || !STALE_VIEW_CODES.includes(error.code))
+        throw error
+      await this.#wait(refreshed, untilMs, options?.signal)
+      const timeoutMs = Math.floor(untilMs - this.#clock.nowMs())
+      if (timeoutMs < 1) throw error
+      return send(topic, copy, { ...options, timeoutMs })
+    })
+  }
+
+  /** Adds the retry to the `request` method of a router or peer. */
+  protect<T extends { request: unknown }>(sender: T): T {
+    const send = (sender.request as SendRequest).bind(sender)
+    const request: SendRequest = (topic, value, options) => this.request(send, topic, value, options)
+    return Object.assign(sender, { request })
+  }
+
+  async #wait(refreshed: Promise<void>, untilMs: number, signal: AbortSignal | undefined): Promise<void> {
+    if (signal?.aborted === true) return
+    const { promise, resolve } = new Deferred<void>()
+    const timer = this.#clock.schedule(Math.max(0, untilMs - this.#clock.nowMs()), resolve)
+    whenAborted(signal, resolve)
+    await Promise.race([refreshed, promise])
+    timer.cancel()
+    forgetAbort(signal, resolve)
+  }
+}
+
+/**
+ * True if ending the association would cost the application a request, a stream or a message. `polls` is the
+ * number of the client's own requests. A message that was sent, but has been unacknowledged for
+ * `unreachableTimeoutMs`, does not count: it becomes a dead letter with `maybeDelivered`.
+ */
+export function isInUse(link: PeerLink, polls: number, pauseMs: number): boolean {
+  const { ordinary, large } = link.association
+  let inUse = link.requests.size > polls || link.waitingBytes > 0 || large?.isNeeded === true
+  const isOverdue = pauseMs >= link.endpoint.options.unreachableTimeoutMs
+  ordinary?.outbox.eachFrom(ordinary.outbox.ackedPosition, ({ kind, sent }) => {
+    inUse ||= kind === DataKind.message && !(sent && isOverdue)
+  })
+  return inUse
+}
