@@ -15,6 +15,7 @@ const GROUPS = {
     regression: ['bench/summary/regression.mjs', 'this checkout against another one'],
   },
   messaging: {
+    rpc: ['bench/messaging/rpc/main.mjs', 'typed requests against node:net, NATS, gRPC and HTTP'],
     transport: ['bench/messaging/transport/main.mjs', 'latency and throughput against other transports'],
     typed: ['bench/messaging/typed.mjs', 'overhead of types, headers and interceptors'],
     'request-all': ['bench/messaging/request-all/main.mjs', 'requestAll to 1,000 members'],

@@ -48,7 +48,7 @@ const LAYERS: Readonly<Record<string, string>> = {
 
   node: `${BASE} transport cluster bootstrap services operate`,
   'node/settings': `${BASE} core/downing transport cluster bootstrap discovery operate node node:`,
-  frameworks: `${BASE} messaging cluster services/topics node npm:@nestjs npm:moleculer npm:socket.io-adapter`,
+  frameworks: `${BASE} messaging cluster services/topics node node: npm:@nestjs npm:moleculer npm:socket.io-adapter`,
   'test-cluster': `${BASE} core transport/memory cluster services node node:`,
   index: `${SERVICE} core detectors transport client bootstrap services operate node subpaths`,
   subpaths: `${BASE} core detectors transport cluster test-cluster index`,
