@@ -132,8 +132,12 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   goOnWithout(nodes: readonly NodeReference[]): void
 
   /**
-   * An operator's word to a node that is in no cluster, and waits for others before it founds one (event `foundingWaits`): it founds one now. Only
-   * where no cluster of this name can be running: else there are two until they meet. False where this node does not look for a cluster: nothing was done.
+   * Overrides a wait for missing nodes. A node that waits to form a cluster (`foundingWaits`) forms one now.
+   * A member that waits for a quorum (`authorityWaits`) starts a new history with the present members.
+   *
+   * Call it only if the missing nodes are stopped for good. Otherwise units and locks can have two owners,
+   * and writes can be lost. Returns false, and does nothing, if the node is not waiting, or if some members
+   * are unreachable: use `goOnWithout` then.
    */
   found(): boolean
 

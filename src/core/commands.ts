@@ -49,6 +49,9 @@ export class Commands {
         return this.joining.order()
       case 'goOnWithout':
         return goOnWithout(this.context)
+      case 'voting':
+        this.leaving.isVoting = input.isVoting
+        return
       case 'exitReady':
         return this.leaving.finish()
     }

@@ -33,6 +33,7 @@ export type Command = Extract<
       | 'found'
       | 'goOnWithout'
       | 'exitReady'
+      | 'voting'
   }
 >
 

@@ -30,6 +30,8 @@ export interface FormationFacts {
   firstStart(): FirstStart
   /** Dials these non-member addresses every second. Replaces the previous list; `[]` stops. */
   probe(addresses: readonly Address[]): void
+  /** A4: while this is set, the node briefly delays an operator's `down` that would cost the quorum. */
+  setVoting(isVoting: boolean): void
   /** A7b, A7c. Only kept up to date for addresses that were passed to `probe`. */
   absenceOf(address: Address): Absence
   /** `foundAloneAfterMs`, if the user set it to a number. */
@@ -46,6 +48,7 @@ export function formationFacts(node: {
   return {
     firstStart: () => node.tracker().firstStart(node.nowMs()),
     absenceOf: (address) => node.tracker().absenceOf(address, node.nowMs()),
+    setVoting: (isVoting) => node.submit({ type: 'voting', isVoting }),
     probe: (addresses) => {
       if (addresses.map(addressKey).join() !== node.tracker().probed.map(addressKey).join())
         node.submit({ type: 'probeAddresses', addresses })

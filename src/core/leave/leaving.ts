@@ -17,6 +17,9 @@ export class Leaving {
   private exitingSinceMs: number | undefined
   /** This node has nothing left to finish. */
   private ready: boolean
+  /** The authority service needs this node's vote. */
+  isVoting = false
+  private votesUntilMs: number | undefined
 
   constructor(context: Context, links: GossipLinks) {
     this.context = context
@@ -77,7 +80,7 @@ export class Leaving {
    */
   termination(): { readonly reason: TerminationReason; readonly detail: string } | undefined {
     const entry = this.context.selfEntry
-    if (entry === undefined) return undefined
+    if (entry === undefined || this.keepsVoting()) return undefined
     if (entry.status === 'down' || entry.cause === 'downed')
       return { reason: 'downed', detail: `marked down (${entry.downReason})` }
     if (entry.status === 'removed') return { reason: 'left', detail: 'left the cluster gracefully' }
@@ -88,8 +91,20 @@ export class Leaving {
       : undefined
   }
 
+  /**
+   * Liveness (A4): if the others are no quorum without it, a voter that an operator has downed stays until
+   * they have dropped it from the record. It has stopped its work, and waits `EXIT_WAIT_MS` at most.
+   */
+  private keepsVoting(): boolean {
+    const { selfEntry, voters, state, nowMs } = this.context
+    if (!this.isVoting || selfEntry?.status !== 'down' || selfEntry.downReason !== 'operator') return false
+    const stays = (uid: Uid) => state.living(uid)?.status !== 'down' && !this.context.isUnreachable(uid)
+    this.votesUntilMs ??= voters.hasQuorum(stays) ? nowMs : nowMs + EXIT_WAIT_MS
+    return nowMs < this.votesUntilMs
+  }
+
   nextDeadline(): number | undefined {
     const exit = this.exitingSinceMs === undefined ? undefined : this.exitingSinceMs + EXIT_WAIT_MS
-    return earliest(exit, ...this.lingering.values())
+    return earliest(exit, this.votesUntilMs, ...this.lingering.values())
   }
 }

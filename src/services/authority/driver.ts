@@ -47,6 +47,7 @@ export class AuthorityDriver {
   #isViewStale = true
   /** The incarnation has ended. Results from the disk and the arbiter wait for the next one. */
   #isSuspended = false
+  #isVoting = false
   #writing: Promise<void> | undefined
 
   constructor(
@@ -87,7 +88,7 @@ export class AuthorityDriver {
 
   /** The node continues as a new incarnation. */
   resume(): void {
-    this.#isSuspended = false
+    this.#isSuspended = this.#isVoting = false
     this.#isViewStale = true
     this.#inputs = this.#inputs.filter(({ type }) => type === 'stored' || type === 'arbiter')
     this.#step()
@@ -115,6 +116,9 @@ export class AuthorityDriver {
     for (const effect of effects) this.#apply(effect)
     formation?.probe(this.machine.probed)
     this.parts.stepped()
+    if (this.#isVoting !== this.machine.mayExit) return
+    this.#isVoting = !this.machine.mayExit
+    formation?.setVoting(this.#isVoting)
   }
 
   #apply(effect: AuthorityEffect): void {

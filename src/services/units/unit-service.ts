@@ -137,6 +137,9 @@ export class LiveWork {
     })
     this.#machine.handle(this.#leaseView(), clock.nowMs())
     cluster.on('rejoining', ({ uid }) => this.#goOnAs(uid))
+    cluster.on('memberDowned', ({ member }) => {
+      if (member.uid === this.#self.uid) void this.#obeyDown()
+    })
     cluster.on('closed', () => this.#end())
     cluster.beforeExit(() => this.#release())
     // Whoever has never run anything still answers, and knows who was removed, should it become the oldest.
@@ -235,6 +238,12 @@ export class LiveWork {
     await this.#terms?.close()
   }
 
+  async #obeyDown(): Promise<void> {
+    const machine = this.#machine
+    await this.stop()
+    if (machine === this.#machine && this.#lives.size === 0) await this.#given.authority?.release()
+  }
+
   #onLeaseChange(): void {
     this.#permit.refresh()
     if (this.#leases?.hasChanged() !== true) return
@@ -272,6 +281,7 @@ export class LiveWork {
 
   /** Removed before the keeper knows that all has stopped, this node would be taken to run it still. */
   async #release(): Promise<void> {
+    const machine = this.#machine
     const locksReleased = this.tenancy.ended()
     await Promise.all([...this.#groups.keys()].map((group) => this.withdraw(group)))
     const isKnown = new Promise<void>((resolve) => {
@@ -279,7 +289,7 @@ export class LiveWork {
       else this.#released.push(resolve)
     })
     await Promise.all([isKnown, this.#given.handOver?.(), locksReleased])
-    await this.#given.authority?.release()
+    if (machine === this.#machine) await this.#given.authority?.release()
   }
 
   #end(): void {
@@ -331,9 +341,6 @@ export class LiveWork {
     cluster.on('gated', ({ address, reason }) => {
       if (reason !== 'handshake')
         this.#submit([{ type: 'dialFailed', address, isRefused: reason === 'refused' }])
-    })
-    cluster.on('memberDowned', ({ member }) => {
-      if (member.uid === this.#self.uid) void this.stop()
     })
     this.tenancy.serve()
     cluster.handle(UNIT_TOPIC, (bytes, context) => this.#handle(bytes, context))

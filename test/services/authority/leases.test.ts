@@ -94,3 +94,12 @@ test('voters follow the members from five nodes down to one, without a wait', as
   expect(nodes[4].explain().authority).toMatchObject({ voters: 1, hasLease: true })
   expect(run.histories).toEqual(['firstStart'])
 })
+
+test('a voter that an operator downs keeps voting until the rest can do without it', async () => {
+  await using run = await deploy(2, { ...DISKS, rejoin: false })
+  const [a, b] = run.test.nodes
+  b.down(a.self)
+  await run.failoverMs(b)
+  expect(await run.test.advanceUntil(a.closed)).toMatchObject({ reason: 'downed' })
+  expect(run.histories).toEqual(['firstStart'])
+})
