@@ -15,7 +15,7 @@ import { TRANSPORT_LIMITS } from '../transport/limits.js'
 import type { ClusterClient, ConnectOptions } from './client.js'
 import { CLIENT_LIMITS } from './limits.js'
 import { LiveClient } from './live-client.js'
-import { hostOfCertificate, hostTowards } from './own-place.js'
+import { hostOfCertificate, hostTowards } from './local-address.js'
 
 const KNOWN = namesOf<ConnectOptions>({
   name: true,
