@@ -1,4 +1,4 @@
-/** The coordinator among real contact points: asks them, asks discovery, keeps its timer, and tells what becomes of it. */
+/** Runs the bootstrap coordinator: performs its lookups and HTTP probes, and reports its results. */
 import { type Address, formatAddress, type UniqueAddress } from '../core/model/address.js'
 import type { Discovered } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
@@ -13,16 +13,16 @@ import type { ResolvedBootstrapOptions } from './options.js'
 import { Questioner, Rejection } from './questioner.js'
 import { type Waiting, waitingText } from './waiting.js'
 
-/** What an operator is told of a node that has not joined yet. */
+/** Why a node that uses discovery has not joined yet. */
 export interface BootstrapExplanation {
   readonly waitsFor: Waiting['for'] | 'agreement' | 'nothing'
   readonly why: string
   readonly discovery: string
   readonly contactPoints: readonly {
     readonly address: string
-    /** Who answers there. */
+    /** The node that answers at this address, if any. */
     readonly nodeId: string | null
-    /** Why nobody does. */
+    /** Why there is no answer. */
     readonly fault: string | null
   }[]
 }
@@ -65,17 +65,17 @@ export class Bootstrap {
     this.#handle()
   }
 
-  /** What this node says to whoever asks, as long as it belongs to no cluster. */
+  /** This node's answer to a probe while it is no member. */
   answer(): ContactAnswer {
     return this.#coordinator.answer(this.#parts.clock.nowMs())
   }
 
-  /** Somebody asks; `from` is what they say of themselves. */
+  /** Another node has probed this one. `from` is its self-description. */
   asked(from: string | undefined): void {
     this.#handle({ type: 'asked', by: readAsker(from) })
   }
 
-  /** An operator's word, or what has come about without the bootstrap. False when it comes too late. */
+  /** Ends the search with these seeds; the own address means founding. False if it has ended already. */
   join(seeds: readonly Address[]): boolean {
     if (this.#coordinator.waiting === undefined) return false
     this.#handle({ type: 'told', seeds })
@@ -96,7 +96,7 @@ export class Bootstrap {
     }
   }
 
-  /** Gives up whatever is under way. Idempotent. */
+  /** Cancels pending lookups and probes. Idempotent. */
   stop(): void {
     if (this.#ended.signal.aborted) return
     this.#ended.abort()

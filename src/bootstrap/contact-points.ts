@@ -1,8 +1,6 @@
 /**
- * The contact points that discovery has named, what each said last, and when each is to be asked again. Pure: times are arguments.
- *
- * An answer counts until the next one is overdue, and not at all once a later question has failed. Its life so follows from the
- * interval by which it was planned: no setting of one can outrun the other.
+ * Tracks the discovered contact points: the latest answer of each, and when to probe it next. An answer is
+ * valid until the next one is overdue or a probe fails. Does no I/O.
  */
 import { type Address, formatAddress, type Uid } from '../core/model/address.js'
 import type { ContactAnswer } from './contact.js'
@@ -10,26 +8,22 @@ import { BOOTSTRAP_LIMITS } from './limits.js'
 
 export interface ContactPoint {
   readonly address: Address
-  /** Undefined: never asked, or the last question failed. */
+  /** Undefined before the first probe, and after a failed one. */
   answer: ContactAnswer | undefined
-  /** The answer is of no use after this. */
   freshUntilMs: number
-  /** When it was asked last. */
   askedMs: number
-  /** A question is under way. */
+  /** A probe is in flight. */
   isAsked: boolean
-  /** Its connection is open, so that asking again costs none. */
+  /** The connection is kept open for the next probe. */
   isOpen: boolean
   dueMs: number
-  /** By so much earlier it may be asked along with others. */
+  /** The probe may be sent this much earlier, together with others. */
   slackMs: number
-  /** In a row. */
+  /** Consecutive failed probes, and the reason for the latest. */
   failures: number
-  /** Of the last question. */
   fault: string
   /** F4: the latest probe failed over a token or a certificate. */
   isRejected?: boolean
-  /** It is this node itself. */
   isSelf: boolean
 }
 
@@ -39,11 +33,11 @@ export interface ProbeTimes {
   readonly random: () => number
 }
 
-/** Questions are spread over this share of the interval, so that nodes that start together do not ask together. */
+/** Probes are spread over this share of the interval, so that nodes do not probe in step. */
 const JITTER = 0.2
-/** Who is due within this share of the interval is asked along with others: waking up costs more than a question. */
+/** Probes that are due within this share of the interval are batched, to save wake-ups. */
 const SLACK = 0.1
-/** A node that leaves the founding to another asks the rest after so many intervals. */
+/** While another node is the expected founder, the rest are probed only once in this many intervals. */
 const BYSTANDER_INTERVALS = 4
 
 export class ContactPoints {
@@ -55,12 +49,11 @@ export class ContactPoints {
     this.#times = times
   }
 
-  /** In the order in which they were named. */
+  /** In order of discovery. */
   all(): readonly ContactPoint[] {
     return [...this.#points.values()]
   }
 
-  /** All but this node's own. */
   others(): readonly ContactPoint[] {
     return this.all().filter((point) => !point.isSelf)
   }
@@ -69,9 +62,7 @@ export class ContactPoints {
     return this.#points.get(formatAddress(address))
   }
 
-  /**
-   * Takes over a new list. Returns who was dropped, and whether anything changed. `kept` stays for as long as it answers, listed or not.
-   */
+  /** Applies a lookup result. Returns the dropped contact points, and whether the list has changed. */
   replace(
     addresses: readonly Address[],
     nowMs: number,
@@ -84,7 +75,7 @@ export class ContactPoints {
     return { gone: gone.map(([, point]) => point), hasChanged: gone.length + fresh.length > 0 }
   }
 
-  /** Who is to be asked now. Only so many connections are being opened at once; open ones do not wait for that. */
+  /** The contact points to probe now. At most `dialsMax` new connections are opened at a time. */
   due(nowMs: number): readonly ContactPoint[] {
     let dials = this.#dials()
     return this.all()
@@ -93,7 +84,7 @@ export class ContactPoints {
       .filter((point) => point.isOpen || dials++ < BOOTSTRAP_LIMITS.dialsMax)
   }
 
-  /** When `due` next has somebody. Whoever waits for a connection of others is told by their answers. */
+  /** When the next probe is due, not counting those that wait for a free dial slot. */
   nextDueMs(): number {
     const canDial = this.#dials() < BOOTSTRAP_LIMITS.dialsMax
     let firstMs = Number.POSITIVE_INFINITY
@@ -121,7 +112,7 @@ export class ContactPoints {
     point.freshUntilMs = point.dueMs + this.#times.probeTimeoutMs
   }
 
-  /** Exponential, with half of it drawn at random. What it said before is void. */
+  /** Discards the previous answer, and backs off exponentially with jitter. */
   failed(point: ContactPoint, fault: string, nowMs: number, isRejected = false): void {
     point.isRejected = isRejected
     point.isAsked = false
@@ -136,7 +127,7 @@ export class ContactPoints {
     point.slackMs = 0
   }
 
-  /** Brings the next question forward, but never closer to the last one than `gapMs`. */
+  /** Brings the next probe forward, to no less than `gapMs` after the previous one. */
   hasten(point: ContactPoint, gapMs: number): void {
     const soonMs = point.askedMs + Math.max(gapMs, BOOTSTRAP_LIMITS.wakeGapMs)
     if (soonMs >= point.dueMs) return
@@ -144,10 +135,7 @@ export class ContactPoints {
     point.slackMs = 0
   }
 
-  /**
-   * Leaves the founding to another node, or to none. As long as there is one, only that is asked often: it tells all others when it has founded the
-   * cluster.
-   */
+  /** Sets the other node that is expected to found the cluster. Only that one is then probed often. */
   leaveTo(founder: Uid | undefined): void {
     if (founder === this.#founder) return
     this.#founder = founder
@@ -155,7 +143,7 @@ export class ContactPoints {
       for (const point of this.#points.values()) this.hasten(point, this.intervalMs())
   }
 
-  /** The newest usable answer of each node, of several addresses of one node the first. */
+  /** The valid answers, one per node. */
   fresh(nowMs: number): readonly ContactAnswer[] {
     const byUid = new Map<Uid, ContactAnswer>()
     for (const { answer, freshUntilMs } of this.others())
@@ -164,19 +152,19 @@ export class ContactPoints {
     return [...byUid.values()]
   }
 
-  /** Somebody has neither answered nor failed to. */
+  /** Whether the first probe of some contact point is still outstanding. */
   hasUnasked(): boolean {
     return this.others().some(({ answer, failures }) => answer === undefined && failures === 0)
   }
 
-  /** Who has no usable answer. */
+  /** The contact points without a valid answer. */
   silent(nowMs: number): readonly ContactPoint[] {
     return this.others().filter((point) => point.answer === undefined || nowMs > point.freshUntilMs)
   }
 
   /**
-   * As set, or what the number of contact points asks for: all nodes together ask its square. But no longer than connections stay
-   * open, unless there are too many to ask all of them so often.
+   * `probeIntervalMs`, stretched for long lists, because the total number of probes is quadratic. It stays
+   * below the idle timeout of connections unless that would exceed `probesPerSecondMax`.
    */
   intervalMs(): number {
     const { probesPerSecondMax: perSecond, probeIntervalMaxMs, silenceMaxMs } = BOOTSTRAP_LIMITS

@@ -1,24 +1,23 @@
-/** What a node says of itself at its contact point, and how it is read. */
+/** The request and response formats of a contact point. */
 import { type Address, formatAddress, isUid, parseAddress, type Uid } from '../core/model/address.js'
 import type { ClusterState, MemberStatus } from '../core/model/model.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
-/** The answer of `GET /bootstrap/contact`. Addresses are texts there. */
+/** The response of `GET /bootstrap/contact`. */
 export interface ContactAnswer {
   readonly cluster: string
   readonly nodeId: string
   readonly uid: Uid
-  /** Where the node is dialled by other members. */
+  /** The advertised cluster address. */
   readonly address: Address
-  /** Members that let newcomers in, at most five. Empty: there is no cluster to join through this node. */
+  /** At most five members that admit joiners. Empty if this node knows no cluster to join. */
   readonly members: readonly Address[]
-  /** Whether this node may found a cluster. */
   readonly mayFound: boolean
-  /** Whom this node would have found the cluster. Undefined until it has heard from as many as it must. */
+  /** The lowest candidate, once enough contact points answer. Only 0.2.0 and older read it, as a vote. */
   readonly founder: Uid | undefined
 }
 
-/** The answer of a node that belongs to a cluster; undefined for any other. Its own name comes first, so that newcomers spread. */
+/** The answer of a member, else undefined. It lists itself first, to spread joiners over the members. */
 export function memberContact({ cluster, self, members }: ClusterState): ContactAnswer | undefined {
   if (!members.includes(self)) return undefined
   const welcoming = members.filter(
@@ -39,7 +38,6 @@ export function memberContact({ cluster, self, members }: ClusterState): Contact
 
 const WELCOMING: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'])
 
-/** As it goes over HTTP. */
 export function contactJson(answer: ContactAnswer): Readonly<Record<string, unknown>> {
   return {
     ...answer,
@@ -49,7 +47,7 @@ export function contactJson(answer: ContactAnswer): Readonly<Record<string, unkn
   }
 }
 
-/** Reads what came over HTTP; undefined for anything that is no contact point's answer. Never throws. */
+/** Parses a response body. Returns undefined if it is invalid. */
 export function readContact(text: string): ContactAnswer | undefined {
   let json: Record<string, unknown>
   try {
@@ -78,11 +76,10 @@ function readMembers(value: unknown): readonly Address[] | undefined {
   return members.includes(undefined) ? undefined : (members as Address[])
 }
 
-/** Who asks: its own contact point and uid. It is believed only in so far as it may be asked back sooner. */
+/** The sender of a probe. It is not authenticated, and only used to probe the sender sooner. */
 export interface Asker {
   readonly contactPoint: string
   readonly uid: Uid
-  /** It belongs to a cluster since a moment ago. */
   readonly isMember: boolean
 }
 
@@ -90,7 +87,7 @@ export function askerText({ contactPoint, uid, isMember }: Asker): string {
   return `${uid}${isMember ? '!' : ''}@${contactPoint}`
 }
 
-/** Undefined where nothing usable was told. */
+/** Returns undefined if the text is missing or invalid. */
 export function readAsker(text: string | undefined): Asker | undefined {
   if (text === undefined || text.length > BOOTSTRAP_LIMITS.askerBytesMax) return undefined
   const [, uid, mark, contactPoint] = /^([0-9a-f]{16})(!?)@(.+)$/.exec(text) ?? []

@@ -1,11 +1,7 @@
 /**
- * Decides whether a node joins a cluster or founds one, by what its contact points say. A machine without I/O like that of
- * membership: inputs in, effects out, one deadline; time and randomness are handed in.
- *
- * A cluster is founded by the node of the lowest address, once enough nodes answer, once discovery has stood still, and once as
- * many nodes as are required would have *it* found the cluster. Each node names one founder at a time (`Ballot`): where the required
- * ones are a majority, no two nodes have enough of them at once, whatever discovery tells whom. The lowest address alone, Akka's
- * rule, does not give that where nodes see different lists.
+ * Schedules discovery lookups and probes of contact points, without I/O. If a contact point names members,
+ * the node joins through them (F1). Otherwise the coordinator passes addresses and preconditions to the
+ * membership machine, which decides on founding as it does with seeds (`core/founding/founding.ts`).
  */
 import {
   type Address,
@@ -32,12 +28,12 @@ export interface CoordinatorSettings {
   readonly probeIntervalMs: number
   readonly probeTimeoutMs: number
   readonly lookupIntervalMs: number
-  /** 0: for ever. */
+  /** 0: no timeout. */
   readonly timeoutMs: number
   readonly random: () => number
 }
 
-/** Between the beginnings of lookups, where discovery has news during each. */
+/** The minimum time between the starts of two lookups. */
 const LOOKUP_GAP_MS = 100
 
 export class Coordinator {
@@ -49,7 +45,7 @@ export class Coordinator {
   #changedMs = 0
   #decidedMs = Number.POSITIVE_INFINITY
   #isLookingUp = false
-  /** Discovery has had news since the last lookup began. */
+  /** Discovery has reported a change since the latest lookup began. */
   #isLookupStale = false
   #lookupDueMs = 0
   #lookedUpMs = Number.NEGATIVE_INFINITY
@@ -64,11 +60,11 @@ export class Coordinator {
     this.#points = new ContactPoints(settings)
   }
 
-  /** Takes inputs, then does what is due. Without inputs it is the call for `nextDeadline`. */
+  /** Applies the inputs and does what is due. Call it without inputs at `nextDeadline`. */
   handle(inputs: readonly BootstrapInput[], nowMs: number): readonly BootstrapEffect[] {
     if (this.#startedMs === undefined) this.#start(nowMs)
     for (const input of inputs) this.#take(input, nowMs)
-    // Being asked changes nothing that a decision rests on, and happens most of all.
+    // Incoming probes are the most frequent input, and cannot change the decision.
     const hasNews = nowMs >= this.#decisionDueMs() || inputs.some(({ type }) => type !== 'asked')
     if (!this.#isOver && hasNews) this.#decide(nowMs)
     if (!this.#isOver) this.#ask(nowMs)
@@ -86,7 +82,7 @@ export class Coordinator {
     )
   }
 
-  /** What it waits for; as long as it does. */
+  /** Undefined once the search is over. */
   get waiting(): Waiting | undefined {
     return this.#isOver ? undefined : this.#waiting
   }
@@ -95,7 +91,7 @@ export class Coordinator {
     return this.#points.all()
   }
 
-  /** What this node answers at its own contact point while it belongs to no cluster. */
+  /** This node's answer to a probe while it is no member. */
   answer(nowMs: number): ContactAnswer {
     const { cluster, self, newClusterEnabled } = this.#settings
     const founder = this.#isOver ? undefined : this.#founder(nowMs)?.uid
@@ -109,7 +105,7 @@ export class Coordinator {
     this.#publish(nowMs)
   }
 
-  /** When time alone can change what is decided. */
+  /** When the stable margin or the timeout ends. */
   #decisionDueMs(): number {
     const { stableMarginMs, timeoutMs } = this.#settings
     const stableAtMs = this.#changedMs + stableMarginMs
@@ -141,7 +137,6 @@ export class Coordinator {
       case 'asked':
         return this.#asked(input.by)
       case 'told': {
-        // An operator may have this node found the cluster, whoever is missing.
         const { address } = this.#settings.self
         const isOwn = input.seeds.every((seed) => sameAddress(seed, address))
         return this.#conclude(isOwn ? 'found' : 'join', input.seeds, nowMs)
@@ -160,7 +155,7 @@ export class Coordinator {
     for (const { address } of gone) this.#effects.push({ type: 'hangUp', contactPoint: address })
   }
 
-  /** What was known is kept: it is good for joining, though not for founding. */
+  /** Keeps the previous list, which still serves for joining but not for founding. */
   #lookupFailed(fault: string, nowMs: number): void {
     const { random, lookupIntervalMs } = this.#settings
     this.#isLookingUp = false
@@ -189,7 +184,7 @@ export class Coordinator {
     if (point.isSelf || !point.isOpen) this.#effects.push({ type: 'hangUp', contactPoint: address })
   }
 
-  /** Whoever asks is there: it is asked back soon, or, where nobody knows it, the silent ones are, and discovery. */
+  /** Probes the sender soon. For an unknown sender, retries the silent contact points and the lookup. */
   #asked(by: Asker | undefined): void {
     const { lookupIntervalMs, self } = this.#settings
     if (by === undefined || by.uid === self.uid) return
@@ -198,7 +193,7 @@ export class Coordinator {
       ({ address, answer }) => answer?.uid === by.uid || formatAddress(address) === by.contactPoint,
     )
     if (known !== undefined) {
-      // Else each question would be answered by another.
+      // Without this condition, two nodes would trigger each other's probes forever.
       if (known.answer === undefined || by.isMember) this.#points.hasten(known, 0)
       return
     }
@@ -224,10 +219,7 @@ export class Coordinator {
     } else this.#report(waiting)
   }
 
-  /**
-   * Members that let newcomers in, named by those that answer; in turn, so that not all join through the same one. Never this node's own
-   * address, where an earlier incarnation may have been: whoever has itself for a seed founds.
-   */
+  /** Seeds from all answers, round robin. An earlier incarnation may still be listed at the own address. */
   #members(nowMs: number): readonly Address[] {
     const lists = this.#points.fresh(nowMs).map(({ members }) => members)
     const named = new Map<string, Address>()
@@ -308,7 +300,7 @@ export class Coordinator {
     this.#end()
   }
 
-  /** Not before discovery and everybody have been asked once: until then it is always for want of answers. */
+  /** Reports each new kind of wait, but not the wait for the first lookup or the first probes. */
   #report(waiting: Waiting): void {
     if (this.#reported === waiting.for) return
     const wantsAnswers = waiting.for === 'contactPoints' || waiting.for === 'lastMembers'

@@ -1,10 +1,10 @@
-/** With what a node asks contact points: the authorities and the tokens of its own management server, since all nodes have the same. */
+/** The CAs and tokens for probing contact points: those of the own management server, which all share. */
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
 
 export class Credentials {
-  /** Each is tried until one is taken. */
+  /** Tried in order until one is accepted. */
   readonly tokens: readonly string[]
-  /** Whether a contact point that speaks no TLS is asked without. */
+  /** Whether a contact point without TLS is probed over plain HTTP. */
   readonly allowsPlainHttp: boolean
   #context: SecureContext | undefined
 
@@ -13,12 +13,12 @@ export class Credentials {
     this.allowsPlainHttp = allowsPlainHttp
   }
 
-  /** Undefined: questions go without TLS. */
+  /** Undefined without TLS. */
   get context(): SecureContext | undefined {
     return this.#context
   }
 
-  /** For connections from now on. */
+  /** Applies to new connections. */
   trust({ ca, crl }: SecureContextOptions): void {
     this.#context = createSecureContext({ ca, crl })
   }

@@ -1,7 +1,7 @@
 /**
- * Where nodes find each other by discovery, two clusters may have been founded by nodes that were shown different lists, and neither knows an
- * address of the other. So the leader goes on asking: now and then a few of the contact points that discovery names. Whoever answers
- * there for members that are none of this cluster belongs to another one, and where those are found is told.
+ * Continues discovery on a member. The leader probes a few contact points for other clusters of this name,
+ * which may have been founded from different lists (F5). It also reports missing voters that are no longer
+ * listed (A7b).
  */
 import { distinct } from '../core/founding/contacts.js'
 import { type Address, formatAddress, sameAddress, type UniqueAddress } from '../core/model/address.js'
@@ -17,7 +17,7 @@ import { Questioner } from './questioner.js'
 export interface LookoutParts {
   readonly discovery: Discovery
   readonly self: UniqueAddress
-  /** This node's own contact point; its port is the default for those that discovery names. */
+  /** This node's contact point. Its port is the default for discovered hosts. */
   readonly contactPoint: Address
   readonly lookupIntervalMs: number
   readonly probeTimeoutMs: number
@@ -111,14 +111,14 @@ export class Lookout {
     try {
       return await this.#questioner.ask(point, asker)
     } catch {
-      // Whoever is silent now may answer at another turn.
+      // A later round probes it again.
       return undefined
     } finally {
       this.#questioner.hangUp(point)
     }
   }
 
-  /** The members that an answer names, where none of them is known here. */
+  /** The members in an answer, if none of them belongs to this cluster. */
   #strangersIn({ cluster, uid, members }: ContactAnswer): readonly Address[] {
     const state = this.#parts.state()
     const known = new Set(state.members.map((member) => formatAddress(member.address)))

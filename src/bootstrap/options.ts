@@ -1,40 +1,40 @@
-/** What may be said of the bootstrap, and how it is checked. */
+/** The `bootstrap` options and their validation. */
 import { type Discovery, discoveryOption } from '../discovery/discovery.js'
 import { flag, integer } from '../options/checks.js'
 import { namesOf, Reader } from '../options/reader.js'
 import type { Resolved } from '../options/types.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
-/** Times are in milliseconds. */
+/** How a node finds its cluster through discovery instead of seeds. */
 export interface BootstrapOptions {
-  /** Where the management servers of the other nodes may be: one of `skein/discovery`, or your own. */
+  /** Lists the management servers of the nodes. Use one from `skein/discovery`, or your own. */
   readonly discovery: Discovery
   /**
-   * How many nodes must find each other, this one included, before one of them founds a cluster. With a majority of those that are to be
-   * there no two are founded, whatever discovery tells whom. Nodes that remember a cluster can be fewer: its members
-   * decide on the next one.
+   * How many nodes must answer, including this one, before one of them founds a cluster. Use a majority of
+   * the expected nodes. Former members of a cluster may found one with fewer, by the same rules as with
+   * seeds.
    */
   readonly requiredContactPoints: number
-  /** Whether every node that discovery names must answer before a cluster is founded; joining one never waits for that. Default true. */
+  /** Whether all discovered nodes must answer before a first cluster is founded. Default: true. */
   readonly contactAllPoints?: boolean | undefined
-  /** False: this node joins a cluster, and never founds one. Default true. */
+  /** If false, this node only joins, and never founds a cluster. Default: true. */
   readonly newClusterEnabled?: boolean | undefined
-  /** How long what discovery names must stay the same before a cluster is founded. Default 5000. */
+  /** How long the lookup result must be unchanged before a cluster is founded. Default: 5000. */
   readonly stableMarginMs?: number | undefined
   /**
-   * How often each contact point is asked, 100 ms to 30 s; but at least every 8 s, so that its connection stays open, and less often
-   * where there are more than 25. Default 1000.
+   * The interval between probes of a contact point, from 100 ms to 30 s. It is capped at 8 s to keep
+   * connections open, and grows with more than 25 contact points. Default: 1000.
    */
   readonly probeIntervalMs?: number | undefined
-  /** How long an answer may take. Default 3000. */
+  /** The timeout of one probe. Default: 3000. */
   readonly probeTimeoutMs?: number | undefined
-  /** How often discovery is asked. Default 1000. */
+  /** The interval between discovery lookups. Default: 1000. */
   readonly lookupIntervalMs?: number | undefined
-  /** After which the join is given up, with `ERR_SKEIN_BOOTSTRAP_TIMEOUT`; 0: never. Default 10 minutes. */
+  /** The join fails with `ERR_SKEIN_BOOTSTRAP_TIMEOUT` after this time; 0 disables it. Default: 10 min. */
   readonly timeoutMs?: number | undefined
   /**
-   * With `management.tls`: a contact point that speaks no TLS is asked without, `readToken` included. For the time in which a cluster changes
-   * over, node by node. Default false.
+   * With `management.tls`, probes contact points that lack TLS over plain HTTP, which exposes `readToken`.
+   * Use it only during a rolling migration to TLS. Default: false.
    */
   readonly allowPlainHttp?: boolean | undefined
 }
@@ -56,7 +56,7 @@ const KNOWN = namesOf<BootstrapOptions>({
   allowPlainHttp: true,
 })
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`. No two of these can contradict each other: how long an answer is good follows from them. */
+/** Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function resolveBootstrapOptions(given: unknown): ResolvedBootstrapOptions {
   const reader = new Reader(given, 'bootstrap.', KNOWN, new Map())
   return {

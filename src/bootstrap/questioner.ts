@@ -1,8 +1,6 @@
 /**
- * Asks contact points over HTTP or HTTPS: one connection for each, kept from one question to the next.
- *
- * Connections without TLS are reset rather than closed. Nothing is under way on them then, and a closed one would hold its port for a minute
- * (TIME_WAIT): a machine full of nodes that look for each other runs out of ports by that.
+ * Probes contact points over HTTP or HTTPS, with one persistent connection each. Plain connections are reset
+ * instead of closed: sockets in TIME_WAIT would exhaust the ports of a host that runs many nodes.
  */
 import type { X509Certificate } from 'node:crypto'
 import { Agent, get, type IncomingMessage } from 'node:http'
@@ -31,7 +29,7 @@ export class Questioner {
     this.#credentials = credentials
   }
 
-  /** Rejects with an error whose message says why there is no answer; the connection is gone by then. */
+  /** If the probe fails, closes the connection and rejects with the reason. */
   async ask(contactPoint: Address, asker: string): Promise<ContactAnswer> {
     const key = formatAddress(contactPoint)
     const line = this.#lines.get(key) ?? new Line(this.#credentials)
@@ -57,18 +55,18 @@ export class Questioner {
 }
 
 class Line {
-  /** Each question shows whether the other end lives: without the delay TCP would ask too, every second. */
+  /** Probes already show liveness, so TCP keep-alive need not run every second. */
   readonly #agent = new Agent({ keepAlive: true, keepAliveMsecs: 60_000, maxSockets: 1 })
-  /** Kept here as well: an agent that is destroyed forgets those that a request given up early hands back to it. */
+  /** A destroyed agent does not close the sockets that aborted requests hand back to it. */
   readonly #sockets = new Set<Socket>()
   readonly #credentials: Credentials
   /**
-   * What was found out about the other end holds until a question fails: then the line is made anew. `perhapsPlain` comes before `secure` where it is
-   * allowed, and sends no token: a server with TLS hangs up on HTTP at once, while uWebSockets.js without it waits for the rest of a line.
+   * With `allowPlainHttp`, `perhapsPlain` is tried first, without a token. A TLS server drops HTTP at once,
+   * whereas a plain uWebSockets.js server would hang on a TLS hello.
    */
   #way: 'plain' | 'perhapsPlain' | 'secure'
   #tokenIndex = 0
-  /** Of the present connection. Node.js gives it only once. */
+  /** The peer certificate of the current connection. Node.js returns it only once. */
   #certificate: X509Certificate | undefined
   #isShakingHands = false
   #isClosed = false
@@ -94,7 +92,7 @@ class Line {
       } catch (error) {
         if (!this.#isClosed && this.#takeNextWay(error as Error)) continue
         const { code, message } = error as NodeJS.ErrnoException
-        // What OpenSSL says of an answer in HTTP tells nobody anything.
+        // OpenSSL's error for a plain HTTP response is misleading.
         if (this.#isShakingHands && /wrong version number|packet length too long/.test(message))
           throw new Error(`it speaks no TLS; ${CHANGING_OVER}`, { cause: error })
         if (this.#isShakingHands && (code === undefined || code === 'ECONNRESET'))
@@ -104,7 +102,7 @@ class Line {
     }
   }
 
-  /** False where there is nothing else to try. */
+  /** Switches to the next protocol or token. Returns false if none is left. */
   #takeNextWay(error: NodeJS.ErrnoException): boolean {
     const isUnauthorized = error instanceof Unauthorized
     if (this.#way !== 'perhapsPlain')
@@ -113,10 +111,10 @@ class Line {
     return isUnauthorized || /^(ECONNRESET|HPE_)/.test(error.code ?? '')
   }
 
-  /** Nothing is sent before the certificate is known to be of a trusted authority. Its name is checked with the answer. */
+  /** Verifies the certificate chain before sending. The host name is checked against the answer. */
   #dialTls({ host = '', port }: TcpNetConnectOpts): TLSSocket {
     const servername = isIP(host) === 0 ? host : ''
-    // Said in words, or an environment variable could turn it off.
+    // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable it.
     const checks = { rejectUnauthorized: true, checkServerIdentity: () => undefined }
     const socket = connectTls({ host, port, servername, secureContext: this.#credentials.context, ...checks })
     socket.once('connect', () => {
@@ -138,12 +136,12 @@ class Line {
         reject(error)
       }
       const request = get({ agent: this.#agent, ...point, path, headers }, (response) => {
-        // Of an answer that is cut short nobody else is told.
+        // A truncated response raises its error only here.
         response.once('error', fail)
         readText(response, (text) => {
           const answer = readContact(text)
           if (answer === undefined) return fail(new Error('what answers there is no contact point'))
-          // Discovery often knows a node by its IP address, and its certificate by its name.
+          // Discovery often returns an IP address, while the certificate has a DNS name.
           const hosts = [...new Set([point.host, answer.address.host])]
           const certificate = this.#certificate
           if (this.#way === 'secure' && !hosts.some((host) => certificate && isForHost(certificate, host)))
@@ -175,7 +173,7 @@ interface Question {
   readonly untilMs: number
 }
 
-/** What is no answer ends the request, with the reason as its error. */
+/** Destroys the response with an error if it is too large or its status is not 200. */
 function readText(response: IncomingMessage, done: (text: string) => void): void {
   const { statusCode } = response
   let text = ''

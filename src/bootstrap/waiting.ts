@@ -1,25 +1,25 @@
-/** What a node that has not joined yet waits for, as facts and as a sentence that says what an operator can do. */
+/** What a bootstrap waits for, as data and as a message for operators. */
 import { type Address, formatAddress } from '../core/model/address.js'
 
 export type Waiting =
-  /** The newest lookup failed: what is known may be out of date. */
+  /** The latest lookup failed. */
   | { readonly for: 'discovery'; readonly fault: string }
-  /** Fewer nodes answer than must, this one included. */
+  /** Fewer than `requiredContactPoints` nodes answer. */
   | {
       readonly for: 'contactPoints'
       readonly answering: number
       readonly required: number
       readonly silent: readonly SilentPoint[]
     }
-  /** What discovery names has changed only just now. */
+  /** The lookup result changed less than `stableMarginMs` ago. */
   | { readonly for: 'stability'; readonly remainingMs: number }
-  /** Enough answer, but not all that discovery names. */
+  /** Enough nodes answer, but `contactAllPoints` requires all. */
   | { readonly for: 'silent'; readonly silent: readonly SilentPoint[] }
-  /** Another node is to found the cluster. */
+  /** All preconditions are met, and this address is the lowest. */
   | { readonly for: 'founder'; readonly founder: Address }
-  /** There is no cluster yet, and none of those that answer may found one. */
+  /** No node that answers may found a cluster. */
   | { readonly for: 'cluster' }
-  /** The members of the last cluster decide: of this node's, or of the one that `by` remembers. */
+  /** Too few nodes answer, and these remembered members are missing. */
   | { readonly for: 'lastMembers'; readonly missing: readonly string[] }
 
 export interface SilentPoint {
@@ -27,7 +27,6 @@ export interface SilentPoint {
   readonly fault: string
 }
 
-/** The rest are counted. */
 const NAMED_MAX = 5
 
 export function waitingText(waiting: Waiting): string {

@@ -1,8 +1,8 @@
 /**
- * Drives the machine: transport events and commands in, effects out, one timer. It decides nothing.
+ * Connects the membership machine to a transport and a timer. It feeds in events and commands, and applies
+ * the effects in order.
  *
- * The machine is never re-entered: what arrives while effects are applied (a command from a listener, a send
- * that failed) waits for the next turn of the loop. Effects are applied in the order in which they were given.
+ * The machine is never re-entered: an input that arrives while effects are applied waits for the next step.
  */
 
 import type { Observation } from '../../core/downing/strategy.js'
@@ -35,23 +35,23 @@ export interface DrivenMachine {
   handle(batch: readonly Input[], nowMs: number): readonly Effect[]
   nextDeadline(): number | undefined
   state(): ClusterState
-  /** How many members `state()` has, and this one of them, without making the rest. */
+  /** `memberCount` and `self` avoid building the whole state. */
   memberCount(): number
   self(): Member
   affiliationOf?(uid: Uid): Affiliation
   toldDate?(): ToldDate | undefined
-  /** Until when the member that was asked for admission has time to answer. */
+  /** The deadline for the answer to the pending join request. */
   readonly answerDueMs?: number
-  /** It waits for the removal of a member that has its nodeId or address. */
+  /** The join waits for the removal of a member with the same nodeId or address. */
   readonly isPlaceHeld?: boolean
-  /** How long until a `broadcast` input finds room; 0 when now. */
+  /** The time until a `broadcast` input can be accepted; 0 if now. */
   broadcastRoomInMs(nowMs: number): number
   explain(nowMs: number): ClusterFacts
   troubles(nowMs: number): Troubles
   downingObservation(): Observation
 }
 
-/** What a machine is told that is not in the options, or was changed since. */
+/** Machine settings that do not come from the options, or have changed since. */
 export interface MachineFacts extends IdentityRules {
   readonly lastMembers?: readonly LastMember[]
   readonly clusterAt?: readonly Address[]
@@ -72,24 +72,24 @@ export interface MessageCodec {
   ): { ok: true; message: Message } | { ok: false; reason: 'malformed'; detail: string }
 }
 
-/** Where the driver reports to. Called while effects are applied; may call `submit`. */
+/** Receives the driver's output. Its methods may call `submit`. */
 export interface DriverOutlet {
-  /** Brackets one batch of effects. */
+  /** Wraps one batch of effects. */
   batch(apply: () => void): void
   publish(event: ClusterEvent): void
-  /** `next`: for the next incarnation of this node. */
+  /** `next` holds hints for the next incarnation. */
   terminated(reason: TerminationReason, detail: string, next: NextIncarnation | undefined): void
-  /** Of the downing strategy. A `lease` input answers `acquire` and `note`. */
+  /** A request for the downing strategy's lease. A `lease` input answers `acquire` and `note`. */
   lease(request: 'acquire' | 'release' | 'note', removed: readonly string[]): void
-  /** A message this node could not even encode or send: a bug worth a log line, never a crash. */
+  /** Encoding or sending threw. This is a bug, but not a fatal one. */
   sendFault(error: unknown, message: Message): void
-  /** The machine or a listener's bracket broke; the driver has stopped. */
+  /** The machine or `batch` threw. The driver has stopped. */
   crashed(error: unknown): void
-  /** What the bytes of a malformed message were refused for. */
+  /** A message could not be decoded. */
   malformed(from: string, detail: string): void
 }
 
-/** To ask for the present age of loops is to wait for the transport's thread: after a shorter standstill that is not worth it. */
+/** Reading current stall ages blocks on the transport thread, so it is done only after a pause this long. */
 const STANDSTILL_MS = 4000
 
 export class Driver {
@@ -99,12 +99,12 @@ export class Driver {
   readonly #codec: MessageCodec
   readonly #clock: ShellClock
   readonly #outlet: DriverOutlet
-  /** Inputs of the next turn. Bounded by one transport batch and the sends of one turn. */
+  /** The inputs of the next step: at most one transport batch and the failed sends of one step. */
   #queue: Input[] = []
   #running = false
   #stopped = false
   #timer: { cancel(): void } | undefined
-  /** The deadline for which the timer was set, in the clock's time. */
+  /** The deadline for which the timer is set. */
   #armedFor: number | undefined
   #wokeMs = Number.NEGATIVE_INFINITY
   readonly #effects = new Map<Effect['type'], number>()
@@ -126,7 +126,7 @@ export class Driver {
     this.#outlet = outlet
   }
 
-  /** Hands inputs to the machine: at once, or after the turn under way. Without effect once stopped. */
+  /** Passes inputs to the machine now, or after the current step. Does nothing once stopped. */
   submit(inputs: readonly Input[]): void {
     if (this.#stopped) return
     for (const input of inputs) this.#queue.push(input)
@@ -137,7 +137,7 @@ export class Driver {
         this.#turn()
       this.#arm()
     } catch (error) {
-      // Peer input cannot cause this; a broken invariant of ours must not go on talking to a cluster.
+      // Peer input cannot cause this. A node with a broken invariant must stop sending.
       this.stop()
       this.#outlet.crashed(error)
     } finally {
@@ -152,7 +152,7 @@ export class Driver {
     for (const event of this.#withPresentStalls(batch)) {
       const input = event.type === 'message' ? this.#messageOf(event) : inputOf(event)
       if (input === 'malformed') {
-        // What came before it is told first.
+        // Preserves the order of events.
         this.submit(inputs.splice(0))
         if (this.#stopped) return
         if (event.type === 'message') this.#dropMalformed(event.uid)
@@ -163,7 +163,7 @@ export class Driver {
     if (inputs.length > 0) this.submit(inputs)
   }
 
-  /** A stall is told once, with its age of that moment. What has waited while this loop stood still is older by now. */
+  /** Refreshes the age in stall events that were queued while this event loop was blocked. */
   #withPresentStalls(batch: readonly TransportEvent[]): readonly TransportEvent[] {
     if (!batch.some(isStall)) return batch
     const nowMs = this.#clock.nowMs()
@@ -182,7 +182,6 @@ export class Driver {
     this.#outlet.batch(() => this.#publish({ type: 'messageDropped', from, reason: 'malformed' }))
   }
 
-  /** Nothing goes in or out any more. */
   stop(): void {
     this.#stopped = true
     this.#queue = []
@@ -198,7 +197,7 @@ export class Driver {
     return counters
   }
 
-  /** One step of the machine. Effects are one batch: whoever reads the state meanwhile sees it after all of them. */
+  /** Runs one step. Listeners see the state after the whole step. */
   #turn(): void {
     const batch = this.#queue
     this.#queue = []
@@ -231,7 +230,7 @@ export class Driver {
     }
   }
 
-  /** The transport takes a message or says why not; there is no third way, so nothing is lost silently. */
+  /** Reports a message that the transport does not accept to the machine, as `sendFailed`. */
   #send(to: string, message: Message, hasMore: boolean): void {
     let accepted = false
     try {
@@ -257,10 +256,10 @@ export class Driver {
     return 'malformed'
   }
 
-  /** One timer for all deadlines; left alone while it is armed for the right time. */
+  /** Sets the timer for the machine's next deadline. */
   #arm(): void {
     if (this.#stopped) return
-    // Inputs are left over only where each turn fails to send what the last one asked for.
+    // Inputs remain only if sends have failed in `turnsMax` consecutive steps.
     const deadline = this.#queue.length > 0 ? this.#clock.nowMs() + 1 : this.#machine.nextDeadline()
     if (deadline === this.#armedFor && this.#timer !== undefined) return
     this.#timer?.cancel()
@@ -271,10 +270,9 @@ export class Driver {
     this.#timer = this.#clock.schedule(delayMs, () => this.#fire())
   }
 
-  /** The timer has run out. */
   #fire(): void {
     this.#timer = undefined
-    // What has arrived was there before the deadline passed here: a busy loop must not accuse a punctual peer.
+    // Pending events go first, so that a busy event loop does not suspect a punctual peer.
     this.#transport.drain()
     this.submit([{ type: 'deadline' }])
   }
@@ -284,7 +282,7 @@ function isStall(event: TransportEvent): event is Extract<TransportEvent, { type
   return event.type === 'stalled' && event.stalled
 }
 
-/** The input a transport event is for the machine; undefined where it only concerns operators. */
+/** Translates a transport event. Returns undefined if the machine does not need it. */
 function inputOf(event: Exclude<TransportEvent, { type: 'message' }>): Input | undefined {
   switch (event.type) {
     case 'linkUp': {
@@ -310,11 +308,11 @@ function inputOf(event: Exclude<TransportEvent, { type: 'message' }>): Input | u
     case 'paused':
       return event
     case 'gated':
-      // A refused handshake is told by its own reason.
+      // A `refused` or `badInput` event carries the reason.
       if (event.reason === 'handshake') return undefined
       return { type: 'dialFailed', address: event.address, isRefused: event.reason === 'refused' }
     case 'refused':
-      // Whoever answers at a seed's address could say so, and this node would take itself for the only one.
+      // Without proof, any process at a seed's address could make this node believe it is that seed.
       if (event.reason === 'sameUid' && event.isUnproven !== true)
         return { type: 'selfFound', address: event.address }
       if (event.reason === 'clusterMismatch')

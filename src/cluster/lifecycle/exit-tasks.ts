@@ -1,4 +1,4 @@
-/** What a node finishes before its membership ends: hand-overs, last writes. The cluster waits for them, up to a bound. */
+/** Runs the tasks that a leaving node finishes before it exits, such as handovers and final writes. */
 import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'
 
@@ -14,13 +14,13 @@ export class ExitTasks {
     this.#logger = logger
   }
 
-  /** Returns what takes it back. */
+  /** Returns a function that removes the task. */
   add(task: () => unknown): () => void {
     this.#tasks.add(task)
     return () => void this.#tasks.delete(task)
   }
 
-  /** Runs all at once; calls `done` when each has ended, failed, or run out of time. */
+  /** Runs all tasks concurrently. Calls `done` when all have settled, or after `timeoutMs`. */
   run(timeoutMs: number, done: () => void): void {
     if (this.#tasks.size === 0) return done()
     let isLate = false

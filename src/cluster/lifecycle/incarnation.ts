@@ -1,6 +1,7 @@
 /**
- * One incarnation of a node: a transport, a machine, and a driver between them. Its life is starting -> joining -> member -> ending ->
- * closed; whatever ends it closes the transport exactly once. What users hold on to outlives it, and is in `member-node.ts`.
+ * One incarnation of a node: a transport, a machine, and the driver between them. It goes through starting,
+ * joining, member, ending and closed, and closes its transport exactly once. The object that users hold
+ * outlives it (`member-node.ts`).
  */
 import type { Address, UniqueAddress } from '../../core/model/address.js'
 import type { NextIncarnation } from '../../core/model/machine-io.js'
@@ -49,7 +50,7 @@ export interface IncarnationParts {
   readonly clock: ShellClock
   readonly codec: MessageCodec
   readonly transport: Transport
-  /** Runs a task when the turn's own code has run, its promises included. */
+  /** Runs a task after the current synchronous code. */
   readonly defer: (run: () => void) => void
   readonly random: () => number
   readonly makeMachine: MachineMaker
@@ -57,34 +58,33 @@ export interface IncarnationParts {
 
 /** How an incarnation ended. */
 export interface Ending extends Closed {
-  /** Why it never became a member; undefined for one that was. */
+  /** Why the join failed. Undefined if it became a member. */
   readonly error?: unknown
-  /** An invariant broke: nothing is to go on from here. */
+  /** An invariant was violated, so the node must not rejoin. */
   readonly isFault?: boolean
   readonly next?: NextIncarnation | undefined
 }
 
-/** The node whose incarnation it is: all that outlives this one. */
+/** The parts of a node that outlive an incarnation. */
 export interface Holder {
   readonly hub: EventHub
   readonly topics: TopicTable
   readonly beats: BeatRecord
-  /** As users see it. */
   readonly state: ClusterState
-  /** It has never been a member: its user awaits the join. */
+  /** The node has never been a member, so the caller still awaits the join. */
   readonly isNew: boolean
-  /** Its user's word before the first join; undefined where there is none, or none any more. */
+  /** Returns the user's `setup` callback, at most once. */
   takeSetup(): (() => unknown) | undefined
   factsOf(self: UniqueAddress): MachineFacts
-  /** Undefined: the seeds of the options. */
+  /** Undefined means the configured seeds. */
   findSeeds(self: UniqueAddress, seeker: Seeker): Promise<readonly Address[] | undefined> | undefined
-  /** Told before everybody else. */
+  /** Receives each event before the listeners do. */
   noted(event: ClusterEvent): void
-  /** Before the exit. */
+  /** Runs the exit tasks. */
   finishWork(done: () => void): void
-  /** Up or weakly up. */
+  /** The incarnation is up or weakly up. */
   entered(): void
-  /** Called once, by whatever ends it first; nothing goes in or out from then on. */
+  /** Called once. No membership message is sent or received afterwards. */
   ended(ending: Ending): void
 }
 
@@ -112,34 +112,34 @@ export class Incarnation {
   readonly #options: ResolvedOptions
   readonly #parts: IncarnationParts
   readonly #holder: Holder
-  /** Asked before all others. */
+  /** The addresses that the previous incarnation was sent to. They precede the seeds. */
   #firstSeeds: readonly Address[] = []
   readonly #wishes: LinkWishes
   readonly #live: LiveEndpoint
   readonly #lease: LeaseKeeper
   readonly #joinWatch: JoinWatch
   readonly #closed = new Deferred<void>()
-  /** Undefined until the listener is bound: only then is the own address known, and the machine must know it. */
+  /** Undefined until the listener is bound, because the machine needs the own address. */
   #driver: Driver | undefined
   #machine: DrivenMachine | undefined
   #startedAtMs = 0
   #joinMs = 0
   #address: Address | undefined
-  /** Its seeds are known, and asked. */
+  /** The seeds are known and the join has begun. */
   #hasEntered = false
   #onInside: (() => void) | undefined
   /** True from the first time it was up or weakly up. */
   #member = false
   #ending: Ending | undefined
-  /** What counts, whatever the machine says to it. */
+  /** Overrides the reason that the machine gives for the end. */
   #retreat: Ending | undefined
   #skipLinger: (() => void) | undefined
-  /** The transport is not asked for anything once it closes. */
+  /** A copy, because a closed transport cannot be read. */
   #finalCounters: TransportCounters | undefined
-  /** Between binding and the machine's start, one turn of the promise queue, or for as long as a setup takes. */
+  /** Events that arrive between binding and the start of the machine. */
   #early: TransportEvent[] = []
 
-  /** `address`: where an earlier incarnation of this node was; its state can be read from the beginning then. */
+  /** Given the `address` of the previous incarnation, the state is readable before the listener is bound. */
   constructor(
     options: ResolvedOptions,
     identity: NodeIdentity,
@@ -206,7 +206,7 @@ export class Incarnation {
     return this.#machine
   }
 
-  /** True once it has been let in, or has founded a cluster: its first members may wait for more. */
+  /** True once it has been admitted or has founded a cluster, even if it is not up yet. */
   get isInside(): boolean {
     const { uid } = this.identity
     return this.#machine?.state().members.some((member) => member.uid === uid) === true
@@ -220,17 +220,17 @@ export class Incarnation {
     this.#driver?.submit(inputs)
   }
 
-  /** An operator's word. False where it does not look for a cluster. */
+  /** Forces founding. Returns false unless this incarnation is looking for a cluster. */
   found(): boolean {
     if (this.#driver === undefined || this.#address === undefined || this.hasEnded || this.isInside)
       return false
-    // Whoever founds one need not know where others are.
+    // Does not wait for discovery.
     this.#enter([this.#address])
     this.submit({ type: 'found' })
     return true
   }
 
-  /** Binds, and joins. The holder is told how that ends. */
+  /** Binds and joins. The outcome is reported to the holder. */
   async start(): Promise<void> {
     this.#startedAtMs = this.#parts.clock.nowMs()
     try {
@@ -245,7 +245,7 @@ export class Incarnation {
     this.retreat({ reason: 'closed', detail: '', error })
   }
 
-  /** Ends before it is up. Whoever was let in already says that it is gone, so that nobody waits for it. */
+  /** Ends before it is up. If already admitted, it downs itself so that the members do not wait for it. */
   retreat(ending: Ending): void {
     this.#retreat = ending
     if (this.isInside) this.submit({ type: 'down', uid: this.identity.uid })
@@ -266,15 +266,14 @@ export class Incarnation {
     void this.#finish(lingerMs)
   }
 
-  /** Does not wait any longer for its last words to arrive. */
+  /** Closes without waiting for the final messages to be delivered. */
   skipLinger(): void {
     this.#skipLinger?.()
   }
 
-  /** Monotonic. */
   counters(): Record<string, number> {
     const transport = this.#finalCounters ?? this.transport.counters()
-    // The messages of a transport are the membership's; under their own names they would be hidden by those of the application.
+    // Renamed, because the application's message counters have the same names.
     const { messagesIn: gossipIn = 0, messagesOut: gossipOut = 0 } = transport
     return {
       ...transport,
@@ -305,11 +304,11 @@ export class Incarnation {
     return [...this.#firstSeeds, ...(this.#options.seeds ?? found)]
   }
 
-  /** Binds, then makes the machine and lets it join. What peers said in between is handled in order. */
+  /** Binds, creates the machine and starts the join. Then replays the events that arrived meanwhile. */
   async #begin(): Promise<void> {
     const { transport, clock, codec } = this.#parts
     const address = await transport.start((batch) => this.#receive(batch))
-    // Given up or closed while it was binding: whoever did that closes the transport.
+    // It was ended while binding, and `end` closes the transport.
     if (this.#ending !== undefined) return
     const self = { address, ...this.identity }
     this.#live.introduce({ ...self, bind: address })
@@ -360,7 +359,7 @@ export class Incarnation {
     }
   }
 
-  /** It reads the state of a machine that never runs: the one that does is made of what it has set. */
+  /** `setup` reads a placeholder machine. The real one is created afterwards, with what `setup` has set. */
   #setUp(address: Address): Promise<void> | undefined {
     const setup = this.#holder.takeSetup()
     if (setup === undefined) return undefined
@@ -370,7 +369,7 @@ export class Incarnation {
     return this.hasEnded ? Promise.resolve(result).then(() => {}) : this.#joinWatch.limitSetup(result)
   }
 
-  /** Once: the second one comes too late. */
+  /** Starts the join. Later calls do nothing. */
   #enter(seeds: readonly Address[]): void {
     if (this.#hasEntered) return
     this.#hasEntered = true
@@ -378,7 +377,7 @@ export class Incarnation {
     this.submit({ type: 'join', seeds })
   }
 
-  /** A lease that cannot be had is better known before the network is cut than when it decides. */
+  /** Warns of an unreachable lease at the start, before a partition depends on it. */
   async #checkLease(): Promise<void> {
     const fault = await this.#lease.fault()
     if (fault === undefined || this.#ending !== undefined) return
@@ -386,7 +385,7 @@ export class Incarnation {
     this.#holder.hub.publish({ type: 'downingWarning', strategy: this.#options.downing.name, warning })
   }
 
-  /** The transport's sink. What only concerns operators is told before the machine draws its conclusions. */
+  /** The transport's sink. Publishes transport events before the machine reacts to them. */
   #receive(batch: readonly TransportEvent[]): void {
     if (this.#driver === undefined) {
       if (this.#ending === undefined) this.#early.push(...batch)
@@ -394,7 +393,7 @@ export class Incarnation {
       return
     }
     for (const event of batch) {
-      // To the end: a lane socket that nobody takes stays open, and with it the process.
+      // Also after the end: an unclaimed lane socket would keep the process alive.
       this.endpoint.plane.onTransportEvent(event)
       if (this.#ending !== undefined) continue
       this.#joinWatch.note(event)
@@ -405,7 +404,7 @@ export class Incarnation {
     if (this.#ending === undefined) this.#driver.receive(batch)
   }
 
-  /** Publishes one batch, then looks whether this node has become a member by it. */
+  /** Publishes one batch, then checks whether this node has become a member. */
   #batch(apply: () => void): void {
     this.#holder.hub.batch(apply, () => this.#holder.state)
     if (this.#member || this.#ending !== undefined) return
@@ -433,7 +432,7 @@ export class Incarnation {
     this.#holder.hub.publish(event)
   }
 
-  /** Outside of the batch under way: the machine takes the answer as an input of its own. */
+  /** Runs the exit tasks and drains requests, outside the current batch. Then submits `exitReady`. */
   #finishWork(): void {
     const { clock, defer } = this.#parts
     const untilMs = clock.nowMs() + SHELL_LIMITS.exitTasksTimeoutMs
@@ -448,14 +447,14 @@ export class Incarnation {
     defer(() => this.#holder.finishWork(() => finishAnswers(this.endpoint, clock, untilMs, exit)))
   }
 
-  /** The machine has spoken its last; what it sent before must still reach its neighbours. */
+  /** The machine has ended. The transport lingers so that its final messages are delivered. */
   #terminated(reason: TerminationReason, detail: string, next: NextIncarnation | undefined): void {
     const lingerMs = HAS_LAST_WORDS.has(reason) ? SHELL_LIMITS.lingerMs : 0
     const error = this.#member ? {} : { error: this.#joinWatch.failure(reason, detail) }
     this.end(this.#retreat ?? { reason, detail, next, ...error }, lingerMs)
   }
 
-  /** Fail-stop: a node that no longer knows its own state must be seen as unreachable, not as wrong. */
+  /** Fail-stop: a node with corrupt state must become unreachable instead of spreading it. */
   #crashed(error: unknown): void {
     this.#options.logger.error({ ...this.identity, err: error }, 'an invariant of this node broke; it closes')
     this.end({ reason: 'closed', detail: `internal fault: ${String(error)}`, error, isFault: true }, 0)
@@ -464,7 +463,7 @@ export class Incarnation {
     })
   }
 
-  /** Bounds make this unreachable; the machine is told that the send failed and goes on. */
+  /** Input limits should make this unreachable. The machine treats it as a failed send. */
   #sendFault(error: unknown, message: Message): void {
     this.#options.logger.error(
       { ...this.identity, err: error },
@@ -497,12 +496,12 @@ export class Incarnation {
   }
 }
 
-/** Of events that nobody is told of. */
+/** Closes the sockets in events that will not be delivered. */
 function destroyLanes(events: readonly TransportEvent[]): void {
   for (const event of events) if (event.type === 'laneOpened') event.socket.destroy()
 }
 
-/** What operators are told of the transport itself; the rest is the machine's to judge. */
+/** The transport events that are published to users. */
 function shellEventOf(event: TransportEvent): ShellEvent | undefined {
   if (event.type === 'gated' || event.type === 'refused') return event
   if (event.type !== 'badInput') return undefined

@@ -1,4 +1,4 @@
-/** How long an incarnation may take to become a member, what it waits for meanwhile, and what its user is told when it does not. */
+/** Enforces `joinTimeoutMs` for one incarnation, and builds the error of a failed join. */
 import type { Address } from '../../core/model/address.js'
 import type { TerminationReason } from '../../core/model/model.js'
 import type { SkeinError } from '../../errors.js'
@@ -18,7 +18,7 @@ export interface JoinWatchPorts {
   address(): Address | undefined
   machine(): DrivenMachine | undefined
   isInside(): boolean
-  /** The node has never been a member: its user awaits the join. */
+  /** The node has never been a member, so the caller still awaits the join. */
   isNew(): boolean
   publish(event: ShellEvent): void
   fail(error: SkeinError): void
@@ -27,11 +27,10 @@ export interface JoinWatchPorts {
 export class JoinWatch {
   readonly #options: ResolvedOptions
   readonly #ports: JoinWatchPorts
-  /** Kept while joining, for the message of a failure. */
   #diary: JoinDiary | undefined
   #timer: { cancel(): void } | undefined
   #endFormingWatch: (() => void) | undefined
-  /** It has said so since the timer was set: it may found a cluster, and waits for others. */
+  /** A `foundingWaits` event has occurred since the timer was set. */
   #waitsToFound = false
 
   constructor(options: ResolvedOptions, ports: JoinWatchPorts) {
@@ -39,7 +38,7 @@ export class JoinWatch {
     this.#ports = ports
   }
 
-  /** The user's setup has as long as the join itself. */
+  /** The user's `setup` gets its own `joinTimeoutMs`. */
   async limitSetup(setup: PromiseLike<unknown>): Promise<void> {
     const { clock, identity, fail } = this.#ports
     const { joinTimeoutMs } = this.#options
@@ -49,7 +48,6 @@ export class JoinWatch {
     timer.cancel()
   }
 
-  /** From now on `machine` asks these seeds. */
   start(machine: DrivenMachine, seeds: readonly Address[]): void {
     const { clock, address, publish } = this.#ports
     this.#diary = new JoinDiary(seeds, address())
@@ -71,7 +69,7 @@ export class JoinWatch {
     this.#diary = undefined
   }
 
-  /** Before `stop`. */
+  /** Call this before `stop`, which discards the dial results. */
   failure(reason: TerminationReason, detail: string): SkeinError {
     const { name: cluster, joinTimeoutMs } = this.#options
     const { identity, machine } = this.#ports
@@ -89,8 +87,8 @@ export class JoinWatch {
   #limit(machine: DrivenMachine, timeoutMs: number): void {
     const { clock, isInside, isNew, fail } = this.#ports
     this.#timer = clock.schedule(timeoutMs, () => {
-      // The machine's own bound ends with admission; a newcomer may then still wait for the others to converge. One that
-      // waits for the first members to be complete has joined all the same, unless its user has said how long to wait.
+      // An explicit `joinTimeoutMs` is a deadline for the first join. The default one does not limit the wait
+      // for `minMembers`, or the wait to found a cluster.
       const isLimited = this.#options.limitsForming && isNew()
       if (!machine.state().formed && isInside() && !isLimited) return
       const leftMs = (machine.answerDueMs ?? 0) - clock.nowMs()

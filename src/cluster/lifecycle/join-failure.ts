@@ -1,4 +1,4 @@
-/** Why a node did not become a member, as an error that says what happened, what is left, and what to do. */
+/** Builds the errors of a failed join: what happened at each seed, and what to do. */
 import { type Address, formatAddress, sameAddress, type Uid } from '../../core/model/address.js'
 import type { Blocker, JoinRefusal, TerminationReason } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
@@ -8,10 +8,9 @@ import { certificateText } from '../text/certificates.js'
 import { blockersText, formingText, isJoinRefusal, joinRefusalText } from '../text/events.js'
 import { NOT_ADMITTED, NOT_TRUSTED, secretsText } from '../text/secrets.js'
 
-/** The end of each message to whoever awaits the join. */
 const CLOSED = '. This node is closed'
 
-/** Why an attempt has failed that another one follows. */
+/** The message of a failed attempt that will be retried, without the note that the node is closed. */
 export function attemptText(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error)
   return message.endsWith(CLOSED) ? message.slice(0, -CLOSED.length) : message
@@ -22,27 +21,27 @@ type SeedState = 'answers' | 'refuses' | 'hangsUp' | 'gone' | 'silent' | 'undial
 interface Word {
   readonly state: SeedState
   readonly text: string
-  /** For a secret or a certificate. */
+  /** The handshake failed over a secret or a certificate. */
   readonly locksOut?: boolean
 }
 
-/** What became of the dials to each seed, for the message of a join that failed. */
+/** Records the outcome of dialling each seed. */
 export class JoinDiary {
   readonly #seeds: readonly Address[]
   readonly #isSeed: boolean
   readonly #last = new Map<string, Word>()
 
-  /** `own`: where this node is itself. */
+  /** `own` is this node's address. */
   constructor(seeds: readonly Address[], own?: Address) {
     this.#seeds = seeds.filter((seed) => own === undefined || !sameAddress(seed, own))
     this.#isSeed = this.#seeds.length < seeds.length
   }
 
-  /** Remembers the newest word on each address. */
+  /** Keeps the latest outcome per address. */
   note(event: TransportEvent): void {
     if (event.type === 'gated') {
       const tries = event.attempts === 1 ? '1 attempt' : `${event.attempts} attempts`
-      // A refused handshake is told by its own reason; the gate that follows it adds nothing.
+      // Keeps the more specific reason of the preceding `refused` event.
       if (event.reason === 'handshake' && this.#stateOf(formatAddress(event.address)) === 'refuses') return
       this.#note(event.address, STATES[event.reason] ?? 'silent', `${GATES[event.reason]} (${tries})`)
     } else if (event.type === 'refused') {
@@ -51,7 +50,7 @@ export class JoinDiary {
     } else if (event.type === 'badInput' && event.reason === 'unauthenticated') {
       const text =
         event.secrets === undefined ? (certificateText(event) ?? NOT_TRUSTED) : secretsText(event.secrets)
-      // Strangers who dial this node have their own addresses, without number.
+      // Only seeds are recorded: inbound connections come from unboundedly many addresses.
       if (this.#seeds.some((seed) => formatAddress(seed) === event.remote))
         this.#last.set(event.remote, { state: 'refuses', text, locksOut: true })
     } else if (event.type === 'linkUp') {
@@ -59,18 +58,18 @@ export class JoinDiary {
     }
   }
 
-  /** Every seed that has answered wants another secret: there is nothing to be looked for elsewhere. */
+  /** Every seed that was reached failed authentication, so other advice would mislead. */
   get isLockedOut(): boolean {
     const words = this.#seeds.flatMap((seed) => this.#last.get(formatAddress(seed)) ?? [])
     return words.length > 0 && words.every((word) => word.locksOut === true)
   }
 
-  /** The last dial was answered, and with a no. */
+  /** Whether the seed rejected the latest handshake. */
   isRefusing(seed: Address): boolean {
     return this.#stateOf(formatAddress(seed)) === 'refuses'
   }
 
-  /** What an operator can do, by what became of the seeds. */
+  /** Advice for the operator. */
   get wayOut(): string {
     const named = (state: SeedState) =>
       this.#seeds.map(formatAddress).filter((seed) => this.#stateOf(seed) === state)
@@ -103,7 +102,7 @@ export class JoinDiary {
   }
 
   #note(address: Address, state: SeedState, text: string, locksOut = false): void {
-    // A seed may be written otherwise than it is advertised.
+    // A seed may be spelled differently from its advertised address.
     const seed = this.#seeds.find((one) => sameAddress(one, address)) ?? address
     this.#last.set(formatAddress(seed), { state, text, locksOut })
   }
@@ -147,15 +146,15 @@ export interface JoinAttempt {
   readonly address: Address
   readonly joinTimeoutMs: number
   readonly diary: JoinDiary
-  /** Who keeps the cluster from admitting anybody, once this node has been let in. */
+  /** The members that block convergence, if this node has been admitted. */
   readonly blockers: readonly Blocker[]
-  /** The members that it waits for, if it does. */
+  /** Set if the cluster waits for `minMembers`. */
   readonly forming?: EventOf<'formingWaits'> | undefined
   /** A member with its nodeId or address is not removed yet. */
   readonly isPlaceHeld?: boolean | undefined
 }
 
-/** The error for a membership that ended before it began; the code follows from the reason. */
+/** The error for an incarnation that ended before it was up. */
 export function joinFailure(attempt: JoinAttempt, reason: TerminationReason, detail: string): SkeinError {
   const { cluster, nodeId } = attempt
   if (reason === 'joinTimeout') return joinTimeout(attempt)
@@ -169,7 +168,9 @@ export function joinFailure(attempt: JoinAttempt, reason: TerminationReason, det
 const PLACE_HELD =
   'A member has answered: another node with this nodeId or address is not removed yet. If that one has ended, `skein explain` on a member says who keeps the others from removing it: bring it back or down it, and join again'
 
-/** Four different stories: nobody let this node in, its place is not free, the first members are too few, or somebody keeps the members from agreeing on it. */
+/**
+ * Distinguishes four causes: too few members, a predecessor not yet removed, no admission, no convergence.
+ */
 function joinTimeout(attempt: JoinAttempt): SkeinError {
   const { cluster, nodeId, joinTimeoutMs, diary, blockers, forming } = attempt
   const what = `node ${nodeId} did not become a member of cluster ${cluster} within ${joinTimeoutMs} ms`
@@ -187,7 +188,7 @@ function joinTimeout(attempt: JoinAttempt): SkeinError {
   return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}. ${why}${CLOSED}`, { retryable: true })
 }
 
-/** The detail of a membership that ended as `joinRefused` begins with the name of the refusal. */
+/** Extracts the refusal with which the detail of a `joinRefused` ending begins. */
 export function refusalOf(detail: string): JoinRefusal | undefined {
   const name = /^[A-Za-z]+/.exec(detail)?.[0] ?? ''
   return isJoinRefusal(name) ? name : undefined
@@ -218,7 +219,7 @@ export function setupTimeout(nodeId: string, joinTimeoutMs: number): SkeinError 
   )
 }
 
-/** `reason` is that of the signal; it becomes the cause. */
+/** The signal's `reason` becomes the cause. */
 export function joinAborted(nodeId: string, reason: unknown): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_ABORTED',

@@ -1,4 +1,6 @@
-/** Membership and messaging want links of one transport: a link is given up when neither wants it. */
+/**
+ * Shares the links of one transport between membership and messaging. A link closes when neither needs it.
+ */
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import type { Transport } from '../../transport/transport.js'
 
@@ -14,7 +16,7 @@ export class LinkWishes {
     this.#transport = transport
   }
 
-  /** The transport as one more layer sees it. */
+  /** Returns `connect` and `disconnect` for one more layer. */
   layer(): LinkWisher {
     const bit = this.#nextBit
     this.#nextBit <<= 1

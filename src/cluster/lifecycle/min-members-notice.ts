@@ -1,4 +1,4 @@
-/** A node that was let in, and waits until the first members are enough, says so: nothing else would happen meanwhile. */
+/** Publishes `formingWaits` while an admitted node waits for `minMembers`. */
 import type { ClusterState } from '../../core/model/model.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { EventOf } from '../events/events.js'
@@ -26,7 +26,7 @@ export function formingWait(
   }
 }
 
-/** Returns what ends it. */
+/** Returns a function that stops the notices. */
 export function watchForming(
   wanted: FirstMembers,
   clock: ShellClock,

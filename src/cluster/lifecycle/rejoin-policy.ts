@@ -1,4 +1,4 @@
-/** Whether a node comes back after an incarnation of it has ended, as which one, and when. */
+/** Decides whether a node rejoins after an incarnation has ended, when, and with which uid. */
 import type { Address, Uid } from '../../core/model/address.js'
 import type { JoinRefusal } from '../../core/model/model.js'
 import type { Ending } from './incarnation.js'
@@ -6,15 +6,15 @@ import { refusalOf } from './join-failure.js'
 
 export interface Comeback {
   readonly delayMs: number
-  /** The next uid is to be higher than this one. */
+  /** The next uid must exceed this one. */
   readonly above?: Uid | undefined
-  /** It is to be as high as if this node started so much later. */
+  /** The next uid is drawn as if the clock were this far ahead. */
   readonly aheadMs?: number | undefined
-  /** Where to ask first. */
+  /** Addresses to ask before the seeds. */
   readonly firstSeeds: readonly Address[]
 }
 
-/** What is known of the incarnation that has ended, and of those before. */
+/** The membership history of this process. */
 export interface Past {
   /** How long it was a member; undefined if it never was. */
   readonly memberForMs: number | undefined
@@ -24,43 +24,43 @@ export interface Past {
 
 const DELAY_MIN_MS = 500
 const DELAY_MAX_MS = 30_000
-/** Whoever was a member for so long comes back without a pause. */
+/** A membership of this length resets the back-off. */
 const SETTLED_AFTER_MS = 30_000
-/** Each member that refuses an older incarnation may know of a higher one than those before it. */
+/** Several redraws may be needed, because each member may know a higher uid than the previous one. */
 const REDRAWS_MAX = 16
-/** Members of the released version do not say which uid they know: a clock that was wrong was so by an hour, a day or a month. */
+/** Members of 0.1.0 do not report the uid to exceed, so try clock errors of an hour, a day and a month. */
 const AHEAD_MS = [3_600_000, 86_400_000, 31 * 86_400_000] as const
-/** These need another configuration, or the end of somebody else. */
+/** Refusals that persist until the configuration changes or another node stops. */
 const FINAL: ReadonlySet<JoinRefusal | undefined> = new Set<JoinRefusal>([
   'duplicateNodeId',
   'notTheOwner',
   'incompatibleConfiguration',
 ])
-/** A higher incarnation of this node may come in. */
+/** Refusals that a higher uid overcomes. */
 const PAST: ReadonlySet<JoinRefusal | undefined> = new Set<JoinRefusal>([
   'olderIncarnation',
   'removedIncarnation',
 ])
-/** For a moment after it has ended the last incarnation of this node may pass for another process. */
+/** Even final refusals are retried, because the previous incarnation may briefly look like a duplicate. */
 const FINAL_AFTER = 4
 
 export class Comebacks {
   readonly #rejoins: boolean
   readonly #random: () => number
-  /** Attempts since this node was last settled. */
+  /** Attempts since the back-off was reset. */
   #attempts = 0
   #redraws = 0
   #refusals = 0
-  /** Of the cluster that this node was to join last, until it has. */
+  /** The cluster that this node was last sent to, until it has joined. */
   #sentTo: Pick<Comeback, 'firstSeeds'> = { firstSeeds: [] }
 
-  /** `rejoins`: also when it was downed or quarantined. */
+  /** `rejoins` is the option `rejoin`: also rejoin after being downed or quarantined. */
   constructor(rejoins: boolean, random: () => number) {
     this.#rejoins = rejoins
     this.#random = random
   }
 
-  /** Undefined: the node is over. */
+  /** Returns undefined if the node is to close. */
   after(ending: Ending, past: Past): Comeback | undefined {
     const { reason, detail, next } = ending
     if (past.memberForMs !== undefined) this.#joined(past.memberForMs)
@@ -71,11 +71,11 @@ export class Comebacks {
       if (draw !== undefined) return { delayMs: 0, ...draw, ...this.#sentTo }
     }
     const isLost = reason === 'downed' || reason === 'quarantined'
-    // Weakly up, and the cluster has gone before it was more.
+    // The node was weakly up, and its cluster disappeared.
     const isLeft = reason === 'joinTimeout' && past.memberForMs !== undefined
     const isMeant = reason === 'yielded' || (this.#rejoins && (isLost || isLeft))
     if (!isMeant && !past.hasJoined) return undefined
-    // A member ends by a word that it does not come back from, or by its user's.
+    // A member was closed by the user, or removed while `rejoin` is off.
     if (!isMeant && past.memberForMs !== undefined) return undefined
     if (reason === 'joinRefused' && this.#isFinal(refusalOf(detail))) return undefined
     const delayMs = this.#delayMs()
@@ -103,7 +103,7 @@ export class Comebacks {
     return this.#refusals >= FINAL_AFTER
   }
 
-  /** None at first, then twice as long each time, less up to half by chance: many may come back at once. */
+  /** No delay at first, then exponential back-off with jitter, because many nodes may rejoin at once. */
   #delayMs(): number {
     if (this.#attempts === 0) return 0
     const mostMs = Math.min(DELAY_MAX_MS, DELAY_MIN_MS * 2 ** Math.min(this.#attempts - 1, 16))

@@ -1,12 +1,12 @@
 /**
- * What a node that leaves still owes: answers to what it has taken, and their arrival. Others know by then that it leaves, and ask elsewhere; what
- * comes all the same is refused, so that it can be sent again.
+ * Drains a leaving node: waits until the requests that it accepted are answered and the answers delivered.
+ * New requests are refused, so that their senders can retry elsewhere.
  */
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import type { ShellClock } from '../../time/clock.js'
 
-/** Calls `done` when all is answered, or at `untilMs`: then with the topics that are not. */
+/** Calls `done` when drained, or at `untilMs` with the topics of the unanswered requests. */
 export function finishAnswers(
   endpoint: MessagingEndpoint,
   clock: ShellClock,

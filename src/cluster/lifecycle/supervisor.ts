@@ -1,6 +1,6 @@
 /**
- * The incarnations of one node, one at a time: each ends in its own way, and then either the next one begins or the node is closed.
- * What outlives them is in `member-node.ts`.
+ * Runs the incarnations of one node, one at a time. When one ends, it starts the next or closes the node, as
+ * `node-lifecycle.ts` decides.
  */
 import type { Address, Uid, UniqueAddress } from '../../core/model/address.js'
 import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
@@ -26,29 +26,28 @@ import { attemptText, joinAborted } from './join-failure.js'
 import { NodeLifecycle } from './node-lifecycle.js'
 import type { Comeback } from './rejoin-policy.js'
 
-/** What a node is made of; tests hand in their own clock, machine or codec. */
+/** The dependencies of a node. Tests supply their own clock, machine or codec. */
 export interface NodeParts extends IncarnationParts {
   /** `foundAloneAfterMs`, if the user set it to a number. */
   readonly explicitFoundAloneAfterMs?: number | undefined
   readonly findSeeds?: FindSeeds | undefined
   /** Called once, between binding and joining. */
   readonly setup?: ((node: Membership) => unknown) | undefined
-  /** Makes what the next incarnation stands on. Without it the first one is the only one. */
+  /** Creates the uid and transport of the next incarnation. Without it the node never rejoins. */
   readonly again?: ((place: NextPlace) => { readonly uid: Uid; readonly transport: Transport }) | undefined
   readonly lastMembers?: LastMembersKeeper | undefined
 }
 
-/** Where the next incarnation is to be, and as which one. */
+/** The address, certificates and uid constraints of the next incarnation. */
 export interface NextPlace extends Pick<Comeback, 'above' | 'aheadMs'> {
-  /** That of the one before; undefined where that was never bound. */
+  /** The previous address. Undefined if it was never bound. */
   readonly address: Address | undefined
-  /** As set last. */
   readonly tls: TlsOptions | undefined
 }
 
 /**
- * Called each time that the node listens; it joins through the seeds that this finds, by default through those of its options. What it
- * rejects with ends the join. `lookFor`: where members of another cluster of this name may be, which this node does not know of.
+ * Finds the seeds of each incarnation once it listens. Undefined means the configured seeds; a rejection
+ * fails the join. `lookFor` reports members of another cluster of this name that are discovered later.
  */
 export type FindSeeds = (
   node: Membership,
@@ -58,12 +57,12 @@ export type FindSeeds = (
   seeker: Seeker,
 ) => Promise<readonly Address[] | undefined>
 
-/** What stays of a node while its incarnations come and go. */
+/** The parts of a node that outlive its incarnations. */
 export interface StayingNode extends Omit<Holder, 'state' | 'isNew' | 'entered' | 'ended'> {
   readonly watches: DeathWatches
-  /** Tells to stop whatever it may do as a member only. */
+  /** Stops all work that requires membership. */
   stopWork(): void
-  /** From now on `next` stands for it. */
+  /** Switches to the next incarnation. */
   moveTo(next: Incarnation): void
 }
 
@@ -75,22 +74,20 @@ export class Incarnations {
   readonly #holder: Holder
   readonly #lifecycle: NodeLifecycle
   readonly #sums = new CounterSums()
-  /** Those that have ended and still count: they are not in the sums yet. */
+  /** Ended incarnations whose counters are not yet in `#sums`. */
   readonly #closing = new Set<Incarnation>()
   /** Settles once: up, refused, timed out, aborted or closed. */
   readonly #admission = new Deferred<void>()
   readonly #closed = new Deferred<Closed>()
   #current: Incarnation
   #isFirst = true
-  /** Those before, and what stood on them. Resolves when the address is free. */
+  /** Resolves when all earlier incarnations have closed and the address is free. */
   #before: Promise<unknown> = Promise.resolve()
   #startTimer: { cancel(): void } | undefined
-  /** Its user has ended it, or it leaves. */
+  /** The user has closed the node or told it to leave. */
   #isToEnd = false
-  /** Set once. */
   #ending: Closed | undefined
   #address: Address | undefined
-  /** As set last. */
   #tls: TlsOptions | undefined
 
   constructor(options: ResolvedOptions, identity: NodeIdentity, parts: NodeParts, staying: StayingNode) {
@@ -107,11 +104,11 @@ export class Incarnations {
     })
     this.#holder = this.#makeHolder()
     this.#current = new Incarnation(options, identity, parts, this.#holder)
-    // Whoever joins awaits it; a failure before that must not count as unhandled.
+    // A rejection before `join` awaits it must not count as unhandled.
     this.#admission.promise.catch(() => {})
   }
 
-  /** The present one; the next one as soon as it has ended. */
+  /** Switches to the next incarnation as soon as one ends. */
   get current(): Incarnation {
     return this.#current
   }
@@ -125,7 +122,7 @@ export class Incarnations {
     return this.#ending
   }
 
-  /** Up, weakly up, or on its way out. */
+  /** True from up or weakly up until the incarnation ends. */
   get isMember(): boolean {
     return this.#lifecycle.isMember
   }
@@ -134,7 +131,7 @@ export class Incarnations {
     return this.#closed.promise
   }
 
-  /** Starts, and resolves once this node is up or weakly up. Rejects when that cannot be, and closes then. */
+  /** Resolves once this node is up or weakly up. If the join fails, rejects and closes the node. */
   async join(fallbackReason?: string): Promise<void> {
     const { signal, logger } = this.#options
     const onAbort = () => this.#current.fail(joinAborted(this.#nodeId, signal?.reason))
@@ -151,14 +148,14 @@ export class Incarnations {
     }
   }
 
-  /** By its user's wish, and abruptly. */
+  /** Closes the node without leaving. */
   end(detail = ''): void {
     this.#isToEnd = true
     this.#current.end({ reason: 'closed', detail }, 0)
     this.#current.skipLinger()
   }
 
-  /** A node that has lost its cluster, and is not up in another one yet, has nobody to wait for. */
+  /** Leaves gracefully. A node that is rejoining ends at once. */
   leave(): void {
     this.#isToEnd = true
     if (this.#lifecycle.hasJoined && !this.isMember)
@@ -166,7 +163,7 @@ export class Incarnations {
     else this.#current.submit({ type: 'leave', uid: this.#current.identity.uid })
   }
 
-  /** Ends one that is not up: it has nobody to wait for, and nobody is to wait for it. */
+  /** Ends a node that is not up, without waiting for the members. */
   retreat(): void {
     this.#isToEnd = true
     if (!this.#current.hasEnded) this.#current.retreat({ reason: 'left', detail: 'before it was up' })
@@ -177,7 +174,7 @@ export class Incarnations {
     this.#tls = tls
   }
 
-  /** Of all of them together. */
+  /** Summed over all incarnations. */
   counters(): Readonly<Record<string, number>> {
     const closing = new CounterSums()
     for (const last of this.#closing) closing.add(last.counters())
@@ -246,7 +243,7 @@ export class Incarnations {
     else this.#comeBack(ending, comeback)
   }
 
-  /** The next incarnation stands in for the last one at once, and begins when that one has given its address back. */
+  /** The next incarnation becomes current at once, and starts when the previous one has freed the address. */
   #comeBack(ending: Ending, { delayMs, firstSeeds: _, ...draw }: Comeback): void {
     const last = this.#current
     const place = { ...draw, address: this.#address, tls: this.#tls }
@@ -282,7 +279,7 @@ export class Incarnations {
     const detail = reason === 'downed' ? `${known}; restart it to join as a new incarnation` : known
     this.#ending = { reason, detail }
     this.#startTimer?.cancel()
-    // Only a join that is still under way hears of it.
+    // Has no effect if the join has completed.
     this.#admission.reject(error ?? this.#closedError())
     void this.#close(this.#ending)
   }

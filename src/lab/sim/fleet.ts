@@ -1,6 +1,6 @@
 /**
- * The nodes of a plan as processes on hosts. A host has a disk, a wall clock, and a supervisor that starts again what has ended; what a
- * node does by itself when its membership is over it does as the live shell.
+ * Simulates the hosts of a plan. Each has a disk, a wall clock and a process manager that restarts its node.
+ * Within a process, the live node's `NodeLifecycle` decides what is remembered and whether the node rejoins.
  */
 
 import type { StoredMember } from '../../cluster/founding/last-members.js'
@@ -13,15 +13,15 @@ import { Acquaintance } from './known-addresses.js'
 import type { Plan } from './plan/plan.js'
 import { EPOCH_MS, FAREWELL_MS, type SimNode, type Simulation } from './simulation.js'
 
-/** Of nodes that come back elsewhere, and of copies. */
+/** The host of nodes that restart at a new address, and of duplicates. */
 const OTHER_HOST = '10.0.0.2'
 const MOVED_PORT = 8000
 const FIRST_PORT = 7000
-/** So that hosts draw nothing of what the rest of the run draws. */
+/** Gives the hosts a random stream of their own. */
 const SALT = 0x0457
-/** Two that are told the same uid to be above do not often draw the same start. */
+/** Spreads the uids of nodes that must exceed the same uid. */
 const SPREAD_MS = 65_535
-/** A process that takes up a new incarnation has closed the sockets of the last one. */
+/** The time in which a process closes the sockets of its previous incarnation. */
 const CLOSED_MS = FAREWELL_MS + 10
 
 export type Ending = Extract<Effect, { readonly type: 'terminate' }>
@@ -39,7 +39,7 @@ interface Host {
   lifecycle?: NodeLifecycle
 }
 
-/** One node of the plan, as it stands. */
+/** The current state of one node of the plan. */
 export interface Post {
   /** The newest incarnation. */
   readonly node: SimNode
@@ -51,7 +51,7 @@ export interface Post {
 /** How an incarnation began. */
 export interface Start {
   readonly startedMs: number
-  /** In the process of the one before. */
+  /** It rejoined within the same process. */
   readonly isComeback: boolean
 }
 
@@ -60,7 +60,7 @@ export class SimulatedFleet {
   private readonly random: Random
   private moved = 0
   private readonly starts = new Map<SimNode, Start>()
-  /** Of whoever is being started: a node that has nobody to ask founds a cluster before that is over. */
+  /** The start in progress. A sole seed founds its cluster before it is entered in `starts`. */
   private latest: Start | undefined
   readonly acquaintance = new Acquaintance()
   /** Ended, and about to be started again. */
@@ -69,7 +69,7 @@ export class SimulatedFleet {
   constructor(
     private readonly sim: Simulation,
     private readonly plan: Plan,
-    /** Somebody has been started. */
+    /** Called after each start. */
     private readonly started: () => void,
   ) {
     this.random = createRandom(plan.seed ^ SALT)
@@ -87,7 +87,7 @@ export class SimulatedFleet {
     return this.starts.get(node) ?? this.latest
   }
 
-  /** It founds a cluster if there is none: a seed, or somebody who remembers one. */
+  /** Whether the node is a seed or a former member (F2). */
   mayFound(node: SimNode): boolean {
     const host = this.hostOf(node)
     if (host === undefined) return false
@@ -124,34 +124,34 @@ export class SimulatedFleet {
     this.run(host, address)
   }
 
-  /** Somebody starts a second process with the nodeId of another. No supervisor looks after it. */
+  /** Starts a second process with an existing nodeId. It is never restarted. */
   startCopy(nodeId: string): void {
     const uid = makeUid(Math.floor(EPOCH_MS + this.sim.nowMs), randomInteger(this.random, 0, 2 ** 22 - 1))
     this.acquaintance.learn(this.sim.start({ nodeId, ...this.nextAddress(), uid }), this.sim.seeds)
     this.started()
   }
 
-  /** It stays down until it is started again, also where it was about to come back. */
+  /** Cancels a pending restart or rejoin. */
   killed(node: SimNode): void {
     this.returning.delete(node)
   }
 
-  /** After a crash, by whoever looks after it. */
+  /** Starts a new process on the node's host. */
   startAgain(node: SimNode, isElsewhere: boolean, losesDisk = false): void {
     const host = this.hostOf(node)
-    // Somebody else has started it again already, or it was a copy that nobody is to have.
+    // It has been restarted already, or was a duplicate.
     if (host?.lives.at(-1) !== node) return
     if (losesDisk || this.plan.settings.dataDir === 'lost') host.stored = []
     this.run(host, isElsewhere ? this.nextAddress() : node.address)
   }
 
-  /** The date of its host is set. */
+  /** Shifts the wall clock of the node's host. */
   setDate(node: SimNode, byMs: number): void {
     const host = this.hostOf(node)
     if (host !== undefined) host.aheadMs += byMs
   }
 
-  /** A membership ends with the step under way: its process goes on as another incarnation, or ends and is started again. */
+  /** An incarnation ends in the current step. Schedules its rejoin, or a restart of its process. */
   ending(node: SimNode, ending: Ending): void {
     const host = this.hostOf(node)
     const comeback = host?.lifecycle?.ended(ending)
@@ -162,7 +162,7 @@ export class SimulatedFleet {
     const delayMs = comeback === undefined ? restartAfterMs : CLOSED_MS + comeback.delayMs
     this.sim.clock.schedule(delayMs, () => {
       if (!this.returning.delete(node)) return
-      // Two processes have its nodeId, and the other one its place: nobody goes on trying.
+      // A duplicate holds the nodeId, so retrying is pointless.
       if (ending.reason === 'joinRefused' && this.isHeldByCopy(host)) return
       if (comeback === undefined) return this.startAgain(node, false)
       if (host.lives.at(-1) !== node) return
@@ -200,7 +200,7 @@ export class SimulatedFleet {
     this.started()
   }
 
-  /** As the live shell draws it: by the wall clock, and above what it was refused for, and its last one. */
+  /** Like a live node: from the wall clock, above the uid named in a refusal, and above the previous uid. */
   private drawUid({ aheadMs, lives }: Host, comeback: Comeback | undefined): Uid {
     const clockMs = Math.floor(EPOCH_MS + this.sim.nowMs + aheadMs + (comeback?.aheadMs ?? 0))
     const above = comeback?.above
@@ -209,7 +209,7 @@ export class SimulatedFleet {
     return makeUid(Math.max(clockMs, toldMs), randomInteger(this.random, 0, 2 ** 22 - 1), last)
   }
 
-  /** The members that it sees have changed: it writes them down while it is one of them. */
+  /** Call this when the node's view of the members has changed. */
   noteMembers(node: SimNode): void {
     const host = this.hostOf(node)
     if (host?.lives.at(-1) !== node) return

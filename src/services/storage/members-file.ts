@@ -1,16 +1,15 @@
-/** The members of a node's last cluster in a small file, so that it looks for them after a restart before it founds a cluster of its own. */
+/** Stores the members of a node's last cluster, and its seeds, in `last-members.json`. */
 import { readFile, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { formatAddress, isUid, parseAddress, type UniqueAddress } from '../../core/model/address.js'
 import { makeFolder, syncFolder, writeDurably } from './durable-file.js'
 import { type OnFault, reasonOf, WriteWatch } from './faults.js'
 
-/** Raised when an older release could misunderstand a new file. Further fields are no such change. */
+/** Raise this only if an older release would misread a new file. Added fields are ignored. */
 const FORMAT = 1
-/** What editors of some systems put in front. */
+/** Some editors prepend it. */
 const BYTE_ORDER_MARK = /^\ufeff/
 
-/** Its place in a `dataDir`. */
 export function membersFileIn(dataDir: string, cluster: string, onFault: OnFault): MembersFile {
   return new MembersFile(join(dataDir, 'last-members.json'), cluster, onFault)
 }
@@ -27,13 +26,13 @@ export class MembersFile {
   readonly #cluster: string
   readonly #onFault: OnFault
   readonly #watch: WriteWatch
-  /** What is on disk, as text; undefined where that is not known. */
+  /** The text on disk; undefined if unknown. */
   #written: string | undefined
-  /** What is to be there. */
+  /** The text to write. */
   #wanted: string | undefined
   #writing: Promise<void> | undefined
 
-  /** Nothing is touched yet. The folder is made with the first write. */
+  /** Does no I/O. The first write creates the folder. */
   constructor(path: string, cluster: string, onFault: OnFault) {
     this.#path = path
     this.#cluster = cluster
@@ -41,7 +40,7 @@ export class MembersFile {
     this.#watch = new WriteWatch(path, onFault)
   }
 
-  /** Never rejects: what cannot be read is told, and counts as nothing. */
+  /** Never rejects: an unreadable file is reported, and treated as empty. */
   async read(): Promise<readonly LastMember[]> {
     let text: string
     try {
@@ -63,19 +62,19 @@ export class MembersFile {
     return found
   }
 
-  /** Returns at once; of what comes while the disk is busy only the last is written. Where nobody remains the file goes. */
+  /** Writes in the background, coalescing calls while the disk is busy. An empty list deletes the file. */
   write(members: readonly LastMember[]): void {
     this.#wanted = textOf(members, this.#cluster)
     this.catchUp()
   }
 
-  /** Writes what a failure has left unwritten, if anything. */
+  /** Retries a failed write, if any. */
   catchUp(): void {
     const isBehind = this.#wanted !== undefined && this.#wanted !== this.#written
     if (isBehind && this.#writing === undefined) this.#writing = this.#writeAll()
   }
 
-  /** Resolves when what was to be written is on disk, or was told to have failed. */
+  /** Resolves when pending writes have succeeded, or their failure has been reported. */
   async settled(): Promise<void> {
     await this.#writing
   }
@@ -87,7 +86,7 @@ export class MembersFile {
         await this.#watch.over(() => this.#put(text))
         this.#written = text
       } catch {
-        // Told by the watch. It is tried again with the next change, or when a shortage is over.
+        // The watch has reported it. The next change or `catchUp` retries.
         if (this.#wanted === text) break
       }
     }
@@ -115,7 +114,7 @@ export class MembersFile {
   }
 }
 
-/** No file. */
+/** Stands for an absent file. */
 const NOBODY = ''
 
 function textOf(members: readonly LastMember[], cluster: string): string {
@@ -124,7 +123,7 @@ function textOf(members: readonly LastMember[], cluster: string): string {
     members
       .filter((member) => member.isSeed !== true && (member.isFormer ?? false) === isFormer)
       .map(({ nodeId, address, uid }) => ({ nodeId, address: formatAddress(address), uid }))
-  // Whoever is only to be asked stands apart: releases that do not know of it would wait for its vote.
+  // Former members have their own key, so that older releases do not count them.
   const former = told(true)
   const seeds = members.flatMap(({ isSeed, address }) => (isSeed === true ? formatAddress(address) : []))
   const file = {
@@ -137,7 +136,7 @@ function textOf(members: readonly LastMember[], cluster: string): string {
   return `${JSON.stringify(file, undefined, 2)}\n`
 }
 
-/** What is in it, or what is wrong with it: then none of it is believed. */
+/** Parses the file, or returns what is wrong with it. One bad entry invalidates all. */
 function membersIn(text: string, cluster: string): readonly LastMember[] | string {
   let file: unknown
   try {
