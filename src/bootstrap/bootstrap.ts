@@ -142,7 +142,7 @@ export class Bootstrap {
       const found = await lookUpInTime(discovery, this.#ended.signal)
       const { contactPointsMax } = BOOTSTRAP_LIMITS
       if (found.length > contactPointsMax)
-        throw new Error(`it names ${found.length} contact points, and ${contactPointsMax} are looked at`)
+        throw new Error(`it names ${found.length} contact points; the limit is ${contactPointsMax}`)
       const { port } = this.#parts.contactPoint
       this.#handle({
         type: 'found',
@@ -175,7 +175,7 @@ export class Bootstrap {
   #timeout(waiting: Waiting): SkeinError {
     return new SkeinError(
       'ERR_SKEIN_BOOTSTRAP_TIMEOUT',
-      `node ${this.#parts.self.nodeId} found no cluster and founded none within ${this.#options.timeoutMs} ms: ${waitingText(waiting)}. It is closed; start it again when that is put right`,
+      `node ${this.#parts.self.nodeId} found no cluster and founded none within ${this.#options.timeoutMs} ms: ${waitingText(waiting)}. It is closed; fix the cause and restart it`,
       { retryable: true },
     )
   }

@@ -13,7 +13,7 @@ import { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
 const CHANGING_OVER =
-  'while a cluster changes over, set bootstrap.allowPlainHttp (of an agent: --allow-plain-contact-points)'
+  'during a migration to TLS, set bootstrap.allowPlainHttp (agent: --allow-plain-contact-points)'
 
 /** F4: a server answered, and a token or a certificate was not accepted. */
 export class Rejection extends Error {}
@@ -94,9 +94,11 @@ class Line {
         const { code, message } = error as NodeJS.ErrnoException
         // OpenSSL's error for a plain HTTP response is misleading.
         if (this.#isShakingHands && /wrong version number|packet length too long/.test(message))
-          throw new Error(`it speaks no TLS; ${CHANGING_OVER}`, { cause: error })
+          throw new Error(`it does not use TLS; ${CHANGING_OVER}`, { cause: error })
         if (this.#isShakingHands && (code === undefined || code === 'ECONNRESET'))
-          throw new Error(`${message}, perhaps since it speaks no TLS; ${CHANGING_OVER}`, { cause: error })
+          throw new Error(`${message}, perhaps because it does not use TLS; ${CHANGING_OVER}`, {
+            cause: error,
+          })
         throw this.#isShakingHands ? new Rejection(message, { cause: error }) : error
       }
     }
@@ -140,7 +142,7 @@ class Line {
         response.once('error', fail)
         readText(response, (text) => {
           const answer = readContact(text)
-          if (answer === undefined) return fail(new Error('what answers there is no contact point'))
+          if (answer === undefined) return fail(new Error('the response is not that of a contact point'))
           // Discovery often returns an IP address, while the certificate has a DNS name.
           const hosts = [...new Set([point.host, answer.address.host])]
           const certificate = this.#certificate
@@ -181,7 +183,7 @@ function readText(response: IncomingMessage, done: (text: string) => void): void
   response.on('data', (chunk: string) => {
     text += chunk
     if (text.length > BOOTSTRAP_LIMITS.answerBytesMax)
-      response.destroy(new Error('it answers more than a contact point does'))
+      response.destroy(new Error('the response is too large for a contact point'))
   })
   response.once('end', () => done(text))
   if (statusCode === 401)

@@ -32,18 +32,18 @@ const NAMED_MAX = 5
 export function waitingText(waiting: Waiting): string {
   switch (waiting.for) {
     case 'discovery':
-      return `the last lookup failed, and nothing is founded on old news: ${waiting.fault}`
+      return `no cluster is founded while the discovery lookup fails: ${waiting.fault}`
     case 'contactPoints': {
       const { answering, required, silent } = waiting
-      const others = silent.length === 0 ? 'discovery names no others' : `silent: ${silentText(silent)}`
+      const others = silent.length === 0 ? 'discovery lists no other nodes' : `silent: ${silentText(silent)}`
       return `${answering} of ${required} required contact points answer, this node included; ${others}`
     }
     case 'stability':
-      return `discovery has changed; it must stay as it is for another ${waiting.remainingMs} ms`
+      return `discovery has changed; it must be stable for another ${waiting.remainingMs} ms`
     case 'silent':
       return `enough contact points answer, but not all: ${silentText(waiting.silent)}. Take them out of discovery, or set contactAllPoints to false`
     case 'founder':
-      return `${formatAddress(waiting.founder)} is to found the cluster, since its address is the lowest`
+      return `${formatAddress(waiting.founder)} is expected to found the cluster, because its address is the lowest`
     case 'cluster':
       return 'no contact point belongs to a cluster, and newClusterEnabled is false for all that answer: start one that may found it'
     case 'lastMembers':

@@ -267,7 +267,7 @@ it('a question leaves no timer, and the connection of a wrong answer is reset', 
     questioner.close()
   })
   await questioner.ask(contactPoint, 'n1')
-  await expect(questioner.ask(contactPoint, 'n1')).rejects.toThrow('no contact point')
+  await expect(questioner.ask(contactPoint, 'n1')).rejects.toThrow('not that of a contact point')
   expect((await reset)[0]).toMatchObject({ code: 'ECONNRESET' })
   server.on('connection', (socket) => socket.destroy())
   await expect(questioner.ask(contactPoint, 'n1')).rejects.toThrow()

@@ -150,9 +150,9 @@ test('what answers at a contact point and is none does no harm', async () => {
   }
   expect(faults).toEqual([
     null,
-    'what answers there is no contact point',
+    'the response is not that of a contact point',
     'it answers with status 500',
-    'it answers more than a contact point does',
+    'the response is too large for a contact point',
     'no answer within 500 ms',
     expect.stringMatching(/socket hang up|ECONNRESET/),
     'aborted',

@@ -99,7 +99,7 @@ describe('what is waited for', () => {
     expect(waitingText({ for: 'silent', silent: points })).toContain('10.0.0.5:7626 (x) and 1 more.')
     expect(waitingText({ for: 'silent', silent: points.slice(1) })).toContain('10.0.0.6:7626 (x).')
     expect(waitingText({ for: 'contactPoints', answering: 1, required: 3, silent: [] })).toContain(
-      'names no others',
+      'lists no other nodes',
     )
   })
 })

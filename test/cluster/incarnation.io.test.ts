@@ -79,23 +79,20 @@ describe('a node that joins', () => {
   })
 
   it.each([
-    [2000, 15_000],
-    [20_000, 20_000],
-  ])(
-    'with %i ms to join waits %i more each time that it says it may found',
-    async (joinTimeoutMs, moreMs) => {
-      const { life, run, told, joined } = await joining({ joinTimeoutMs })
-      for (const ms of [joinTimeoutMs, moreMs]) {
-        life().publish({ type: 'foundingWaits', heard: [], missing: seeds, foundsInMs: undefined })
-        await run(ms)
-      }
-      await run(moreMs - 1)
-      expect(told('closed')).toEqual([])
-      await run(1)
-      expect(told('closed')).toHaveLength(1)
-      expect(await joined).toMatchObject({ code: 'ERR_SKEIN_JOIN_TIMEOUT' })
-    },
-  )
+    ['default joinTimeoutMs is extended', {}, [30_000, 30_000], 30_000],
+    ['explicit joinTimeoutMs is not extended', { joinTimeoutMs: 2000 }, [1000], 1000],
+  ])('the %s while the node waits to found a cluster', async (_, options, waitsMs, restMs) => {
+    const { life, run, told, joined } = await joining(options)
+    for (const ms of waitsMs) {
+      life().publish({ type: 'foundingWaits', heard: [], missing: seeds, foundsInMs: undefined })
+      await run(ms)
+    }
+    await run(restMs - 1)
+    expect(told('closed')).toEqual([])
+    await run(1)
+    expect(told('closed')).toHaveLength(1)
+    expect(await joined).toMatchObject({ code: 'ERR_SKEIN_JOIN_TIMEOUT' })
+  })
 
   it('is closed by the time that its join rejects', async () => {
     const { life, run, told, joined } = await joining()

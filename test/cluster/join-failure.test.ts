@@ -15,11 +15,11 @@ const gated = (
 const locked: TransportEvent = { type: 'refused', address: a.address, by: a.uid, reason: 'unauthenticated' }
 
 it.each<[TransportEvent[], string, string]>([
-  [[], 'no answer', 'Nothing is heard from 127.0.0.1:7002: check its host, and the way there'],
+  [[], 'no answer', 'No response from 127.0.0.1:7002: check its host and the network'],
   [
     [gated('timeout')],
     'no answer in time (1 attempt)',
-    'Nothing is heard from 127.0.0.1:7002: check its host, and the way there',
+    'No response from 127.0.0.1:7002: check its host and the network',
   ],
   [
     [gated('timeout'), gated('refused', 2)],
@@ -42,7 +42,7 @@ it.each<[TransportEvent[], string, string]>([
   ],
   [
     [{ type: 'linkUp', peer: { ...a, bind: b.address }, session: 1 }],
-    'connected, and did not let this node in',
+    'connected, but it did not admit this node',
     'If 127.0.0.1:7002 is in no cluster itself, `skein found` there founds one',
   ],
 ])('the newest word on a seed has its way out (%#)', (events, text, wayOut) => {

@@ -26,17 +26,14 @@ export class ExitTasks {
     let isLate = false
     const timer = this.#clock.schedule(timeoutMs, () => {
       isLate = true
-      this.#logger.warn(
-        { timeoutMs },
-        'tasks before the exit are not done in time; the node exits without them',
-      )
+      this.#logger.warn({ timeoutMs }, 'beforeExit tasks timed out; the node exits without them')
       done()
     })
     void Promise.allSettled([...this.#tasks].map(async (task) => task())).then((results) => {
       timer.cancel()
       for (const result of results) {
         if (result.status === 'rejected')
-          this.#logger.error({ err: result.reason }, 'a task before the exit failed')
+          this.#logger.error({ err: result.reason }, 'a beforeExit task failed')
       }
       if (!isLate) done()
     })

@@ -381,7 +381,7 @@ export class Incarnation {
   async #checkLease(): Promise<void> {
     const fault = await this.#lease.fault()
     if (fault === undefined || this.#ending !== undefined) return
-    const warning = `the lease cannot be reached, and without it this side of a cut goes down: ${fault}`
+    const warning = `the lease cannot be reached, and without it this side of a partition will shut down: ${fault}`
     this.#holder.hub.publish({ type: 'downingWarning', strategy: this.#options.downing.name, warning })
   }
 
@@ -440,7 +440,7 @@ export class Incarnation {
       if (owed.length > 0 && this.#ending === undefined)
         this.#options.logger.warn(
           { ...this.identity, topics: [...new Set(owed)].slice(0, SHELL_LIMITS.owedTopicsTold) },
-          `${owed.length} requests and streams of others are not answered in time; the node exits, and they fail`,
+          `${owed.length} incoming requests and streams were not answered in time; the node exits, and they fail`,
         )
       this.submit({ type: 'exitReady' })
     }
@@ -456,7 +456,10 @@ export class Incarnation {
 
   /** Fail-stop: a node with corrupt state must become unreachable instead of spreading it. */
   #crashed(error: unknown): void {
-    this.#options.logger.error({ ...this.identity, err: error }, 'an invariant of this node broke; it closes')
+    this.#options.logger.error(
+      { ...this.identity, err: error },
+      'an internal invariant was violated; the node closes',
+    )
     this.end({ reason: 'closed', detail: `internal fault: ${String(error)}`, error, isFault: true }, 0)
     setImmediate(() => {
       throw error

@@ -54,7 +54,7 @@ export class JoinDiary {
       if (this.#seeds.some((seed) => formatAddress(seed) === event.remote))
         this.#last.set(event.remote, { state: 'refuses', text, locksOut: true })
     } else if (event.type === 'linkUp') {
-      this.#note(event.peer.address, 'answers', 'connected, and did not let this node in')
+      this.#note(event.peer.address, 'answers', 'connected, but it did not admit this node')
     }
   }
 
@@ -86,7 +86,7 @@ export class JoinDiary {
       ...(gone.length === 0 ? [] : [`No process listens at ${gone.join(', ')}: start it`]),
       ...(silent.length === 0
         ? []
-        : [`Nothing is heard from ${silent.join(', ')}: check its host, and the way there`]),
+        : [`No response from ${silent.join(', ')}: check its host and the network`]),
       ...(hangingUp.length === 0
         ? []
         : [`Check that a node listens at ${hangingUp.join(', ')}, and that all nodes have \`tls\`, or none`]),
@@ -166,7 +166,7 @@ export function joinFailure(attempt: JoinAttempt, reason: TerminationReason, det
 }
 
 const PLACE_HELD =
-  'A member has answered: another node with this nodeId or address is not removed yet. If that one has ended, `skein explain` on a member says who keeps the others from removing it: bring it back or down it, and join again'
+  'A member has answered: another node with this nodeId or address is not removed yet. If that one has ended, `skein explain` on a member says which member blocks its removal: restore or down that member, and join again'
 
 /**
  * Distinguishes four causes: too few members, a predecessor not yet removed, no admission, no convergence.
@@ -184,7 +184,7 @@ function joinTimeout(attempt: JoinAttempt): SkeinError {
   const why =
     blockers.length === 0
       ? `Seeds: ${diary}${advice}`
-      : `It was let in and waited for the others to agree: ${blockersText(blockers)}. Bring them back or down them`
+      : `It was admitted, but the members did not converge: ${blockersText(blockers)}. Bring them back or down them`
   return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}. ${why}${CLOSED}`, { retryable: true })
 }
 
@@ -201,7 +201,7 @@ function joinRefused(attempt: JoinAttempt, detail: string): SkeinError {
   if (name === 'duplicateNodeId') {
     return new SkeinError(
       'ERR_SKEIN_DUPLICATE_NODE_ID',
-      `cluster ${cluster} refused node ${nodeId} at ${formatAddress(address)}: a living member has this nodeId. The ` +
+      `cluster ${cluster} refused node ${nodeId} at ${formatAddress(address)}: an active member has this nodeId. The ` +
         'member is undisturbed; this node is closed. Give each node its own nodeId, or stop the member first',
     )
   }

@@ -159,7 +159,7 @@ export class Incarnations {
   leave(): void {
     this.#isToEnd = true
     if (this.#lifecycle.hasJoined && !this.isMember)
-      this.#current.retreat({ reason: 'left', detail: 'while it joined again' })
+      this.#current.retreat({ reason: 'left', detail: 'while rejoining' })
     else this.#current.submit({ type: 'leave', uid: this.#current.identity.uid })
   }
 

@@ -109,7 +109,7 @@ export class MembersFile {
   }
 
   #ignored(why: string): void {
-    const fault = `${why}. This node starts as if it remembered nobody`
+    const fault = `${why}. This node starts without remembered members`
     this.#onFault({ path: this.#path, fault, setAside: undefined })
   }
 }
@@ -146,7 +146,7 @@ function membersIn(text: string, cluster: string): readonly LastMember[] | strin
   }
   if (!isObject(file)) return 'it is damaged'
   if (file['format'] !== FORMAT) return 'it has a format that this release does not know'
-  if (file['cluster'] !== cluster) return `it is of another cluster, ${JSON.stringify(file['cluster'])}`
+  if (file['cluster'] !== cluster) return `it belongs to another cluster, ${JSON.stringify(file['cluster'])}`
   const { members, former = [], seeds = [] } = file
   if (!Array.isArray(members) || !Array.isArray(former) || !Array.isArray(seeds)) return 'it is damaged'
   const asked = former.map(memberOf).map((member) => member && { ...member, isFormer: true })

@@ -94,7 +94,7 @@ test('a file that was cut anywhere counts as none, is told of, and is replaced',
     await writeFile(path, whole.subarray(0, bytes))
     expect(await file.read(), `${bytes} bytes`).toEqual([])
     expect(faults.splice(0)).toMatchObject([
-      { path, fault: expect.stringMatching(/as if it remembered nobody/) },
+      { path, fault: expect.stringMatching(/without remembered members/) },
     ])
   }
   const next = await fileIn(join(path, '..'))
@@ -106,7 +106,7 @@ test('a file that was cut anywhere counts as none, is told of, and is replaced',
 
 test.each([
   ['{"format":2,"cluster":"orders","members":[]}', /a format that this release does not know/],
-  ['{"format":1,"cluster":"stock","members":[]}', /of another cluster, "stock"/],
+  ['{"format":1,"cluster":"stock","members":[]}', /to another cluster, "stock"/],
   ['{"format":1,"cluster":"orders"}', /damaged/],
   ['{"format":1,"cluster":"orders","members":[{"nodeId":"b","address":"b"}]}', /damaged/],
   ['{"format":1,"cluster":"orders","members":[null]}', /damaged/],
