@@ -235,7 +235,12 @@ export class Coordinator {
   /** Passes the addresses and the preconditions to the membership machine, if they have changed. */
   #publish(nowMs: number, isStable = false, waitsFor?: Waiting['for']): void {
     const { stableMarginMs, newClusterEnabled } = this.#settings
-    const candidates = this.#nonMembers(nowMs).flatMap(({ mayFound, address }) => (mayFound ? address : []))
+    // The machine dials candidates. That would waste sockets while too few contact points answer.
+    const nodes =
+      waitsFor === 'contactPoints' && this.#settings.remembered?.[0] === undefined
+        ? []
+        : this.#nonMembers(nowMs)
+    const candidates = nodes.flatMap(({ mayFound, address }) => (mayFound ? address : []))
     const isRejected = this.#points.silent(nowMs).some((point) => point.failures > 0 && point.isRejected)
     const discovered = {
       candidates,

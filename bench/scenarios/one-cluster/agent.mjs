@@ -1,10 +1,13 @@
 // One node of the scenario. Reports its view of the members and its ownership of the
 // singleton.
+import { subscribe } from 'node:diagnostics_channel'
 import { staticDiscovery } from '../../../dist/entries/discovery.js'
 import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
 
 const { contactPoints, ...options } = JSON.parse(process.argv[2])
 const say = (type, facts = {}) => process.send({ atMs: Date.now(), type, ...facts })
+
+subscribe('skein:event', ({ event }) => event.type === 'clusterFounded' && say('founded'))
 
 const cluster = await joinCluster({
   name: 'one',
@@ -37,6 +40,7 @@ cluster.singleton('owner', ({ fence }) => {
 })
 // Simulates an operator's decision to continue without the unreachable members.
 process.on('SIGUSR2', () => cluster.goOnWithout(cluster.state.unreachable))
+process.on('message', (message) => message === 'found' && cluster.found())
 process.on('SIGTERM', () => void cluster.leave().catch(() => process.exit(1)))
 const { reason } = await cluster.closed
 say('closed', { reason })

@@ -72,6 +72,11 @@ export class Fleet {
     )
   }
 
+  /** How many clusters have been founded so far. */
+  get foundings() {
+    return this.nodes.flatMap(({ told }) => told).filter(({ type }) => type === 'founded').length
+  }
+
   /** Whether the singleton runs. */
   hasOwner() {
     return this.nodes.some(({ owned }) => owned.some(({ toMs }) => toMs === undefined))

@@ -13,6 +13,7 @@ const CASES = {
   'restart-60s': () => restart(60_000),
   'restart-without-disk': () => restart(1000, false),
   'restart-without-disk-on-hosts': (run) => restartOnHosts([1000, 30_000, 0][(run - 1) % 3]),
+  'restart-all': () => restartAll(),
   'seed-cut-off': () => cut(5, [0]),
   'seeds-smaller-side': () => cut(7, [0, 1, 2]),
   together: (run) => together(2 + (run % 6)),
@@ -51,14 +52,19 @@ if (!flags.json) process.stdout.write(`${machineText(describeMachine())}\n`)
 let isMet = true
 for (const name of list('cases', flags.cases, Object.keys(CASES))) {
   for (let run = 1; run <= runs; run += 1) {
-    const { barMs, ms, fleet, ...more } = await CASES[name](run)
+    const { barMs, ms, fleet, foundingsMax = 1, ...more } = await CASES[name](run)
     // An overlap is only visible once the singleton runs again.
     const ownedMs = await fleet.until(() => fleet.hasOwner(), OWNED_MS)
     const owners = fleet.doubleOwners()
     await fleet.close()
     more.network?.close()
     delete more.network
-    const met = ms !== undefined && ms <= barMs && ownedMs !== undefined && owners.length === 0
+    const met =
+      ms !== undefined &&
+      ms <= barMs &&
+      ownedMs !== undefined &&
+      owners.length === 0 &&
+      fleet.foundings <= foundingsMax
     isMet &&= met
     print({
       case: name,
@@ -67,6 +73,7 @@ for (const name of list('cases', flags.cases, Object.keys(CASES))) {
       barMs,
       ownedMs: ownedMs ?? null,
       doubleOwners: owners,
+      foundings: fleet.foundings,
       ...more,
       met,
     })
@@ -82,7 +89,9 @@ async function restart(afterMs, hasDisk = true) {
   for (const nodeId of ['b', 'c']) fleet.start({ nodeId, listen: '127.0.0.1:0', seeds }, { hasDisk })
   await form(fleet)
   await fleet.crash(first, afterMs)
-  return { fleet, barMs: 10_000, ms: await fleet.until(() => fleet.isOne(), 60_000) }
+  // On loopback, a sole seed without a disk founds a cluster at once, and then merges.
+  const foundingsMax = hasDisk ? 1 : 2
+  return { fleet, foundingsMax, barMs: 10_000, ms: await fleet.until(() => fleet.isOne(), 60_000) }
 }
 
 async function restartOnHosts(afterMs) {
@@ -125,6 +134,13 @@ async function together(count) {
   return { fleet, nodes: count, barMs: 15_000, ms: await fleet.until(() => fleet.isOne(), 30_000) }
 }
 
+async function restartAll() {
+  const { fleet } = await together(5)
+  await form(fleet)
+  await Promise.all(fleet.nodes.map((node) => fleet.crash(node, 1000)))
+  return { fleet, foundingsMax: 2, barMs: 15_000, ms: await fleet.until(() => fleet.isOne(), 30_000) }
+}
+
 /** Kills three of five processes permanently, including the first seed. */
 async function majorityDead() {
   const fleet = new Fleet()
@@ -142,7 +158,15 @@ async function majorityDeadOnHosts() {
 
 async function killMost(fleet) {
   await Promise.all(fleet.nodes.slice(0, 3).map((node) => fleet.crash(node)))
-  return { fleet, barMs: 60_000, ms: await fleet.until(() => fleet.isOne(fleet.nodes.slice(3)), 90_000) }
+  return recover(fleet, 60_000)
+}
+
+/** The survivors form a cluster unaided. The singleton needs an override, because the lost voters had disks. */
+async function recover(fleet, barMs, needsOverride = true) {
+  const rest = fleet.nodes.slice(3)
+  const ms = await fleet.until(() => fleet.isOne(rest), barMs + 20_000)
+  if (needsOverride) rest[0].process.send('found')
+  return { fleet, barMs, ms, foundingsMax: 2 }
 }
 
 /** The majority's hosts drop all packets, so the survivors cannot tell a crash from a partition. */
@@ -157,7 +181,7 @@ async function majoritySilent(byOperator = false) {
     rest[0].process.kill('SIGUSR2')
   }
   const barMs = byOperator ? 5000 : 150_000
-  return { network, fleet, barMs, ms: await fleet.until(() => fleet.isOne(rest), barMs + 20_000) }
+  return { network, ...(await recover(fleet, barMs, !byOperator)) }
 }
 
 async function form(fleet) {
@@ -169,12 +193,12 @@ async function form(fleet) {
 
 function print(result) {
   if (flags.json) return void process.stdout.write(`${JSON.stringify(result)}\n`)
-  const { case: name, run, ms, barMs, ownedMs, doubleOwners, met } = result
+  const { case: name, run, ms, barMs, ownedMs, doubleOwners, foundings, met } = result
   const time = ms === null ? 'never one cluster' : `one cluster after ${(ms / 1000).toFixed(1)} s`
   const owned = ownedMs === null ? 'no owner' : `an owner ${(ownedMs / 1000).toFixed(1)} s later`
   const owners =
     doubleOwners.length === 0 ? 'never two owners' : `two owners: ${JSON.stringify(doubleOwners)}`
   process.stdout.write(
-    `${name} ${run}: ${time} (<= ${barMs / 1000} s), ${owned}, ${owners}: ${met ? 'met' : 'NOT MET'}\n`,
+    `${name} ${run}: ${time} (<= ${barMs / 1000} s), ${foundings} founded, ${owned}, ${owners}: ${met ? 'met' : 'NOT MET'}\n`,
   )
 }
