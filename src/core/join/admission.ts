@@ -1,7 +1,9 @@
 /**
- * The way in, from the members' side. A newcomer whose nodeId or address belongs to a living member replaces it
- * only if it is a higher incarnation *and* the old one is unreachable, refused, or answers at its address with
- * another uid: a copied configuration must not kill a healthy member.
+ * The member's side of a join: admits, postpones or refuses joiners.
+ *
+ * A joiner with the nodeId or address of a member replaces it only if the joiner is a higher incarnation and
+ * the member is gone: unreachable, refusing connections, or answered for by another uid. For safety, a copied
+ * configuration must not remove a healthy member.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -24,72 +26,71 @@ interface PendingJoin {
   readonly peer: UniqueAddress
   readonly request: JoinRequest
   readonly sinceMs: number
-  /** When it last asked. */
+  /** The time of its latest request. */
   readonly askedMs: number
 }
 
 export interface AdmissionHooks {
   /** F5: shows the peer which deployment this cluster belongs to. */
   evidenceFor?(peer: Uid): IdentityEvidence
-  /** Whom this node, which is outside itself, would have found one. */
+  /** The lowest founding candidate that this non-member hears. */
   names(): { readonly named: Uid; readonly remembers?: boolean }
-  /** This node stood still while all others of its cluster ended, and cannot go on alone. */
+  /** All other members ended while this node was paused, and it has no quorum alone. */
   isLeftOver(): boolean
-  /** It stood still alone, and may be about to find the next cluster: a newcomer would confirm it beside that one. */
+  /** This sole member has resumed from a pause and looks for a newer cluster. A joiner would unfence it. */
   isLooking?(): boolean
-  /** This node itself holds the process for gone. */
+  /** This node's own detector reports that the process is gone. */
   seesGone(uid: Uid): boolean
-  /** This node itself watches and hears it. Then it is not replaced, whatever others say: right after a cut old accusations are still about. */
+  /** This node observes the member and hears it. That overrides stale suspicions after a partition. */
   hears(uid: Uid): boolean
-  /** There are only such old accusations against it: it is probed instead. */
+  /** All suspicions of the member may be stale, so it is probed before it is replaced. */
   mayBeCleared?(uid: Uid): boolean
 }
 
-/** How long an outsider that was found at a member's address is called. */
+/** How long a non-member that answered at a member's address is dialled. */
 const INVITE_MS = 30_000
 
-/** Between the word to ask and the asking there are a few turns of two loops. */
+/** The time that a joiner needs to follow an `initJoinAck` with its request. */
 const EXPECTED_WAIT_MS = 100
 
-/** Newcomers wait no longer for others to come in with them. */
+/** The longest time that a welcome is delayed for batching. */
 const WELCOME_WAIT_MS = 1000
 
-/** A crowd, whose machines have too much to do, waits so long; and no longer than it takes a newcomer to ask elsewhere. */
+/** The same for large batches, whose hosts are likely to be overloaded. */
 const CROWD_WAIT_MS = 5000
 
-/** A node that has just come hears within a round trip which nodeIds are bound. */
+/** The retry interval of postponed joins. A new member learns the key bindings within a round trip. */
 const IDENTIFY_AGAIN_MS = 10
 
-/** A newcomer asks several times in this time. */
+/** A joiner that has not repeated its request for this long may be gone. */
 const ASKS_WITHIN_MS = 3000
 
-/** How long an old incarnation may leave its verification open before the newcomer is refused. */
+/** A joiner is refused if the probe of its predecessor is inconclusive for this long. */
 const VERIFY_TIMEOUT_MS = 15_000
 
 export class Admission {
   private readonly context: Context
   private readonly hooks: AdmissionHooks
   private readonly pending = new Map<Uid, PendingJoin>()
-  /** Of whom it is not known yet whether the nodeId is theirs, or whether this cluster goes on; nothing is done for them. */
+  /** Joins that wait until the owner of the nodeId is known, or until this node is unfenced. */
   private readonly postponed = new Map<Uid, PendingJoin>()
-  /** Outsiders that asked while this node was one itself; told as soon as it is a member. */
+  /** Nodes that asked before this node was a member. They get an ack when it becomes one. */
   private readonly asked = new Set<Uid>()
 
-  /** Outsiders that were told to ask for admission, and have not yet. */
+  /** Nodes that got an ack and have not yet requested admission. */
   private readonly expected = new Set<Uid>()
-  /** Of the members, when `expected` was compared with them. */
+  /** The `membersVersion` at which `expected` was last pruned. */
   private expectedVersion = -1
-  /** Let in, and not told so yet. */
+  /** Admitted, but not yet welcomed. */
   private readonly newcomers = new Set<Uid>()
-  /** When those that are linked were told last. */
+  /** When each linked joiner was last welcomed. */
   private readonly welcomedMs = new Map<Uid, number>()
-  /** When the first of them was let in. */
+  /** When the first and the latest joiner of the batch were admitted. */
   private newcomersSinceMs = 0
-  /** And the last. */
   private newestMs = 0
 
   private configuration: Digest | undefined
-  /** Outsiders found where a member used to be, and until when they are called. */
+  /** Non-members that answered at a member's address, and until when they are dialled. */
   private readonly invited = new Map<Uid, { readonly address: Address; readonly untilMs: number }>()
 
   constructor(context: Context, hooks: AdmissionHooks) {
@@ -108,12 +109,12 @@ export class Admission {
     this.context.send(from, { type: 'initJoinNack', reason: 'notJoined', ...this.hooks.names() })
   }
 
-  /** Nobody is left here who could let anybody in: outsiders found the next cluster as if this node were one of them. */
+  /** This node cannot admit joiners, so it answers as a non-member and lets them found a new cluster. */
   private declineAsOutsider(from: Uid): void {
     this.context.send(from, { type: 'initJoinNack', reason: 'notJoined', named: NO_UID })
   }
 
-  /** This node has become a member: whoever asked in vain may come in now. So may other outsiders, whose links close before their questions come. */
+  /** This node has become a member. It sends an ack to all linked non-members, before their links close. */
   opened(linked: readonly UniqueAddress[]): void {
     for (const { uid } of linked) if (!this.context.state.members.has(uid)) this.asked.add(uid)
     for (const uid of [...this.asked].sort()) this.callIn(uid)
@@ -132,8 +133,8 @@ export class Admission {
   }
 
   /**
-   * A newer incarnation answers at a member's address. It may be the first seed, restarted while no other seed can be
-   * reached, and about to found a second cluster: this one calls it in.
+   * Invites a new incarnation that answers at a member's address. It may be a restarted seed that would
+   * otherwise found a second cluster. It accepts only if F5 holds.
    */
   invite(outsider: UniqueAddress): void {
     if (!this.mayAdmit() || this.context.state.members.has(outsider.uid) || this.invited.has(outsider.uid))
@@ -181,7 +182,7 @@ export class Admission {
     else this.consider(join)
   }
 
-  /** Whoever is not let in here in time asks elsewhere by itself. */
+  /** A joiner that does not fit repeats its request, or asks another member. */
   private postpone(join: PendingJoin): void {
     if (this.postponed.size < CORE_LIMITS.pendingJoinsMax) this.postponed.set(join.peer.uid, join)
   }
@@ -199,7 +200,7 @@ export class Admission {
     }
   }
 
-  /** Lets in whoever no longer stands against a living member; refuses whoever has waited too long. */
+  /** Admits joiners whose conflicts are resolved, and refuses those that have waited too long. */
   evaluate(): void {
     if (this.newcomers.size === 0) this.context.dialTargets.setTargets('welcome', [])
     const { membersVersion, members } = this.context.state
@@ -218,12 +219,12 @@ export class Admission {
     for (const { peer, request } of postponed) this.join(peer, request)
     for (const [joiner, request] of [...this.pending]) {
       const conflicts = this.conflicts(request.peer)
-      // Whoever still wants in has asked again meanwhile: it may have gone, and nobody is to make room for it.
+      // No member is replaced for a joiner that may be gone.
       const stillAsks = this.context.nowMs < request.askedMs + ASKS_WITHIN_MS
       if (conflicts.length === 0) {
         this.pending.delete(joiner)
         if (!stillAsks) continue
-        // As if it asked now: another member may have let it in meanwhile, and it has moved on since.
+        // All checks run again: another member may have admitted it meanwhile.
         this.join(request.peer, request.request)
         continue
       }
@@ -237,13 +238,13 @@ export class Admission {
   }
 
   /**
-   * Tells newcomers that they are in, and of everybody else: all at once, when nobody is left who was told to ask and has not,
-   * or when that takes too long. Where a thousand start together, each so learns of the others by one message instead of a thousand.
+   * Sends the full state to the batch of admitted joiners. Batching is an optimisation: nodes that start
+   * together learn of each other in one message.
    */
   welcomeJoiners(): void {
     if (this.newcomers.size === 0 || this.isGathering) return
     const { state, dates, self, nowMs } = this.context
-    // Not taken for known by them yet: they may have asked elsewhere meanwhile, and then drop this.
+    // Gossip does not count this as delivered: a joiner that has turned to another member drops it.
     const message: Message = { type: 'welcome', state: state.whole(), date: dates.own(self, nowMs) }
     for (const uid of this.newcomers) {
       this.welcomedMs.set(uid, nowMs)
@@ -252,7 +253,7 @@ export class Admission {
     this.newcomers.clear()
   }
 
-  /** Newcomers wait for others to be welcomed with them. */
+  /** Whether the batch still waits for more joiners. */
   get isGathering(): boolean {
     return this.newcomers.size > 0 && this.context.nowMs < this.welcomeAtMs()
   }
@@ -283,21 +284,21 @@ export class Admission {
     return earliest(...ends.filter((at) => at > nowMs))
   }
 
-  /** A younger incarnation has joined from there: whoever goes on calling the elder one would refuse the links of the younger. */
+  /** A newer incarnation has joined from the address. Dialling the older uid would reject its links. */
   private isSucceeded(uid: Uid, address: Address): boolean {
     return this.context
       .living()
       .some((m) => m.uid > uid && sameAddress(m.address, address) && !this.context.isUnreachable(m.uid))
   }
 
-  /** Newcomers that asked here and stand against a living member. */
+  /** The joiners whose nodeId or address is held by a member. */
   waiting(): { peer: UniqueAddress; heldBy: readonly Uid[]; sinceMs: number }[] {
     return [...this.pending.values()].map(({ peer, sinceMs }) => {
       return { peer, heldBy: this.conflicts(peer).map((m) => m.uid), sinceMs }
     })
   }
 
-  /** A cluster that gives way lets nobody in: whoever asks finds the other one. */
+  /** A yielding cluster admits no node, so that joiners find the other cluster. */
   private mayAdmit(): boolean {
     if (this.context.state.yieldsTo.length > 0) return false
     const status = this.context.selfEntry?.status
@@ -326,7 +327,7 @@ export class Admission {
     }
     for (const member of this.context.state.members.values()) {
       if (member.nodeId !== peer.nodeId || member.uid < peer.uid) continue
-      // Whether the holder of the place is still there is asked once the newcomer is the younger one.
+      // The member is probed only once the joiner has the higher uid.
       const isOlder = request.redraws === true || member.status === 'removed' || member.status === 'down'
       return isOlder ? 'olderIncarnation' : 'duplicateNodeId'
     }
@@ -350,7 +351,7 @@ export class Admission {
       return
     }
     if (conflicts.some((m) => m.uid === this.context.self)) {
-      // Nothing to verify: this node lives.
+      // The conflict is with this node, which needs no probe.
       this.refuse(peer, this.conflictReason(this.context.selfEntry as MemberEntry, peer))
       return
     }
@@ -379,13 +380,13 @@ export class Admission {
   }
 
   private isMissing({ uid }: MemberEntry): boolean {
-    // Right after a cut has healed others may still accuse whom this node hears.
+    // Suspicions may be stale just after a partition has healed.
     return (
       this.context.isUnreachable(uid) && !this.hooks.hears(uid) && this.hooks.mayBeCleared?.(uid) !== true
     )
   }
 
-  /** Whoever cannot be reached may hold the lease, and go on: nobody takes its place before the lease has decided. */
+  /** An unreachable member may hold the lease and survive, so it is not replaced before the lease decides. */
   private get isForLease(): boolean {
     return this.context.settings.downing.decidesByLease === true
   }
@@ -408,14 +409,14 @@ export class Admission {
       cause: 'none',
       downReason: 'none',
     })
-    // Nobody looks for a member: the call that has found this one would end, and take the link with it before the welcome.
+    // The search stops dialling a node once it is a member, which would close the link before the welcome.
     this.context.dialTargets.keep('welcome', peer.address)
     this.welcome(peer.uid)
   }
 
-  /** Whoever asks again has not read its welcome yet, unless it takes longer than that. */
+  /** Queues a welcome, unless a recent one may still be in flight. */
   private welcome(uid: Uid): void {
-    // Nobody new: hundreds that ask again would put off the welcome of all.
+    // Repeated requests must not extend the batch.
     if (this.newcomers.has(uid)) return
     const againMs = this.context.living().length * PACE.welcomeAgainMs
     if (this.context.nowMs < (this.welcomedMs.get(uid) ?? Number.NEGATIVE_INFINITY) + againMs) return
@@ -425,14 +426,14 @@ export class Admission {
   }
 
   /**
-   * The floor is raised to tombstones, and word of it may be under way while this node lets somebody in: whoever has not heard of that one would
-   * take it for removed. Only where the clock of its host is behind does a uid lie below a tombstone.
+   * Whether the uid is below a tombstone, which happens if the joiner's clock is behind. The watermark may
+   * rise to that tombstone concurrently, and other members would then treat the joiner as removed.
    */
   private mayBeForgotten(uid: Uid): boolean {
     return this.context.state.tombstones().some((m) => m.uid > uid)
   }
 
-  /** Whoever is marked will have a tombstone when the place is free: nobody is to be ended for a newcomer that is refused then. */
+  /** A downed member's future tombstone will get the joiner refused, so no member is replaced for it. */
   private wouldReplaceInVain(peer: UniqueAddress): boolean {
     if (this.context.count('down') === 0) return false
     const isAbove = ({ status, uid }: MemberEntry) => status === 'down' && uid > peer.uid
@@ -441,8 +442,8 @@ export class Admission {
   }
 
   /**
-   * The highest uid that may be out of reach for a newcomer of this nodeId. Told, so that it can draw a higher one: uids only have to
-   * rise, and the clock of a host may have been wrong when the last one was drawn.
+   * The uid that this joiner must exceed. It is sent with the refusal, so that a node with a wrong clock can
+   * draw a higher one.
    */
   private newestOf({ nodeId, uid }: UniqueAddress): Uid {
     let newest = this.context.state.floor > uid ? this.context.state.floor : uid

@@ -1,6 +1,6 @@
 /**
- * Before the first members are up their founder alone counts. A newcomer that falls silent then keeps nobody waiting, and goes after the
- * quiet time; without the founder nobody can agree, and the others start over.
+ * Handles failures before the first members are up (`minMembers`), when only the founder votes. An
+ * unreachable joiner is removed after `stableAfterMs`. If the founder is unreachable, the joiners end.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -12,7 +12,7 @@ import { memberView } from '../view/published-view.js'
 export class InitialMembers {
   private readonly context: Context
   private readonly epochs: Epochs
-  /** Members that cannot be reached, and since when. */
+  /** Since when each member has been unreachable. */
   private readonly silentSinceMs = new Map<Uid, number>()
 
   constructor(context: Context, epochs: Epochs) {
@@ -29,7 +29,7 @@ export class InitialMembers {
     for (const [uid, sinceMs] of silentSinceMs) {
       const member = context.state.living(uid)
       if (member === undefined || context.nowMs < sinceMs + this.patienceMs()) continue
-      // Also where it has been replaced since: nobody can agree to that without it.
+      // This applies to a replaced founder too, because its removal needs its own vote.
       if (this.epochs.isAwaited(member) || context.voters.counts(member)) return this.startOver(member)
       const decides =
         this.epochs.isLeader && context.selfEntry !== undefined && context.voters.counts(context.selfEntry)
@@ -38,7 +38,6 @@ export class InitialMembers {
     }
   }
 
-  /** Time that was not ours is not time that others were silent. */
   discountPause(gapMs: number): void {
     for (const [uid, sinceMs] of this.silentSinceMs)
       this.silentSinceMs.set(uid, Math.min(this.context.nowMs, sinceMs + gapMs))
@@ -50,7 +49,7 @@ export class InitialMembers {
     return earliest(...ends.filter((at) => at > this.context.nowMs))
   }
 
-  /** Also a founder that is marked as down here: it may live, and is not listened to. */
+  /** Includes a downed founder, whose messages are ignored even if it is alive. */
   private silent(): ReadonlySet<Uid> {
     const { context } = this
     const marked =

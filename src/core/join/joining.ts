@@ -1,6 +1,7 @@
 /**
- * The way in, from the newcomer's side: find a member, by the seeds and by the members of the last cluster, ask it for admission, take its
- * state. Whoever answers as a member lets this node in, and that goes before founding a cluster at any time (`founding.ts`).
+ * The joiner's side of a join. It asks seeds and contacts for a cluster, requests admission from the first
+ * that answers as a member, and adopts its state (F1). While no member answers, `founding.ts` decides whether
+ * to found a cluster.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -20,13 +21,13 @@ import { isSameCluster } from '../state/lineage.js'
 import { effectiveStatus } from '../state/member-status.js'
 import { OrphanedJoiner } from './orphaned-joiner.js'
 
-/** A member that was asked for admission and says nothing for this share of the whole time is given up for another. */
+/** If the asked member is silent for this share of `joinTimeoutMs`, the joiner asks another. */
 export const PATIENCE_SHARE = 0.2
 
-/** Where a member has spoken there is a cluster, also when it is silent since: it is looked for for so long before another one is founded. */
+/** No cluster is founded for this long after a member was last heard. */
 const CLUSTER_GONE_MS = 10_000
 
-/** A member that is there has a link again within this time. */
+/** A lost link to a running member is restored within this time. */
 const RELINKS_MS = 2000
 
 /** A peer that has left this many questions unanswered is not asked again. */
@@ -40,37 +41,37 @@ export class Joining {
   private startedMs = 0
   private retryAtMs: number | undefined
   private target: Uid | undefined
-  /** The cluster that was asked last for admission. */
+  /** The cluster that was last asked for admission. */
   private asked: { readonly by: Uid; readonly founder: Uid | undefined; readonly atMs: number } | undefined
-  /** A member of another cluster than that, which would let this node in. */
+  /** A member of a different cluster that has also sent an ack. */
   private otherOffer: Uid | undefined
-  /** When the target was chosen, or last spoke. */
+  /** When the target was chosen, or last answered. */
   private heardMs = 0
   private pendingMs = Number.NEGATIVE_INFINITY
-  /** The time to join was made longer for a member that made room. */
+  /** The timeout has been extended once, while a predecessor was being removed. */
   private wasPutOff = false
   private readonly founding: Founding
   readonly orphanedJoiner: OrphanedJoiner
-  /** Peers that have spoken as members. */
+  /** Linked peers that have answered as members. */
   private readonly members = new Set<Uid>()
   private memberHeardMs = Number.NEGATIVE_INFINITY
-  /** By the last word of a member. */
+  /** The latest nack came from a member that admits no joiners. */
   private isClosing = false
   private readonly linked = new Map<Uid, Peer>()
   private isForced = false
   /** Members asked again after admission, whose welcome is awaited. */
   private readonly askedAgain = new Set<Uid>()
-  /** Since when those refuse it. */
+  /** When such a member first refused. */
   private refusedMs: number | undefined
-  /** Members given up for another. They may yet grant what was asked, and go on from there: their word must not be lost. With when they last spoke. */
+  /** Earlier targets, and when each was last heard. They may still admit this node. */
   private readonly givenUp = new Map<Uid, number>()
-  /** Since when the time to join runs: not while this node waits for others before it founds a cluster. */
+  /** The time from which `joinTimeoutMs` counts. */
   private patienceMs = 0
-  /** Asks to be let in only where the configuration is the same. */
+  /** The request includes the configuration digest. */
   private checked = true
-  /** Until when the first member that was asked, or the one that has made room, has time to answer. */
+  /** The join does not time out before this, so that a pending request can be answered. */
   answerDueMs = Number.NEGATIVE_INFINITY
-  /** When this node first asked anybody to let it in. */
+  /** The time of the first join request. */
   firstAskedMs = Number.POSITIVE_INFINITY
 
   constructor(
@@ -117,16 +118,15 @@ export class Joining {
       if (!dialled.some((at) => sameAddress(at, address))) context.dialTargets.disconnect('joining', address)
   }
 
-  /** This process stood still. */
   discountPause(gapMs: number): void {
     if (this.done) return
     this.founding.discountPause(gapMs)
-    // Answers wait to be read: it would ask to be let in, and give up in the same step.
+    // Otherwise it would read the queued acks, request admission and time out in one step.
     if (gapMs >= this.context.settings.fenceAfterMs)
       this.patienceMs = Math.min(this.context.nowMs, this.patienceMs + gapMs)
   }
 
-  /** Whom this node, which is outside, would have found a cluster. */
+  /** The content of this non-member's `initJoinNack`. */
   tell(): { readonly named: Uid; readonly remembers?: boolean } {
     const named = this.hearsMember && !this.isClosing ? NO_UID : this.founding.lowestCandidate()
     const remembers = this.context.settings.lastMembers.some(({ isFormer }) => isFormer !== true)
@@ -144,7 +144,7 @@ export class Joining {
     if (peer !== undefined) noteMember(peer, true)
   }
 
-  /** Somebody has answered where it was called again. That makes no link, and the next dial may be seconds away. */
+  /** A probe was answered. A probe opens no link, so connect now instead of after the back-off. */
   answers(peer: UniqueAddress): void {
     if (this.phase !== 'seeking') return
     const linked = this.linked.get(peer.uid)
@@ -152,17 +152,17 @@ export class Joining {
     else if (linked.isForeign === true) this.inquire(linked)
   }
 
-  /** This node itself answers there: what it took for others may be itself. */
+  /** One of the dialled addresses has turned out to be this node. */
   selfFound(): void {
     if (this.phase !== 'idle' && !this.done) this.updateContacts()
   }
 
-  /** An operator's word: found a cluster, whoever is silent. */
+  /** Forces founding, regardless of missing contacts. */
   order(): void {
     if (this.phase === 'seeking' || this.phase === 'asking') this.isForced = true
   }
 
-  /** Links to those that were asked are kept only where the overlay wants them. */
+  /** Releases the links that were opened for the join. */
   letGo(): void {
     this.context.dialTargets.setTargets('joining', [])
   }
@@ -185,7 +185,7 @@ export class Joining {
 
   linkDown(uid: Uid): void {
     const peer = this.linked.get(uid)
-    // Some member had called this node in, and will not do so again: it may have removed it meanwhile, and say so. Or it has ended, which only a call shows.
+    // The member will not invite this node twice, so dial it back.
     if (!this.done && peer !== undefined && this.members.has(uid))
       this.context.dialTargets.connect('joining', peer.address)
     this.linked.delete(uid)
@@ -194,7 +194,7 @@ export class Joining {
     this.orphanedJoiner.linkDown(uid)
     if (uid !== this.target || this.phase !== 'asking') return
     if (this.isPlaceHeld && !this.wasPutOff) {
-      // Making room for this node costs the link: it may be a member by now.
+      // Removing the predecessor closes the link, so this node may have been admitted.
       const { patienceMs } = this
       this.allowForAnswer()
       this.wasPutOff = this.patienceMs > patienceMs
@@ -202,24 +202,24 @@ export class Joining {
     this.seekAgain()
   }
 
-  /** A member has just said that somebody else has the nodeId or the address of this node, and is not removed yet. */
+  /** A member has just reported that another incarnation still holds this nodeId or address. */
   get isPlaceHeld(): boolean {
     return this.phase === 'asking' && this.context.nowMs < this.pendingMs + RELINKS_MS
   }
 
-  /** `peak`: of its cluster, where the peer tells of that unasked. */
+  /** A peer has answered as a member. `peak` is set if it sent its cluster card. */
   ack(from: Uid, founder: Uid | undefined, peak?: number): void {
     if (this.done) return this.askAgain(from, founder)
     const peer = this.linked.get(from)
     if (peer === undefined) return
-    // A member that is left over looks for the next cluster, and would put off its founding with each call.
+    // A member whose cluster has ended searches for the next one. Its cards must not delay the founding.
     if (peak === 0 && peer.answer?.named === NO_UID && peer.isCandidate === undefined) return
     this.speaks(from)
     if (this.phase === 'asking' && founder !== undefined && this.asked?.founder !== undefined)
       if (this.isElsewhere(from, founder)) this.otherOffer = from
     if (this.phase !== 'seeking') return
     if (this.isElsewhere(from, founder)) {
-      // Making room for this node may cost the link: it would go from one cluster to the next for ever.
+      // Removing the predecessor may have closed the link. Switching clusters each time would never end.
       if (this.context.nowMs < this.pendingMs + RELINKS_MS) return
       return this.startOver(this.linked.get(from)?.address, 'olderIncarnation', this.context.self)
     }
@@ -231,7 +231,7 @@ export class Joining {
     this.ask()
   }
 
-  /** Whoever asks in its last moment, and gives up, leaves a dead member behind. */
+  /** Extends the timeout: giving up just after a request would leave a dead member behind. */
   private allowForAnswer(): void {
     const { nowMs, settings } = this.context
     this.answerDueMs = nowMs + Math.min(settings.joinRetryMs, settings.joinTimeoutMs * PATIENCE_SHARE)
@@ -239,8 +239,8 @@ export class Joining {
   }
 
   /**
-   * Whoever holds the place for half of the time may be all that is left of its cluster, and unable to make room. A node that was sent to it stays: it
-   * would go from one cluster to the next for ever.
+   * Another cluster to try, if the predecessor is still not removed after half of `joinTimeoutMs`. A node
+   * that was sent to its current target stays, so that it does not alternate between two clusters.
    */
   private betterOffer(): Address | undefined {
     const { nowMs, settings } = this.context
@@ -252,9 +252,9 @@ export class Joining {
     return this.linked.get(this.otherOffer)?.address
   }
 
-  /** Another cluster was asked before, and may have let this incarnation in: nobody must be a member of two. */
+  /** A different cluster was asked before. For safety, one incarnation never joins two clusters. */
   private isElsewhere(from: Uid, founder: Uid | undefined): boolean {
-    // A cluster may begin anew while it makes room for this very node.
+    // The same member may have a new lineage after removing this node's predecessor.
     if (this.asked === undefined || this.asked.by === from) return false
     if (this.asked.founder !== undefined && founder !== undefined) return this.asked.founder !== founder
     return this.context.nowMs >= this.asked.atMs + CLUSTER_GONE_MS
@@ -283,24 +283,26 @@ export class Joining {
     this.memberHeardMs = this.context.nowMs
   }
 
-  /** A member is verifying an older incarnation: there is a cluster, and the request is repeated. */
+  /** A member is verifying or removing an older incarnation. */
   pending(from: Uid): void {
     if (this.linked.has(from)) this.speaks(from)
     if (from === this.target) this.heardMs = this.pendingMs = this.context.nowMs
   }
 
-  /** True when `from` was asked for admission and grants it: the state has this node in it. Each request is granted once. */
+  /** Whether `from` was asked for admission, and `state` includes this node. */
   expectsWelcome(from: Uid, state: Delta): boolean {
     const asked =
       this.mayGrantLate(from) ||
       (this.done ? this.askedAgain.delete(from) : this.phase === 'asking' && from === this.target)
-    // A cluster that has begun anew may have the same founder, and its state must not be mixed with this one.
+    // A new generation may have the same founder, and its state must not be merged into this one.
     const isStranger = this.orphanedJoiner.hasAsked(from) && !this.context.state.members.has(from)
     if (isStranger && !isSameCluster(state.lineage, this.context.state.lineage)) return false
     return asked && state.members.some((m) => m.uid === this.context.self && m.status !== 'removed')
   }
 
-  /** This newcomer was let in by members that were left behind: it takes one for up whose successor is up there, and of whom nobody would tell it. */
+  /**
+   * Whether this joiner was admitted by a stale cluster: one of its members has a successor in this state.
+   */
   isOutdatedBy({ members }: Delta): boolean {
     if (this.context.selfEntry?.upNumber !== 0) return false
     const known = new Set(members.map(({ uid }) => uid))
@@ -309,7 +311,7 @@ export class Joining {
     return this.context.living().some((m) => m.status === 'up' && !known.has(m.uid) && isSucceeded(m))
   }
 
-  /** A welcome that a cut has held back for a quiet time may be to a cluster that has removed this node, or has ended: it is asked for again. */
+  /** A welcome that is delayed beyond `stableAfterMs` is ignored: the cluster may have removed this node. */
   private mayGrantLate(from: Uid): boolean {
     const heardMs = this.givenUp.get(from)
     if (heardMs === undefined) return false
@@ -320,22 +322,19 @@ export class Joining {
     return Math.max(CLUSTER_GONE_MS, this.context.settings.downing.stableAfterMs || Number.POSITIVE_INFINITY)
   }
 
-  /** Admitted, or founder: from here on this node speaks for itself. */
+  /** Completes the join, after admission or founding. */
   enter(): void {
     this.phase = 'done'
     const { metadata } = this.context.settings
     if (metadata.length > 0) this.context.state.putMetadata(metadata)
   }
 
-  /**
-   * This incarnation was let in, and removed, before it heard of either; or all have gone that could have brought it up. It is to come back as
-   * another one.
-   */
+  /** This incarnation was removed or orphaned before it was up. The node retries with a new uid. */
   removed(at?: Address): void {
     if (this.phase !== 'idle') this.startOver(at, 'removedIncarnation', this.context.self)
   }
 
-  /** There is a cluster `at` this address: the next incarnation is to ask there, and must not help others to found one. */
+  /** Ends this incarnation, and tells the next one to ask `at` first. */
   private startOver(at: Address | undefined, reason: JoinRefusal, above: Uid | undefined): void {
     const next = {
       ...(above !== undefined && { above }),
@@ -344,7 +343,7 @@ export class Joining {
     this.context.end('joinRefused', reason, next)
   }
 
-  /** `above`: an incarnation with a higher uid is let in, also where this one was by somebody who did not live to tell. */
+  /** `above` is the uid that the next incarnation must exceed. */
   refused(from: Uid, reason: JoinRefusal, configuration: readonly string[], above: Uid | undefined): void {
     const isAskedAgain = this.done && this.askedAgain.delete(from) && this.isFinal(above)
     if (!isAskedAgain && (this.phase !== 'asking' || from !== this.target)) return
@@ -363,7 +362,7 @@ export class Joining {
     this.ask()
   }
 
-  /** For a node that was let in elsewhere. Word of that may be under way, and of the end of whoever holds its place: it has the time to join. */
+  /** An admitted node tolerates refusals for `joinTimeoutMs`: gossip about its admission may be in flight. */
   private isFinal(above: Uid | undefined): boolean {
     const { nowMs, settings } = this.context
     this.refusedMs ??= nowMs
@@ -385,7 +384,7 @@ export class Joining {
     if (this.phase === 'seeking') this.founding.dialIfDue()
     if (this.done || this.retryAtMs === undefined || nowMs < this.retryAtMs) return
     this.retryAtMs = nowMs + settings.joinRetryMs
-    // A link to somebody behind a cut, or stopped, may stand for long: whoever answers first now is asked instead.
+    // A link to a paused or partitioned member can stay open for a long time.
     const isSilent =
       nowMs >= this.heardMs + Math.min(settings.joinTimeoutMs * PATIENCE_SHARE, this.welcomeHoldsMs)
     if (this.phase === 'asking' && isSilent) {
@@ -432,7 +431,7 @@ export class Joining {
     for (const peer of this.linked.values()) this.inquire(peer)
   }
 
-  /** Each question is answered once, in order; the answer says whether the peer is a member, or whom it would have found a cluster. */
+  /** F1: asks whether the peer is a member. */
   private inquire(peer: Peer): void {
     if (++peer.unanswered > UNANSWERED_MAX) return
     // F3: only higher addresses defer. A lower node of 0.2.0 would wait for this one if it got the flag.
@@ -441,7 +440,7 @@ export class Joining {
     this.context.send(peer.uid, { type: 'initJoin', ...(isAboutToFound && { isAboutToFound }) })
   }
 
-  /** Admitted by members that did not live to tell the others: a newcomer asks again, one that is up is known to all. */
+  /** Repeats the request of a joiner whose admitting member failed before it could tell the others. */
   private askAgain(from: Uid, founder: Uid | undefined): void {
     const { selfEntry, state } = this.context
     const standing = selfEntry && effectiveStatus(selfEntry)
@@ -475,7 +474,7 @@ export class Joining {
     return this.context.nowMs < this.memberGoneMs
   }
 
-  /** When whoever has spoken as a member last is taken for gone, or cut off: before the time to join is over. */
+  /** When the member that was last heard stops preventing a founding. */
   private get memberGoneMs(): number {
     return this.memberHeardMs + Math.min(CLUSTER_GONE_MS, this.context.settings.joinTimeoutMs / 2)
   }
@@ -487,14 +486,11 @@ export class Joining {
     if (reason !== undefined) this.found(reason)
   }
 
-  /**
-   * The first member of a new cluster is up at once, so that the oldest is determined before anybody else comes in; unless
-   * the first ones are to come up together.
-   */
+  /** Founds a cluster. The founder is up at once, and so is the oldest, unless `minMembers` requires more. */
   private found(reason: FoundingReason): void {
     const { self, roles, appVersion, site } = this.context.settings
     const alone = this.context.hasMinMembers([{ uid: self.uid, status: 'up', roles }])
-    // From its first word on it goes before a member that is left over from the last cluster, which has no peak.
+    // A peak of 1 outranks a member that is left over from the previous cluster, which reports 0.
     this.context.state.lineage = { generation: 0, founder: self.uid, peak: alone ? 1 : 0 }
     this.context.state.addMember({
       uid: self.uid,
@@ -522,7 +518,7 @@ export class Joining {
       why: FOUNDING_REASONS[reason],
       ...(newestUid !== undefined && { returning, newestUid }),
     })
-    // Whoever grants admission only now belongs to another cluster: its state must not be mixed with this one.
+    // A late welcome would come from another cluster, whose state must not be merged.
     this.givenUp.clear()
     this.enter()
   }

@@ -1,20 +1,20 @@
-/** A newcomer whose cluster has gone before it came up belongs to nobody: it must not go on as a cluster of its own. */
+/** Ends a joiner whose cluster disappears before it is up, so that it does not continue as a cluster. */
 
 import { type Context, nextAfter } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import { counts, effectiveStatus, isDownable } from '../state/member-status.js'
 
-/** Whoever has missed a roll call is called itself (`seeking.ts`), and has answered within this time if it can be reached. */
+/** A reachable member answers a direct probe (`direct-probes.ts`) within this time. */
 const SOUGHT_MS = 2000
 
 export class OrphanedJoiner {
-  /** Since when no member that is up can be reached. */
+  /** Since when no member that is up has been reachable. */
   private aloneSinceMs: number | undefined
-  /** Linked peers that take this node for a member, were none here, and have been asked for their cluster. */
+  /** Unknown peers that treat this node as a member, and have been asked for their cluster. */
   private readonly strangers = new Set<Uid>()
 
-  /** `startOver`: this node is to come back as another incarnation. */
+  /** `startOver` makes the node retry as a new incarnation. */
   constructor(
     private readonly context: Context,
     private readonly startOver: () => void,
@@ -28,7 +28,7 @@ export class OrphanedJoiner {
     if (status !== 'joining' && status !== 'weaklyUp') return
     if (this.isOrphan())
       return this.giveUp('all members that were up have gone down, and this one was still coming in')
-    // Nobody has come up yet: there is nothing to have lost, and the others are still to come.
+    // The cluster still waits for its first members.
     if (!context.formed) return
     const isAlone = this.isAlone()
     this.aloneSinceMs = isAlone ? (this.aloneSinceMs ?? context.nowMs) : undefined
@@ -39,8 +39,8 @@ export class OrphanedJoiner {
   }
 
   /**
-   * The last members that leave hand over to their newcomers. None of these counts, so each side of a cut would be enough: they take over all
-   * together, or found the next cluster. To be called before anything is decided on who is missing.
+   * When the last members leave, their joiners take over only if all of them are reachable. Joiners do not
+   * vote, so each side of a partition would otherwise survive. Call this before downing decides.
    */
   evaluate(): void {
     const { context } = this
@@ -52,7 +52,7 @@ export class OrphanedJoiner {
       this.giveUp('all members that were up have left, and another newcomer that may go on cannot be reached')
   }
 
-  /** The peer takes this node for a member. It may have come in just after it, and all who could tell of that are out of reach. */
+  /** The peer treats this node as a member. It may have joined later, through members now unreachable. */
   knownTo(peer: Uid): void {
     const { context } = this
     if (
@@ -100,7 +100,7 @@ export class OrphanedJoiner {
     return nextAfter(nowMs, end, Number.isFinite(removedMs) ? removedMs : undefined)
   }
 
-  /** By then the members have removed this node, if there are any. Until it goes it lets others into a cluster that may have ended. */
+  /** By this time any surviving members have removed this node, so it must stop admitting others. */
   private removedMs(): number {
     const { stableAfterMs } = this.context.settings.downing
     if (this.aloneSinceMs === undefined || stableAfterMs === 0) return Number.POSITIVE_INFINITY
@@ -112,7 +112,7 @@ export class OrphanedJoiner {
     return Math.max(startedMs + this.context.settings.joinTimeoutMs, soughtMs)
   }
 
-  /** Whoever was up has gone down. Those that leave hand over. */
+  /** All members that were up have been downed. Members that leave hand over instead. */
   private isOrphan(): boolean {
     const { context } = this
     if (!context.formed || context.count('up', 'exiting') > 0) return false

@@ -1,8 +1,7 @@
 /**
- * Finding other clusters of this name, and becoming one with them. They come about where a founder is restarted alone, where seeds are the
- * smaller side of a cut, where lists of seeds differ. Whoever answers a call (`cluster-search.ts`) from outside is let in;
- * a member of another cluster is told which cluster this is, and tells the
- * same. Both find the same one that gives way (`lineage.ts`): its members stop what they run and join the other.
+ * Merges clusters of the same name and deployment (F5, `cluster-identity.ts`). When members of two clusters
+ * connect (`cluster-search.ts`), they exchange cluster cards. Both sides compute which cluster yields
+ * (`lineage.ts`). Its members stop their work, and join the other as new incarnations.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -17,16 +16,16 @@ import { ClusterSearch } from './cluster-search.js'
 import { MutualRemoval } from './mutual-removal.js'
 import { SameLineage } from './same-lineage.js'
 
-/** Between two words to a member of another cluster: one of the two may have grown. */
+/** Cards are repeated at this interval, because either cluster may grow. */
 const GREET_INTERVAL_MS = 1000
 
-/** Word of a newcomer may come later than the newcomer itself. An older release does not say which cluster it belongs to. */
+/** An unknown peer may be a joiner whose gossip is late. After this time it counts as another cluster's. */
 const STRANGE_AFTER_MS = 5000
 
-/** Whoever is met again after so long is news. */
+/** A cluster that was not heard for this long is reported again. */
 const NEWS_AFTER_MS = 60_000
 
-/** All members of a cluster that gives way hear of it within this time; who does not is in another one as well. */
+/** All members of a yielding cluster learn of the decision within this time. */
 const YIELD_WAIT_MS = 5000
 
 const CONTACTS_MAX = 64
@@ -35,10 +34,10 @@ interface Contact {
   readonly peer: UniqueAddress
   readonly sinceMs: number
   card: ClusterCard
-  /** When it said so last. */
+  /** When its latest card arrived. */
   heardMs: number
   greetedMs: number
-  /** Since when this cluster is to give way. */
+  /** Since when its cluster outranks this one. */
   behindMs?: number | undefined
 }
 
@@ -51,29 +50,28 @@ export class ClusterMerge {
   private readonly context: Context
   private readonly leader: () => MemberEntry | undefined
   private readonly isFenced: () => boolean
-  /** Members of other clusters that are linked here. */
+  /** Linked members of other clusters. */
   private readonly contacts = new Map<Uid, Contact>()
-  /** Members that speak for another cluster: they were let in here, and have not heard so. */
+  /** Members that were admitted here, but missed the welcome and belong to another cluster. */
   private readonly elsewhere = new Set<Uid>()
-  /** Members that take themselves for those of another cluster, and when they were last told of this one. */
+  /** When each peer was last sent a card in reply. */
   private readonly answeredMs = new Map<Uid, number>()
-  /** By lineage: what users were told last, and when it was heard of last. */
+  /** By lineage: the outcome that was last published, and when the cluster was last heard. */
   private readonly told = new Map<string, { outcome: OtherCluster['outcome']; heardMs: number }>()
   private readonly mutualRemoval: MutualRemoval
   private readonly sameLineage: SameLineage
   readonly identity: ClusterIdentity
   readonly search: ClusterSearch
   private list: readonly OtherCluster[] = []
-  /** The last word of somebody who says that it is all that is left of its cluster. */
+  /** The latest card of a node that is the only remainder of its cluster. */
   private over: { readonly by: Uid; readonly lineage: Lineage; readonly atMs: number } | undefined
   private leftOverMs: number | undefined
-  /** Since when this cluster gives way. */
   private yieldingSinceMs: number | undefined
-  /** What this node has said of its cluster of late, once for each lineage: others may be giving way by that. */
+  /** The lineages that this node has recently announced. Other clusters may be yielding to them. */
   private claims: readonly { readonly lineage: Lineage; readonly untilMs: number }[] = []
   private readonly configuration: Digest
 
-  /** `isFenced`: this node stood still, and what it missed is not known yet. */
+  /** `isFenced`: this node may have been removed without knowing it. */
   constructor(
     context: Context,
     leader: () => MemberEntry | undefined,
@@ -98,12 +96,12 @@ export class ClusterMerge {
     })
   }
 
-  /** Other clusters that are in contact with this node; the same list until it changes. */
+  /** The other clusters in contact with this node. Returns the same array until it changes. */
   others(): readonly OtherCluster[] {
     return this.list
   }
 
-  /** Whoever stood still while all others ended is nobody's cluster any more: they may have founded the next one. */
+  /** A node that was paused while all other members ended reports a peak of 0, so that it yields. */
   private get lineage(): Lineage | undefined {
     const { lineage } = this.context.state
     return this.isLeftOver && lineage !== undefined ? { ...lineage, peak: 0 } : lineage
@@ -116,7 +114,7 @@ export class ClusterMerge {
     return this.isFenced() && context.living().every(isGone)
   }
 
-  /** This node stood still, and does not know yet whether its cluster is still there: others must not give way to it. */
+  /** This node does not know whether its cluster still exists, so no other cluster may yield to it. */
   private get isInDoubt(): boolean {
     return this.isFenced() && !this.isLeftOver
   }
@@ -125,7 +123,7 @@ export class ClusterMerge {
     return this.context.state.yieldsTo.length > 0
   }
 
-  /** What this node tells outsiders and others of its cluster. */
+  /** Describes this cluster to another one. */
   card(): ClusterCard {
     const { self } = this.context
     const { lineage } = this
@@ -152,7 +150,7 @@ export class ClusterMerge {
     return this.claims.some((one) => this.context.nowMs < one.untilMs && shouldYield(lineage, one.lineage))
   }
 
-  /** Somebody speaks as a member. */
+  /** Handles the cluster card of a peer. */
   hear(peer: UniqueAddress, card: ClusterCard): void {
     const { context } = this
     if (!context.isMember) return
@@ -162,11 +160,11 @@ export class ClusterMerge {
       if (context.state.members.has(peer.uid)) return
       const isUndisputed = !this.isFenced() && !this.isYielding && this.list.length === 0
       this.sameLineage.hear(peer.uid, card.leader, this.leads && isUndisputed)
-      // Only one of two clusters may have an address of the other.
+      // The other cluster may know no address of this one.
       return this.answer(peer.uid)
     }
     if (context.state.members.has(peer.uid)) {
-      // It was let in here, and has founded a cluster or come into another one before it heard so.
+      // It was admitted here, but founded or joined another cluster before the welcome arrived.
       if (card.lineage !== undefined) {
         this.elsewhere.add(peer.uid)
         this.answer(peer.uid)
@@ -182,25 +180,25 @@ export class ClusterMerge {
     } else if (this.contacts.size < CONTACTS_MAX) this.contacts.set(peer.uid, newContact(peer, card, nowMs))
   }
 
-  /** A member that has spoken here may have yet to hear that this cluster has begun anew. */
+  /** Also accepts an earlier generation from an active member, which may not have learned of the new one. */
   private isOwn(uid: Uid, lineage: Lineage): boolean {
     const { state } = this.context
     if (isSameCluster(lineage, state.lineage)) return true
     return state.living(uid) !== undefined && state.presences.has(uid) && precedes(lineage, state.lineage)
   }
 
-  /** What a member says to outsiders: here it may be of another cluster by now, which is told of this one, and answers. */
+  /** Handles an ack meant for joiners. If it names another founder, starts an exchange of cards. */
   hearOf({ uid }: UniqueAddress, founder: Uid): void {
     if (this.context.isMember && founder !== this.context.state.lineage?.founder) this.answer(uid)
   }
 
-  /** This cluster would give way to that one. */
+  /** Whether that cluster outranks this one. */
   private isAhead({ lineage }: ClusterCard): boolean {
     const own = this.lineage
     return own !== undefined && lineage !== undefined && shouldYield(own, lineage)
   }
 
-  /** A member here that is one of another cluster, and says nothing in this one. */
+  /** Whether a member of this cluster keeps sending the card of a higher-ranking one. */
   private isElsewhere(uid: Uid | undefined): boolean {
     const contact = uid === undefined ? undefined : this.contacts.get(uid)
     return contact !== undefined && this.isAhead(contact.card) && this.isOld(contact)
@@ -223,13 +221,13 @@ export class ClusterMerge {
     this.contacts.delete(uid)
   }
 
-  /** Somebody who was called has quarantined this node. */
+  /** A dialled node has quarantined this one. */
   refusedBy(uid: Uid, address: Address): void {
     this.search.noteClosed(address)
     this.mutualRemoval.refusedBy(uid, address)
   }
 
-  /** Somebody answers a call whom this node has quarantined. */
+  /** A node that this one has quarantined answers a dial. */
   quarantinedAnswers(address: Address): void {
     this.search.noteClosed(address)
     this.mutualRemoval.answers(address)
@@ -248,8 +246,8 @@ export class ClusterMerge {
   }
 
   /**
-   * Looks for others, and draws the conclusions of having met some. `isDowningDue`: the strategy is about to decide on those that are missing. In a
-   * cluster that gives way they have gone ahead, and this node follows them instead.
+   * Searches for other clusters, and yields if required. If downing is due in a yielding cluster, the missing
+   * members have moved already, and this node follows them.
    */
   evaluate(isDowningDue = false): void {
     this.search.evaluate()
@@ -267,7 +265,7 @@ export class ClusterMerge {
     const ends: number[] = []
     for (const { greetedMs, sinceMs } of this.contacts.values())
       ends.push(greetedMs + GREET_INTERVAL_MS, sinceMs + STRANGE_AFTER_MS)
-    // What was said of the present lineage holds nothing up.
+    // An announcement of the current lineage delays nothing.
     for (const { lineage, untilMs } of this.claims)
       if (this.contacts.size > 0 && !isSameCluster(lineage, this.context.state.lineage)) ends.push(untilMs)
     if (this.leftOverMs !== undefined && this.contacts.size > 0)
@@ -291,7 +289,7 @@ export class ClusterMerge {
     for (const contact of [...this.contacts.values()]) {
       const { peer, card } = contact
       if (context.state.members.has(peer.uid)) {
-        // It has joined this cluster, or been a member of it all along; else it goes on telling of the other one.
+        // It is a member here, and stays a contact only while it sends the other cluster's card.
         if (!this.isAhead(card) || context.nowMs >= contact.heardMs + STRANGE_AFTER_MS)
           this.contacts.delete(peer.uid)
         if (!this.isElsewhere(peer.uid)) continue
@@ -319,13 +317,13 @@ export class ClusterMerge {
       if (other.outcome === 'yields') this.giveWay(this.mutualRemoval.whereabouts())
       if (context.ended) return
     }
-    // Their leader decides for them: it has to hear of this cluster.
+    // The other cluster's leader decides, so it needs this cluster's card.
     const leaders = [...this.contacts.values()].flatMap(({ card }) => card.leader ?? [])
     context.dialTargets.setTargets('meeting', [...(this.leads ? leaders : []), ...this.sameLineage.leaders()])
     if (!isSameList(list, this.list)) this.list = list
   }
 
-  /** Nobody is up here, and nobody is in reach who could end the doubt: this node would wait beside that cluster until it gives up. */
+  /** No member is up, and none is reachable that could unfence this node. */
   private hasNothingToLose(card: ClusterCard): boolean {
     const { context } = this
     const isLost = ({ uid }: MemberEntry) => uid === context.self || context.isUnreachable(uid)
@@ -364,7 +362,7 @@ export class ClusterMerge {
     const yields = shouldYield(own, other)
     contact.behindMs = yields ? (contact.behindMs ?? nowMs) : undefined
     if (!yields) this.claim(own)
-    // This lineage has just begun anew, and the others may be giving way to the last one.
+    // The lineage has just changed, and the other cluster may be yielding to the previous one.
     if (yields && this.hasClaimedMore(other) && !this.isLeftOver) return undefined
     if (yields && this.isOvertaken(contact)) return void this.greet(contact)
     if (yields && this.isSaidToBeOver(contact)) return void this.greet(contact)
@@ -381,7 +379,7 @@ export class ClusterMerge {
         }
   }
 
-  /** It spoke while this cluster had other members, and may have given way to them. Then its link closes in a moment; else it speaks again. */
+  /** The card predates the end of this cluster's other members. Its sender may have yielded since. */
   private isOvertaken({ heardMs }: Contact): boolean {
     const { leftOverMs } = this
     return (
@@ -389,7 +387,7 @@ export class ClusterMerge {
     )
   }
 
-  /** Whoever has said so gives way to this cluster, and the word of another member may be from before its end. */
+  /** Another member of that cluster has reported its end, so this card may be stale. */
   private isSaidToBeOver({ peer, card }: Contact): boolean {
     const { over } = this
     if (over === undefined || over.by === peer.uid || this.context.nowMs >= over.atMs + YIELD_WAIT_MS)
@@ -397,7 +395,7 @@ export class ClusterMerge {
     return isSameCluster(over.lineage, card.lineage)
   }
 
-  /** It may never hear of the other cluster: where that one has quarantined it, say. */
+  /** The leader may never get the card, for example if the other cluster has quarantined it. */
   private isLeaderLate({ behindMs }: Contact): boolean {
     return behindMs !== undefined && this.context.nowMs >= behindMs + 2 * YIELD_WAIT_MS
   }
@@ -414,7 +412,7 @@ export class ClusterMerge {
       this.context.publish({ type: 'otherCluster', by: { uid, nodeId, address }, lineage, outcome, why })
   }
 
-  /** A cluster that gives way has nobody give way to it: that may be all that is left of the one that it follows. */
+  /** A yielding cluster must not attract a lower-ranking one, which may be the remainder of its target. */
   private greet(contact: Contact): void {
     const { context } = this
     if (context.nowMs < contact.greetedMs + GREET_INTERVAL_MS) return
@@ -424,7 +422,10 @@ export class ClusterMerge {
     else this.sendCard(contact.peer.uid)
   }
 
-  /** Alone at once; else all together, as soon as everybody knows. The leader alone decides, for it alone may raise the peak. */
+  /**
+   * A sole member moves at once. Otherwise the leader decides, because only it raises the peak, and all
+   * members move once they know.
+   */
   private giveWay(there: readonly (Address | undefined)[], isLeaderLate = false): void {
     const { context } = this
     const addresses = there.flatMap((address) => address ?? [])
@@ -441,7 +442,7 @@ export class ClusterMerge {
 
   private goOver(addresses: readonly Address[]): void {
     const there = addresses.map(formatAddress).join(', ')
-    // The others wait for its word that it knows.
+    // The other members wait for this node's acknowledgement.
     this.links.flushNow()
     this.context.end('yielded', `this cluster has given way to the one of ${there}`, { seeds: addresses })
   }
@@ -459,8 +460,8 @@ function isSameList(a: readonly OtherCluster[], b: readonly OtherCluster[]): boo
 }
 
 /**
- * The most members that were ever settled at once: all that count have just reported this leader's cut. A cluster that was founded by an older
- * release has no lineage until none of its members is of one.
+ * Raises the lineage's peak size; the leader calls this on convergence. A cluster founded by 0.1.0 gets a
+ * lineage once no member runs that release.
  */
 export function notePeak({ state, voters, self }: Context, settled: number): void {
   const { lineage } = state

@@ -1,6 +1,6 @@
 /**
- * Where a member looks for other clusters of its name: at the addresses of all seeds, and of members that were lost, that are no members now. What
- * comes of an answer is up to `meeting.ts`.
+ * Dials the addresses at which another cluster of this name may be: seeds, and lost or remembered members
+ * that are not members now. `cluster-merge.ts` handles the answers.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -16,41 +16,41 @@ import {
 } from '../model/address.js'
 import { SeedRedial } from './seed-redial.js'
 
-/** An address where an incarnation that was removed has answered is not called any more, unless for another one. */
+/** The transport stops dialling after a quarantine. The search retries after this time. */
 const ANSWERS_AGAIN_MS = 10_000
 
-/** For so long after it was asked the transport dials often. */
+/** The transport's back-off stays short for this long. */
 const BACKS_OFF_MS = 3000
 
-/** Of the last cluster, that are called: a founder of a large one would call for ever at the addresses of all that are gone. */
+/** Bounds the remembered members that are dialled. */
 const MISSED_MAX = 15
 
-/** A cluster without a seed is found by nobody, and its leader may be new. So in one of up to so many each member calls those that it remembers. */
+/** In a cluster up to this size without a seed, all members search: the leader may know too few addresses. */
 const ALL_SEARCH_UP_TO = 16
 
 const REMIND_INTERVAL_MS = 5000
 
 export interface SearchParts {
   leads(): boolean
-  /** This node stood still while all others ended. */
+  /** All other members ended while this node was paused. */
   isLeftOver(): boolean
-  /** Whoever is linked. */
+  /** The linked peers. */
   peers(): readonly UniqueAddress[]
-  /** Where members were that have been removed as down. */
+  /** The addresses of downed members. */
   lostAt(): readonly Address[]
-  /** The same of those that are looked for no more. */
+  /** The addresses of downed members that have returned, or were lost long ago. */
   vacated(): readonly Address[]
-  /** And of those that have left. */
+  /** The addresses of members that have left. */
   leftAt(): readonly Address[]
-  /** Tells a peer which cluster this is. */
+  /** Sends the cluster card. */
   answer(uid: Uid): void
 }
 
 export class ClusterSearch {
   readonly unaware: SeedRedial
-  /** Where this node has quarantined whoever answers, or is quarantined there; and when the next incarnation may be there. */
+  /** Addresses with a quarantine in either direction, and when to retry each. */
   private readonly closed = new Map<string, { readonly address: Address; readonly untilMs: number }>()
-  /** What the addresses to call were chosen by. */
+  /** The inputs from which the dial targets were last computed. */
   private searchedFor: readonly unknown[] = []
   private seedsJudgedBy: unknown
   private remindMs: number | undefined
@@ -82,7 +82,7 @@ export class ClusterSearch {
     return this.remindMs !== undefined && this.remindMs > nowMs ? earliest(next, this.remindMs) : next
   }
 
-  /** True for somebody who is no member, at an address where one is looked for. */
+  /** Whether the peer is a non-member at an address that is being searched. */
   isSought({ uid, address }: UniqueAddress): boolean {
     const { dialTargets, state } = this.context
     return (
@@ -93,7 +93,7 @@ export class ClusterSearch {
 
   noteClosed(address: Address): void {
     const name = formatAddress(address)
-    // The calls of the other side must not put off those of this one: only they tell that it is refused there.
+    // Inbound dials must not postpone the retry: only an outbound one shows that this node is refused.
     if (!this.context.dialTargets.isTarget('search', address) || this.closed.has(name)) return
     this.closed.set(name, { address, untilMs: this.context.nowMs + ANSWERS_AGAIN_MS })
   }
@@ -106,7 +106,7 @@ export class ClusterSearch {
     }
   }
 
-  /** Work waits only a moment for the next cluster to be found, and the transport may have backed off for much longer: it dials at once for a new wish. */
+  /** Resets the transport's back-off, because work resumes soon unless a newer cluster is found. */
   private searchAnewIfLeftOver(): void {
     if (!this.parts.isLeftOver() || this.context.nowMs < this.searchedAnewMs + BACKS_OFF_MS) return
     this.searchedAnewMs = this.context.nowMs
@@ -136,17 +136,17 @@ export class ClusterSearch {
       !this.context.living().some((m) => m.status !== 'down' && sameAddress(m.address, address))
     if (!leads && !(maySearch && seeds.every(isFree))) return dialTargets.setTargets('search', [])
     const elsewhere = [...seeds, ...this.parts.lostAt(), ...this.missed()]
-    // Whoever starts there finds the cluster by itself as long as it has a seed.
+    // While a seed is a member, a node that starts at these addresses finds the cluster by itself.
     if (seeds.every(isFree)) elsewhere.push(...this.parts.vacated())
     if (leads && seeds.length > 0 && seeds.every(isFree)) elsewhere.push(...this.parts.leftAt())
     if (seeds.length > 0 && seeds.every(isFree)) elsewhere.push(...this.movedFrom())
-    // Its own address is free, too, in the step in which this node goes down.
+    // The own address also counts as free in the step that downs this node.
     const isOther = (address: Address) => !sameAddress(address, this.context.settings.self.address)
     dialTargets.setTargets('search', elsewhere.filter(isFree).filter(isOther))
     this.remindMs = this.context.nowMs
   }
 
-  /** No seed is a member that can be reached. */
+  /** No seed is a reachable member. */
   private areSeedsMissed(): boolean {
     const { context } = this
     const seeds = new Set(this.unaware.sought().map(addressKey))
@@ -155,7 +155,7 @@ export class ClusterSearch {
       .some((member) => seeds.has(addressKey(member.address)) && isReached(context, member))
   }
 
-  /** A link may be older than the search, and whoever was outside when it opened may be in another cluster by now. */
+  /** Repeats the card on open links, because a non-member may since have joined another cluster. */
   private remindSought(): void {
     const { nowMs } = this.context
     if (this.remindMs === undefined || nowMs < this.remindMs) return
@@ -164,7 +164,9 @@ export class ClusterSearch {
     this.remindMs = sought.length > 0 ? nowMs + REMIND_INTERVAL_MS : undefined
   }
 
-  /** Where members were in the last cluster that are elsewhere now. A process that starts there under the same name has to hear that it is taken. */
+  /**
+   * The previous addresses of members that have moved. A duplicate that starts there must find this cluster.
+   */
   private movedFrom(): readonly Address[] {
     const now = new Map(this.context.living().map((m) => [m.nodeId, m.address]))
     return dialledMembers(this.context.settings)
@@ -173,7 +175,7 @@ export class ClusterSearch {
       .map((m) => m.address)
   }
 
-  /** Members of the last cluster that have not come back: they may have founded one as well. */
+  /** Remembered members that have not returned. They may have founded another cluster. */
   private missed(): readonly Address[] {
     const { settings } = this.context
     const here = new Set(this.context.living().map((m) => m.nodeId))

@@ -1,6 +1,6 @@
 /**
- * An operator's word where too few are left to go on: those in reach go on without the others, however few they are. Nobody could agree to
- * that, so it makes a cluster of its own: with a new lineage, by which it finds out who gives way should the others be met again.
+ * The operator's override for a lost quorum: the reachable members continue without the others. They start a
+ * new lineage, which decides which side yields if the others reappear.
  */
 
 import type { Context } from '../context/context.js'
@@ -20,7 +20,7 @@ export function goOnWithout(context: Context): void {
     state.changeMember(uid, { status: 'removed', cause: 'downed', downReason: 'operator' })
 }
 
-/** What an operator's `down` takes, where those that can be reached are not enough for it; undefined where they are. */
+/** The warning for a `down` command that lacks a quorum. Undefined if there is one. */
 export function whatItTakes(context: Context, nodeId: string): string | undefined {
   const { voters } = context
   const isReached = (uid: Uid): boolean => !context.isUnreachable(uid)

@@ -1,8 +1,9 @@
 /**
- * Two sides that have removed each other: by orders of operators on both, or by `unsafeAutoDown`. Each refuses to hear of the other, so they cannot
- * tell which cluster they are. But whoever was removed here, and refuses to be called from here, is alive; and the same members can be counted from
- * both sides: those that were together when the first of them were removed, and are alive. The smaller side gives way. Where a count is
- * wrong both may, and then found one cluster together.
+ * Merges two sides that have removed each other, through operators or `unsafeAutoDown`.
+ *
+ * Each side has quarantined the other, so they cannot exchange cards. But a rejected handshake shows that a
+ * removed member is alive. Both sides count the survivors of the original membership, and the smaller side
+ * yields. If the counts disagree, both may yield and then found one cluster together.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -17,60 +18,56 @@ import {
 } from '../model/address.js'
 import type { OtherCluster } from '../model/model.js'
 
-/** The addresses of lost members are called at least once in ten seconds. */
+/** Every lost member is dialled at least once within this time. */
 const GATHER_MS = 10_000
 
-/** Then they are called once more, and answer within this time: whoever was heard may have ended since. */
+/** The time for a second dial, which confirms that the counted nodes still run. */
 const CONFIRM_MS = 2500
 
-/** Whichever side is to give way has done so by then, or has counted wrong as well. */
+/** If the other side has not yielded by then, it has counted differently. */
 const GIVES_WAY_WITHIN_MS = 5000
 
-/** Lost members that are looked for, those lost last. They are remembered for longer than their removals: a cut may last. */
+/** This many of the most recently downed members are searched for, even after their tombstones are pruned. */
 const LOST_MAX = 32
 
 const VACATED_MAX = 15
 
 interface Lost {
   readonly node: UniqueAddress
-  /** Who was here when it was removed. */
+  /** The members at the time of its removal. */
   readonly companions: ReadonlySet<Uid>
 }
 
 interface Other {
   readonly sinceMs: number
-  /** When it last answered. */
   heardMs: number
-  /** Where it answers. */
   readonly address: Address
-  /** Who was removed from there. */
+  /** The member that was removed at this address. */
   readonly lost: Lost
-  /** It has removed this node. Whoever only answers may have stood still, and does not know yet that it is out. */
+  /** It has quarantined this node. A node that only answers may have been paused, unaware of its removal. */
   refuses: boolean
 }
 
 export class MutualRemoval {
   private readonly context: Context
   private readonly lost = new Map<Uid, Lost>()
-  /** Members that have said their last word: their processes may answer for a moment yet. */
+  /** Members that have confirmed their exit. Their processes may answer for a little longer. */
   private readonly ended = new Set<Uid>()
-  /** Removals that have been looked at. */
+  /** Removals that have been processed. */
   private readonly known = new Set<Uid>()
-  /**
-   * Members of the other side, and since when they are known: removed ones that are alive, and whoever came to them since and refuses this node.
-   */
+  /** The other side: removed members that are alive, and their successors that reject this node. */
   private readonly others = new Map<Uid, Other>()
-  /** Where those were that are lost no more, or too long ago, the latest first. A copy may have taken the name, and the member start again where it was. */
+  /** Addresses dropped from `lost`, latest first. The original node may restart at one of them. */
   vacated: readonly Address[] = []
-  /** Where members were that have left, the latest first; and whose departure has been looked at. */
+  /** The addresses of members that have left, latest first. */
   left: readonly Address[] = []
   private readonly leavers = new Set<Uid>()
   private seenVersion = -1
-  /** By somebody who was never here. */
+  /** A rejection by a node that was never a member here. */
   private refusal: (Omit<Other, 'lost' | 'refuses'> & { readonly uid: Uid }) | undefined
-  /** When those that are to be counted were called again. */
+  /** When the confirming dials were made. */
   private calledMs: number | undefined
-  /** Since when the other side is expected to give way; and whether that was in vain. */
+  /** Since when the other side is expected to yield. */
   private expectedMs: number | undefined
   private isOverdue = false
 
@@ -78,7 +75,7 @@ export class MutualRemoval {
     this.context = context
   }
 
-  /** A call was refused: the node there has quarantined this one. It may have come to the other side after it was removed from here. */
+  /** The dialled node has quarantined this one. */
   refusedBy(uid: Uid, address: Address): void {
     this.note()
     if (this.context.state.living(uid) !== undefined) return
@@ -92,23 +89,23 @@ export class MutualRemoval {
   }
 
   /**
-   * A cluster of which this one knows nobody has removed this node: before it heard that it was let in, or all that did have gone since. It
-   * can come in there as another incarnation only, whoever else is here.
+   * Reports an unknown cluster that has removed this node, for example before its welcome arrived. The node
+   * can only join it as a new incarnation.
    */
   outcast(): OtherCluster | undefined {
     const { refusal } = this
     if (refusal === undefined || !this.isConfirmed(refusal.sinceMs)) return undefined
     this.refusal = undefined
     if (refusal.heardMs < (this.calledMs as number)) return undefined
-    // It may have come to a side that is known here, and the smaller of the two gives way.
+    // The rejecting node may belong to a known side, and then the counts decide.
     if (this.isRefused()) return undefined
     const { uid, address } = refusal
     const why = 'it has removed this node, which joins it again'
-    // It has refused to say more of itself.
+    // A rejected handshake carries no nodeId.
     return { uid, nodeId: formatAddress(address), address, lineage: undefined, outcome: 'yields', why }
   }
 
-  /** Some time after the first sign of another side all that are known of it are called again, and have had the time to answer. */
+  /** Redials the other side after `GATHER_MS`. Returns true once it has had time to answer. */
   private isConfirmed(sinceMs: number): boolean {
     const { nowMs } = this.context
     if (nowMs < sinceMs + GATHER_MS) return false
@@ -130,7 +127,7 @@ export class MutualRemoval {
     if (lost !== undefined) this.met(lost.node.uid, address, lost, false)
   }
 
-  /** A younger incarnation of a removed member is heard: the elder one has gone, and has no side. */
+  /** A newer incarnation of a removed member has connected, so the older one no longer counts. */
   succeeded({ nodeId, uid }: UniqueAddress): void {
     for (const [other, { lost }] of this.others)
       if (lost.node.nodeId === nodeId && other < uid) this.others.delete(other)
@@ -146,12 +143,12 @@ export class MutualRemoval {
       this.others.set(uid, { sinceMs: nowMs, heardMs: nowMs, address, lost, refuses })
   }
 
-  /** Who was removed from there last. */
+  /** The member that was last removed at this address. */
   private lostAt(address: Address): Lost | undefined {
     return [...this.lost.values()].findLast(({ node }) => sameAddress(node.address, address))
   }
 
-  /** What comes of it; undefined while there is no such side. */
+  /** Decides which side yields. Undefined if there is no other side. */
   judge(): OtherCluster | undefined {
     this.note()
     if (this.others.size === 0) return this.settled()
@@ -188,13 +185,13 @@ export class MutualRemoval {
     this.isOverdue = false
   }
 
-  /** Each side may have counted members that the other does not know of, and both wait: whoever finds that out gives way. */
+  /** For liveness: if both sides wait for the other, the first to notice yields. */
   private expect(): void {
     const { nowMs } = this.context
     this.expectedMs ??= nowMs
     if (nowMs < this.expectedMs + GIVES_WAY_WITHIN_MS) return
     this.isOverdue = true
-    // All are called once more: the others may have ended by now.
+    // The other side may have ended meanwhile.
     this.callAll()
   }
 
@@ -211,12 +208,12 @@ export class MutualRemoval {
     return Math.min(...[...this.others.values()].map(({ sinceMs }) => sinceMs))
   }
 
-  /** Of the other side. */
+  /** The addresses of the other side. */
   whereabouts(): readonly Address[] {
     return [...this.others.values()].map(({ address }) => address)
   }
 
-  /** Where lost members were, that have not come back. */
+  /** The addresses of downed members that have not returned. */
   addresses(): readonly Address[] {
     this.note()
     return [...this.lost.values()].map(({ node }) => node.address)

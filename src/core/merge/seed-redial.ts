@@ -1,6 +1,6 @@
 /**
- * Seeds that could not find this cluster: it has no seed, and they do not know its leader. One that was the last member of an earlier cluster founds
- * the next a second after its start, while the transport may leave ten between two dials. So they are called more often, as long as a restart is likely.
+ * Redials missing seeds that could not find this cluster by themselves. Such a seed may found a cluster one
+ * second after it starts (F2), whereas the transport backs off for up to ten.
  */
 
 import type { Context } from '../context/context.js'
@@ -9,13 +9,13 @@ import { type Address, sameAddress } from '../model/address.js'
 
 const CALL_INTERVAL_MS = LISTEN_MS / 2
 
-/** Supervisors start again sooner. */
+/** Covers the restart delay of common process managers. */
 const CALLS_FOR_MS = 300_000
 
-/** Where no dial has failed for so long, one has been answered. */
+/** If no dial has failed for this long, the seed has answered in between. */
 const ANSWERED_AFTER_MS = 60_000
 
-/** Discovery may have named hundreds. */
+/** Discovery may return hundreds of addresses. */
 const CALLED_MAX = 5
 
 export class SeedRedial {
@@ -24,30 +24,32 @@ export class SeedRedial {
   private readonly unanswered = new Set<Address>()
   private missedMs = Number.NEGATIVE_INFINITY
   private callMs: number | undefined
-  /** Seeds that this node has seen as members. A tombstone does not tell that: it may have come with the welcome. */
+  /** Seeds that this node has seen as members. Tombstones do not show that, as they come with the welcome. */
   private met: readonly Address[] = []
 
   constructor(private readonly context: Context) {}
 
-  /** To be called when members change. `isWanted`: this node leads a cluster without a seed. */
+  /** Call this when the members change. `isWanted`: this node leads a cluster without a reachable seed. */
   choose(isWanted: boolean): void {
     const { nowMs } = this.context
     const first = this.sought().slice(0, CALLED_MAX)
     this.met = first.filter((seed) => this.met.includes(seed) || this.isMember(seed))
     this.seeds = isWanted ? first.filter((seed) => this.isOnly(seed) || !this.knowsThisNode(seed)) : []
-    // The transport may have backed off already, and would tell of the first refusal seconds later.
+    // Starts at once, because the transport may have backed off already.
     const isNew = isWanted && this.untilMs === undefined
     this.untilMs = isWanted ? (this.untilMs ?? nowMs + CALLS_FOR_MS) : undefined
     if (isNew) for (const seed of this.seeds) this.missed(seed)
   }
 
-  /** No process is there, or a cut hides it. Whoever answers is left alone: it may be a member by another name. */
+  /**
+   * A dial was refused or timed out. A seed that answers is not redialled: it may be a member under an alias.
+   */
   missed(address: Address): void {
     const seed = this.seeds.find((one) => sameAddress(one, address))
     if (seed === undefined) return
     const { nowMs } = this.context
     if (this.isOnly(seed)) {
-      // A seed that is listed by another name than it advertises is never seen to come and go.
+      // For a seed under an alias, only dial results show that it was back.
       if (nowMs >= this.missedMs + ANSWERED_AFTER_MS) this.untilMs = nowMs + CALLS_FOR_MS
       this.missedMs = nowMs
     }
@@ -67,14 +69,14 @@ export class SeedRedial {
     return this.callMs
   }
 
-  /** The only seed knows nothing of the addresses that this node was sent to. */
+  /** A sole configured seed is sought even if a `clusterAt` address is a member. */
   sought(): readonly Address[] {
     const { seeds } = this.context
     const last = seeds.at(-1)
     return last !== undefined && this.isOnly(last) ? [last] : seeds
   }
 
-  /** It may be back without its disk, and has nobody to ask. Addresses that this node was sent to stand before those that it was given. */
+  /** A sole seed that restarts without its disk has no node to ask. It follows `clusterAt` in the list. */
   private isOnly(seed: Address): boolean {
     const { seeds, settings } = this.context
     return seeds.length === settings.clusterAt.length + 1 && sameAddress(seed, seeds.at(-1) as Address)
@@ -84,7 +86,7 @@ export class SeedRedial {
     return this.context.living().some(({ address }) => sameAddress(address, seed))
   }
 
-  /** It has been a member beside this node at its present address. */
+  /** Whether the seed has been a member together with this node at its current address. */
   private knowsThisNode(seed: Address): boolean {
     const { settings } = this.context
     const isRemembered = (at: Address) => settings.lastMembers.some(({ address }) => sameAddress(address, at))

@@ -1,6 +1,6 @@
 /**
- * Whether some of a set of members are enough for the downing strategy. Every member asks so at each change of who can be reached, and mostly few are
- * missing: what the strategy is shown of the others is made once.
+ * Asks the downing strategy whether a subset of the members is a quorum. It is called on every change of
+ * reachability, so the strategy's input is cached.
  */
 
 import type { DowningStrategy, ObservedMember } from '../downing/strategy.js'
@@ -15,7 +15,7 @@ export class Quorum {
     private readonly strategy: DowningStrategy,
   ) {}
 
-  /** All of them always are. */
+  /** The full set is always a quorum. */
   isMetBy(here: ReadonlySet<Uid>): boolean {
     const { members, strategy } = this
     if (strategy.isEnough === undefined || members.every(({ uid }) => here.has(uid))) return true
@@ -26,13 +26,13 @@ export class Quorum {
     try {
       return strategy.isEnough(shown, here) ?? true
     } catch {
-      // A strategy of the user's own may have a fault: it is taken for one that does not say.
+      // A custom strategy that throws is treated like one without `isEnough`.
       return true
     }
   }
 }
 
-/** An entry outlives many counts, and the nodes of a simulation share theirs. */
+/** Cached per entry, because entries outlive a `Quorum` and simulated nodes share them. */
 const shared = new WeakMap<MemberEntry, ObservedMember>()
 
 function observed(entry: MemberEntry): ObservedMember {

@@ -1,9 +1,11 @@
 /**
- * Who may go on. A member counts from when it is up until it is removed or has said its last word: being marked as down, replaced or out of
- * reach changes nothing. Members are enough to act without the others if they are a quorum, by the downing strategy, of all that count and
- * of those that are settled. Two sides can then never remove each other: some member is in both quorums, and it orders what they do.
+ * Decides which members vote on membership changes, and whether a set of them is a quorum.
  *
- * What a node knows of all this is its *view*: who is up, who is marked, whose last word was heard. Members agree when their views are equal.
+ * A member votes from when it is up until it is removed or confirms its exit, even while it is down or
+ * unreachable. A set may act without the others if the downing strategy accepts it as a quorum both of all
+ * voters and of the committed ones. Two such sets intersect, so two sides never remove each other.
+ *
+ * A node's *view* is which members are up, down or have confirmed their exit. Convergence needs equal views.
  */
 
 import type { DowningStrategy } from '../downing/strategy.js'
@@ -13,7 +15,7 @@ import type { Digest, MemberEntry } from '../model/model.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
 import { Quorum } from './quorum.js'
 
-/** What a view holds of one member; 0: nothing. */
+/** The state of one member in a view. 0 means that it is not part of the view. */
 const VIEWED = { up: 1, over: 2, down: 3, downAndOver: 4, removedAsDown: 5, left: 6 } as const
 
 interface Count {
@@ -24,9 +26,9 @@ interface Count {
 
 export class VotingMembers {
   private viewed: { readonly version: number; readonly digest: Digest } | undefined
-  /** Members whose process was replaced by its restart, as this node has found out for itself (`restarts.ts`). */
+  /** Members that this node has found to be restarted (`restart-detection.ts`). */
   private readonly restarted = new Set<Uid>()
-  /** Counts what only this node knows: restarts, and removals that all have heard of. */
+  /** Incremented when `restarted` changes. */
   private findings = 0
   private count: { readonly version: number; readonly count: Count } | undefined
 
@@ -35,7 +37,7 @@ export class VotingMembers {
     private readonly strategy: DowningStrategy,
   ) {}
 
-  /** Rises with whatever changes who counts. */
+  /** Increases whenever the set of voters may have changed. */
   get version(): number {
     const { membersVersion, exitConfirmationsVersion, floorVersion, committed } = this.state
     return membersVersion + exitConfirmationsVersion + floorVersion + committed.version + this.findings
@@ -51,14 +53,14 @@ export class VotingMembers {
     return this.viewed.digest
   }
 
-  /** It has stopped its work, and says nothing more. */
+  /** Whether the member has confirmed its exit. */
   isOver({ uid, status }: MemberEntry): boolean {
     return (
       (status === 'exiting' || status === 'down') && (this.state.presences.get(uid)?.exitConfirmed ?? false)
     )
   }
 
-  /** Its process has been restarted: it counts as having said its last word. Not part of the view, since only this node knows it. */
+  /** Treats a restart as an exit confirmation. This is local knowledge, and not part of the view. */
   noteRestart(uid: Uid): void {
     for (const known of this.restarted)
       if (this.state.living(known) === undefined) this.restarted.delete(known)
@@ -79,14 +81,14 @@ export class VotingMembers {
     return this.isOver(member) || this.isRestarted(member.uid)
   }
 
-  /** Until it is removed, whatever is said against it. */
+  /** Whether the member votes. */
   counts(member: MemberEntry): boolean {
     const { uid, status, upNumber } = member
     if (upNumber === 0 && !this.state.committed.has(uid)) return false
     return status !== 'removed' && !this.hasEnded(member) && !this.isRuledOut(member)
   }
 
-  /** Whether all that count are known to be settled. */
+  /** Whether all voters are committed. */
   get isSettled(): boolean {
     const { all, settled } = this.counting()
     return all.length === settled.length || !this.asksSettled()
@@ -96,11 +98,11 @@ export class VotingMembers {
     return this.counting().all
   }
 
-  /** Whether those that are `reached` may remove the others that count. Whoever remains when nobody is missing always may. */
+  /** Whether the `reached` members may remove the other voters. */
   hasQuorum(reached: (uid: Uid) => boolean): boolean {
     const { all, settled, quorum } = this.counting()
     if (all.every((m) => reached(m.uid))) return true
-    // Nobody is up yet: without the founder the others start over (`formation.ts`), whatever the strategy.
+    // No member is up yet, and no strategy continues without the founder (`initial-members.ts`).
     if (all.every((m) => m.upNumber === 0)) return false
     const here = new Set<Uid>()
     for (const { uid } of all) if (reached(uid)) here.add(uid)
@@ -109,19 +111,19 @@ export class VotingMembers {
   }
 
   /**
-   * A member that exits is removed without a mark, by reports that may be older than a cut. So the other side may have done that to those that exit
-   * `here`, and be a quorum of the rest.
+   * An exiting member can be removed on epoch acks from before a partition. The other side may have removed
+   * those that exit `here`, and be a quorum of the rest.
    */
   private mayGoOnWithoutExiting(all: readonly MemberEntry[], here: ReadonlySet<Uid>): boolean {
     const rest = all.filter(({ uid, status }) => status !== 'exiting' || !here.has(uid))
     if (rest.length === all.length) return false
     const others = rest.filter(({ uid }) => !here.has(uid))
     if (others.every(({ status }) => status === 'exiting')) return false
-    // To a strategy that does not say who is enough both sides are.
+    // Without `isEnough`, both sides count as a quorum.
     return this.isQuorum(rest, new Set(others.map(({ uid }) => uid))) && !this.isQuorum(rest, here)
   }
 
-  /** How many count, and how many of them are `reached`: for people. */
+  /** The numbers of reached and of all voters, for diagnostics. */
   tally(reached: (uid: Uid) => boolean): { readonly reached: number; readonly counted: number } {
     const counted = this.counted()
     return { reached: counted.filter((m) => reached(m.uid)).length, counted: counted.length }
@@ -131,12 +133,12 @@ export class VotingMembers {
     return new Quorum(members, this.strategy).isMetBy(here)
   }
 
-  /** Whom the holder of a lease has downed counts no more: there is one holder at a time, and the lease remembers whom. */
+  /** A member downed by the lease holder does not vote: the lease has one holder, and records removals. */
   private isRuledOut({ status, downReason }: MemberEntry): boolean {
     return this.strategy.decidesByLease === true && status === 'down' && downReason === 'strategy'
   }
 
-  /** Members of 9bb8f11 and older pass on nothing of who is settled. Beside one of them only those that count are asked. */
+  /** False while a voter runs 0.1.0, which does not relay the committed set. */
   asksSettled(): boolean {
     if (!this.state.hasSeenLegacyAck) return true
     return this.counting().all.every(({ uid }) => {
@@ -155,7 +157,7 @@ export class VotingMembers {
     return count
   }
 
-  /** Both lists are ordered by uid: no place has to be looked up. */
+  /** Both lists are ordered by uid, so one pass suffices. */
   private settledOf(members: readonly MemberEntry[]): readonly MemberEntry[] {
     const { members: all, committed } = this.state
     let place = 0
@@ -163,7 +165,7 @@ export class VotingMembers {
       while (all.at(place) !== member) place++
       return committed.hasSlot(place)
     })
-    // As a rule all are, and one list is kept for both.
+    // Usually all are committed, and the array is shared.
     return chosen.length === members.length ? members : chosen
   }
 
@@ -173,12 +175,12 @@ export class VotingMembers {
     const digest = new VectorDigest()
     for (let place = 0; place < uids.length; place++) {
       const member = members.at(place)
-      // What lies below the floor is forgotten by one node after the other.
+      // Nodes prune tombstones below the watermark at different times.
       if (member === undefined || (member.status === 'removed' && member.uid <= floor)) continue
       const viewed = this.viewOf(member)
       if (viewed !== 0) digest.exchange(highs[place] as number, lows[place] as number, viewed, undefined)
     }
-    // Zeros stand for no view at all.
+    // An all-zero digest means "no view" on the wire.
     return { high: digest.high, low: (digest.low | 1) >>> 0 }
   }
 
