@@ -65,7 +65,12 @@ export function resultLines(result: LoadResult, paint: Paint): string[] {
     ...(remark === '' ? [] : [`  ${remark}`]),
     ...consequenceLines(result, paint).map((text) => `  ${text}`),
     ...(line.overloaded
-      ? [paint('yellow', '  The machine was overloaded, so these timings reflect CPU contention.')]
+      ? [
+          paint(
+            'yellow',
+            '  Timings are unreliable: the machine was overloaded, or the program blocked the event loop.',
+          ),
+        ]
       : []),
     ...(advice === undefined ? [] : [paint('yellow', `  ${advice.text}`)]),
   ]
