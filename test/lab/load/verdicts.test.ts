@@ -125,3 +125,9 @@ describe('the headline', () => {
     )
   })
 })
+
+it('takes the cost per node only from scenarios that delivered measurements', () => {
+  const unmeasured = result({ scenario: 'quiet', cpuMsPerNodeSecond: Number.NaN })
+  expect(summaryOf(measured([unmeasured])).answers[2]!.answer).toBe('Not measured')
+  expect(summaryOf(measured([result({}), unmeasured])).answers[2]!.answer).toBe('0.2 % of a core, 2 MiB')
+})

@@ -27,7 +27,12 @@ function noticed(results: readonly LoadResult[], nameOf: NameOf): Answer {
   const question = 'Impact on calls'
   const called = results.filter(({ users }) => users !== undefined)
   if (called.length === 0)
-    return { question, answer: 'No calls were made', details: ['Pass --traffic or --program.'], isBad: false }
+    return {
+      question,
+      answer: 'No calls were made',
+      details: ['Calls from --traffic or --program start once the cluster has formed.'],
+      isBad: false,
+    }
   const sorted = called.toSorted((a, b) => b.users!.noticedMs - a.users!.noticedMs)
   const worst = sorted[0]!
   const details = sorted.map((result) => {
@@ -66,7 +71,10 @@ function suspected(results: readonly LoadResult[], nameOf: NameOf): Answer {
 /**
  * Reports the cost in the largest cluster. Prefers `quiet`, then a rest phase, then the cheapest scenario.
  */
-function cost(results: readonly LoadResult[], nameOf: NameOf): Answer {
+function cost(all: readonly LoadResult[], nameOf: NameOf): Answer {
+  const question = 'Cost per node'
+  const results = all.filter(({ line }) => Number.isFinite(line.cpuMsPerNodeSecond))
+  if (results.length === 0) return { question, answer: 'Not measured', details: [], isBad: false }
   const size = Math.max(...results.map((result) => result.size))
   const own = results.filter((result) => result.size === size)
   const sorted = own.toSorted((a, b) => a.line.cpuMsPerNodeSecond - b.line.cpuMsPerNodeSecond)
@@ -86,7 +94,7 @@ function cost(results: readonly LoadResult[], nameOf: NameOf): Answer {
       : []),
   ]
   const answer = `${shareOf(costs)}, ${countText(costs.rssKiBPerNode / 1024)} MiB`
-  return { question: 'Cost per node', answer, details, isBad: false }
+  return { question, answer, details, isBad: false }
 }
 
 /** Finds the smallest cluster that overloaded the machine, failed to converge or broke a limit. */
