@@ -107,4 +107,4 @@ groups:
           summary: '{{ $labels.skein_node }} has lost messages for five minutes: {{ $labels.reason }}'
           runbook: >-
             noHandler: a topic that nobody registered. unreachable, quarantined, peerReset: the other end is gone, see the alerts on members. outboxFull, refused: more
-            is sent than taken, so wait for `drain()`. unhandled, expired, replaced: a session gave them up, see docs/sessions.md. The events `deadLetter` in the log have peer and topic.
+            is sent than taken, so wait for `drain()`. unhandled, expired, replaced: a session gave them up, see docs/guides/sessions.md. The events `deadLetter` in the log have peer and topic.

@@ -1,4 +1,4 @@
-// The control link of `docs/protocol.md` as a state machine: inputs with the time they happened at, effects
+// The control link of `docs/internals/protocol.md` as a state machine: inputs with the time they happened at, effects
 // through one interface, and the next deadline. It knows no socket, no clock, no thread and no JavaScript.
 // One instance is one node; it must only ever be called from one thread at a time.
 #pragma once

@@ -1,4 +1,4 @@
-// The bounds of TLS in the addon; docs/limits.md names those that a peer can meet.
+// The bounds of TLS in the addon; docs/reference/limits.md names those that a peer can meet.
 #pragma once
 
 #include <cstdint>

@@ -23,7 +23,7 @@ using namespace std::string_view_literals;
 const std::vector<uint8_t> kOld(16, 'o');
 const std::vector<uint8_t> kNew(256, 'n');
 
-// As `docs/protocol.md` has it, and not as the code does it.
+// As `docs/internals/protocol.md` has it, and not as the code does it.
 Proof ProofBy(const std::vector<uint8_t>& secret, std::string_view label, Bytes hello, Bytes ack) {
   const auto length = static_cast<uint32_t>(hello.size());
   const Bytes parts[] = {{reinterpret_cast<const uint8_t*>(label.data()), label.size()},

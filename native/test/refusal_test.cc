@@ -21,7 +21,7 @@ constexpr core::Uid kThird = 0x300;
 
 const std::vector<uint8_t> kShared(16, 's');
 
-// As `docs/protocol.md` has it, and not as the code does it.
+// As `docs/internals/protocol.md` has it, and not as the code does it.
 std::vector<uint8_t> Proven(const RefusalBody& refusal, const std::vector<uint8_t>& secret, Bytes hello) {
   constexpr std::string_view kLabel = "skein refusal\0"sv;
   const auto length = static_cast<uint32_t>(hello.size());

@@ -169,7 +169,7 @@ it('a running agent shows what was swapped in, on both its ports, and lives thro
 const hasOpenssl3 = /^OpenSSL [3-9]/.test(String(spawnSync('openssl', ['version']).stdout))
 
 it.skipIf(!hasOpenssl3)('two agents form a cluster with the authority of the page on security', async () => {
-  const page = readFileSync(new URL('../../docs/security.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/operating/security.md', import.meta.url), 'utf8')
   const [, script] = /## A private authority.*?```sh\n(.*?)```/s.exec(page)!
   const cwd = mkdtempSync(join(home, 'authority-'))
   execFileSync('sh', ['-ec', `${script}issue n3 IP:${HOST}`], { cwd, stdio: 'pipe' })

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { EXIT } from '../../src/cli/exit.js'
 
-const PAGE = readFileSync(new URL('../../docs/operating/command-line.md', import.meta.url), 'utf8')
+const PAGE = readFileSync(new URL('../../docs/reference/cli.md', import.meta.url), 'utf8')
 const PROGRAM = new URL('../../dist/cli/program.js', import.meta.url).href
 
 /** In a process of its own, as built: all commands bring a simulator along. What only a shell calls is left out. */

@@ -1,5 +1,5 @@
 /**
- * The control link as a state machine without I/O: docs/protocol.md, executable. Inputs and their time go in,
+ * The control link as a state machine without I/O: docs/internals/protocol.md, executable. Inputs and their time go in,
  * effects come out; it never throws because of a peer, draws randomness only from the generator handed in, and
  * iterates in insertion order, so that one sequence of inputs gives one sequence of effects.
  */

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import { ROOT } from '../source/tree.js'
 import { fieldsByTag, publicTypes } from './public-types.js'
 
-const PAGE = readFileSync(join(ROOT, 'docs/events.md'), 'utf8')
+const PAGE = readFileSync(join(ROOT, 'docs/reference/events.md'), 'utf8')
 
 /** `| event | fields | when |`, in the order of the page. */
 const rows = [...PAGE.matchAll(/^\| `(\w+)` \| (.*?) ?\| (.+) \|$/gm)].map(([, type, fields, when]) => ({

@@ -15,7 +15,7 @@ const SIZES: Readonly<Record<string, number>> = {
 }
 
 it('has the bounds of membership', () => {
-  const page = readFileSync(join(ROOT, 'docs/limits.md'), 'utf8')
+  const page = readFileSync(join(ROOT, 'docs/reference/limits.md'), 'utf8')
   const written = [...page.matchAll(/^\| ([a-z ]+) \| ([\d,]+)(?: bytes)? \|$/gm)].map(([, what, size]) => [
     what,
     Number(size!.replaceAll(',', '')),

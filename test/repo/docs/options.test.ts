@@ -23,7 +23,7 @@ interface Section {
 
 const ROW = /^\| `(\w+)` \| `(.+?)` \| (.+?) \| .*\|$/gm
 
-const sections: readonly Section[] = readFileSync(join(ROOT, 'docs/options.md'), 'utf8')
+const sections: readonly Section[] = readFileSync(join(ROOT, 'docs/reference/options.md'), 'utf8')
   .split(/^## /m)
   .slice(1)
   .map((text) => {
