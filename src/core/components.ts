@@ -1,6 +1,7 @@
 /**
  * Creates the components of one machine and wires them together. They share a `Context`, and receive their
- * other dependencies as constructor arguments. A component with a timer must be added to the registry.
+ * other dependencies as constructor arguments. A component whose timers trigger rules, or must discount
+ * local pauses, is added to the registry.
  */
 import { Commands } from './commands.js'
 import { ComponentRegistry } from './component-registry.js'
@@ -102,19 +103,7 @@ export class Components {
     this.clusterMerge = registry.add(
       new ClusterMerge(context, () => this.epochs.leader(), isFenced, this.links),
     )
-    this.admission = registry.add(
-      new Admission(context, {
-        evidenceFor: (peer) => this.clusterMerge.identity.evidenceFor(peer),
-        names: () => this.joining.tell(),
-        isLooking: () => this.fence.isSearching,
-        seesGone: (uid) => this.localSuspicions.seesGone(uid),
-        isLeftOver: () =>
-          this.clusterMerge.isLeftOver && !context.voters.hasQuorum((uid) => uid === context.self),
-        mayBeCleared: (uid) => this.staleObservers.mayBeCleared(uid),
-        hears: (uid) =>
-          this.localSuspicions.isWatching(uid) && this.localSuspicions.suspicionOf(uid) === undefined,
-      }),
-    )
+    this.admission = registry.add(this.makeAdmission())
     this.leaderActions = registry.add(new LeaderActions(context, this.epochs, () => this.rollCall.timedOut()))
     this.pruning = registry.add(new TombstonePruning(context, this.epochs))
     this.downing = registry.add(new DowningDriver(context, this.epochs, isFenced))
@@ -131,13 +120,7 @@ export class Components {
     this.leaving = registry.add(new Leaving(context, this.links))
     this.exitConfirmations = registry.add(new ExitConfirmations(context))
     this.staleYield = new StaleYield(context.state)
-    this.restarts = registry.add(
-      new RestartDetection(
-        context,
-        (uid) => this.localSuspicions.isWatching(uid),
-        () => this.admission.waiting().map(({ peer }) => peer),
-      ),
-    )
+    this.restarts = registry.add(this.makeRestartDetection())
     this.initialMembers = registry.add(new InitialMembers(context, this.epochs))
     const isInFlux = () => this.rollCall.isOpen() || this.staleObservers.isPartitionHealing()
     this.view = registry.add(
@@ -170,6 +153,30 @@ export class Components {
     this.links.flushNow()
     this.centers?.flush()
     this.context.end(reason, detail)
+  }
+
+  private makeAdmission(): Admission {
+    const { context } = this
+    return new Admission(context, {
+      evidenceFor: (peer) => this.clusterMerge.identity.evidenceFor(peer),
+      names: () => this.joining.tell(),
+      isLooking: () => this.fence.isSearching,
+      seesGone: (uid) => this.localSuspicions.seesGone(uid),
+      isLeftOver: () =>
+        this.clusterMerge.isLeftOver && !context.voters.hasQuorum((uid) => uid === context.self),
+      mayBeCleared: (uid) => this.staleObservers.mayBeCleared(uid),
+      hears: (uid) =>
+        this.localSuspicions.isWatching(uid) && this.localSuspicions.suspicionOf(uid) === undefined,
+    })
+  }
+
+  private makeRestartDetection(): RestartDetection {
+    const { context } = this
+    return new RestartDetection(
+      context,
+      (uid) => this.localSuspicions.isWatching(uid),
+      () => this.admission.waiting().map(({ peer }) => peer),
+    )
   }
 
   private makeCenters(name: string | undefined): DataCenters | undefined {

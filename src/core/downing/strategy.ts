@@ -102,10 +102,7 @@ export interface DowningStrategy {
    * downs itself instead of requesting it.
    */
   readonly forgetsRemoved?: boolean
-  /**
-   * The side with one designated member survives, and no other. After a restart, that member need not wait
-   * for a majority.
-   */
+  /** Declares that only the side with one designated member survives. Has no effect since 0.3.0. */
   readonly keepsOne?: boolean
   /**
    * The quorum rule: whether the `reached` members may continue without the rest. `members` lists all voting

@@ -55,8 +55,8 @@ export interface MachineSettings extends IdentityRules {
   /** The addresses to join through, possibly including this node's. The first seed may form a cluster. */
   readonly seeds: readonly Address[]
   /**
-   * The members of this node's previous cluster, including itself. It contacts them first, and needs a
-   * majority of them to form a new cluster. If the list is empty, the seeds decide.
+   * The members of this node's previous cluster, including itself. It contacts them before it forms a new
+   * cluster (`founding/contacts.ts`). Empty if it remembers none.
    */
   readonly lastMembers: readonly LastMember[]
   /** F5: none of the seeds that were stored with `lastMembers` is configured any more. */
@@ -71,7 +71,7 @@ export interface MachineSettings extends IdentityRules {
    * fixed.
    */
   readonly mayBeSought: boolean
-  /** How long to wait for missing voters before forming a cluster without them. 0 means forever. */
+  /** How long to wait for missing contacts before forming a cluster without them. 0 means forever. */
   readonly foundAloneAfterMs: number
   /** The user set `foundAloneAfterMs`, which makes it an override (A7c). */
   readonly isFoundAloneExplicit?: boolean
