@@ -29,7 +29,7 @@ const RECORDING: Recording = {
       fromMs: 0,
       toMs: Number.POSITIVE_INFINITY,
       halts: [],
-      sights: [{ atMs: 0, others: 4, status: { up: 4 }, reachability: { reachable: 3, unreachable: 1 } }],
+      views: [{ atMs: 0, others: 4, status: { up: 4 }, reachability: { reachable: 3, unreachable: 1 } }],
     },
   ],
   faults: [],
@@ -52,7 +52,7 @@ describe('space-time diagram', () => {
       ['n5', 'downed'],
     ])
     expect(lives[2]?.halts).toEqual([{ fromMs: 36_000, toMs: 37_000 }])
-    expect(lives[3]?.sights.some(({ reachability }) => reachability.unreachable === 3)).toBe(true)
+    expect(lives[3]?.views.some(({ reachability }) => reachability.unreachable === 3)).toBe(true)
     expect(acts.filter((act) => act.kind === 'decision').map((act) => act.what)).toContain('downUnreachable')
   })
 

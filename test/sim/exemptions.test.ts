@@ -1,6 +1,6 @@
 /** Checks that exemptions are narrow. */
 import { expect, it } from 'vitest'
-import { Excuses, type Member } from '../../src/lab/sim/rules/exemptions.js'
+import { Exemptions, type Member } from '../../src/lab/sim/rules/exemptions.js'
 import type { SimNode } from '../../src/lab/sim/sim-node.js'
 
 function founder(uid: string, ended?: string): Member {
@@ -9,19 +9,22 @@ function founder(uid: string, ended?: string): Member {
 }
 
 it('a down command exempts a node that runs or outlived its removal, but not a dead one', () => {
-  const excuses = new Excuses({ strategy: 'keepMajority' })
+  const exemptions = new Exemptions({ strategy: 'keepMajority' })
   const named = [founder('runs'), founder('unaware', 'downed'), founder('dead', 'crashed')]
-  for (const { node } of named) excuses.noteOrder(node.uid)
-  excuses.noteUnaware('unaware')
-  excuses.noteUnaware('other')
-  expect(named.map((one) => excuses.of(one, founder('other')))).toEqual(['order', 'order', undefined])
+  for (const { node } of named) exemptions.noteDownCommand(node.uid)
+  exemptions.noteUnaware('unaware')
+  exemptions.noteUnaware('other')
+  expect(named.map((one) => exemptions.of(one, founder('other')))).toEqual(['order', 'order', undefined])
 })
 
 it('the exemption of a second cluster does not cover one that its members found later', () => {
-  const excuses = new Excuses({ strategy: 'keepMajority' })
+  const exemptions = new Exemptions({ strategy: 'keepMajority' })
   const [first, blank, later] = [founder('first'), founder('blank'), founder('later')]
-  excuses.noteFounder(blank.node, 'secondCluster')
-  excuses.notePast(later.node, [first.node, blank.node])
-  expect([excuses.of(first, blank), excuses.of(blank, first)]).toEqual(['secondCluster', 'secondCluster'])
-  expect([excuses.of(later, blank), excuses.of(blank, later)]).toEqual([undefined, undefined])
+  exemptions.noteFounder(blank.node, 'secondCluster')
+  exemptions.notePast(later.node, [first.node, blank.node])
+  expect([exemptions.of(first, blank), exemptions.of(blank, first)]).toEqual([
+    'secondCluster',
+    'secondCluster',
+  ])
+  expect([exemptions.of(later, blank), exemptions.of(blank, later)]).toEqual([undefined, undefined])
 })

@@ -16,12 +16,15 @@ async function eventsUnder(...faults: readonly object[]) {
   return (await nodesAfter(12_000, ...faults, restart)).flatMap(({ events }) => events)
 }
 
-it.each(Object.keys(FAULT_KINDS))('%s changes a run, even without `others`', async (kind) => {
-  const fault = { kind, atMs: 2000, forMs: 8000, nodes: [kind === 'join' ? 4 : 2] }
-  const plain = await eventsUnder()
-  expect(await eventsUnder()).toEqual(plain)
-  expect(await eventsUnder(fault)).not.toEqual(plain)
-})
+it.each(Object.keys(FAULT_KINDS).filter((kind) => kind !== 'crashBeforeSync'))(
+  '%s changes a run, even without `others`',
+  async (kind) => {
+    const fault = { kind, atMs: 2000, forMs: 8000, nodes: [kind === 'join' ? 4 : 2] }
+    const plain = await eventsUnder()
+    expect(await eventsUnder()).toEqual(plain)
+    expect(await eventsUnder(fault)).not.toEqual(plain)
+  },
+)
 
 it('a flap keeps its phase while other faults begin and end', async () => {
   const others = [4000, 6000, 8000, 10_000, 12_000].map((atMs) => ({
@@ -48,4 +51,18 @@ it('a node that is killed just before it rejoins stays down for forMs', async ()
   )
   expect(nodes).toHaveLength(4)
   expect(nodes[3]?.events[0]?.atMs).toBeGreaterThanOrEqual(18_000)
+})
+
+it.each([
+  ['crash', true],
+  ['crashBeforeSync', true],
+  ['diskLoss', false],
+])('%s restarts a node with units (same disk: %s)', async (kind, isSame) => {
+  const faults = [{ kind, atMs: 3000, forMs: 500, nodes: [3] }]
+  const run = new Run(
+    readPlan(JSON.stringify({ seed: 1, nodes: 3, settings: { shards: 3 }, faults, faultsMs: 12_000 })),
+  )
+  await run.go()
+  const disks = run.injector.fleet.livesOf([3]).map(({ uid }) => run.processes?.byUid.get(uid)?.disk)
+  expect([disks.length, disks[0] === disks[1]]).toEqual([2, isSame])
 })

@@ -33,15 +33,6 @@ describe("a node's clock", () => {
     expect([fast.nowMs(), slow.nowMs()]).toEqual([3500, 2600])
   })
 
-  it('that changes its rate keeps what it has counted so far', () => {
-    const clock = new NodeClock(truth)
-    const fired = schedule(clock, [200])
-    truth.runFor(100)
-    clock.setRate(0.5)
-    truth.runFor(300)
-    expect(fired).toEqual([{ ownMs: 1200, trueMs: 1300 }])
-  })
-
   it('that jumps ahead fires at once what has become due, in order, and the rest sooner', () => {
     const clock = new NodeClock(truth)
     const fired = schedule(clock, [3000, 1000, 6000])

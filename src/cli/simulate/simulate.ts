@@ -7,8 +7,8 @@ import { linePrinter } from '../line-printer.js'
 import { painter, wantsColours } from '../style.js'
 import { SimulationProgress } from './progress.js'
 import { counted, type SeedReport, seedJson, seedLines, summaryLine, workText } from './report.js'
-import { Tally } from './totals.js'
-import { PlanCrew } from './worker-pool.js'
+import { Totals } from './totals.js'
+import { PlanWorkerPool } from './worker-pool.js'
 
 export interface Plans {
   readonly count: number
@@ -33,8 +33,8 @@ export interface SimulateOptions {
 export async function simulate(plans: Plans, options: SimulateOptions): Promise<number> {
   const { json, verbose, workers, diagram } = options
   const startedMs = performance.now()
-  const tally = new Tally()
-  const progress = new SimulationProgress(tally, plans.count)
+  const totals = new Totals()
+  const progress = new SimulationProgress(totals, plans.count)
   const printLine = linePrinter()
   const paint = painter(wantsColours(process.stdout))
   const print = (lines: readonly string[]): void => {
@@ -43,10 +43,10 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   }
   const report = (seed: SeedReport): void => print(json ? [seedJson(seed)] : seedLines(seed, paint))
   let drawn: Plan | undefined
-  const pool = new PlanCrew(
+  const pool = new PlanWorkerPool(
     {
       answered: (plan, answer, isShrinking) => {
-        tally.add(answer)
+        totals.add(answer)
         for (const skipped of plans.isGiven === true ? answer.skippedFaults : []) {
           progress.clear()
           console.error(`warning: ${skipped}`)
@@ -74,12 +74,12 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
   progress.close()
   if (interrupted !== undefined)
-    console.error(`interrupted: ${tally.seeds} of ${counted(plans.count)} completed`)
-  const summary = tally.summary(performance.now() - startedMs)
+    console.error(`interrupted: ${totals.seeds} of ${counted(plans.count)} completed`)
+  const summary = totals.summary(performance.now() - startedMs)
   print(json ? [JSON.stringify(summary)] : [workText(summary.perNode), summaryLine(summary, paint)])
   if (interrupted !== undefined) return EXIT[interrupted]
   if (diagram !== undefined) await drawInto(diagram, drawn)
-  return tally.violated > 0 ? EXIT.failed : EXIT.done
+  return totals.violated > 0 ? EXIT.failed : EXIT.done
 }
 
 /** Reruns the plan to draw it. Reports on stderr, so that the summary stays the last line of stdout. */

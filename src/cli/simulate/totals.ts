@@ -20,7 +20,7 @@ export interface Summary {
   readonly perNode: WorkCounts
 }
 
-export class Tally {
+export class Totals {
   seeds = 0
   private steps = 0
   private virtualMs = 0

@@ -4,20 +4,20 @@ import type { Plan } from '../../lab/sim/plan/plan.js'
 import { noWork } from '../../lab/sim/work-counts.js'
 import type { Answer, Job, Smaller, WorkerMessage } from './worker.js'
 
-export interface CrewListener {
+export interface PoolListener {
   /** Called when a run ends. If `isShrinking`, `found` follows once the plan is minimised. */
   answered(plan: Plan, answer: Answer, isShrinking: boolean): void
   /** Called once per violation. `smaller` is undefined if the plan was not, or could not be, shrunk. */
   found(plan: Plan, answer: Answer, smaller: Smaller | undefined): void
 }
 
-export class PlanCrew {
+export class PlanWorkerPool {
   private readonly workers = new Set<Worker>()
   private readonly knownRules = new Set<string>()
   private isStopped = false
 
   constructor(
-    private readonly listener: CrewListener,
+    private readonly listener: PoolListener,
     private readonly mayShrink: boolean,
   ) {}
 

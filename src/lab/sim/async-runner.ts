@@ -4,7 +4,7 @@
  */
 import type { VirtualClock } from '../../time/virtual-clock.js'
 
-export class Pace {
+export class AsyncRunner {
   private hasPromises = false
 
   constructor(private readonly clock: VirtualClock) {}

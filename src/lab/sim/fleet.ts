@@ -9,7 +9,7 @@ import type { Comeback } from '../../cluster/lifecycle/rejoin-policy.js'
 import { type Address, makeUid, sameAddress, startOf, type Uid } from '../../core/model/address.js'
 import type { Effect } from '../../core/model/machine-io.js'
 import { createRandom, type Random, randomInteger } from '../../time/random.js'
-import { Acquaintance } from './known-addresses.js'
+import { KnownAddresses } from './known-addresses.js'
 import type { Plan } from './plan/plan.js'
 import { EPOCH_MS, FAREWELL_MS, type SimNode, type Simulation } from './simulation.js'
 
@@ -62,7 +62,7 @@ export class SimulatedFleet {
   private readonly starts = new Map<SimNode, Start>()
   /** The start in progress. A sole seed founds its cluster before it is entered in `starts`. */
   private latest: Start | undefined
-  readonly acquaintance = new Acquaintance()
+  readonly knownAddresses = new KnownAddresses()
   /** Ended, and about to be started again. */
   readonly returning = new Set<SimNode>()
 
@@ -127,7 +127,7 @@ export class SimulatedFleet {
   /** Starts a second process with an existing nodeId. It is never restarted. */
   startCopy(nodeId: string): void {
     const uid = makeUid(Math.floor(EPOCH_MS + this.sim.nowMs), randomInteger(this.random, 0, 2 ** 22 - 1))
-    this.acquaintance.learn(this.sim.start({ nodeId, ...this.nextAddress(), uid }), this.sim.seeds)
+    this.knownAddresses.learn(this.sim.start({ nodeId, ...this.nextAddress(), uid }), this.sim.seeds)
     this.started()
   }
 
@@ -193,7 +193,7 @@ export class SimulatedFleet {
     const asks = [...settings.seeds, ...inherited.lastMembers.map(({ address }) => address)]
     this.latest = { startedMs: this.sim.nowMs, isComeback: comeback !== undefined }
     const node = this.sim.start({ nodeId, ...address, uid, settings })
-    this.acquaintance.learn(node, asks)
+    this.knownAddresses.learn(node, asks)
     this.starts.set(node, this.latest)
     host.lives.push(node)
     this.noteMembers(node)

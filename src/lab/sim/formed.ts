@@ -24,7 +24,7 @@ export interface Actor {
 const SESSION = 0
 const NOTHING: Delta = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }
 
-export class PlayedFormation {
+export class ScriptedFormation {
   private nowMs: number
   /** The members that each node asked to monitor. */
   private readonly watches = new Map<Uid, Map<Uid, Address>>()
@@ -37,9 +37,7 @@ export class PlayedFormation {
     this.nowMs = nowMs
     const [founder, ...others] = actors as [Actor, ...Actor[]]
     this.tell(founder, { type: 'join' }, ...others.map(({ self }) => linkUp(self)))
-    // It has them say once more that they agree.
-    for (const { self } of [...others, ...others])
-      this.say(self, founder, { type: 'initJoinNack', reason: 'notJoined' })
+    for (const { self } of others) this.say(self, founder, { type: 'initJoinNack', reason: 'notJoined' })
     for (const { self, roles } of others) this.say(self, founder, joinOf(roles))
     this.pass(actors.length * PACE.gatherMs)
     this.report(founder, others)

@@ -1,7 +1,7 @@
 /** Injects the faults of a plan, and tracks which directed links are faulty. */
 import type { ClusterEvent } from '../../core/model/model.js'
 import { type Ending, SimulatedFleet } from './fleet.js'
-import { type WayFault, WayFaults } from './link-faults.js'
+import { type LinkFault, LinkFaults } from './link-faults.js'
 import type { Fault, Plan } from './plan/plan.js'
 import type { SimNode, Simulation } from './simulation.js'
 import { isAwake } from './truth.js'
@@ -10,7 +10,7 @@ const LOSS = 0.3
 const SLOW_MS = 400
 const FLAP = { downMs: 3000, upMs: 4000 }
 
-const WAY_FAULTS: Readonly<Partial<Record<Fault['kind'], WayFault>>> = {
+const LINK_FAULTS: Readonly<Partial<Record<Fault['kind'], LinkFault>>> = {
   cut: 'closed',
   deaf: 'closed',
   loss: 'doubtful',
@@ -27,12 +27,12 @@ const NEED_RUNNING_NODE: ReadonlySet<Fault['kind']> = new Set(['pause', 'block',
 
 export class Injector {
   readonly fleet: SimulatedFleet
-  private readonly ways = new WayFaults()
+  private readonly links = new LinkFaults()
   private readonly waiting = new Set<Fault>()
   /** Faults in progress, with the affected nodes and the start time. */
   private readonly active = new Map<
     Fault,
-    { readonly struck: readonly SimNode[]; readonly sinceMs: number }
+    { readonly affected: readonly SimNode[]; readonly sinceMs: number }
   >()
   private readonly begun = new Set<Fault>()
   private readonly skipReasons = new Map<Fault, string>()
@@ -45,7 +45,7 @@ export class Injector {
     private readonly changed: () => void,
   ) {
     this.fleet = new SimulatedFleet(sim, plan, () => {
-      this.renewWays()
+      this.reapplyLinkFaults()
       this.changed()
     })
   }
@@ -99,8 +99,8 @@ export class Injector {
   }
 
   /** The fault on the directed link between two nodes, if any. */
-  faultOf(from: SimNode, to: SimNode): WayFault | undefined {
-    return this.ways.of(from, to)
+  faultOf(from: SimNode, to: SimNode): LinkFault | undefined {
+    return this.links.of(from, to)
   }
 
   private whyNotBegun(fault: Fault): string | undefined {
@@ -119,8 +119,8 @@ export class Injector {
     if (fault.nodes.length === 0) return 'its list of nodes is empty'
     if (fault.kind === 'join')
       return nodes.length === fault.nodes.length ? 'its nodes had already started' : undefined
-    // A link fault also applies to nodes that start later, so `renewWays` decides.
-    if (fault.kind in WAY_FAULTS) return 'one of its sides had no node'
+    // A link fault also applies to nodes that start later, so `reapplyLinkFaults` decides.
+    if (fault.kind in LINK_FAULTS) return 'one of its sides had no node'
     if (nodes.length === 0) return 'its nodes had not started yet'
     return NEED_RUNNING_NODE.has(fault.kind) && !nodes.some(isAwake)
       ? 'its nodes were not running'
@@ -140,18 +140,18 @@ export class Injector {
     const nodes = this.fleet.newest(fault.nodes)
     const reason = this.whyNoEffect(fault, nodes)
     if (reason !== undefined) this.skipReasons.set(fault, `had no effect: ${reason}`)
-    const struck = nodes.filter((node) => this.strike(fault, node))
-    const isOfWays = fault.kind in WAY_FAULTS
+    const affected = nodes.filter((node) => this.apply(fault, node))
+    const isLinkFault = fault.kind in LINK_FAULTS
     if (fault.kind === 'join') for (const number of fault.nodes) this.fleet.start(number)
     if (fault.kind === 'reset') this.reset(fault)
-    if (isOfWays || struck.length > 0) this.active.set(fault, { struck, sinceMs: this.sim.nowMs })
-    if (isOfWays) this.renewWays()
+    if (isLinkFault || affected.length > 0) this.active.set(fault, { affected, sinceMs: this.sim.nowMs })
+    if (isLinkFault) this.reapplyLinkFaults()
     this.changed()
     if (fault.forMs > 0) this.sim.clock.schedule(fault.forMs, () => this.end(fault))
   }
 
   /** Applies a fault to one node. Returns true if it must be undone when the fault ends. */
-  private strike(fault: Fault, node: SimNode): boolean {
+  private apply(fault: Fault, node: SimNode): boolean {
     const { sim } = this
     const { kind, forMs } = fault
     const isRunning = isAwake(node)
@@ -184,7 +184,7 @@ export class Injector {
         if (isRunning) sim.command(node, { type: 'leave', uid: node.uid })
         return kind === 'restart' && forMs > 0
       case 'down':
-        this.orderDown(fault, node)
+        this.commandDown(fault, node)
         return false
       default:
         return false
@@ -199,7 +199,7 @@ export class Injector {
   }
 
   /** Issues `down` on the first of `others`, or else on any member that knows the node. */
-  private orderDown({ others, atMs }: Fault, { uid }: SimNode): void {
+  private commandDown({ others, atMs }: Fault, { uid }: SimNode): void {
     const knows = (one: SimNode) => one.uid !== uid && one.state.members.some((m) => m.uid === uid)
     const asked = others.length > 0 ? this.fleet.newest(others).slice(0, 1) : this.sim.running.filter(knows)
     const able = asked.filter(({ ended, frozen }) => ended === undefined && !frozen)
@@ -208,11 +208,11 @@ export class Injector {
   }
 
   private end(fault: Fault): void {
-    const struck = this.active.get(fault)?.struck
-    if (struck === undefined) return
+    const affected = this.active.get(fault)?.affected
+    if (affected === undefined) return
     this.active.delete(fault)
-    for (const node of struck) this.release(fault, node)
-    if (fault.kind in WAY_FAULTS) this.renewWays()
+    for (const node of affected) this.release(fault, node)
+    if (fault.kind in LINK_FAULTS) this.reapplyLinkFaults()
     this.changed()
   }
 
@@ -230,20 +230,20 @@ export class Injector {
   }
 
   /** Reapplies all link faults. They are set per address, and nodes start and move during a fault. */
-  private renewWays(): void {
+  private reapplyLinkFaults(): void {
     const { sim } = this
     sim.network.healAll()
-    this.ways.clear()
+    this.links.clear()
     for (const [fault, { sinceMs }] of this.active) {
-      const what = WAY_FAULTS[fault.kind]
+      const what = LINK_FAULTS[fault.kind]
       if (what === undefined) continue
       const [nodes, others] = this.sides(fault)
       if (nodes.length > 0 && others.length > 0) this.skipReasons.delete(fault)
       for (const a of nodes) {
         for (const b of others) {
           this.disturb(fault, a, b, sim.nowMs - sinceMs)
-          this.ways.add(b, a, what)
-          if (!ONE_WAY.has(fault.kind)) this.ways.add(a, b, what)
+          this.links.add(b, a, what)
+          if (!ONE_WAY.has(fault.kind)) this.links.add(a, b, what)
         }
       }
     }

@@ -7,8 +7,8 @@ import { membersOf } from './rules/lifecycle.js'
 import type { Rule, Step } from './rules/rule.js'
 import type { SimNode } from './sim-node.js'
 
-export class Acquaintance implements Rule {
-  readonly name = 'acquaintance'
+export class KnownAddresses implements Rule {
+  readonly name = 'knownAddresses'
   private readonly known = new Map<SimNode, Set<string>>()
 
   step({ node, events }: Step): void {

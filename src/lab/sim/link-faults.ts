@@ -2,23 +2,23 @@
 import type { SimNode } from './sim-node.js'
 
 /** `closed`: nothing passes. `doubtful`: traffic may be lost or delayed. */
-export type WayFault = 'closed' | 'doubtful'
+export type LinkFault = 'closed' | 'doubtful'
 
-export class WayFaults {
-  private readonly ways = new Map<SimNode, Map<SimNode, WayFault>>()
+export class LinkFaults {
+  private readonly links = new Map<SimNode, Map<SimNode, LinkFault>>()
 
-  of(from: SimNode, to: SimNode): WayFault | undefined {
-    return this.ways.get(from)?.get(to)
+  of(from: SimNode, to: SimNode): LinkFault | undefined {
+    return this.links.get(from)?.get(to)
   }
 
   clear(): void {
-    this.ways.clear()
+    this.links.clear()
   }
 
   /** If faults overlap, `closed` wins. */
-  add(from: SimNode, to: SimNode, fault: WayFault): void {
-    const ways = this.ways.get(from) ?? new Map<SimNode, WayFault>()
-    this.ways.set(from, ways)
-    if (ways.get(to) !== 'closed') ways.set(to, fault)
+  add(from: SimNode, to: SimNode, fault: LinkFault): void {
+    const links = this.links.get(from) ?? new Map<SimNode, LinkFault>()
+    this.links.set(from, links)
+    if (links.get(to) !== 'closed') links.set(to, fault)
   }
 }

@@ -21,6 +21,8 @@ class NodeTimer implements Timer {
 }
 
 export class NodeClock implements Clock {
+  /** The simulation time of the last jump. */
+  jumpedAtMs = 0
   private readonly pending = new Set<NodeTimer>()
   /** This clock read `ownMs` when it was `trueMs`. */
   private ownMs: number
@@ -31,7 +33,7 @@ export class NodeClock implements Clock {
   /** `rate` is the number of local seconds per simulation second. */
   constructor(
     private readonly truth: Clock,
-    private rate = 1,
+    private readonly rate = 1,
   ) {
     this.trueMs = truth.nowMs()
     this.ownMs = this.trueMs
@@ -50,17 +52,8 @@ export class NodeClock implements Clock {
 
   /** Jumps ahead by `ms`. Timers that become due fire in order. */
   jump(ms: number): void {
-    this.change(Math.max(0, ms), this.rate)
-  }
-
-  setRate(rate: number): void {
-    this.change(0, rate)
-  }
-
-  private change(aheadMs: number, rate: number): void {
-    this.ownMs = this.nowMs() + aheadMs
-    this.trueMs = this.truth.nowMs()
-    this.rate = rate
+    this.ownMs = this.nowMs() + Math.max(0, ms)
+    this.jumpedAtMs = this.trueMs = this.truth.nowMs()
     const moved = [...this.pending].sort((a, b) => a.dueMs - b.dueMs)
     for (const timer of moved) {
       timer.timer?.cancel()

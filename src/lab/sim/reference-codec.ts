@@ -7,7 +7,7 @@ import type { Message } from '../../core/model/model.js'
 
 const NUMBER_BYTES = 4
 
-export class References implements MessageCodec {
+export class ReferenceCodec implements MessageCodec {
   /** Messages in flight. Lost ones stay until the run ends. */
   private readonly messages = new Map<number, Message>()
   private last = 0

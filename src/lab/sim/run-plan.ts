@@ -9,15 +9,16 @@ import { Operator } from './operator.js'
 import type { Fault, Plan, PlanSettings } from './plan/plan.js'
 import { LeavingIsNoFault } from './rules/departures.js'
 import { DecidesOnTruth, EndsHaveCauses, QuietBeforeDowning, ReplacesOnlyTheGone } from './rules/downing.js'
-import type { Excuse } from './rules/exemptions.js'
+import type { Exemption } from './rules/exemptions.js'
 import { NewcomersComeIn } from './rules/joining.js'
 import { LeaderActsOnAgreement } from './rules/leadership.js'
 import { OneCluster } from './rules/one-cluster.js'
-import { OneOwner } from './rules/one-owner.js'
 import { OneSideGoesOn, quorumOf, REFEREE } from './rules/partition-survivors.js'
 import { type Rule, Violation, violationOf } from './rules/rule.js'
 import { ForgetsTheKnown } from './rules/tombstones.js'
+import { UnitRules } from './rules/units.js'
 import { VerdictsAreTrue } from './rules/verdicts.js'
+import { SimProcesses } from './services/processes.js'
 import { type SimNode, Simulation } from './simulation.js'
 import { siteSettings } from './sites/layout.js'
 import { Sites } from './sites/sites.js'
@@ -38,11 +39,11 @@ export interface RunResult {
   /** The number of nodes, and of clusters, at the end of the run. */
   readonly survivors: number
   readonly clusters: number
-  readonly cutsJudged: number
+  readonly partitionsChecked: number
   /** Time with more than one cluster, sampled every second. */
   readonly twoClustersMs: number
   /** Time during which a rule relied on an exemption, by reason. */
-  readonly excuses: ReadonlyMap<Excuse, number>
+  readonly excuses: ReadonlyMap<Exemption, number>
   /** Time during which a rule relied on any exemption. */
   readonly excusedMs: number
 }
@@ -78,9 +79,9 @@ export async function runPlan(plan: Plan): Promise<RunResult> {
     virtualMs: sim.nowMs,
     survivors: sim.running.length,
     clusters: run.views().size,
-    cutsJudged: guarantee.judged,
+    partitionsChecked: guarantee.checked,
     twoClustersMs: oneCluster.twoClustersMs,
-    excuses: oneCluster.excuses.usedMs,
+    excuses: oneCluster.exemptions.usedMs,
     excusedMs: oneCluster.excusedMs,
   }
 }
@@ -92,7 +93,8 @@ export class Run {
   private readonly truth: Truth
   readonly injector: Injector
   private readonly rules: Rule[]
-  private readonly units: OneOwner | undefined
+  readonly processes: SimProcesses | undefined
+  private readonly units: UnitRules | undefined
   private readonly sites: Sites | undefined
 
   constructor(private readonly plan: Plan) {
@@ -127,10 +129,11 @@ export class Run {
     const fleet = () => this.injector.fleet
     const faultOf = (from: SimNode, to: SimNode) => this.injector.faultOf(from, to)
     this.oneCluster = new OneCluster(sim, this.truth, settings, fleet)
-    if (settings.shards > 0) this.units = new OneOwner(sim, this.truth, plan, this.oneCluster, faultOf, fleet)
+    if (settings.shards > 0) this.processes = new SimProcesses(sim, plan, fleet(), faultOf)
+    this.units = this.processes && new UnitRules(this.processes, this.truth, this.oneCluster)
     if (settings.zones + settings.otherCenters > 0) this.sites = new Sites(sim, plan)
     this.rules = [
-      this.injector.fleet.acquaintance,
+      this.injector.fleet.knownAddresses,
       verdicts,
       this.guarantee,
       this.oneCluster,
@@ -142,7 +145,7 @@ export class Run {
       new EndsHaveCauses(sim, this.oneCluster),
       new LeavingIsNoFault(sim, settings.tombstoneKeepMs / 2),
       new ForgetsTheKnown(sim),
-      ...(this.units === undefined ? [] : [this.units]),
+      ...(this.units?.rules ?? []),
       ...(this.sites?.rules ?? []),
       {
         name: 'triggers',
@@ -178,14 +181,14 @@ export class Run {
     this.tick()
     this.injector.start()
     this.sites?.start()
-    await sim.pace.runFor(plan.faultsMs)
+    await sim.runner.runFor(plan.faultsMs)
     this.injector.healAll()
     const withinMs = restWithinMs(plan.settings)
     if (plan.settings.strategy === 'manual') new Operator(sim).start()
     // Messages that a partition has delayed must arrive first.
     const { latencyMaxMs } = plan.settings
-    await sim.pace.runFor(latencyMaxMs)
-    if (!(await sim.pace.runUntil(() => this.isAtRest(), withinMs - latencyMaxMs)))
+    await sim.runner.runFor(latencyMaxMs)
+    if (!(await sim.runner.runUntil(() => this.isAtRest(), withinMs - latencyMaxMs)))
       throw new Violation(
         'comesToRest',
         `the cluster did not converge within ${withinMs} ms after the last fault\n${sim.describe()}`,
@@ -193,13 +196,14 @@ export class Run {
       )
     await this.units?.settle()
     await this.sites?.settle()
-    await sim.pace.runFor(REST_MS)
-    if (!this.isWhole() || !(await sim.pace.runUntil(() => this.isAtRest(), REPORTED_WITHIN_MS)))
+    await sim.runner.runFor(REST_MS)
+    if (!this.isWhole() || !(await sim.runner.runUntil(() => this.isAtRest(), REPORTED_WITHIN_MS)))
       throw new Violation(
         'comesToRest',
         `the cluster converged, and then changed again\n${sim.describe()}`,
         'liveness',
       )
+    if (this.units?.deferred !== undefined) throw this.units.deferred
   }
 
   private tick(): void {
@@ -220,9 +224,9 @@ export class Run {
   /** Running nodes that can find each other list exactly each other, as up and reachable. */
   private isWhole(): boolean {
     const { running } = this.sim
-    const { returning, acquaintance } = this.injector.fleet
+    const { returning, knownAddresses } = this.injector.fleet
     if (returning.size === 0 && this.isOne(running)) return true
-    const groups = acquaintance.groupsOf([...running, ...returning])
+    const groups = knownAddresses.groupsOf([...running, ...returning])
     return groups.length > 1 && groups.every((group) => this.isOne(group))
   }
 

@@ -19,11 +19,11 @@ import type { End, FlapTimes, LatencyRange, WayOptions } from '../../transport/m
 import { nativeAvailable } from '../../transport/native/load.js'
 import type { HeartbeatOptions } from '../../transport/transport.js'
 import { decodeMessage, encodeMessage } from '../../wire/messages.js'
-import { Pace } from './async-runner.js'
-import { PlayedFormation } from './formed.js'
+import { AsyncRunner } from './async-runner.js'
+import { ScriptedFormation } from './formed.js'
 import { SimulatedLease, type SimulatedLeaseOptions } from './lease.js'
 import { NodeClock } from './node-clock.js'
-import { References } from './reference-codec.js'
+import { ReferenceCodec } from './reference-codec.js'
 import { EventsTellAll } from './rules/events.js'
 import { OneHolder, QuarantineHolds, RemovedStaysOut, StatusOnlyRises } from './rules/lifecycle.js'
 import type { Rule } from './rules/rule.js'
@@ -93,7 +93,7 @@ export class Simulation {
   /** A seed reproduces its run only on the same engine. */
   readonly engine: EngineKind
   readonly clock: VirtualClock
-  readonly pace: Pace
+  readonly runner: AsyncRunner
   readonly network: MemoryNetwork
   readonly nodes: SimNode[] = []
   readonly seeds: readonly Address[]
@@ -116,12 +116,12 @@ export class Simulation {
   constructor(options: SimulationOptions) {
     this.options = options
     this.clock = options.beside?.clock ?? new VirtualClock()
-    this.pace = new Pace(this.clock)
+    this.runner = new AsyncRunner(this.clock)
     const { seeds = 3, host = HOST } = options
     this.seeds = Array.from({ length: seeds }, (_, i) => ({ host, port: FIRST_PORT + i }))
     this.engine = options.engine ?? (nativeAvailable() ? 'native' : 'typescript')
     this.codec =
-      options.encoded === false ? new References() : { encode: encodeMessage, decode: decodeMessage }
+      options.encoded === false ? new ReferenceCodec() : { encode: encodeMessage, decode: decodeMessage }
     this.random = createRandom(options.seed)
     this.lease = new SimulatedLease(options.lease)
     this.network =
@@ -166,7 +166,7 @@ export class Simulation {
   startFormed(count: number): SimNode[] {
     const nodes = Array.from({ length: count }, () => this.create({}))
     const actors = nodes.map((node) => ({ self: node, machine: node.machine, roles: [] }))
-    const formation = new PlayedFormation(actors, this.nowMs)
+    const formation = new ScriptedFormation(actors, this.nowMs)
     // The extra millisecond lets slow clocks reach `endMs` too.
     this.runFor(formation.endMs - this.nowMs + 1)
     for (const node of nodes) {

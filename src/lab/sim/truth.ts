@@ -3,7 +3,7 @@
  * several correct views, the standing is `unclear`, and rules assert nothing.
  */
 import type { Uid } from '../../core/model/address.js'
-import type { WayFault } from './link-faults.js'
+import type { LinkFault } from './link-faults.js'
 import type { SimNode, Simulation } from './simulation.js'
 
 /**
@@ -29,7 +29,7 @@ export class Truth {
 
   constructor(
     private readonly sim: Simulation,
-    private readonly faultOf: (from: SimNode, to: SimNode) => WayFault | undefined,
+    private readonly faultOf: (from: SimNode, to: SimNode) => LinkFault | undefined,
   ) {}
 
   of(observer: SimNode, subject: Uid): Fact {

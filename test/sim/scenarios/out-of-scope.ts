@@ -16,7 +16,7 @@ export const OUT_OF_SCOPE: Readonly<Record<number, string>> = {
   92: 'messages and membership have no common order: a message has its own answer',
   93: 'frames: test/transport/frame-buffer.test.ts',
   94: 'TLS: test/transport/tls.io.test.ts',
-  95: 'there is no untrusted mode: who is let in is trusted',
+  95: 'there is no untrusted mode: every admitted node is trusted',
   96: 'queues: test/transport/data, test/messaging',
   97: 'messages that cannot be read or are too large: test/messaging',
   98: 'bootstrap by discovery',
@@ -25,6 +25,6 @@ export const OUT_OF_SCOPE: Readonly<Record<number, string>> = {
   101: 'bootstrap by discovery',
   102: 'management over HTTP',
   103: 'management over HTTP',
-  104: 'singletons: there are none',
-  105: 'sharding: there is none',
+  104: 'singletons: test/services/units',
+  105: 'sharding: test/services/units',
 }

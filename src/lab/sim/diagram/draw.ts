@@ -2,7 +2,7 @@
 import type { Uid } from '../../../core/model/address.js'
 import type { Fault } from '../plan/plan.js'
 import { LANE_HEIGHT, type Lane, LEFT, lanesOf, pack, RIGHT, rowsOf, Scale } from './lanes.js'
-import type { Act, Life, Recording, Sight, Span } from './recording.js'
+import type { Act, Life, PeerView, Recording, Span } from './recording.js'
 import { legend, type Mark, STYLE } from './style.js'
 
 const WIDTH = RIGHT + 20
@@ -93,8 +93,8 @@ function drawLife(life: Life, scale: Scale, top: number): string {
   const reachTop = top + STATUS_HEIGHT + 2
   const lineY = reachTop + REACH_HEIGHT + 5
   const parts = [
-    ...drawShares(life.sights, scale, top, STATUS_HEIGHT, STATUSES, (sight) => sight.status),
-    ...drawShares(life.sights, scale, reachTop, REACH_HEIGHT, REACHABILITIES, (sight) => sight.reachability),
+    ...drawShares(life.views, scale, top, STATUS_HEIGHT, STATUSES, (view) => view.status),
+    ...drawShares(life.views, scale, reachTop, REACH_HEIGHT, REACHABILITIES, (view) => view.reachability),
   ]
   if (scale.shows(life)) {
     const [from, to] = [scale.x(life.fromMs), scale.x(life.toMs)]
@@ -116,21 +116,21 @@ function drawLife(life: Life, scale: Scale, top: number): string {
 
 /** Draws stacked bands. Each band's height is the share of nodes that have that view. */
 function drawShares<T extends Mark>(
-  sights: readonly Sight[],
+  views: readonly PeerView[],
   scale: Scale,
   top: number,
   height: number,
   marks: readonly T[],
-  countsOf: (sight: Sight) => Readonly<Partial<Record<T, number>>>,
+  countsOf: (view: PeerView) => Readonly<Partial<Record<T, number>>>,
 ): string[] {
   const paths = new Map<T, string>()
-  sights.forEach((sight, i) => {
-    const span = { fromMs: sight.atMs, toMs: sights[i + 1]?.atMs ?? Number.POSITIVE_INFINITY }
+  views.forEach((view, i) => {
+    const span = { fromMs: view.atMs, toMs: views[i + 1]?.atMs ?? Number.POSITIVE_INFINITY }
     const [from, to] = [scale.x(span.fromMs), scale.x(span.toMs)]
     if (!scale.shows(span) || to <= from) return
     let floor = top + height
     for (const mark of marks) {
-      const high = round(((countsOf(sight)[mark] ?? 0) / sight.others) * height)
+      const high = round(((countsOf(view)[mark] ?? 0) / view.others) * height)
       if (high === 0) continue
       floor = round(floor - high)
       paths.set(mark, `${paths.get(mark) ?? ''}M${from} ${floor}H${to}v${high}H${from}z`)

@@ -29,9 +29,9 @@ export class Scale {
 }
 
 /** The time until which the incarnation runs or any node lists it. */
-export function seenUntilMs({ toMs, sights }: Life): number {
-  const last = sights.findLast((sight) => Object.keys(sight.status).length > 0)
-  const next = last === undefined ? undefined : sights[sights.indexOf(last) + 1]
+export function seenUntilMs({ toMs, views }: Life): number {
+  const last = views.findLast((view) => Object.keys(view.status).length > 0)
+  const next = last === undefined ? undefined : views[views.indexOf(last) + 1]
   return Math.max(toMs, last === undefined ? 0 : (next?.atMs ?? Number.POSITIVE_INFINITY))
 }
 

@@ -13,7 +13,7 @@ export interface Span {
 }
 
 /** How many other nodes list an incarnation with each status and reachability, from `atMs` on. */
-export interface Sight {
+export interface PeerView {
   readonly atMs: number
   readonly others: number
   readonly status: Readonly<Partial<Record<MemberStatus, number>>>
@@ -27,7 +27,7 @@ export interface Life extends Span {
   readonly port: number
   /** `crashed`, or why its membership ended; undefined while it runs. */
   readonly end: string | undefined
-  readonly sights: readonly Sight[]
+  readonly views: readonly PeerView[]
   /** The periods in which it was paused or its event loop was blocked. */
   readonly halts: readonly Span[]
 }
@@ -61,7 +61,7 @@ const LEADERS_ACTS: Readonly<Partial<Record<ClusterEvent['type'], string>>> = {
 
 export class Recorder implements Rule {
   readonly name = 'recorder'
-  private readonly sights = new Map<SimNode, Sight[]>()
+  private readonly views = new Map<SimNode, PeerView[]>()
   private readonly halts = new Map<SimNode, Open<Span>[]>()
   private readonly ends = new Map<SimNode, number>()
   private readonly starts = new Map<SimNode, number>()
@@ -117,7 +117,7 @@ export class Recorder implements Rule {
         end: node.ended,
         fromMs: this.starts.get(node) ?? endMs,
         toMs: this.ends.get(node) ?? Number.POSITIVE_INFINITY,
-        sights: this.sights.get(node) ?? [],
+        views: this.views.get(node) ?? [],
         halts: this.halts.get(node) ?? [],
       })),
       faults: [...this.faults].map(([fault, span]) => ({ fault, ...span })),
@@ -145,16 +145,16 @@ export class Recorder implements Rule {
     for (const node of sim.nodes) {
       if (!this.starts.has(node)) this.starts.set(node, sim.nowMs)
       if (node.ended !== undefined && !this.ends.has(node)) this.ends.set(node, sim.nowMs)
-      const sights = this.sights.get(node) ?? []
-      this.sights.set(node, sights)
-      const sight = sightOf(node, running, sim.nowMs)
-      if (!sameSight(sights.at(-1), sight)) sights.push(sight)
+      const views = this.views.get(node) ?? []
+      this.views.set(node, views)
+      const view = peerViewOf(node, running, sim.nowMs)
+      if (!sameView(views.at(-1), view)) views.push(view)
     }
   }
 }
 
 /** A node that runs alone is its own observer. */
-function sightOf({ uid }: SimNode, running: readonly SimNode[], atMs: number): Sight {
+function peerViewOf({ uid }: SimNode, running: readonly SimNode[], atMs: number): PeerView {
   const others = running.filter((node) => node.uid !== uid)
   const observers = others.length > 0 ? others : running
   const status: Partial<Record<MemberStatus, number>> = {}
@@ -168,6 +168,6 @@ function sightOf({ uid }: SimNode, running: readonly SimNode[], atMs: number): S
   return { atMs, others: observers.length, status, reachability }
 }
 
-function sameSight(a: Sight | undefined, b: Sight): boolean {
+function sameView(a: PeerView | undefined, b: PeerView): boolean {
   return a !== undefined && JSON.stringify({ ...a, atMs: 0 }) === JSON.stringify({ ...b, atMs: 0 })
 }

@@ -45,10 +45,10 @@ function drawFault(random: Random, kind: FaultKind, known: number, atMs: number,
   if (kind === 'join') return { kind, atMs, forMs: 0, nodes: [known], others: [] }
   const numbers = Array.from({ length: known }, (_, i) => i + 1)
   const one = pick(random, numbers)
-  const isOfWays = LINK_KINDS.includes(kind)
-  const lasts = random() < (isOfWays ? 0.7 : 0.2)
+  const isLinkFault = LINK_KINDS.includes(kind)
+  const lasts = random() < (isLinkFault ? 0.7 : 0.2)
   const forMs = lasts ? faultsMs - atMs : randomInteger(random, 200, pick(random, [3000, 25_000]))
-  if (!isOfWays) return { kind, atMs, forMs, nodes: [one], others: [] }
+  if (!isLinkFault) return { kind, atMs, forMs, nodes: [one], others: [] }
   const nodes = numbers.filter((n) => n === one || random() < 0.25)
   const others = random() < 0.6 ? [] : numbers.filter((n) => !nodes.includes(n) && random() < 0.5)
   return { kind, atMs, forMs, nodes, others }

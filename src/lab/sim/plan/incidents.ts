@@ -187,7 +187,7 @@ export const INCIDENTS: readonly DrawIncident[] = [
 ]
 
 /** Draws incidents in sequence, with gaps in which the cluster can recover. */
-export function drawStories(random: Random, shape: ClusterShape, faultsMs: number): Fault[] {
+export function drawIncidents(random: Random, shape: ClusterShape, faultsMs: number): Fault[] {
   const faults: Fault[] = []
   let { next } = shape
   let atMs = randomInteger(random, 0, 15_000)

@@ -1,7 +1,7 @@
 /** The scenario `swarm`: random faults and a random configuration, both determined by the seed. */
 import { DOWNING_NAMES } from '../../../core/downing/by-name.js'
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
-import { drawStories } from './incidents.js'
+import { drawIncidents } from './incidents.js'
 import {
   type Fault,
   type FaultKind,
@@ -54,7 +54,7 @@ export function drawSwarm({ seed, nodesMin, nodesMax, faultsMs }: PlanOptions): 
   const { seeds } = settings
   const faults =
     random() < 0.5
-      ? drawStories(random, { nodes, seeds, next: nodes + 1 }, faultsMs)
+      ? drawIncidents(random, { nodes, seeds, next: nodes + 1 }, faultsMs)
       : drawFaults(random, nodes, seeds, faultsMs)
   return withRecoveryFaults({ seed, nodes, settings, faults, faultsMs })
 }

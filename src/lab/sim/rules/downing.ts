@@ -162,7 +162,7 @@ export class EndsHaveCauses implements Rule {
       const companions = [...before.members, ...hosts].map(({ uid }) => uid)
       if (effect.reason === 'yielded' && companions.some((uid) => this.yielding.has(uid))) continue
       // Two clusters can admit the same joiner, and one of them then quarantines it.
-      if (effect.reason === 'quarantined' && this.isExcused(node, events)) continue
+      if (effect.reason === 'quarantined' && this.isExempt(node, events)) continue
       throw new Violation(
         this.name,
         `${node.nodeId} ended at ${Math.round(this.sim.nowMs)} ms as ${effect.reason} (${effect.detail}) without a command, decision or successor`,
@@ -170,9 +170,9 @@ export class EndsHaveCauses implements Rule {
     }
   }
 
-  private isExcused(node: SimNode, events: Step['events']): boolean {
+  private isExempt(node: SimNode, events: Step['events']): boolean {
     const seen = events.find((event) => event.type === 'thisNodeQuarantined')
     const by = this.sim.nodes.find(({ uid }) => seen?.type === 'thisNodeQuarantined' && uid === seen.by.uid)
-    return by !== undefined && this.oneCluster.leansOn(this.oneCluster.excuseOfPair(node, by))
+    return by !== undefined && this.oneCluster.reliesOn(this.oneCluster.exemptionOfPair(node, by))
   }
 }

@@ -7,7 +7,7 @@ import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode } from '../sim-node.js'
 
 /** These names are keys in the JSON output. */
-export type Excuse =
+export type Exemption =
   /** `unsafeAutoDown`: both sides of a partition survive. */
   | 'unsafeAutoDown'
   /** An operator downed a running node, which continues until it learns of that. */
@@ -17,9 +17,9 @@ export type Excuse =
   /** Neither cluster knows an address of the other, because its seeds have moved or gone. */
   | 'noAddress'
 
-export class Excuses {
+export class Exemptions {
   /** How long the run has relied on each exemption. */
-  readonly usedMs = new Map<Excuse, number>()
+  readonly usedMs = new Map<Exemption, number>()
   /** Members that an operator has downed. */
   private readonly ordered = new Set<Uid>()
   /** Members that were removed while they still considered themselves up. */
@@ -27,11 +27,11 @@ export class Excuses {
   /** For each founder, the founders of the clusters that its earlier incarnations were in. */
   private readonly pasts = new Map<SimNode, readonly SimNode[]>()
   /** Nodes that founded a cluster while another existed. */
-  private readonly founded = new Map<SimNode, Excuse>()
+  private readonly founded = new Map<SimNode, Exemption>()
 
   constructor(private readonly settings: Pick<PlanSettings, 'strategy'>) {}
 
-  noteOrder(uid: Uid): void {
+  noteDownCommand(uid: Uid): void {
     this.ordered.add(uid)
   }
 
@@ -43,30 +43,30 @@ export class Excuses {
     this.pasts.set(founder, earlier)
   }
 
-  noteFounder(node: SimNode, excuse: Excuse): void {
-    this.founded.set(node, excuse)
+  noteFounder(node: SimNode, exemption: Exemption): void {
+    this.founded.set(node, exemption)
   }
 
   /** The exemption, if any, that allows these two to be in separate clusters. */
-  of(a: Member, b: Member): Excuse | undefined {
-    if (this.outlivesOrder(a.node) || this.outlivesOrder(b.node)) return 'order'
+  of(a: Member, b: Member): Exemption | undefined {
+    if (this.outlivesDownCommand(a.node) || this.outlivesDownCommand(b.node)) return 'order'
     if (this.settings.strategy === 'unsafeAutoDown') return 'unsafeAutoDown'
     if (a.founder === b.founder) return undefined
     return this.ofFounder(a.founder, b.founder) ?? this.ofFounder(b.founder, a.founder)
   }
 
   /** A `down` command exempts nothing if the node was dead, or terminated before its removal. */
-  private outlivesOrder({ uid, ended }: SimNode): boolean {
+  private outlivesDownCommand({ uid, ended }: SimNode): boolean {
     return this.ordered.has(uid) && (ended === undefined || this.unaware.has(uid))
   }
 
   /** A cluster's exemption does not extend to a cluster that one of its members founds later. */
-  private ofFounder(founder: SimNode, other: SimNode): Excuse | undefined {
+  private ofFounder(founder: SimNode, other: SimNode): Exemption | undefined {
     return this.pasts.get(other)?.includes(founder) ? undefined : this.founded.get(founder)
   }
 
-  use(excuse: Excuse, forMs: number): void {
-    this.usedMs.set(excuse, (this.usedMs.get(excuse) ?? 0) + forMs)
+  use(exemption: Exemption, forMs: number): void {
+    this.usedMs.set(exemption, (this.usedMs.get(exemption) ?? 0) + forMs)
   }
 }
 

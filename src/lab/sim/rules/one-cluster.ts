@@ -8,7 +8,7 @@ import type { SimulatedFleet } from '../fleet.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { isAwake, type Truth } from '../truth.js'
-import { type Excuse, Excuses, type Member } from './exemptions.js'
+import { type Exemption, Exemptions, type Member } from './exemptions.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
 /** Time for two clusters to find each other, and for the members of one to rejoin the other. */
@@ -17,19 +17,19 @@ const TICK_MS = 1000
 
 export class OneCluster implements Rule {
   readonly name = 'oneCluster'
-  readonly excuses: Excuses
+  readonly exemptions: Exemptions
   /** Time during which a rule relied on an exemption. */
   excusedMs = 0
   twoClustersMs = 0
   /** The exemptions used since the last tick. */
-  private readonly used = new Set<Excuse>()
+  private readonly used = new Set<Exemption>()
   private readonly founders = new Map<SimNode, SimNode>()
   private readonly removed = new Map<SimNode, Set<Uid>>()
   /** Which cluster has yielded to which, by founder. */
   private readonly yielded = new Map<SimNode, SimNode>()
 
   /** When two clusters last had no address of each other, by their founders. */
-  private readonly strangeMs = new Map<string, number>()
+  private readonly noAddressMs = new Map<string, number>()
 
   constructor(
     private readonly sim: Simulation,
@@ -37,21 +37,21 @@ export class OneCluster implements Rule {
     private readonly settings: PlanSettings,
     private readonly fleet: () => SimulatedFleet,
   ) {
-    this.excuses = new Excuses(settings)
+    this.exemptions = new Exemptions(settings)
   }
 
   step({ node, inputs, effects, events, before, after }: Step): void {
     for (const effect of effects)
       if (effect.type === 'terminate' && effect.reason === 'yielded')
         this.yields(node, effect.next?.seeds ?? [])
-    for (const input of inputs) if (input.type === 'down') this.excuses.noteOrder(input.uid)
+    for (const input of inputs) if (input.type === 'down') this.exemptions.noteDownCommand(input.uid)
     if (before.members.length === 0 && after.members.length > 0) this.enters(node, inputs)
     for (const event of events) {
       if (event.type === 'clusterFounded') this.founds(node)
       // Under `manual`, reusing a member's nodeId counts as an operator's decision to down it.
       const ends = event.type === 'memberDowned' || event.type === 'memberRemoved'
       if (ends && event.reason === 'replaced' && this.settings.strategy === 'manual')
-        this.excuses.noteOrder(event.member.uid)
+        this.exemptions.noteDownCommand(event.member.uid)
       if (event.type === 'memberRemoved' && event.cause === 'downed') this.removes(node, event.member.uid)
     }
   }
@@ -62,19 +62,19 @@ export class OneCluster implements Rule {
     if (clusters.length > 1) this.twoClustersMs += TICK_MS
     for (const [i, cluster] of clusters.entries()) {
       for (const other of clusters.slice(i + 1)) {
-        if (!this.leansOn(this.excuseOfClusters(cluster, other))) this.expectOneToEnd(cluster, other)
+        if (!this.reliesOn(this.exemptionOfClusters(cluster, other))) this.expectOneToEnd(cluster, other)
         this.expectApart(cluster, other)
       }
     }
-    for (const excuse of used) this.excuses.use(excuse, TICK_MS)
+    for (const exemption of used) this.exemptions.use(exemption, TICK_MS)
     if (used.size > 0) this.excusedMs += TICK_MS
     used.clear()
   }
 
   /** Returns whether an exemption applies, and counts it for the current tick. */
-  leansOn(excuse: Excuse | undefined): boolean {
-    if (excuse !== undefined) this.used.add(excuse)
-    return excuse !== undefined
+  reliesOn(exemption: Exemption | undefined): boolean {
+    if (exemption !== undefined) this.used.add(exemption)
+    return exemption !== undefined
   }
 
   /** Both sides can survive without mutual removal, if one never learned of the other's members. */
@@ -88,7 +88,7 @@ export class OneCluster implements Rule {
   }
 
   private expectApart(cluster: readonly SimNode[], other: readonly SimNode[]): void {
-    if (this.areStrangers(cluster, other)) return
+    if (this.lackAddresses(cluster, other)) return
     for (const a of cluster) {
       for (const b of other) {
         if (!this.truth.has(a, b.uid, 'sound', MERGE_MS) || !this.truth.has(b, a.uid, 'sound', MERGE_MS))
@@ -105,43 +105,43 @@ export class OneCluster implements Rule {
 
   /** Whether an exemption allows both nodes to own the same unit. */
   mayBoth(a: SimNode, b: SimNode): boolean {
-    return this.leansOn(this.excuseOfOwners(a, b))
+    return this.reliesOn(this.exemptionOfOwners(a, b))
   }
 
-  excuseOfOwners(a: SimNode, b: SimNode): Excuse | undefined {
-    const excuse = this.excuseOfPair(a, b)
+  exemptionOfOwners(a: SimNode, b: SimNode): Exemption | undefined {
+    const exemption = this.exemptionOfPair(a, b)
     const isParted = [...this.removed.values()].some((uids) => uids.has(a.uid) || uids.has(b.uid))
-    if (isParted && (excuse === 'order' || excuse === 'unsafeAutoDown')) return excuse
+    if (isParted && (exemption === 'order' || exemption === 'unsafeAutoDown')) return exemption
     const clusters = this.clusters()
     // An admitted node belongs to the cluster even before its welcome arrives.
     const [own, other] = [a, b].map((node) =>
       clusters.find((nodes) => nodes.some((member) => member === node || knows(member, node))),
     )
     if (own === undefined || other === undefined || own === other) return undefined
-    return this.excuseOfClusters(own, other)
+    return this.exemptionOfClusters(own, other)
   }
 
-  private excuseOfClusters(own: readonly SimNode[], other: readonly SimNode[]): Excuse | undefined {
+  private exemptionOfClusters(own: readonly SimNode[], other: readonly SimNode[]): Exemption | undefined {
     // Clusters have `MERGE_MS` to merge after they first know an address of each other.
-    const strangeMs = this.strangeMs.get(this.nameOf(own, other)) ?? Number.NEGATIVE_INFINITY
-    const wereStrangers = this.areStrangers(own, other) || this.sim.nowMs < strangeMs + MERGE_MS
-    return this.excuseOf(own, other) ?? (wereStrangers ? 'noAddress' : undefined)
+    const noAddressMs = this.noAddressMs.get(this.nameOf(own, other)) ?? Number.NEGATIVE_INFINITY
+    const lackedAddresses = this.lackAddresses(own, other) || this.sim.nowMs < noAddressMs + MERGE_MS
+    return this.exemptionOf(own, other) ?? (lackedAddresses ? 'noAddress' : undefined)
   }
 
   /** Whether the node started less than `MERGE_MS` ago. */
-  hasJustCome(node: SimNode): boolean {
+  hasJustStarted(node: SimNode): boolean {
     return this.sim.nowMs < (this.fleet().startOf(node)?.startedMs ?? 0) + MERGE_MS
   }
 
   /** Whether one node knows an address of the other, directly or through other nodes. */
   mayFind(a: SimNode, b: SimNode): boolean {
-    const groups = this.fleet().acquaintance.groupsOf(this.sim.running)
+    const groups = this.fleet().knownAddresses.groupsOf(this.sim.running)
     return groups.some((group) => group.includes(a) && group.includes(b))
   }
 
-  private areStrangers(cluster: readonly SimNode[], other: readonly SimNode[]): boolean {
-    const are = this.fleet().acquaintance.groupsOf([...cluster, ...other]).length > 1
-    if (are) this.strangeMs.set(this.nameOf(cluster, other), this.sim.nowMs)
+  private lackAddresses(cluster: readonly SimNode[], other: readonly SimNode[]): boolean {
+    const are = this.fleet().knownAddresses.groupsOf([...cluster, ...other]).length > 1
+    if (are) this.noAddressMs.set(this.nameOf(cluster, other), this.sim.nowMs)
     return are
   }
 
@@ -153,8 +153,8 @@ export class OneCluster implements Rule {
   }
 
   /** The exemption, if any, that allows these two to be in separate clusters. */
-  excuseOfPair(a: SimNode, b: SimNode): Excuse | undefined {
-    return this.excuses.of(this.memberOf(a), this.memberOf(b))
+  exemptionOfPair(a: SimNode, b: SimNode): Exemption | undefined {
+    return this.exemptions.of(this.memberOf(a), this.memberOf(b))
   }
 
   /** Groups the running full members. Two are in one cluster if either lists the other. */
@@ -173,11 +173,11 @@ export class OneCluster implements Rule {
     return clusters
   }
 
-  private excuseOf(cluster: readonly SimNode[], other: readonly SimNode[]): Excuse | undefined {
+  private exemptionOf(cluster: readonly SimNode[], other: readonly SimNode[]): Exemption | undefined {
     for (const a of cluster) {
       for (const b of other) {
-        const excuse = this.excuses.of(this.memberOf(a), this.memberOf(b))
-        if (excuse !== undefined) return excuse
+        const exemption = this.exemptions.of(this.memberOf(a), this.memberOf(b))
+        if (exemption !== undefined) return exemption
       }
     }
     return undefined
@@ -208,12 +208,12 @@ export class OneCluster implements Rule {
     const earlier = this.sim.nodes.filter(
       (other) => other !== node && other.nodeId === node.nodeId && other.state.self.upNumber > 0,
     )
-    this.excuses.notePast(
+    this.exemptions.notePast(
       node,
       earlier.map((other) => this.founderOf(other)),
     )
     if (this.sim.running.some((other) => other !== node && other.state.members.length > 0))
-      this.excuses.noteFounder(node, 'secondCluster')
+      this.exemptions.noteFounder(node, 'secondCluster')
   }
 
   /** Checks that two clusters do not yield to each other. */
@@ -223,9 +223,9 @@ export class OneCluster implements Rule {
     const [own, its] = [this.founderOf(node), this.founderOf(other)]
     this.yielded.set(own, its)
     // After mutual removal, each side can only estimate the size of the other.
-    const excuse = this.excuses.of(this.memberOf(node), this.memberOf(other))
-    const mayMiscount = excuse === 'unsafeAutoDown' || excuse === 'order'
-    if (own !== its && this.yielded.get(its) === own && !(mayMiscount && this.leansOn(excuse)))
+    const exemption = this.exemptions.of(this.memberOf(node), this.memberOf(other))
+    const mayMiscount = exemption === 'unsafeAutoDown' || exemption === 'order'
+    if (own !== its && this.yielded.get(its) === own && !(mayMiscount && this.reliesOn(exemption)))
       throw new Violation(
         this.name,
         `the clusters of ${own.nodeId} and of ${its.nodeId} have yielded to each other\n${this.sim.describe()}`,
@@ -237,9 +237,9 @@ export class OneCluster implements Rule {
     const removed = this.removed.get(node) ?? new Set<Uid>()
     this.removed.set(node, removed.add(uid))
     const other = this.sim.running.find((one) => one.uid === uid)
-    if (other !== undefined && isUp(other)) this.excuses.noteUnaware(uid)
+    if (other !== undefined && isUp(other)) this.exemptions.noteUnaware(uid)
     if (other === undefined || this.removed.get(other)?.has(node.uid) !== true) return
-    if (this.leansOn(this.excuseOfPair(node, other))) return
+    if (this.reliesOn(this.exemptionOfPair(node, other))) return
     throw new Violation(
       'oneSideSurvives',
       `${node.nodeId} and ${other.nodeId} have removed each other, and both survive\n${this.sim.describe()}`,

@@ -75,7 +75,7 @@ const SPREAD_MS = 5000
 export class OneSideGoesOn implements Rule {
   readonly name = 'oneSideGoesOn'
   /** Partitions that lasted long enough to be checked. */
-  judged = 0
+  checked = 0
   private claim: Claim | undefined
 
   constructor(
@@ -96,7 +96,7 @@ export class OneSideGoesOn implements Rule {
     this.claim = undefined
     const winners = SURVIVORS[strategy](claim)
     if (winners === undefined) return
-    this.judged += 1
+    this.checked += 1
     for (const part of claim.parts) {
       for (const node of part) {
         const survives = node.ended === undefined && node.state.self.status !== 'down'

@@ -1,5 +1,10 @@
-/** The `dataDir` of a simulated host. It decides by the same order as a real one; what it has taken is never damaged. */
+/**
+ * The `dataDir` of a simulated host. A write is lost if the process dies before its sync; synced data is
+ * never damaged.
+ */
 import { SkeinError } from '../../../errors.js'
+import { decodeState } from '../../../services/authority/codec.js'
+import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
 import {
   forbids,
   isDiscarded,
@@ -9,32 +14,50 @@ import {
 } from '../../../services/snapshots/order.js'
 import type { ClaimMark, OwnShelf, SnapshotMark, UnitRecord } from '../../../services/snapshots/shelf.js'
 import { Turns } from '../../../services/snapshots/turns.js'
-import type { Storage, StoragePart } from '../../../services/storage/storage.js'
+import type { Register, Storage, StoragePart } from '../../../services/storage/storage.js'
 
 interface Stored {
   readonly mark: SnapshotMark
   readonly bytes: Uint8Array
 }
 
-/** Outlives processes. */
+/** The contents, which outlive processes. */
 export class SimulatedDisk {
   readonly claims = new Map<string, ClaimMark>()
   readonly snapshots = new Map<string, readonly Stored[]>()
   readonly parts = new Map<string, Map<string, Uint8Array>>()
+  /** For the rules: each authority record that was synced here, or that a volatile voter was seen with. */
+  readonly votes: { readonly record: AuthorityRecord; readonly atMs: number }[] = []
+
+  noteVote(record: AuthorityRecord | undefined, atMs: number): void {
+    if (record !== undefined && record !== this.votes.at(-1)?.record) this.votes.push({ record, atMs })
+  }
 }
 
-/** A disk as one process has it open. */
+/** One process's handle to a disk. It orders snapshots with the production code. */
 export class OpenDisk implements OwnShelf, Storage {
   readonly dataDir = 'simulated'
-  /** Why it takes no snapshots now. */
+  /** If set, snapshot writes fail with this message. */
   fault: string | undefined
   private readonly turns = new Turns()
 
   constructor(
     private readonly disk: SimulatedDisk,
-    /** The time that a write takes; never over for a process that is killed meanwhile. */
+    /** Resolves when a write is synced; never, if the process is killed first. */
     private readonly sync: () => Promise<void>,
+    private readonly nowMs: () => number,
   ) {}
+
+  register(name: string): Register {
+    const [part, key] = [this.part(name), 'register']
+    return {
+      read: () => part.get(key),
+      write: async (value) => {
+        await part.write([{ key, value }])
+        this.disk.noteVote(decodeState(value)?.record, this.nowMs())
+      },
+    }
+  }
 
   part(name: string): StoragePart {
     const records = this.disk.parts.get(name) ?? new Map<string, Uint8Array>()
@@ -79,7 +102,7 @@ export class OpenDisk implements OwnShelf, Storage {
     await this.write(unit, mark, ({ discarded }) => isDiscarded(mark, discarded), { mark, bytes })
   }
 
-  /** What its claim says is discarded is not found any more. */
+  /** Discarded snapshots stay on the disk, but the claim hides them. */
   discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined> {
     return this.write(unit, claim, (standing) => forbids(standing, claim) !== undefined)
   }

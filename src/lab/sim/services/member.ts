@@ -1,20 +1,20 @@
-/** A simulated process as the services in it see it: the state and events of its node, a clock that waits for its loop, and messages to other members. */
+/** The cluster API that services see in a simulated process: state, events, a clock and messaging. */
 import type { ExitTask } from '../../../cluster/lifecycle/exit-tasks.js'
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../../core/model/model.js'
 import { SkeinError, type SkeinErrorCode } from '../../../errors.js'
 import type { ShellClock } from '../../../time/clock.js'
 import type { SimNode, Simulation } from '../simulation.js'
-import type { SimulatedPost } from './network.js'
+import type { ServiceNetwork } from './network.js'
 
 type Chunks = AsyncIterable<Uint8Array>
 type Handler = (bytes: Uint8Array, context: { readonly from: SimNode }) => unknown
-type Told = { readonly type: string; readonly [field: string]: unknown }
+type Emitted = { readonly type: string; readonly [field: string]: unknown }
 type Outcome = Uint8Array | SkeinErrorCode
 type Target = { readonly uid: Uid }
-type Patience = { readonly timeoutMs?: number; readonly signal?: AbortSignal }
+type RequestOptions = { readonly timeoutMs?: number; readonly signal?: AbortSignal }
 
-/** What is lost is lost with its connection: whoever waits for an answer hears of that. */
+/** A message is lost only when its connection breaks. The caller learns of that after this time. */
 const BROKEN_MS = 5000
 const NOTHING = new Uint8Array()
 
@@ -25,23 +25,23 @@ export class SimulatedMember {
     schedule: (delayMs, task) => this.schedule(Math.max(1, delayMs), task),
     loop: { idleMs: () => 0, nextTurn: (task) => void this.schedule(0, task) },
   }
-  /** Its process has ended. */
+  /** The process has exited. */
   isOver = false
-  /** Of the clock of this process, beside that of its present node. */
+  /** The offset that keeps the process's clock continuous across incarnations. */
   private aheadMs = 0
-  private readonly listeners = new Map<string, Set<(event: Told) => void>>()
+  private readonly listeners = new Map<string, Set<(event: Emitted) => void>>()
   private readonly handlers = new Map<string, Handler>()
-  /** What has happened to its node: told before anything else runs. */
-  private readonly news: (() => void)[] = []
-  /** What has arrived while its node was fenced. */
+  /** Pending events of the node. They are delivered before any other task. */
+  private readonly pendingEvents: (() => void)[] = []
+  /** Messages that arrived while the node was fenced. */
   private readonly held: (() => void)[] = []
-  private readonly asked = new Map<(outcome: Outcome) => void, Uid>()
+  private readonly requests = new Map<(outcome: Outcome) => void, Uid>()
   private readonly removed = new Set<Uid>()
 
   constructor(
     public node: SimNode,
     private readonly sim: Simulation,
-    private readonly post: SimulatedPost,
+    private readonly network: ServiceNetwork,
     private readonly memberOf: (uid: Uid) => SimulatedMember | undefined,
   ) {}
 
@@ -53,12 +53,12 @@ export class SimulatedMember {
     return this.state.self
   }
 
-  on(type: string, listener: (event: Told) => void): void {
+  on(type: string, listener: (event: Emitted) => void): void {
     this.listeners.set(type, (this.listeners.get(type) ?? new Set()).add(listener))
   }
 
-  once(type: string, listener: (event: Told) => void): void {
-    const first = (event: Told) => {
+  once(type: string, listener: (event: Emitted) => void): void {
+    const first = (event: Emitted) => {
       this.listeners.get(type)?.delete(first)
       listener(event)
     }
@@ -73,13 +73,13 @@ export class SimulatedMember {
     this.handlers.set(topic, handler)
   }
 
-  /** Each way of a stream travels in one piece. */
+  /** Each direction of a stream is sent as one message. */
   handleStream(topic: string, handler: (incoming: Chunks) => Chunks): void {
     this.handle(topic, (bytes) => whole(handler(chunksOf(bytes))))
   }
 
-  stream(to: Target, topic: string, source: Chunks, patience: Patience): Chunks {
-    const sent = whole(source).then((bytes) => this.request(to, topic, bytes, patience))
+  stream(to: Target, topic: string, source: Chunks, options: RequestOptions): Chunks {
+    const sent = whole(source).then((bytes) => this.request(to, topic, bytes, options))
     return Object.assign(chunksOf(sent), { sent })
   }
 
@@ -92,12 +92,12 @@ export class SimulatedMember {
     { uid }: Target,
     topic: string,
     bytes: Uint8Array,
-    { timeoutMs, signal }: Patience,
+    { timeoutMs, signal }: RequestOptions,
   ): Promise<Uint8Array> {
     const from = this.node
     return new Promise((resolve, reject) => {
       const settle = (outcome: Outcome) => {
-        if (!this.asked.delete(settle)) return
+        if (!this.requests.delete(settle)) return
         timer?.cancel()
         if (typeof outcome === 'string')
           reject(new SkeinError(outcome, `${topic} was not answered by ${uid}`))
@@ -105,7 +105,7 @@ export class SimulatedMember {
       }
       const timer =
         timeoutMs === undefined ? undefined : this.schedule(timeoutMs, () => settle('ERR_SKEIN_TIMEOUT'))
-      this.asked.set(settle, uid)
+      this.requests.set(settle, uid)
       signal?.addEventListener('abort', () => settle('ERR_SKEIN_ABORTED'))
       if (!this.state.members.some((member) => member.uid === uid)) return settle('ERR_SKEIN_NOT_MEMBER')
       const lost = () => void this.schedule(BROKEN_MS, () => settle('ERR_SKEIN_UNREACHABLE'))
@@ -118,33 +118,34 @@ export class SimulatedMember {
     })
   }
 
-  /** Outside of the step under way. */
+  /** Runs the task after the current machine step. */
   soon(task: () => void): void {
-    if (this.news.push(task) === 1) this.schedule(0, () => {})
+    if (this.pendingEvents.push(task) === 1) this.schedule(0, () => {})
   }
 
-  emit(event: Told): void {
+  emit(event: Emitted): void {
     for (const listener of this.listeners.get(event.type) ?? []) listener(event)
   }
 
-  hear(event: ClusterEvent): void {
+  deliver(event: ClusterEvent): void {
     if (event.type === 'selfConfirmed') for (const task of this.held.splice(0)) this.schedule(0, task)
     if (event.type === 'memberRemoved') {
       this.removed.add(event.member.uid)
-      for (const [settle, uid] of this.asked) if (uid === event.member.uid) settle('ERR_SKEIN_QUARANTINED')
+      for (const [settle, uid] of this.requests) if (uid === event.member.uid) settle('ERR_SKEIN_QUARANTINED')
     }
     this.emit({ ...event })
   }
 
-  /** The process goes on as another incarnation. */
+  /** Continues the process as a new incarnation. */
   moveTo(node: SimNode): void {
     this.aheadMs += this.node.clock.nowMs() - node.clock.nowMs()
+    const reason = this.node.ended
     this.node = node
     this.removed.clear()
     this.held.length = 0
     this.soon(() => {
-      for (const settle of this.asked.keys()) settle('ERR_SKEIN_CLOSED')
-      this.emit({ type: 'rejoining', uid: node.uid })
+      for (const settle of this.requests.keys()) settle('ERR_SKEIN_CLOSED')
+      this.emit({ type: 'rejoining', uid: node.uid, reason })
     })
   }
 
@@ -154,7 +155,7 @@ export class SimulatedMember {
     try {
       return ((await handler(bytes, { from })) as Uint8Array | undefined) ?? NOTHING
     } catch (error) {
-      if (!(error instanceof SkeinError)) this.sim.pace.fail(error)
+      if (!(error instanceof SkeinError)) this.sim.runner.fail(error)
       return 'ERR_SKEIN_REMOTE_ERROR'
     }
   }
@@ -174,7 +175,7 @@ export class SimulatedMember {
       if (to.state.fenced) other.held.push(arrive)
       else take(other)
     }
-    this.post.carry(from, to, topic, () => other.turn(arrive), lost)
+    this.network.carry(from, to, topic, () => other.turn(arrive), lost)
   }
 
   private schedule(delayMs: number, task: () => void): { cancel(): void } {
@@ -188,15 +189,15 @@ export class SimulatedMember {
     }
   }
 
-  /** Everything waits for a loop that does not turn. */
+  /** Runs a task on the process's event loop, or defers it while that is paused or blocked. */
   private turn(task: () => void): void {
     const { node, sim } = this
     if (this.isOver || node.ended === 'crashed') return
     const later = () => void sim.clock.schedule(0, () => this.turn(task))
     if (node.frozen) return void node.deferred.push(later)
-    sim.pace.notePromises()
-    if (this.news.length === 0) return task()
-    for (const tell of this.news.splice(0)) tell()
+    sim.runner.notePromises()
+    if (this.pendingEvents.length === 0) return task()
+    for (const tell of this.pendingEvents.splice(0)) tell()
     later()
   }
 }

@@ -1,21 +1,21 @@
-/** Carries what services say to each other: late, out of order, lost, doubled, or held behind a cut. */
+/** Carries the messages of services, with delay, reordering, loss and duplication. */
 import type { Random } from '../../../time/random.js'
-import type { WayFault } from '../link-faults.js'
+import type { LinkFault } from '../link-faults.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 
-/** These protocols say that they bear it on any way. */
+/** These protocols retransmit, so they also get loss and duplication on healthy links. */
 const REPEATING: ReadonlySet<string> = new Set(['skein:work', 'skein:directory'])
 const LOSS = 0.02
 const DOUBLED = 0.02
-/** A bad way loses or holds up anything. */
+/** Loss and extra delay on a faulty link. */
 const BAD = { loss: 0.3, lateMs: 400 }
-/** Half of what is sent into a cut waits for its end, as on a connection that outlives it. */
+/** The share of messages that a partition delays instead of dropping, as TCP would. */
 const HELD = 0.5
 
-export type FaultOf = (from: SimNode, to: SimNode) => WayFault | undefined
+export type FaultOf = (from: SimNode, to: SimNode) => LinkFault | undefined
 
-export class SimulatedPost {
+export class ServiceNetwork {
   private readonly held: (() => void)[] = []
 
   constructor(
@@ -28,8 +28,8 @@ export class SimulatedPost {
   carry(from: SimNode, to: SimNode, topic: string, deliver: () => void, lost: () => void): void {
     const { random, sim } = this
     const isBad = this.faultOf(from, to) === 'doubtful'
-    const isRough = REPEATING.has(topic)
-    if (isBad ? random() < BAD.loss : isRough && random() < LOSS) return lost()
+    const retransmits = REPEATING.has(topic)
+    if (isBad ? random() < BAD.loss : retransmits && random() < LOSS) return lost()
     const mayWait = random() < HELD
     const arrive = () => {
       if (this.faultOf(from, to) !== 'closed') deliver()
@@ -38,11 +38,11 @@ export class SimulatedPost {
     }
     const { latencyMinMs, latencyMaxMs } = this.settings
     const spreadMs = latencyMaxMs - latencyMinMs + (isBad ? BAD.lateMs : 0)
-    for (let times = isRough && random() < DOUBLED ? 2 : 1; times > 0; times--)
+    for (let times = retransmits && random() < DOUBLED ? 2 : 1; times > 0; times--)
       sim.clock.schedule(latencyMinMs + random() * spreadMs, arrive)
   }
 
-  waysChanged(): void {
+  linksChanged(): void {
     for (const arrive of this.held.splice(0)) this.sim.clock.schedule(0, arrive)
   }
 }

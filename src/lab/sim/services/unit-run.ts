@@ -1,65 +1,85 @@
-/** What a simulated unit does from one start to its stop: it counts, keeps its count, and now and then fails. */
+/**
+ * One run of a simulated unit, from its start to its stop. It counts steps, saves them, and sometimes fails.
+ */
 import { isSkeinError } from '../../../errors.js'
 import type { KeepState, RunningUnit, UnitContext } from '../../../services/units/unit.js'
 import type { SimNode } from '../sim-node.js'
 import { isAwake } from '../truth.js'
-import type { Workshop } from './process.js'
+import type { SimProcess } from './process.js'
 
 const STEP_MS = 8000
 const STOP_MS = 500
-/** Of steps. */
+/** The share of steps that throw. */
 const FAILING = 0.03
 
-export class Shift {
+export class UnitRun {
   readonly unit: string
   readonly fence: number
   readonly node: SimNode
-  /** The shifts that its state comes from, and how many steps of each are in it. */
-  readonly past: ReadonlyMap<Shift, number>
-  /** Of so many of its own steps it was told that they are kept. */
-  kept = 0
+  /** The earlier runs in its restored state, with the number of steps of each. */
+  readonly restored: ReadonlyMap<UnitRun, number>
+  /** How many of its own steps were acknowledged as saved. */
+  savedSteps = 0
+  /** The history in which it started. Undefined without leases. */
+  readonly history: string | undefined
+  /** The lease under which it started has ended. A later lease does not cover it. */
+  isRevoked = false
   private steps = 0
   private readonly number: number
 
   constructor(
-    readonly shop: Workshop,
+    readonly process: SimProcess,
     private readonly context: UnitContext,
     snapshot: Uint8Array | undefined,
     private readonly keep: KeepState | undefined,
   ) {
-    const { shifts } = shop.all
+    const { runs } = process.all
     this.unit = context.name
     this.fence = context.fence
-    this.node = shop.member.node
-    this.past = snapshot === undefined ? new Map() : stepsIn(snapshot, shifts)
-    this.number = shifts.push(this) - 1
+    this.node = process.member.node
+    this.restored = snapshot === undefined ? new Map() : stepsIn(snapshot, runs)
+    this.history = process.authority.history
+    this.number = runs.push(this) - 1
   }
 
-  /** It does something, and others may notice. */
-  get works(): boolean {
+  get owner(): string {
+    return `${this.node.nodeId}/${this.node.uid.slice(-4)}`
+  }
+
+  /** Also true on a paused node, until its lease runs out. */
+  get hasLease(): boolean {
+    return this.node.ended === undefined && !this.isRevoked && this.process.authority.hasLease
+  }
+
+  /** Whether the run can have effects now. */
+  get isActive(): boolean {
     const { node } = this
+    if (this.history !== undefined) return isAwake(node) && this.hasLease
     return isAwake(node) && !node.state.fenced && node.state.self.status !== 'down'
   }
 
   begin(): RunningUnit {
-    const { shop } = this
-    shop.all.running.add(this)
+    const { process } = this
+    process.all.running.add(this)
     const stop = async () => {
-      await shop.sleep(STOP_MS)
-      shop.all.running.delete(this)
+      await process.sleep(STOP_MS)
+      process.all.running.delete(this)
     }
     return { work: this.work(), save: () => this.save(), stop }
   }
 
   private async work(): Promise<void> {
-    const { context, shop } = this
+    const { context, process } = this
     await context.ready()
-    shop.all.tell('begins', this)
+    process.all.notify((rule) => rule.started?.(this))
+    // An earlier wait for a snapshot does not justify a later one.
+    for (const { missingSnapshots } of process.all.membersOf(this.node)) missingSnapshots.delete(this.unit)
     for (;;) {
-      await shop.sleep(STEP_MS, context.signal)
+      await process.sleep(STEP_MS, context.signal)
       await context.ready()
       this.steps += 1
-      if (shop.all.strikes(FAILING)) throw new Error('a step has failed')
+      process.all.notify((rule) => rule.acted?.(this))
+      if (process.all.chance(FAILING)) throw new Error('a step has failed')
       await context.save().catch((error) => {
         if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_STORAGE') throw error
       })
@@ -70,17 +90,17 @@ export class Shift {
     const { keep, steps, number } = this
     if (keep === undefined) return undefined
     const version = await keep({ revision: steps, bytes: () => Buffer.from(`${number} ${steps}`) })
-    if (steps > this.kept) {
-      this.kept = steps
-      this.shop.all.tell('keeps', this)
+    if (steps > this.savedSteps) {
+      this.savedSteps = steps
+      this.process.all.notify((rule) => rule.saved?.(this))
     }
     return version
   }
 }
 
-/** What a snapshot holds: how many steps of which shifts. */
-export function stepsIn(snapshot: Uint8Array, shifts: readonly Shift[]): ReadonlyMap<Shift, number> {
+/** Decodes a snapshot into the number of steps of each run. */
+export function stepsIn(snapshot: Uint8Array, runs: readonly UnitRun[]): ReadonlyMap<UnitRun, number> {
   const [number, steps] = Buffer.from(snapshot).toString().split(' ').map(Number) as [number, number]
-  const writer = shifts[number] as Shift
-  return new Map(writer.past).set(writer, steps)
+  const writer = runs[number] as UnitRun
+  return new Map(writer.restored).set(writer, steps)
 }

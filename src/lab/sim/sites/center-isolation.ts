@@ -26,13 +26,13 @@ export class CentersStandApart implements Rule {
   constructor(private readonly world: OtherCenters) {}
 
   step({ node, events, effects, before, after }: Step): void {
-    const { centers, struck } = this.world
+    const { centers, affected } = this.world
     const own = centers.findIndex(({ nodes }) => nodes.includes(node))
     const stranger =
       after === before ? undefined : after.members.find((m) => m.dataCenter !== centerName(own))
     if (stranger !== undefined)
       this.fail(node, `has ${stranger.nodeId} of ${stranger.dataCenter} as a member`)
-    if (own > 0 && !struck.has(node) && effects.some(({ type }) => type === 'terminate'))
+    if (own > 0 && !affected.has(node) && effects.some(({ type }) => type === 'terminate'))
       this.fail(node, 'terminated without a fault')
     for (const event of events) {
       if (event.type !== 'dataCenterUnreachable') continue

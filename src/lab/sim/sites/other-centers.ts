@@ -21,10 +21,10 @@ export class OtherCenters {
   /** The plan's own centre comes first. */
   readonly centers: readonly Simulation[]
   /** Nodes that a fault has terminated. */
-  readonly struck = new Set<SimNode>()
+  readonly affected = new Set<SimNode>()
   private readonly random: Random
   /** For each pair of centres: whether they are partitioned, and since when. */
-  private readonly ways = new Map<string, { readonly isCut: boolean; readonly sinceMs: number }>()
+  private readonly links = new Map<string, { readonly isCut: boolean; readonly sinceMs: number }>()
 
   constructor(
     private readonly home: Simulation,
@@ -59,11 +59,11 @@ export class OtherCenters {
   }
 
   between(a: number, b: number): { readonly isCut: boolean; readonly sinceMs: number } {
-    return this.ways.get(keyOf(a, b)) ?? { isCut: false, sinceMs: 0 }
+    return this.links.get(keyOf(a, b)) ?? { isCut: false, sinceMs: 0 }
   }
 
   /** Reapplies the partitions between centres, which the injector clears whenever it updates its faults. */
-  renewWays(): void {
+  reapplyLinkFaults(): void {
     this.eachLink((one, other, a, b) => {
       if (this.between(a, b).isCut) this.home.cut(one, other)
     })
@@ -80,11 +80,11 @@ export class OtherCenters {
   }
 
   private setCut(a: number, b: number, isCut: boolean): void {
-    this.ways.set(keyOf(a, b), { isCut, sinceMs: this.home.nowMs })
+    this.links.set(keyOf(a, b), { isCut, sinceMs: this.home.nowMs })
     this.eachLink((one, other, from, to) => {
       if (from === a && to === b && !isCut) this.home.heal(one, other)
     })
-    this.renewWays()
+    this.reapplyLinkFaults()
   }
 
   private eachLink(visit: (one: SimNode, other: SimNode, a: number, b: number) => void): void {
@@ -95,7 +95,7 @@ export class OtherCenters {
 
   private replace(center: Simulation): void {
     const node = pick(this.random, center.running)
-    this.struck.add(node)
+    this.affected.add(node)
     if (this.random() < 0.5) center.crash(node)
     else center.command(node, { type: 'leave', uid: node.uid })
     center.clock.schedule(AWAY_MS, () => center.start({ nodeId: node.nodeId, ...node.address }))

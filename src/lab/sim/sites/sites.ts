@@ -22,18 +22,18 @@ export class Sites {
     this.rules = [
       new ZonesAreTold(sim),
       ...(plan.settings.otherCenters > 0 ? [this.apart] : []),
-      { name: 'ways', truthChanged: () => this.renewWays() },
+      { name: 'links', truthChanged: () => this.reapplyLinkFaults() },
     ]
   }
 
   start(): void {
     this.others.start()
-    this.renewWays()
+    this.reapplyLinkFaults()
   }
 
   /** Waits until all centres know each other's members. Called once the plan's nodes have converged. */
   async settle(): Promise<void> {
-    if (await this.sim.pace.runUntil(() => this.apart.mistake() === undefined, KNOWN_WITHIN_MS)) return
+    if (await this.sim.runner.runUntil(() => this.apart.mistake() === undefined, KNOWN_WITHIN_MS)) return
     throw new Violation(
       this.apart.name,
       `${KNOWN_WITHIN_MS} ms after convergence, ${this.apart.mistake()}`,
@@ -41,7 +41,7 @@ export class Sites {
     )
   }
 
-  private renewWays(): void {
+  private reapplyLinkFaults(): void {
     const { latencyMinMs, latencyMaxMs, distanceMs } = this.plan.settings
     const far = { minMs: latencyMinMs + distanceMs, maxMs: latencyMaxMs + distanceMs }
     for (const node of this.others.centers.flatMap(({ nodes }) => nodes)) {
@@ -53,6 +53,6 @@ export class Sites {
       }
       this.placed.add(node)
     }
-    this.others.renewWays()
+    this.others.reapplyLinkFaults()
   }
 }

@@ -1,0 +1,74 @@
+/**
+ * G1 and check 1, without exemptions. Within one history, a unit has at most one owner with a valid lease
+ * (`oneOwner`), fencing tokens rise (`fencesRise`), and no acknowledged save is lost (`keptStateGoesOn`).
+ */
+import type { ServiceRule, SimProcesses } from '../../services/processes.js'
+import type { UnitRun } from '../../services/unit-run.js'
+import { Violation } from '../rule.js'
+
+export class LeasedOwnership implements ServiceRule {
+  readonly name = 'oneOwner'
+  /** The runs of each unit in each history, in the order of their start. */
+  private readonly runs = new Map<string, readonly UnitRun[]>()
+
+  constructor(private readonly processes: SimProcesses) {}
+
+  tick(): void {
+    for (const run of this.processes.running) if (run.isActive) this.expectLatest(run)
+  }
+
+  started(run: UnitRun): void {
+    const earlier = this.runs.get(keyOf(run)) ?? []
+    this.runs.set(keyOf(run), [...earlier, run])
+    this.acted(run)
+    for (const other of earlier) {
+      if (this.processes.running.has(other) && other.hasLease) this.expectLatest(other)
+      if (run.fence <= other.fence)
+        this.fail(
+          'fencesRise',
+          `G1: ${run.unit} starts on ${run.owner} with fencing token ${run.fence}, after ${other.fence} on ${other.owner}`,
+        )
+      this.expectRestored(other, run)
+    }
+  }
+
+  acted(run: UnitRun): void {
+    if (!run.hasLease) this.fail(this.name, `G1: ${run.unit} runs on ${run.owner} without a lease`)
+    this.expectLatest(run)
+  }
+
+  saved(run: UnitRun): void {
+    for (const later of this.successorsOf(run)) this.expectRestored(run, later)
+  }
+
+  private successorsOf(run: UnitRun): readonly UnitRun[] {
+    const runs = this.runs.get(keyOf(run)) ?? []
+    return runs.includes(run) ? runs.slice(runs.indexOf(run) + 1) : []
+  }
+
+  private expectLatest(run: UnitRun): void {
+    const [next] = this.successorsOf(run)
+    if (next !== undefined)
+      this.fail(
+        this.name,
+        `G1: ${run.unit} has started on ${next.owner}, and ${run.owner} still holds it with a valid lease`,
+      )
+  }
+
+  private expectRestored(earlier: UnitRun, later: UnitRun): void {
+    const steps = later.restored.get(earlier) ?? 0
+    if (steps < earlier.savedSteps)
+      this.fail(
+        'keptStateGoesOn',
+        `check 1: ${later.unit} starts on ${later.owner} with ${steps} of the ${earlier.savedSteps} steps that ${earlier.owner} has saved`,
+      )
+  }
+
+  private fail(rule: string, detail: string): never {
+    throw new Violation(rule, `${detail}\n${this.processes.sim.describe()}`)
+  }
+}
+
+function keyOf({ unit, history }: UnitRun): string {
+  return `${unit} ${history}`
+}

@@ -1,0 +1,52 @@
+/** Quorums as the documentation defines them. Written apart from the production code, which it checks. */
+import { compareAddress, sameAddress } from '../../../../core/model/address.js'
+import type { AuthorityRecord, Voter } from '../../../../services/authority/protocol/record.js'
+import type { Plan } from '../../plan/plan.js'
+import { quorumOf, REFEREE } from '../partition-survivors.js'
+
+/** Whether exclusive work runs under leases, so that G1 to G3 apply. */
+export function usesLeases({ settings }: Plan): boolean {
+  return settings.arbiter || !['manual', 'unsafeAutoDown', 'leaseMajority'].includes(settings.strategy)
+}
+
+/** A joint record needs a quorum of both sets. */
+export function hasQuorum(
+  plan: Plan,
+  { voters, previous = [] }: AuthorityRecord,
+  isPresent: (voter: Voter) => boolean,
+): boolean {
+  return [voters, previous].every((all) => isQuorum(plan, all, all.filter(isPresent)))
+}
+
+function isQuorum(plan: Plan, all: readonly Voter[], present: readonly Voter[]): boolean {
+  const missing = all.length - present.length
+  if (missing === 0) return true
+  const hasFirst = (order: (a: Voter, b: Voter) => number) =>
+    present.includes(all.toSorted(order)[0] as Voter)
+  switch (plan.settings.strategy) {
+    case 'staticQuorum':
+      return present.length >= quorumOf(plan.nodes) && all.length < 2 * quorumOf(plan.nodes)
+    case 'keepReferee':
+      return present.some(({ address }) => sameAddress(address, REFEREE))
+    case 'keepOldest':
+      return hasFirst((a, b) => a.upNumber - b.upNumber)
+        ? present.length > 1 || missing === 1
+        : missing === 1 && present.length > 1
+    default:
+      return (
+        present.length > missing ||
+        (present.length === missing && hasFirst((a, b) => compareAddress(a.address, b.address)))
+      )
+  }
+}
+
+/** Orders the records of one history. */
+export function oldestFirst(a: AuthorityRecord, b: AuthorityRecord): number {
+  return a.term - b.term || a.version - b.version
+}
+
+export function recordText({ term, version, voters, previous }: AuthorityRecord): string {
+  const list = (some: readonly Voter[]) =>
+    `[${some.map(({ nodeId, uid }) => `${nodeId}/${uid.slice(-4)}`).join(' ')}]`
+  return `record ${term}.${version} ${previous === undefined ? '' : `${list(previous)} -> `}${list(voters)}`
+}

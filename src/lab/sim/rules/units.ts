@@ -1,0 +1,106 @@
+/** Selects the rules for a plan with units, and checks at the end that every unit runs and can be located. */
+
+import { sameAddress } from '../../../core/model/address.js'
+import { ownerOf, UNIT_PREFIX } from '../../../services/units/delivery/locate.js'
+import { WORK_LIMITS } from '../../../services/units/limits.js'
+import type { SimProcesses } from '../services/processes.js'
+import type { SimNode } from '../sim-node.js'
+import type { Truth } from '../truth.js'
+import { LeasedOwnership } from './authority/exclusion.js'
+import { HistoriesHaveReasons } from './authority/new-histories.js'
+import { isQuorumOfHeldRecords, QuorumMakesProgress } from './authority/progress.js'
+import { usesLeases } from './authority/quorum.js'
+import { RecordsFormOneChain } from './authority/record-chain.js'
+import type { OneCluster } from './one-cluster.js'
+import { OneOwner } from './one-owner.js'
+import { type Rule, Violation } from './rule.js'
+import { KeptStateGoesOn } from './saved-state.js'
+
+/** A converged cluster runs all its units within this time, plus one lease or removal margin. */
+const OWNED_WITHIN_MS = 10_000
+const POLL_MS = 100
+
+export class UnitRules {
+  readonly rules: readonly Rule[]
+  private readonly saved: KeptStateGoesOn
+  private readonly progress: QuorumMakesProgress
+
+  constructor(
+    private readonly processes: SimProcesses,
+    truth: Truth,
+    clusters: OneCluster,
+  ) {
+    this.saved = new KeptStateGoesOn(processes, clusters, truth)
+    this.progress = new QuorumMakesProgress(processes, (unit, node) => this.saved.mustWait(unit, node))
+    processes.rules = usesLeases(processes.plan)
+      ? [
+          new LeasedOwnership(processes),
+          new RecordsFormOneChain(processes),
+          new HistoriesHaveReasons(processes, clusters),
+          this.progress,
+        ]
+      : [new OneOwner(processes, clusters), this.saved]
+    this.rules = [processes, ...processes.rules]
+  }
+
+  /** A liveness violation that was held back until the end of the run. */
+  get deferred(): Violation | undefined {
+    return this.progress.violation
+  }
+
+  /** Waits until every unit runs. Called once the cluster has converged. */
+  async settle(): Promise<void> {
+    const { sim, plan } = this.processes
+    const withinMs = OWNED_WITHIN_MS + plan.settings.stableAfterMs + WORK_LIMITS.laterMs
+    for (let waitedMs = 0; this.problem() !== undefined; waitedMs += POLL_MS) {
+      if (waitedMs >= withinMs)
+        throw (
+          this.deferred ??
+          new Violation(
+            'everyUnitHasAnOwner',
+            `${usesLeases(plan) ? 'G3: ' : ''}${withinMs} ms after convergence, ${this.problem()}\n${sim.describe()}`,
+            'liveness',
+          )
+        )
+      for (const node of sim.running) if (this.needsOperator(node)) this.processes.override(node)
+      await sim.runner.runFor(POLL_MS)
+    }
+  }
+
+  /** Whether the ground truth says that only A7c can end a wait. Elsewhere an override would hide a bug. */
+  private needsOperator(node: SimNode): boolean {
+    const { sim, plan, areVotersDurable } = this.processes
+    // Without leases, an override only ends the wait against a stale start.
+    if (!usesLeases(plan)) return true
+    if (plan.settings.arbiter) return false
+    const members = this.processes.membersOf(node)
+    if (members.some(({ authority }) => authority.record !== undefined))
+      return areVotersDurable && !isQuorumOfHeldRecords(this.processes, members)
+    return !members.some(({ member }) => sim.seeds.some((seed) => sameAddress(seed, member.node.address)))
+  }
+
+  private problem(): string | undefined {
+    const { sim, units } = this.processes
+    // A cluster runs nothing before its first members are up.
+    const nodes = sim.running.filter(({ state }) => state.members.some(({ status }) => status === 'up'))
+    for (const node of nodes)
+      for (const unit of units) {
+        const problem = this.problemWith(unit, node)
+        if (problem !== undefined) return problem
+      }
+    return undefined
+  }
+
+  private problemWith(unit: string, node: SimNode): string | undefined {
+    const { running, byUid } = this.processes
+    const members = this.processes.membersOf(node)
+    const run = [...running].find((one) => one.unit === unit && one.isActive && members.includes(one.process))
+    if (run === undefined)
+      return this.saved.mustWait(unit, node)
+        ? undefined
+        : `the cluster of ${node.nodeId} does not run ${unit}`
+    const named = ownerOf(byUid.get(node.uid)?.directory.get(UNIT_PREFIX + unit))
+    if (named?.uid === run.node.uid) return undefined
+    return `${unit} runs on ${run.owner}, but the directory of ${node.nodeId} names ${named?.nodeId}/${named?.uid.slice(-4)}`
+  }
+}

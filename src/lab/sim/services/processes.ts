@@ -1,0 +1,135 @@
+/** All processes of a plan with units, and the hooks through which rules observe their services. */
+import type { Uid } from '../../../core/model/address.js'
+import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
+import { type Offer, unitsOf } from '../../../services/units/allocation/offer.js'
+import { createRandom, type Random } from '../../../time/random.js'
+import type { SimulatedFleet } from '../fleet.js'
+import type { Plan } from '../plan/plan.js'
+import type { Rule, Step } from '../rules/rule.js'
+import type { SimNode, Simulation } from '../simulation.js'
+import { SimulatedArbiter } from './arbiter.js'
+import { SimulatedDisk } from './disk.js'
+import { type FaultOf, ServiceNetwork } from './network.js'
+import { SimProcess } from './process.js'
+import type { UnitRun } from './unit-run.js'
+
+/** A separate random stream, so that the rest of the run stays the same. */
+const SALT = 0x0117
+
+export interface ServiceRule extends Rule {
+  started?(run: UnitRun): void
+  /** `context.ready()` has let the unit take a step. */
+  acted?(run: UnitRun): void
+  /** A save was acknowledged. */
+  saved?(run: UnitRun): void
+  committed?(coordinator: SimProcess, record: AuthorityRecord): void
+  leaseExpired?(holder: SimProcess): void
+}
+
+export class SimProcesses implements Rule {
+  readonly name = 'services'
+  /** The process of each incarnation. */
+  readonly byUid = new Map<Uid, SimProcess>()
+  readonly runs: UnitRun[] = []
+  /** The runs in progress, including those that are stopping. */
+  readonly running = new Set<UnitRun>()
+  rules: readonly ServiceRule[] = []
+  /** The simulated operator has used the override (A7c). */
+  hasOverridden = false
+  readonly areVotersDurable: boolean
+  readonly units: readonly string[]
+  readonly arbiter: SimulatedArbiter | undefined
+  readonly random: Random
+  readonly network: ServiceNetwork
+
+  constructor(
+    readonly sim: Simulation,
+    readonly plan: Plan,
+    readonly fleet: SimulatedFleet,
+    readonly faultOf: FaultOf,
+  ) {
+    const { arbiter, dataDir } = plan.settings
+    this.areVotersDurable = dataDir === 'kept' && !arbiter
+    this.units = this.offersOf({ nodeId: 'n1' }).flatMap(unitsOf)
+    this.arbiter = arbiter ? new SimulatedArbiter() : undefined
+    this.random = createRandom(plan.seed ^ SALT)
+    this.network = new ServiceNetwork(sim, plan.settings, faultOf, this.random)
+  }
+
+  /** One singleton, one group of shards, and a unit each on n1 and n2, for which all others stand by. */
+  offersOf({ nodeId }: Pick<SimNode, 'nodeId'>): readonly Offer[] {
+    const { shards } = this.plan.settings
+    const homes = ['n1', 'n2'].map((home): Offer => {
+      const standBy = home === nodeId ? undefined : { afterMs: 1000, handsBack: true }
+      return { group: `home-${home}`, placement: 'home', shards: 0, standBy }
+    })
+    return [
+      { group: 'singleton', placement: 'oldest', shards: 0, standBy: undefined },
+      { group: 'shards', placement: 'spread', shards, standBy: undefined },
+      ...homes,
+    ]
+  }
+
+  step(step: Step): void {
+    const { node } = step
+    const known = this.byUid.get(node.uid)
+    if (known !== undefined) return known.step(step)
+    // The first step happens before the fleet has registered the node.
+    this.sim.clock.schedule(0, () => {
+      const process = this.byUid.get(node.uid) ?? this.processFor(node)
+      this.byUid.set(node.uid, process)
+      process.step(step)
+    })
+  }
+
+  tick(): void {
+    for (const run of this.running) if (run.node.ended !== undefined) this.running.delete(run)
+    if (!this.areVotersDurable)
+      for (const { disk, authority } of this.byUid.values()) disk.noteVote(authority.record, this.sim.nowMs)
+  }
+
+  truthChanged(): void {
+    this.network.linksChanged()
+  }
+
+  /** Does what `skein found` does on a member. */
+  override({ uid }: SimNode): void {
+    if (this.byUid.get(uid)?.authority.force() !== true) return
+    this.hasOverridden = true
+    this.sim.runner.notePromises()
+  }
+
+  /** The processes of the members in the node's view. */
+  membersOf({ state }: SimNode): readonly SimProcess[] {
+    return state.members.flatMap(({ uid }) => this.byUid.get(uid) ?? [])
+  }
+
+  /** Returns true with this probability during the fault phase, and false afterwards. */
+  chance(share: number): boolean {
+    return this.random() < share && this.sim.nowMs < this.plan.faultsMs
+  }
+
+  /** Calls a hook of each rule, so that the code under test cannot catch the violation. */
+  notify(hook: (rule: ServiceRule) => void): void {
+    try {
+      for (const rule of this.rules) hook(rule)
+    } catch (error) {
+      this.sim.runner.fail(error)
+    }
+  }
+
+  private processFor(node: SimNode): SimProcess {
+    const { fleet } = this
+    const lives = fleet.posts.find((host) => host.lives.includes(node))?.lives ?? []
+    const previous = lives[lives.indexOf(node) - 1]
+    const last = this.byUid.get(previous?.uid ?? '')
+    if (last === undefined) return new SimProcess(this, node, new SimulatedDisk())
+    if (fleet.startOf(node)?.isComeback === true) {
+      last.member.moveTo(node)
+      return last
+    }
+    last.member.isOver = true
+    const keepsDisk = this.plan.settings.dataDir === 'kept' && previous?.hasLostDisk === false
+    return new SimProcess(this, node, keepsDisk ? last.disk : new SimulatedDisk())
+  }
+}
