@@ -9,7 +9,7 @@ type Times = Pick<DowningStrategy, 'stableAfterMs' | 'downAllWhenUnstableMs' | '
 function members(text: string): (TimedMember & { reachable: boolean })[] {
   return text.split(' ').map((word) => {
     const status: MemberStatus = word.includes('?') ? 'joining' : word.includes('!') ? 'exiting' : 'up'
-    return { uid: word.charAt(0), status, reachable: !word.includes('-'), isOver: word.includes('.') }
+    return { uid: word.charAt(0), status, reachable: !word.includes('-'), hasExited: word.includes('.') }
   })
 }
 

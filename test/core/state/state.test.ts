@@ -74,7 +74,7 @@ it('recomputes the high-water marks after a removal', () => {
   expect(s.state.newestEpochFrom).toBe(uid(4))
   expect(s.state.newest.ackedEpoch.leader).toBe(uid(2))
   s.remove(4)
-  expect(s.state.newest).toMatchObject({ rollCall: 4, cut: { number: 3 } })
+  expect(s.state.newest).toMatchObject({ rollCall: 4, startedEpoch: { number: 3 } })
 })
 
 it.each<[Partial<PresenceEntry>, boolean]>([
