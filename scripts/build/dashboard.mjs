@@ -47,6 +47,7 @@ export async function buildDashboard(root) {
       modulePreload: false,
       reportCompressedSize: false,
       rolldownOptions: {
+        checks: { pluginTimings: false },
         output: { entryFileNames: 'assets/dashboard.js', assetFileNames: 'assets/dashboard[extname]' },
       },
     },
