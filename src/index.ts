@@ -14,6 +14,12 @@ export type { ClusterExplanation, Explained } from './cluster/diagnostics/explan
 export type { Health } from './cluster/diagnostics/health.js'
 export type { LaneFacts } from './cluster/diagnostics/lane-facts.js'
 export type {
+  LockOwnership,
+  Ownership,
+  OwnershipOptions,
+  UnitOwnership,
+} from './cluster/diagnostics/ownership.js'
+export type {
   Closed,
   DiagnosticsMessage,
   EventOf,

@@ -2,6 +2,7 @@
  * Implements `Membership`. It owns what survives a rejoin (listeners, handlers, watches and exit tasks), and
  * shares that with each incarnation through `StayingNode`. See `lifecycle/supervisor.ts`.
  */
+
 import { type InspectOptions, inspect } from 'node:util'
 import { decideAll, type WhatIf } from '../core/downing/decide-all.js'
 import { formationFacts } from '../core/founding/formation-facts.js'
@@ -26,12 +27,14 @@ import type { CertificateOptions, DataLane, PeerStatus } from '../transport/tran
 import { checkGivenUp } from './check-go-on-without.js'
 import { DeathWatches, type DeathWatchHandle, type WatchOptions } from './death-watches.js'
 import type { DetectionReport } from './detection/report.js'
+import type { AuthorityFacts } from './diagnostics/authority-facts.js'
 import { CertificateMonitor } from './diagnostics/certificate-monitor.js'
 import { DEFAULT_DOWNING_ADVICE, warnOfDefaultDowning } from './diagnostics/default-downing.js'
 import { type ClusterExplanation, explanationOf } from './diagnostics/explanation.js'
 import { type Health, HealthWatch } from './diagnostics/health.js'
 import { type BeatListener, BeatRecord } from './diagnostics/heartbeat-recorder.js'
 import { explainLanes } from './diagnostics/lane-facts.js'
+import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
 import type { Closed } from './events/events.js'
 import { EventHub } from './events/hub.js'
 import { NodeEvents } from './events/subscriptions.js'
@@ -61,6 +64,11 @@ const shutdownTimeoutCheck = integer(0, SHELL_LIMITS.timerDelayMaxMs)
 export class MemberNode extends NodeEvents implements Membership {
   readonly operator: Operator = {
     troubles: () => this.#life.machine.troubles(this.#parts.clock.nowMs()),
+    authority: () => this.authorityFacts(),
+    ownership: async (options = {}) => {
+      this.refuseIfEnded()
+      return this.queryOwnership(options)
+    },
     whatIf: () => decideAll(this.#life.machine.downingObservation(), this.#options.downing),
     recordBeats: (listener) => {
       this.refuseIfEnded()
@@ -178,6 +186,16 @@ export class MemberNode extends NodeEvents implements Membership {
 
   troubles(): Troubles {
     return this.operator.troubles()
+  }
+
+  /** A member without services has no lease. */
+  protected authorityFacts(): AuthorityFacts | undefined {
+    return undefined
+  }
+
+  /** A member without services has no units or locks. */
+  protected async queryOwnership(_options: OwnershipOptions): Promise<Ownership> {
+    return { units: [], locks: [], unanswered: 0, isTruncated: false }
   }
 
   whatIf(): readonly WhatIf[] {

@@ -1,13 +1,23 @@
 /** The diagnostic API at `cluster.operator`, for operating and benchmarking tools. */
+
 import type { WhatIf } from '../core/downing/decide-all.js'
 import type { Troubles } from '../core/view/troubles.js'
+import type { AuthorityFacts } from './diagnostics/authority-facts.js'
 import type { BeatListener } from './diagnostics/heartbeat-recorder.js'
+import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
 
 export interface Operator {
   /**
    * Returns how long members have been unreachable or stalled, and convergence blocked. Cheap at any size.
    */
   troubles(): Troubles
+  /** Returns `explain().authority` without the cost of a full explanation. */
+  authority(): AuthorityFacts | undefined
+  /**
+   * Asks up to 128 members which units they run and which locks they hold or wait for. Resolves within 2 s,
+   * even if some do not answer. Rejects with `ERR_SKEIN_INVALID_OPTION`, `_BUSY` or `_CLOSED`.
+   */
+  ownership(options?: OwnershipOptions): Promise<Ownership>
   /** A dry run of every downing strategy on the current view. The configured strategy comes first. */
   whatIf(): readonly WhatIf[]
   /**

@@ -1,7 +1,9 @@
 /** A member with all that stands on it. */
 
+import type { AuthorityFacts } from '../cluster/diagnostics/authority-facts.js'
 import type { ClusterExplanation } from '../cluster/diagnostics/explanation.js'
 import type { Gauges } from '../cluster/diagnostics/os-resources.js'
+import type { Ownership, OwnershipOptions } from '../cluster/diagnostics/ownership.js'
 import { ShortageWatch } from '../cluster/diagnostics/resource-monitor.js'
 import type { Closed } from '../cluster/events/events.js'
 import type { LastMembersKeeper } from '../cluster/founding/last-members.js'
@@ -24,6 +26,8 @@ import { LiveElection } from '../services/locks/election.js'
 import type { LockRuntime } from '../services/locks/live-table.js'
 import type { Election, Lock, LockOptions } from '../services/locks/lock.js'
 import { Locks } from '../services/locks/locks.js'
+import { localInventory } from '../services/ownership/inventory.js'
+import { OwnershipService } from '../services/ownership/ownership-service.js'
 import { sessionsOn } from '../services/sessions/live-sessions.js'
 import type { SessionOptions } from '../services/sessions/options.js'
 import type { ResumeAfter } from '../services/sessions/reception.js'
@@ -129,6 +133,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   readonly #sessions: Sessions
   readonly #tools: Tools
   readonly #authority: Authority
+  readonly #ownership: OwnershipService
   readonly #work: LiveWork
   readonly #storage: Storage | undefined
   /** Closed with this node. */
@@ -201,6 +206,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       },
       identity,
     )
+    this.#ownership = this.#serveOwnership()
     this.#shortages = gauges && this.#watchShortages(gauges)
     this.#allClosed = this.#closeAll()
   }
@@ -278,6 +284,23 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.refuseIfEnded()
     this.#locks ??= new Locks(this.#lockRuntime(), this.#work)
     return this.#locks.take(name, options, isTry)
+  }
+
+  #serveOwnership(): OwnershipService {
+    return new OwnershipService({
+      runtime: this.runtime(),
+      directory: this.directory,
+      inventory: (prefix) => localInventory(this.#work, this.#locks, prefix),
+      waitText: () => this.#authority.waitText,
+    })
+  }
+
+  protected override queryOwnership(options: OwnershipOptions): Promise<Ownership> {
+    return this.#ownership.query(options)
+  }
+
+  protected override authorityFacts(): AuthorityFacts | undefined {
+    return this.#authority.facts()
   }
 
   #lockRuntime(): LockRuntime {

@@ -12,7 +12,7 @@ import { LOCK_CEILING_KEY } from '../authority/quorum-index.js'
 import type { RankedDirectory } from '../directory/directory.js'
 import type { Tenancy } from '../units/exclusive-task.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
-import { LockTable } from './table.js'
+import { type ClaimStatus, LockTable } from './table.js'
 import { encode, HOLDER_TOPIC, readReport, TABLE_TOPIC, type Verdict } from './words.js'
 
 export interface LockRuntime {
@@ -51,6 +51,10 @@ export class LiveTable {
     for (const type of ['memberDowned', 'memberRemoved'] as const)
       cluster.on(type, ({ member }) => this.#lose(member.uid), { signal })
     void this.#watch()
+  }
+
+  inspect(): ClaimStatus[] {
+    return this.#isOver ? [] : this.#table.inspect()
   }
 
   stop(): void {

@@ -2,6 +2,7 @@
  * The locks that this node holds or waits for. It knows them itself, and reports what has changed to the table, all of one round trip together.
  * After a failure, and to a new table, it reports all of them. It offers to be the table from its first lock on.
  */
+
 import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { timeoutCheck } from '../../messaging/routing/router-options.js'
@@ -15,6 +16,7 @@ import { HeldLock } from './held-lock.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
 import { LiveTable, type LockRuntime } from './live-table.js'
 import type { Lock, LockOptions } from './lock.js'
+import type { ClaimStatus } from './table.js'
 import {
   type ClaimWord,
   encode,
@@ -50,6 +52,8 @@ export class Locks {
   #reported: (() => void)[] = []
   /** Whose word counts: the table with the highest fence so far. */
   #table: { readonly fence: number; readonly uid: Uid } | undefined
+  /** The last table that ran on this node. */
+  #localTable: LiveTable | undefined
   #ceiling = 0
   #above = 0
   #lastId = 0
@@ -71,6 +75,7 @@ export class Locks {
         intervalMs: WORK_LIMITS.snapshotIntervalMs,
         start: ({ fence, signal }) => {
           const table = new LiveTable(given, fence)
+          this.#localTable = table
           whenAborted(signal, () => table.stop())
           return { stop: () => table.stop() }
         },
@@ -123,6 +128,18 @@ export class Locks {
       this.#fresh.add(claim)
       void this.#report()
     })
+  }
+
+  /** Lists this node's claims and, while the table runs here, those of other nodes. */
+  inspect(): ClaimStatus[] {
+    const { uid, nodeId } = this.#given.runtime.cluster.self
+    const own = [...this.#claims.values()].map(({ name, lock }) => ({
+      name,
+      uid,
+      nodeId,
+      fence: lock?.fence ?? 0,
+    }))
+    return own.concat(this.#localTable?.inspect().filter((claim) => claim.uid !== uid) ?? [])
   }
 
   #obstacleOf({ holder }: Claim): string {

@@ -31,6 +31,14 @@ interface Queue {
   readonly untold: Set<Claim>
 }
 
+/** A claim as operators see it. `fence` is 0 while it waits. */
+export interface ClaimStatus {
+  readonly name: string
+  readonly uid: Uid
+  readonly nodeId: string
+  readonly fence: number
+}
+
 export class LockTable {
   readonly #claimants = new Map<Uid, Claimant>()
   readonly #queues = new Map<string, Queue>()
@@ -45,6 +53,12 @@ export class LockTable {
   /** Those that have said all that they hold. */
   claimants(): IterableIterator<Uid> {
     return this.#claimants.keys()
+  }
+
+  inspect(): ClaimStatus[] {
+    return [...this.#claimants.values()].flatMap(({ uid, nodeId, claims }) =>
+      [...claims.values()].map(({ name, fence }) => ({ name, uid, nodeId, fence })),
+    )
   }
 
   has(uid: Uid): boolean {

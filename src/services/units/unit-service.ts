@@ -202,6 +202,12 @@ export class LiveWork {
     return this.#lives.get(unit)
   }
 
+  /** Lists what this node declares and owns, for operators. */
+  inspect(): { offers: Offer[]; units: UnitLife['status'][] } {
+    const offers = [...this.#groups.values()].map(({ offer }) => offer)
+    return { offers, units: [...this.#lives.values()].map(({ status }) => status) }
+  }
+
   /** Units of a group that run here. */
   countOf(group: string): number {
     const lives = [...this.#lives.values()]

@@ -97,6 +97,17 @@ export class UnitLife {
     this.ended = inCleanContext(() => this.#live())
   }
 
+  /** For operators. */
+  get status(): { name: string; state: 'starting' | 'running' | 'stopping'; why: string } {
+    const { name } = this
+    if (this.#reason !== undefined) return { name, state: 'stopping', why: this.#reason }
+    return {
+      name,
+      state: this.isRunning && this.#trouble === '' ? 'running' : 'starting',
+      why: this.#trouble,
+    }
+  }
+
   get isRunning(): boolean {
     return this.#running !== undefined && this.#reason === undefined && this.#latecomers?.haveState !== true
   }

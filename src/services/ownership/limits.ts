@@ -1,0 +1,17 @@
+/** The limits of an ownership query. */
+export const OWNERSHIP_LIMITS = {
+  /** Members queried. Each query may open a data connection. */
+  membersMax: 128,
+  /** Shorter than the timeout of the command line, so that it gets a partial result. */
+  timeoutMs: 2000,
+  /** Concurrent queries with different prefixes. */
+  queriesMax: 4,
+  prefixBytesMax: 512,
+  /** Units examined, counting each shard, and the rows that they may produce. */
+  unitsMax: 32_768,
+  unitRowsMax: 2000,
+  locksMax: 200,
+  waitersMax: 16,
+  /** A unit's error message is cut to this length. */
+  whyCharactersMax: 300,
+} as const
