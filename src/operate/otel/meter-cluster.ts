@@ -1,20 +1,29 @@
 /** The metrics of `skein/prometheus` as observable instruments: `skein.members` is `skein_members` there. */
+
 import {
   type BatchObservableCallback,
+  createNoopMeter,
   type Meter,
   type MeterProvider,
   metrics,
   type Observable,
 } from '@opentelemetry/api'
 import type { Membership } from '../../cluster/membership.js'
+import { flag } from '../../options/checks.js'
 import { spellingOf } from '../../options/spelling.js'
 import { METRICS } from '../metrics/catalogue.js'
 import { eachValue, type Metric } from '../metrics/metric.js'
 import { MeteredNode } from '../metrics/reading.js'
+import { rpcDurations } from './rpc-durations.js'
 
 export interface MeterOptions {
   /** Default: the global one, which must have been registered before. */
   readonly meterProvider?: MeterProvider
+  /**
+   * Records `rpc.client.call.duration` and `rpc.server.call.duration` for each request. This adds an
+   * interceptor to the node; set it to false to avoid any cost per message. Default: true.
+   */
+  readonly rpcDurations?: boolean | undefined
 }
 
 export interface Metered {
@@ -22,7 +31,7 @@ export interface Metered {
   stop(): void
 }
 
-const spelling = spellingOf<MeterOptions>({ meterProvider: true })
+const spelling = spellingOf<MeterOptions>({ meterProvider: true, rpcDurations: true })
 
 /**
  * Observes a node whenever the SDK collects; nothing is done per message. Each value has the attributes `skein.cluster` and `skein.node`, the
@@ -38,8 +47,15 @@ export function meterCluster(cluster: Membership, options: MeterOptions = {}): M
     for (const { metric, observable } of instruments)
       eachValue(metric, node, (labels, value) => result.observe(observable, value, labels))
   }
+  const timesRequests = flag(options.rpcDurations ?? true, 'rpcDurations') && meter !== createNoopMeter()
+  const stopTiming = timesRequests ? cluster.use(rpcDurations(meter, node.labels)) : undefined
   meter.addBatchObservableCallback(observe, observables)
-  return { stop: () => meter.removeBatchObservableCallback(observe, observables) }
+  return {
+    stop() {
+      stopTiming?.()
+      meter.removeBatchObservableCallback(observe, observables)
+    },
+  }
 }
 
 function instrument(meter: Meter, { name, kind, unit, help: description }: Metric): Observable {

@@ -47,6 +47,46 @@ describe('metrics', () => {
   })
 })
 
+describe('RPC duration histograms', () => {
+  it('time requests on both sides in seconds, with the error type, until stopped', async () => {
+    const { meterProvider, exporter, read } = memoryMetrics()
+    nodes = new Nodes('memory')
+    const [a, b] = (await nodes.form(2)) as [Membership, Membership]
+    b.handle('echo', () => 'hello')
+    b.handle('broken', () => Promise.reject(new Error('broken')))
+    const metered = [a, b].map((node) => meterCluster(node, { meterProvider }))
+    a.send(b.self, 'echo', '')
+    expect(Buffer.from(await a.request(b.self, 'echo', '')).toString()).toBe('hello')
+    const code = await a.request(b.self, 'broken', '').catch((error) => error.code)
+    for (const each of metered) each.stop()
+    meterCluster(a, { meterProvider, rpcDurations: false })
+    await a.request(b.self, 'echo', '')
+
+    const once = expect.objectContaining({ count: 1 })
+    const { host, port } = b.self.address
+    expect(await read('rpc.server.call.duration')).toEqual({
+      'skein,echo': once,
+      'skein,broken,_OTHER': once,
+    })
+    expect(await read('rpc.client.call.duration')).toEqual({
+      [`skein,echo,${host},${port}`]: once,
+      [`skein,broken,${host},${port},${code}`]: once,
+    })
+    expect(exporter.getMetrics()[0]?.scopeMetrics[0]?.metrics.at(-1)?.descriptor.unit).toBe('s')
+    await meterProvider.shutdown()
+  })
+
+  it('record topics beyond the first 256 as _OTHER', async () => {
+    const { meterProvider, read } = memoryMetrics()
+    nodes = new Nodes('memory')
+    const [a, b] = (await nodes.form(2)) as [Membership, Membership]
+    meterCluster(a, { meterProvider })
+    await Promise.allSettled(Array.from({ length: 300 }, (_, i) => a.request(b.self, `topic-${i}`, '')))
+    expect(Object.keys(await read('rpc.client.call.duration'))).toHaveLength(257)
+    await meterProvider.shutdown()
+  })
+})
+
 describe('spans', () => {
   it('tell of a join with what happened meanwhile, and of a leave', async () => {
     const { tracerProvider, named } = memorySpans()

@@ -1,0 +1,51 @@
+/** Records request durations in the histograms of OpenTelemetry's RPC conventions. */
+import type { Attributes, Meter } from '@opentelemetry/api'
+import { isSkeinError } from '../../errors.js'
+import { isThenable } from '../../messaging/bytes.js'
+import type { Call, Interceptor } from '../../messaging/dispatch/interceptors.js'
+
+/** The buckets that the conventions advise, in seconds. */
+const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10]
+/** Further topics are recorded as `_OTHER`, to bound cardinality. */
+const METHODS_MAX = 256
+
+/** Returns an interceptor that times requests in both directions. Messages and streams are not timed. */
+export function rpcDurations(meter: Meter, labels: Attributes): Interceptor {
+  const histogram = (name: string, description: string) =>
+    meter.createHistogram(name, { description, unit: 's', advice: { explicitBucketBoundaries: BUCKETS } })
+  const histograms = {
+    out: histogram('rpc.client.call.duration', 'Time from sending a request until its response or error'),
+    in: histogram('rpc.server.call.duration', 'Time that the handler of a request takes'),
+  }
+  const methods = new Set<string>()
+
+  const record = ({ direction, topic, peer }: Call, startedMs: number, errorType?: string): void => {
+    if (methods.size < METHODS_MAX) methods.add(topic)
+    histograms[direction].record((performance.now() - startedMs) / 1000, {
+      ...labels,
+      'rpc.system.name': 'skein',
+      'rpc.method': methods.has(topic) ? topic : '_OTHER',
+      ...(direction === 'out' && { 'server.address': peer.address.host, 'server.port': peer.address.port }),
+      ...(errorType !== undefined && { 'error.type': errorType }),
+    })
+  }
+
+  return (call, next) => {
+    if (call.kind !== 'request') return next()
+    const startedMs = performance.now()
+    const succeed = (result: unknown) => {
+      record(call, startedMs)
+      return result
+    }
+    const fail = (error: unknown) => {
+      record(call, startedMs, isSkeinError(error) ? error.code : '_OTHER')
+      throw error
+    }
+    try {
+      const result = next()
+      return isThenable(result) ? Promise.resolve(result).then(succeed, fail) : succeed(result)
+    } catch (error) {
+      return fail(error)
+    }
+  }
+}
