@@ -1,24 +1,12 @@
 /** What has happened, the newest first: in the words of the log and the command line. */
 
-import type { ShellEvent } from '../../../../cluster/events/events.js'
-import { eventText } from '../../../../cluster/text/events.js'
-import type { Uid } from '../../../../core/model/address.js'
-import type { Logger } from '../../../../options/types.js'
 import { element } from '../../../../page/element.js'
 import type { FeedItem } from '../feed/event-feed.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
-import { nodesOf } from '../view/cluster-view.js'
 import { KeptEvents } from '../view/kept-events.js'
+import { type Entry, logEntries } from '../view/log-entries.js'
 import type { Desk, Show } from './panel.js'
 import { wordsOf } from './search.js'
-
-interface Entry {
-  readonly atMs: number
-  readonly type: string
-  readonly level: keyof Logger
-  readonly text: string
-  readonly nodes: ReadonlySet<Uid>
-}
 
 const GAP = 'This page was cut off until now: events of that time are missing here'
 
@@ -35,7 +23,6 @@ export function eventLog({ focus }: Pick<Desk, 'focus'>): EventLog {
   let since = 0
   let isDirty = true
   const openedAtMs = Date.now()
-  let isConnected = false
   let shownMax: number = DASHBOARD_LIMITS.eventsShown
   const controls = makeControls()
   const { pause, type, text, onlySelected, status } = controls
@@ -79,19 +66,23 @@ export function eventLog({ focus }: Pick<Desk, 'focus'>): EventLog {
       list.append(element('li', { class: 'muted' }, emptyText(entries.all.length, openedAtMs)))
     status.textContent = before === undefined ? `${wanted.length} of ${known.length}` : `${since} since`
   }
-  return {
-    element: element('div', { class: 'events' }, controls.bar, list),
-    show,
-    note: (event, atMs) => {
-      const isFirst = !isConnected
-      isConnected = true
-      if (event.type !== 'snapshot') entries.add(entryOf(event, event.at ?? atMs))
-      else if (isFirst) return
-      else entries.add({ atMs, type: 'snapshot', level: 'warn', text: GAP, nodes: new Set() })
-      if (before !== undefined) since++
-      offerType(type, event.type)
-      isDirty = true
-    },
+  const note = entryWriter((entry) => {
+    entries.add(entry)
+    if (before !== undefined) since++
+    offerType(type, entry.type)
+    isDirty = true
+  })
+  return { element: element('div', { class: 'events' }, controls.bar, list), show, note }
+}
+
+/** Each snapshot after the first follows a reconnect, and is listed as a gap. */
+function entryWriter(add: (entry: Entry) => void): EventLog['note'] {
+  const addEvent = logEntries(add)
+  let isConnected = false
+  return (event, atMs) => {
+    if (event.type !== 'snapshot') addEvent(event, event.at ?? atMs)
+    else if (isConnected) add({ atMs, type: 'snapshot', level: 'warn', text: GAP, nodes: new Set() })
+    isConnected = true
   }
 }
 
@@ -131,13 +122,6 @@ function offerType(select: HTMLSelectElement, type: string): void {
   if (options.some(({ value }) => value === type)) return
   const after = options.slice(1).find(({ value }) => value > type)
   select.insertBefore(element('option', { value: type }, type), after ?? null)
-}
-
-function entryOf(event: ShellEvent, atMs: number): Entry {
-  const { type } = event
-  // Of a newer node than this page there may be events that it has no words for.
-  const { level, text } = eventText(event) ?? { level: 'info', text: type }
-  return { atMs, type, level, text, nodes: nodesOf(event) }
 }
 
 /** Lines that are there already stay, so that what somebody reads or has marked does not change under them. */
