@@ -36,6 +36,20 @@ groups:
             Until then nobody can join or leave. `skein explain` names the member, who cannot reach it, and what downing waits for. If its process
             is gone for good, `skein down <node>`; if it lives, mend the network and it comes back by itself.
 
+      - alert: SkeinQuorumMissing
+        expr: max by (skein_cluster, reason) (skein_authority_waiting) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Units, locks and elections of {{ $labels.skein_cluster }} are blocked ({{ $labels.reason }})
+            {{- range printf "max by (peer) (skein_authority_missing{skein_cluster=%q}) > 0" $labels.skein_cluster | query }}, missing {{ .Labels.peer }}{{ end }}
+          runbook: >-
+            Run `skein explain` for details. Start the missing nodes with their data directories, repair the network, or
+            restore access to the arbiter. If the nodes are lost for good, run `skein found` on one member, or
+            `skein down-unreachable --force` while they are still members. Both give up state that only those nodes saved.
+
       - alert: SkeinConvergenceBlocked
         expr: max by (skein_cluster) (skein_convergence_blocked_seconds) > 120
         labels:

@@ -13,6 +13,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   members: async () => (await import('./operate/members-command.js')).membersCommand(),
   watch: async () => (await import('./watch/watch-command.js')).watchCommand(),
   explain: async () => (await import('./operate/explain-command.js')).explainCommand(),
+  units: async () => (await import('./operate/units-command.js')).unitsCommand(),
   down: async () => (await import('./operate/down-command.js')).downCommand(),
   'down-unreachable': async () =>
     (await import('./operate/down-unreachable-command.js')).downUnreachableCommand(),

@@ -189,7 +189,10 @@ describe('an operator', () => {
       err: expect.stringMatching(/nothing changed.*--yes/),
     })
     expect(first.json.some(({ type }) => type === 'clusterFounded')).toBe(false)
-    expect(await skein('found', '--yes')).toMatchObject({ code: 0, out: expect.stringMatching(/founds/) })
+    expect(await skein('found', '--yes')).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/is forming a new cluster/),
+    })
     await first.event('memberUp')
     silent.close()
     expect(await skein('found', '--yes')).toMatchObject({

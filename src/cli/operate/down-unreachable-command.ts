@@ -1,10 +1,12 @@
 /** `skein down-unreachable`: what an operator says of the other side of a cut, or of a machine that is gone. */
+
 import type { Command } from 'commander'
 import { nodeText } from '../../cluster/text/events.js'
 import type { Member } from '../../core/model/model.js'
 import type { AgentDoor } from './agent-door.js'
 import { canAsk, confirm } from './confirm.js'
 import { openDoor } from './door.js'
+import { endWait, OVERRIDE_RISK } from './found-command.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 import { OperatorError } from './operator-error.js'
 
@@ -31,7 +33,13 @@ async function downUnreachable(
   const door = await openDoor(flags)
   const { state } = await door.ask({ cmd: 'state' })
   const { unreachable, members } = state!
-  const open = unreachable.filter((m) => m.status !== 'down')
+  // Without a quorum, downed members are never removed, so --force must include them.
+  const open = flags.force === true ? unreachable : unreachable.filter((m) => m.status !== 'down')
+  // The missing voters may have been removed already.
+  if (open.length === 0 && flags.force === true && (await isWaiting(door))) {
+    const { result, overrides } = await endWait(door, flags)
+    return print(flags.json ? JSON.stringify({ downed: [], overrides }) : result)
+  }
   if (open.length === 0) {
     if (flags.json) print(JSON.stringify({ downed: [] }))
     else print('nobody is unreachable who is not down already; nothing changed')
@@ -47,13 +55,20 @@ async function downUnreachable(
           ? ' Then there are two clusters, until they meet.'
           : ' Unless enough members agree, nobody is removed; --force goes on without them.'),
     )
+  if (flags.force === true) say(`--force also overrides a missing quorum. ${OVERRIDE_RISK}`)
   if (flags.yes !== true) {
     if (!canAsk()) throw new OperatorError('nothing changed: repeat it with --yes to down them')
     await confirm('They are removed for ever and must restart to come back. Down them?')
   }
   const downed = flags.force === true ? await goOnWithout(door, unreachable) : await downAll(door, open, say)
   if (flags.json) print(JSON.stringify({ downed }))
+  else if (flags.force === true)
+    print(`${open.length} of ${open.length} declared down; the remaining members continue without them`)
   else print(`${downed.length} of ${open.length} declared down`)
+}
+
+async function isWaiting(door: AgentDoor): Promise<boolean> {
+  return (await door.ask({ cmd: 'explain' })).explanation?.authority?.wait !== undefined
 }
 
 async function goOnWithout(door: AgentDoor, unreachable: readonly Member[]): Promise<readonly Member[]> {

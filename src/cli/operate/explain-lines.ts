@@ -21,6 +21,7 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
     ['cluster', [`${cluster}, seen from ${observer === undefined ? 'outside' : nodeText(observer)}`]],
     ['other cluster', otherClusters.map((other) => `met through ${nodeText(other)}: ${other.why}`)],
     ...shortages.map(({ resource, why }): Fact => [resource, [why]]),
+    ['authority', explanation.authority === undefined ? [] : [explanation.authority.why]],
     ['phase', phase.why === 'formed' ? [] : [phase.why]],
     ['convergence', [explanation.convergence.why]],
     ['leader', [explanation.leadership.why]],

@@ -1,5 +1,6 @@
-/** `skein found`: for a node that waits for silent others before it founds a cluster. */
+/** `skein found`: forces a waiting node to form a cluster, or a member to continue without its quorum. */
 import type { Command } from 'commander'
+import { overrideObstacle } from '../../operate/control-socket/override.js'
 import type { AgentDoor } from './agent-door.js'
 import { canAsk, confirm } from './confirm.js'
 import { openDoor } from './door.js'
@@ -10,41 +11,62 @@ interface FoundFlags extends OperatorFlags {
   readonly yes?: boolean
 }
 
+export const OVERRIDE_RISK =
+  'State that only the missing nodes have saved is lost. If they are still running, units and locks can have two owners.'
+
+const FORM = {
+  action: 'form a new cluster',
+  risk: 'If the unreachable nodes still run a cluster, there will be two clusters until they reconnect.',
+  result: 'The node is forming a new cluster. Other nodes join it when they can reach it.',
+}
+
+const OVERRIDE = {
+  action: 'continue without the missing nodes',
+  risk: OVERRIDE_RISK,
+  result: 'Override accepted. Run "skein units" to check that units and locks resume.',
+}
+
 export function foundCommand(): Command {
   return operatorCommand<FoundFlags>(
     'found',
-    'let an agent found a cluster now that waits for silent others',
+    'force a waiting node to form a cluster, or to run units and locks without a quorum (risks split brain and data loss)',
     found,
-  ).option('--yes', 'do not ask; needed where there is no terminal')
+  ).option('--yes', 'skip the confirmation; required without a terminal')
 }
 
 async function found(_: string | undefined, flags: FoundFlags, print: (line: string) => void): Promise<void> {
-  const door = await openDoor(flags)
-  process.stderr.write(`${await absenceOf(door)}\n`)
-  if (flags.yes !== true) {
-    if (!canAsk()) throw new OperatorError('nothing changed: repeat it with --yes to found a cluster')
-    await confirm(
-      'If a cluster of this name runs where it hears nobody, there are two until they meet. Found one?',
-    )
-  }
-  await door.ask({ cmd: 'found' })
-  print(
-    flags.json
-      ? JSON.stringify({ founds: true })
-      : 'it founds a cluster; the others join that as soon as they reach it',
-  )
+  const { result, overrides } = await endWait(await openDoor(flags), flags)
+  print(flags.json ? JSON.stringify({ founds: true, ...(overrides && { overrides }) }) : result)
 }
 
-/** In the agent's own words. Throws where it is a member. */
-async function absenceOf(door: AgentDoor): Promise<string> {
+/** Prints what the node waits for, asks for confirmation, and ends the wait. */
+export async function endWait(
+  door: AgentDoor,
+  { yes }: FoundFlags,
+): Promise<{ result: string; overrides: boolean }> {
+  const { why, remedy } = await waitOf(door)
+  process.stderr.write(`${why}\n${remedy.risk}\n`)
+  if (yes !== true) {
+    if (!canAsk()) throw new OperatorError(`nothing changed: repeat it with --yes to ${remedy.action}`)
+    await confirm(`Really ${remedy.action}?`)
+    // Safety: consent to form a cluster is not consent to give up saved state.
+    if ((await waitOf(door)).remedy !== remedy)
+      throw new OperatorError('nothing changed: the node now waits for something else; run the command again')
+  }
+  await door.ask({ cmd: 'found' })
+  return { result: remedy.result, overrides: remedy === OVERRIDE }
+}
+
+/** Throws if the node is not in a wait that this command can end. */
+async function waitOf(door: AgentDoor): Promise<{ why: string; remedy: typeof FORM }> {
   try {
-    await door.ask({ cmd: 'state' })
+    const { authority, members } = (await door.ask({ cmd: 'explain' })).explanation!
+    const obstacle = overrideObstacle(authority, members)
+    if (obstacle !== undefined) throw new OperatorError(`${obstacle}; nothing changed`, 'ERR_NOT_WAITING')
+    return { why: authority!.why, remedy: OVERRIDE }
   } catch (error) {
-    if ((error as OperatorError).code === NOT_JOINED) return (error as OperatorError).message
+    if (error instanceof OperatorError && error.code === NOT_JOINED)
+      return { why: error.message, remedy: FORM }
     throw error
   }
-  throw new OperatorError(
-    `the agent at ${door.place} is a member of a cluster; nothing changed`,
-    'ERR_NOT_WAITING',
-  )
 }

@@ -32,6 +32,10 @@ export class HttpDoor implements AgentDoor {
         return this.#read('/cluster/members', isState, (state) => ({ state }))
       case 'explain':
         return this.#read('/cluster/explain', isExplanation, (explanation) => ({ explanation }))
+      case 'units': {
+        const query = new URLSearchParams({ prefix: command.prefix ?? '' })
+        return this.#read(`/cluster/units?${query}`, isOwnership, (ownership) => ({ ownership }))
+      }
       case 'decide':
         return this.#read(
           '/cluster/decisions',
@@ -107,6 +111,10 @@ function isState({ self, members, blockers }: Json): boolean {
 
 function isExplanation({ members, downing, convergence }: Json): boolean {
   return areNodes(members) && isObject(downing) && isObject(convergence)
+}
+
+function isOwnership({ units, locks }: Json): boolean {
+  return [units, locks].every((rows) => Array.isArray(rows) && rows.every(isObject))
 }
 
 function areNodes(value: unknown): boolean {

@@ -66,12 +66,13 @@ const FACTS_FROM_LINES = 14
 
 function factsOf({ view, explanation }: Seen, { width, height, paint }: Look): string[] {
   if (explanation === undefined || height < FACTS_FROM_LINES) return []
-  const { leadership, convergence, downing, otherClusters = [] } = explanation
+  const { leadership, convergence, downing, authority, otherClusters = [] } = explanation
   const short = (why: string) => brief(why, width - FACT_INDENT)
   // The view is newer than its explanation.
   const isAway = view.members.some((m) => m.reachability === 'unreachable')
   const facts: readonly Fact[] = [
     ['other cluster', otherClusters.slice(0, 1).flatMap((other) => short(other.why))],
+    ['authority', authority?.wait === undefined ? [] : short(authority.why)],
     ['leader', short(leadership.why)],
     ['convergence', view.converged || convergence.converged ? [] : short(convergence.why)],
     ['downing', isAway && downing.undecided.length > 0 ? short(downing.why) : []],

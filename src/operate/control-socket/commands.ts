@@ -6,6 +6,7 @@ import { nodeText } from '../../cluster/text/events.js'
 import { formatAddress } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import type { Outsider } from './outsider.js'
+import { overrideObstacle } from './override.js'
 import type {
   ControlAnswer,
   ControlCommand,
@@ -43,10 +44,26 @@ export function answer(controlled: Controlled, request: ControlRequest): Control
   try {
     return { id, ok: true, ...obey(controlled, request) }
   } catch (error) {
-    const known = isSkeinError(error) || error instanceof Refused
-    const message = error instanceof Error ? error.message : String(error)
-    return { id, ok: false, code: known ? error.code : 'ERR_UNKNOWN', message }
+    return refusalOf(id, error)
   }
+}
+
+/** Answers the asynchronous `units` command. Never rejects. */
+export async function answerUnits(
+  controlled: Controlled,
+  { id, prefix }: { readonly id: number; readonly prefix?: string | undefined },
+): Promise<ControlReply> {
+  try {
+    return { id, ok: true, ownership: await joined(controlled).operator.ownership({ prefix }) }
+  } catch (error) {
+    return refusalOf(id, error)
+  }
+}
+
+function refusalOf(id: number, error: unknown): ControlReply {
+  const known = isSkeinError(error) || error instanceof Refused
+  const message = error instanceof Error ? error.message : String(error)
+  return { id, ok: false, code: known ? error.code : 'ERR_UNKNOWN', message }
 }
 
 function obey(controlled: Controlled, command: ControlCommand): ControlAnswer {
@@ -122,7 +139,13 @@ function down(cluster: Membership, command: Extract<ControlCommand, { cmd: 'down
 
 function found(controlled: Controlled): ControlAnswer {
   if (controlled.outsider?.()?.found() || controlled.cluster()?.found()) return {}
-  throw new Refused('ERR_NOT_WAITING', 'this agent does not look for a cluster now; nothing changed')
+  const cluster = controlled.cluster()
+  const members = cluster?.state.members ?? []
+  const obstacle = members.length > 0 ? overrideObstacle(cluster?.operator.authority(), members) : undefined
+  throw new Refused(
+    'ERR_NOT_WAITING',
+    `${obstacle ?? 'this node is not waiting to form a cluster'}; nothing changed`,
+  )
 }
 
 function goOnWithout(cluster: Membership, nodes: unknown): ControlAnswer {

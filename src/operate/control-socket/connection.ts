@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net'
 import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../core/model/model.js'
-import { answer, type Controlled } from './commands.js'
+import { answer, answerUnits, type Controlled } from './commands.js'
 import { SocketEventFeed } from './event-feed.js'
 import type { ServerLimits } from './limits.js'
 import { LineReader } from './line-reader.js'
@@ -34,6 +34,8 @@ export class ControlConnection {
   #recording: { readonly id: number; readonly beats: Recording } | undefined
   /** The client has said its last. */
   #heardOut = false
+  /** A reply is pending. Later requests wait for it, so that replies stay in order. */
+  #isAnswering = false
 
   constructor(socket: Socket, controlled: Controlled, limits: ServerLimits) {
     this.#socket = socket
@@ -83,7 +85,7 @@ export class ControlConnection {
   /** Answers what has been read, until a reply does not go out at once. */
   #proceed(): void {
     while (!this.#socket.writableEnded) {
-      if (this.#socket.writableNeedDrain) {
+      if (this.#socket.writableNeedDrain || this.#isAnswering) {
         this.#socket.pause()
         return
       }
@@ -113,7 +115,17 @@ export class ControlConnection {
     }
     if (request.cmd === 'watch') this.#startWatch(request.id, request.events === true)
     else if (request.cmd === 'record') this.#startRecording(request.id)
+    else if (request.cmd === 'units') void this.#sendLater(answerUnits(this.#controlled, request))
     else this.#send(answer(this.#controlled, request as ControlRequest))
+  }
+
+  async #sendLater(pending: Promise<ControlReply>): Promise<void> {
+    this.#isAnswering = true
+    const reply = await pending
+    this.#isAnswering = false
+    if (!this.#socket.writable) return
+    this.#send(reply)
+    this.#proceed()
   }
 
   /** Sends the state now and whenever it has changed, and what happens if that is wanted. A later watch takes the place of an earlier one. */

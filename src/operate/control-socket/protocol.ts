@@ -6,6 +6,7 @@
 import type { DetectionReport } from '../../cluster/detection/report.js'
 import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
 import type { BeatEvent } from '../../cluster/diagnostics/heartbeat-recorder.js'
+import type { Ownership } from '../../cluster/diagnostics/ownership.js'
 import type { Closed, ShellEventType } from '../../cluster/events/events.js'
 import type { WhatIf } from '../../core/downing/decide-all.js'
 import type { Uid } from '../../core/model/address.js'
@@ -24,6 +25,8 @@ export type ControlCommand =
   | { readonly cmd: 'down'; readonly node: string; readonly onlyUnreachable?: boolean }
   /** To a node that waits for others before it founds a cluster: it founds one now. */
   | { readonly cmd: 'found' }
+  /** Lists the owners of units and locks. This is the only command that queries other members. */
+  | { readonly cmd: 'units'; readonly prefix?: string | undefined }
   /** The members in reach go on without these, who must be all that cannot be reached, however few remain. */
   | { readonly cmd: 'goOnWithout'; readonly nodes: readonly string[] }
 
@@ -46,6 +49,7 @@ export interface ControlAnswer {
   readonly who?: WhoAnswers
   readonly state?: ClusterState
   readonly explanation?: ClusterExplanation
+  readonly ownership?: Ownership
   readonly detection?: DetectionReport
   /** What each downing strategy would do. */
   readonly decisions?: readonly WhatIf[]

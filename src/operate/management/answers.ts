@@ -7,7 +7,7 @@ import type { Membership } from '../../cluster/membership.js'
 import { findMember } from '../../cluster/messaging/member-lookup.js'
 import type { ClusterState } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
-import { answer, type Controlled } from '../control-socket/commands.js'
+import { answer, answerUnits, type Controlled } from '../control-socket/commands.js'
 import type { ControlAnswer, ControlCommand, ControlRefusal } from '../control-socket/protocol.js'
 import { type ErrorCode, json, jsonText, type Reply, refusal } from './exchange.js'
 import type { Metrics } from './metrics.js'
@@ -33,6 +33,7 @@ const REFUSALS: Readonly<Record<string, readonly [status: number, code: ErrorCod
   ERR_SKEIN_NOT_MEMBER: [404, 'notFound'],
   ERR_SKEIN_CLOSED: [503, 'closed'],
   ERR_INVALID_ARGUMENT: [400, 'invalidArgument'],
+  ERR_SKEIN_BUSY: [429, 'tooManyRequests'],
   ERR_REACHABLE: [409, 'reachable'],
   ERR_NOT_WAITING: [409, 'notWaiting'],
   ERR_SKEIN_INVALID_OPTION: [400, 'invalidArgument'],
@@ -108,6 +109,14 @@ export class Answers {
     }))
   }
 
+  units(prefix: string): Promise<Reply> {
+    const query = async () => {
+      const replied = await answerUnits(this.#controlled, { id: 0, prefix })
+      return replied.ok ? json(200, replied.ownership) : refusalOf(replied)
+    }
+    return prefix === '' ? this.#keep('units', query) : query()
+  }
+
   decisions(): Reply {
     return this.#keep('decide', () => this.#ask({ cmd: 'decide' }, ({ decisions }) => ({ decisions })))
   }
@@ -121,6 +130,7 @@ export class Answers {
   }
 
   found(): Reply {
+    this.#kept.clear()
     return this.#ask({ cmd: 'found' }, () => ({ accepted: true }), 202)
   }
 

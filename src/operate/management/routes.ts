@@ -37,6 +37,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   '/cluster/members': told(({ answers }) => answers.members()),
   '/cluster/members/{node}': told(({ answers, parameter }) => answers.member(parameter)),
   '/cluster/explain': told(({ answers }) => answers.explain()),
+  '/cluster/units': told(({ answers, query }) => answers.units(query.get('prefix') ?? '')),
   '/cluster/peers': told(({ answers }) => answers.peers()),
   '/cluster/counters': told(({ answers, counters }) => answers.counters(counters())),
   '/cluster/decisions': told(({ answers }) => answers.decisions()),

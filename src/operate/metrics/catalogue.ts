@@ -5,6 +5,7 @@ import { DOWNING_DECISIONS, MEMBER_STATUSES } from '../../core/model/model.js'
 import { type Zone, zonesOf } from '../../core/model/zones.js'
 import { BAD_INPUT_REASONS } from '../../transport/control/counters.js'
 import { WHY_NOT_UNIX } from '../../transport/transport.js'
+import { AUTHORITY } from './authority.js'
 import { DEAD_LETTER_REASONS, DROP_REASONS, QUARANTINE_CAUSES } from './label-values.js'
 import { byValue, counter, gauge, type Metric, metric, type Values } from './metric.js'
 import type { Counters, Live } from './reading.js'
@@ -271,7 +272,7 @@ const TRAFFIC: readonly Metric[] = [
   ),
 ]
 
-export const METRICS: readonly Metric[] = [...MEMBERSHIP, ...DETECTION, ...TRAFFIC]
+export const METRICS: readonly Metric[] = [...MEMBERSHIP, ...AUTHORITY, ...DETECTION, ...TRAFFIC]
 
 function isReady({ state: { self, fenced } }: Live): boolean {
   return (self.status === 'up' || self.status === 'weaklyUp') && !fenced

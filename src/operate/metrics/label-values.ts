@@ -1,4 +1,5 @@
 /** Every value that a label may have. Whatever peers send, there are never more series than these lists have entries. */
+import type { AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { DropReason, QuarantineCause } from '../../core/model/model.js'
 import type { DeadLetterReason } from '../../messaging/messaging.js'
 
@@ -26,6 +27,15 @@ export const DEAD_LETTER_REASONS = all<DeadLetterReason>({
   unhandled: 0,
   expired: 0,
   replaced: 0,
+})
+
+export const WAIT_REASONS = all<AuthorityWait['reason']>({
+  voters: 0,
+  seeds: 0,
+  members: 0,
+  formerMembers: 0,
+  arbiter: 0,
+  newerState: 0,
 })
 
 export const DROP_REASONS = all<DropReason>({

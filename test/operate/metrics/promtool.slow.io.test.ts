@@ -28,6 +28,8 @@ const CASES: readonly (readonly [what: string, Course, minutes: number, firing: 
   ['another cluster', { a: { other_clusters: '1x9' } }, 2, ['SkeinOtherCluster']],
   ['a crash', { a: { unreachable_duration_seconds: '0 25' } }, 1, []],
   ['no decision', { a: { unreachable_duration_seconds: '0+60x9' } }, 2, ['SkeinMemberUnreachable']],
+  ['a brief quorum loss', { a: { 'authority_waiting reason="voters"': '0 1 0' } }, 2, []],
+  ['a lost quorum', { a: { 'authority_waiting reason="voters"': '0 1x9' } }, 2, ['SkeinQuorumMissing']],
   ['no agreement', { a: { convergence_blocked_seconds: '0+60x9' } }, 3, ['SkeinConvergenceBlocked']],
   ['a node that has closed', { a: { ready: '1 0x9', in_cluster: '1 stale' } }, 9, ['SkeinNodeNotReady']],
   ['a slow start', { a: { ready: '0 0 1x9', in_cluster: '0 0 1x9' } }, 9, []],
@@ -133,6 +135,25 @@ describe.skipIf(!areInstalled('promtool'))('promtool', () => {
         },
       ],
     }))
+    promtool(['test', 'rules', fileOf({ rule_files: [ALERTS], tests })])
+  })
+
+  it('names the missing voters in the quorum alert', () => {
+    const alertname = 'SkeinQuorumMissing'
+    const { rules } = parse(readFileSync(ALERTS, 'utf8')).groups[0]
+    const { annotations } = rules.find(({ alert }: { alert: string }) => alert === alertname)
+    const summary = 'Units, locks and elections of orders are blocked (voters), missing b:1'
+    const alert = {
+      exp_labels: { severity: 'critical', skein_cluster: 'orders', reason: 'voters' },
+      exp_annotations: { ...annotations, summary },
+    }
+    const a = {
+      'authority_waiting reason="voters"': '1x5',
+      'authority_missing peer="b:1"': '1x5',
+      'authority_missing peer="c:1"': '0x5',
+    }
+    const check = { eval_time: '3m', alertname, exp_alerts: [alert] }
+    const tests = [{ interval: '1m', input_series: seriesOf({ a }), alert_rule_test: [check] }]
     promtool(['test', 'rules', fileOf({ rule_files: [ALERTS], tests })])
   })
 

@@ -11,6 +11,7 @@ export const DASHBOARD_LIMITS = {
   askEveryMaxMs: 30_000,
   /** After an event that the explanation depends on. */
   askSoonMs: 300,
+  unitsEveryMs: 5000,
   answerTimeoutMs: 10_000,
   reconnectMinMs: 500,
   reconnectMaxMs: 20_000,

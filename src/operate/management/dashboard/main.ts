@@ -1,4 +1,5 @@
 /** The page that a node serves: its events as they come, what it explains a few times a minute, and one look at both. */
+
 import { element } from '../../../page/element.js'
 import { themeSwitch } from '../../../page/theme.js'
 import { DashboardEventFeed } from './feed/event-feed.js'
@@ -15,6 +16,7 @@ import { makeSearch } from './panels/search.js'
 import { linksTable, membersTable } from './panels/tables.js'
 import { tabs } from './panels/tabs.js'
 import { connectionPanel, headlinePanel, originPanel } from './panels/top.js'
+import { unitsPanel } from './panels/units.js'
 import { Ring } from './ring/ring.js'
 import { ClusterView } from './view/cluster-view.js'
 
@@ -44,9 +46,11 @@ makeSearch(desk)
 const ring = new Ring(place('ring'), view, focus)
 const log = eventLog(desk)
 const [members, links, downing] = [membersTable(desk), linksTable(desk), downingPanel()]
+const units = unitsPanel()
 const inTabs = [
   { name: 'Events', content: log.element, show: log.show },
   { name: 'Members', content: element('div', {}, members.element), show: members.show },
+  { name: 'Units', content: units.element, show: units.show },
   { name: 'Links', content: links.element, show: links.show },
   { name: 'Downing', content: downing.element, show: downing.show },
 ]

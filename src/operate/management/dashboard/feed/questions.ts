@@ -85,7 +85,7 @@ export async function order(path: string, token: string, body: object): Promise<
   await ask(path, { method: 'POST', headers, body: JSON.stringify(body) })
 }
 
-async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
+export async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
   let response: Response
   try {
     const signal = AbortSignal.timeout(DASHBOARD_LIMITS.answerTimeoutMs)

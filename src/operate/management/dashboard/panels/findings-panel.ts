@@ -37,12 +37,13 @@ export function settledPanel(): Show {
   return ({ view }) => {
     const { explanation } = view
     if (explanation === undefined) return
-    const { leadership, convergence, downing, detection } = explanation
+    const { leadership, convergence, downing, detection, authority } = explanation
     // What is wrong stands above already.
     const facts = [
       ['Leader', leadership.why, leadership.leader !== undefined],
       ['Convergence', convergence.why, convergence.converged],
       ['Downing', downing.why, downing.undecided.length === 0],
+      ['Authority', authority?.why ?? '', authority !== undefined && authority.wait === undefined],
       ['Quarantined', quarantineText(explanation), explanation.quarantined.length > 0],
       ['Detection', detection.why, true],
     ] as const

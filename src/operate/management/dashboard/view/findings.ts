@@ -38,12 +38,13 @@ export function findings(view: ClusterView): readonly Finding[] {
 }
 
 function ofCluster(explanation: ClusterExplanation): Finding[] {
-  const { phase, convergence, downing, leadership, otherClusters } = explanation
+  const { phase, convergence, downing, leadership, otherClusters, authority } = explanation
   const found: Finding[] = otherClusters.map((other) => ({
     gravity: 'alarm',
     about: `Another cluster, met through ${nodeText(other)}`,
     why: other.why,
   }))
+  if (authority?.wait !== undefined) found.push({ gravity: 'alarm', about: 'Authority', why: authority.why })
   if (downing.undecided.length > 0) found.push({ gravity: 'alarm', about: 'Downing', why: downing.why })
   if (phase.why !== 'formed')
     found.push({ gravity: phase.fenced ? 'alarm' : 'change', about: 'Cluster', why: phase.why })

@@ -34,6 +34,7 @@ export function headline(view: ClusterView, nowMs: number): Headline {
   return (
     split(view) ??
     cutOff(view, nowMs) ??
+    blocked(view) ??
     wanting(view) ??
     unwell(view, nowMs) ??
     abroad(view) ??
@@ -94,6 +95,17 @@ function decisionText({ explanation, explainedAtMs }: ClusterView, nowMs: number
     return `; reachability does not come to rest: ${who} goes down in ${seconds(downsAllInMs - passedMs)}`
   const leftMs = decidesInMs - passedMs
   return leftMs <= 0 ? `; ${strategy} decides now` : `; ${strategy} decides in ${seconds(leftMs)}`
+}
+
+/** Membership can look healthy while exclusive work waits. The list of problems has the remedy. */
+function blocked({ explanation }: ClusterView): Headline | undefined {
+  const wait = explanation?.authority?.wait
+  if (wait === undefined) return undefined
+  const missing = wait.missing.map(({ address, nodeId = address }) => ({ nodeId }))
+  const subject =
+    wait.reason === 'arbiter' ? 'the arbiter' : names(missing, wait.missingCount) || 'other nodes'
+  const work = wait.reason === 'newerState' ? 'Persisted units' : 'Units, locks and elections'
+  return plain('alarm', `${work} are waiting for ${subject}`)
 }
 
 /** All members may be up while this one cannot do its work. */
@@ -180,8 +192,8 @@ function seconds(ms: number): string {
   return ms < 10_000 ? `${Math.max(0, Math.ceil(ms / 1000))} s` : durationText(ms)
 }
 
-export function names(nodes: readonly Pick<Member, 'nodeId'>[]): string {
+export function names(nodes: readonly Pick<Member, 'nodeId'>[], total = nodes.length): string {
   const told = nodes.slice(0, NAMES_MAX).map(({ nodeId }) => nodeId)
-  const more = nodes.length - told.length
+  const more = total - told.length
   return more === 0 ? told.join(', ') : `${told.join(', ')} and ${more} more`
 }
