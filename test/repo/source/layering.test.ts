@@ -38,6 +38,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   'services/units/allocation': 'core/model services/authority/protocol services/units/limits',
   'services/units': `${SERVICE} core/downing services/directory services/authority services/snapshots services/topics node:`,
   'services/locks': `${SERVICE} services/directory services/authority services/units`,
+  'services/ownership': `${SERVICE} services/directory services/units services/locks`,
   'services/topics': `${SERVICE} services/directory services/units/delivery`,
 
   'operate/control-socket': `${BASE} core transport cluster node:`,
