@@ -1,11 +1,11 @@
-/** What is wrong with a field of option `tls`, in words that never quote it. */
+/** The error for an invalid field of the `tls` option. It never quotes the value, which may be a key. */
 import { SkeinError } from '../errors.js'
 
-/** `ERR_SKEIN_INVALID_OPTION`. The parts stay apart for those who know the field by another name, such as a flag. */
+/** An `ERR_SKEIN_INVALID_OPTION` that exposes its parts, so that the CLI can name a flag instead. */
 export class BadTlsOption extends SkeinError {
-  /** As `key`; empty for the whole. */
+  /** The field's name, such as `key`. Empty for the option as a whole. */
   readonly field: string
-  /** What the field is, as in `an encrypted key`. */
+  /** Describes the given value, such as `an encrypted key`. */
   readonly found: string
   readonly expected: string
 
@@ -19,7 +19,7 @@ export class BadTlsOption extends SkeinError {
   }
 }
 
-/** OpenSSL's reason, without its numbers. */
+/** Strips the error number and library name from an OpenSSL message. */
 export function reasonOf(error: unknown): string {
   return (error as Error).message.replace(/^error:[0-9A-F]+:[^:]*:[^:]*:/, '')
 }

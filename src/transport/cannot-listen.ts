@@ -2,7 +2,7 @@
 import { type Address, formatAddress } from '../core/model/address.js'
 import { SkeinError } from '../errors.js'
 
-/** `why`: in the words of the system, with the name of its error. */
+/** `why` is the operating system's message, including its error code. */
 export function cannotListen(listen: Address, why: string, cause?: unknown): SkeinError {
   const way = /\bE[MN]FILE\b/.test(why)
     ? 'this process has no file descriptors left: raise its limit (ulimit -n)'

@@ -1,15 +1,15 @@
-/** Which hosts a certificate is for. */
+/** Checks whether a certificate is valid for a host. */
 import type { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 
-/** A literal address by its addresses, a name by its names. */
+/** Matches an IP address against the certificate's IP entries, and a name against its DNS entries. */
 export function isForHost(certificate: X509Certificate, host: string): boolean {
-  // Which interface leads to a host is nothing that its certificate could know.
+  // Certificates contain neither IPv6 zones nor trailing dots.
   const plain = host.replace(/%.*$/, '').replace(/\.$/, '')
   try {
     return (isIP(plain) === 0 ? certificate.checkHost(plain) : certificate.checkIP(plain)) !== undefined
   } catch {
-    // OpenSSL takes no name with a zero byte, and a peer may say anything.
+    // OpenSSL throws for a name with a NUL byte, and the host may come from a peer.
     return false
   }
 }

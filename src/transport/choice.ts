@@ -1,4 +1,4 @@
-/** Which transport a node runs on, and what was missing when it is not the one first wished for. */
+/** Selects the transport for the `transport` option. `auto` falls back from `native` to `net`. */
 import { SkeinError } from '../errors.js'
 import { loadAddon } from './native/load.js'
 import { createNativeTransport } from './native/native-transport.js'
@@ -6,16 +6,16 @@ import { createNetTransport } from './net/net-transport.js'
 import type { Transport, TransportOptions } from './transport.js'
 
 export interface TransportChoice {
-  /** Makes it; nothing is bound before its `start`. */
+  /** Creates the transport. It binds no port until `start`. */
   readonly create: (options: TransportOptions) => Transport
-  /** Set when `auto` had to take `net`: why the native binary did not load. */
+  /** Why the native binary did not load, if `auto` fell back to `net`. */
   readonly fallbackReason?: string
 }
 
 /** Loads the addon or throws `ERR_SKEIN_ADDON_LOAD`. */
 export type AddonLoader = () => unknown
 
-/** Rejects with `ERR_SKEIN_ADDON_LOAD` when `native` was asked for and no binary loads. */
+/** Throws `ERR_SKEIN_ADDON_LOAD` if `native` is requested and no binary loads. */
 export function chooseTransport(
   wanted: 'auto' | 'native' | 'net' | TransportChoice['create'],
   load: AddonLoader = loadAddon,

@@ -11,11 +11,11 @@ export const HEARTBEAT_DEFAULTS: HeartbeatOptions = {
   stalledAfterMs: 2000,
 }
 
-/** Whatever the interval: a lost segment comes again after 200 ms, and a second loss must not look like an end. */
+/** TCP retransmits after 200 ms, so even with short intervals packet loss must not look like a crash. */
 export const ACCEPTABLE_PAUSE_MIN_MS = 300
 export const DEVIATION_MIN_MS = 5
 
-/** Beats of the `net` transport leave from the JavaScript loop, so a busy peer is late: it is forgiven for longer. */
+/** The `net` transport tolerates longer pauses, because a busy event loop delays its heartbeats. */
 export const NET_ACCEPTABLE_PAUSE_MS = 5000
 
 export const DIAL_DEFAULTS: DialOptions = {

@@ -1,29 +1,30 @@
-/** Names of incarnations, as this process gives them. */
+/** Generates incarnation uids from the wall clock and random bits. */
 import { randomInt } from 'node:crypto'
 import { makeUid, startOf, type Uid } from '../core/model/address.js'
 
 const RANDOM_BITS = 22
-/** Two that are told the same uid to be above do not often draw the same start. */
+/** A random offset, so that nodes given the same `above` rarely draw the same timestamp. */
 const SPREAD_MS = 65_536
 
-/** Of more clusters the one that has drawn longest ago goes by the clock alone, as in a new process. */
+/** Bounds `lastUids`. The least recently used cluster is evicted, and then relies on the clock alone. */
 const CLUSTERS_MAX = 1024
 
 /**
- * The last uid made here for each cluster: two of its nodes started in the same millisecond must differ, and be ordered. One that is ahead of the
- * clock must not reach other clusters: their dates would stand still, and their fences go by these.
+ * The last uid per cluster, so that nodes started in the same millisecond get distinct, ordered uids.
+ * Clusters are kept apart: a uid ahead of the clock would freeze the timestamps of the others, from which
+ * their fencing tokens derive.
  */
 const lastUids = new Map<string, Uid>()
 
-/** What the wall clock does not know, and others do. */
+/** Corrections for a wall clock that is behind the cluster's. */
 export interface DrawOptions {
-  /** Whoever refused the last one has heard of this one. */
+  /** A uid that the result must exceed, taken from a join refusal. */
   readonly above?: Uid | undefined
-  /** As if it were so much later. */
+  /** An offset added to the wall clock. */
   readonly aheadMs?: number | undefined
 }
 
-/** Higher than every uid made here for that cluster, whatever the wall clock does. */
+/** Returns a uid above all that this process made for the cluster, even if the clock goes backwards. */
 export function nextUid(cluster: string, { above, aheadMs = 0 }: DrawOptions = {}): Uid {
   const startMs = above === undefined ? 0 : startOf(above) + 1 + randomInt(SPREAD_MS)
   const dateMs = Math.max(Date.now() + aheadMs, startMs)

@@ -1,6 +1,6 @@
 /**
- * One socket of a data lane, from its hand-over by the control plane to its end. It runs on the JavaScript loop of
- * its transport and carries bytes; frames, positions and what is kept for resending are `data/`'s.
+ * The byte stream under a data lane, after the control plane has completed its handshake. It runs on the
+ * event loop. Framing and retransmission are in `data/`.
  */
 import type { Address } from '../core/model/address.js'
 import type { WhyNotUnix } from './transport.js'
@@ -8,7 +8,7 @@ import type { WhyNotUnix } from './transport.js'
 /** How the peer's side of a lane socket ended. `ended`: FIN, after all of its data. */
 export type LaneEnd = 'ended' | 'reset' | 'error'
 
-/** The two ends of a TCP connection, as the kernel of one of them has them. */
+/** The local and remote addresses of a TCP connection. */
 export interface TcpEnds {
   readonly local: Address
   readonly remote: Address
@@ -16,37 +16,36 @@ export interface TcpEnds {
 
 export interface LaneSocketHandler {
   /**
-   * Bytes have arrived: `bytes[from..to)`. Returns how many of them were taken; the rest comes again in front of what arrives
-   * next. `bytes` is the adapter's receive buffer: it is overwritten after this call returns.
+   * Receives `bytes[from..to)` and returns the number consumed. The rest is prepended to the next data. The
+   * adapter reuses `bytes` after the call.
    */
   onData(bytes: Uint8Array, from: number, to: number): number
-  /** The kernel takes bytes again, after a `write` that it did not take whole. */
+  /** The socket is writable again after a partial `write`. */
   onWritable(): void
-  /** The last call. The socket is to be destroyed by its owner, now or when what it still writes is out. */
+  /** The last callback. The owner must destroy the socket, now or after its remaining writes. */
   onEnd(how: LaneEnd): void
 }
 
 export interface LaneSocket {
-  /** The uid of the member that carries it, where it is no connection to the peer itself. */
+  /** The uid of the relaying member, if the connection is not direct. */
   readonly via?: string
-  /** It is a Unix socket. */
   readonly isUnix?: boolean
-  /** It is on TCP, though both ends would have moved it. */
+  /** Why the lane stayed on TCP although both ends tried a Unix socket. */
   readonly whyNotUnix?: WhyNotUnix | undefined
-  /** Its addresses, where it is a TCP connection that has not ended. */
+  /** Returns the addresses of an open TCP connection. */
   ends?(): TcpEnds | undefined
-  /** Something that was taken has not left this process yet: its memory may be read at any later time, acknowledged or not. */
+  /** Whether the socket still references memory passed to `write`, even if the peer acknowledged it. */
   readonly hasUnwritten: boolean
-  /** Begins to read. Bytes that travelled with the hand-over are delivered first, in a turn of their own. */
+  /** Starts reading. Bytes received with the handshake are delivered first, asynchronously. */
   attach(handler: LaneSocketHandler): void
   /**
-   * Writes `bytes[from..to)` and returns how many the socket took; fewer: `onWritable` follows. What was taken must stay as it is
-   * until the peer has acknowledged it or the socket is destroyed. After the end nothing is taken.
+   * Writes `bytes[from..to)` and returns the number accepted, which is 0 after the end. `onWritable` follows
+   * a partial write. Accepted bytes must not change until they are acknowledged or the socket is destroyed.
    */
   write(bytes: Uint8Array, from: number, to: number): number
-  /** Stops or resumes reading: back-pressure by the kernel's buffers. The end is not reported while reading is off. */
+  /** Pauses or resumes reading. `onEnd` is deferred while reading is paused. */
   setReading(on: boolean): void
-  /** FIN after what was taken; reading goes on. */
+  /** Sends FIN after the accepted bytes. Reading continues. */
   shutdown(): void
   /** Closes at once, in both directions. No call of the handler follows. Idempotent. */
   destroy(): void

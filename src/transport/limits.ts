@@ -1,4 +1,4 @@
-/** Every bound of the transport layer. The native twin is `native/core/limits.h`; a test holds them equal. */
+/** The limits of the transport layer. A test checks that `native/core/limits.h` has the same values. */
 export const TRANSPORT_LIMITS = {
   /** Length field of a control frame: header and body. */
   controlFrameBytesMax: 4 * 1024 * 1024,
@@ -13,124 +13,124 @@ export const TRANSPORT_LIMITS = {
   pendingHandshakesMax: 256,
   /** Time from accept to a completed handshake. */
   handshakeTimeoutMs: 2000,
-  /** Incarnations remembered as quarantined, the oldest forgotten first. */
+  /** Quarantined incarnations retained. The oldest is evicted first. */
   quarantinedMax: 65_536,
-  /** Addresses wanted at once. */
+  /** Addresses with a connect, watch or probe. */
   wantedPeersMax: 4096,
-  /** A gap between two turns of the timekeeping loop that counts as a pause of our own. */
+  /** A longer gap between two engine inputs is reported as a local pause. */
   selfPauseMs: 500,
   /** How long a closing socket may take to drain before it is destroyed. */
   drainTimeoutMs: 1000,
-  /** Secrets of one node, so that one can be rotated in while others go. */
+  /** Secrets per node. Several allow rotation without downtime. */
   secretsMax: 4,
   secretBytesMin: 16,
   secretBytesMax: 256,
-  /** What makes a proof hold once only, drawn by each end for each connection. */
+  /** Each end draws a nonce per connection, to prevent replay. */
   nonceBytes: 32,
   proofBytes: 32,
-  /** Addresses of one name that are tried. */
+  /** Addresses tried per DNS name. */
   resolvedAddressesMax: 16,
-  /** While one of them does not answer, the next is tried beside it after this time. */
+  /** Delay before the next address is tried in parallel (Happy Eyeballs). */
   nextAddressMs: 250,
-  /** Silence after which the kernel asks whether the other end of a connection is still there; some 10 s later it ends. */
+  /** Idle time before TCP keepalive probes. A dead connection closes about 10 s later. */
   keepAliveMs: 20_000,
 } as const
 
-/** Pace and memory of the control link's engine. All times in milliseconds. */
+/** Timing and memory limits of the control engine. */
 export const CONTROL_LINK_LIMITS = {
-  /** The timekeeping loop turns at least this often; a pause of our own is what exceeds it. */
+  /** The engine wakes at least this often, so that it can detect local pauses. */
   tickMs: 100,
-  /** Timers are late by less than this everywhere; what exceeds it was a pause of our own, however short. */
+  /** Timer lag below this is normal. Anything longer is discounted as a local pause. */
   latenessMinMs: 10,
-  /** With fewer peers trusted, most of them being late says nothing about us. */
+  /** The `sharedLateness` rule needs at least this many unsuspected peers. */
   sharedLatenessPeersMin: 3,
-  /** Percentage of trusted peers that are late at once from which it is more likely us. Half of them may be a cut in two. */
+  /** The share of late peers that suggests a local fault. Half could be an even partition. */
   sharedLatenessPercentMin: 75,
-  /** Fastest beat, whatever an observer asks for. */
+  /** The shortest heartbeat interval that an observer can request. */
   beatIntervalMinMs: 20,
-  /** Full jitter never dials sooner, and two dials to one address never begin within it. */
+  /** The minimum time between two dials to one address. */
   backoffFloorMs: 10,
-  /** A connect that is not through by then has most likely lost its first packet, which comes again only after a second. */
+  /** A connect pending for this long has probably lost its SYN, which TCP resends only after 1 s. */
   connectLostMs: 250,
-  /** A peer that keeps answering `superseded` is dialled at once this often, then with back-off. */
+  /** Immediate retries after `superseded` refusals, before backoff applies. */
   supersededRetriesMax: 3,
-  /** By how much an unproven `superseded` may raise the dial number: they must not come to an end by a stranger's word. */
+  /** How far an unauthenticated refusal may raise the dial number, so that it cannot exhaust the range. */
   unprovenDialStepMax: 1024,
-  /** Dials of data lanes under way at once: a burst to as many peers as may be wanted. */
+  /** Lane dials in flight. Allows a burst to `wantedPeersMax` peers. */
   laneDialsMax: 4096,
-  /** Incarnations remembered (dial numbers, sessions) beyond those linked or wanted. */
+  /** Records retained for peers that are neither linked nor watched. */
   pairsMax: 8192,
-  /** Message bytes held for a JavaScript loop that does not turn; beyond it the link is closed (`inboxFull`). */
+  /** Message bytes buffered for a blocked event loop. Above this, the link closes (`inboxFull`). */
   inboxBytesMax: 64 * 1024 * 1024,
 } as const
 
-/** What only the native transport has. */
+/** Limits of the `native` transport. */
 export const NATIVE_LIMITS = {
-  /** Ring of events from the control thread, per transport; a power of two. More than fits waits behind it (`inboxBytesMax`). */
+  /** The event ring of each transport, a power of two. Overflow is queued, up to `inboxBytesMax`. */
   ringBytes: 256 * 1024,
-  /** Batches handed to the sink in one turn of the loop before other work gets its turn. */
+  /** Batches delivered to the sink before yielding to the event loop. */
   drainRoundsMax: 64,
-  /** The one receive buffer of all data lanes of a loop. What a lane has not taken of it is kept per lane, and must leave room in it. */
+  /** The receive buffer shared by all lanes of an event loop. A lane's unconsumed bytes must be fewer. */
   laneReceiveBytes: 256 * 1024,
-  /** Lane sockets on their way to a loop that does not turn, per transport; one more is closed. */
+  /** Lane sockets per transport that wait for a blocked event loop. Further ones are closed. */
   handOversMax: 1024,
-  /** Memory into which every simulated control plane of a realm writes what it has done; a longer log comes in memory of its own. */
+  /** The effect log shared by the simulated control planes of a realm. Longer logs are allocated. */
   planeLogBytes: 64 * 1024,
-  /** A lane whose bytes the peer's kernel has not acknowledged, or taken, for so long ends with an error. */
+  /** `TCP_USER_TIMEOUT` of lane sockets. */
   laneUserTimeoutMs: 30_000,
 } as const
 
-/** What only the `net` transport has. */
+/** Limits of the `net` transport. */
 export const NET_LIMITS = {
-  /** Bytes that a lane's socket takes beyond what the kernel does; none are copied. */
+  /** Bytes that a lane socket queues, by reference, beyond the kernel's buffer. */
   laneUnsentBytesMax: 512 * 1024,
-  /** Silence after which the kernel asks whether the other end of a lane is still there; some 10 s later the lane ends. */
+  /** Idle time before TCP keepalive probes on a lane. A dead lane closes about 10 s later. */
   laneKeepAliveMs: 20_000,
 } as const
 
-/** Lanes that move to a Unix socket. */
+/** Limits for moving lanes to Unix sockets. */
 export const UNIX_LIMITS = {
-  /** Lanes of one transport that are moving at once; one more is closed. */
+  /** Concurrent moves per transport. Further lanes are closed. */
   movesMax: 4096,
-  /** A move takes the event loops of both ends. A lane that waits longer for the other one is closed, and dialled again. */
+  /** A move needs both event loops. After this time, the lane is closed and redialled. */
   moveTimeoutMs: 10_000,
-  /** What either end says on TCP. */
+  /** The size of a negotiation message on TCP. */
   wordBytesMax: 1024,
-  /** Connections to the socket of one move that have not shown their ticket; one more is closed. */
+  /** Unauthenticated connections to the Unix socket of one move. Further ones are closed. */
   callersMax: 8,
   /** `SO_SNDBUF` of the native transport; Linux grants no more than `net.core.wmem_max`, and doubles it. */
   sendBufferBytes: 1024 * 1024,
 } as const
 
-/** Data lanes, as the layer that owns their streams bounds them; twins of the wire, not of C++. */
+/** Limits of the data plane, which has no C++ equivalent. */
 export const DATA_LIMITS = {
   /** Body of one frame; longer messages travel in chunks. */
   frameBodyBytesMax: 64 * 1024,
-  /** Names interned per lane and direction. */
+  /** Topic names interned per lane and direction. */
   topicsMax: 4096,
   topicBytesMax: 255,
-  /** Sent and not yet acknowledged on one lane: what a reconnect may have to send again. */
+  /** The send window of a lane: bytes sent but not acknowledged. */
   unackedBytesMax: 4 * 1024 * 1024,
-  /** The receiver acknowledges at once when so much has come since its last word, else after `ackDelayMs`. */
+  /** The receiver acknowledges after this many bytes or after `ackDelayMs`, whichever comes first. */
   ackEveryBytes: 256 * 1024,
   ackDelayMs: 50,
-  /** What one turn has queued is written before the turn ends when it comes to this. */
+  /** This many unsent bytes are flushed immediately, instead of at the end of the task. */
   flushBytes: 256 * 1024,
-  /** A lane that holds something unacknowledged, and heard of no progress for one to two times this, gets another socket. */
+  /** A lane's socket is replaced if its acks make no progress for one to two times this period. */
   ackTimeoutMs: 15_000,
-  /** Memory of an outbox grows by pieces of these sizes; a piece that is acknowledged is used again. */
+  /** The size classes of outbox segments. */
   segmentBytes: [1024, 4096, 16_384, 65_536, 262_144],
-  /** Unused pieces kept. */
+  /** Free segments retained for reuse. */
   segmentPoolBytesMax: 8 * 1024 * 1024,
-  /** Back-off of a lane whose dial failed or that ended at once, while its control link stands; full jitter. */
+  /** The range of the jittered backoff for reopening a lane. */
   reopenMinMs: 20,
   reopenMaxMs: 1000,
-  /** A timer that fires so much after its time shows that this process is busy, or stood still. */
+  /** Timer lag from which this process counts as overloaded or paused. */
   lateMs: 100,
-  /** Peers of which something is remembered. One more closes the one idle for longest, or is refused when all are busy. */
+  /** At this many associations, a new one evicts the longest idle, or is refused if all are busy. */
   associationsMax: 16_384,
 } as const
 
-/** Protocol versions spoken. */
+/** The supported protocol versions. */
 export const PROTOCOL_VERSION_MIN = 1
 export const PROTOCOL_VERSION_MAX = 1

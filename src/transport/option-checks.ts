@@ -1,4 +1,4 @@
-/** Checks of options that every transport makes alike, before anything is started. */
+/** Option validation shared by all transports. */
 import { SkeinError } from '../errors.js'
 import { TRANSPORT_LIMITS } from './limits.js'
 import type { TransportKind, TransportOptions } from './transport.js'
@@ -26,7 +26,7 @@ export function refuseTls(tls: TransportOptions['tls'], kind: TransportKind): vo
     throw invalid(`tls is given, and the ${kind} transport has none; use transport 'native' or 'net'`)
 }
 
-/** For `setTls`: peers could not follow a node that began to speak TLS. Throws `ERR_SKEIN_INVALID_OPTION`. */
+/** Throws `ERR_SKEIN_INVALID_OPTION` for `setTls` on a plaintext transport: its peers could not connect. */
 export function requireTls<T>(tls: T | undefined): asserts tls is T {
   if (tls !== undefined) return
   const message =

@@ -1,4 +1,4 @@
-/** What others refuse this node's certificate for. They do not say it: the node finds it by the same checks. */
+/** Checks this node's own certificate, to explain rejections. Peers do not say why they rejected it. */
 import { X509Certificate } from 'node:crypto'
 import { isForHost } from './certificate-hosts.js'
 import type { EventSink } from './control/driver.js'
@@ -7,7 +7,7 @@ import type { CertificateFault, TlsOptions, TransportEvent } from './transport.j
 
 export type OwnFault = Extract<CertificateFault, 'expired' | 'notYetValid' | 'wrongName' | 'unknownAuthority'>
 
-/** `host`: what the node advertises, where that is known. */
+/** Lists the problems of this node's certificate. `host` is the advertised host, if known. */
 export function faultsOfOwn(tls: TlsOptions, host: string | undefined, nowMs: number): readonly OwnFault[] {
   const chain = certificatesIn(tls.cert)
   const own = chain[0]!
@@ -19,7 +19,7 @@ export function faultsOfOwn(tls: TlsOptions, host: string | undefined, nowMs: nu
   return faults
 }
 
-/** Strangers can bring refusals about, and the checks take milliseconds of the event loop. */
+/** How long a result is cached. The checks take milliseconds, and any client can trigger them. */
 const JUDGEMENT_HOLDS_MS = 1000
 
 export class OwnCertificate {
@@ -27,7 +27,7 @@ export class OwnCertificate {
   private host: string | undefined
   private judged: { readonly atMs: number; readonly fault: OwnFault | undefined } | undefined
 
-  /** Checked options. */
+  /** The options must come from `checkTls`. */
   use(tls: TlsOptions): void {
     this.tls = tls
     this.judged = undefined
@@ -37,7 +37,7 @@ export class OwnCertificate {
     this.host = host
   }
 
-  /** Adds `ownCertificate` to the events that it explains. */
+  /** Wraps the sink to add `ownCertificate` to otherwise unexplained authentication failures. */
   before(sink: EventSink): EventSink {
     return this.tls === undefined ? sink : (batch) => sink(batch.map((event) => this.explained(event)))
   }

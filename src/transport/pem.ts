@@ -1,9 +1,9 @@
-/** Certificates, keys and lists of revocations, taken apart into blocks of PEM however their files were saved. */
+/** Splits certificates, keys and CRLs into PEM blocks, tolerating common encodings and line endings. */
 
 export interface PemBlock {
-  /** As in `CERTIFICATE`. */
+  /** For example `CERTIFICATE`. */
   readonly label: string
-  /** From its first line to its last, each with `\n`. */
+  /** The whole block, including its BEGIN and END lines. Every line ends with `\n`. */
   readonly text: string
 }
 
@@ -12,8 +12,8 @@ const BEGIN = /-----BEGIN /g
 const DER_SEQUENCE = 0x30
 
 /**
- * PEM is ASCII, so that what is left of byte order marks and of UTF-16 can be taken out. OpenSSL would pass over a certificate behind a mark or a
- * blank without a word.
+ * Strips byte order marks, UTF-16 padding and indentation, which is safe because PEM is ASCII. OpenSSL would
+ * silently skip a certificate that follows any of them.
  */
 export function plainPem(text: string): string {
   return text
@@ -23,7 +23,7 @@ export function plainPem(text: string): string {
     .replace(/[^\n]+/g, (line) => line.trim())
 }
 
-/** Undefined where a block begins that does not end, as in a file that is being written. */
+/** Returns the blocks, or undefined if one is unterminated, as in a partly written file. */
 export function pemBlocks(text: string): PemBlock[] | undefined {
   const plain = plainPem(text)
   const blocks = [...plain.matchAll(BLOCK)].map(([block, label]) => ({ label: label!, text: `${block}\n` }))
@@ -34,7 +34,7 @@ export function toPem(label: string, der: Buffer): string {
   return `-----BEGIN ${label}-----\n${der.toString('base64').replace(/.{1,64}/g, '$&\n')}-----END ${label}-----\n`
 }
 
-/** A text may begin with the digit 0 as well, which is the same byte. */
+/** Detects DER. The first byte is not enough, because the SEQUENCE tag is also the ASCII digit 0. */
 export function isDer(bytes: Buffer): boolean {
   return bytes[0] === DER_SEQUENCE && !bytes.includes('-----BEGIN ')
 }

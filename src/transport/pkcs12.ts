@@ -1,19 +1,20 @@
 /**
- * Takes the key and the certificates out of a PKCS #12 file (RFC 7292). Node reads such files, but gives nothing of them back, and the addon and
- * uWebSockets.js want PEM. OpenSSL has checked the file's integrity and its passphrase before: this only walks what it has accepted.
+ * Extracts the key and certificates from a PKCS #12 file (RFC 7292). Node reads such files but does not
+ * expose their content, and the addon and uWebSockets.js need PEM. The caller must first let OpenSSL verify
+ * the file's integrity and passphrase.
  */
 import { createDecipheriv, createHash, createPrivateKey, type KeyObject, pbkdf2Sync } from 'node:crypto'
 
 export interface Pkcs12 {
   readonly keys: KeyObject[]
-  /** As DER. */
+  /** DER-encoded. */
   readonly certificates: Buffer[]
 }
 
-/** A value of ASN.1. */
+/** An ASN.1 value. */
 interface Value {
   readonly tag: number
-  /** With tag and length. */
+  /** The encoding, including tag and length. */
   readonly whole: Buffer
   readonly content: Buffer
 }
@@ -48,7 +49,7 @@ const CIPHERS: Readonly<Record<string, readonly [name: string, keyBytes: number]
 }
 const UNKNOWN_CIPHER = 'its certificates are encrypted with neither AES-CBC nor triple DES'
 
-/** Throws an error whose message is a clause about the file. */
+/** Parses the file. Error messages are clauses, for use inside a `BadTlsOption`. */
 export function readPkcs12(file: Buffer, passphrase: string): Pkcs12 {
   const found: Pkcs12 = { keys: [], certificates: [] }
   const [, authenticated] = partsOf(valueAt(file))
@@ -67,7 +68,7 @@ function collect(bags: Value, passphrase: string, found: Pkcs12): void {
   }
 }
 
-/** The bytes in a ContentInfo. */
+/** Returns the content of a ContentInfo, decrypted if necessary. */
 function opened(info: Value, passphrase: string): Buffer {
   const [kind, value] = typed(info)
   if (kind === DATA) return octetsOf(value)
@@ -108,7 +109,7 @@ function legacyKey(passphrase: string, salt: Buffer, rounds: number, purpose: nu
     let hash = Buffer.concat([Buffer.alloc(blockBytes, purpose), input])
     for (let round = 0; round < rounds; round += 1) hash = createHash('sha1').update(hash).digest()
     key = Buffer.concat([key, hash])
-    // Each block of the input, as one large number, grows by the repeated hash and by 1.
+    // Add the repeated hash plus 1 to each input block, as big-endian integers.
     const addend = filled(hash)
     for (let from = 0; from < input.length; from += blockBytes) {
       for (let at = blockBytes - 1, carry = 1; at >= 0; at -= 1, carry >>= 8) {
@@ -120,7 +121,7 @@ function legacyKey(passphrase: string, salt: Buffer, rounds: number, purpose: nu
   return key.subarray(0, bytes)
 }
 
-/** Of a sequence of an identifier and a value that is wrapped in a tag. */
+/** Unpacks a SEQUENCE of an object identifier and an explicitly tagged value. */
 function typed(value: Value): [kind: string, value: Value] {
   const [kind, wrapped] = partsOf(value)
   return [hexOf(kind!), valueAt(wrapped!.content)]
@@ -129,7 +130,7 @@ function typed(value: Value): [kind: string, value: Value] {
 const hexOf = (value: Value) => value.content.toString('hex')
 const numberOf = (value: Value) => value.content.readUIntBE(0, value.content.length)
 
-/** BER may give a string in pieces. */
+/** Reads an OCTET STRING, which BER may split into parts. */
 function octetsOf(value: Value): Buffer {
   return (value.tag & CONSTRUCTED) === 0 ? value.content : Buffer.concat(partsOf(value).map(octetsOf))
 }

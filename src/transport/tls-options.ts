@@ -1,6 +1,6 @@
 /**
- * Option `tls`, from all the forms that `node:tls` takes to the one that every user of it gets: texts of PEM that OpenSSL has read once. So both
- * transports and the management server accept and refuse the same, in the same words.
+ * Validates the `tls` option and normalises all forms that `node:tls` accepts to PEM strings. Both transports
+ * and the management server use it, so they accept the same input and give the same errors.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { createSecureContext, type SecureContextOptions } from 'node:tls'
@@ -12,12 +12,12 @@ import type { CertificateOptions, TlsOptions } from './transport.js'
 export const TLS_FIELDS = ['cert', 'key', 'ca', 'pfx', 'passphrase', 'crl'] as const
 
 interface Certificate {
-  /** As given: a `TRUSTED CERTIFICATE` says more than its DER. */
+  /** The original PEM. Re-encoding would lose the trust settings of a `TRUSTED CERTIFICATE`. */
   readonly pem: string
   readonly parsed: X509Certificate
 }
 
-/** What a node shows, and proves to own. */
+/** The node's certificate chain and private key. */
 interface Own {
   readonly certificates: readonly Certificate[]
   readonly key: KeyObject
@@ -32,14 +32,15 @@ const KINDS = {
 type Kind = (typeof KINDS)[keyof typeof KINDS]
 
 /**
- * `cert` comes out as the node's certificate and then its chain, `key` as PKCS #8 without encryption, `ca` and `crl` as one block after the other.
- * What comes out can go in again. Dates and names are for the peers to judge. Throws `ERR_SKEIN_INVALID_OPTION`, which quotes no key.
+ * Normalises the options: `cert` starts with the leaf, `key` is unencrypted PKCS #8, and `ca` and `crl` are
+ * concatenated blocks. Idempotent. It does not check dates or names, which peers verify. Throws
+ * `ERR_SKEIN_INVALID_OPTION`, and never quotes a key.
  */
 export function checkTls(given: CertificateOptions): TlsOptions {
   return checked(given, true)
 }
 
-/** For a server that asks its clients for no certificates: without authorities, its own chain stands in. */
+/** Like `checkTls`, for a server without client certificates. `ca` defaults to its own chain. */
 export function checkServerTls(given: CertificateOptions): TlsOptions {
   return checked(given, false)
 }
@@ -57,7 +58,7 @@ function checked(given: CertificateOptions, needsCa: boolean): TlsOptions {
     throw new BadTlsOption(isPfx ? 'pfx' : 'key', 'the key of another certificate', expected)
   }
   const chain = certificates.filter((each) => each !== own)
-  // As in `node:tls`, the authorities that come in a pfx are trusted; but here only where no others are named.
+  // Trust the CAs in a pfx, as `node:tls` does, but only if `ca` is not set.
   const brought = isPfx && given.ca === undefined ? chain.filter(({ parsed }) => parsed.ca) : []
   const named = () => (needsCa || given.ca !== undefined ? certificatesOf('ca', given.ca) : certificates)
   const tls: TlsOptions = {
@@ -75,18 +76,18 @@ function checked(given: CertificateOptions, needsCa: boolean): TlsOptions {
   return tls
 }
 
-/** For a client that shows no certificate. */
+/** Normalises `ca` for a client without a certificate. */
 export function checkAuthorities(ca: CertificateOptions['ca']): string {
   return joined(certificatesOf('ca', ca))
 }
 
-/** Of what `checkTls` gives, for `node:tls`, which reads only the first list in a text of revocations. */
+/** Converts checked options for `node:tls`, which reads only the first CRL of a string. */
 export function secureContextOptions({ cert, key, ca, crl }: TlsOptions): SecureContextOptions {
   const lists = crl === undefined ? {} : { crl: pemBlocks(crl)!.map(({ text }) => text) }
   return { cert, key, ca, ...lists, minVersion: 'TLSv1.3' }
 }
 
-/** As people know a certificate: by its hosts, else by its subject. */
+/** Describes a certificate for messages, by its alternative names or else its subject. */
 export function subjectOf(certificate: X509Certificate): string {
   const names = certificate.subjectAltName?.replace(/\b(DNS|IP Address):/g, '')
   return `the certificate for ${names ?? certificate.subject?.replaceAll('\n', ', ') ?? 'nobody'}`
@@ -122,7 +123,7 @@ function keyOf(key: string | Buffer, passphrase: string | undefined): KeyObject 
   throw new BadTlsOption('passphrase', found, 'the passphrase with which the key is encrypted', cause)
 }
 
-/** Asked without a passphrase: one wrong passphrase in 256 leaves a padding that looks right, and OpenSSL then blames the key. */
+/** Tests without a passphrase: 1 in 256 wrong ones gives valid padding, and looks like a damaged key. */
 function isEncrypted(key: string | Buffer): boolean {
   if (typeof key === 'string') return key.includes('ENCRYPTED')
   try {
@@ -162,7 +163,7 @@ function contentOfPfx(pfx: Buffer, passphrase: string | undefined): Pkcs12 {
 
 const ONE_IDENTITY = 'one key: a node shows the same certificate to all'
 
-/** `node:tls` takes a list of keys, each perhaps in an object with a passphrase of its own. */
+/** Unwraps the array form of `node:tls`. It must have one item, which may have its own passphrase. */
 function theOne(
   field: 'key' | 'pfx',
   value: unknown,
@@ -175,7 +176,7 @@ function theOne(
   return item?.[inner] === undefined ? [item, passphrase] : [item[inner], item.passphrase ?? passphrase]
 }
 
-/** Each is read here: OpenSSL takes what it can of a list, and would trust nobody, or not all that were meant. */
+/** Parses every certificate, because OpenSSL would silently ignore damaged ones. */
 function certificatesOf(field: string, value: unknown): Certificate[] {
   return blocksOf(field, value, KINDS.certificate).map((pem, index, all) => {
     try {
@@ -192,7 +193,7 @@ function revocationsOf(value: unknown): Pick<TlsOptions, 'crl'> {
   const lists = blocksOf('crl', value, KINDS.crl)
   for (const [index, crl] of lists.entries()) {
     try {
-      // An empty `ca` spares Node a copy of all the authorities that it knows.
+      // An empty `ca` stops Node from copying its root store.
       createSecureContext({ crl, ca: [] })
     } catch (cause) {
       const found = `damaged in list ${index + 1} of ${lists.length}`
@@ -206,7 +207,7 @@ function bytesOf(value: unknown): Buffer | undefined {
   return ArrayBuffer.isView(value) ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : undefined
 }
 
-/** At least one. Blocks of other kinds are passed over, so that one file with key and certificate serves as both. */
+/** Returns the blocks of one kind, or throws if there are none. One file can hold key and certificate. */
 function blocksOf(field: string, value: unknown, kind: Kind): string[] {
   const refuse = (found: string) => new BadTlsOption(field, found, `${kind.what} as PEM or DER`)
   const sources: readonly unknown[] = Array.isArray(value) ? value : [value]
@@ -224,7 +225,7 @@ function blocksOf(field: string, value: unknown, kind: Kind): string[] {
   })
 }
 
-/** What people give by mistake. `label`: of its first block of PEM. */
+/** Diagnoses common input mistakes. `label` is that of the first PEM block. */
 function mistakeIn(text: string, label: string | undefined): string {
   if (label !== undefined) return `PEM that holds a ${label}`
   if (text.trim() === '') return 'empty'

@@ -1,13 +1,12 @@
 /**
- * The transport contract: addresses, incarnations and bytes. It knows nothing of membership.
+ * The `Transport` interface. It deals in addresses, incarnations and bytes, and knows nothing of membership.
  *
- * A transport owns the listener, dialling with back-off, the handshake, one control link per pair of
- * incarnations, heartbeats in both directions, suspicion, and the enforcement of quarantine. Three adapters
- * keep this contract and pass one test suite: `native` (the addon's own thread), `net` (`node:net`) and
- * `memory` (simulated streams and a virtual clock).
+ * A transport listens, dials with backoff, authenticates peers, and maintains one control link per pair of
+ * incarnations. It also sends heartbeats, reports suspicion and enforces quarantine. Three adapters pass the
+ * same contract tests: `native` (the addon's thread), `net` (`node:net`) and `memory` (simulated).
  *
- * Events arrive in batches, in the order in which they happened on that transport. An adapter never calls the
- * sink from inside a command, and never throws because of a peer.
+ * Events arrive in ordered batches. An adapter never calls the sink from inside a command, and never throws
+ * because of a peer.
  */
 import type { Address, Uid } from '../core/model/address.js'
 import type { Shadow } from '../detectors/detection-tally.js'
@@ -15,7 +14,7 @@ import type { LaneSocket } from './lane-socket.js'
 
 export type TransportKind = 'native' | 'net' | 'memory'
 
-/** Why a handshake was refused; the names are those of the wire. */
+/** Why a handshake was refused. */
 export type RefusalReason =
   | 'clusterMismatch'
   | 'versionUnsupported'
@@ -29,7 +28,7 @@ export type RefusalReason =
 
 export type QuarantineReason = 'removedAfterDown' | 'reliableDeliveryFailed' | 'deathWatch' | 'operator'
 
-/** Why a connection was closed because of what came in on it. Each has a counter of the same name. */
+/** Why a connection was closed for invalid input. Each reason has a `badInput.<reason>` counter. */
 export type BadInputReason =
   | 'frameTooLarge'
   | 'frameTooShort'
@@ -48,12 +47,14 @@ export type BadInputReason =
   | 'unauthenticated'
 
 /**
- * How the secrets of two nodes do not fit. `onlyHere`: this node has one, the other none. `onlyThere`: the other way round. `differ`: both
- * have some, and share none.
+ * How the secrets of two nodes mismatch:
+ * - `onlyHere`: only this node has a secret.
+ * - `onlyThere`: only the peer has a secret.
+ * - `differ`: both have secrets, but none in common.
  */
 export type SecretMismatch = 'onlyHere' | 'onlyThere' | 'differ'
 
-/** What a certificate is refused for. `crlExpired`: the list of revocations is out of date. `invalid`: anything else. */
+/** Why a certificate was rejected. `crlExpired`: the revocation list is outdated. `invalid`: other causes. */
 export type CertificateFault =
   | 'missing'
   | 'expired'
@@ -65,35 +66,35 @@ export type CertificateFault =
   | 'crlExpired'
   | 'invalid'
 
-/** Lanes of user messages. Each is a socket of its own, beside the control link. */
+/** A connection for user messages. Each lane has its own socket, separate from the control link. */
 export type DataLane = 'ordinary' | 'large'
 
 /**
- * Why a lane between two processes that name the same host has stayed on TCP:
- * - `noSocket`: no Unix socket could be made or reached: no descriptor is left, or a sandbox forbids it.
- * - `proxy`: a proxy, or a translation of addresses, stands between the two.
- * - `otherHost`: the peer's address is none of this host; its machine is a clone of this one.
- * - `stranger`: who answered on the Unix socket has not shown that it is the peer, or the kernel names another user than the peer does.
+ * Why a lane stayed on TCP although both processes report the same host:
+ * - `noSocket`: the Unix socket failed, for lack of file descriptors or because of a sandbox.
+ * - `proxy`: the connection passes through a proxy or NAT.
+ * - `otherHost`: the peer's address is not local, so its machine is a clone of this one.
+ * - `stranger`: the process on the Unix socket failed authentication, or runs as an unexpected user.
  */
 export type WhyNotUnix = (typeof WHY_NOT_UNIX)[number]
 export const WHY_NOT_UNIX = ['noSocket', 'proxy', 'otherHost', 'stranger'] as const
 
-/** What carries a lane: a TCP connection, with or without TLS; a Unix socket; or another member, around a link that is cut. */
+/** What carries a lane: TCP (with or without TLS), a Unix socket, or a relay through another member. */
 export type LaneCarrier = 'tcp' | 'unix' | 'member'
 
 /** A data lane that is open. */
 export interface LaneStatus {
   readonly lane: DataLane
   readonly over: LaneCarrier
-  /** Where both ends would have taken a Unix socket, and it is on TCP. */
+  /** Why the lane stayed on TCP although both ends tried a Unix socket. */
   readonly whyNotUnix?: WhyNotUnix
 }
 
-/** What a hello said: the other end of a link. */
+/** A peer's identity, from its handshake. */
 export interface PeerHello {
   readonly uid: Uid
   readonly nodeId: string
-  /** The advertised address: the one to dial and to name. */
+  /** The advertised address, which other nodes dial. */
   readonly address: Address
   readonly bind: Address
 }
@@ -105,14 +106,14 @@ export interface TransportIdentity {
 }
 
 /**
- * Parts of detection that can be switched off, to see what each is worth:
- * - `nativeBeats`: beats leave from the native thread. Off: a beat waits for the JavaScript loop, as if a timer there had sent it.
- * - `ownPauses`: what this process was late is not charged to others.
- * - `sharedLateness`: while most peers are late at once, suspicion waits for one more interval: it is more likely us.
- * - `localHealth`: a node that was late or got beats late itself is more patient with others.
- * - `refusals`: a process whose port refuses connections twice is gone. Off: it is detected by its silence.
- * - `sendTimes`: a burst of beats after a lost segment counts with the rhythm at which they were sent.
- * - `flapDamping`: who was unreachable again and again must be heard for longer each time before it counts as reachable.
+ * Failure detection features that can be disabled, to measure their effect:
+ * - `nativeBeats`: the native thread sends heartbeats. If off, a blocked event loop delays them.
+ * - `ownPauses`: local process pauses do not count as silence of peers.
+ * - `sharedLateness`: if most peers are late at once, suspicion waits one more interval.
+ * - `localHealth`: a node extends its timeouts after local pauses or delayed inbound heartbeats.
+ * - `refusals`: two refused connections show that a process is gone. If off, only silence does.
+ * - `sendTimes`: heartbeats that arrive in a burst after packet loss are sampled by their send times.
+ * - `flapDamping`: a flapping member must stay responsive for longer each time to count as reachable.
  */
 export const DETECTION_PARTS = [
   'nativeBeats',
@@ -125,92 +126,99 @@ export const DETECTION_PARTS = [
 ] as const
 export type DetectionPart = (typeof DETECTION_PARTS)[number]
 
-/** Beats, and when their absence is suspicious. All times in milliseconds. */
+/** Heartbeat and failure detector settings. All times are in milliseconds. */
 export interface HeartbeatOptions {
-  /** Default 1000; 20 to 60_000. */
+  /** The time between heartbeats, from 20 to 60_000. Default 1000. */
   readonly intervalMs: number
-  /** Every n-th beat asks for an echo (round-trip time). Default 10. */
+  /** Every n-th heartbeat requests an echo, to measure the round-trip time. Default 10. */
   readonly echoEvery: number
   /** Suspicion threshold of the phi accrual detector. Default 8. */
   readonly phiThreshold: number
-  /** Silence that is forgiven before phi starts to rise. Default: two intervals, 2000, at least 300; `net`: at least 5000. */
+  /**
+   * Silence tolerated before phi starts to rise. Default: two intervals (2000), but at least 300, or at least
+   * 5000 on the `net` transport.
+   */
   readonly acceptablePauseMs: number
-  /** Floor of the deviation, so that a steady link does not become nervous. Default: a fiftieth of the interval, 20. */
+  /**
+   * The minimum standard deviation, which prevents false positives on a very steady link. Default: 1/50 of
+   * the interval (20).
+   */
   readonly minStdDeviationMs: number
-  /** Inter-arrival samples kept. Default 200. */
+  /** The number of inter-arrival samples in the detector's window. Default 200. */
   readonly windowSize: number
-  /** Loop age from which a peer is reported stalled. Default 2000. */
+  /** A peer is reported as stalled once its event loop has been blocked this long. Default 2000. */
   readonly stalledAfterMs: number
-  /** Parts that are switched off, for comparison. Default none. */
+  /** Detection features to disable, for comparisons. Default: none. */
   readonly without?: readonly DetectionPart[]
 }
 
-/** Dialling. All times in milliseconds. */
+/** Connection and retry settings. All times are in milliseconds. */
 export interface DialOptions {
-  /** TCP connect and handshake together. Default 1000. */
+  /** The timeout for the TCP connect and the handshake together. Default 1000. */
   readonly connectTimeoutMs: number
-  /** First back-off; doubles, with full jitter. Default 100. */
+  /** The initial backoff. It doubles after each failure, with full jitter. Default 100. */
   readonly backoffMinMs: number
-  /** Cap of the back-off for a peer that is not watched. Default 10_000. */
+  /** The maximum backoff for a peer that is not watched. Default 10_000. */
   readonly backoffMaxMs: number
-  /** Cap of the back-off for a watched peer, so that healing is quick. Default 1000. */
+  /** The maximum backoff for a watched peer. A low value speeds up recovery. Default 1000. */
   readonly backoffWatchedMaxMs: number
-  /** Pause between a first refused connection and the second that confirms a process is gone. Default 50. */
+  /** The delay after a refused connection before a second dial confirms the process is gone. Default 50. */
   readonly confirmGoneMs: number
 }
 
 export interface TransportOptions {
   readonly identity: TransportIdentity
   readonly listen: Address
-  /** What the hello names; its port 0 means the port bound. Default: the bound address. */
+  /** The address that peers should dial. Port 0 means the bound port. Default: the bound address. */
   readonly advertise?: Address
   readonly heartbeat: HeartbeatOptions
   readonly dial: DialOptions
-  /** True: lanes to a peer on this host that says the same move to Unix sockets. Default false. */
+  /** Uses Unix sockets for lanes to peers on this host that also enable it. Default false. */
   readonly unixSockets?: boolean
   /**
-   * Secrets, 1 to 4 of 16 to 256 bytes: a peer must prove that it knows one of them, and is shown the same. Ours is any that both ends
-   * know, so that one is rotated by adding the new one everywhere, then removing the old. Default: none, everybody is let in.
+   * Shared secrets for mutual authentication: 1 to 4, each of 16 to 256 bytes. Two nodes connect if they have
+   * any secret in common. To rotate, add the new secret everywhere, then remove the old one. Default: none,
+   * so peers need no secret.
    */
   readonly secrets?: readonly Uint8Array[]
-  /** TLS 1.3 with mutual authentication. On `native` and `net`; a transport in memory refuses it with `ERR_SKEIN_INVALID_OPTION`. */
+  /** Enables mutual TLS 1.3. The `memory` transport rejects it with `ERR_SKEIN_INVALID_OPTION`. */
   readonly tls?: TlsOptions
 }
 
-/** Certificates as PEM texts: the plainest form of `CertificateOptions`, and the one that a transport is given. */
+/** Certificates as PEM strings: the normalised form of `CertificateOptions` that a transport takes. */
 export interface TlsOptions {
-  /** The node's certificate, then those between it and an authority. */
+  /** The node's certificate, followed by any intermediate certificates. */
   readonly cert: string
-  /** Its private key. */
+  /** The certificate's private key. */
   readonly key: string
-  /** Whom to trust: the authorities that sign the nodes' certificates. */
+  /** The trusted certificate authorities (CAs), which sign the nodes' certificates. */
   readonly ca: string
-  /** Lists of revoked certificates, one of each authority. */
+  /** Certificate revocation lists, one per CA. */
   readonly crl?: string | undefined
 }
 
 /** The content of a file of certificates or keys: PEM as text or bytes, or DER as bytes. */
 export type PemOrDer = string | Uint8Array
 
-/** Certificates, by the names and in the forms of `node:tls`. Each node's certificate must name the host that it advertises. */
+/** Certificate options, as in `node:tls`. Each node's certificate must be valid for its advertised host. */
 export interface CertificateOptions {
-  /** The node's certificate, and those between it and an authority. Required without `pfx`. */
+  /** The node's certificate and any intermediate certificates. Required without `pfx`. */
   readonly cert?: PemOrDer | readonly PemOrDer[] | undefined
-  /** Its private key; a list has one. Required without `pfx`. */
+  /** The private key. An array must have exactly one item. Required without `pfx`. */
   readonly key?:
     | PemOrDer
     | readonly (PemOrDer | { pem: PemOrDer; passphrase?: string | undefined })[]
     | undefined
-  /** Whom to trust, and nobody else: the authorities that sign the nodes' certificates. Default: those in `pfx`. */
+  /** The only certificate authorities (CAs) to trust. Default: those in `pfx`. */
   readonly ca?: PemOrDer | readonly PemOrDer[] | undefined
-  /** Key and certificates as PKCS #12, in place of `cert` and `key`; a list has one. */
+  /** A PKCS #12 file, instead of `cert` and `key`. An array must have exactly one item. */
   readonly pfx?:
     | Uint8Array
     | readonly (Uint8Array | { buf: Uint8Array; passphrase?: string | undefined })[]
     | undefined
-  /** Of an encrypted `key`, or of `pfx`. */
+  /** The passphrase of an encrypted `key` or `pfx`. */
   readonly passphrase?: string | undefined
-  /** Lists of revoked certificates. With any, each authority in a peer's chain must have one that has not expired. */
+  /** Certificate revocation lists. If set, every CA in a peer's chain needs an unexpired list. */
   readonly crl?: PemOrDer | readonly PemOrDer[] | undefined
 }
 
@@ -226,18 +234,18 @@ export type LinkDownReason =
   | 'ioError'
 
 export type TransportEvent =
-  /** A control link is open. `session` rises by one for each new socket of this pair: what was sent on an earlier one may be lost. */
+  /** A control link is up. Each new socket increments `session`. Messages of earlier sessions may be lost. */
   | { readonly type: 'linkUp'; readonly peer: PeerHello; readonly session: number }
-  /** The link's last socket is gone. A dial follows by itself while the peer is wanted. A superseding socket raises `linkUp` only. */
+  /** The link is down, and is redialled if still needed. Replacing a socket emits only `linkUp`. */
   | {
       readonly type: 'linkDown'
       readonly uid: Uid
       readonly session: number
       readonly reason: LinkDownReason
     }
-  /** Bytes the peer handed to `send`, whole, in order within a session. The view is the receiver's to keep. */
+  /** A complete message from the peer, ordered within its session. The receiver may retain `bytes`. */
   | { readonly type: 'message'; readonly uid: Uid; readonly session: number; readonly bytes: Uint8Array }
-  /** A dial failed; the next one follows after `retryInMs`. `noDescriptors`: this process, or its machine, can open no socket. */
+  /** A dial failed and is retried after `retryInMs`. `noDescriptors`: no file descriptors are left. */
   | {
       readonly type: 'gated'
       readonly address: Address
@@ -246,8 +254,9 @@ export type TransportEvent =
       readonly retryInMs: number
     }
   /**
-   * The peer refused our hello. It is dialled again with back-off unless the reason is final (`quarantined`, `sameUid`).
-   * `isUnproven`: there is a secret, and who refuses does not prove to know it; then nothing is final, and `by` is what it says.
+   * The peer refused the handshake. The dial is retried unless the reason is `quarantined` or `sameUid`.
+   * `isUnproven` marks a refusal that no shared secret authenticates: it is always retried, and `by` is
+   * unverified.
    */
   | {
       readonly type: 'refused'
@@ -255,10 +264,12 @@ export type TransportEvent =
       readonly by: Uid
       readonly reason: RefusalReason
       readonly isUnproven?: true
-      /** Of `unauthenticated`: what this node finds wrong with its own certificate. */
+      /** For `unauthenticated`: a problem that this node found in its own certificate. */
       readonly ownCertificate?: CertificateFault
     }
-  /** Verdict about a watched peer. `gone`: the process is no longer there (refused twice, or another uid answered). */
+  /**
+   * Suspicion of a watched peer started or ended. `gone`: two dials were refused, or another uid answered.
+   */
   | {
       readonly type: 'suspicion'
       readonly uid: Uid
@@ -267,7 +278,7 @@ export type TransportEvent =
       readonly phi: number
       readonly silentMs: number
     }
-  /** A watched peer beats, but its JavaScript loop has not turned for `loopAgeMs`; or it turns again. */
+  /** A watched peer sends heartbeats but its event loop has been blocked for `loopAgeMs`, or it recovered. */
   | { readonly type: 'stalled'; readonly uid: Uid; readonly stalled: boolean; readonly loopAgeMs: number }
   /** A dial meant for `expected` was answered by another incarnation. */
   | {
@@ -278,18 +289,18 @@ export type TransportEvent =
     }
   /** Outcome of `probe`. */
   | { readonly type: 'probed'; readonly uid: Uid; readonly outcome: 'alive' | 'gone' | 'unknown' }
-  /** A peer says that this incarnation is quarantined there. */
+  /** A peer has quarantined this incarnation. */
   | {
       readonly type: 'quarantinedBy'
       readonly uid: Uid
       readonly address: Address
       readonly reason: QuarantineReason
     }
-  /** This process itself was not scheduled for `gapMs`; no peer was charged for it. */
+  /** This process was paused for `gapMs`. The pause does not count as silence of peers. */
   | { readonly type: 'paused'; readonly gapMs: number }
   /**
-   * A data lane to `peer` is open, dialled by either side. `(dial, dialler)` orders the sockets of one lane: of two, the higher is
-   * to be kept. The receiver owns the socket, and must attach to it or destroy it.
+   * A data lane is open, dialled by either side. Of two sockets for one lane, keep the one with the higher
+   * `(dial, dialler)`. The receiver owns the socket, and must attach to it or destroy it.
    */
   | {
       readonly type: 'laneOpened'
@@ -298,10 +309,10 @@ export type TransportEvent =
       readonly dial: number
       readonly dialler: Uid
       readonly socket: LaneSocket
-      /** Both ends have `unixSockets`, and name the same host and network namespace. */
+      /** Both ends enable `unixSockets`, and report the same host and network namespace. */
       readonly isSameHost?: true
     }
-  /** An `openLane` came to nothing; it is not repeated by itself. `noLink`: there was no control link to open it beside. */
+  /** `openLane` failed and is not retried. `noLink`: the control link was down. */
   | {
       readonly type: 'laneFailed'
       readonly uid: Uid
@@ -309,7 +320,7 @@ export type TransportEvent =
       readonly dial: number
       readonly reason: 'noLink' | 'refused' | 'timeout' | 'unreachable' | 'handshake' | 'noDescriptors'
     }
-  /** While beats are recorded: one from a watched peer. Both times are monotonic, each on the clock of its own machine. */
+  /** A recorded heartbeat. `sentMs` is on the sender's monotonic clock, and `arrivedMs` on the local one. */
   | {
       readonly type: 'beat'
       readonly uid: Uid
@@ -318,18 +329,18 @@ export type TransportEvent =
       readonly sentMs: number
       readonly arrivedMs: number
     }
-  /** A connection was closed because of what it sent; nothing else changed. */
+  /** A connection was closed because of invalid input. */
   | ({
       readonly type: 'badInput'
       readonly remote: string
       readonly reason: BadInputReason
-      /** Of `unauthenticated`: what the peer's certificate is refused for. */
+      /** For `unauthenticated`: why the peer's certificate was rejected. */
       readonly certificate?: CertificateFault
-      /** Of `unauthenticated`: what this node finds wrong with its own certificate. */
+      /** For `unauthenticated`: a problem that this node found in its own certificate. */
       readonly ownCertificate?: CertificateFault
     } & Partial<Stranger>)
 
-/** Somebody who shares no secret with this node, as he names himself: nothing of it is proven. */
+/** A peer that shares no secret with this node. Its identity is unverified. */
 export interface Stranger {
   readonly peer: PeerHello
   readonly secrets: SecretMismatch
@@ -337,23 +348,23 @@ export interface Stranger {
 
 export type SendResult = 'sent' | 'noLink' | 'outboxFull'
 
-/** What the detector of one peer has done, and would have done with other thresholds. Times in milliseconds, without our own pauses. */
+/** Failure detector statistics for one peer. Times are in milliseconds and exclude local pauses. */
 export interface PeerDetection {
   readonly observedMs: number
   readonly beats: number
-  /** Suspicions that a beat has ended, and how long they lasted in all. */
+  /** False positives: suspicions that a later heartbeat ended. `mistakenMs` is their total duration. */
   readonly mistakes: number
   readonly mistakenMs: number
-  /** Silence after which it would be suspected now. */
+  /** The silence after which the peer would currently be suspected. */
   readonly suspectAfterMs: number
-  /** By how much beats come later than the interval asked for, on average, and how much that varies. */
+  /** The mean and standard deviation of the heartbeat delay beyond the requested interval. */
   readonly latenessMeanMs: number
   readonly latenessDeviationMs: number
-  /** Thresholds at multiples (`SHADOW_FACTORS`) of what is tolerated beyond the usual interval. */
+  /** Results for alternative thresholds, at multiples (`SHADOW_FACTORS`) of the tolerated delay. */
   readonly shadows: readonly Shadow[]
 }
 
-/** What a transport can say of a watched peer at any time, for operators and metrics. */
+/** The current state of a linked or watched peer, for operators and metrics. */
 export interface PeerStatus {
   readonly uid: Uid
   readonly address: Address
@@ -365,58 +376,60 @@ export interface PeerStatus {
   /** Last round trip measured by an echo; NaN before the first. */
   readonly rttMs: number
   readonly outboxBytes: number
-  /** Zeros for a peer that is not watched, or not yet. */
+  /** All zero until the peer's detector has started. */
   readonly detection: PeerDetection
-  /** Its data lanes that are open; absent while there is none. They open with the first message, and close when idle. */
+  /** The open data lanes, if any. A lane opens with the first message and closes when idle. */
   readonly lanes?: readonly LaneStatus[]
 }
 
-/** Names and monotonic values. Keys are stable; `badInput.<reason>` has one key per reason. */
+/** Monotonic counters with stable names. `badInput.<reason>` has one key per reason. */
 export type TransportCounters = Readonly<Record<string, number>>
 
 export interface Transport {
   readonly kind: TransportKind
-  /** False where beats depend on the JavaScript loop: `stalled` is then never reported. */
+  /** False if heartbeats depend on the event loop. `stalled` is then never reported. */
   readonly reportsStalls: boolean
   /**
    * Binds and listens. Resolves with the advertised address. Rejects with `ERR_SKEIN_BIND`.
    * `sink` is called with every batch until `close` resolves.
    */
   start(sink: (batch: readonly TransportEvent[]) => void): Promise<Address>
-  /** Wants a link to `address`: dials until it is up, and again whenever it falls. `uid` is the incarnation expected there, if known. */
+  /** Maintains a link to `address`, redialling as needed. `uid` is the expected incarnation, if known. */
   connect(address: Address, uid?: Uid): void
   /**
-   * Withdraws `connect`: stops dialling, and closes a link to `address` with a goodbye, unless the peer is watched from here or
-   * has asked for our beats; such a link stays until neither end needs it: a seed that is dropped after joining may be watching us.
+   * Cancels `connect` and closes the link with a goodbye. The link stays open while either end watches the
+   * other: for example, a seed may be watching the node that has just joined through it.
    */
   disconnect(address: Address): void
   /**
-   * Queues bytes on the control link to `uid`. Copies. Never blocks, never drops silently. `hasMore`: another `send` follows at once, and these bytes
-   * may wait for it, 100 ms at most.
+   * Copies bytes into the control link's queue. Never blocks or drops silently. Set `hasMore` if another
+   * `send` follows immediately: the write may then wait for it, up to 100 ms.
    */
   send(uid: Uid, bytes: Uint8Array, hasMore?: boolean): SendResult
   /**
-   * Dials a data lane to a linked peer, with this dial number, at the address it advertises. One `laneOpened` or `laneFailed` follows.
-   * The peer hears of it by a `laneOpened` of its own.
+   * Dials a data lane to a linked peer's advertised address. Exactly one `laneOpened` or `laneFailed`
+   * follows. On success, the peer also gets a `laneOpened`.
    */
   openLane(uid: Uid, lane: DataLane, dial: number): void
-  /** Starts observing a peer: wants a link, asks for its beats, reports suspicion. Idempotent. */
+  /** Starts monitoring a peer: maintains a link, requests heartbeats and reports suspicion. Idempotent. */
   watch(uid: Uid, address: Address): void
   unwatch(uid: Uid): void
-  /** For all peers from now on. Their silence so far goes on to count; what was learnt of their rhythm does not. */
+  /**
+   * Changes the settings for all peers. Discards the detectors' samples, but current silence still counts.
+   */
   setHeartbeat(heartbeat: HeartbeatOptions): void
-  /** Raises a `beat` for every heartbeat from a watched peer, until it is switched off. When nobody reads, some are left out. */
+  /** Emits a `beat` event per heartbeat from a watched peer. Some are skipped if the sink falls behind. */
   recordBeats(on: boolean): void
-  /** Dials `uid` afresh, beside any link it has, and reports `probed` once. */
+  /** Checks `uid` with a new connection, even if it is linked, and emits one `probed` event. */
   probe(uid: Uid, address: Address): void
-  /** Never delivers from or to this incarnation again; tells it why, if it is linked. */
+  /** Permanently blocks traffic to and from this incarnation. A linked peer is told the reason. */
   quarantine(uid: Uid, reason: QuarantineReason): void
-  /** Delivers at once what has arrived and not been handed to the sink, so that a timer never overtakes it. */
+  /** Delivers pending events synchronously, so that a timer cannot overtake them. */
   drain(): void
   peers(): readonly PeerStatus[]
   counters(): TransportCounters
-  /** New certificates, for connections from now on. Rejected by transports without TLS, with `ERR_SKEIN_INVALID_OPTION`. */
+  /** Replaces the certificates for new connections. Throws `ERR_SKEIN_INVALID_OPTION` if TLS is off. */
   setTls?(tls: TlsOptions): void
-  /** Says goodbye on every link, drains, closes. Idempotent; no event follows. */
+  /** Sends a goodbye on every link, drains and closes. Idempotent. No event follows. */
   close(): Promise<void>
 }

@@ -1,6 +1,6 @@
 /**
- * Frames of the data lanes: `u32 length | DataHeader | body`, little-endian. They are written straight into an outbox
- * and read in place, so this file gives offsets rather than objects; a test holds them equal to the schema's accessors.
+ * The frames of data lanes: `u32 length | DataHeader | body`, little-endian. They are written and read in
+ * place, so this file exports offsets. A test checks them against the schema.
  */
 import { DataFlag } from './generated/data-flag.js'
 import { DataKind } from './generated/data-kind.js'
@@ -32,11 +32,11 @@ export const FAILURE_BYTES = 2
 export const CREDIT_BYTES = 4
 
 export interface Resume {
-  /** Of the sender's stream on this lane. */
+  /** The epoch of the sender's outgoing stream. */
   readonly epoch: number
-  /** Of the other direction's stream, as the sender of this frame last saw it; 0: none. */
+  /** The last epoch that the sender saw of its incoming stream, or 0. */
   readonly seenEpoch: number
-  /** Bytes of whole frames taken of that stream. */
+  /** Bytes of complete frames received in `seenEpoch`. */
   readonly received: number
   readonly frames: number
 }
@@ -51,7 +51,7 @@ export function encodeResume(lane: Lane, resume: Resume): Uint8Array {
   return bytes
 }
 
-/** Undefined when the body is too short. `at` and `end` are those of the body. */
+/** Decodes the body in `[at, end)`. Returns undefined if it is too short. */
 export function decodeResume(view: DataView, at: number, end: number): Resume | undefined {
   if (end - at < RESUME_BYTES) return undefined
   return {
@@ -63,7 +63,7 @@ export function decodeResume(view: DataView, at: number, end: number): Resume | 
 }
 
 export interface Ack {
-  /** Bytes of whole frames taken of the present epoch. */
+  /** Bytes of complete frames received in the current epoch. */
   readonly received: number
   readonly frames: number
 }
@@ -81,12 +81,12 @@ export function decodeAck(view: DataView, at: number, end: number): Ack | undefi
   return { received: getU64(view, at), frames: getU64(view, at + 8) }
 }
 
-/** What the first chunk of a transfer says of the whole. */
+/** The header in the first chunk of a large message. */
 export interface ChunkHead {
   readonly total: number
   readonly correlation: number
   readonly kind: DataKind
-  /** Of a request, see `encodePatience`. */
+  /** A request's timeout, as encoded by `encodePatience`. */
   readonly patience: number
 }
 
@@ -114,7 +114,7 @@ function writeHeader(bytes: Uint8Array, kind: DataKind, lane: Lane): DataView {
   return view
 }
 
-/** Exact up to 2^53; more than that was never sent by us and is refused as a position. */
+/** Exact up to 2^53. Larger values are never valid positions, and are rejected later. */
 function getU64(view: DataView, at: number): number {
   return view.getUint32(at + 4, true) * U32_RANGE + view.getUint32(at, true)
 }
@@ -127,18 +127,18 @@ function setU64(view: DataView, at: number, value: number): void {
 const PATIENCE_MIN_MS = 9
 
 /**
- * How long whoever asks will wait, in the eight bits that a request has free: three of a number between 8 and 15, five of how often it is doubled. Rounded
- * up by an eighth at most, so that nothing is given up before its time. 0: not told, as by nodes that know nothing of it.
- * `timeoutMs`: a whole number from 1 to 2^31 - 1.
+ * Encodes a request timeout (an integer from 1 to 2^31 - 1) in one byte: a 5-bit exponent and a 3-bit
+ * mantissa from 8 to 15. Rounds up, so that a request never expires early: to 9 ms, or by at most 1/8. Code 0
+ * means no timeout, and is what older nodes send.
  */
 export function encodePatience(timeoutMs: number): number {
   if (timeoutMs <= PATIENCE_MIN_MS) return 1
   const doubled = 28 - Math.clz32(timeoutMs)
-  // Where it is rounded up to 16, the sum carries into the next doubling.
+  // A mantissa that rounds up to 16 carries into the exponent.
   return (doubled << 3) + ((timeoutMs - 1) >>> doubled) - 7
 }
 
 export function decodePatience(code: number): number {
-  // Not `2 **`: that call was a fifth of all that a receiver spent on a request.
+  // Use a shift: `2 **` costs a fifth of the receiver's time per request.
   return code === 0 ? Number.POSITIVE_INFINITY : (8 + (code & 7)) * ((1 << (code >> 3)) >>> 0)
 }

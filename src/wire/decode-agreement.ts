@@ -1,4 +1,7 @@
-/** What a cluster agrees on as a whole, as the core has it. Nodes of 9bb8f11 and older tell none of it. */
+/**
+ * Decodes cluster-wide state: committed members, view digests, lineage and merge decisions. Nodes of 0.1.0
+ * send none of it.
+ */
 import type { Address } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type { Delta, Digest, Lineage } from '../core/model/model.js'
@@ -25,7 +28,7 @@ export function readLineage(root: Message): Lineage | undefined {
   return { generation: root.generation(), founder, peak: root.peak() }
 }
 
-/** 0 names nobody and is never sent. */
+/** Reads an optional uid. Zero is malformed. */
 export function readUid(halves: Halves | null, path: string): string | undefined {
   if (halves === null) return undefined
   if (halves.high() === 0 && halves.low() === 0) malformed(`${path}: 0`)
@@ -52,7 +55,7 @@ export function readAddresses(root: Message, tables: DecodeTables): Address[] {
   return addresses
 }
 
-/** Of each presence. Whoever tells the same one shares it: there are as many as members, at every member. */
+/** Reads the view digest of each presence entry. Equal digests share one object, to save memory. */
 export class Views {
   private readonly views: readonly Digest[]
   private readonly only: Digest | undefined
@@ -78,7 +81,7 @@ export class Views {
   }
 }
 
-/** Undefined where there are none, as in nearly every message. */
+/** Reads the non-voting members. Returns undefined in the common case that there are none. */
 export function readVoteless(root: Message, tables: DecodeTables): ReadonlySet<string> | undefined {
   const length = root.votelessLength()
   if (length === 0) return undefined

@@ -1,7 +1,6 @@
 /**
- * The lists of a verified delta as core entries. Lists are read front to back with one reused accessor each; a member
- * that is named twice in one list is malformed, since the core folds entries by uid. Most lists of most messages are empty, and
- * nothing is made to read those.
+ * Decodes a verified gossip delta into core entries. A duplicate uid in a list is malformed, because the core
+ * merges by uid. For speed, each list reuses one accessor, and empty lists return early.
  */
 
 import { deltaOf } from '../core/model/entry-factories.js'
@@ -113,10 +112,10 @@ function readObservers(root: Message, tables: DecodeTables): RowsEntry[] {
   return observers
 }
 
-/** Rows are read while observers are. */
+/** Subjects need their own marks, because they are read in the middle of the observer list. */
 const SUBJECT_MARKS = listMarks()
 
-/** Hands out `rows`, which lie back to back for all observers. */
+/** Splits the concatenated reachability records (`rows`) by observer. */
 class RowReader {
   private readonly root: Message
   private readonly tables: DecodeTables

@@ -1,7 +1,6 @@
 /**
- * Bytes of a peer to membership messages. Total: any bytes give a message or say what is malformed, nothing throws.
- * The shape is verified before any accessor runs; then values, references, duplicates and counts are checked here, so
- * that the core may rely on them.
+ * Decodes membership messages from untrusted bytes, without throwing. It verifies the buffer's structure
+ * first, then checks values, references, duplicates and counts, so that the core can rely on them.
  */
 
 import { ByteBuffer } from 'flatbuffers'
@@ -29,13 +28,16 @@ export type Decoded =
   | { readonly ok: false; readonly reason: 'malformed'; readonly detail: string }
 
 /**
- * Reads one message. Nothing of the result refers to `bytes`. It is not to be changed: others may be handed the same.
+ * Decodes one message. The result does not reference `bytes`. It may be shared, so do not modify it.
  *
- * What holds of every message that comes out: enum values are known ones; uids are non-zero and sequences at least 1;
- * hosts, nodeIds and roles are 1 to CORE_LIMITS bytes of UTF-8, ports 1 to 65535; no list has more than CORE_LIMITS (or
- * WIRE_LIMITS) elements; no member, observer, presence or vector origin, and no subject of one observer, occurs twice;
- * no observer accuses itself; a member has a removal cause exactly when it is removed, and a report a leader exactly when
- * it has a number.
+ * Every decoded message satisfies these rules:
+ * - Enum values are known, uids are non-zero, and sequences are at least 1.
+ * - Hosts, node ids and roles are non-empty UTF-8 within CORE_LIMITS. Ports are 1 to 65535.
+ * - List lengths are within CORE_LIMITS and WIRE_LIMITS.
+ * - No member, observer, presence, vector origin, or subject of one observer occurs twice.
+ * - No observer suspects itself.
+ * - A member has a removal cause if and only if it is removed.
+ * - An epoch ack has both a leader and a number, or neither.
  */
 export function decodeMessage(bytes: Uint8Array): Decoded {
   const known = knownMessage(bytes)
@@ -52,10 +54,10 @@ export function decodeMessage(bytes: Uint8Array): Decoded {
   }
 }
 
-/** A `ByteBuffer` makes a `TextDecoder` of its own, which takes longer than to copy most messages. */
+/** Each new `ByteBuffer` creates a `TextDecoder`, which costs more than copying most messages. */
 const reused = ByteBuffer.allocate(16 * 1024)
 
-/** For verified bytes: nothing beyond their end is read. */
+/** The bytes must be verified, so that stale data after their end is never read. */
 function bufferOf(bytes: Uint8Array): ByteBuffer {
   if (bytes.length > reused.capacity()) return new ByteBuffer(bytes)
   reused.bytes().set(bytes)
@@ -182,7 +184,7 @@ function readCard(root: Root, tables: DecodeTables): ClusterCard {
   }
 }
 
-/** What an older node does not tell is not there. */
+/** Omits a property that the sender did not set. */
 function optional<K extends string, V>(key: K, value: V | undefined): { readonly [key in K]?: V } {
   return value === undefined ? {} : ({ [key]: value } as { readonly [key in K]: V })
 }
@@ -198,7 +200,7 @@ function readJoin(root: Root, tables: DecodeTables): JoinRequest {
   }
 }
 
-/** Copied: a proof may outlive the buffer that it came in. */
+/** Copies the proof, because it may outlive the receive buffer. */
 function readProof(root: Root): IdentityProof | undefined {
   const publicKey = root.publicKeyArray()?.slice()
   const signature = root.signatureArray()?.slice()

@@ -1,7 +1,4 @@
-/**
- * Enum values of the wire as the names of the core. The generated enums carry the names, so a schema and a model that
- * drift apart do not compile.
- */
+/** Converts wire enum values to the core's names. A mismatch between schema and model fails to compile. */
 import { malformed } from './decode-tables.js'
 
 type Names = Readonly<Record<string, string | number>>
@@ -11,7 +8,7 @@ export function nameOf<E extends Names>(names: E, value: number, path: string): 
   return (names[value] as (keyof E & string) | undefined) ?? malformed(`${path}: unknown value ${value}`)
 }
 
-/** The name of a value where `none`, the schema's 0, is no answer. */
+/** Like `nameOf`, but `none` (0) is also malformed. */
 export function reasonOf<E extends Names>(
   names: E,
   value: number,

@@ -1,6 +1,6 @@
 /**
- * Reads the tables of one verified message: uids, strings and role lists, each built once and shared by all that
- * refers to it. References are from 1; every one is checked here, so that the decoder proper handles values only.
+ * Decodes a message's tables of uids, strings and role lists. Records refer to them by 1-based index, and
+ * every reference is checked here.
  */
 
 import { NO_UID, type Uid } from '../core/model/address.js'
@@ -12,10 +12,10 @@ import { WIRE_LIMITS } from './limits.js'
 import { uidText } from './uid-text.js'
 
 const NO_ROLES: readonly string[] = Object.freeze([])
-// A byte order mark is part of a name: without `ignoreBOM` it would vanish and the name would not survive a round trip.
+// `ignoreBOM` preserves a leading byte order mark, so that every name survives a round trip.
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** What is wrong with a message; never leaves this layer. */
+/** Aborts decoding. `decodeMessage` catches it. */
 export class MalformedError extends Error {}
 
 export function malformed(detail: string): never {
@@ -39,7 +39,7 @@ export class DecodeTables {
     return this.uids[reference - 1] ?? malformed(`${path}: no uid ${reference}`)
   }
 
-  /** Where reference 0 stands for `NO_UID`. */
+  /** Like `uid`, but reference 0 means `NO_UID`. */
   uidOrNone(reference: number, path: string): Uid {
     return reference === 0 ? NO_UID : this.uid(reference, path)
   }
@@ -51,7 +51,7 @@ export class DecodeTables {
     return text
   }
 
-  /** Where reference 0 stands for the empty string. */
+  /** Like `string`, but reference 0 means the empty string. */
   stringOrNone(reference: number, bytesMax: number, path: string): string {
     return reference === 0 ? '' : this.string(reference, bytesMax, path)
   }
@@ -67,7 +67,7 @@ export class DecodeTables {
     let next = 0
     for (let i = 0; i < message.roleLengthsLength(); i++) {
       const length = message.roleLengths(i) as number
-      // An empty list is reference 0, so every list takes names and their number bounds that of the lists.
+      // Lists are never empty (that is reference 0), so the name count bounds the list count.
       if (length === 0 || length > CORE_LIMITS.rolesPerMemberMax) malformed(`roleLengths[${i}]: ${length}`)
       if (next + length > message.roleNamesLength()) malformed('roleLengths: more than there are roleNames')
       const roles: string[] = []
@@ -81,22 +81,22 @@ export class DecodeTables {
   }
 }
 
-/** By reference, the number of the list in which it was used last: nothing is to be cleared between two lists. */
+/** Creates a table of the last list that used each reference. It needs no clearing between lists. */
 export function listMarks(): Float64Array {
   return new Float64Array(WIRE_LIMITS.referencesMax + 1)
 }
 
-/** For lists that are read one after the other. */
+/** Shared by lists that are read sequentially. */
 const marks = listMarks()
 let lists = 0
 
-/** References of one list, each of which may occur once. Lists that are read at a time need marks of their own. */
+/** Detects duplicate references in a list. Nested lists need separate marks. */
 export class SeenOnce {
   private list = ++lists
 
   constructor(private readonly usedBy: Float64Array = marks) {}
 
-  /** Another list begins. */
+  /** Starts a new list. */
   restart(): void {
     this.list = ++lists
   }
@@ -112,12 +112,15 @@ export function sequence(seq: number, path: string): number {
   return seq > 0 ? seq : malformed(`${path}: 0`)
 }
 
-/** Places for the uids of one message, found by their halves; `firstOfMessage` and above are of the message that is read now. */
+/**
+ * An open-addressing hash table that detects duplicate uids. Values below `firstOfMessage` belong to earlier
+ * messages and count as empty.
+ */
 const PLACES = 2 * (WIRE_LIMITS.referencesMax + 1)
 const places = new Float64Array(PLACES)
 let firstOfMessage = 1
 
-/** Distinct uids let every later check for duplicates compare references. */
+/** Reads the uid table and rejects duplicates, so that later checks can compare references. */
 function readUids(message: Message): Uid[] {
   const uids: Uid[] = []
   const halves = new Halves()
@@ -179,7 +182,7 @@ function isAscii(bytes: Uint8Array): boolean {
   return true
 }
 
-/** Each string for itself: a character that straddles two of them is neither's. */
+/** Decodes each string separately, so that a character split across two strings is rejected. */
 function decodeUtf8(bytes: Uint8Array, index: number): string {
   try {
     return UTF8.decode(bytes)

@@ -1,4 +1,4 @@
-/** What nodes say in their own words, as core entries: metadata and broadcasts. */
+/** Decodes the application data in a gossip delta: member metadata and broadcasts. */
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type { Broadcast, BroadcastsEntry, MetadataEntry } from '../core/model/model.js'
 import { type DecodeTables, malformed, SeenOnce, sequence } from './decode-tables.js'
@@ -32,7 +32,7 @@ export function readMetadata(root: Message, tables: DecodeTables): MetadataEntry
   return all
 }
 
-/** Ordered by key, so that no key can occur twice. */
+/** Reads key-value pairs. Keys must be strictly ascending, which excludes duplicates. */
 function readPairs(root: Message, tables: DecodeTables, start: number, count: number): [string, string][] {
   const pairs: [string, string][] = []
   const record = new PairRecord()
@@ -65,7 +65,7 @@ export function readBroadcasts(root: Message, tables: DecodeTables): BroadcastsE
   return all
 }
 
-/** Hands out `broadcasts` and their bytes, which lie back to back for all members. */
+/** Splits the concatenated broadcasts and their payloads by member. */
 class BroadcastReader {
   private readonly root: Message
   private readonly tables: DecodeTables

@@ -1,4 +1,4 @@
-/** What a cluster agrees on as a whole: who is settled, in which view its members report, and which cluster of its name it is. */
+/** Encodes cluster-wide state: committed members, view digests, lineage and merge decisions. */
 import type { Builder, Offset } from 'flatbuffers'
 import type { Address } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
@@ -8,7 +8,7 @@ import { counter, entries, uid } from './encode-values.js'
 import { Halves } from './generated/halves.js'
 import { Message as Root } from './generated/message.js'
 
-/** Writes the vectors; the result adds them to the root, which must be under way by then. */
+/** Writes the vectors, and returns a function that adds them once the root table is started. */
 export function writeAgreement(builder: Builder, tables: EncodeTables, delta: Delta): () => void {
   const { settled = [], settledTo, lineage, yieldsTo = [], yieldsBy } = delta
   entries(settled.length, 'settled')
@@ -37,7 +37,7 @@ export function writeAgreement(builder: Builder, tables: EncodeTables, delta: De
   }
 }
 
-/** To be called while the root is under way. */
+/** The root table must be started. */
 export function addLineage(builder: Builder, lineage: Lineage | undefined): void {
   if (lineage === undefined) return
   const { high, low } = halvesOf(lineage.founder)
@@ -46,7 +46,7 @@ export function addLineage(builder: Builder, lineage: Lineage | undefined): void
   Root.addPeak(builder, counter(lineage.peak, 'peak', 0))
 }
 
-/** Writes the vectors; the result adds them. */
+/** Writes the vectors, and returns a function that adds them to the root. */
 export function writeAddresses(
   builder: Builder,
   tables: EncodeTables,
@@ -77,7 +77,7 @@ function writeVoteless(builder: Builder, tables: EncodeTables, { presences }: De
   return references.length === 0 ? 0 : Root.createVotelessVector(builder, references)
 }
 
-/** Members that agree tell the same view: it is written once. */
+/** Writes each distinct view digest once. */
 function writeViews(builder: Builder, { presences }: Delta): () => void {
   if (presences.length === 0) return () => {}
   const known = new Map<string, number>()
@@ -95,7 +95,7 @@ function writeViews(builder: Builder, { presences }: Delta): () => void {
   const references = presences.map(({ view }) => referenceTo(view))
   if (views.length === 0) return () => {}
   const [view] = views
-  // Among the first fields of the table, which take the least room: most of what is said are single words.
+  // In the common case of one view, use `digest`: an early field keeps the vtable short.
   if (views.length === 1 && view !== undefined && !references.includes(0))
     return () => Root.addDigest(builder, createHalves(builder, view))
   const referencesAt = Root.createViewRefsVector(builder, references)

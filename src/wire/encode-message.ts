@@ -1,7 +1,6 @@
 /**
- * Membership messages to bytes. Structs go straight into the builder's buffer; of what was said before only the last bytes are
- * kept. What a peer would refuse is refused here first, so that an honest node never closes its own links; only
- * duplicates are not looked for: the core keeps entries by uid.
+ * Encodes membership messages as FlatBuffers. It enforces the decoder's limits, so that a peer never closes a
+ * link over a message from this node. It skips the duplicate checks, because the core keys entries by uid.
  */
 
 import { Builder, type Offset } from 'flatbuffers'
@@ -45,18 +44,18 @@ import { withLabels } from './site-labels.js'
 
 type Vector = readonly (readonly [origin: Uid, seq: number])[]
 
-/** Messages that are nothing but their kind: a third of all, while links open. */
+/** Caches messages without fields. They are a third of all messages while links open. */
 const bare = new Map<Message['type'], Uint8Array>()
 
-/** The last one of each kind. A welcome goes to many, and news over several links: each is encoded once. */
+/** Caches the last message of each type, because the same welcome or gossip goes to several peers. */
 const latest = new Map<Message['type'], { readonly message: Message; readonly bytes: Uint8Array }>()
 
-/** For one message at a time; its buffer grows to that of the largest. */
+/** Reused for every message. Its buffer grows to fit the largest. */
 const builder = new Builder(64 * 1024)
 
 /**
- * The bytes of one message, for `decodeMessage` of any node that speaks this version. Not to be changed: others may be sent the same.
- * Throws `RangeError` for a message outside the limits: too many entries, a counter beyond 32 bits, an empty name.
+ * Encodes one message. The result may be shared, so do not modify it. Throws `RangeError` if the message
+ * exceeds a limit, for example with too many entries, a counter above 32 bits or an empty name.
  */
 export function encodeMessage(message: Message): Uint8Array {
   const { type } = message
@@ -181,7 +180,7 @@ function encodeNack(
   })
 }
 
-/** Among the first fields of the table, which take the least room: while a large cluster forms these are most of what is said. */
+/** Stores a uid and a flag in early fields, to keep the vtable of these frequent join messages short. */
 function addWord(builder: Builder, about: Uid | undefined, flag: boolean): void {
   Root.addReply(builder, flag)
   if (about !== undefined) Root.addDigest(builder, createHalves(builder, halvesOf(about)))
@@ -338,7 +337,7 @@ function writeMembers(builder: Builder, tables: EncodeTables, members: readonly 
   return builder.endVector()
 }
 
-/** All observers' rows, back to back, in the observers' order. */
+/** Concatenates the reachability records of all observers, in observer order. */
 function writeRows(builder: Builder, tables: EncodeTables, observers: readonly RowsEntry[]): Offset {
   const count = observers.reduce((sum, entry) => sum + entry.rows.length, 0)
   if (count > WIRE_LIMITS.rowsMax) refuse('rows', count, `at most ${WIRE_LIMITS.rowsMax} in one message`)

@@ -1,6 +1,6 @@
 /**
- * The tables of one message: each uid, string and role list is written once and referred to by its index, from 1.
- * Filled while the records are written, written last.
+ * Interns the uids, strings and role lists of one message. Records refer to them by 1-based index. The tables
+ * fill while the records are encoded, and are written last.
  */
 import type { Builder, Offset } from 'flatbuffers'
 import { NO_UID, type Uid } from '../core/model/address.js'
@@ -12,7 +12,7 @@ import { UidReferences } from './uids.js'
 
 const UTF8 = new TextEncoder()
 
-/** Throws `RangeError`: a message of ours that no peer would take is a defect here, not an event on the wire. */
+/** Throws `RangeError`. A message that peers would reject indicates a bug in this node. */
 export function refuse(what: string, value: unknown, bound: string): never {
   throw new RangeError(`cannot encode ${what} ${String(value)}: ${bound}`)
 }
@@ -114,7 +114,7 @@ export function halvesOf(uid: Uid): { readonly high: number; readonly low: numbe
   return { high: parseHex32(uid, 0), low: parseHex32(uid, 8) }
 }
 
-/** Eight hex digits as a u32. A uid that is not 16 lower-case hex digits is refused: it would name somebody else. */
+/** Parses eight lower-case hex digits. Rejects other characters, which would encode a different uid. */
 function parseHex32(uid: Uid, start: number): number {
   let value = 0
   for (let i = start; i < start + 8; i++) {

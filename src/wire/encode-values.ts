@@ -1,4 +1,4 @@
-/** Values of records, refused where no peer would take them. */
+/** Range checks for the values that the encoder writes. */
 import { NO_UID, type Uid } from '../core/model/address.js'
 import { type EncodeTables, refuse } from './encode-tables.js'
 import { WIRE_LIMITS } from './limits.js'
@@ -13,7 +13,7 @@ export function uid(tables: EncodeTables, value: Uid, what: string): number {
   return tables.uid(value)
 }
 
-/** A whole number that a u32 carries. */
+/** Checks that the value is an integer from `min` to the u32 maximum. */
 export function counter(value: number, what: string, min: 0 | 1): number {
   if (value >>> 0 !== value || value < min) refuse(what, value, `${min} to ${WIRE_LIMITS.counterMax}, whole`)
   return value

@@ -1,4 +1,4 @@
-/** What nodes say in their own words: metadata and broadcasts. */
+/** Encodes the application data in a gossip delta: member metadata and broadcasts. */
 import type { Builder, Offset } from 'flatbuffers'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type { BroadcastsEntry, Delta, MetadataEntry } from '../core/model/model.js'
@@ -10,7 +10,7 @@ import { Message as Root } from './generated/message.js'
 import { MetadataRecord } from './generated/metadata-record.js'
 import { PairRecord } from './generated/pair-record.js'
 
-/** Writes the vectors; the result adds them to the root, which must be under way by then. */
+/** Writes the vectors, and returns a function that adds them once the root table is started. */
 export function writeWords(builder: Builder, tables: EncodeTables, delta: Delta): () => void {
   if (delta.metadata.length + delta.broadcasts.length === 0) return () => {}
   const pairs = writePairs(builder, tables, delta.metadata)

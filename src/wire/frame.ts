@@ -1,8 +1,9 @@
 /**
- * Frames of the control link: `u32 length | FrameHeader | body`, and the fixed structs that bodies are made of.
- * Encoders return whole frames; decoders take the body and answer undefined when it is too short for its struct
- * (a longer body is a later version's, its tail is ignored). Nothing here throws on what came off a wire.
- * Writers, and the readers of what comes most often, spell the layout out; a test holds them equal to the accessors generated from the schema.
+ * The frames of the control link: `u32 length | FrameHeader | body`. Encoders return whole frames. Decoders
+ * take a body, never throw, and return undefined if it is too short. They ignore trailing bytes, so that
+ * later versions can append fields.
+ *
+ * Encoders and frequent decoders use literal offsets for speed. A test checks them against the schema.
  */
 import { ByteBuffer } from 'flatbuffers'
 import type { Uid } from '../core/model/address.js'
@@ -33,7 +34,7 @@ const EMPTY = new Uint8Array(0)
 const U32_MAX = 0xffff_ffff
 const U32_RANGE = 2 ** 32
 
-/** A frame off the wire. Kind, flags and lane are what was sent: they may name nothing this version knows. */
+/** A received frame. Its kind, flags and lane are not validated yet. */
 export interface Frame {
   readonly kind: number
   readonly flags: number
@@ -83,12 +84,12 @@ export function decodeFrame(bytes: Uint8Array): Frame {
   }
 }
 
-/** Whether the CRC of a frame (without its length field, at least a header long) is that of its content. */
+/** Verifies the CRC. `bytes` excludes the length field and must contain at least a header. */
 export function frameCrcMatches(bytes: Uint8Array): boolean {
   return u32At(bytes, 0) === crc32c(bytes, 4)
 }
 
-/** True for a kind that this version has a name for. */
+/** Whether this version knows the frame kind. */
 export function isFrameKind(kind: number): kind is FrameKind {
   return kind !== FrameKind.none && FrameKind[kind] !== undefined
 }
@@ -112,7 +113,7 @@ export function encodeHeartbeat(beat: HeartbeatBody, sequence: number, echoWante
   })
 }
 
-/** The answer to `beat`: its body, with the answering side's own loop age. */
+/** Encodes an echo: the heartbeat's body, with this node's loop age. */
 export function encodeEcho(beat: Frame, loopAgeMs: number): Uint8Array {
   const bytes = pooled(FRAME_OVERHEAD_BYTES + Heartbeat.sizeOf())
   bytes.set(beat.body.subarray(0, Heartbeat.sizeOf()), FRAME_OVERHEAD_BYTES)
@@ -133,14 +134,14 @@ export function encodeWatch(intervalMs: number): Uint8Array {
   return sealFrame(bytes, FrameKind.watch, {})
 }
 
-/** The wanted interval in milliseconds. */
+/** Returns the requested heartbeat interval in milliseconds. */
 export function decodeWatch(body: Uint8Array): number | undefined {
   if (body.length < Watch.sizeOf()) return undefined
   return new Watch().__init(0, new ByteBuffer(body)).intervalMs()
 }
 
 export interface RefusalBody {
-  /** The refusing incarnation; `NO_UID` when it does not say. */
+  /** The refusing incarnation, or `NO_UID` if undisclosed. */
   readonly uid: Uid
   readonly reason: RefusalReason
   readonly versionMin: number
@@ -151,10 +152,10 @@ export interface RefusalBody {
   readonly dial: number
 }
 
-/** The fixed struct, which proofs cover and are followed by. */
+/** The size of the fixed struct. Any proofs follow it. */
 export const REFUSAL_STRUCT_BYTES = Refusal.sizeOf()
 
-/** `prove` may make a longer body of the struct. */
+/** `prove` may append proofs to the struct. */
 export function encodeRefusal(
   refusal: RefusalBody,
   prove: (struct: Uint8Array) => Uint8Array = (struct) => struct,
@@ -221,7 +222,7 @@ export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
-/** Little-endian. A `DataView` for each frame would cost more than the frame. */
+/** Reads a little-endian u32 without the cost of allocating a `DataView`. */
 function u32At(bytes: Uint8Array, at: number): number {
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
 }

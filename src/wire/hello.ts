@@ -1,6 +1,6 @@
 /**
- * Hello and hello ack: who is at the other end, fixed struct first, then five strings back to back, then what admission
- * by secrets needs. Frozen from the first release: a later version may append after that, which this one ignores.
+ * Encodes and decodes the hello and hello ack: a fixed struct, five strings, and an optional nonce and
+ * proofs. The layout is frozen. Later versions may only append data, which this version ignores.
  */
 import { ByteBuffer } from 'flatbuffers'
 import { type Address, isUid, type Uid } from '../core/model/address.js'
@@ -26,11 +26,11 @@ export interface Hello {
   readonly advertised: Address
   /** The address that the dialler dialled; echoed by the ack. */
   readonly dialed: Address
-  /** What the connection is to be; without it, the pair's control link. */
+  /** The data lane to open. Absent for a control link. */
   readonly lane?: DataLane
-  /** Fresh random bytes that the other end's proof is to cover; only where the sender has secrets. */
+  /** The random challenge that the peer's proof must cover. Present only if the sender has secrets. */
   readonly nonce?: Uint8Array
-  /** Of a lane whose end would move it to a Unix socket: its host and network namespace, as 16 hex digits. */
+  /** 16 hex digits for the sender's host and network namespace, if the lane may move to a Unix socket. */
   readonly hostTag?: string
 }
 
@@ -45,7 +45,7 @@ export interface AckProofs {
 const textEncoder = new TextEncoder()
 const textDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** Body of a hello. Throws a RangeError when a name of ours is too long: a bug of the caller, who checks options. */
+/** Encodes the body. Throws `RangeError` if a name is too long, which option validation should prevent. */
 export function encodeHelloBody(hello: Hello): Uint8Array {
   const limits = TRANSPORT_LIMITS
   const strings = [
@@ -83,7 +83,7 @@ export function encodeHelloBody(hello: Hello): Uint8Array {
   return bytes
 }
 
-/** A body, of an ack with its nonce or of a refusal, with the proofs that cover it. */
+/** Appends a count byte and the proofs to the body of an ack or refusal. */
 export function appendProofs(body: Uint8Array, proofs: readonly Uint8Array[]): Uint8Array {
   const { proofBytes } = TRANSPORT_LIMITS
   const whole = new Uint8Array(body.length + 1 + proofs.length * proofBytes)
@@ -98,15 +98,14 @@ export function encodeHello(kind: FrameKind.hello | FrameKind.helloAck, hello: H
   return encodeFrame(kind, encodeHelloBody(hello))
 }
 
-/** Whether a body starts with the magic; all that is looked at before the CRC of a first frame. */
+/** Whether a body starts with the magic number. */
 export function hasHelloMagic(body: Uint8Array): boolean {
   return body.length >= 4 && viewOf(body).getUint32(0, true) === HELLO_MAGIC
 }
 
 /**
- * Reads a body whose magic and CRC are right. Undefined when it is malformed: too short for its lengths, a length
- * above its limit, text that is not UTF-8, no uid or dial number, an unknown lane, nothing to dial, or a promised nonce that is
- * not there.
+ * Decodes a body whose magic and CRC are verified. Returns undefined if it is truncated, exceeds a limit, has
+ * invalid UTF-8 or an unknown lane, or lacks a uid, dial number or advertised address.
  */
 export function decodeHello(body: Uint8Array): Hello | undefined {
   if (body.length < HELLO_STRUCT_BYTES) return undefined
@@ -149,7 +148,7 @@ export function decodeHello(body: Uint8Array): Hello | undefined {
   }
 }
 
-/** Reads the proofs of an ack that `decodeHello` found to have a nonce. Undefined when there are none, too many, or fewer than promised. */
+/** Reads the proofs of a valid ack with a nonce. Undefined if they are missing, too many or truncated. */
 export function decodeAckProofs(body: Uint8Array): AckProofs | undefined {
   const nameBytes = stringsEnd(new HelloStruct().__init(0, new ByteBuffer(body)))
   const coveredBytes = nameBytes + TRANSPORT_LIMITS.nonceBytes
@@ -157,7 +156,7 @@ export function decodeAckProofs(body: Uint8Array): AckProofs | undefined {
   return proofs === undefined ? undefined : { coveredBytes, proofs }
 }
 
-/** What `appendProofs` has put at `at`. Undefined when there are none, too many, or fewer than promised. */
+/** Reads the output of `appendProofs` at `at`. Undefined if proofs are missing, too many or truncated. */
 export function decodeProofs(body: Uint8Array, at: number): readonly Uint8Array[] | undefined {
   const { proofBytes, secretsMax } = TRANSPORT_LIMITS
   const count = body[at] ?? 0
@@ -174,13 +173,13 @@ function stringsEnd(struct: HelloStruct): number {
   return HELLO_STRUCT_BYTES + names + hosts
 }
 
-/** A copy: what it is read from is the receive buffer. Null when it is cut short. */
+/** Copies the nonce out of the receive buffer. Returns null if it is truncated. */
 function readNonce(body: Uint8Array, at: number): Uint8Array | null {
   const end = at + TRANSPORT_LIMITS.nonceBytes
   return end > body.length ? null : body.slice(at, end)
 }
 
-/** The strings after the struct, given `[length, limit]` of each; undefined when one does not fit or is not UTF-8. */
+/** Reads strings by `[length, limit]`. Returns undefined if one is too long, truncated or not UTF-8. */
 function readStrings(
   body: Uint8Array,
   lengths: readonly (readonly [number, number])[],

@@ -1,19 +1,19 @@
 /**
- * Entries that were read before. Each comes over several links, and to every node of a process: one object for all of them takes a thousandth of
- * the memory where a thousand nodes share a process, stays in the processor's cache, and is told from another one by its address.
+ * Interns decoded gossip entries. The same entry arrives on several links, and at every node in the process.
+ * Sharing one object saves memory and CPU cache, and allows comparison by identity.
  */
 
 import type { Uid } from '../core/model/address.js'
 import type { MemberEntry, PresenceEntry, RowsEntry } from '../core/model/model.js'
 import { sameSite } from '../core/model/site.js'
 
-/** Of so many members, and as many before them, entries are kept. */
+/** Members per cache generation. The current and the previous generation are retained. */
 const MEMBERS_MAX = 4096
 
-/** While a change spreads the entry before it is still about, and the one before that. */
+/** Versions per member. Older ones still circulate while a change spreads. */
 const VERSIONS_MAX = 3
 
-/** Longer lists are rare, and large. */
+/** Longer reachability lists are rare and large, so they are not cached. */
 const ROWS_MAX = 32
 
 class KnownEntries<T> {
@@ -22,7 +22,7 @@ class KnownEntries<T> {
 
   constructor(private readonly isSame: (a: T, b: T) => boolean) {}
 
-  /** An equal one that was read before, else this one. */
+  /** Returns an equal cached entry, or caches and returns this one. */
   shared(uid: Uid, entry: T): T {
     const versions = this.recent.get(uid) ?? this.admit(uid)
     for (const known of versions) if (this.isSame(known, entry)) return known

@@ -1,14 +1,14 @@
 /**
- * Messages that were read a moment ago, found by their bytes. News comes over several links in the same words, and a welcome to all nodes of a
- * process that were let in together: to compare bytes costs a small part of reading them.
+ * Caches recently decoded messages by their bytes. Identical gossip arrives on several links, and nodes in
+ * one process get the same welcome. Comparing bytes is much cheaper than decoding them.
  */
 import type { Message } from '../core/model/model.js'
 
-/** A power of two. Messages that share a place replace each other. */
+/** The size of the direct-mapped cache for small messages, a power of two. */
 const PLACES = 512
 const SMALL_BYTES_MAX = 1024
 
-/** Of larger ones only the last few are kept, and only until memory is next collected. */
+/** The number of larger messages cached, by weak reference. */
 const LARGE_MAX = 4
 
 interface Known {
@@ -33,13 +33,13 @@ export function knownMessage(bytes: Uint8Array): Message | undefined {
 
 export function keepMessage(bytes: Uint8Array, message: Message): void {
   if (hasBytes(message)) return
-  // A copy, of a buffer too; and not out of a pool, whose slabs would be kept with it.
+  // Copy into unpooled memory, so that the cache does not pin a slab.
   const known = { bytes: new Uint8Array(bytes), message }
   if (bytes.length <= SMALL_BYTES_MAX) small[placeOf(bytes)] = known
   else if (large.unshift(new WeakRef(known)) > LARGE_MAX) large.pop()
 }
 
-/** Bytes are handed to users, who may write into them. */
+/** Whether the message contains byte arrays. Users may modify those, so they cannot be shared. */
 function hasBytes(message: Message): boolean {
   if (message.type === 'gossip') return message.delta.broadcasts.length > 0
   if (message.type === 'welcome') return message.state.broadcasts.length > 0

@@ -1,25 +1,25 @@
-/** What the ends of a lane on one host say to each other on TCP, before it moves to a Unix socket or stays. */
+/** The messages, sent over TCP, that negotiate a lane's move to a Unix socket. */
 import { ByteBuffer } from 'flatbuffers'
 import type { WhyNotUnix } from '../transport/transport.js'
 import { FRAME_LENGTH_BYTES, viewOf } from './frame.js'
 import { Move } from './generated/move.js'
 import { StayReason } from './generated/stay-reason.js'
 
-/** Of a name, a ticket and a digest. */
+/** The size of a socket name, a ticket and a digest. */
 export const MOVE_PART_BYTES = 16
 
 /** A Unix socket on which the dialler waits for the acceptor. */
 export interface MoveOffer {
   readonly user: number
   readonly name: Uint8Array
-  /** Each is shown on the Unix socket by the end that it is named after, once. */
+  /** One-time tokens. Each end presents its own on the Unix socket. */
   readonly acceptorTicket: Uint8Array
   readonly diallerTicket: Uint8Array
   /** Digest of the two addresses of the TCP connection, as the dialler sees them. */
   readonly ends: Uint8Array
 }
 
-/** The dialler has an offer or stays; the acceptor stays, or says neither: it has moved. */
+/** The dialler sends `offer` or `stay`. The acceptor answers `stay`, or neither to confirm the move. */
 export interface MoveWord {
   readonly stay?: WhyNotUnix
   readonly offer?: MoveOffer
@@ -28,7 +28,7 @@ export interface MoveWord {
 const STRUCT_BYTES = Move.sizeOf()
 const OFFER_BYTES = STRUCT_BYTES + 4 * MOVE_PART_BYTES
 
-/** With its length in front. */
+/** Encodes a message with its length prefix. */
 export function encodeMove({ stay, offer }: MoveWord): Uint8Array {
   const length = offer === undefined ? STRUCT_BYTES : OFFER_BYTES
   const bytes = new Uint8Array(FRAME_LENGTH_BYTES + length)
@@ -42,7 +42,7 @@ export function encodeMove({ stay, offer }: MoveWord): Uint8Array {
   return bytes
 }
 
-/** Of what follows the length, and with copies of it; undefined when that is too short. What a later version appends is ignored. */
+/** Decodes a body, copying its parts. Returns undefined if it is too short, and ignores trailing bytes. */
 export function decodeMove(body: Uint8Array): MoveWord | undefined {
   if (body.length < STRUCT_BYTES) return undefined
   const struct = new Move().__init(0, new ByteBuffer(body))

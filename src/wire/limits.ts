@@ -1,4 +1,4 @@
-/** Bounds of the membership codec that follow from its encoding; those of membership itself are CORE_LIMITS. */
+/** Limits that follow from the membership encoding. The protocol's own limits are in CORE_LIMITS. */
 import { CORE_LIMITS } from '../core/model/limits.js'
 
 export const WIRE_LIMITS = {
@@ -8,7 +8,7 @@ export const WIRE_LIMITS = {
   referencesMax: 0xffff,
   /** Entries of one kind in a delta: every member and every tombstone. */
   entriesMax: CORE_LIMITS.membersMax + CORE_LIMITS.tombstonesMax,
-  /** Rows of all observers together: nobody watches more than 100 members, whatever the cluster's size. */
+  /** Reachability records of all observers together. No node watches more than 100 members. */
   rowsMax: 100 * CORE_LIMITS.membersMax,
   /** The longest string: a host, a nodeId, a value of metadata, a line of the configuration. */
   stringBytesMax: Math.max(
@@ -17,8 +17,8 @@ export const WIRE_LIMITS = {
     CORE_LIMITS.metadataValueBytesMax,
     CORE_LIMITS.configurationLineBytesMax,
   ),
-  /** Broadcasts of all members in one message, and their bytes: every member's newest. */
+  /** Broadcasts of all members in one message. */
   broadcastsMax: CORE_LIMITS.broadcastsMax * CORE_LIMITS.membersMax,
-  /** Tables inside tables, for the verifier. */
+  /** The verifier's maximum table nesting. */
   depthMax: 8,
 } as const

@@ -1,4 +1,4 @@
-/** What the verifier has to know of `schema/messages.fbs`: a test holds the two equal, field by field. */
+/** Describes `schema/messages.fbs` for the verifier. A test compares the two field by field. */
 import { CORE_LIMITS } from '../core/model/limits.js'
 import { BroadcastRecord } from './generated/broadcast-record.js'
 import { BroadcasterRecord } from './generated/broadcaster-record.js'

@@ -1,3 +1,3 @@
-/** The codec of membership messages: what the shell and the simulator call. */
+/** The entry point of the membership codec, used by the runtime and the simulator. */
 export { type Decoded, decodeMessage } from './decode-message.js'
 export { encodeMessage } from './encode-message.js'

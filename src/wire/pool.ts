@@ -1,15 +1,15 @@
-/** Small arrays of bytes that share their memory, as Node's buffers do: memory of its own costs more than to write or read most frames. */
+/** A slab allocator for small byte arrays. A separate allocation costs more than encoding most frames. */
 
 const SLAB_BYTES = 16 * 1024
 const POOLED_BYTES_MAX = 2048
 
-/** Readers of FlatBuffers lay typed arrays over them. */
+/** FlatBuffers readers create typed array views, which must be aligned. */
 const ALIGNMENT = 8
 
 let slab = new ArrayBuffer(0)
 let used = 0
 
-/** Zeros. Whoever keeps them keeps the slab that they lie in. */
+/** Returns zeroed bytes. Retaining them pins their whole slab. */
 export function pooled(length: number): Uint8Array {
   if (length > POOLED_BYTES_MAX) return new Uint8Array(length)
   if (used + length > slab.byteLength) {

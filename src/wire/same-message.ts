@@ -1,9 +1,9 @@
-/** Whether two messages have the same bytes, where that can be told at a glance: a node says the same on each of its links. */
+/** A cheap equality test for the encoder's cache, since a node sends the same message on several links. */
 import type { Delta, Message } from '../core/model/model.js'
 
 type Vector = Delta['vector']
 
-/** False also where it would take a look into the entries. */
+/** True only if both encode identically. Compares entries by identity, so it can miss equal messages. */
 export function isSameMessage(a: Message, b: Message): boolean {
   if (a === b) return true
   if (a.type === 'gossip' && b.type === 'gossip')

@@ -1,6 +1,6 @@
 /**
- * The observed half: beats on the links whose peers asked for them, at their interval, and echoes to beats that
- * want one. At most one beat and one echo is ever unsent on a link.
+ * The sending side of failure detection. Sends heartbeats at the interval that each observer requested, and
+ * echoes heartbeats on request. A link queues at most one heartbeat and one echo.
  */
 
 import { Deadline } from '../../time/deadlines.js'
@@ -14,7 +14,7 @@ const US_PER_MS = 1000
 export class Beats {
   constructor(private readonly context: PlaneContext) {}
 
-  /** The peer wants beats at this interval; 0 ends them. */
+  /** Handles a peer's request for heartbeats. An interval of 0 stops them. */
   onWatch(connection: Connection, intervalMs: number): void {
     const { deadlines, nowMs } = this.context
     connection.beatDeadline ??= new Deadline(() => this.onDeadline(connection))
@@ -24,25 +24,25 @@ export class Beats {
       return
     }
     connection.beatIntervalMs = Math.max(intervalMs, CONTROL_LINK_LIMITS.beatIntervalMinMs)
-    // At once, but a peer that asks again and again does not get beats faster than the floor.
+    // Send the first heartbeat now, but do not let repeated requests exceed the maximum rate.
     const earliestMs = connection.lastBeatMs + CONTROL_LINK_LIMITS.beatIntervalMinMs
     connection.beatDueMs = Math.max(nowMs, earliestMs)
     deadlines.set(connection.beatDeadline, connection.beatDueMs)
   }
 
-  /** Answers a beat that wants it, unless an earlier answer has not left yet. */
+  /** Echoes the heartbeat if requested, unless the previous echo is still queued. */
   onBeat(connection: Connection, frame: Frame): void {
     if ((frame.flags & FrameFlag.echoWanted) === 0 || connection.hasUnsentEcho) return
     this.context.write(connection, encodeEcho(frame, this.context.loopAgeMs))
     connection.noteEchoQueued()
   }
 
-  /** Round-trip time of an echo in milliseconds; undefined when it answers no beat of this connection. */
+  /** Returns the round-trip time, or undefined if the echo matches no heartbeat of this connection. */
   roundTripMs(connection: Connection, frame: Frame): number | undefined {
     const body = decodeHeartbeat(frame.body)
     if (body === undefined || frame.sequence === 0 || frame.sequence > connection.beatSequence)
       return undefined
-    // The time is our own, but the peer carried it: it may have made it up.
+    // The timestamp is from the local clock, but the peer may have altered it.
     const elapsedUs = this.context.nowMs * US_PER_MS - body.sentUs
     return elapsedUs < -US_PER_MS ? undefined : Math.max(0, elapsedUs) / US_PER_MS
   }
@@ -50,13 +50,13 @@ export class Beats {
   private onDeadline(connection: Connection): void {
     const { nowMs, deadlines, counters } = this.context
     if (this.context.loopAgeMs > 0 && !this.context.uses('nativeBeats')) {
-      // Sent late, as by a timer of the blocked loop.
+      // With `nativeBeats` off, delay the heartbeat as a timer on the blocked event loop would.
       deadlines.set(connection.beatDeadline!, nowMs + CONTROL_LINK_LIMITS.latenessMinMs)
       return
     }
     if (connection.hasUnsentBeat) counters.beatsSkipped += 1
     else this.beat(connection)
-    // The next beat is due one interval after this one was, so that the interval does not grow by our lateness.
+    // Schedule from the due time, so that timer lag does not accumulate.
     const dueMs = connection.beatDueMs + connection.beatIntervalMs
     connection.beatDueMs = dueMs > nowMs ? dueMs : nowMs + connection.beatIntervalMs
     deadlines.set(connection.beatDeadline!, connection.beatDueMs)

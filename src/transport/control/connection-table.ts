@@ -1,4 +1,4 @@
-/** The sockets of one engine: their names, their making and their end. Iterates in the order of their making. */
+/** Creates, looks up and destroys the connections of one engine. Iterates in creation order. */
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
@@ -41,14 +41,14 @@ export class ConnectionTable {
     return this.connections.values()
   }
 
-  /** A dial to a target; its connect and handshake together are timed from now. */
+  /** Adds an outbound control connection. One timeout covers its connect and its handshake. */
   addDial(target: Target, expected: Uid | undefined): Connection {
     const connection = this.addOutbound(target.address, expected)
     connection.target = target
     return connection
   }
 
-  /** A dial of a data lane, timed alike. */
+  /** Adds an outbound lane connection, with the same timeout. */
   addLaneDial({ uid, lane, dial, address }: LaneDial): Connection {
     const connection = this.addOutbound(address, uid)
     connection.lane = lane
@@ -56,7 +56,7 @@ export class ConnectionTable {
     return connection
   }
 
-  /** A connection that came in; its handshake is timed from now. */
+  /** Adds an inbound connection and starts its handshake timeout. */
   addAccepted(id: ConnectionId, remote: string): Connection {
     const connection = this.add(id, remote, 'awaitHello')
     connection.pendingInbound = true
@@ -65,13 +65,13 @@ export class ConnectionTable {
     return connection
   }
 
-  /** Closes at once, whatever is unsent. */
+  /** Closes immediately, discarding unsent data. */
   destroy(connection: Connection): void {
     this.context.push({ type: 'destroy', connection: connection.id })
     this.forget(connection)
   }
 
-  /** For a dial that was never answered: a stopped process never ends its side. */
+  /** Closes with RST. Used for unanswered dials, because a paused process would never send its FIN. */
   reset(connection: Connection): void {
     this.context.push({ type: 'destroy', connection: connection.id, reset: true })
     this.forget(connection)
@@ -83,14 +83,14 @@ export class ConnectionTable {
     if (connection.beatDeadline !== undefined) this.context.deadlines.clear(connection.beatDeadline)
   }
 
-  /** Connections that came in and never completed a handshake, those in drain included. */
+  /** Counts inbound connections without a completed handshake, including those that are draining. */
   countPendingInbound(): number {
     let pending = 0
     for (const connection of this.connections.values()) if (connection.pendingInbound) pending += 1
     return pending
   }
 
-  /** Whether an accepted handshake of a control link with this uid still waits for its `ready`. */
+  /** Whether an inbound control handshake with `uid` is waiting for its `ready` frame. */
   awaitsReady(uid: Uid): boolean {
     for (const connection of this.connections.values()) {
       if (connection.phase !== 'awaitReady' || connection.lane !== undefined) continue

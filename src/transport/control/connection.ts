@@ -1,7 +1,4 @@
-/**
- * State of one socket. A connection walks through its phases once, never back; what each phase may receive is
- * decided in `control-plane.ts`.
- */
+/** The state of one socket. Its phase only moves forward. `socket-inputs.ts` routes frames by phase. */
 import type { Address, Uid } from '../../core/model/address.js'
 import type { Deadline } from '../../time/deadlines.js'
 import type { Hello } from '../../wire/hello.js'
@@ -15,57 +12,57 @@ import type { Target } from './targets.js'
 export type ConnectionPhase =
   /** Dialler: the connect is pending. */
   | 'connecting'
-  /** Dialler: hello written, its answer awaited. */
+  /** Dialler: the hello is sent, and the answer is pending. */
   | 'helloSent'
   /** Acceptor: nothing received yet. */
   | 'awaitHello'
   /** Acceptor: hello ack written. */
   | 'awaitReady'
-  /** Complete, and the pair's link. */
+  /** The handshake is complete, and this is the pair's control link. */
   | 'linked'
-  /** Was the link; a higher one took its place. Drains, and still delivers under its session. */
+  /** Replaced by a higher-ranked connection. While draining, it still delivers messages. */
   | 'superseded'
-  /** Drains; what arrives is dropped. */
+  /** Draining. Incoming frames are dropped. */
   | 'closing'
 
 export class Connection {
   phase: ConnectionPhase
   readonly buffer = new FrameBuffer()
-  /** Dial or handshake timeout, later the bound of the drain. */
+  /** The dial or handshake timeout, and later the drain timeout. */
   readonly deadline: Deadline
-  /** The link's identity: dial number, then the dialler's uid. */
+  /** Connections of one pair are ranked by dial number, then by the dialler's uid. */
   dial = 0
   dialUid: Uid = ''
-  /** What the other end said of itself. */
+  /** The peer's hello or hello ack. */
   hello: Hello | undefined
   peer: PeerRecord | undefined
-  /** The pair's session number once this is its link; 0 before. */
+  /** The session number, assigned when this connection becomes the link. 0 until then. */
   session = 0
 
-  /** What it is to become; undefined for a control link. A dialler knows from the start, an acceptor from the hello. */
+  /** The data lane, or undefined for a control link. An acceptor learns it from the hello. */
   lane: DataLane | undefined
 
-  /** Dialler: where to, and the incarnation it expects there, if any. */
+  /** Dialler: the dialled address, and the incarnation expected there, if any. */
   address: Address | undefined
   expected: Uid | undefined
-  /** Dialler of a control link: what it serves. */
+  /** Dialler: the target of this dial. Undefined for lanes. */
   target: Target | undefined
 
-  /** With secrets, until the handshake is complete: what has been said, on the dialler's side without the ack at first. */
+  /** The bytes to authenticate, retained during a handshake with secrets. A dialler stores only its hello. */
   transcript: Transcript | undefined
-  /** Dialler with secrets: what `ready` is to carry. */
+  /** Dialler with secrets: the proof to send in `ready`. */
   proof: Uint8Array | undefined
 
-  /** Acceptor that never completed: counts against `pendingHandshakesMax`. */
+  /** Inbound, with an incomplete handshake. Counts against `pendingHandshakesMax`. */
   pendingInbound = false
-  /** The peer has said goodbye with `superseded`: its end is no loss of the pair's link. */
+  /** The peer sent a `superseded` goodbye, so a replacement connection is expected. */
   supersededByPeer = false
-  /** It has ended after that, and is kept for sending until the successor is complete. */
+  /** The peer has sent FIN since. The socket stays open for sending until its replacement completes. */
   heldForSuccessor = false
   /** The stream cannot be read any further. */
   unreadable = false
 
-  /** Beats that the peer wants on this link; 0 when it does not watch. */
+  /** The heartbeat interval that the peer requested. 0 if the peer does not watch this node. */
   beatIntervalMs = 0
   beatDeadline: Deadline | undefined
   beatDueMs = 0
@@ -75,7 +72,7 @@ export class Connection {
 
   private queuedTotal = 0
   private writtenTotal = 0
-  /** Stream offsets at which the last beat and the last echo end. */
+  /** Stream offsets at which the last heartbeat and the last echo end. */
   private beatEnd = 0
   private echoEnd = 0
 
@@ -89,7 +86,7 @@ export class Connection {
     this.deadline = makeDeadline(this)
   }
 
-  /** Bytes queued that the kernel has not taken. */
+  /** Queued bytes that the kernel has not accepted yet. */
   get unsentBytes(): number {
     return this.queuedTotal - this.writtenTotal
   }
@@ -119,7 +116,7 @@ export class Connection {
   }
 }
 
-/** What the other end of a connection said of itself in its hello, which has come. */
+/** Returns the peer's identity. Its hello must have arrived. */
 export function peerHello(connection: Connection): PeerHello {
   return identityOf(connection.hello!)
 }

@@ -1,5 +1,6 @@
 /**
- * The one link per pair: completing, replacing, losing and closing it, and the frames that come in on it.
+ * Maintains the single control link of each pair of incarnations: establishes, replaces and closes it, and
+ * handles the frames that arrive on it.
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import {
@@ -24,7 +25,7 @@ import { DIAL_MAX, type PeerRecord, type PeerTable } from './peers.js'
 import type { PlaneContext } from './plane-context.js'
 import type { Watcher } from './watcher.js'
 
-/** What a frame on a link leads to: nothing more, or the end of the connection for bad input. */
+/** The result of handling a frame. Anything but `ok` closes the connection as bad input. */
 export type FrameOutcome = 'ok' | 'frameTooShort' | 'unexpectedFrame'
 
 export class ControlLinks {
@@ -37,16 +38,16 @@ export class ControlLinks {
     private readonly connections: ConnectionTable,
   ) {}
 
-  /** Whether a link `(dial, dialler's uid)` would take the place of the pair's present one. */
+  /** Whether a connection of rank `(dial, dialUid)` would replace the current link. */
   wouldWin(peer: PeerRecord | undefined, dial: number, dialUid: Uid): boolean {
     const link = peer?.link
     if (link === undefined) return true
     const order = compareLinks(dial, dialUid, link.dial, link.dialUid)
-    // Where numbers have come to an end the later dial of one end counts as the higher: a dead link must be replaceable.
+    // Liveness: once dial numbers saturate, the later dial wins a tie, so a dead link can be replaced.
     return order > 0 || (order === 0 && dial === DIAL_MAX)
   }
 
-  /** The handshake is complete on this side: the connection becomes the pair's link unless it has a higher one. */
+  /** Makes a connection the link after its handshake, unless the current link ranks higher. */
   complete(connection: Connection): void {
     const { context } = this
     const hello = connection.hello!
@@ -57,7 +58,7 @@ export class ControlLinks {
     context.counters.handshakesCompleted += 1
     peer.noteDial(connection.dial)
     if (!this.wouldWin(peer, connection.dial, connection.dialUid)) {
-      // It never was a session here: its messages could overtake those of the link, so they are dropped.
+      // Drop its messages: it has no session here, and they could overtake those of the link.
       this.supersede(connection, 'closing')
       return
     }
@@ -66,15 +67,15 @@ export class ControlLinks {
     this.peers.setLink(peer, connection, hello.advertised)
     context.counters.linksUp += 1
     context.emit({ type: 'linkUp', peer: peerHello(connection), session: connection.session })
-    // The watcher first: its redial flag decides whether the dialler still has anything to do.
+    // Notify the watcher first, because the dialler reads its `redial` flag.
     this.watcher.onLinkUp(peer)
     this.dialler.onLinkUp(peer)
   }
 
-  /** The link is gone. `atOnce`: a peer still wanted is dialled now, not after the back-off. */
+  /** Reports the loss of the link. With `atOnce`, the redial skips the backoff. */
   down(connection: Connection, reason: LinkDownReason, atOnce: boolean): void {
     const peer = connection.peer
-    // A socket that was replaced, or never became the link, is no loss.
+    // Ignore a socket that was replaced or never became the link.
     if (peer?.link !== connection) return
     this.peers.clearLink(peer)
     this.context.counters.linksDown += 1
@@ -82,21 +83,21 @@ export class ControlLinks {
     this.dialler.onLinkDown(peer, atOnce)
   }
 
-  /** Closes a link of ours on purpose. */
+  /** Closes a link deliberately, with a goodbye frame. */
   sayGoodbye(connection: Connection, goodbye: GoodbyeReason, reason: LinkDownReason): void {
     this.context.write(connection, encodeGoodbye(goodbye))
     this.context.closeGracefully(connection, 'closing')
     this.down(connection, reason, false)
   }
 
-  /** After a `disconnect` that had to leave the link to a watch: closes it once neither end watches the other. */
+  /** Completes a `disconnect` by closing the link, once neither end watches the other. */
   closeIfUnwanted(peer: PeerRecord): void {
     const { link } = peer
     if (link === undefined || !peer.unwanted || peer.watch !== undefined || link.beatIntervalMs !== 0) return
     this.sayGoodbye(link, GoodbyeReason.unwanted, 'disconnected')
   }
 
-  /** A link held for a successor that will not come now. */
+  /** Closes a link that was held open for a replacement whose handshake has failed. */
   releaseHeld(uid: Uid): void {
     const link = this.peers.get(uid)?.link
     if (link?.heldForSuccessor !== true || this.connections.awaitsReady(uid)) return
@@ -104,18 +105,18 @@ export class ControlLinks {
     this.down(link, 'superseded', true)
   }
 
-  /** Tells a connection's other end that it is quarantined here, and closes. */
+  /** Notifies the peer that this node has quarantined it, and closes the connection. */
   sayQuarantined(connection: Connection, uid: Uid, reason: QuarantineReason): void {
     this.context.write(connection, encodeQuarantined(uid, WireQuarantineReason[reason]))
     this.context.closeGracefully(connection, 'closing')
     this.down(connection, 'quarantined', false)
   }
 
-  /** The peer's FIN on a complete connection. */
+  /** Handles the peer's FIN on an established link. */
   onEnded(connection: Connection): void {
     const uid = connection.peer!.uid
     if (connection.supersededByPeer && this.connections.awaitsReady(uid)) {
-      // Its successor is about to complete; until then this socket still carries what we send.
+      // The replacement is about to complete. Keep sending on this socket until then.
       connection.heldForSuccessor = true
       const { deadlines, nowMs } = this.context
       deadlines.set(connection.deadline, nowMs + TRANSPORT_LIMITS.drainTimeoutMs)
@@ -125,7 +126,7 @@ export class ControlLinks {
     this.down(connection, connection.supersededByPeer ? 'superseded' : 'closedByPeer', true)
   }
 
-  /** A frame on a connection that is the link, or was before a higher one replaced it. */
+  /** Handles a frame on the current link or on a superseded one. */
   onFrame(connection: Connection, frame: Frame): FrameOutcome {
     switch (frame.kind) {
       case FrameKind.message:
@@ -146,7 +147,7 @@ export class ControlLinks {
     }
   }
 
-  /** `quarantined` from a peer that has said hello. */
+  /** Handles the notice that the peer has quarantined this node. */
   onQuarantined(connection: Connection, frame: Frame): FrameOutcome {
     const body = decodeQuarantined(frame.body)
     if (body === undefined) return 'frameTooShort'
@@ -154,7 +155,7 @@ export class ControlLinks {
     const { uid, advertised } = connection.hello!
     this.raiseQuarantinedBy(uid, advertised, body.reason)
     this.context.closeGracefully(connection, 'closing')
-    // Blocks the address before the loss of the link could dial it.
+    // Block the address first, because `down` would trigger a redial.
     this.dialler.onQuarantinedBy(uid, advertised)
     this.down(connection, 'quarantined', false)
     return 'ok'
@@ -182,7 +183,7 @@ export class ControlLinks {
     const body = decodeHeartbeat(frame.body)
     if (body === undefined) return 'frameTooShort'
     this.context.counters.beatsIn += 1
-    // What still drains from a replaced socket was sent before it was replaced: no news of the peer.
+    // Heartbeats that drain from a superseded socket are stale, and do not show liveness.
     if (connection.phase !== 'linked') return 'ok'
     const peer = connection.peer!
     peer.loopAgeMs = body.loopAgeMs
@@ -217,7 +218,7 @@ export class ControlLinks {
     const reason = decodeGoodbye(frame.body)
     if (reason === undefined) return 'frameTooShort'
     if (reason === GoodbyeReason.superseded) {
-      // Needs no action: the successor completes, or has, and replaces this socket here as it did there.
+      // The replacement supersedes this socket when its own handshake completes here.
       connection.supersededByPeer = true
       return 'ok'
     }
@@ -227,7 +228,7 @@ export class ControlLinks {
   }
 }
 
-/** The receiver's to keep: a copy, unless the view is nearly all of its buffer. */
+/** Returns bytes that the receiver may retain. Copies them if the view would pin a larger buffer. */
 function ownBytes(body: Uint8Array): Uint8Array {
   return body.buffer.byteLength <= body.length + 64 ? body : body.slice()
 }

@@ -1,7 +1,7 @@
 /**
- * The control link as a state machine without I/O: docs/internals/protocol.md, executable. Inputs and their time go in,
- * effects come out; it never throws because of a peer, draws randomness only from the generator handed in, and
- * iterates in insertion order, so that one sequence of inputs gives one sequence of effects.
+ * The control plane as a sans-IO state machine, specified in docs/internals/protocol.md. It maps timestamped
+ * inputs to effects and never throws because of a peer. It is deterministic: randomness is injected and
+ * iteration follows insertion order. `native/core/control_plane.h` is the C++ equivalent.
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import { encodeFrame, FRAME_OVERHEAD_BYTES, FrameKind, GoodbyeReason } from '../../wire/frame.js'
@@ -34,7 +34,7 @@ export class ControlPlane implements ControlEngine {
   private readonly connections: ConnectionTable
   private readonly sockets: SocketInputs
   private lastTurnMs = 0
-  /** After a pause of our own: nothing fires before the sockets have been read. */
+  /** Set after a local pause. No deadline fires until the adapter has read the sockets. */
   private held = false
 
   constructor(options: ControlPlaneOptions) {
@@ -150,7 +150,10 @@ export class ControlPlane implements ControlEngine {
     this.context.counters.quarantinedFramesDropped += 1
   }
 
-  /** What came after the time at which we meant to be here is charged to nobody else. True if there was anything of the kind. */
+  /**
+   * Discounts the time since the planned wake-up, so that no peer is blamed for a local pause. Returns true
+   * if this process was late or paused.
+   */
   private observeAbsence(meantMs: number): boolean {
     const { context } = this
     const { nowMs } = context
@@ -176,11 +179,11 @@ export class ControlPlane implements ControlEngine {
   }
 
   private onDeadline(justPaused: boolean): void {
-    // What arrived meanwhile waits in the sockets. The adapter reads it before it asks again.
+    // Heartbeats may be waiting in the sockets. The adapter reads them before the next deadline input.
     if (justPaused) return
     this.held = false
     const { deadlines, nowMs } = this.context
-    // What a deadline sets for this same instant waits for the next input: one call does bounded work.
+    // Bound the loop, because a callback may set another deadline that is already due.
     for (let left = deadlines.size; left > 0; left -= 1) {
       const due = deadlines.popDue(nowMs)
       if (due === undefined) return
@@ -235,7 +238,7 @@ export class ControlPlane implements ControlEngine {
     if (uid !== undefined && this.peerTable.quarantineReason(uid) !== undefined) return
     const target = this.dialler.ensure(address)
     if (target === undefined) return
-    // Takes back a `disconnect` that a watch has kept from closing the link.
+    // Cancel any `disconnect` that is still pending because of a watch.
     for (const peer of this.dialler.linksTo(address)) peer.unwanted = false
     const named = uid === undefined ? undefined : this.peerTable.get(uid)
     if (named !== undefined) named.unwanted = false
@@ -244,7 +247,7 @@ export class ControlPlane implements ControlEngine {
 
   private onDisconnect(address: Address): void {
     const target = this.dialler.get(address)
-    // Asked before the wish is withdrawn: a target that nobody wants is forgotten, and with it who answered there.
+    // Look up the links first: `disconnect` may delete the target, and its `lastUid` with it.
     const linked = this.dialler.linksTo(address)
     if (target !== undefined) this.dialler.disconnect(target)
     for (const peer of linked) {
@@ -267,7 +270,7 @@ export class ControlPlane implements ControlEngine {
       this.dialler.addWatch(target, watch)
       return
     }
-    // The peer has moved: its detector and verdicts stay, only the address to dial changes.
+    // The peer's address changed. Keep its detector and suspicions.
     this.dialler.removeWatch(known)
     known.target = target
     this.dialler.addWatch(target, known)
@@ -292,7 +295,7 @@ export class ControlPlane implements ControlEngine {
   private onQuarantine(uid: Uid, reason: QuarantineReason): void {
     if (uid === this.context.uid) return
     this.peerTable.quarantine(uid, reason)
-    // The link ends below, with the reason; not as one that nobody wants.
+    // Prevent `onUnwatch` from closing the link: it is closed below, with the quarantine reason.
     const peer = this.peerTable.get(uid)
     if (peer !== undefined) peer.unwanted = false
     this.onUnwatch(uid)
@@ -300,7 +303,7 @@ export class ControlPlane implements ControlEngine {
     this.lanes.onQuarantine(uid)
     for (const connection of this.connections.all()) {
       if (connection.hello?.uid !== uid) continue
-      // Shut down already; only its last messages must not be delivered any more.
+      // A superseded socket is already shut down. Just stop delivering its messages.
       if (connection.phase === 'superseded') connection.phase = 'closing'
       else if (connection.phase !== 'closing') this.links.sayQuarantined(connection, uid, reason)
     }
@@ -308,7 +311,7 @@ export class ControlPlane implements ControlEngine {
 
   private onShutdown(): void {
     if (this.context.closing) return
-    // First of all: it silences events and dials, which the goodbyes below would cause.
+    // Set this first, to suppress the events and redials that the goodbyes would cause.
     this.context.closing = true
     this.dialler.scheduleAll()
     for (const connection of this.connections.all()) {

@@ -1,4 +1,4 @@
-/** Names and start values of a transport's counters. Every adapter has at least these; all only ever rise. */
+/** The counters that every transport provides. All are monotonic. */
 import type { BadInputReason } from '../transport.js'
 
 export const BAD_INPUT_REASONS: readonly BadInputReason[] = [
@@ -40,7 +40,7 @@ const COUNTER_NAMES = [
   'refusedIn',
   'messagesIn',
   'messagesOut',
-  /** Messages on a connection that was no link here, or no longer. */
+  /** Messages received on a connection that was closing. */
   'messagesDropped',
   'sendNoLink',
   'sendOutboxFull',
@@ -51,9 +51,9 @@ const COUNTER_NAMES = [
   'selfPauses',
   'selfPausedMs',
   'quarantinedFramesDropped',
-  /** Quarantined incarnations forgotten because too many were remembered. */
+  /** Incarnations evicted from the quarantine table at `quarantinedMax`. */
   'quarantinedForgotten',
-  /** Commands for more addresses than may be wanted at once. */
+  /** Commands refused at `wantedPeersMax`. */
   'wantedRefused',
   'wakeups',
 ] as const

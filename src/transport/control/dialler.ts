@@ -1,6 +1,7 @@
 /**
- * Who is dialled, and when: at most one dial in flight to an address, back-off with full jitter, and what the
- * outcome of a dial says about the incarnations wanted there (gone, alive, final refusals).
+ * Decides which addresses to dial, and when. Each address has at most one dial in flight, and retries use
+ * exponential backoff with full jitter. A dial's outcome also shows whether the incarnations expected at the
+ * address are alive or gone.
  */
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
@@ -12,7 +13,7 @@ import type { PlaneContext } from './plane-context.js'
 import { type Probe, Target } from './targets.js'
 import type { Watch } from './watch.js'
 
-/** A dial that should be made: whom it expects, and not before when. */
+/** The next dial of a target: the expected incarnation and the earliest start time. */
 interface Want {
   readonly expected: Uid | undefined
   readonly notBeforeMs: number
@@ -34,7 +35,7 @@ export class Dialler {
     return this.targets.get(formatAddress(address))
   }
 
-  /** The target of an address, made if need be; undefined when too many are wanted. */
+  /** Returns or creates the target for an address. Undefined at `wantedPeersMax`. */
   ensure(address: Address): Target | undefined {
     const known = this.get(address)
     if (known !== undefined) return known
@@ -50,7 +51,7 @@ export class Dialler {
 
   connect(target: Target, uid: Uid | undefined): void {
     this.unblock(target, uid)
-    // A wish that is new is not made to wait for the back-off of an older one.
+    // A new request does not wait for the backoff of an earlier one.
     if (!target.connectWanted || target.expected !== uid) target.notBeforeMs = Number.NEGATIVE_INFINITY
     target.connectWanted = true
     target.expected = uid
@@ -80,7 +81,7 @@ export class Dialler {
 
   addWatch(target: Target, watch: Watch): void {
     this.unblock(target, watch.uid)
-    // Nor is one that is new to this: whoever joined through the address may have failed there until a moment ago.
+    // A new watch skips the backoff too: dials may have failed only because the peer had not started.
     if (!target.watches.has(watch.uid)) target.notBeforeMs = Number.NEGATIVE_INFINITY
     target.watches.set(watch.uid, watch)
     this.schedule(target)
@@ -104,7 +105,7 @@ export class Dialler {
     this.schedule(target)
   }
 
-  /** Nothing is wanted of a quarantined incarnation any more. */
+  /** Cancels the connects and probes for a quarantined incarnation. */
   forgetUid(uid: Uid): void {
     for (const target of this.targets.values()) {
       if (target.expected === uid) {
@@ -117,12 +118,12 @@ export class Dialler {
     }
   }
 
-  /** Dials what is due, arms the deadline of what is not, and drops a target that nobody wants. */
+  /** Dials the target if it is due, or sets its deadline. Deletes a target that is no longer needed. */
   schedule(target: Target): void {
     const { context } = this
     const want = context.started && !context.closing ? this.nextWant(target) : undefined
     if (target.dialing !== undefined) {
-      // Once its hello is out a dial may be what the other side completes: it ends by its answer or its timeout only.
+      // Do not abandon a dial after its hello is sent: the peer may be about to make it the link.
       if (target.dialing.phase !== 'connecting' || want !== undefined) return
       this.abandon(target, target.dialing)
     }
@@ -138,8 +139,9 @@ export class Dialler {
   }
 
   /**
-   * A peer that was silent is heard again. Whatever has healed may have healed for others too: no silent one waits for its back-off now,
-   * nor for a connect whose first packet was lost. Once in the time of the longest back-off, since each that is heard leads here.
+   * Redials all silent peers early after one has recovered, because a partition may have healed. Resets their
+   * backoff and restarts connects whose SYN was probably lost. This is for speed only. Every recovery calls
+   * it, so it runs at most once per `backoffWatchedMaxMs`.
    */
   hasten(): void {
     const { nowMs, options } = this.context
@@ -168,7 +170,7 @@ export class Dialler {
     for (const target of this.targets.values()) this.schedule(target)
   }
 
-  /** The dial number to announce to whoever this connection expects, or is likely to find. */
+  /** Returns the highest known dial number for the peer that this connection will probably reach. */
   dialMaxFor(connection: Connection): number {
     const target = connection.target!
     const uid = connection.expected ?? target.lastUid
@@ -176,7 +178,7 @@ export class Dialler {
     return Math.max(known?.dialMax ?? 0, target.dialMax)
   }
 
-  /** A dial has ended without a link, and without an answer that says more. */
+  /** Records a failed dial and schedules the retry. */
   onFailure(connection: Connection, reason: DialFailure | 'handshake'): void {
     const target = connection.target!
     const { context } = this
@@ -187,7 +189,7 @@ export class Dialler {
       target.firstRefusedMs = undefined
       this.failProbes(target)
     }
-    // The second refusal confirms a death, so it must not be left to chance: that dial has no jitter.
+    // A second refusal confirms that the process is gone, so that retry has no jitter.
     const confirmMs = reason === 'refused' ? this.onRefusedConnection(target) : undefined
     const retryInMs = confirmMs ?? this.nextDelayMs(target)
     target.notBeforeMs = context.nowMs + retryInMs
@@ -198,7 +200,10 @@ export class Dialler {
     this.schedule(target)
   }
 
-  /** Refused with `superseded`: at once again with a higher number, unless a link serves by now or this goes on and on. */
+  /**
+   * Handles a `superseded` refusal. If a link is still needed, redials immediately with a higher number.
+   * Backs off after `supersededRetriesMax` consecutive refusals.
+   */
   onSuperseded(connection: Connection, uid: Uid, dial: number): void {
     const target = connection.target!
     target.dialMax = Math.max(target.dialMax, dial)
@@ -211,7 +216,7 @@ export class Dialler {
     this.schedule(target)
   }
 
-  /** Refused for good by `uid`. It does not speak for another incarnation that is expected at its address: that one may yet come. */
+  /** Blocks the target after a permanent refusal by `uid`, unless the dial expected another incarnation. */
   onFinalRefusal(connection: Connection, uid: Uid): void {
     const { expected } = connection
     if (expected !== undefined && expected !== uid) return this.onFailure(connection, 'handshake')
@@ -223,7 +228,9 @@ export class Dialler {
     this.schedule(target)
   }
 
-  /** `uid` says that we are quarantined there; it is not dialled again, unless another incarnation is expected there. */
+  /**
+   * Blocks the targets of a peer that quarantined this node, except those that expect another incarnation.
+   */
   onQuarantinedBy(uid: Uid, address: Address): void {
     const key = formatAddress(address)
     for (const target of this.targets.values()) {
@@ -233,9 +240,9 @@ export class Dialler {
     }
   }
 
-  /** Somebody answered at the target's address: `uid` is alive there, and nobody else is. */
+  /** Records that `uid` answered at the address, which shows that other incarnations there are gone. */
   onAnswer(target: Target, uid: Uid): void {
-    // Refusals confirm each other only in a row: in between, somebody was there.
+    // Only consecutive refusals confirm each other.
     target.firstRefusedMs = undefined
     for (const probed of [...target.probes.keys()]) {
       target.probes.delete(probed)
@@ -246,13 +253,13 @@ export class Dialler {
     }
   }
 
-  /** The dial is over: it became a link, or is not needed. */
+  /** Ends a successful dial whose connection is not needed. */
   onDialDone(connection: Connection): void {
     connection.target!.dialing = undefined
     this.schedule(connection.target!)
   }
 
-  /** A link to `peer` is complete, dialled by either side. */
+  /** Resets the backoff of the peer's targets, whichever side dialled. */
   onLinkUp(peer: PeerRecord): void {
     const key = peer.address === undefined ? undefined : formatAddress(peer.address)
     for (const target of this.targets.values()) {
@@ -265,7 +272,7 @@ export class Dialler {
     }
   }
 
-  /** The pair has lost its link: dial at once, or after the back-off. */
+  /** Schedules a redial, immediately or after the backoff. */
   onLinkDown(peer: PeerRecord, atOnce: boolean): void {
     const key = peer.address === undefined ? undefined : formatAddress(peer.address)
     for (const target of this.targets.values()) {
@@ -294,7 +301,7 @@ export class Dialler {
     this.connections.destroy(connection)
   }
 
-  /** Gives up a dial whose hello is out, because nobody wants its outcome any more. */
+  /** Cancels a dial in mid-handshake if it is no longer needed. */
   private dropUnwantedDial(target: Target): void {
     const dialing = target.dialing
     if (dialing?.phase !== 'helloSent' || this.nextWant(target) !== undefined) return
@@ -305,11 +312,11 @@ export class Dialler {
 
   private nextWant(target: Target): Want | undefined {
     const probe = target.probes.entries().next().value as [Uid, Probe] | undefined
-    // A probe was asked for by name and once: neither the back-off nor a final refusal of others holds it up.
+    // A probe is an explicit, one-off request. It ignores the backoff and `blockedBy`.
     if (probe !== undefined) return { expected: probe[0], notBeforeMs: probe[1].notBeforeMs }
     if (target.blockedBy !== undefined) return undefined
     const { notBeforeMs } = target
-    // A wish for somebody who has gone must not hide who is there.
+    // Liveness: dials for a dead incarnation must not starve the one that now has its address.
     const met = target.metInstead === undefined ? undefined : target.watches.get(target.metInstead)
     if (met?.wantsDial) return { expected: met.uid, notBeforeMs }
     if (target.connectWanted && !this.isConnected(target)) return { expected: target.expected, notBeforeMs }
@@ -322,10 +329,10 @@ export class Dialler {
     return this.peers.linkedAt(target.key) !== undefined || this.peers.isLinked(target.lastUid)
   }
 
-  /** The highest incarnation watched here that needs a dial; none below one that is linked from this address. */
+  /** Returns the watch of the newest incarnation at this address that needs a dial. */
   private watchToDial(target: Target): Watch | undefined {
     const here = this.peers.linkedAt(target.key)
-    // Whoever is linked from here and is younger has taken the address: dialling the elder would only meet it again.
+    // Skip incarnations older than the one linked at this address: the dial would only reach that one.
     let best: Watch | undefined
     for (const watch of target.watches.values()) {
       if (!watch.wantsDial || (here !== undefined && here.uid > watch.uid)) continue
@@ -334,7 +341,7 @@ export class Dialler {
     return best
   }
 
-  /** Full jitter (uniform from nothing up to the back-off) above a floor, so that diallers of one address spread; the back-off doubles up to its cap. */
+  /** Draws a delay between 0 and the backoff, at least `backoffFloorMs`, and doubles the backoff. */
   private nextDelayMs(target: Target): number {
     const { dial, random } = this.context.options
     const capMs = target.watches.size > 0 ? dial.backoffWatchedMaxMs : dial.backoffMaxMs
@@ -343,13 +350,13 @@ export class Dialler {
     return Math.max(CONTROL_LINK_LIMITS.backoffFloorMs, random() * backoffMs)
   }
 
-  /** Nobody listens. Returns the pause before the dial that is to confirm it, if one is owed. */
+  /** Handles ECONNREFUSED. Returns the delay before a confirming dial, if one is needed. */
   private onRefusedConnection(target: Target): number | undefined {
     const { nowMs, options } = this.context
     const { confirmGoneMs } = options.dial
     const confirmed = target.firstRefusedMs !== undefined && nowMs - target.firstRefusedMs >= confirmGoneMs
     target.firstRefusedMs ??= nowMs
-    // A peer of which nothing was ever heard may just not have started: nobody listening says nothing about it.
+    // A watched peer that was never linked is not reported as gone: it may not have started yet.
     let owed = this.onRefusedProbes(target)
     for (const watch of target.watches.values()) {
       if (!watch.wantsDial || !watch.peer.heard || watch.goneRaised) continue
@@ -376,7 +383,7 @@ export class Dialler {
     return target.probes.size > 0
   }
 
-  /** Probes whose dial ended without an answer. */
+  /** Reports `unknown` for the probes whose dial got no answer. */
   private failProbes(target: Target): void {
     for (const [uid, probe] of [...target.probes]) {
       if (!probe.dialed) continue

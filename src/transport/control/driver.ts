@@ -1,6 +1,6 @@
 /**
- * Drives one engine on behalf of an adapter: applies effects in order, batches events for the sink, keeps the one
- * timer armed. Knows neither sockets nor clocks; the adapter hands them in as ports.
+ * Runs a control engine for an adapter: applies its effects in order, batches events for the sink, and keeps
+ * one timer armed. The adapter supplies the sockets and the clock through `DriverPorts`.
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import type { LaneSocket } from '../lane-socket.js'
@@ -24,12 +24,12 @@ export type EventSink = (batch: readonly TransportEvent[]) => void
 
 export interface DriverPorts {
   nowMs(): number
-  /** Calls `onDeadline` at this time or soon after, once what waits in the sockets has been read; replaces the last call. */
+  /** Schedules `onDeadline`, replacing the previous time. Pending socket data must be read first. */
   arm(atMs: number | undefined): void
   apply(effect: SocketEffect): void
   /**
-   * Makes a lane's socket of a connection's, behind what was written on it; the connection's name is never heard of again. Undefined
-   * when there is none any more.
+   * Converts a connection into a lane socket, preserving queued writes. The connection id gets no more
+   * inputs. Returns undefined if the socket has closed.
    */
   handOver(connection: ConnectionId, unread: Uint8Array): LaneSocket | undefined
   /** Calls `run` soon, outside of the caller's stack. */
@@ -61,14 +61,14 @@ export class ControlDriver {
     return this.engine.newConnectionId()
   }
 
-  /** A command of the contract: its events reach the sink later, never from inside this call. */
+  /** Runs a `Transport` command. Its events reach the sink asynchronously. */
   command(input: Input): void {
     if (this.stopped) return
     this.run(input)
     this.postFlush()
   }
 
-  /** Something happened on a socket; the sink may be called before this returns. */
+  /** Handles a socket event. May call the sink synchronously. */
   socketInput(input: Input): void {
     if (this.stopped) return
     this.run(input)
@@ -104,7 +104,7 @@ export class ControlDriver {
   }
 
   quarantine(uid: Uid, reason: QuarantineReason): void {
-    // What of this incarnation waits for the sink is not delivered any more either.
+    // Also drop this incarnation's messages and lanes that are queued for the sink.
     this.pending = this.pending.filter((event) => {
       const isMessage = event.type === 'message' && event.uid === uid
       if (isMessage) this.engine.noteQuarantinedFrame()
@@ -123,7 +123,7 @@ export class ControlDriver {
 
   send(uid: Uid, bytes: Uint8Array): SendResult {
     if (this.stopped) return 'noLink'
-    // Not an input: a send moves no deadline and raises no event, and it is what is called most.
+    // Hot path: bypass `handle`, because a send changes no deadline and emits no event.
     const result = this.engine.send(uid, bytes)
     if (result === 'sent') this.applyAll(this.engine.takeEffects())
     return result
@@ -141,12 +141,12 @@ export class ControlDriver {
     return this.engine.counters()
   }
 
-  /** Hands pending events to the sink now; nothing happens while it is already being called. */
+  /** Delivers pending events now. Does nothing when called from the sink. */
   drain(): void {
     this.flush()
   }
 
-  /** Keeps events back, as a JavaScript loop that does not turn would. */
+  /** Withholds events, to simulate a blocked event loop. */
   hold(): void {
     this.held = true
   }
@@ -156,9 +156,9 @@ export class ControlDriver {
     this.postFlush()
   }
 
-  /** Says goodbye and drains; resolves once no socket is left. No event follows the call. */
+  /** Sends goodbyes and resolves when all sockets have closed. Emits no more events. */
   shutdown(): Promise<void> {
-    // Before the goodbyes: whatever they cause, nobody is told.
+    // Detach the sink first, so that the goodbyes emit nothing.
     this.sink = undefined
     this.dropPending()
     return new Promise((resolve) => {
@@ -168,7 +168,7 @@ export class ControlDriver {
     })
   }
 
-  /** Ends everything at once, as the end of the process would. */
+  /** Stops immediately, as if the process had exited. */
   stop(): void {
     this.stopped = true
     this.sink = undefined
@@ -199,18 +199,18 @@ export class ControlDriver {
     const place = isSameHost === undefined ? {} : { isSameHost }
     if (socket !== undefined)
       this.enqueue({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...place })
-    // The acceptor has asked for nothing: whoever dialled finds out and dials again.
+    // Only the dialler waits for an outcome. A remote dialler sees the socket close and retries.
     else if (dialler === this.uid)
       this.enqueue({ type: 'laneFailed', uid: peer.uid, lane, dial, reason: 'handshake' })
   }
 
-  /** Events that nobody will be told of; sockets among them would have no owner. */
+  /** Discards undelivered events and destroys their lane sockets, which would otherwise leak. */
   private dropPending(): void {
     for (const event of this.pending) this.dropLane(event)
     this.pending = []
   }
 
-  /** Destroys the socket of a lane, of this incarnation or of any, that waits for the sink. */
+  /** Destroys the socket of a `laneOpened` event, if it matches `uid` or no `uid` is given. */
   private dropLane(event: TransportEvent, uid?: Uid): boolean {
     if (event.type !== 'laneOpened' || (uid !== undefined && event.peer.uid !== uid)) return false
     event.socket.destroy()
@@ -222,7 +222,7 @@ export class ControlDriver {
     if (!this.held || event.type !== 'message') return
     this.heldMessageBytes += event.bytes.length
     if (this.heldMessageBytes <= CONTROL_LINK_LIMITS.inboxBytesMax) return
-    // Not from here: the engine's effects are just being applied.
+    // Defer the command, because the engine's effects are still being applied.
     this.ports.postpone(() => this.command({ type: 'inboxFull', uid: event.uid }))
   }
 
@@ -236,9 +236,9 @@ export class ControlDriver {
   }
 
   private flush(): void {
-    // A sink that drains would otherwise be handed the next batch while it is still in the middle of this one.
+    // `delivering` prevents re-entry when the sink calls `drain`.
     if (this.delivering || this.held || this.sink === undefined || this.pending.length === 0) return
-    // Taken before the call: the batch is the sink's, and what its commands cause belongs to the next one.
+    // Swap the list first, so that events caused by the sink go into the next batch.
     const batch = this.pending
     this.pending = []
     this.heldMessageBytes = 0

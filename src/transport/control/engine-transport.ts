@@ -1,4 +1,4 @@
-/** What the transports that stand on the pure engine have in common: every command goes to its driver. */
+/** Base class of the `net` and `memory` transports. Forwards every command to a `ControlDriver`. */
 import type { Address, Uid } from '../../core/model/address.js'
 import type {
   DataLane,
@@ -79,7 +79,7 @@ export abstract class EngineTransport implements Transport {
   }
 }
 
-/** What the hello names: the bound address, unless another is given; its port 0 means the port bound. */
+/** Returns the address to advertise, by default the bound one. Port 0 means the bound port. */
 export function advertisedAddress(bind: Address, advertise: Address | undefined): Address {
   if (advertise === undefined) return bind
   return { host: advertise.host, port: advertise.port === 0 ? bind.port : advertise.port }

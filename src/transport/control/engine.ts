@@ -1,6 +1,6 @@
 /**
- * The control link's engine as its driver sees it: `ControlPlane` beside this file, or its C++ twin behind
- * `native/native-plane.ts`. Inputs and their time go in, effects come out.
+ * The interface between `ControlDriver` and a sans-IO control plane. `ControlPlane` implements it in
+ * TypeScript, and `native/native-plane.ts` wraps the C++ implementation.
  */
 import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
@@ -22,24 +22,24 @@ export function checkMessage(uid: Uid, bytes: Uint8Array): void {
 }
 
 export interface ControlEngine {
-  /** A fresh name for a socket that the adapter has accepted; its `accepted` is the next input. */
+  /** Allocates an id for an accepted socket. Its `accepted` input must come next. */
   newConnectionId(): ConnectionId
-  /** Sockets not yet closed; 0 after `shutdown` means that nothing is left to wait for. */
+  /** The number of open sockets. A shutdown is complete when it reaches 0. */
   readonly connectionCount: number
-  /** Time of the next `deadline` input; undefined while there is nothing to time. May lie in the past. */
+  /** When the next `deadline` input is due, if any. The time may be in the past. */
   nextDeadline(): number | undefined
-  /** Effects are to be applied in order. Time never runs backwards: an earlier `nowMs` counts as the last one. */
+  /** Returns the effects to apply, in order. `nowMs` is clamped so that time never goes backwards. */
   handle(input: Input, nowMs: number): readonly Effect[]
   /**
-   * Queues a message; its effects are those of the next `takeEffects`.
-   * Throws `ERR_SKEIN_FRAME_TOO_LARGE` when it is longer than `MESSAGE_BYTES_MAX`.
+   * Queues a message. Call `takeEffects` afterwards. Throws `ERR_SKEIN_FRAME_TOO_LARGE` above
+   * `MESSAGE_BYTES_MAX`.
    */
   send(uid: Uid, bytes: Uint8Array): SendResult
-  /** Effects of `send`; those of `handle` are its result. */
+  /** Returns and clears the effects of `send`. */
   takeEffects(): readonly Effect[]
-  /** The kernel took bytes; the same as the `written` input, without effects. */
+  /** Records that the kernel accepted bytes. A shortcut for the `written` input. */
   noteWritten(connection: ConnectionId, bytes: number): void
-  /** The sink has been woken, and given every event so far. */
+  /** Records that all events so far were delivered to the sink. */
   noteDelivered(): void
   /** A message of a quarantined incarnation was dropped on its way to the sink. */
   noteQuarantinedFrame(): void

@@ -1,6 +1,6 @@
 /**
- * Cuts a byte stream, however it was chunked, into frames without their length field. Holds at most one partial
- * frame and the chunk that began it; a claimed length costs nothing before the bytes are there.
+ * Reassembles length-prefixed frames from a byte stream. It allocates nothing for a declared length until all
+ * the bytes have arrived.
  */
 import { FRAME_HEADER_BYTES, FRAME_LENGTH_BYTES } from '../../wire/frame.js'
 
@@ -14,12 +14,12 @@ export class FrameBuffer {
   private head = 0
   private buffered = 0
 
-  /** Bytes held that are not part of a frame handed out. */
+  /** Buffered bytes that have not been returned yet. */
   get byteLength(): number {
     return this.buffered
   }
 
-  /** Takes a chunk over; it must not be written to afterwards. */
+  /** Takes ownership of a chunk. The caller must not modify it afterwards. */
   push(bytes: Uint8Array): void {
     if (bytes.length === 0) return
     this.chunks.push(bytes)
@@ -27,8 +27,8 @@ export class FrameBuffer {
   }
 
   /**
-   * The next whole frame: a view into its chunk, or a copy when it came in several. Undefined when more bytes are
-   * needed. A length out of bounds consumes nothing: the stream cannot be resynchronised, the caller closes it.
+   * Returns the next frame without its length prefix, or undefined if it is incomplete. Copies only frames
+   * that span chunks. After an invalid length, the caller must close the stream.
    */
   next(frameBytesMax: number): FrameStep {
     if (this.buffered < FRAME_LENGTH_BYTES) return undefined
@@ -40,12 +40,11 @@ export class FrameBuffer {
     return this.take(length)
   }
 
-  /** Everything held, in one piece: what follows is no frame of ours. */
+  /** Removes and returns all buffered bytes, for the handover to a lane. */
   takeAll(): Uint8Array {
     return this.buffered === 0 ? NOTHING : this.take(this.buffered)
   }
 
-  /** Drops everything held. */
   clear(): void {
     this.chunks = []
     this.head = 0
@@ -67,7 +66,7 @@ export class FrameBuffer {
     return value >>> 0
   }
 
-  /** Removes `length` bytes, which are there. */
+  /** Removes `length` bytes, which must be buffered. */
   private take(length: number): Uint8Array {
     const first = this.chunks[0]!
     this.buffered -= length

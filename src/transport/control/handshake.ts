@@ -1,6 +1,6 @@
 /**
- * Hello, helloAck, ready: who may become a link or a data lane. Both roles check a hello alike; the acceptor answers
- * what it does not take with a refusal, the dialler closes.
+ * The three-way handshake (hello, helloAck, ready) of control links and data lanes. Both sides run the same
+ * checks on the peer's hello. If one fails, an acceptor sends a refusal and a dialler closes.
  */
 import { NO_UID, type Uid } from '../../core/model/address.js'
 import {
@@ -37,10 +37,10 @@ import type { Lanes } from './lanes.js'
 import { nextDial, type PeerTable } from './peers.js'
 import type { PlaneContext } from './plane-context.js'
 
-/** Why a hello is not taken; the same names refuse and count. */
+/** Why a hello is rejected. Each name is both a refusal reason and a `badInput` counter. */
 type HelloFault = 'versionUnsupported' | 'clusterMismatch' | 'sameUid' | 'unauthenticated' | 'quarantined'
 
-/** A hello that came in, as it was read and as it was on the wire. */
+/** A received hello, decoded and as raw bytes. */
 interface Asked {
   readonly hello: Hello
   readonly body: Uint8Array
@@ -62,7 +62,7 @@ export class Handshake {
     ) => void,
   ) {}
 
-  /** A dial has connected: our hello goes out. */
+  /** Dialler: sends the hello once the socket has connected. */
   onOpened(connection: Connection): void {
     const { context } = this
     if (connection.lane === undefined) this.drawDial(connection)
@@ -72,7 +72,7 @@ export class Handshake {
     context.write(connection, encodeFrame(FrameKind.hello, hello))
   }
 
-  /** A frame to an acceptor that has answered nothing yet; its magic and CRC are right. */
+  /** Acceptor: handles the first frame. Its magic and CRC are already verified. */
   onHelloFrame(connection: Connection, frame: Frame): void {
     if (frame.kind !== FrameKind.hello) return this.closeForBadInput(connection, 'unexpectedFrame')
     const hello = decodeHello(frame.body)
@@ -92,7 +92,7 @@ export class Handshake {
       )
       return this.refuse(connection, fault, asked)
     }
-    // Nothing is noted of an incarnation before it is complete: anybody could fill the table, or use up dial numbers, with hellos.
+    // Create no peer state yet: unauthenticated hellos could fill the table or exhaust dial numbers.
     const isLink = hello.lane === undefined
     if (isLink && !this.links.wouldWin(this.peers.get(hello.uid), hello.dial, hello.uid)) {
       return this.refuse(connection, 'superseded', asked)
@@ -106,15 +106,15 @@ export class Handshake {
   }
 
   /**
-   * A frame to an acceptor that waits for `ready`. Only now is the handshake complete on this side: a dialler that
-   * gave up meanwhile, because we were stopped, say, must not replace a link that lives.
+   * Acceptor: handles the frame after the ack. Waiting for `ready` prevents an abandoned dial, such as one
+   * queued while this process was paused, from replacing a live link.
    */
   onReadyFrame(connection: Connection, frame: Frame): void {
     switch (frame.kind) {
       case FrameKind.ready:
         return this.onReady(connection, frame)
       case FrameKind.quarantined: {
-        // With secrets it would have to be believed of somebody who has proved nothing.
+        // With secrets, the dialler is not authenticated yet, so its notice cannot be trusted.
         const isAmiss = this.context.admission !== undefined || connection.lane !== undefined
         if (isAmiss) return this.closeForBadInput(connection, 'unexpectedFrame')
         const outcome = this.links.onQuarantined(connection, frame)
@@ -131,7 +131,7 @@ export class Handshake {
     }
   }
 
-  /** The acceptor's answer to a dialler. */
+  /** Dialler: handles the acceptor's answer. */
   onAnswerFrame(connection: Connection, frame: Frame): void {
     switch (frame.kind) {
       case FrameKind.helloAck:
@@ -144,8 +144,8 @@ export class Handshake {
   }
 
   /**
-   * Says why, then closes; with a proof where the hello that was asked with allows for one. The dial number lets a superseded dialler
-   * overtake the link that it did not know of.
+   * Sends a refusal and closes. The refusal is authenticated if both ends use secrets. A `superseded` refusal
+   * carries the highest dial number, so that the dialler can outrank the existing link.
    */
   refuse(connection: Connection, name: RefusalName, asked?: Asked): void {
     const { context } = this
@@ -167,11 +167,11 @@ export class Handshake {
     context.closeGracefully(connection, 'closing')
   }
 
-  /** Numbers a dial of a control link. */
+  /** Assigns the dial number of a control connection. */
   private drawDial(connection: Connection): void {
     const dial = nextDial(this.dialler.dialMaxFor(connection))
     connection.dial = dial
-    // Noted before the answer: should this one fail half-way, the other side may know its number already.
+    // Record it now: the peer may see the number even if the handshake fails.
     if (connection.expected !== undefined) this.peers.get(connection.expected)?.noteDial(dial)
   }
 
@@ -180,7 +180,7 @@ export class Handshake {
     const { admission } = context
     let ack = encodeHelloBody(context.ownHello(connection, hello.dialed))
     if (admission !== undefined) {
-      // A copy: the view would keep the whole receive buffer until `ready` comes.
+      // Copy the hello, because the view would pin the receive buffer until `ready` arrives.
       connection.transcript = { hello: helloBody.slice(), ack }
       ack = appendProofs(ack, admission.acceptorProofs(connection.transcript))
     }
@@ -199,7 +199,7 @@ export class Handshake {
     else this.lanes.complete(connection)
   }
 
-  /** Whether an ack proves that its sender knows one of our secrets; then our own proof is made. */
+  /** Verifies the ack's proofs. On success, stores our own proof in `connection.proof`. */
   private answersProof(connection: Connection, ackBody: Uint8Array, answer: AckProofs | undefined): boolean {
     const { admission } = this.context
     if (admission === undefined) return true
@@ -210,7 +210,7 @@ export class Handshake {
     return connection.proof !== undefined
   }
 
-  /** In the order of the page: what a peer is told first must not depend on which implementation it meets. */
+  /** Validates a hello. The order of the checks is part of the protocol, and is the same in C++. */
   private faultOf(connection: Connection, hello: Hello, isAdmitted: () => boolean): HelloFault | undefined {
     const { options } = this.context
     const overlaps = hello.versionMin <= PROTOCOL_VERSION_MAX && hello.versionMax >= PROTOCOL_VERSION_MIN
@@ -227,14 +227,15 @@ export class Handshake {
     const hello = decodeHello(frame.body)
     const isAnswer = hello?.dial === connection.dial && hello.lane === connection.lane
     const answer = hello?.nonce === undefined ? undefined : decodeAckProofs(frame.body)
-    // Without secrets nobody looks at what follows the names.
+    // A node without secrets ignores the proofs.
     const isCutShort =
       this.context.admission !== undefined && hello?.nonce !== undefined && answer === undefined
     if (hello === undefined || !isAnswer || isCutShort) return this.closeForBadInput(connection, 'badHello')
     const fault = this.faultOf(connection, hello, () => this.answersProof(connection, frame.body, answer))
     if (fault === 'quarantined' && connection.target !== undefined) {
       const { target } = connection
-      // It hears of its quarantine when it dials us. A probe tells it, too: it may know nobody here, and never dial.
+      // A peer normally learns of its quarantine when it dials this node. A probe also notifies it, because
+      // it may never dial.
       if (connection.lane === undefined && target.probes.size > 0) this.tellQuarantined(connection, hello.uid)
       this.context.countBadInput(connection, fault)
       this.context.closeGracefully(connection, 'closing')
@@ -256,7 +257,7 @@ export class Handshake {
     this.onExpectedAck(connection, hello)
   }
 
-  /** Behind `ready`, since with secrets only a link is believed. Here it never becomes one. */
+  /** Sends `ready` and a quarantine notice: with secrets, the peer trusts the notice only on a link. */
   private tellQuarantined(connection: Connection, uid: Uid): void {
     const reason = QuarantineReason[this.peers.quarantineReason(uid)!]
     this.context.write(connection, encodeFrame(FrameKind.ready, connection.proof))
@@ -267,7 +268,7 @@ export class Handshake {
     return this.context.admission !== undefined && connection.proof === undefined
   }
 
-  /** Leaves an acceptor that shares no secret with us. It is told so: by itself it could not know why nobody comes. */
+  /** Rejects an acceptor that shares no secret, with a goodbye so that it can log the cause. */
   private turnAway(connection: Connection, hello: Hello): void {
     const secrets = hello.nonce === undefined ? 'onlyHere' : 'differ'
     this.context.write(connection, encodeGoodbye(GoodbyeReason.unauthenticated))
@@ -293,7 +294,7 @@ export class Handshake {
     const healthy = peer.link !== undefined && peer.watch?.suspected !== true
     target.lastUid = hello.uid
     target.metInstead = undefined
-    // A probe asks; it does not replace a link that works.
+    // A probe must not replace a healthy link.
     if ((probed && healthy) || !this.links.wouldWin(peer, connection.dial, connection.dialUid)) {
       this.context.closeGracefully(connection, 'closing')
       return this.dialler.onDialDone(connection)
@@ -312,7 +313,7 @@ export class Handshake {
     this.context.closeGracefully(connection, 'closing')
     if (connection.lane !== undefined) return this.lanes.onFailure(connection, 'handshake')
     const { target } = connection
-    // Later versions may have more reasons; what is unknown is retried, as the mildest one is.
+    // Treat an unknown reason from a newer version as `busy`, which is retried.
     const known = RefusalReason[refusal.reason]
     const reason = known === undefined || known === 'none' ? 'busy' : (known as RefusalName)
     const isProven = this.isProven(connection, frame.body)
@@ -326,7 +327,7 @@ export class Handshake {
     this.afterRefusal(connection, reason, refusal)
   }
 
-  /** Whether a refusal is from somebody who knows one of our secrets, and answers our hello. Without secrets everybody is believed. */
+  /** Whether the refusal is authenticated. Always true without secrets. */
   private isProven(connection: Connection, body: Uint8Array): boolean {
     const { admission } = this.context
     if (admission === undefined) return true
@@ -335,7 +336,10 @@ export class Handshake {
     return proofs !== undefined && admission.provesRefusal(connection.transcript!.hello, struct, proofs)
   }
 
-  /** A stranger's, or that of a member of a version without proofs: the dial is repeated, and nothing is concluded of who lives there. */
+  /**
+   * Retries after an unauthenticated refusal, and infers nothing about who is at the address. The refusal may
+   * be forged, or come from a version that sends no proofs.
+   */
   private afterUnprovenRefusal(connection: Connection, reason: RefusalName, refusal: RefusalBody): void {
     if (reason !== 'superseded') return this.dialler.onFailure(connection, 'handshake')
     const dialMax = connection.dial + CONTROL_LINK_LIMITS.unprovenDialStepMax

@@ -1,6 +1,6 @@
 /**
- * What goes into the control-link engine and what comes out of it: plain data. An adapter turns sockets, a timer
- * and the commands of the transport contract into inputs, and applies effects in order.
+ * The inputs and effects of the control engine, as plain data. An adapter turns socket events, a timer and
+ * `Transport` commands into inputs, and applies the effects in order.
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import type {
@@ -12,10 +12,10 @@ import type {
   TransportEvent,
 } from '../transport.js'
 
-/** Names one socket of this transport; drawn from the engine, never reused. */
+/** Identifies a socket. The engine allocates ids and never reuses them. */
 export type ConnectionId = number
 
-/** Why a dial did not connect. Only `refused` is evidence that nobody listens. */
+/** Why a dial did not connect. Only `refused` shows that no process is listening. */
 export type DialFailure = 'refused' | 'timeout' | 'unreachable' | 'noDescriptors'
 
 export type Input =
@@ -23,21 +23,21 @@ export type Input =
   | { readonly type: 'started'; readonly bind: Address; readonly advertised: Address }
   | { readonly type: 'accepted'; readonly connection: ConnectionId; readonly remote: string }
   | { readonly type: 'opened'; readonly connection: ConnectionId }
-  /** Last input of a dial that did not come to `opened`; `handshake`: it connected, and was given up below the engine. */
+  /** The dial failed before `opened`. `handshake` means that TCP connected but TLS did not complete. */
   | {
       readonly type: 'failed'
       readonly connection: ConnectionId
       readonly reason: DialFailure | 'handshake'
     }
-  /** Below the engine something was wrong with the peer; no more of its stream is read. */
+  /** The TLS layer rejected the peer. Its stream is not read any further. */
   | { readonly type: 'rejected'; readonly connection: ConnectionId; readonly reason: BadInputReason }
   /** Bytes read. The engine keeps the view. */
   | { readonly type: 'data'; readonly connection: ConnectionId; readonly bytes: Uint8Array }
   /** The peer's FIN, after all of its data. */
   | { readonly type: 'ended'; readonly connection: ConnectionId }
-  /** The socket is no more; last input of a connection. Not owed after `destroy`. */
+  /** The socket has closed. This is a connection's last input, and is optional after `destroy`. */
   | { readonly type: 'closed'; readonly connection: ConnectionId; readonly how: 'closed' | 'reset' | 'error' }
-  /** The kernel took this many bytes of what was written. */
+  /** The kernel accepted this many queued bytes. */
   | { readonly type: 'written'; readonly connection: ConnectionId; readonly bytes: number }
   | { readonly type: 'connect'; readonly address: Address; readonly uid?: Uid }
   | { readonly type: 'disconnect'; readonly address: Address }
@@ -48,11 +48,11 @@ export type Input =
   | { readonly type: 'quarantine'; readonly uid: Uid; readonly reason: QuarantineReason }
   | { readonly type: 'setHeartbeat'; readonly heartbeat: HeartbeatOptions }
   | { readonly type: 'recordBeats'; readonly on: boolean }
-  /** Our own reader is hopelessly behind: gives up the link it cannot take from. */
+  /** Undelivered messages exceed `inboxBytesMax`. Closes the link to this peer. */
   | { readonly type: 'inboxFull'; readonly uid: Uid }
-  /** Goodbye on every link; no event follows. Finished when the engine has no connections left. */
+  /** Sends a goodbye on every link and stops all events. Complete when no connection is left. */
   | { readonly type: 'shutdown' }
-  /** The time that `nextDeadline` named has come, and what waited in the sockets before it has been read. Harmless at any time. */
+  /** `nextDeadline` has passed and pending socket data has been read. Spurious inputs are harmless. */
   | { readonly type: 'deadline' }
 
 export type Effect =
@@ -61,12 +61,14 @@ export type Effect =
   | { readonly type: 'write'; readonly connection: ConnectionId; readonly bytes: Uint8Array }
   /** Flush, shutdown(SHUT_WR), keep reading to EOF, close. */
   | { readonly type: 'closeGracefully'; readonly connection: ConnectionId }
-  /** Close now, whatever is unsent or unread. */
-  /** `reset`: nothing was agreed on it, and nobody may be there to end the other side; FIN would leave it in the kernel for a minute. */
+  /**
+   * Closes immediately, discarding buffered data. `reset` sends RST: after a FIN, an unresponsive peer would
+   * leave the socket in the kernel for a minute.
+   */
   | { readonly type: 'destroy'; readonly connection: ConnectionId; readonly reset?: boolean }
   /**
-   * The connection has become a data lane, and the engine forgets it: the adapter makes a `LaneSocket` of its socket, behind what
-   * was written before. `unread` was read from it already.
+   * The connection is now a data lane, and the engine forgets it. The adapter wraps it in a `LaneSocket`,
+   * preserving queued writes. `unread` holds the bytes received after the handshake.
    */
   | {
       readonly type: 'handOver'

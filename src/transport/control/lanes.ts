@@ -1,6 +1,6 @@
 /**
- * Data lanes up to their hand-over: dialled beside a link, shaken hands on, and forgotten here. Whatever becomes of
- * one, links, targets and suspicion are not touched by it.
+ * Dials data lanes and hands their sockets to the data plane after the handshake. The outcome of a lane never
+ * affects control links, backoff or suspicion.
  */
 import type { Uid } from '../../core/model/address.js'
 import { encodeFrame, FrameKind } from '../../wire/frame.js'
@@ -15,7 +15,7 @@ import type { PlaneContext } from './plane-context.js'
 type LaneFailure = DialFailure | 'noLink' | 'handshake'
 
 export class Lanes {
-  /** Dials under way. */
+  /** The number of lane dials in flight. */
   private dialing = 0
 
   constructor(
@@ -30,7 +30,7 @@ export class Lanes {
     if (context.closing) return
     const peer = this.peers.get(uid)
     if (peer?.link === undefined) return this.raiseFailed(uid, lane, dial, 'noLink')
-    // No peer would take such a hello.
+    // The peer would reject this dial number.
     if (!(dial >= 1 && dial <= DIAL_MAX)) return this.raiseFailed(uid, lane, dial, 'handshake')
     if (this.dialing >= CONTROL_LINK_LIMITS.laneDialsMax)
       return this.raiseFailed(uid, lane, dial, 'unreachable')
@@ -40,9 +40,9 @@ export class Lanes {
     context.push({ type: 'dial', connection: connection.id, address })
   }
 
-  /** The acceptor's ack to a dial of ours; nothing was wrong with it. */
+  /** Dialler: handles a validated ack. */
   onAck(connection: Connection): void {
-    // Another incarnation lives there now. What that means is found out by the control link.
+    // Another incarnation has the address now. The control link detects and reports that.
     if (connection.hello!.uid !== connection.expected) {
       this.context.closeGracefully(connection, 'closing')
       return this.onFailure(connection, 'handshake')
@@ -52,7 +52,7 @@ export class Lanes {
     this.complete(connection)
   }
 
-  /** The handshake is complete on this side: from here on the socket is the data layer's. */
+  /** Hands the socket to the data plane after the handshake. */
   complete(connection: Connection): void {
     const { context } = this
     this.connections.forget(connection)
@@ -71,13 +71,13 @@ export class Lanes {
     })
   }
 
-  /** A dial of ours has come to nothing; its connection is closing, or forgotten. */
+  /** Reports a failed dial. The caller has already closed or forgotten the connection. */
   onFailure(connection: Connection, reason: DialFailure | 'handshake'): void {
     this.dialing -= 1
     this.raiseFailed(connection.expected!, connection.lane!, connection.dial, reason)
   }
 
-  /** Ends the handshakes with that incarnation. Without a frame: on the other end the socket may be the data layer's already. */
+  /** Aborts lane handshakes with `uid`. Sends no control frame: the peer may already expect data frames. */
   onQuarantine(uid: Uid): void {
     for (const connection of this.connections.all()) {
       const { phase } = connection

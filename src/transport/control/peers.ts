@@ -1,6 +1,6 @@
 /**
- * What is known of other incarnations: the pair's link, its session and dial numbers, quarantine. Remembers a
- * bounded number of incarnations beyond those in use; forgetting one only restarts its numbers.
+ * Per-incarnation state: the link, session and dial numbers, and quarantine. At most `pairsMax` inactive
+ * records are retained. Evicting one only restarts its numbers.
  */
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
@@ -9,7 +9,7 @@ import type { Connection } from './connection.js'
 import type { Counters } from './counters.js'
 import type { Watch } from './watch.js'
 
-/** Where dial numbers end: they are of 32 bits. */
+/** Dial numbers are 32 bits wide and saturate. */
 export const DIAL_MAX = 0xffff_ffff
 
 export class PeerRecord {
@@ -20,14 +20,14 @@ export class PeerRecord {
   /** Highest dial number known for the pair. */
   dialMax = 0
   watch: Watch | undefined
-  /** `disconnect` was asked for: the link is closed as soon as neither end watches the other. */
+  /** A `disconnect` is pending. The link closes once neither end watches the other. */
   unwanted = false
   loopAgeMs = 0
   rttMs = Number.NaN
 
   constructor(readonly uid: Uid) {}
 
-  /** Whether a link to it was ever complete. */
+  /** Whether this peer has ever been linked. */
   get heard(): boolean {
     return this.session > 0
   }
@@ -44,7 +44,7 @@ export function nextDial(dialMax: number): number {
 
 export class PeerTable {
   private readonly peers = new Map<Uid, PeerRecord>()
-  /** Neither linked nor watched, the longest rested first: only these are forgotten. */
+  /** Peers that are neither linked nor watched, oldest first. Only these are evicted. */
   private readonly resting = new Map<Uid, PeerRecord>()
   private readonly linkedByAddress = new Map<string, PeerRecord>()
   private readonly quarantined = new Map<Uid, QuarantineReason>()
@@ -72,7 +72,7 @@ export class PeerTable {
     return uid !== undefined && this.peers.get(uid)?.link !== undefined
   }
 
-  /** The linked peer that advertises this address, given as `formatAddress` writes it. */
+  /** Returns the linked peer that advertises this address. The key comes from `formatAddress`. */
   linkedAt(addressKey: string): PeerRecord | undefined {
     return this.linkedByAddress.get(addressKey)
   }

@@ -1,7 +1,4 @@
-/**
- * What the parts of one engine share: options, the time of the current input, deadlines, counters, and the effects
- * collected for it.
- */
+/** State shared by the parts of one engine: options, current time, deadlines, counters and effects. */
 import type { Address } from '../../core/model/address.js'
 import { LocalHealth } from '../../detectors/local-health.js'
 import { DeadlineHeap } from '../../time/deadlines.js'
@@ -25,15 +22,15 @@ import type { ConnectionId, Effect } from './io.js'
 export interface ControlPlaneOptions extends TransportOptions {
   /** Uniform in [0, 1); drawn for jitter only. */
   readonly random: () => number
-  /** Age of the last turn of the JavaScript loop, for beats and echoes. Default 0: the engine runs on that loop. */
+  /** How long the event loop has been blocked. Default 0, for an engine that runs on that loop. */
   readonly loopAgeMs?: (nowMs: number) => number
-  /** Told in the hellos of lanes; without it they stay on TCP. */
+  /** Identifies this host in lane hellos. Without it, lanes stay on TCP. */
   readonly hostTag?: string | undefined
-  /** Needed with `secrets`. */
+  /** Required with `secrets`. */
   readonly auth?: EngineAuth
-  /** Asked for every hello and hello ack that is otherwise in order; false is `unauthenticated`. */
+  /** An extra check of each hello and ack. Returning false rejects the peer as `unauthenticated`. */
   readonly authorize?: (connection: ConnectionId, hello: Hello) => boolean
-  /** Asked where a connection ends as `unauthenticated`. */
+  /** Explains why a connection was rejected as `unauthenticated`, if its certificate was the cause. */
   readonly certificateFaultOf?: (connection: ConnectionId) => CertificateFault | undefined
 }
 
@@ -44,7 +41,7 @@ export class PlaneContext {
   readonly counters = createCounters()
   /** Time of the current input. */
   nowMs = 0
-  /** Sum of what we were late ourselves; the detectors' clock runs this much behind `nowMs`. */
+  /** Total length of local pauses. The detectors' clock runs this far behind `nowMs`. */
   pausedMs = 0
   readonly health = new LocalHealth()
   heartbeat: HeartbeatOptions
@@ -55,7 +52,7 @@ export class PlaneContext {
   advertised: Address = NO_ADDRESS
   private effects: Effect[] = []
 
-  /** Undefined without secrets: then everybody is let in. */
+  /** Undefined without secrets. */
   readonly admission: Authenticator | undefined
 
   constructor(readonly options: ControlPlaneOptions) {
@@ -110,7 +107,7 @@ export class PlaneContext {
     this.effects.push({ type: 'write', connection: connection.id, bytes })
   }
 
-  /** Shutdown, drain, close; `phase` says what happens to what still arrives. */
+  /** Half-closes and drains the socket. `phase` decides whether incoming messages are still delivered. */
   closeGracefully(connection: Connection, phase: 'closing' | 'superseded'): void {
     if (connection.phase === 'closing') return
     if (connection.phase === 'superseded') {
@@ -118,7 +115,7 @@ export class PlaneContext {
       return
     }
     connection.phase = phase
-    // What a dialler sends behind its `ready` on a lane are no frames of ours.
+    // On a lane, the bytes after `ready` are data frames, which this layer cannot parse.
     if (connection.lane !== undefined) connection.unreadable = true
     if (connection.beatDeadline !== undefined) this.deadlines.clear(connection.beatDeadline)
     this.deadlines.set(connection.deadline, this.nowMs + TRANSPORT_LIMITS.drainTimeoutMs)
@@ -135,7 +132,7 @@ export class PlaneContext {
     this.emit({ type: 'badInput', remote, reason, ...stranger, ...(certificate && { certificate }) })
   }
 
-  /** Our hello for a dial, or our ack to one, as far as the connection's dial number and lane are known. */
+  /** Builds this node's hello or hello ack, with a fresh nonce if it has secrets. */
   ownHello({ dial, lane }: Connection, dialed: Address): Hello {
     const { identity, hostTag } = this.options
     const nonce = this.admission?.newNonce()

@@ -1,6 +1,6 @@
 /**
- * What happens on sockets: bytes become frames, frames go to the handshake or to the link, ends and errors to
- * whoever waits for that socket. Bad input ends its connection here, with a count, whatever phase it is in.
+ * Handles socket events and connection timeouts. Splits bytes into frames, validates them, and routes them to
+ * the handshake or the link. Bad input is counted and closes its connection.
  */
 import {
   decodeFrame,
@@ -45,7 +45,7 @@ export class SocketInputs {
   onAccepted(id: ConnectionId, remote: string): void {
     const { context } = this
     context.counters.accepts += 1
-    // Handshakes in drain count as well: a flood of refused ones is a flood.
+    // Draining connections count too, so that a flood of refused handshakes is also bounded.
     if (context.closing || this.connections.countPendingInbound() >= TRANSPORT_LIMITS.pendingHandshakesMax) {
       if (!context.closing) context.countBadInput({ id, remote }, 'tooManyConnections')
       context.push({ type: 'destroy', connection: id })
@@ -57,7 +57,7 @@ export class SocketInputs {
   onSocket(input: SocketInput): void {
     const connection = this.connections.get(input.connection)
     if (connection === undefined) return
-    // A link may be held open for this handshake; however it ends, that has to be looked at.
+    // An old link may be held open for this handshake. Release it if the handshake fails.
     const couldSucceed = connection.phase === 'awaitReady'
     this.route(connection, input)
     if (couldSucceed) this.links.releaseHeld(connection.hello!.uid)
@@ -99,7 +99,7 @@ export class SocketInputs {
         if (connection.hello !== undefined) this.links.releaseHeld(connection.hello.uid)
         return
       case 'linked':
-        // Replaced, said the peer; but the successor never completed.
+        // The peer superseded this link, but the replacement never completed.
         this.context.closeGracefully(connection, 'closing')
         return this.links.down(connection, 'superseded', true)
       default:
@@ -111,7 +111,7 @@ export class SocketInputs {
     const { phase } = connection
     connection.unreadable = true
     connection.buffer.clear()
-    // What a connection in drain sends changes nothing, and its end is under way.
+    // Ignore bad input on a connection that is already closing.
     if (phase === 'closing') return
     this.context.countBadInput(connection, reason, stranger)
     this.context.closeGracefully(connection, 'closing')
@@ -122,7 +122,7 @@ export class SocketInputs {
   private onRejected(connection: Connection, reason: BadInputReason): void {
     if (connection.phase !== 'awaitHello' || reason !== 'unauthenticated')
       return this.closeForBadInput(connection, reason)
-    // It has not said who it is, but it can be told what it lacks.
+    // No hello has arrived, but a refusal still tells the peer why it was rejected.
     connection.unreadable = true
     this.context.countBadInput(connection, reason)
     this.handshake.refuse(connection, reason)
@@ -135,11 +135,11 @@ export class SocketInputs {
 
   private onData(connection: Connection, bytes: Uint8Array): void {
     this.context.counters.bytesIn += bytes.length
-    // Bytes behind bad input belong to a stream that has lost its frames.
+    // After bad input, frame boundaries are unknown.
     if (connection.unreadable || connection.phase === 'connecting') return
     connection.buffer.push(bytes)
     while (!connection.unreadable) {
-      // Asked anew for every frame: the chunk that completes the handshake may carry a large one behind it.
+      // Recheck the limit per frame: a large frame may follow the handshake in the same chunk.
       const isComplete = connection.peer !== undefined
       const { controlFrameBytesMax, helloFrameBytesMax } = TRANSPORT_LIMITS
       const step = connection.buffer.next(isComplete ? controlFrameBytesMax : helloFrameBytesMax)
@@ -152,7 +152,7 @@ export class SocketInputs {
 
   private onFrame(connection: Connection, bytes: Uint8Array): void {
     if (connection.phase === 'closing') return this.dropFrame(connection, bytes)
-    // Before the CRC, so that a stray client of another protocol is not counted as corruption.
+    // Check the magic before the CRC, so that another protocol is not counted as corruption.
     if (connection.phase === 'awaitHello' && !hasHelloMagic(bytes.subarray(FRAME_HEADER_BYTES))) {
       return this.closeForBadInput(connection, 'badMagic')
     }
@@ -174,7 +174,7 @@ export class SocketInputs {
     }
   }
 
-  /** Nothing is delivered from a connection that is no link, or no longer; but it is counted. */
+  /** Counts a frame that is dropped because its connection is closing. */
   private dropFrame(connection: Connection, bytes: Uint8Array): void {
     const uid = connection.hello?.uid
     const { counters } = this.context
@@ -190,7 +190,7 @@ export class SocketInputs {
     if (isTruncated) this.context.countBadInput(connection, 'truncatedFrame')
     if (phase === 'linked' && !isTruncated) return this.links.onEnded(connection)
     this.context.closeGracefully(connection, 'closing')
-    // At once, unlike after other bad input: a process that is killed ends in the middle of a frame, too.
+    // Redial immediately, unlike after other bad input: a killed process also truncates frames.
     if (phase === 'linked') this.links.down(connection, 'badInput', true)
     if (phase === 'helloSent') this.dialFailed(connection, 'handshake')
   }

@@ -1,15 +1,15 @@
-/** What is wanted at one address, and how dialling it has gone so far. Data only; `dialler.ts` decides. */
+/** The dial state of one address: connects, watches, probes and backoff. `dialler.ts` has the logic. */
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { Connection } from './connection.js'
 import type { Watch } from './watch.js'
 
-/** One pending question whether an incarnation still answers at the address. */
+/** A pending check of whether an incarnation still answers at the address. */
 export interface Probe {
   firstRefusedMs: number | undefined
-  /** Not before this time may the next dial for it begin. */
+  /** The earliest time for this probe's next dial. */
   notBeforeMs: number
-  /** Whether the dial in flight began after the question was asked. */
+  /** Whether a dial has started since the probe was requested. */
   dialed: boolean
 }
 
@@ -22,20 +22,20 @@ export class Target {
   readonly probes = new Map<Uid, Probe>()
 
   dialing: Connection | undefined
-  /** Set by a final refusal: nobody dials here before a command names another uid than this one. */
+  /** The uid that refused permanently. Dials stop until a command names a different uid. */
   blockedBy: Uid | undefined
   backoffMs = 0
   attempts = 0
   notBeforeMs = Number.NEGATIVE_INFINITY
   lastDialMs = Number.NEGATIVE_INFINITY
-  /** First of a row of refused connections. */
+  /** When the current run of refused connections began. */
   firstRefusedMs: number | undefined
   supersededInRow = 0
   /** The incarnation that last completed a dial to this address. */
   lastUid: Uid | undefined
-  /** The one that answered in place of whom the last dial was for. */
+  /** The incarnation that answered the last dial instead of the expected one. */
   metInstead: Uid | undefined
-  /** Highest dial number heard of here while no incarnation is known. */
+  /** The highest dial number reported by a `superseded` refusal from this address. */
   dialMax = 0
   readonly deadline: Deadline
 
@@ -53,7 +53,7 @@ export class Target {
     )
   }
 
-  /** Whether a link to `uid`, which advertises `addressKey`, has to do with this target. */
+  /** Whether a link to `uid`, which advertises `addressKey`, concerns this target. */
   refersTo(uid: Uid, addressKey: string | undefined): boolean {
     return this.key === addressKey || this.lastUid === uid || this.expected === uid || this.watches.has(uid)
   }

@@ -1,4 +1,4 @@
-/** One watched peer: its detector and the verdicts raised about it. Data only; `watcher.ts` decides. */
+/** The failure detection state of one watched peer. `watcher.ts` has the logic. */
 import type { Uid } from '../../core/model/address.js'
 import { DetectionTally } from '../../detectors/detection-tally.js'
 import type { PhiSentDetector } from '../../detectors/phi-sent.js'
@@ -8,26 +8,26 @@ import type { PeerRecord } from './peers.js'
 import type { Target } from './targets.js'
 
 export class Watch {
-  /** Undefined until the first link, or until the peer has been silent for long enough without one. */
+  /** Undefined until the first link, or until `acceptablePauseMs` has passed without one. */
   detector: PhiSentDetector | undefined
-  /** Since the detector's start. */
+  /** Statistics since the detector started. */
   tally = new DetectionTally(0)
   suspectedSilent = false
   suspectedGone = false
   /** When it was suspected, on the detectors' clock. */
   suspectedMs = 0
-  /** Late together with most others: given one more interval. */
+  /** The peer was granted one extra interval, because most other peers were late too. */
   excused = false
-  /** `gone` was raised since the link was last complete. */
+  /** `gone` has been reported since the link was last established. */
   goneRaised = false
-  /** Suspected by silence with a link: dial beside it, until a link is complete or a beat arrives. */
+  /** The peer is linked but silent. Dial in parallel until a new link completes or a heartbeat arrives. */
   redial = false
-  /** No beat has come on the current session: the interval that the next one ends measures the dial. */
+  /** This session has had no heartbeat yet. The first gap includes the dial, so it is not sampled. */
   awaitsFirstBeat = true
   stalled = false
-  /** When its loop last turned, as it was told. */
+  /** When the peer's event loop last ran, according to the last `stalled` event. */
   stalledSinceMs = 0
-  /** The detector's start, then the moment at which silence becomes suspicious. */
+  /** Fires to start the detector, and later when phi reaches the threshold. */
   readonly deadline: Deadline
 
   constructor(
@@ -46,7 +46,6 @@ export class Watch {
     return this.suspectedSilent || this.suspectedGone
   }
 
-  /** Whether a dial to its address would serve it. */
   get wantsDial(): boolean {
     return this.peer.link === undefined || this.redial
   }

@@ -1,6 +1,7 @@
 /**
- * The observing half: asks subjects for beats, feeds their detectors, and raises suspicion, trust and stalls as
- * edges. Detectors read a clock from which our own pauses are subtracted.
+ * The observing side of failure detection. Requests heartbeats from watched peers, feeds their phi accrual
+ * detectors, and emits an event when a suspicion or stall starts or ends. The detectors' clock excludes local
+ * pauses.
  */
 import type { Uid } from '../../core/model/address.js'
 import { DetectionTally } from '../../detectors/detection-tally.js'
@@ -12,16 +13,19 @@ import type { PlaneContext } from './plane-context.js'
 import type { Target } from './targets.js'
 import { Watch } from './watch.js'
 
-/** Sums of times are not exact to the last bit. */
+/** Tolerance for floating-point error in sums of times. */
 const ROUNDING_MS = 1e-6
 
-/** A stall is told again where it began by so much earlier than was said. */
+/** A stall is reported again if it turns out to have begun this much earlier. */
 const STALL_TOLD_MS = 1000
 
 export class Watcher {
   private readonly watches = new Map<Uid, Watch>()
 
-  /** `reschedule` is asked to look at a target again because what its watches want has changed; `onHeardAgain` hears of each end of a silence. */
+  /**
+   * `reschedule` is called when a target's need for a dial changes. `onHeardAgain` is called when a silent
+   * peer recovers.
+   */
   constructor(
     private readonly context: PlaneContext,
     private readonly reschedule: (target: Target) => void,
@@ -36,7 +40,7 @@ export class Watcher {
     return this.watches.values()
   }
 
-  /** A new watch. The caller has made sure that there is none for this peer. */
+  /** Starts watching a peer, which must not be watched already. */
   start(peer: PeerRecord, target: Target): Watch {
     const watch = new Watch(peer, target, (self) => () => this.onDeadline(self))
     this.watches.set(peer.uid, watch)
@@ -55,7 +59,7 @@ export class Watcher {
     if (watch.peer.link !== undefined) this.context.write(watch.peer.link, encodeWatch(0))
   }
 
-  /** A socket has become the pair's link. */
+  /** Requests heartbeats on a new link. */
   onLinkUp(peer: PeerRecord): void {
     const watch = this.watches.get(peer.uid)
     if (watch === undefined) return
@@ -81,11 +85,11 @@ export class Watcher {
     if (wasSuspected) this.endSuspicion(watch, detector)
     if (wasSilent) this.onHeardAgain()
     detector.heartbeat(detectorMs, sequence, sentMs, !wasSuspected && !watch.awaitsFirstBeat)
-    // Beats that were sent in time and came after a silence were held up on their way, or here.
+    // The peer sent on time, so the delay was in the network or in this node.
     if (wasSuspected && detector.sentGapMs * 2 < silentMs) context.health.noteHeldUp(watch.uid, detectorMs)
     watch.awaitsFirstBeat = false
     watch.excused = false
-    // The old socket carries beats again: the dial beside it is no longer needed.
+    // The existing link works again, so cancel the parallel dial.
     if (watch.redial) {
       watch.redial = false
       this.reschedule(watch.target)
@@ -93,18 +97,18 @@ export class Watcher {
     this.rearm(watch)
   }
 
-  /** The clock may have jumped, and no time have passed for others: their next beats say anew how old their stalls are. */
+  /** Makes the next heartbeats report stalls again, because a local pause may really be a clock jump. */
   onPause(): void {
     for (const watch of this.watches.values()) watch.stalledSinceMs = Number.POSITIVE_INFINITY
   }
 
-  /** The peer's loop age, from a beat or an echo. */
+  /** Detects a stall from the loop age in a heartbeat or echo. */
   onLoopAge(peer: PeerRecord, loopAgeMs: number): void {
     const watch = this.watches.get(peer.uid)
     if (watch === undefined) return
     const stalled = loopAgeMs >= this.context.heartbeat.stalledAfterMs
     const sinceMs = this.context.nowMs - loopAgeMs
-    // The first beat after a silence may have been sent long before: what the next ones say counts from earlier on.
+    // The first heartbeat after a silence may be old, and understate the stall. Later ones correct it.
     const isEarlier = stalled && sinceMs + STALL_TOLD_MS <= watch.stalledSinceMs
     if (stalled === watch.stalled && !isEarlier) return
     watch.stalled = stalled
@@ -112,7 +116,7 @@ export class Watcher {
     this.context.emit({ type: 'stalled', uid: watch.uid, stalled, loopAgeMs })
   }
 
-  /** The process is no longer there; raised once per loss of the link. */
+  /** Reports that the peer's process is gone, once per link loss. */
   onGone(watch: Watch): void {
     if (watch.goneRaised || !this.context.uses('refusals')) return
     watch.goneRaised = true
@@ -120,7 +124,7 @@ export class Watcher {
     this.raiseSuspicion(watch, 'gone')
   }
 
-  /** We were late ourselves: every detector's clock has been set back. */
+  /** Moves all deadlines after a local pause has been discounted. */
   onAbsence(): void {
     for (const watch of this.watches.values()) {
       if (watch.detector !== undefined) this.rearm(watch)
@@ -141,7 +145,7 @@ export class Watcher {
       ...heartbeat,
       expectedIntervalMs: heartbeat.intervalMs,
       sendTimes: this.context.uses('sendTimes'),
-      // Which intervals are learnt is decided here: this side knows of refusals and dials.
+      // `onBeat` selects the intervals to sample, because only the transport knows about redials.
       learnOutages: true,
     }
   }
@@ -152,7 +156,7 @@ export class Watcher {
     if (watch.detector === undefined) this.startDetector(watch)
   }
 
-  /** As if a beat had just arrived. */
+  /** Starts the detector as if a heartbeat had just arrived. */
   private startDetector(watch: Watch): void {
     watch.detector = new PhiSentDetector(this.detectorOptions)
     watch.detector.heartbeat(this.context.detectorMs, 0, 0)
@@ -170,7 +174,7 @@ export class Watcher {
 
   private rearm(watch: Watch): void {
     const { deadlines, pausedMs } = this.context
-    // One deadline at the moment when phi will cross the threshold, instead of asking for phi all the time.
+    // Set one deadline for when phi will cross the threshold, instead of polling phi.
     if (watch.suspectedSilent) deadlines.clear(watch.deadline)
     else deadlines.set(watch.deadline, this.suspectAtMs(watch, watch.detector!) + pausedMs)
   }
@@ -182,7 +186,7 @@ export class Watcher {
       return
     }
     const { context } = this
-    // Patience has grown since, or most others are late as well.
+    // Postpone the suspicion if the timeout has grown, or once if most other peers are late too.
     const early = this.suspectAtMs(watch, detector) > context.detectorMs + ROUNDING_MS
     if (early || (!watch.excused && context.uses('sharedLateness') && this.mostAreLate())) {
       watch.excused ||= !early
@@ -195,7 +199,7 @@ export class Watcher {
     this.reschedule(watch.target)
   }
 
-  /** Most of those that are trusted are late right now: then it is more likely us. */
+  /** Whether most unsuspected peers are late, which suggests a local fault. */
   private mostAreLate(): boolean {
     const { detectorMs } = this.context
     let trusted = 0
@@ -211,7 +215,7 @@ export class Watcher {
     )
   }
 
-  /** Reports phi and the silence as they were when the beat ended them. */
+  /** Clears the suspicion and counts a false positive. Reports the final phi and length of the silence. */
   private endSuspicion(watch: Watch, detector: PhiSentDetector): void {
     const { detectorMs } = this.context
     watch.suspectedSilent = false
@@ -233,7 +237,7 @@ export class Watcher {
     const { detectorMs, heartbeat } = this.context
     if (!(watch.suspectedSilent && watch.suspectedGone)) watch.suspectedMs = detectorMs
     const measured = watch.detector?.phi(detectorMs, this.context.patienceWith(watch.detector)) ?? 0
-    // The deadline is the threshold's own inverse: rounding must not make the report fall short of it.
+    // Rounding must not make the reported phi fall below the threshold that triggered it.
     const phi = cause === 'silence' ? Math.max(measured, heartbeat.phiThreshold) : measured
     const silentMs = watch.detector?.silentMs(detectorMs) ?? 0
     this.context.emit({ type: 'suspicion', uid: watch.uid, suspected: true, cause, phi, silentMs })

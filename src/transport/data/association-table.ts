@@ -1,10 +1,10 @@
-/** Associations by incarnation and by address, and the control links that stand, also those to peers without an association. */
+/** Indexes associations by uid and address. Also tracks control links, with or without an association. */
 import { addressKey, type Uid } from '../../core/model/address.js'
 import type { PeerHello } from '../transport.js'
 import type { Association } from './association.js'
 import type { Lane } from './lane.js'
 
-/** What is kept of a link: there may be thousands without an association. */
+/** A minimal record, because there may be thousands of links without an association. */
 interface LinkRecord {
   readonly nodeId: string
   /** `host:port`. */
@@ -30,7 +30,7 @@ export class AssociationTable<T, C> {
     return this.byUid.get(uid)
   }
 
-  /** By `addressKey`. */
+  /** Looks up an association by its `addressKey`. */
   at(name: string): Association<T, C> | undefined {
     return this.byAddress.get(name)
   }
@@ -40,13 +40,13 @@ export class AssociationTable<T, C> {
     if (association.uid !== '') this.learn(association, association.uid)
   }
 
-  /** It is the one meant by its address, unless another one is. */
+  /** Indexes the association by its address, unless another one holds that address. */
   settle(association: Association<T, C>): void {
     const name = addressKey(association.address)
     if (!this.byAddress.has(name)) this.byAddress.set(name, association)
   }
 
-  /** One made for an address, now that it is known who lives there. */
+  /** Assigns `uid` to an association that was created by address. Undefined if it already has a uid. */
   named(waiting: Association<T, C> | undefined, uid: Uid): Association<T, C> | undefined {
     if (waiting === undefined || waiting.uid !== '') return undefined
     this.learn(waiting, uid)
@@ -60,7 +60,7 @@ export class AssociationTable<T, C> {
     if (this.byAddress.get(name) === association) this.byAddress.delete(name)
   }
 
-  /** The one that nothing has used for longest and nothing needs. */
+  /** Returns the least recently used association that has no socket and no pending work. */
   idleForLongest(): Association<T, C> | undefined {
     let oldest: Association<T, C> | undefined
     for (const association of this.all) {
@@ -70,7 +70,7 @@ export class AssociationTable<T, C> {
     return oldest
   }
 
-  /** The open lane without traffic for longest, of those that nothing needs. */
+  /** Returns the least recently used open lane that has no pending work. */
   laneUsedLeastRecently(): [Association<T, C>, Lane<T>] | undefined {
     let oldest: [Association<T, C>, Lane<T>] | undefined
     for (const association of this.all) {
@@ -95,7 +95,7 @@ export class AssociationTable<T, C> {
     if (this.linkedAt.get(link.name) === uid) this.linkedAt.delete(link.name)
   }
 
-  /** Who is linked at an address; empty: nobody. */
+  /** Returns the uid linked at an address, or an empty string. */
   linkedUidAt(name: string): Uid {
     return this.linkedAt.get(name) ?? ''
   }

@@ -1,4 +1,7 @@
-/** What this node knows of one peer incarnation's data lanes. Outlives its sockets; ends with the incarnation, or when it is given up. */
+/**
+ * An association is the data plane's state for one peer incarnation: its two lanes and their timers. It
+ * outlives sockets, and ends when the peer is gone, stays unreachable, or is evicted while idle.
+ */
 import type { Address, Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { DataLane } from '../transport.js'
@@ -8,35 +11,35 @@ import type { Lane } from './lane.js'
 export type AssociationEnd = 'unreachable' | 'quarantined' | 'left' | 'peerReset' | 'closed'
 
 export class Association<T, C> {
-  /** Empty until the peer at the address has said who it is. */
+  /** Empty until a handshake identifies the peer at the address. */
   uid: Uid
   nodeId = ''
   address: Address
-  /** State of the layer above. */
+  /** The messaging layer's state for this peer. */
   client!: C
   ordinary: Lane<T> | undefined
   large: Lane<T> | undefined
-  /** A control link stands. */
+  /** The control link is up. */
   linked = false
-  /** This layer has asked for one. */
+  /** The data plane has requested a control link. */
   wanted = false
-  /** The keeper of ways knows of it, or there is none. */
+  /** The relay monitor is tracking this peer, or there is no monitor. */
   isWatched = false
-  /** Its lanes go by way of other members: one that has no socket will have another in a moment. */
+  /** The lanes are relayed through other members, so a lane without a socket will soon get one. */
   isBetweenWays = false
-  /** Set when it ends; nothing goes in or out from then on. */
+  /** Why the association ended. Once set, nothing is sent or received. */
   ended: AssociationEnd | undefined
-  /** A dial has failed since the last link; the next one follows by then. */
+  /** When the control link is next redialled. Undefined unless a dial has failed since the last link. */
   gatedUntilMs: number | undefined
-  /** The last dial, of a link or a lane, has failed because this process could open no socket. */
+  /** The last link or lane dial failed because this process ran out of file descriptors. */
   lacksDescriptors = false
   /** The one lane dial in flight. */
   opening: Lane<T> | undefined
-  /** Lane dials and sockets that came to nothing in a row. */
+  /** Reopen attempts since the last ack. Determines the backoff. */
   failures = 0
-  /** How late this process had been in all when the wait for a socket began; infinite once what came on top has been made up for. */
+  /** The timer's total lag when the wait for a socket began. Infinite once the wait has been extended. */
   lateMs = 0
-  /** Made when they are first set: most associations never need them. */
+  /** Created lazily, because most associations never need them. */
   private retryMade: Deadline | undefined
   private lostMade: Deadline | undefined
 
@@ -56,7 +59,7 @@ export class Association<T, C> {
     return this.retryMade
   }
 
-  /** Runs while something waits for a peer that has no socket. */
+  /** The `unreachableTimeoutMs` deadline. Runs while work is pending and no lane is open. */
   get lost(): Deadline {
     this.lostMade ??= new Deadline(() => this.onLost(this))
     return this.lostMade
@@ -74,13 +77,16 @@ export class Association<T, C> {
     return name === 'ordinary' ? this.ordinary : this.large
   }
 
-  /** Another incarnation has answered at its address. One that still speaks, from elsewhere, gives way to a later one only. */
+  /**
+   * Whether `uid`, which answered at this address, replaces the peer. A peer that is still connected is
+   * replaced only by a newer incarnation.
+   */
   isReplacedBy(uid: Uid): boolean {
     if (this.uid === '' || this.uid === uid) return false
     return this.uid < uid || (!this.linked && !this.hasSocket)
   }
 
-  /** Those in use so far. */
+  /** Returns the lanes created so far. */
   lanes(): Lane<T>[] {
     const lanes: Lane<T>[] = []
     if (this.ordinary !== undefined) lanes.push(this.ordinary)
@@ -88,30 +94,33 @@ export class Association<T, C> {
     return lanes
   }
 
-  /** When anything last went in or out, by the owner's clock; -Infinity: never. */
+  /** The time of the last traffic, or -Infinity without lanes. */
   get usedAtMs(): number {
     const never = Number.NEGATIVE_INFINITY
     return Math.max(this.ordinary?.usedAtMs ?? never, this.large?.usedAtMs ?? never)
   }
 
-  /** A lane on which the peer has spoken. */
+  /** Whether any lane has received the peer's `resume` on its current socket. */
   get hasSocket(): boolean {
     return this.ordinary?.isOpen === true || this.large?.isOpen === true
   }
 
-  /** Something is queued or not yet acknowledged. */
+  /** Whether any frame is queued or unacknowledged. */
   get hasUnacked(): boolean {
     return (this.ordinary?.outbox.unackedBytes ?? 0) > 0 || (this.large?.outbox.unackedBytes ?? 0) > 0
   }
 
-  /** Something other than probes is. */
+  /** Like `hasUnacked`, but ignores trailing probes. */
   get hasUnackedWords(): boolean {
     return this.lanes().some(
       ({ outbox, wordsEnd }) => outbox.unackedBytes > 0 && outbox.ackedPosition < wordsEnd,
     )
   }
 
-  /** Only probes wait, and the peer counts on what was exchanged before: were that forgotten, its next message would be lost. */
+  /**
+   * Whether only probes are pending and this node has received data. Such an association must not time out:
+   * without its receive position, the peer's next message would be lost.
+   */
   get isOnlyProbed(): boolean {
     const lanes = this.lanes()
     return (
@@ -121,7 +130,7 @@ export class Association<T, C> {
     )
   }
 
-  /** The peer has to be there, for that or for what the layer above holds open. */
+  /** Whether any lane has unacknowledged frames or is held open by the messaging layer. */
   get hasWork(): boolean {
     return this.ordinary?.isNeeded === true || this.large?.isNeeded === true
   }

@@ -1,15 +1,15 @@
-/** What a data plane is given, and what it tells the layer above. */
+/** The data plane's options, and its interfaces to the runtime and the messaging layer. */
 import type { Transport } from '../transport.js'
 import type { Association, AssociationEnd } from './association.js'
 import type { UnackedFrame } from './kept-frames.js'
 import type { FrameReceiver, Lane, LaneFault } from './lane.js'
 
 export interface DataPlaneOptions {
-  /** How long something waits for a peer that cannot be reached. */
+  /** How long queued data waits for an unreachable peer. */
   readonly unreachableTimeoutMs: number
   /** A lane without traffic for this long is closed. */
   readonly laneIdleMs: number
-  /** Open lanes; one more closes those idle for longest. */
+  /** Above this many open lanes, the least recently used idle lane is closed. */
   readonly lanesMax: number
 }
 
@@ -17,7 +17,7 @@ export interface DataPlanePorts {
   nowMs(): number
   /** Calls `onDeadline` at this time or soon after; replaces the last call. */
   arm(atMs: number | undefined): void
-  /** Calls `run` when the turn's own code, promises included, has run. */
+  /** Calls `run` after the current task and its microtasks. */
   defer(run: () => void): void
   /** Uniform in [0, 1). */
   random(): number
@@ -27,41 +27,41 @@ export interface DataPlanePorts {
   readonly onWrite?: (() => void) | undefined
 }
 
-/** What the layer above keeps of an association, and is told of it. `T` is what a topic stands for there. */
+/** The messaging layer's state and callbacks for one association. `T` is its topic type. */
 export interface AssociationClient<T> extends FrameReceiver<T> {
   readonly association: unknown
   /** A lane may have room again. */
   onRoom(lane: Lane<T>): void
-  /** What was half received on a lane will not be completed. */
+  /** The peer's stream restarted, so partly received messages will never complete. */
   onPeerReset(lane: Lane<T>): void
-  /** The peer cannot be reached now: dials fail and no lane is open. What waits for an answer need not wait. */
+  /** Dials are failing and no lane is open. Pending requests can fail early. */
   onUnreachable(): void
-  /** A frame that was not acknowledged when its stream was given up. */
+  /** Reports a frame that was unacknowledged when its stream was abandoned. */
   onUnacked(frame: UnackedFrame, topic: string, reason: AssociationEnd, lane: Lane<T>): void
-  /** All of them were told: our stream on this lane starts over. */
+  /** Follows the last `onUnacked`. The lane's outgoing stream restarts empty. */
   onAbandoned(lane: Lane<T>, reason: AssociationEnd): void
   onEnded(reason: AssociationEnd): void
-  /** A lane socket was closed because of what came in on it. */
+  /** A lane socket was closed because of a protocol violation. */
   onFault(lane: Lane<T>, fault: LaneFault): void
 }
 
-/** The layer above. `C` is its state of an association. */
+/** The messaging layer. `C` is its per-association state. */
 export interface DataPlaneUser<T, C extends AssociationClient<T>> {
   topicOf(name: string): T
   clientOf(association: Association<T, C>): C
 }
 
-/** Looks for ways around a link that has failed; only members of a cluster have one. */
+/** The relay monitor, which finds routes around a failed link. Only cluster members have one. */
 export interface WayKeeper<C> {
-  /** The peer owes a word. Told of what is queued only while `isWatched` of its association is false. */
+  /** Starts tracking the peer's acks. Queuing a frame calls this only while `isWatched` is false. */
   watch(client: C): void
-  /** Dials fail. True: what waits for an answer may wait on, and is told by the keeper if no way is found. */
+  /** Called when dials fail. True means that requests keep waiting, and fail only if no relay is found. */
   takesOver(client: C): boolean
-  /** Whether it is worth queuing a request though dials fail. */
+  /** Whether a relay may still be found, so that a request is worth queuing although dials fail. */
   mayFindWay(client: C): boolean
-  /** A search has been in vain, and the peer was not heard since. */
+  /** Whether a relay search has failed and the peer has been silent since. */
   isHopeless(client: C): boolean
 }
 
-/** What this layer needs of a transport; a cluster shares the wishes with its membership. */
+/** The transport methods that the data plane uses. In a cluster, it shares links with membership. */
 export type LaneDialler = Pick<Transport, 'connect' | 'disconnect' | 'openLane'>

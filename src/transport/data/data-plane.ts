@@ -1,13 +1,13 @@
 /**
- * The pool of data lanes: associations by incarnation and by address, lanes opened on first use and again while something
- * is unacknowledged, idle ones closed, at most one lane dial in flight per peer. Transport events and deadlines go in; it calls
- * the transport and the layer above. Time, randomness and turns of the loop are handed in.
+ * The connection pool for user messages. It opens a lane on first use, reopens it while data is
+ * unacknowledged, and closes it when idle. Each peer has at most one lane dial in flight. Time, randomness
+ * and scheduling are injected.
  *
- * A lane is dialled by whichever side needs it, and dial numbers are kept here: so the control plane, of which there are two implementations, has no
- * state of lanes. Two sockets of one lane are settled by rank, and since streams are resumed the choice is harmless.
+ * Either side may dial a lane. If both do, the higher-ranked socket wins, and the streams resume on it. Lane
+ * dial numbers live here, so that neither control plane implementation needs lane state.
  *
- * Reading is never paused as back-pressure between nodes: acks travel on the lane itself, and two nodes that stop reading because their outboxes
- * are full would wait for each other for ever. Outboxes are bounded at the sender, streams by credit, requests by a count that answers `busy`.
+ * Backpressure never pauses reading: acks travel on the lane, so two nodes with full outboxes would deadlock.
+ * Instead, the sender bounds its outbox, streams use credit, and excess requests get `busy`.
  */
 import { type Address, addressKey, type Uid } from '../../core/model/address.js'
 import type { Deadline } from '../../time/deadlines.js'
@@ -53,7 +53,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private readonly onRetry = (association: Association<T, C>) => this.reopen(association)
   private readonly onLost = (association: Association<T, C>) => {
     if (association.isOnlyProbed) return
-    // A process that is late would give up on peers whose answers it has not read yet, and have the same work once more.
+    // Extend the wait once by the local timer lag, because the peer's answer may be waiting unread.
     const ownMs = Math.min(this.timer.lateMs - association.lateMs, this.options.unreachableTimeoutMs)
     association.lateMs = Number.POSITIVE_INFINITY
     if (ownMs > 0) this.set(association.lost, this.turnMs + ownMs)
@@ -69,9 +69,9 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private turnMs = 0
   private closing = false
   private held = false
-  /** This node is never out of its own reach, and silent only while it is held. */
+  /** This node's own uid. Its loopback association never times out. */
   private selfUid: Uid | undefined
-  /** Incarnations with which nothing is exchanged any more, the oldest forgotten first. */
+  /** Incarnations that have left or are quarantined. The oldest entry is evicted first. */
   private readonly gone = new Set<Uid>()
   private onDrained: (() => void) | undefined
 
@@ -85,7 +85,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     this.upkeep = this.makeUpkeep()
   }
 
-  /** The time, looked up once a turn. */
+  /** Returns the time, cached during a read batch or until a pending flush. */
   nowMs(): number {
     if (!this.inBatch && !this.flushPosted) this.turnMs = this.ports.nowMs()
     return this.turnMs
@@ -99,17 +99,16 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     return this.table.get(uid)
   }
 
-  /** By `addressKey`. */
+  /** Looks up an association by its `addressKey`. */
   getAt(address: string): Association<T, C> | undefined {
     return this.table.at(address)
   }
 
-  /** Nothing new is begun. */
   get isClosing(): boolean {
     return this.closing
   }
 
-  /** How late this process has been for its deadlines, in all. */
+  /** The total timer lag of this process. */
   get lateMs(): number {
     return this.timer.lateMs
   }
@@ -118,7 +117,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     return this.held
   }
 
-  /** The association with an incarnation known by uid and address. Throws when too many peers are busy. */
+  /** Returns or creates the association with `uid`. Throws if the peer is gone or the table is full. */
   ensure(uid: Uid, address: Address, nodeId: string): Association<T, C> {
     const association = this.ensureIfRoom(uid, address, nodeId)
     if (association === undefined) throw this.gone.has(uid) ? goneForGood(uid) : tooManyPeers()
@@ -134,7 +133,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     return association
   }
 
-  /** The association with whoever lives at an address. Throws when too many peers are busy. */
+  /** Returns or creates the association with the node at an address. Throws if the table is full. */
   ensureAt(address: Address): Association<T, C> {
     const name = addressKey(address)
     const known = this.table.at(name) ?? this.createIfRoom(this.table.linkedUidAt(name), address)
@@ -142,7 +141,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     return known
   }
 
-  /** Lane of an association, made on first use. */
+  /** Returns a lane of the association, creating it on first use. */
   lane(association: Association<T, C>, name: DataLane): Lane<T> {
     const known = association.laneOf(name)
     if (known !== undefined) return known
@@ -152,7 +151,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     return lane
   }
 
-  /** Something was appended to the lane's outbox: it leaves with this turn, or as soon as there is a socket. */
+  /** Schedules a flush after an append to the outbox, or opens the lane if it has no socket. */
   queued(association: Association<T, C>, lane: Lane<T>): void {
     if (!association.isWatched) {
       association.isWatched = true
@@ -166,20 +165,26 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     else this.markDirty(lane)
   }
 
-  /** Dials a lane that goes by way of another member: the new socket takes the place of that one. */
+  /** Dials a relayed lane directly. On success, the direct socket replaces the relayed one. */
   dialBeside(association: Association<T, C>): void {
     const lane = association.lanes().find(({ socket }) => socket?.via !== undefined)
     if (lane !== undefined) this.want(association, lane)
   }
 
-  /** Above those of an association with the same peer that was forgotten here, whose sockets the peer may still have. */
+  /**
+   * Allocates a dial number. The shared counter makes it outrank sockets that the peer may still hold from an
+   * earlier association.
+   */
   takeDial(lane: Lane<T>): number {
     this.dialsMade += 1
     lane.dialHighest = Math.min(DIAL_MAX, Math.max(lane.dialHighest + 1, this.dialsMade))
     return lane.dialHighest
   }
 
-  /** Ends an association: what is in it is given up with this reason, and it is forgotten. `close` waits for what `passOn` queues. */
+  /**
+   * Ends an association and reports its unacknowledged frames. `passOn` may queue them for other peers, and a
+   * pending `close` waits for those.
+   */
   end(association: Association<T, C>, reason: AssociationEnd, passOn?: () => void): void {
     if (association.ended !== undefined) return
     association.ended = reason
@@ -187,7 +192,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (association.isRetrying) this.timer.clear(association.retry)
     if (association.isLost) this.timer.clear(association.lost)
     this.table.remove(association)
-    // Before anybody hears of it, and may want the same address again.
+    // Release the link before the callbacks, which may connect to the same address again.
     this.giveUpLink(association)
     for (const lane of association.lanes()) {
       this.dropSocket(lane)
@@ -198,7 +203,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     this.settle()
   }
 
-  /** Ends whatever there is with an incarnation, now and for good. */
+  /** Ends the association with an incarnation, and prevents new ones. */
   endPeer(uid: Uid, reason: 'quarantined' | 'left'): void {
     this.gone.add(uid)
     if (this.gone.size > TRANSPORT_LIMITS.quarantinedMax) this.gone.delete(this.gone.values().next().value!)
@@ -206,20 +211,20 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (association !== undefined) this.end(association, reason)
   }
 
-  /** This node's own incarnation, which is a peer like others. */
+  /** Registers this node as a linked peer, so that it can send to itself. */
   introduce(self: PeerHello): void {
     this.selfUid = self.uid
     this.onLinkUp(self)
   }
 
-  /** Takes in nothing on any lane until released: what comes waits in the kernel's buffers, and then with its senders. */
+  /** Pauses or resumes reading on all lanes. Data waits in kernel buffers, and then at the senders. */
   hold(on: boolean): void {
     this.held = on
     for (const association of this.table.values())
       for (const lane of association.lanes()) lane.socket?.setReading(!on)
   }
 
-  /** Every event of the transport; those that do not concern lanes are passed over. */
+  /** Handles a transport event, ignoring those that do not affect lanes. */
   onTransportEvent(event: TransportEvent): void {
     this.nowMs()
     switch (event.type) {
@@ -245,17 +250,19 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     this.timer.fire(this.turnMs)
   }
 
-  /** Takes back a deadline. */
+  /** Cancels a deadline. */
   clear(deadline: Deadline): void {
     this.timer.clear(deadline)
   }
 
-  /** Sends what is queued and waits for its acknowledgement; calls back when all is out, and nothing more comes in. */
+  /**
+   * Stops accepting messages, flushes the outboxes, and calls back once reachable peers have acknowledged.
+   */
   close(onDrained: () => void): void {
     this.closing = true
     this.onDrained = onDrained
     for (const association of this.table.values()) {
-      // What is sent to this node itself has to be taken to be delivered.
+      // The loopback lane must keep reading, or it would never drain.
       if (association.uid === this.selfUid) continue
       for (const lane of association.lanes()) lane.isMuted = true
     }
@@ -263,7 +270,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     this.settle()
   }
 
-  /** Gives up what `close` is still waiting for. */
+  /** Ends all associations without waiting for acks. */
   stop(): void {
     for (const association of [...this.table.values()]) this.end(association, 'closed')
     this.ports.arm(undefined)
@@ -272,7 +279,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     drained?.()
   }
 
-  /** Withdraws the wish for a link, unless it is another incarnation's at the same address as well. */
+  /** Releases the control link, then requests it again for other incarnations at the same address. */
   giveUpLink(association: Association<T, C>): void {
     if (!association.wanted) return
     association.wanted = false
@@ -312,7 +319,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     association.client = this.user.clientOf(association)
     this.table.add(association)
     const former = this.table.at(addressKey(address))
-    // One address, one incarnation: whoever had it before is not there any more.
+    // A newer incarnation at the same address means that the older one is gone.
     if (former !== undefined && former.uid !== '' && uid > former.uid) this.end(former, 'peerReset')
     this.table.settle(association)
     return association
@@ -348,7 +355,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (!hasSocket && this.keeper?.takesOver(client) !== true) client.onUnreachable()
   }
 
-  /** What waits for the one before would wait in vain, and keep whoever lives there now from being asked. */
+  /** Ends a replaced incarnation's association, which would otherwise block traffic to its address. */
   private endReplaced(known: Association<T, C> | undefined, by: Uid): void {
     if (known?.isReplacedBy(by) === true) this.end(known, 'peerReset')
   }
@@ -356,7 +363,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private onLaneOpened(event: EventOf<'laneOpened'>): void {
     const { peer } = event
     const { table } = this
-    // What was queued before the end may still be waiting for this.
+    // While closing, accept only lanes that still have work to finish.
     if (
       (this.closing && table.get(peer.uid)?.laneOf(event.lane)?.isNeeded !== true) ||
       this.gone.has(peer.uid)
@@ -399,7 +406,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (lane.socket === undefined) this.planReopen(association)
   }
 
-  /** A lane has something to do and no socket: asks for a link, then for the lane. */
+  /** Gets a socket for the lane: requests the control link, and dials the lane once the link is up. */
   private want(association: Association<T, C>, lane: Lane<T>): void {
     if (association.ended !== undefined) return
     if (!association.wanted) {
@@ -449,7 +456,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     return (lane.receiver as C).association as Association<T, C>
   }
 
-  /** One for all lanes: whose a lane is its receiver knows. An object of closures for each peer cost a kilobyte. */
+  /** Creates the callbacks that all lanes share. Separate closures would cost about 1 KiB per peer. */
   private makeOwner(): LaneOwner<T> {
     return {
       topicOf: (name) => this.user.topicOf(name),
@@ -487,7 +494,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (fault) {
       this.counters.laneFaults += 1
       association.client.onFault(lane, how)
-      // Positions that do not fit never will: this stream starts over.
+      // A reconnect cannot repair inconsistent positions, so restart the stream.
       if (how === 'badPosition') this.abandon(association, lane, 'peerReset')
     }
     this.planReopen(association)
@@ -513,7 +520,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     lane.drop()
   }
 
-  // ---- turns of the loop
+  // ---- Write batching
 
   private beginBatch(): void {
     this.ports.onRead?.()
@@ -525,7 +532,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (this.inBatch) lane.usedAtMs = this.turnMs
     this.flushDirty()
     this.inBatch = false
-    // What was queued because of the room that came of it.
+    // The `onRoom` callbacks of the flush may have queued more.
     if (this.dirty.length > 0) this.postFlush()
   }
 
@@ -575,7 +582,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     })
   }
 
-  /** What the peer sends meanwhile it keeps, and opens the lane again for it. */
+  /** Closes an idle lane. If the peer is sending at that moment, it reopens the lane and retransmits. */
   private closeIfIdle(association: Association<T, C>, lane: Lane<T>): void {
     if (lane.isNeeded || lane.owesAck) return
     this.counters.lanesClosedIdle += 1
@@ -585,7 +592,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     else if (!association.hasSocket) this.giveUpLink(association)
   }
 
-  /** Sets a deadline, one of this layer or of the layer above. */
+  /** Sets a deadline. The messaging layer shares this timer. */
   set(deadline: Deadline, atMs: number): void {
     this.timer.set(deadline, atMs)
   }

@@ -1,4 +1,4 @@
-/** Frames as they lie in the segments of an outbox, for whoever walks over them. */
+/** Iterates over the encoded frames in an outbox's segments. */
 import {
   BODY_AT,
   CORRELATION_AT,
@@ -11,13 +11,13 @@ import {
 } from '../../wire/data-frame.js'
 import type { Segment } from './segments.js'
 
-/** A frame that is still in the outbox when the lane is given up. */
+/** A frame that is still in the outbox when its stream is abandoned. */
 export interface UnackedFrame {
   readonly kind: number
   readonly flags: number
   readonly topic: number
   readonly correlation: number
-  /** Where its body lies. */
+  /** The body is `bytes[from..to)`. */
   readonly bytes: Uint8Array
   readonly from: number
   readonly to: number
@@ -25,7 +25,7 @@ export interface UnackedFrame {
   readonly sent: boolean
 }
 
-/** From a position on, oldest first. What begins before `sentMost` was sent. */
+/** Visits the frames from `position` on. A frame that starts before `sentMost` counts as sent. */
 export function eachFrame(
   segments: readonly Segment[],
   position: number,
@@ -52,8 +52,8 @@ export function eachFrame(
 }
 
 /**
- * Where the frame at `at` ends. Whoever walks on from what a peer has acknowledged must not trust the result: one that
- * acknowledges half a frame makes it begin in the midst of one.
+ * Returns the end offset of the frame at `at`. The caller must bound the result: a faulty peer can
+ * acknowledge half a frame, and `at` then points into the middle of one.
  */
 export function frameEnd(view: DataView, at: number): number {
   return at + DATA_LENGTH_BYTES + Math.max(DATA_HEADER_BYTES, view.getUint32(at, true))

@@ -1,4 +1,4 @@
-/** What carries the lanes that are open, for operators: a transport does not know what has become of those that it has handed over. */
+/** Adds the open lanes to each peer's status. The transport does not track lanes after their handover. */
 import type { Uid } from '../../core/model/address.js'
 import type { LaneSocket } from '../lane-socket.js'
 import type { DataLane, LaneStatus, PeerStatus } from '../transport.js'

@@ -1,4 +1,4 @@
-/** What open lanes need from time to time: acks that are owed, another socket where none come, and an end where nothing goes. */
+/** Periodic work on open lanes: sends delayed acks, replaces stuck sockets and closes idle lanes. */
 import { Deadline } from '../../time/deadlines.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { Association } from './association.js'
@@ -10,7 +10,7 @@ export interface UpkeepPorts<T, C> {
   associations(): Iterable<Association<T, C>>
   hasOpenLanes(): boolean
   isSelf(association: Association<T, C>): boolean
-  /** Its socket is taken for dead. */
+  /** Drops a socket that is presumed dead, and schedules a redial. */
   replace(association: Association<T, C>, lane: Lane<T>): void
   closeIfIdle(association: Association<T, C>, lane: Lane<T>): void
   queued(association: Association<T, C>, lane: Lane<T>): void
@@ -48,7 +48,7 @@ export class LaneUpkeep<T, C> {
     }
   }
 
-  /** Beats on the control link do not prove that a data lane lives; acks do. What was not acknowledged is sent again. */
+  /** Replaces sockets whose acks have stopped. Control heartbeats do not show that a data lane works. */
   private replaceStuck(): void {
     const { ports } = this
     const nowMs = ports.nowMs()
@@ -57,8 +57,10 @@ export class LaneUpkeep<T, C> {
   }
 
   /**
-   * The kernel of a suspended process keeps its sockets alive. So a stream that waits for credit makes its peer owe an ack, and a lane that
-   * is merely open does not vouch for a peer that fails the other one.
+   * Checks one peer's lanes. The kernel keeps a paused process's sockets open, so an open socket proves
+   * nothing:
+   * - A lane that is held open with no data in flight sends a probe, which the peer must acknowledge.
+   * - If one lane is failing, the other is also replaced unless it has received data.
    */
   private look(association: Association<T, C>): void {
     const lanes = association.lanes()

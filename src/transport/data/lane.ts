@@ -1,6 +1,7 @@
 /**
- * One lane of an association: two streams of frames that outlive their sockets. It adopts sockets, tells each where to
- * go on, takes whole frames out of what arrives, and acknowledges them. It never throws because of a peer.
+ * A data lane: one reliable, ordered stream of frames in each direction, which survives reconnects. On each
+ * new socket, both ends send a `resume` frame with their receive position, and retransmit from the peer's.
+ * The lane parses, checks and acknowledges incoming frames. It never throws because of a peer.
  */
 import { inCleanContext } from '../../platform/async-context.js'
 import {
@@ -28,7 +29,7 @@ const { resume: RESUME, ack: ACK, topic: TOPIC } = DataKind
 const NO_BYTES = new Uint8Array(0)
 const FRAME_LENGTH_MAX = DATA_HEADER_BYTES + DATA_LIMITS.frameBodyBytesMax
 
-/** Why a lane socket was closed because of what came in on it. */
+/** A protocol violation that closes a lane socket. */
 export type LaneFault =
   | 'frameTooLarge'
   | 'frameTooShort'
@@ -37,7 +38,7 @@ export type LaneFault =
   | 'badPosition'
   | 'badTopic'
 
-/** Where frames go that are not the lane's own: everything but resume, ack and topic. */
+/** Receives all frames except `resume`, `ack` and `topic`, which the lane handles itself. */
 export interface FrameReceiver<T> {
   onFrame(
     lane: Lane<T>,
@@ -49,7 +50,7 @@ export interface FrameReceiver<T> {
     from: number,
     to: number,
   ): void
-  /** A frame that a muted lane does not take, shown once: the acks of another lane may travel in it. */
+  /** Sees each frame that a muted lane skips, once. Such a frame may carry the acks of a relayed lane. */
   onMutedFrame?(
     kind: number,
     flags: number,
@@ -60,26 +61,26 @@ export interface FrameReceiver<T> {
   ): void
 }
 
-/** What a lane tells whoever owns it. */
+/** Callbacks from a lane to the data plane. */
 export interface LaneOwner<T> {
-  /** What a topic's name stands for above; kept and handed back with every frame of that topic. */
+  /** Resolves a topic name. The lane caches the result and passes it with each frame of that topic. */
   topicOf(name: string): T
-  /** Frames are about to be handed on. */
+  /** A batch of frames is about to be delivered. */
   onBatchBegin(): void
-  /** A readable batch has been handled. */
+  /** The batch has been delivered. */
   onBatch(lane: Lane<T>): void
-  /** Something is to be written soon: an ack, or more of the stream. */
+  /** The lane needs a flush. */
   onWork(lane: Lane<T>): void
-  /** Something came that is to be acknowledged within `ackDelayMs`. */
+  /** Received data must be acknowledged within `ackDelayMs`. */
   onOwesAck(lane: Lane<T>): void
-  /** The peer has spoken on a new socket. */
+  /** The peer's `resume` has arrived on a new socket. */
   onGreeted(lane: Lane<T>): void
   onAcknowledged(lane: Lane<T>): void
-  /** The peer acknowledged, or the kernel took more: there may be room. */
+  /** The outbox may have room, after an ack or a write. */
   onRoom(lane: Lane<T>): void
-  /** The peer's stream starts over: what was half received of the old one is void. */
+  /** The peer's stream restarted. Partly received messages must be discarded. */
   onPeerReset(lane: Lane<T>): void
-  /** The peer remembers nothing of our stream, part of which it had acknowledged. The owner abandons it. */
+  /** The peer has lost its position in our stream. The owner must abandon the stream. */
   onForgotten(lane: Lane<T>): void
   onSocketEnd(lane: Lane<T>, how: LaneEnd | LaneFault): void
 }
@@ -88,12 +89,12 @@ export class Lane<T> implements LaneSocketHandler {
   readonly outbox: Outbox
   readonly number: LaneNumber
   socket: LaneSocket | undefined
-  /** Rank of the present socket. */
+  /** The rank of the current socket. */
   private dial = 0
   private dialler = ''
-  /** Highest dial number heard of. */
+  /** The highest dial number seen. */
   dialHighest = 0
-  /** The peer has said where to go on, or there is nothing to go on with. */
+  /** Stream data may be written: the resume position is known, or nothing has been sent before. */
   private streamAllowed = false
   private greeted = false
   private blocked = false
@@ -101,7 +102,7 @@ export class Lane<T> implements LaneSocketHandler {
   private inEpoch = 0
   private received = 0
   private receivedFrames = 0
-  /** Sequence of the next frame. */
+  /** The sequence number of the next incoming frame. */
   private expected = 1
   private told = 0
   private topicsIn: T[] = []
@@ -111,28 +112,30 @@ export class Lane<T> implements LaneSocketHandler {
 
   private viewedBuffer: ArrayBufferLike | undefined
   private view: DataView | undefined
-  /** How many things above need the peer to be there, though nothing may be queued. */
+  /** A reference count by which the messaging layer keeps the lane open, even with an empty outbox. */
   held = 0
-  /** Of the last traffic either way, by the owner's clock. */
+  /** The time of the last traffic in either direction. */
   usedAtMs = 0
-  /** How far the peer had come when it was last looked at, while it owed acks. */
+  /** The acked position at the last `isStuck` call, if data was outstanding then. */
   private owedAt: number | undefined
-  /** Counts what has come, on whichever socket; and how far that was when it was last looked at. */
+  /** Counts read batches across sockets. `arrivalsSeen` is its value at the last `wasSilent` call. */
   arrivals = 0
   private arrivalsSeen = 0
-  /** Up to here the outbox holds nothing unacknowledged but probes. */
+  /** All unacknowledged frames before this position are probes. */
   private probedUpTo = 0
-  /** Where the last probes in a row lie. */
+  /** The stream range of the latest run of probes. */
   private probesFrom = 0
   private probesTo = 0
-  /** On the owner's list of lanes to flush, and to acknowledge. */
+  /** Whether the lane is in the owner's flush list and delayed-ack list, respectively. */
   isDirty = false
   isOwing = false
-  /** The control link beside it was lost since it was opened: it may be dead at the other end, and gives way to any other. */
+  /** The control link went down, so this socket may be half-open. A socket of any rank may replace it. */
   isDoubtful = false
-  /** Nothing more is taken, and so nothing acknowledged: the peer keeps it. Acks are still read. */
+  /**
+   * Incoming frames are neither delivered nor acknowledged, so the peer retains them. Acks are still read.
+   */
   isMuted = false
-  /** Sequence of the last frame that was shown since; a new socket brings them all again. */
+  /** The last sequence number passed to `onMutedFrame`. Filters out retransmissions. */
   private shown: number | undefined
 
   constructor(
@@ -146,29 +149,29 @@ export class Lane<T> implements LaneSocketHandler {
     this.outbox = new Outbox(this.number, pool, epoch)
   }
 
-  /** The kernel takes no more for now, or the window is full. */
+  /** Whether the socket buffer or the send window is full. */
   get isBlocked(): boolean {
     return this.blocked
   }
 
-  /** Something is to be sent or acknowledged, or is held open above. */
+  /** Whether the lane has unacknowledged frames or is held open. */
   get isNeeded(): boolean {
     return this.held > 0 || this.outbox.unackedBytes > 0
   }
 
-  /** It is needed for more than probes. */
+  /** Like `isNeeded`, but ignores probes. */
   get isWanted(): boolean {
     return this.held > 0 || (this.outbox.unackedBytes > 0 && this.outbox.endPosition !== this.probedUpTo)
   }
 
-  /** Appends a frame that every release acknowledges and passes over: credit for stream 0, which there never is. */
+  /** Appends a no-op that every version acknowledges: credit for stream 0, which never exists. */
   probe(): void {
     this.probesFrom = this.wordsEnd
     this.outbox.append(DataKind.streamCredit, 0, 0, 0, NO_BYTES, 0, 0)
     this.probesTo = this.outbox.endPosition
   }
 
-  /** What `queue` appends only asks whether the peer is there. */
+  /** Marks the frames that `queue` appends as probes. */
   asProbe<R>(queue: () => R): R {
     const { isWanted } = this
     const result = queue()
@@ -176,13 +179,13 @@ export class Lane<T> implements LaneSocketHandler {
     return result
   }
 
-  /** Where the last frame ends that is no probe. */
+  /** The end position of the stream, excluding trailing no-op probes. */
   get wordsEnd(): number {
     const { endPosition } = this.outbox
     return endPosition === this.probesTo ? this.probesFrom : endPosition
   }
 
-  /** True when nothing has come since the last call. */
+  /** Whether nothing has arrived since the last call. */
   wasSilent(): boolean {
     const isSilent = this.arrivals === this.arrivalsSeen
     this.arrivalsSeen = this.arrivals
@@ -197,7 +200,7 @@ export class Lane<T> implements LaneSocketHandler {
     return this.received > this.told
   }
 
-  /** Number of a topic that was used before. */
+  /** Returns the number of a topic that is already interned. */
   knownTopic(name: string): number | undefined {
     if (name === this.lastTopic) return this.lastTopicNumber
     const known = this.topicsOut?.get(name)
@@ -207,7 +210,7 @@ export class Lane<T> implements LaneSocketHandler {
     return known
   }
 
-  /** Number of a topic on this lane; its name goes out with its first use. Undefined when `topicsMax` are in use. */
+  /** Interns a topic, sending its name on first use. Returns undefined at `topicsMax`. */
   topicNumber(name: string): number | undefined {
     const known = this.knownTopic(name)
     if (known !== undefined) return known
@@ -220,13 +223,13 @@ export class Lane<T> implements LaneSocketHandler {
     return number
   }
 
-  /** Name of a topic that this side has numbered. */
+  /** Returns the name of an outgoing topic number. */
   topicNameOf(number: number): string {
     for (const [name, known] of this.topicsOut ?? []) if (known === number) return name
     return ''
   }
 
-  /** Takes a socket if it ranks above the present one; false: it is the caller's to destroy. */
+  /** Switches to `socket` if it outranks the current one. On false, the caller must destroy it. */
   adopt(socket: LaneSocket, dial: number, dialler: string): boolean {
     const higher = dial > this.dial || (dial === this.dial && dialler > this.dialler)
     if (this.socket !== undefined && !higher && !this.isDoubtful) return false
@@ -254,12 +257,12 @@ export class Lane<T> implements LaneSocketHandler {
     return true
   }
 
-  /** The peer has spoken on the present socket. */
+  /** Whether the peer's `resume` has arrived on the current socket. */
   get isOpen(): boolean {
     return this.socket !== undefined && this.greeted
   }
 
-  /** True when acks are owed since the last call, and the peer has come no further. */
+  /** Whether data has been outstanding since the last call, with no ack in between. */
   isStuck(): boolean {
     const { unackedBytes, ackedPosition } = this.outbox
     const stuck = this.socket !== undefined && unackedBytes > 0 && this.owedAt === ackedPosition
@@ -267,29 +270,29 @@ export class Lane<T> implements LaneSocketHandler {
     return stuck
   }
 
-  /** Writes what the socket takes now. */
+  /** Writes as much as the socket accepts. */
   flush(): void {
     const { socket } = this
     if (socket === undefined) return
     this.blocked = !this.outbox.flush(socket, this.streamAllowed)
   }
 
-  /** Tells whoever waits for room, once what was queued is out. */
+  /** Wakes blocked senders after a complete flush. */
   roomAfterFlush(): void {
     this.owner.onRoom(this)
   }
 
-  /** Queues an ack for what was received, if any is owed. */
+  /** Queues an ack if any received data is unacknowledged. */
   acknowledge(): void {
     if (this.received === this.told) return
     const ack = encodeAck(this.number, { received: this.received, frames: this.receivedFrames })
-    // One that is half out cannot be replaced: what has come since is still owed.
+    // A partly written ack cannot be replaced, so try again later.
     if (this.outbox.setAside(ack)) this.told = this.received
     else this.owner.onOwesAck(this)
     this.owner.onWork(this)
   }
 
-  /** The socket goes, the streams stay. */
+  /** Destroys the socket and keeps both streams for the next one. */
   drop(): void {
     const { socket } = this
     if (socket === undefined) return
@@ -299,7 +302,7 @@ export class Lane<T> implements LaneSocketHandler {
     socket.destroy()
   }
 
-  /** A new epoch of our stream, without what was in it. Only without a socket. */
+  /** Discards the outgoing stream and starts a new epoch. The lane must have no socket. */
   abandon(epoch: number, each: Parameters<Outbox['abandon']>[1]): void {
     this.outbox.abandon(epoch, each)
     this.probedUpTo = 0
@@ -327,7 +330,7 @@ export class Lane<T> implements LaneSocketHandler {
       }
       return typeof taken === 'string' ? to - from : taken
     } finally {
-      // Whatever was thrown above, others still get what was queued for them.
+      // Flush the queued frames even if a handler threw.
       this.owner.onBatch(this)
     }
   }
@@ -354,7 +357,7 @@ export class Lane<T> implements LaneSocketHandler {
     else this.owner.onOwesAck(this)
   }
 
-  /** Whole frames of `bytes[from..to)`: how many bytes they had, or what is wrong with one. */
+  /** Handles the complete frames in `bytes[from..to)`. Returns the bytes consumed, or a fault. */
   private takeFrames(bytes: Uint8Array, from: number, to: number): number | LaneFault {
     const { socket, receiver } = this
     const offset = bytes.byteOffset
@@ -384,7 +387,7 @@ export class Lane<T> implements LaneSocketHandler {
         this.count(end - at)
         const correlation = view.getUint32(offset + at + CORRELATION_AT, true)
         receiver.onFrame(this, kind, (head >>> 8) & 0xff, topic, correlation, bytes, at + BODY_AT, end)
-        // A handler may have closed this lane: the rest is not ours any more.
+        // If the handler closed the socket, discard the remaining bytes.
         if (this.socket !== socket) return to - from
       } else {
         const fault = this.takeOwn(kind, view, bytes, at, end)
@@ -418,7 +421,7 @@ export class Lane<T> implements LaneSocketHandler {
     this.expected = (this.expected + 1) >>> 0
   }
 
-  /** Frames that are the lane's own. */
+  /** Handles a `resume`, `ack` or `topic` frame. */
   private takeOwn(
     kind: number,
     view: DataView,
@@ -460,10 +463,10 @@ export class Lane<T> implements LaneSocketHandler {
     const isAnew = inEpoch !== 0 && resume.epoch !== inEpoch
     if (resume.epoch !== inEpoch) this.beginPeerEpoch(resume.epoch)
     if (resume.seenEpoch === outbox.epoch) {
-      // With a fresh stream that is already under way there is nothing to go back to.
+      // A fresh stream has already started on this socket and needs no rewind.
       if (!this.streamAllowed && !outbox.restart(resume.received, resume.frames)) return 'badPosition'
     } else if (outbox.hasAcknowledged || (isAnew && !this.streamAllowed)) {
-      // It took a part of what we have sent on earlier sockets, or may have: to send that again could be twice.
+      // Safety: the peer may have delivered some of these frames, so a resend could duplicate them.
       this.owner.onForgotten(this)
       return undefined
     }
@@ -474,7 +477,7 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   private beginPeerEpoch(epoch: number): void {
-    // Of a stream that nothing was taken of nothing is half received. It may only make room for what is sent anew.
+    // If nothing of the old epoch arrived, there is no partial message to discard.
     const isLoss = this.received > 0
     this.inEpoch = epoch
     this.received = 0

@@ -1,11 +1,11 @@
-/** A lane to this node itself: what is written comes back, in a turn of its own, as it would from anybody else. */
+/** An in-process loopback socket for messages to this node. Delivery is asynchronous, as from a peer. */
 import type { LaneSocket, LaneSocketHandler } from '../lane-socket.js'
 
-/** Written and not yet delivered; more is taken when that has been. */
+/** Writes are refused while this many bytes are undelivered. */
 const LOOP_BYTES_MAX = 1024 * 1024
 
 export class LoopSocket implements LaneSocket {
-  /** What is taken is copied. */
+  /** Always false, because `write` copies. */
   readonly hasUnwritten = false
   private handler: LaneSocketHandler | undefined
   private pieces: Uint8Array[] = []
@@ -14,7 +14,7 @@ export class LoopSocket implements LaneSocket {
   private isReading = true
   private isFull = false
 
-  /** `defer` runs a task when the turn's own code has run. */
+  /** `defer` runs a callback after the current task. */
   constructor(private readonly defer: (run: () => void) => void) {}
 
   attach(handler: LaneSocketHandler): void {

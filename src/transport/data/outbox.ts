@@ -1,8 +1,8 @@
 /**
- * The sending half of a lane: frames are encoded into segments and stay there until the peer has acknowledged them, so
- * that a new socket goes on where the last one has failed. Positions count bytes of whole frames since the epoch began.
+ * The send and retransmission buffer of a lane. Frames are encoded into segments and retained until the peer
+ * acknowledges them. Positions are byte offsets from the start of the epoch.
  *
- *   acked <= boundary <= sent <= end;   [acked, end) is in the segments
+ * Invariant: acked <= boundary <= sent <= end, and the segments contain [acked, end).
  */
 import { utf8BytesMax, writeUtf8 } from '../../platform/utf8.js'
 import {
@@ -25,9 +25,9 @@ const SIZES_LAST = DATA_LIMITS.segmentBytes.length - 1
 const LOOP_BYTES_MAX = 16
 
 export class Outbox {
-  /** Frames of this epoch, ever. */
+  /** The number of frames appended in this epoch. */
   frames = 0
-  /** Where the last of them begins. */
+  /** The position of the last frame. */
   private lastAt = 0
   private segments: Segment[] = []
   private current: Segment | undefined
@@ -35,13 +35,13 @@ export class Outbox {
   private nextSize = 0
   private end = 0
   private sent = 0
-  /** The last position at or before `sent` that is known to lie between two frames. */
+  /** The last known frame boundary at or before `sent`. */
   private boundary = 0
   private acked = 0
   private ackedFrames = 0
-  /** The farthest that any socket was given. */
+  /** The highest position written to any socket. */
   private sentMost = 0
-  /** A frame outside of the stream, and how much of it is out; goes between two frames. */
+  /** A pending `ack` or `resume`. It is written between two frames and has no stream position. */
   private aside: Uint8Array | undefined
   private asideSent = 0
   private greeting: Uint8Array | undefined
@@ -49,11 +49,10 @@ export class Outbox {
   constructor(
     private readonly lane: Lane,
     private readonly pool: SegmentPool,
-    /** Never used twice by one incarnation: a peer that remembers another one starts over. */
+    /** Identifies this stream within the incarnation. A new epoch resets the peer's receive position. */
     public epoch: number,
   ) {}
 
-  /** Where the stream ends so far, and up to where the peer has taken it. */
   get endPosition(): number {
     return this.end
   }
@@ -62,7 +61,7 @@ export class Outbox {
     return this.acked
   }
 
-  /** What lies behind this has never left. */
+  /** Data after this position has never been sent. */
   get sentMostPosition(): number {
     return this.sentMost
   }
@@ -79,7 +78,7 @@ export class Outbox {
     return this.frames - this.ackedFrames
   }
 
-  /** Nothing of this epoch was ever given to a socket. */
+  /** Whether nothing of this epoch has been written to a socket. */
   get isFresh(): boolean {
     return this.sentMost === 0
   }
@@ -92,7 +91,7 @@ export class Outbox {
     return this.aside !== undefined || this.sent < this.end
   }
 
-  /** One more frame with such a body stays within these bounds. */
+  /** Whether one more frame with `bodyBytes` fits within both limits. */
   hasRoom(bodyBytes: number, bytesMax: number, framesMax: number): boolean {
     const bytes = this.end - this.acked + bodyBytes + DATA_OVERHEAD_BYTES
     return bytes <= bytesMax && this.frames - this.ackedFrames < framesMax
@@ -119,7 +118,7 @@ export class Outbox {
     }
   }
 
-  /** The same for all of `body`, whose length the caller has at hand. */
+  /** Like `append`, for a whole array whose length the caller already knows. */
   appendWhole(
     kind: number,
     flags: number,
@@ -141,8 +140,9 @@ export class Outbox {
   }
 
   /**
-   * Adds to the body of the last frame, up to `bodyMax` bytes; for streams of bytes, which may be cut anywhere. False where that is another kind of
-   * frame, or has no room, or is the first that waits: the caller appends one. So whoever reads as it comes gets what was written first as it was.
+   * Coalesces byte stream data into the last frame, up to `bodyMax` bytes. Returns false if that frame has a
+   * different header, has no room, or is not behind another unsent frame. The last condition preserves write
+   * boundaries for a reader that keeps up.
    */
   extend(
     kind: number,
@@ -169,7 +169,7 @@ export class Outbox {
     return true
   }
 
-  /** Appends a frame whose body the caller fills in at once: it begins at the offset returned, in `segmentBytes()`. */
+  /** Appends a header and returns the body's offset in `segmentBytes()`. The caller must fill it at once. */
   reserve(kind: number, flags: number, topic: number, correlation: number, bodyBytes: number): number {
     const size = DATA_OVERHEAD_BYTES + bodyBytes
     let segment = this.current
@@ -196,16 +196,16 @@ export class Outbox {
     return this.current!.view
   }
 
-  /** Sends a frame outside of the stream, not kept: an ack. One that still waits is replaced. False while a part of one is out. */
+  /** Queues an ack, replacing an unsent one. Returns false if the pending frame cannot be replaced. */
   setAside(frame: Uint8Array): boolean {
     if (this.aside !== undefined && this.asideSent > 0) return false
-    // A greeting is not replaced: an ack after it is owed again.
+    // Never replace a `resume` frame.
     if (this.aside !== undefined && this.greeting === this.aside) return false
     this.aside = frame
     return true
   }
 
-  /** A new socket: the stream goes on behind what the peer has taken. False when that cannot be. */
+  /** Rewinds to the peer's resume position. Returns false if the position is invalid. */
   restart(received: number, frames: number): boolean {
     if (received > this.sentMost) return false
     this.sent = this.sentMost
@@ -214,7 +214,7 @@ export class Outbox {
     return true
   }
 
-  /** The first frame on a new socket; nothing else leaves before it. */
+  /** Queues the `resume` frame, which must be the first on a new socket. */
   greet(frame: Uint8Array): void {
     this.aside = frame
     this.greeting = frame
@@ -222,14 +222,14 @@ export class Outbox {
     this.boundary = this.sent
   }
 
-  /** The socket is gone: what it had not acknowledged is not sent, as far as anybody knows. */
+  /** Marks all unacknowledged data as unsent, after the socket is lost. */
   unsend(): void {
     this.aside = undefined
     this.asideSent = 0
     this.rewind(this.acked)
   }
 
-  /** Writes what the socket takes. False when it took less than there is, for now. */
+  /** Writes pending data. Returns false if the socket buffer or the send window is full. */
   flush(socket: LaneSocket, streamAllowed: boolean): boolean {
     if (this.aside !== undefined && !this.flushAside(socket)) return false
     if (!streamAllowed) return true
@@ -248,8 +248,10 @@ export class Outbox {
   }
 
   /**
-   * The peer has taken whole frames up to `received`. False when that cannot be. `isWritten`: all that was sent has left this
-   * process. Else a piece is not used again: it may still be read, and a peer may acknowledge what it has not got.
+   * Releases the frames up to `received`. Returns false if the position is invalid.
+   *
+   * Segments are recycled only if `isWritten`, meaning that the socket no longer references them. An ack
+   * alone does not prove that, because a faulty peer can acknowledge data that it has not received.
    */
   acknowledge(received: number, frames: number, isWritten: boolean): boolean {
     if (!this.isPosition(received, frames)) return false
@@ -272,7 +274,7 @@ export class Outbox {
     return true
   }
 
-  /** Bytes and frames go together: a peer cannot free one of the two bounds without the other. */
+  /** Checks that the byte and frame counts are in range and consistent with each other. */
   private isPosition(received: number, frames: number): boolean {
     const bytes = received - this.acked
     const count = frames - this.ackedFrames
@@ -280,7 +282,7 @@ export class Outbox {
     return bytes >= count * DATA_OVERHEAD_BYTES && (received === this.end) === (frames === this.frames)
   }
 
-  /** The frames from a position on that is not acknowledged, oldest first. */
+  /** Visits the frames from `position` on. The position must not be before `ackedPosition`. */
   eachFrom(position: number, each: (frame: UnackedFrame) => void): void {
     eachFrame(this.segments, position, this.sentMost, each)
   }
@@ -291,7 +293,7 @@ export class Outbox {
       segment.end = Math.min(segment.end, Math.max(0, position - segment.base))
   }
 
-  /** Everything not acknowledged, oldest first; then a new epoch begins, empty. */
+  /** Passes each unacknowledged frame to `each`, oldest first, then starts an empty epoch. */
   abandon(epoch: number, each: (frame: UnackedFrame) => void): void {
     this.eachFrom(this.acked, each)
     this.release(false)
@@ -309,8 +311,8 @@ export class Outbox {
   }
 
   /**
-   * Turns frames of one kind that no socket was ever given into frames of another; `each` is told whose they were. They stay where they are: what is
-   * behind them is numbered already.
+   * Changes the kind of never-sent frames in place, and passes their correlation ids to `each`. They cannot
+   * be removed, because later frames already have sequence numbers.
    */
   turnUnsent(from: number, into: number, each: (correlation: number) => void): void {
     for (const { base, view, end } of this.segments) {
@@ -346,7 +348,7 @@ export class Outbox {
 
   private flushAside(socket: LaneSocket): boolean {
     const frame = this.aside!
-    // Only between two frames: one that is half out goes first.
+    // Finish a partly written frame first.
     if (this.asideSent === 0 && this.sent !== this.boundary && !this.finishFrame(socket)) return false
     this.asideSent += socket.write(frame, this.asideSent, frame.length)
     if (this.asideSent < frame.length) return false
@@ -356,7 +358,7 @@ export class Outbox {
     return true
   }
 
-  /** Walks to the end of the frame that `sent` lies in, and writes that far. */
+  /** Writes the rest of the frame that contains `sent`. */
   private finishFrame(socket: LaneSocket): boolean {
     const segment = this.segments[this.sendIndex]!
     let at = this.boundary - segment.base
@@ -378,7 +380,7 @@ export class Outbox {
     return segment
   }
 
-  /** Nothing is kept: an idle lane holds no memory. A busy one soon has its larger pieces again. */
+  /** Frees all segments, so that an idle lane holds no memory. The next segment is one size smaller. */
   private release(isWritten: boolean): void {
     if (isWritten) for (const segment of this.segments) this.pool.give(segment)
     this.segments = []

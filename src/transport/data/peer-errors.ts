@@ -1,4 +1,4 @@
-/** Why there can be no association with a peer. */
+/** Errors for an association that cannot be created. */
 import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { DATA_LIMITS } from '../limits.js'

@@ -1,9 +1,9 @@
-/** All deadlines of a data plane behind one timer, and how late this process has been for them. */
+/** Multiplexes the data plane's deadlines onto one timer, and measures that timer's lag. */
 import { type Deadline, DeadlineHeap } from '../../time/deadlines.js'
 import { DATA_LIMITS } from '../limits.js'
 
 export class PlaneTimer {
-  /** In all. Whoever waits for a peer takes this off the time that it has waited. */
+  /** The total lag. Timeouts subtract it, so that peers are not blamed for local pauses. */
   lateMs = 0
   private readonly deadlines = new DeadlineHeap()
   private armedMs: number | undefined
@@ -19,7 +19,7 @@ export class PlaneTimer {
     this.deadlines.clear(deadline)
   }
 
-  /** The timer has fired: runs what is due. */
+  /** Runs the deadlines that are due. */
   fire(nowMs: number): void {
     const lateMs = nowMs - (this.armedMs ?? nowMs)
     if (lateMs >= DATA_LIMITS.lateMs) this.lateMs += lateMs

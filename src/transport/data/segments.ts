@@ -1,16 +1,16 @@
-/** Memory of outboxes: pieces of a few sizes, used again once the peer has acknowledged what lay in them. */
+/** A pool of outbox buffers in a few size classes. A buffer is reused once its frames are acknowledged. */
 import { DATA_LIMITS } from '../limits.js'
 
 const { segmentBytes, segmentPoolBytesMax } = DATA_LIMITS
 
-/** Whole frames one after the other, as they lie in the stream from position `base` on. */
+/** A buffer of consecutive, complete frames. */
 export class Segment {
   /** Stream position of the first byte. */
   base = 0
   /** Bytes used. */
   end = 0
   readonly view: DataView
-  /** The length of `bytes`, which costs a call to ask for. */
+  /** Caches `bytes.length` for speed. */
   readonly capacity: number = 0
 
   constructor(
@@ -26,7 +26,9 @@ export class SegmentPool {
   private readonly free: Segment[][] = segmentBytes.map(() => [])
   private freeBytes = 0
 
-  /** The smallest piece not below `size` (an index into `segmentBytes`) that holds `bytes`. */
+  /**
+   * Returns the smallest segment that fits `bytes`, of class `size` (an index of `segmentBytes`) or above.
+   */
   take(size: number, bytes: number): Segment {
     let at = size
     while (at < segmentBytes.length - 1 && segmentBytes[at]! < bytes) at += 1

@@ -1,12 +1,12 @@
 /**
- * A simulated process and its kernel: one listener, its streams, and whether it is running, stopped (SIGSTOP: the
- * kernel goes on accepting and buffering) or dead. Everything that would run in the process goes through here.
+ * A simulated process and its kernel, with one listener and its streams. The process is running, paused or
+ * crashed. While it is paused (SIGSTOP), the kernel still accepts and buffers, and callbacks are queued.
  */
 import type { Address } from '../../core/model/address.js'
 import type { Clock } from '../../time/virtual-clock.js'
 import type { MemoryStream } from './memory-stream.js'
 
-/** Connections that a stopped process's kernel accepts on its behalf. */
+/** Connections that the kernel accepts for a paused process. */
 const ACCEPT_BACKLOG = 4096
 
 export class MemoryHost {
@@ -15,12 +15,12 @@ export class MemoryHost {
   private paused = false
   private crashed = false
   private unaccepted = 0
-  /** Called when the process runs again, after everything that waited has been delivered. */
+  /** Called on resume, after the queued callbacks have run. */
   onResumed: (() => void) | undefined
 
   constructor(
     readonly address: Address,
-    /** `host:port` of the address: the name by which faults know this host. */
+    /** The `host:port` by which faults refer to this host. */
     readonly key: string,
     private readonly clock: Clock,
     /** Undefined for a host that does not listen. */
@@ -47,7 +47,7 @@ export class MemoryHost {
     this.clock.schedule(0, () => this.whenAwake(run))
   }
 
-  /** Whether the kernel would answer a connect: a full backlog drops it. */
+  /** Reserves a slot in the accept backlog. Returns false if it is full, and the SYN is then dropped. */
   takeBacklogPlace(): boolean {
     if (!this.paused) return true
     if (this.unaccepted >= ACCEPT_BACKLOG) return false
@@ -78,7 +78,6 @@ export class MemoryHost {
     this.crashed = true
   }
 
-  /** Its ends of living streams. */
   get openStreams(): readonly MemoryStream[] {
     return [...this.streams]
   }

@@ -1,28 +1,28 @@
 /**
- * A data lane over a simulated stream. It runs on the JavaScript loop of its process: while that is blocked nothing is
- * delivered, and the kernel's buffers fill.
+ * A lane socket on a simulated stream. While the simulated event loop is blocked, it delivers nothing and the
+ * kernel buffers fill.
  */
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
 import type { MemoryStream, StreamHandler } from './memory-stream.js'
 
 const NOTHING = new Uint8Array(0)
-/** What a view kept too long is found to hold. */
+/** Overwrites delivered bytes, to expose handlers that retain the receive buffer. */
 const POISON = 0xdb
 
 export class MemoryLaneSocket implements LaneSocket, StreamHandler {
   readonly hasUnwritten = false
   private handler: LaneSocketHandler | undefined
-  /** Shown to the handler and not taken. */
+  /** Bytes that the handler has not consumed. */
   private rest: Uint8Array = NOTHING
   private wantsReading = true
   private blocked = false
   private resumePosted = false
-  /** There was room again, and nobody could be told. */
+  /** An `onWritable` call is pending. */
   private writableOwed = false
   private shut = false
   private over = false
 
-  /** `unread` travelled with the hand-over. `onGone` is called once, when the socket needs to be known no more. */
+  /** `unread` holds bytes received with the handshake. `onGone` is called once, on end or destroy. */
   constructor(
     private readonly stream: MemoryStream,
     private unread: Uint8Array,
@@ -44,7 +44,7 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
   }
 
   setReading(on: boolean): void {
-    // Its owner may have stopped in front of a whole frame, and nothing may come after it.
+    // Redeliver the unconsumed bytes: they may hold a complete frame, and no more data may arrive.
     if (on && !this.wantsReading && this.rest.length > 0) {
       this.unread = this.rest
       this.rest = NOTHING
@@ -64,7 +64,7 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
     this.stream.destroy()
   }
 
-  /** Whether the loop of its process turns. */
+  /** Blocks or unblocks the simulated event loop. */
   setBlocked(blocked: boolean): void {
     this.blocked = blocked
     if (blocked) this.stream.setReading(false)
@@ -85,7 +85,7 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
   }
 
   onClosed(how: 'closed' | 'reset'): void {
-    // Both directions had ended: the handler has heard of it.
+    // A normal close was already reported by `onEnded`.
     if (how === 'reset') this.end('reset')
   }
 
@@ -100,7 +100,7 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
     return this.handler !== undefined && !this.blocked && !this.over
   }
 
-  /** Never from inside a call of the owner: each turn of the handler is one of the loop's. */
+  /** Schedules delivery, so that the handler is never called from inside one of its own calls. */
   private postResume(): void {
     if (this.resumePosted || !this.canCall) return
     this.resumePosted = true
@@ -117,14 +117,14 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
     }
     if (!this.canCall || !this.wantsReading) return
     if (this.unread.length === 0) return this.stream.setReading(true)
-    // A copy even of a Buffer, whose `slice` is none.
+    // `Buffer.slice` would not copy.
     const first = new Uint8Array(this.unread)
     this.unread = NOTHING
     this.show(first)
     this.postResume()
   }
 
-  /** Shows bytes of ours, which are spoilt afterwards, as a receive buffer is by what comes next. */
+  /** Delivers the bytes and then overwrites them, like a reused receive buffer. */
   private show(bytes: Uint8Array): void {
     const taken = this.handler!.onData(bytes, 0, bytes.length)
     this.rest = this.over ? NOTHING : bytes.slice(taken)

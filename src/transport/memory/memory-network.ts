@@ -1,6 +1,6 @@
 /**
- * A simulated network: hosts by address, connects between them, and the faults of hosts; those of the ways between are in `ways.ts`.
- * Driven by the clock and the seed handed in: under a virtual clock one seed gives one run.
+ * A simulated network: hosts, TCP connects and process faults. Link faults are in `link-faults.ts`. With a
+ * virtual clock, the seed determines the run.
  */
 import { type Address, formatAddress } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
@@ -12,7 +12,7 @@ import { MemoryStream, type StreamHandler } from './memory-stream.js'
 import { MemoryTransport } from './memory-transport.js'
 import { type End, isNamed, type LatencyRange, nameOf, Ways } from './ways.js'
 
-/** What runs a node's control link: the engine of `net`, or the C++ one of `native`, which needs the addon. */
+/** The control plane implementation of a simulated node. `native` requires the addon. */
 export type EngineKind = 'typescript' | 'native'
 
 export interface MemoryNetworkOptions {
@@ -21,14 +21,14 @@ export interface MemoryNetworkOptions {
   readonly seed?: number
   /** One-way latency of every segment, uniform. Default 0.1 to 0.5 ms. */
   readonly latency?: LatencyRange
-  /** Of transports that name none. Default 'typescript'. A seed repeats a run on the same engine only. */
+  /** The default engine of transports. Default 'typescript'. A seed reproduces a run only on one engine. */
   readonly engine?: EngineKind
 }
 
-/** What is particular to the process of one transport. */
+/** Overrides for one simulated process. */
 export interface ProcessOptions {
   readonly engine?: EngineKind
-  /** By which its control link reckons. Default: the network's. */
+  /** The clock of its control plane. Default: the network's clock. */
   readonly clock?: Clock
 }
 
@@ -50,7 +50,7 @@ export class MemoryNetwork extends Ways {
     this.engine = options.engine ?? 'typescript'
   }
 
-  /** A transport on this network; it comes to life with `start`. Throws `ERR_SKEIN_ADDON_LOAD` when its engine needs the addon and there is none. */
+  /** Creates an unstarted transport. Throws `ERR_SKEIN_ADDON_LOAD` if its engine needs a missing addon. */
   createTransport(options: TransportOptions, process: ProcessOptions = {}): Transport {
     const { engine = this.engine, clock = this.clock } = process
     const ports = { network: this, engine, clock, random: forkRandom(this.random) }
@@ -59,7 +59,7 @@ export class MemoryNetwork extends Ways {
     )
   }
 
-  /** Resets every living stream between the two, as something on the way that has forgotten them does. */
+  /** Resets all connections between the two, like a firewall that has lost its state. */
   reset(a: End, b: End): void {
     const names = [nameOf(a), nameOf(b)] as const
     const isMeant = (x: string, y: string): boolean => isNamed(names[0], x) && isNamed(names[1], y)
@@ -69,17 +69,17 @@ export class MemoryNetwork extends Ways {
     for (const end of ends) end.breakAtPeer()
   }
 
-  /** SIGSTOP: timers and deliveries freeze; the kernel goes on accepting and buffering. */
+  /** Simulates SIGSTOP. Timers and deliveries freeze, but the kernel still accepts and buffers. */
   pause(node: Address): void {
     this.hosts.get(formatAddress(node))?.pause()
   }
 
-  /** SIGCONT: everything that waited is delivered. */
+  /** Simulates SIGCONT, and delivers what was buffered. */
   resume(node: Address): void {
     this.hosts.get(formatAddress(node))?.resume()
   }
 
-  /** SIGKILL: its sockets are closed by its kernel, later connects are refused, its transport does nothing more. */
+  /** Simulates SIGKILL. The node's sockets close, and later connects are refused. */
   crash(node: Address): void {
     const key = formatAddress(node)
     this.transports.get(key)?.crash()
@@ -88,7 +88,7 @@ export class MemoryNetwork extends Ways {
     this.transports.delete(key)
   }
 
-  /** The node's JavaScript does not turn: it beats with a growing loop age, and its sink hears nothing. */
+  /** Blocks the node's event loop. Heartbeats continue with a growing loop age, but events are withheld. */
   blockLoop(node: Address): void {
     this.transports.get(formatAddress(node))?.blockLoop()
   }
@@ -102,8 +102,8 @@ export class MemoryNetwork extends Ways {
   }
 
   /**
-   * A process that listens; port 0 draws one. Without `onAccept` connects to it are refused.
-   * Throws `ERR_SKEIN_BIND` when the address is taken.
+   * Adds a process. Port 0 picks a free port. Without `onAccept`, connects to it are refused. Throws
+   * `ERR_SKEIN_BIND` if the address is in use.
    */
   addHost(address: Address, onAccept?: (stream: MemoryStream) => void): MemoryHost {
     const bound = address.port === 0 ? { host: address.host, port: this.drawPort(address.host) } : address
@@ -122,7 +122,7 @@ export class MemoryNetwork extends Ways {
     this.transports.delete(host.key)
   }
 
-  /** A TCP connect. Refused when nobody listens; nothing is heard when the way is cut. */
+  /** Simulates a TCP connect. It is refused without a listener, and gets no answer across a partition. */
   connect(from: MemoryHost, address: Address, handler: DialHandler): MemoryStream {
     const key = formatAddress(address)
     const stream = new MemoryStream(from, key, undefined)
@@ -133,7 +133,7 @@ export class MemoryNetwork extends Ways {
     return stream
   }
 
-  /** The connect has reached the other host, unless it was stopped on the way; so does the answer come back. */
+  /** Handles the arrival of a SYN. Link faults apply to both the SYN and its answer. */
   private onSyn(stream: MemoryStream, host: MemoryHost, handler: DialHandler): void {
     if (stream.isDead || this.isStopped(stream.host, host)) return
     const { listener } = host
@@ -160,7 +160,7 @@ export class MemoryNetwork extends Ways {
     return this.isCut(from, to) || this.isLost(from, to)
   }
 
-  /** A second connect with what the dialler has said by now. Its kernel knows of none, and resets whatever answers. */
+  /** Duplicates a connect and its first data. The duplicate answers any response with a reset. */
   private connectAgain(stream: MemoryStream, host: MemoryHost): void {
     const nobody = new MemoryHost(stream.host.address, stream.host.key, this.clock, undefined)
     const ghost = new MemoryStream(nobody, host.key, undefined)

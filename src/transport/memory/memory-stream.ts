@@ -1,14 +1,13 @@
 /**
- * Simulated TCP: ordered byte streams between simulated hosts, with latency, FIN, RST, a bounded kernel buffer in
- * each direction, and segments that are held back by a cut or sent again when they are lost. Faults are asked of the
- * network behind them.
+ * Simulated TCP: ordered byte streams with latency, FIN, RST, bounded kernel buffers and retransmission. The
+ * `Fabric` decides which segments are delayed or lost.
  */
 import type { Clock } from '../../time/virtual-clock.js'
 import type { MemoryHost } from './memory-host.js'
 
 /** Bytes in flight or unread in one direction before writes stay unsent. */
 const KERNEL_BUFFER_BYTES = 1024 * 1024
-/** What is lost is sent again after the first, then after twice as long each time, as Linux does. */
+/** The retransmission timeout starts here and doubles, as on Linux. */
 const RESEND_MIN_MS = 200
 const RESEND_MAX_MS = 120_000
 
@@ -18,21 +17,21 @@ export interface StreamHandler {
   /** The other end's FIN. */
   onEnded(): void
   onClosed(how: 'closed' | 'reset'): void
-  /** The kernel took bytes that `write` had left unsent. */
+  /** The kernel accepted bytes that `write` had queued. */
   onWritten(bytes: number): void
-  /** The kernel has room again, after a `writeSome` that it did not take whole. */
+  /** The kernel buffer has room again after a partial `writeSome`. */
   onRoom?(): void
 }
 
-/** What the streams ask of the network. */
+/** The network, as streams see it. */
 export interface Fabric {
   readonly clock: Clock
   travelMs(from: MemoryHost, to: MemoryHost, bytes: number): number
-  /** Whether nothing travels on this way for now: whoever asks is to `hold`. */
+  /** Whether this direction is blocked. If so, the caller must call `hold`. */
   isHeld(from: MemoryHost, to: MemoryHost): boolean
-  /** Whether what travels at this moment is lost. */
+  /** Draws whether this transmission is lost. */
   isLost(from: MemoryHost, to: MemoryHost): boolean
-  /** Remembers a pipe, and releases it when its way is free again. */
+  /** Parks a pipe until its direction is unblocked. */
   hold(pipe: Pipe): void
 }
 
@@ -44,17 +43,17 @@ interface Segment {
 }
 
 const NO_BYTES = new Uint8Array(0)
-/** Segments done with that may stay at the head of a pipe's list before it is moved. */
+/** Delivered segments that may accumulate before a pipe compacts its list. */
 const DONE_SEGMENTS_MAX = 64
 
-/** One direction of a stream: segments arrive in order, each after its latency, or later when the way is bad. */
+/** One direction of a stream. Segments arrive in order, after their latency and any fault delays. */
 export class Pipe {
   private readonly segments: Segment[] = []
   private head = 0
   private running = false
   private lastArrivalMs = 0
   private bufferedBytes = 0
-  /** Of the last resend; 0 while nothing is lost. */
+  /** The last retransmission timeout, or 0 if nothing is lost. */
   private resentAfterMs = 0
 
   constructor(
@@ -63,7 +62,7 @@ export class Pipe {
     readonly to: MemoryStream,
   ) {}
 
-  /** Bytes that the kernel would take; a chunk given whole may exceed them. */
+  /** Free space in the kernel buffer. A single `write` may exceed it. */
   get room(): number {
     return Math.max(0, KERNEL_BUFFER_BYTES - this.bufferedBytes)
   }
@@ -80,12 +79,12 @@ export class Pipe {
     if (!this.running) this.runAt(arrivesMs)
   }
 
-  /** What held this pipe is gone: what waits travels again. */
+  /** Resumes delivery after the link is unblocked. */
   release(): void {
     this.runAt(this.fabric.clock.nowMs() + this.fabric.travelMs(this.from.host, this.to.host, 0))
   }
 
-  /** Data that is under way. */
+  /** The data in flight. */
   get travelling(): readonly Uint8Array[] {
     return this.segments.slice(this.head).flatMap(({ kind, bytes }) => (kind === 'data' ? [bytes] : []))
   }
@@ -99,7 +98,7 @@ export class Pipe {
     const nowMs = this.fabric.clock.nowMs()
     if (this.fabric.isHeld(this.from.host, this.to.host)) return this.fabric.hold(this)
     if (this.fabric.isLost(this.from.host, this.to.host)) {
-      // What is behind it may have arrived, but is not delivered before it.
+      // Head-of-line blocking: later segments wait for the retransmission.
       this.resentAfterMs = Math.min(Math.max(RESEND_MIN_MS, 2 * this.resentAfterMs), RESEND_MAX_MS)
       return this.runAt(nowMs + this.resentAfterMs)
     }
@@ -107,7 +106,7 @@ export class Pipe {
     while (this.head < this.segments.length && this.segments[this.head]!.arrivesMs <= nowMs) {
       const segment = this.segments[this.head]!
       this.head += 1
-      // The kernel answers for a process that is gone; a stopped one reads when it runs again.
+      // The kernel answers for a dead process. A paused process reads when it resumes.
       if (this.to.isDead || !this.to.host.isPaused) this.arrive(segment)
       else this.to.host.whenAwake(() => this.arrive(segment))
     }
@@ -141,7 +140,7 @@ export class MemoryStream {
   private finSent = false
   private finReceived = false
   private reading = true
-  /** Arrived while nobody read: they stay in the kernel's buffer. */
+  /** Segments that arrived while reading was paused. They still occupy the kernel buffer. */
   private unread: { readonly segment: Segment; readonly read: () => void }[] = []
   private wantsRoom = false
   private dead = false
@@ -155,7 +154,7 @@ export class MemoryStream {
     host.addStream(this)
   }
 
-  /** Two ends that are connected once the dialler's kernel has heard back; its end is announced to it by then. */
+  /** Joins two ends, once the dialler has received the SYN-ACK. */
   static connectPair(fabric: Fabric, dialler: MemoryStream, acceptor: MemoryStream): void {
     dialler.out = new Pipe(fabric, dialler, acceptor)
     acceptor.out = new Pipe(fabric, acceptor, dialler)
@@ -165,14 +164,14 @@ export class MemoryStream {
     return this.dead
   }
 
-  /** The dialler's end is open: the acceptor hears of it with the first segment. */
+  /** Opens the dialler's end. The acceptor is notified when the first segment arrives. */
   open(): void {
     if (this.dead) return
     this.out!.push('accept')
     this.handler!.onOpened()
   }
 
-  /** Returns how many of the bytes the kernel took; the rest is announced by `onWritten`. */
+  /** Returns the number of bytes that the kernel accepted. `onWritten` reports the rest later. */
   write(bytes: Uint8Array): number {
     if (this.dead || this.finQueued) return bytes.length
     if (this.unsent.length > 0 || this.out!.room === 0) {
@@ -183,7 +182,7 @@ export class MemoryStream {
     return bytes.length
   }
 
-  /** Copies and takes what the kernel has room for, and returns how much that was; if not all, `onRoom` follows. */
+  /** Copies as much as fits in the kernel buffer, and returns the count. `onRoom` follows a partial write. */
   writeSome(bytes: Uint8Array): number {
     if (this.dead || this.finQueued) return 0
     const taken = this.unsent.length > 0 ? 0 : Math.min(this.out!.room, bytes.length)
@@ -196,31 +195,31 @@ export class MemoryStream {
     return !this.reading && !this.dead
   }
 
-  /** For the pipe that leads here: `read` delivers the segment once somebody reads. */
+  /** Buffers an incoming segment. `read` delivers it when reading resumes. */
   keep(segment: Segment, read: () => void): void {
     this.unread.push({ segment, read })
   }
 
-  /** Whether what arrives is delivered, the end included. What was kept is delivered before this returns. */
+  /** Pauses or resumes delivery, including FIN. Resuming delivers buffered segments synchronously. */
   setReading(on: boolean): void {
     this.reading = on
-    // A handler may stop it again, or destroy the stream.
+    // A handler may pause reading again, or destroy the stream.
     while (this.reading && this.unread.length > 0) this.unread.shift()!.read()
   }
 
-  /** Sends FIN after what is unsent; the stream closes once the other end's FIN has come as well. */
+  /** Sends FIN after the queued data. The stream closes once the peer's FIN has also arrived. */
   end(): void {
     if (this.dead || this.finQueued) return
     this.finQueued = true
     this.sendFinWhenFlushed()
   }
 
-  /** Closes both directions at once; what is unsent is lost, what arrives later is answered with a reset, as what is unread is now. */
+  /** Closes immediately and discards unsent data. Unread or later incoming data causes a reset. */
   destroy(): void {
     this.crash(false)
   }
 
-  /** Somebody on the way ends the stream: this end's peer hears a reset, behind what is under way. */
+  /** Injects a reset towards the peer, after the data in flight. */
   breakAtPeer(): void {
     this.out?.push('rst')
   }
@@ -230,7 +229,7 @@ export class MemoryStream {
     return this.out?.travelling ?? []
   }
 
-  /** The end of its process: FIN, or RST when bytes are left unread. */
+  /** Closes as on process exit: with FIN, or with RST if data is unread. */
   crash(unread: boolean): void {
     if (this.dead) return
     if (unread || this.unread.some(({ segment }) => segment.kind === 'data')) this.out?.push('rst')
@@ -292,7 +291,7 @@ export class MemoryStream {
     if (this.dead || !this.finSent || !this.finReceived) return
     const { handler } = this
     this.die()
-    // Not from inside `end`: the adapter is still applying the effect that called it.
+    // Defer the callback, because the adapter may still be applying the effect that called `end`.
     this.host.defer(() => handler?.onClosed('closed'))
   }
 

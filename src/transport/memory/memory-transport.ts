@@ -1,8 +1,7 @@
 /**
- * The transport contract on a simulated network: the engine of `net` or that of `native`, with streams, time and faults of
- * `MemoryNetwork`. Its process can be stopped, killed, or have its JavaScript loop blocked while beats go on and data
- * lanes wait.
- * `close` resolves in the time of the network: a virtual clock has to run meanwhile.
+ * A `Transport` on a `MemoryNetwork`, using either control engine. Its process can be paused or killed. Its
+ * event loop can be blocked, which stalls lanes but not heartbeats. With a virtual clock, `close` resolves
+ * only if the clock advances.
  */
 import type { Address } from '../../core/model/address.js'
 import type { Random } from '../../time/random.js'
@@ -42,7 +41,7 @@ export class MemoryTransport extends EngineTransport {
   private wantedAtMs = Number.POSITIVE_INFINITY
   private loopBlockedAtMs: number | undefined
 
-  /** For `MemoryNetwork.createTransport`. */
+  /** Use `MemoryNetwork.createTransport`. */
   constructor(
     private readonly options: TransportOptions,
     { network, engine, clock, random }: MemoryTransportPorts,
@@ -54,7 +53,7 @@ export class MemoryTransport extends EngineTransport {
     refuseTls(options.tls, this.kind)
     const loopAgeMs = (nowMs: number) =>
       this.loopBlockedAtMs === undefined ? 0 : nowMs - this.loopBlockedAtMs
-    // Nonces from the seed: a run is to be repeatable.
+    // Derive nonces from the seed, so that runs are reproducible.
     const randomBytes = (count: number) => Uint8Array.from({ length: count }, () => random() * 256)
     const engineOptions = { ...options, random, loopAgeMs, auth: { ...nodeAuth, randomBytes } }
     this.driver = new ControlDriver(
@@ -73,7 +72,7 @@ export class MemoryTransport extends EngineTransport {
   async start(sink: EventSink): Promise<Address> {
     const host = this.network.addHost(this.options.listen, (stream) => this.onAccepted(stream))
     this.host = host
-    // Behind what waited to be delivered: no deadline overtakes bytes that had already arrived.
+    // Rearm after the buffered deliveries, so that no deadline overtakes data that has arrived.
     host.onResumed = () => this.rearm()
     this.onBound(host.address, this)
     const advertised = advertisedAddress(host.address, this.options.advertise)
@@ -81,7 +80,7 @@ export class MemoryTransport extends EngineTransport {
     return advertised
   }
 
-  /** Its process is killed; for the network, which closes the sockets. */
+  /** Stops the engine. The network calls this and closes the sockets itself. */
   crash(): void {
     this.driver.stop()
   }
@@ -108,7 +107,7 @@ export class MemoryTransport extends EngineTransport {
     if (host === undefined) return this.driver.shutdown()
     // The engine still counts the connections that the kernel has closed, and would wait for them.
     if (host.isCrashed) return
-    // No longer listening; its open streams live on until they are drained. A stopped one must still be found, to be resumed or killed.
+    // Stop listening while the streams drain. A paused host stays registered, to be resumed or killed.
     host.whenAwake(() => this.network.removeHost(host))
     await this.driver.shutdown()
     this.network.removeHost(host)
@@ -141,7 +140,7 @@ export class MemoryTransport extends EngineTransport {
     const stream = this.streams.get(id)
     this.streams.delete(id)
     if (stream === undefined || stream.isDead) return undefined
-    // While the loop is blocked nobody hears of it, so that nobody can attach to it either.
+    // No `setBlocked` is needed: a blocked loop withholds `laneOpened`, so nothing can attach yet.
     const lane = new MemoryLaneSocket(stream, unread, () => this.lanes.delete(lane))
     this.lanes.add(lane)
     return lane
@@ -160,7 +159,7 @@ export class MemoryTransport extends EngineTransport {
     this.rearm()
   }
 
-  /** A timer that is due too early looks again when it fires: cheaper than moving it with every input. */
+  /** Only moves the timer earlier. Rechecking when it fires is cheaper than resetting it on every input. */
   private rearm(): void {
     if (this.host === undefined || this.wantedAtMs >= this.timerAtMs) return
     if (this.wantedAtMs === Number.POSITIVE_INFINITY) return
@@ -173,14 +172,14 @@ export class MemoryTransport extends EngineTransport {
   private onTimer(): void {
     this.timer = undefined
     this.timerAtMs = Number.POSITIVE_INFINITY
-    // A stopped process has no timers; `onResumed` arms it again, behind what waited to be delivered.
+    // Timers do not fire in a paused process. `onResumed` rearms this one.
     if (this.host!.isPaused) return
     if (this.wantedAtMs > this.clock.nowMs()) this.rearm()
     else this.driver.onDeadline()
   }
 }
 
-/** What a stream tells the engine, by the name of its connection. Of one shape for all: a simulation has tens of thousands. */
+/** Forwards stream events to the driver. A class, not closures: a simulation has tens of thousands. */
 class ConnectionEvents implements DialHandler {
   constructor(
     private readonly connection: ConnectionId,

@@ -1,10 +1,7 @@
-/** Stands for every host. */
+/** The wildcard host. */
 export const ANY = '*'
 
-/**
- * What holds for the ways between hosts, which are named `host:port`. Either end of an entry may be `ANY`; of several, the one that
- * names more of the way counts.
- */
+/** Maps directed links between `host:port` names to values. The most specific matching entry wins. */
 export class WayTable<V> {
   private readonly ways = new Map<string, Map<string, V>>()
 
@@ -19,7 +16,7 @@ export class WayTable<V> {
     else known.set(to, value)
   }
 
-  /** Here `ANY` takes with it what names a host. */
+  /** Deletes entries. `ANY` also matches entries for specific hosts. */
   delete(from: string, to: string): void {
     for (const [key, ways] of from === ANY ? [...this.ways] : [[from, this.ways.get(from)] as const]) {
       if (to === ANY) ways?.clear()

@@ -1,9 +1,9 @@
 /**
- * The ways between simulated hosts: how long bytes take on them, and what is wrong with them. Streams ask here; whoever injects faults
- * tells it here. Every fault may begin and end at any time, and chance comes from the seed.
+ * Latency and fault injection for the links between simulated hosts. Faults can start and end at any time,
+ * and all randomness comes from the seed.
  *
- * A node is named by the address it listens on, or is `any`: `cut(a, 'any')` cuts a node off, `loss('any', 'any', 0.01)` is a bad
- * network. Faults are of both ways unless `oneWay` is set: then only of the way from the first to the second.
+ * A node is identified by its listen address or by `any`: `cut(a, 'any')` isolates a node, and `loss('any',
+ * 'any', 0.01)` makes the whole network lossy.
  */
 import { type Address, formatAddress } from '../../core/model/address.js'
 import type { Random } from '../../time/random.js'
@@ -21,7 +21,7 @@ export interface LatencyRange {
 export type End = Address | 'any'
 
 export interface WayOptions {
-  /** Default false: both ways. */
+  /** Affects only traffic from the first node to the second. Default false. */
   readonly oneWay?: boolean
 }
 
@@ -30,7 +30,7 @@ interface Straggling {
   readonly upToMs: number
 }
 
-/** What a limited way is busy with. */
+/** A bandwidth limit, and the time at which the link's queue is empty. */
 interface Limit {
   readonly bytesPerSecond: number
   freeAtMs: number
@@ -39,7 +39,7 @@ interface Limit {
 export interface FlapTimes {
   readonly downMs: number
   readonly upMs: number
-  /** It has been flapping for so long already. */
+  /** Starts this far into the cycle. */
   readonly elapsedMs?: number
 }
 
@@ -52,7 +52,7 @@ interface Flap {
 export abstract class Ways implements Fabric {
   private readonly cuts = new WayTable<true>()
   private readonly flapped = new WayTable<true>()
-  /** Until when. */
+  /** The end time of each clog. */
   private readonly clogs = new WayTable<number>()
   private readonly losses = new WayTable<number>()
   private readonly duplicates = new WayTable<number>()
@@ -68,17 +68,17 @@ export abstract class Ways implements Fabric {
     private readonly latency: LatencyRange,
   ) {}
 
-  /** Connects time out, and what is sent waits for the end of the cut. */
+  /** Partitions the link. Connects time out, and sent data waits until the link heals. */
   cut(a: End, b: End, options?: WayOptions): void {
     eachWay(a, b, options, (from, to) => this.cuts.set(from, to, true))
   }
 
-  /** Cuts every way between the two groups. */
+  /** Cuts every link between the two groups. */
   partition(groupA: readonly Address[], groupB: readonly Address[]): void {
     for (const a of groupA) for (const b of groupB) this.cut(a, b)
   }
 
-  /** Cuts and heals a link by turns, beginning with the cut. */
+  /** Alternately cuts and heals a link, starting with a cut. */
   flap(a: End, b: End, { downMs, upMs, elapsedMs = 0 }: FlapTimes): void {
     const flap: Flap = { a: nameOf(a), b: nameOf(b), timer: undefined }
     this.flaps.add(flap)
@@ -95,7 +95,7 @@ export abstract class Ways implements Fabric {
     else flap.timer = this.clock.schedule(downMs + upMs - phaseMs, () => turn(true))
   }
 
-  /** For so long the link takes no bytes further, though connects still pass; then all that waited arrives. */
+  /** Holds back data for `forMs` and then delivers it. Connects still succeed. */
   clog(a: End, b: End, forMs: number, options?: WayOptions): void {
     const untilMs = this.clock.nowMs() + forMs
     eachWay(a, b, options, (from, to) => this.clogs.set(from, to, untilMs))
@@ -103,39 +103,41 @@ export abstract class Ways implements Fabric {
   }
 
   /**
-   * Loses what travels, with this probability. On a stream that is a silence, for it is sent again only after a timeout, which
-   * doubles from 200 ms; then a burst, in order. A connect that is lost times out.
+   * Drops packets with this probability. A stream stalls for a retransmission timeout, which doubles from 200
+   * ms, and then delivers in order. A lost connect times out.
    */
   loss(a: End, b: End, probability: number, options?: WayOptions): void {
     eachWay(a, b, options, (from, to) => this.losses.set(from, to, probability))
   }
 
-  /** Holds a part of what is sent up to so much longer: other streams overtake it, bytes of the same stream never do. */
+  /** Delays some segments by up to `upToMs`. This reorders data across streams, never within one. */
   reorder(a: End, b: End, probability: number, upToMs: number, options?: WayOptions): void {
     eachWay(a, b, options, (from, to) => this.stragglers.set(from, to, { probability, upToMs }))
   }
 
   /**
-   * With this probability a connect arrives twice, and with it what the dialler said first; nobody is behind the second. So do retries
-   * below the dialler: of a proxy, or of TCP when the first segment carries data. Bytes within a stream are never doubled.
+   * Duplicates a connect and its first data with this probability, as a retrying proxy or TCP Fast Open can.
+   * The duplicate has no live dialler. Bytes within a stream are never duplicated.
    */
   duplicate(a: End, b: End, probability: number, options?: WayOptions): void {
     eachWay(a, b, options, (from, to) => this.duplicates.set(from, to, probability))
   }
 
-  /** A bandwidth, each way, which all streams of the link share. With `any` at an end it is that of the other end's own line. */
+  /**
+   * Limits the bandwidth per direction, shared by all streams. With `any`, it limits the other node's total.
+   */
   limit(a: End, b: End, bytesPerSecond: number, options?: WayOptions): void {
     eachWay(a, b, options, (from, to) => this.limits.set(from, to, { bytesPerSecond, freeAtMs: 0 }))
   }
 
-  /** Latency of a link instead of the network's; uniform within the range, which is its jitter. No fault: healing leaves it. */
+  /** Overrides a link's latency, drawn uniformly from the range. `heal` does not reset it. */
   setLatency(a: End, b: End, latency: LatencyRange, options?: WayOptions): void {
     eachWay(a, b, options, (from, to) => this.latencies.set(from, to, latency))
   }
 
   /**
-   * Ends every fault between the two, both ways. What waited is delivered, in order. With `any`, also what names the other hosts; but
-   * a node that was cut off from `any` stays so until that is healed.
+   * Removes all faults between the two, in both directions, and delivers held data in order. `any` also
+   * matches faults of specific hosts. A fault that was set with `any` must be healed with `any`.
    */
   heal(a: End, b: End): void {
     const [nameA, nameB] = [nameOf(a), nameOf(b)]
@@ -157,7 +159,7 @@ export abstract class Ways implements Fabric {
     this.heal('any', 'any')
   }
 
-  // --- asked by streams
+  // --- Used by streams
 
   travelMs(from: MemoryHost, to: MemoryHost, bytes: number): number {
     const { minMs, maxMs } = this.latencies.get(from.key, to.key) ?? this.latency
@@ -165,7 +167,6 @@ export abstract class Ways implements Fabric {
     return travelMs + this.straggleMs(from, to) + this.queueMs(from, to, bytes)
   }
 
-  /** Whether bytes stay where they are until `hold` ends. */
   isHeld(from: MemoryHost, to: MemoryHost): boolean {
     return this.isCut(from, to) || (this.clogs.get(from.key, to.key) ?? 0) > this.clock.nowMs()
   }
@@ -178,7 +179,7 @@ export abstract class Ways implements Fabric {
     this.held.add(pipe)
   }
 
-  // --- asked by connects
+  // --- Used by connects
 
   protected isCut(from: MemoryHost, to: MemoryHost): boolean {
     return this.cuts.get(from.key, to.key) === true || this.flapped.get(from.key, to.key) === true
@@ -188,7 +189,7 @@ export abstract class Ways implements Fabric {
     return this.happens(this.duplicates, from, to)
   }
 
-  /** Draws only where there is something to draw for, so that a fault elsewhere does not change a run. */
+  /** Draws a random number only on an affected link, so that other links do not shift the sequence. */
   private happens(probabilities: WayTable<number>, from: MemoryHost, to: MemoryHost): boolean {
     const probability = probabilities.get(from.key, to.key) ?? 0
     return probability > 0 && this.random() < probability
@@ -221,7 +222,7 @@ export function nameOf(end: End): string {
   return end === 'any' ? ANY : formatAddress(end)
 }
 
-/** Whether the name that somebody gave means this host. */
+/** Whether the pattern `wanted`, a host name or `ANY`, matches `name`. */
 export function isNamed(wanted: string, name: string): boolean {
   return wanted === ANY || wanted === name
 }

@@ -21,25 +21,25 @@ export interface NativeOptions {
   readonly advertisedPort?: number
   readonly heartbeat: HeartbeatOptions
   readonly dial: DialOptions
-  /** 16 hex digits; spreads dials. */
+  /** 16 hex digits that seed the backoff jitter. */
   readonly randomSeed: string
-  /** 16 hex digits, told in the hellos of lanes; without it they stay on TCP. */
+  /** 16 hex digits that identify this host in lane hellos. Without it, lanes stay on TCP. */
   readonly hostTag?: string | undefined
-  /** Copied. Empty: everybody is let in. */
+  /** The addon copies these. An empty list disables authentication by secret. */
   readonly secrets: readonly Uint8Array[]
 }
 
-/** What `checkTls` gives. */
+/** TLS options as normalised by `checkTls`. */
 export interface NativeTls extends TlsOptions {
-  /** After so many records a connection changes its keys; only tests give it. */
+  /** Records between TLS key updates. For tests only. */
   readonly recordsPerKey?: number
 }
 
 /** One transport on the control thread. Every method but `peers` returns without waiting for that thread. */
 export interface NativeHandle {
   /**
-   * The size of `ring` is a power of two; `onWake` is called when it holds something new. False when the control thread
-   * cannot be started. From here to `dispose` an event loop with nothing else to do stays alive.
+   * Starts the transport. The size of `ring` must be a power of two, and `onWake` signals new events in it.
+   * Returns false if the control thread cannot start. Keeps the event loop alive until `dispose`.
    */
   start(ring: ArrayBuffer, onWake: () => void): boolean
   connect(host: string, port: number, uid: string): void
@@ -52,17 +52,17 @@ export interface NativeHandle {
   quarantine(uid: string, reason: number): void
   openLane(uid: string, lane: number, dial: number): void
   setHeartbeat(heartbeat: HeartbeatOptions): void
-  /** For connections from now on; the first comes before `start`. Returns OpenSSL's reason where nothing has changed. */
+  /** Sets certificates for new connections. Call it first before `start`. Returns OpenSSL's error, if any. */
   setTls(tls: NativeTls): string | undefined
   recordBeats(on: boolean): void
-  /** Index of the lane whose socket a `laneOpened` has announced under this number; -1 when it is gone or cannot be polled. */
+  /** Adopts the socket of a `laneOpened` event. Returns its lane index, or -1 on failure. */
   adoptLane(handOver: number): number
   close(): void
-  /** Leaves the control thread at once; the ring is not written any more. */
+  /** Detaches from the control thread immediately. The ring is no longer written. */
   dispose(): void
   /** Position up to which the ring may be read. */
   available(): number
-  /** Everything before `position` has been read; returns the new `available`. */
+  /** Frees the ring up to `position`, and returns the new `available`. */
   consume(position: number): number
   /** Asks for another call of `onWake`. */
   rewake(): void
@@ -70,11 +70,12 @@ export interface NativeHandle {
   counters(): Record<string, number>
 }
 
-/** The data lanes of this realm's loop. An index names one lane; calls with one that was destroyed do nothing. */
+/** The data lanes of this realm's event loop, by index. Calls for a destroyed lane do nothing. */
 export interface NativeLanes {
   /**
-   * Once. `buffer` has `laneReceiveBytes`. `onEvent` is told what happened (data, writable, ended, reset, error) and how many bytes
-   * lie at the start of `buffer`; it returns how many of them were taken, and the rest comes again in front of what arrives next.
+   * Call once, with a buffer of `laneReceiveBytes`. `onEvent` gets the event (data, writable, ended, reset,
+   * error) and the number of bytes at the start of `buffer`. It returns the number consumed, and the rest is
+   * prepended to the next data.
    */
   start(buffer: ArrayBuffer, onEvent: (index: number, event: number, bytes: number) => number): void
   attach(index: number): void
@@ -83,17 +84,17 @@ export interface NativeLanes {
   setReading(index: number, on: boolean): void
   shutdown(index: number): void
   destroy(index: number): void
-  /** This side's half, once there is one. */
+  /** The JavaScript side of the table, set by `LaneSockets.of`. */
   table?: LaneSockets
 }
 
-/** What moving a lane to a Unix socket needs of the kernel. */
+/** System calls for moving a lane to a Unix socket. */
 export interface NativeUnix {
-  /** Index of a new lane on a duplicate of this connected Unix socket; -1 when there can be none. */
+  /** Creates a lane on a duplicate of a connected Unix socket. Returns its index, or -1 on failure. */
   adopt(descriptor: number, sendBufferBytes: number): number
   /** The effective user at the other end of a Unix socket, by `SO_PEERCRED`. */
   userAt(descriptor: number): number | undefined
-  /** Of a lane on TCP that has not ended. */
+  /** Returns the addresses of an open TCP lane. */
   endsOf(index: number): TcpEnds | undefined
 }
 
@@ -101,7 +102,7 @@ export interface NativePhi {
   heartbeat(nowMs: number, sentMs: number, learn?: boolean): void
   phi(nowMs: number): number
   suspectAfterMs(): number
-  /** Beats one after the other; `freshUntilMs` takes the moment of suspicion that each leaves behind. */
+  /** Feeds a series of heartbeats, and writes the suspicion deadline after each to `freshUntilMs`. */
   replay(arrivedMs: Float64Array, sentMs: Float64Array, freshUntilMs: Float64Array): void
 }
 
@@ -120,15 +121,15 @@ export interface NativeFrame {
   readonly body: Uint8Array
 }
 
-/** What a call has done: so many bytes of the memory that all planes of a realm share, or a log too long for it. */
+/** The effects of a call: a byte count in the shared log buffer, or a separate array if they do not fit. */
 export type NativeLog = number | Uint8Array
 
 /**
- * A control plane without sockets, thread or clock. Connections are named by numbers; every time is in microseconds, above 0, and
- * never lower than before. Each log begins with the time of the next `deadline`; `native-plane.ts` reads the rest.
+ * The C++ control plane without sockets, thread or clock. Times are positive, monotonic microseconds. Each
+ * log starts with the time of the next deadline. `native-plane.ts` decodes the rest.
  */
 export interface NativeControlPlane {
-  /** What the next socket will be called, accepted or dialled. */
+  /** Returns the id of the next accepted or dialled socket. */
   nextConnection(): number
   accepted(remote: string, nowUs: number): NativeLog
   connected(connection: number, nowUs: number): NativeLog
@@ -150,9 +151,9 @@ export interface NativeControlPlane {
   close(nowUs: number): NativeLog
   /** 0 sent, 1 noLink, 2 outboxFull. */
   send(uid: string, bytes: Uint8Array): number
-  /** The log of `send`. */
+  /** Returns the effects of `send`. */
   takeLog(): NativeLog
-  /** The kernel took so many bytes more of what was written. */
+  /** Records that the kernel accepted more bytes. */
   written(connection: number, bytes: number): void
   setLoopAge(ms: number): void
   /** JavaScript has taken all messages so far. */
@@ -162,9 +163,9 @@ export interface NativeControlPlane {
   counters(): Record<string, number>
 }
 
-/** The pure C++ classes: the control plane for the simulator, the rest for tests that hold them equal to their TypeScript twins. */
+/** The pure C++ code. The simulator uses the control plane, and tests compare the rest with TypeScript. */
 export interface NativeCore {
-  /** `options` name the bound and the advertised address. `memory` takes the logs. */
+  /** `options` must contain the bound and advertised addresses. `memory` receives the logs. */
   readonly ControlPlane: new (
     options: NativeOptions,
     memory: ArrayBuffer,

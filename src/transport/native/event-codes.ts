@@ -1,4 +1,4 @@
-/** Codes that cross from the addon, in the order of the enums in `native/core/events.h` and of the wire. */
+/** The addon's numeric codes. Their order must match `native/core/events.h` and the wire schema. */
 import { BAD_INPUT_REASONS } from '../control/counters.js'
 import type {
   CertificateFault,
@@ -49,7 +49,7 @@ export const PROBE_OUTCOMES = ['alive', 'gone', 'unknown'] as const
 export const SEND_RESULTS = ['sent', 'noLink', 'outboxFull'] as const
 export { BAD_INPUT_REASONS }
 
-/** By wire code; 0 is none and never crosses. */
+/** Indexed by wire code. The addon never reports 0. */
 export const REFUSAL_REASONS: readonly (RefusalReason | undefined)[] = [
   undefined,
   'clusterMismatch',
@@ -77,7 +77,7 @@ export const CERTIFICATE_FAULTS: readonly (CertificateFault | undefined)[] = [
   'invalid',
 ]
 
-/** 0 is none: the secrets have nothing to do with it. */
+/** 0 means that secrets were not the cause. */
 export const SECRET_MISMATCHES: readonly (SecretMismatch | undefined)[] = [
   undefined,
   'onlyHere',

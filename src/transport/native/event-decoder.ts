@@ -1,6 +1,6 @@
 /**
- * Reads events out of the ring that the control thread fills; layouts are those of `native/io/event_record.h`. What it
- * returns holds copies: the ring is overwritten once it was consumed.
+ * Decodes the events that the control thread writes to the ring, in the layout of `native/io/event_record.h`.
+ * All data is copied, because the ring is reused.
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import { uidText } from '../../wire/uid-text.js'
@@ -20,14 +20,14 @@ import {
   SUSPICION_CAUSES,
 } from './event-codes.js'
 
-/** What only the adapter hears. */
+/** Events that the adapter handles itself and does not pass to the sink. */
 export type LifecycleEvent =
   | { readonly type: 'started'; readonly address: Address }
   | { readonly type: 'startFailed'; readonly message: string }
   | { readonly type: 'closed' }
   | LaneHandOver
 
-/** A `laneOpened` whose socket is still to be taken over, under the number `handOver`. */
+/** A `laneOpened` whose socket has yet to be adopted. `handOver` identifies the socket. */
 export interface LaneHandOver {
   readonly type: 'laneHandOver'
   readonly peer: PeerHello
@@ -47,7 +47,7 @@ export class EventDecoder {
   private readonly view: DataView
   private readonly bytes: Uint8Array
   private readonly textDecoder = new TextDecoder()
-  /** The message whose chunks are arriving; chunks of two messages never mix. */
+  /** The message being reassembled. Chunks of different messages never interleave. */
   private assembling: Uint8Array | undefined
 
   /** The length of `ring` is a power of two. */
@@ -56,10 +56,7 @@ export class EventDecoder {
     this.bytes = new Uint8Array(ring)
   }
 
-  /**
-   * Everything between two positions that the addon has named. Returns why a record could not be read, the first of
-   * them; it is left out.
-   */
+  /** Decodes the records between two ring positions. Skips invalid ones and returns the first error. */
   decode(from: number, to: number, onEvent: (event: NativeEvent) => void): TypeError | undefined {
     const capacity = this.bytes.length
     let position = from
@@ -79,7 +76,7 @@ export class EventDecoder {
     return unreadable
   }
 
-  /** One record, by its offset in the ring; undefined for a part of a message. */
+  /** Decodes the record at a ring offset. Returns undefined for a message chunk other than the last. */
   recordAt(at: number): NativeEvent | TypeError | undefined {
     if (this.view.getUint8(at + 4) === EventCode.message) return this.messageAt(at)
     try {
@@ -90,7 +87,7 @@ export class EventDecoder {
     }
   }
 
-  /** The message, once its last chunk is there. */
+  /** Adds a chunk, and returns the message if it is complete. */
   private messageAt(at: number): TransportEvent | undefined {
     const { view } = this
     const messageBytes = view.getUint32(at + 20, true)
@@ -240,13 +237,13 @@ export class EventDecoder {
     }
   }
 
-  /** Of badInput. */
+  /** Reads the secret mismatch of a `badInput` event. */
   private strangerAt(at: number): Stranger | undefined {
     const secrets = SECRET_MISMATCHES[this.view.getUint8(at + 6)]
     return secrets === undefined ? undefined : { peer: this.peerAt(at), secrets }
   }
 
-  /** Of badInput. */
+  /** Reads the certificate fault of a `badInput` event. */
   private certificateAt(at: number): { certificate: CertificateFault } | undefined {
     const certificate = CERTIFICATE_FAULTS[this.attemptsAt(at)]
     return certificate && { certificate }

@@ -1,15 +1,15 @@
 /**
- * Data lanes on the loop of this realm: the addon polls them, all into one receive buffer, and calls back once for what
- * one of them has received. A lane is a number there and four fields here.
+ * Wraps the addon's lanes as `LaneSocket`s. The addon polls them on this realm's event loop, reads into one
+ * shared buffer, and calls back with the lane's index.
  */
 import type { LaneEnd, LaneSocket, LaneSocketHandler, TcpEnds } from '../lane-socket.js'
 import { NATIVE_LIMITS } from '../limits.js'
 import type { Addon, NativeHandle, NativeLanes, NativeUnix } from './addon.js'
 
-/** An index of the addon is a slot and how often it was used before. */
+/** A lane index has a slot number in its low bits and a generation above them. */
 const SLOT_MASK = (1 << 18) - 1
 
-/** Events of the addon, in the order of `LaneEvent` in `native/io/lane_table.h`; from 2 on they are ends. */
+/** The values of `LaneEvent` in `native/io/lane_table.h`. `ENDS` starts at 2. */
 const DATA = 0
 const WRITABLE = 1
 const ENDS: readonly LaneEnd[] = ['ended', 'reset', 'error']
@@ -23,7 +23,7 @@ class NativeLaneSocket implements LaneSocket {
     readonly isUnix: boolean,
   ) {}
 
-  /** What is taken is the kernel's. */
+  /** Always false, because `write` goes straight to the kernel. */
   get hasUnwritten(): boolean {
     return false
   }
@@ -58,7 +58,7 @@ export class LaneSockets {
   private readonly bytes: Uint8Array
   private readonly sockets: (NativeLaneSocket | undefined)[] = []
 
-  /** The table of this realm. Kept at the addon, which is loaded once, however often this module is. */
+  /** Returns this realm's table. It is stored on the addon, because this module may be loaded twice. */
   static of(addon: Addon): LaneSockets {
     addon.lanes.table ??= new LaneSockets(addon.lanes, addon.unix)
     return addon.lanes.table
@@ -73,7 +73,7 @@ export class LaneSockets {
     lanes.start(buffer, (index, event, bytes) => this.onEvent(index, event, bytes))
   }
 
-  /** Takes over the socket that `handle` has announced under this number; undefined when it is gone, or nothing can poll it. */
+  /** Adopts a socket from the control thread. Returns undefined if it is gone or cannot be polled. */
   adopt(handle: NativeHandle, handOver: number): LaneSocket | undefined {
     return this.at(handle.adoptLane(handOver), false)
   }
@@ -88,7 +88,7 @@ export class LaneSockets {
 
   destroy(socket: NativeLaneSocket): void {
     const slot = socket.index & SLOT_MASK
-    // Destroyed before: the slot may be another's by now.
+    // After an earlier `destroy`, the slot may belong to another lane.
     if (this.sockets[slot] !== socket) return
     this.sockets[slot] = undefined
     this.lanes.destroy(socket.index)

@@ -1,6 +1,6 @@
 /**
- * Finds and loads the addon: the prebuilt binary of this platform, else the one built in its folder. The result is
- * kept; a failure is not, so that building and trying again works in one process.
+ * Loads the addon, trying the platform's prebuilt binary and then a local build. Only success is cached, so a
+ * process can build the addon and try again.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { ADDON_LAYOUT, type Addon } from './addon.js'
 
 let loaded: Addon | undefined
 
-/** The addon. Throws `ERR_SKEIN_ADDON_LOAD`, saying what was looked for and what to run; nothing is changed then. */
+/** Returns the addon, or throws `ERR_SKEIN_ADDON_LOAD` with the paths tried and the build command. */
 export function loadAddon(): Addon {
   loaded ??= findAddon()
   return loaded
@@ -58,10 +58,10 @@ function findAddon(): Addon {
   )
 }
 
-/** Programs that pass for Node.js, by their key in `process.versions`. */
+/** Node-compatible runtimes, by their key in `process.versions`. */
 const OTHER_RUNTIMES = { bun: 'Bun', deno: 'Deno', electron: 'Electron' } as const
 
-/** Why no binary is even tried: where one loads and then calls what is not there, the process ends. */
+/** Returns why this runtime is unsupported. Trying the binary could crash it on a missing symbol. */
 function obstacleOn({ platform, versions }: NodeJS.Process): string | undefined {
   for (const [key, name] of Object.entries(OTHER_RUNTIMES)) {
     if (versions[key] === undefined) continue
@@ -70,7 +70,7 @@ function obstacleOn({ platform, versions }: NodeJS.Process): string | undefined 
   return platform === 'win32' ? 'there is no native binary for Windows' : undefined
 }
 
-/** As a shell takes it for one word. */
+/** Quotes a path for the shell if necessary. */
 function quoted(path: string): string {
   return /[^\w@%+=:,./\\-]/.test(path) ? JSON.stringify(path) : path
 }

@@ -1,4 +1,4 @@
-/** Transport options as the addon takes them: checked, since it reads whatever it is given. */
+/** Validates and flattens transport options for the addon, which does not check them. */
 import { isUid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
@@ -6,7 +6,7 @@ import { checkSecrets } from '../option-checks.js'
 import type { TransportOptions } from '../transport.js'
 import type { NativeOptions } from './addon.js'
 
-/** Throws `ERR_SKEIN_INVALID_OPTION` for what no hello can carry. `randomSeed`: 16 hex digits. */
+/** Throws `ERR_SKEIN_INVALID_OPTION` if a value does not fit in a hello. `randomSeed` is 16 hex digits. */
 export function toNativeOptions(options: TransportOptions, randomSeed: string): NativeOptions {
   const { identity, listen, advertise, heartbeat, dial } = options
   if (!isUid(identity.uid)) throw invalidOption('identity.uid', identity.uid, '16 lower-case hex digits')

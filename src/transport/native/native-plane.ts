@@ -1,6 +1,6 @@
 /**
- * The C++ control plane in the shape of `ControlPlane`: the same inputs, effects and driver, without sockets or a thread. A simulated
- * node runs what a live one does: its handshake, beats, detector and quarantine.
+ * Adapts the C++ control plane to `ControlEngine`, without sockets or a thread. A simulated node can thus run
+ * the production code for handshakes, heartbeats, detection and quarantine.
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import { createCounters } from '../control/counters.js'
@@ -15,32 +15,32 @@ import { loadAddon } from './load.js'
 import { toNativeOptions } from './native-options.js'
 
 export interface NativePlaneOptions extends TransportOptions {
-  /** Uniform in [0, 1); all chance of the plane comes from it, its nonces included. */
+  /** Uniform in [0, 1). Seeds all of the plane's randomness, including nonces. */
   readonly random: () => number
-  /** Age of the last turn of the JavaScript loop, for beats and echoes. */
+  /** How long the event loop has been blocked. Sent in heartbeats and echoes. */
   readonly loopAgeMs: (nowMs: number) => number
 }
 
-/** To the plane a time of zero is none, and a virtual clock begins there. */
+/** Offsets all times, because a virtual clock starts at 0 and the C++ plane treats 0 as unset. */
 const ORIGIN_US = 1_000_000
 const toUs = (ms: number): number => Math.round(ms * 1000) + ORIGIN_US
 const toMs = (us: number): number => (us - ORIGIN_US) / 1000
 
-/** `EndKind` of the core, by why a socket closed. A close after both FINs is none: the first of them was told. */
+/** Values of the C++ `EndKind`. A normal close has none, because the peer's FIN was already reported. */
 const END_KINDS = { reset: 1, error: 2 } as const
 
 export class NativePlane implements ControlEngine {
   private readonly options: NativeOptions
   private readonly loopAgeMs: (nowMs: number) => number
   private plane: NativeControlPlane | undefined
-  /** Commands from before the start, in order: until then there is no address to speak for. */
+  /** Commands queued until `started` supplies the addresses. */
   private early: Input[] = []
   private toldLoopAgeMs = 0
   private deadlineMs: number | undefined
   private quarantinedFrames = 0
   private closing = false
 
-  /** Throws `ERR_SKEIN_ADDON_LOAD` without a binary, `ERR_SKEIN_INVALID_OPTION` for what no hello can carry. */
+  /** Throws `ERR_SKEIN_ADDON_LOAD` without a binary, or `ERR_SKEIN_INVALID_OPTION`. */
   constructor(options: NativePlaneOptions) {
     loadAddon()
     const { random } = options
@@ -92,7 +92,7 @@ export class NativePlane implements ControlEngine {
   }
 
   peers(nowMs: number): readonly PeerStatus[] {
-    // A plane that closes does not trouble to forget them.
+    // The C++ plane does not clear its peers on close.
     return this.closing ? [] : (this.plane?.peers(toUs(nowMs)) ?? [])
   }
 
@@ -109,7 +109,7 @@ export class NativePlane implements ControlEngine {
     this.plane = plane
     const early = this.early
     this.early = []
-    // Read even without commands: from here on its deadlines count.
+    // Read the log even without commands, to get the first deadline.
     return [...this.read(plane.takeLog()), ...early.flatMap((input) => this.run(plane, input, nowMs))]
   }
 
@@ -153,7 +153,7 @@ function callPlane(plane: NativeControlPlane, input: Input, nowUs: number): Nati
     case 'recordBeats':
       return void plane.recordBeats(input.on)
     case 'started':
-    // The plane bounds its inbox by itself, and knows no TLS that could reject anybody.
+    // The C++ plane bounds its own inbox, and the simulation has no TLS.
     case 'inboxFull':
     case 'rejected':
       return undefined
@@ -207,13 +207,13 @@ class LogReader {
     return this.view.getFloat64(0, true)
   }
 
-  /** Of the first `length` bytes. What they hold is copied: the next call of any plane writes over it. */
+  /** Decodes the first `length` bytes. Copies payloads, because the next call overwrites the log. */
   effects(length: number): Effect[] {
     const effects: Effect[] = []
     for (let at = LOG_HEAD_BYTES; at < length; at += this.view.getUint32(at, true)) {
       if (this.view.getUint8(at + 4) < EffectCode.dial) effects.push(this.eventAt(at))
       else if (this.view.getUint8(at + 4) === EffectCode.unread) {
-        // The event behind it says whose lane it is.
+        // The next record identifies the lane.
         const unread = this.payloadAt(at)
         at += this.view.getUint32(at, true)
         effects.push(this.handOverAt(at, unread))
@@ -257,5 +257,5 @@ class LogReader {
   }
 }
 
-/** One for all planes: a log is read before anything else happens. */
+/** Shared by all planes. That is safe because each log is read immediately. */
 const LOG = new LogReader(new ArrayBuffer(NATIVE_LIMITS.planeLogBytes))

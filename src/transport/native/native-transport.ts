@@ -1,6 +1,6 @@
 /**
- * The transport contract on the addon's control thread: links, beats and verdicts go on whatever this loop does. Here
- * are only the start, the hand-over of events out of the ring, and the end.
+ * The `native` transport. Links, heartbeats and detection run on the addon's control thread, even while the
+ * event loop is blocked. This file forwards commands and delivers events from the ring.
  */
 import { randomBytes } from 'node:crypto'
 import type { Address, Uid } from '../../core/model/address.js'
@@ -35,7 +35,7 @@ import { nativeUnixPorts } from './unix-ports.js'
 
 type Sink = (batch: readonly TransportEvent[]) => void
 
-/** Throws `ERR_SKEIN_ADDON_LOAD` without a binary and `ERR_SKEIN_INVALID_OPTION` for what no hello can carry, and for certificates that cannot be used. */
+/** Throws `ERR_SKEIN_ADDON_LOAD` without a binary, or `ERR_SKEIN_INVALID_OPTION`. */
 export function createNativeTransport(options: TransportOptions): Transport {
   return new NativeTransport(options)
 }
@@ -52,13 +52,15 @@ class NativeTransport implements Transport {
   private position = 0
   private delivering = false
   private sink: Sink | undefined
-  /** Commands from before the start, in order. */
+  /** Commands queued until `start`. */
   private early: (() => void)[] | undefined = []
   private starting: Promise<Address> | undefined
   private closing: Promise<void> | undefined
   private onStarted: ((event: LifecycleEvent) => void) | undefined
   private onClosed: (() => void) | undefined
-  /** Incarnations whose messages may still lie in the ring; the oldest is forgotten first. */
+  /**
+   * Filters out messages that were already in the ring at the quarantine. The oldest uid is evicted first.
+   */
   private readonly quarantined = new Set<Uid>()
   private quarantinedDropped = 0
 
@@ -137,14 +139,14 @@ class NativeTransport implements Transport {
   }
 
   drain(): void {
-    // Called from inside the sink: the loop below goes on by itself.
+    // On re-entry from the sink, the running loop delivers the rest.
     if (this.delivering) return
     this.delivering = true
     try {
       this.deliverRounds()
     } finally {
       this.delivering = false
-      // More than one turn may take, or the sink threw: the rest comes with another turn.
+      // Events remain if the round limit was reached or the sink threw. Deliver them later.
       if (this.native.available() > this.position) this.native.rewake()
     }
   }
@@ -209,7 +211,7 @@ class NativeTransport implements Transport {
     this.native.dispose()
   }
 
-  /** Everything that is in the ring and behind it, as one batch a round. */
+  /** Delivers the ring's content as one batch per round. Each round lets queued overflow into the ring. */
   private deliverRounds(): void {
     let end = this.native.available()
     for (let round = 0; round < NATIVE_LIMITS.drainRoundsMax && end > this.position; round += 1) {
@@ -218,7 +220,7 @@ class NativeTransport implements Transport {
       this.position = end
       end = this.native.consume(end)
       if (batch.length > 0) this.sink?.(batch)
-      // Told once: what came after it has been delivered, and goes on to be.
+      // Throw only after the valid events are consumed, so that the error is reported once.
       if (unreadable !== undefined) throw unreadable
     }
   }
@@ -242,7 +244,7 @@ class NativeTransport implements Transport {
   }
 
   private takeLane(event: LaneHandOver, batch: TransportEvent[]): void {
-    // Nobody would own it: the addon closes what was not taken over.
+    // The transport is closing. The addon closes sockets that were not adopted.
     if (this.sink === undefined) return
     const { peer, lane, dial, dialler, handOver, isSameHost } = event
     const socket = this.lanes.adopt(this.native, handOver)
@@ -252,7 +254,7 @@ class NativeTransport implements Transport {
       return
     }
     socket?.destroy()
-    // The acceptor has asked for nothing: whoever dialled finds out by himself.
+    // Only the dialler waits for an outcome. A remote dialler sees the socket close.
     if (dialler === this.options.identity.uid)
       batch.push({ type: 'laneFailed', uid: peer.uid, lane, dial, reason: 'handshake' })
   }

@@ -1,4 +1,4 @@
-/** Unix sockets that Node has made become lanes of the addon, which polls them as it polls those on TCP. */
+/** Transfers Unix sockets from Node to the addon, which polls them like TCP lanes. */
 import type { Socket } from 'node:net'
 import { UNIX_LIMITS } from '../limits.js'
 import type { UnixPorts } from '../unix/lane-move.js'
@@ -9,7 +9,7 @@ export function nativeUnixPorts(addon: Addon): UnixPorts {
   return {
     adopt: (socket) => {
       const index = addon.unix.adopt(descriptorOf(socket), UNIX_LIMITS.sendBufferBytes)
-      // Closes Node's descriptor only: the connection lives on in the duplicate.
+      // This closes only Node's descriptor. The addon's duplicate keeps the connection open.
       socket.destroy()
       return LaneSockets.of(addon).at(index, true)
     },
@@ -17,7 +17,7 @@ export function nativeUnixPorts(addon: Addon): UnixPorts {
   }
 }
 
-/** Node has no public name for it. Where it is missing the addon finds no socket, and the lane stays on TCP. */
+/** Reads a private Node field. If it is missing, adoption fails and the lane stays on TCP. */
 function descriptorOf(socket: Socket): number {
   return (socket as Socket & { _handle?: { fd?: number } | null })._handle?.fd ?? -1
 }

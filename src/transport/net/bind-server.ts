@@ -1,4 +1,4 @@
-/** Where a server of `node:net` listens, as `native/io/listener.cc` decides it. */
+/** Binds a `node:net` server, choosing the address as `native/io/listener.cc` does. */
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { type AddressInfo, isIP, type Server } from 'node:net'
@@ -6,7 +6,10 @@ import { type Address, sameAddress } from '../../core/model/address.js'
 import { cannotListen } from '../cannot-listen.js'
 import { withNamedZone } from './connector.js'
 
-/** The machine has no such address. A port that is taken is no reason to try another: whoever dials the name would reach the other process. */
+/**
+ * Errors after which the next address is tried. EADDRINUSE is not one: peers that dial the name would reach
+ * the other process.
+ */
 const NOT_HERE = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT'])
 
 /** Binds and listens; resolves with the bound address, rejects with `ERR_SKEIN_BIND`. */
@@ -24,7 +27,7 @@ export async function bindServer(server: Server, listen: Address): Promise<Addre
 
 async function hostsOf(listen: Address): Promise<readonly string[]> {
   const { host } = listen
-  // `::` takes IPv4 too, and so that is what is left of it on a kernel without IPv6.
+  // `::` is dual-stack, so fall back to IPv4 on a kernel without IPv6.
   if (sameAddress(listen, { ...listen, host: '::' })) return [host, '0.0.0.0']
   if (isIP(host) !== 0) return [withNamedZone(host)]
   return (await lookup(host, { all: true, verbatim: true })).map(({ address }) => address)

@@ -1,6 +1,6 @@
 /**
- * From an address to a connected socket, as `native/io/connector.h`: the addresses of a name race. Node's own way gives an address up
- * when it tries the next one, so that one which takes longer than 250 ms to answer is never reached.
+ * Resolves a host and races connects to its addresses, like `native/io/connector.h`. Node's own
+ * `autoSelectFamily` cancels each attempt when it starts the next, so it misses addresses slower than 250 ms.
  */
 import type { LookupAddress } from 'node:dns'
 import { lookup } from 'node:dns/promises'
@@ -14,7 +14,7 @@ import { dialFailure } from './socket-errors.js'
 
 const { keepAliveMs, nextAddressMs, resolvedAddressesMax } = TRANSPORT_LIMITS
 
-/** Of all connections. A link that nobody watches carries nothing: only the kernel finds out that its peer has vanished. */
+/** All connections use TCP keepalive, because an unwatched link has no heartbeats to detect a dead peer. */
 export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: keepAliveMs } as const
 
 /** One of the two is called, once, and never from the constructor. */
@@ -46,7 +46,7 @@ export class Connector {
       })
   }
 
-  /** Gives up; nothing is called any more. */
+  /** Cancels all attempts. No callback follows. */
   stop(): void {
     this.isStopped = true
     clearTimeout(this.timer)
@@ -82,13 +82,13 @@ async function addressesOf(name: string): Promise<string[]> {
   try {
     return inOrderOfTrial(await lookup(name, { all: true, verbatim: true }))
   } catch (error) {
-    // A resolver that cannot open its files and sockets says that there is no such name. This throws the true reason.
+    // Without file descriptors, the resolver reports an unknown name. This throws the real error.
     closeSync(openSync(devNull, 'r'))
     throw error
   }
 }
 
-/** Each address once, and the families in turn: where one of them is broken, the other has the second try. */
+/** Removes duplicates and alternates IPv4 and IPv6, so that a broken family costs only one attempt. */
 function inOrderOfTrial(found: readonly LookupAddress[]): string[] {
   const [first = [], second = []] = [true, false].map((isFirst) => [
     ...new Set(
@@ -98,7 +98,7 @@ function inOrderOfTrial(found: readonly LookupAddress[]): string[] {
   return found.flatMap((_, at) => [first[at] ?? [], second[at] ?? []].flat()).slice(0, resolvedAddressesMax)
 }
 
-/** Outside of Windows Node knows zones by name only, and leaves out one that is given as a number. */
+/** Converts a numeric IPv6 zone to an interface name. Node ignores numeric zones, except on Windows. */
 export function withNamedZone(host: string): string {
   const [, literal, zone] = /^(.*)%(\d+)$/.exec(host) ?? []
   if (zone === undefined || process.platform === 'win32') return host
@@ -107,7 +107,7 @@ export function withNamedZone(host: string): string {
     const [name] = Object.entries(networkInterfaces()).find(([, list]) => list?.some(isMeant)) ?? []
     return name === undefined ? host : `${literal}%${name}`
   } catch {
-    // Out of descriptors, which whoever opens a socket next is told.
+    // The process is out of file descriptors. Opening the socket reports that next.
     return host
   }
 }

@@ -1,22 +1,22 @@
-/** What a lane's handler has not taken yet: as a rule the beginning of one frame. */
+/** Buffers the bytes that a lane's handler has not consumed, usually the start of one frame. */
 import { FRAME_LENGTH_BYTES } from '../../wire/frame.js'
 
-/** Memory up to this many bytes stays with its lane. */
+/** A lane retains an empty buffer up to this size. */
 const KEPT_BYTES_MAX = 4096
-/** Larger pieces are given up; one of up to this many bytes is used again, by whichever lane needs it next. */
+/** Larger buffers are released. One of up to this size is cached for any lane to reuse. */
 const SPARE_BYTES_MAX = 256 * 1024
 
 const NONE = new Uint8Array(0)
 let spare = NONE
 
 export class HeldBytes {
-  /** The bytes held are the first `length` of it. */
+  /** The first `length` bytes are valid. */
   bytes = NONE
   length = 0
 
   /**
-   * Takes of `chunk` what the frame begun here still lacks, or everything if that is not known to be less; returns how
-   * much. So only a frame that was cut is copied, and its length is no more than a hint.
+   * Appends just enough of `chunk` to complete the buffered frame, and returns the count. Only split frames
+   * are therefore copied. If the frame already looks complete, appends the whole chunk.
    */
   complete(chunk: Uint8Array): number {
     const head = Math.min(Math.max(0, FRAME_LENGTH_BYTES - this.length), chunk.length)
@@ -38,14 +38,14 @@ export class HeldBytes {
     this.length = length
   }
 
-  /** The first `count` bytes were taken. */
+  /** Removes the first `count` bytes. */
   drop(count: number): void {
     this.length -= count
     if (this.length > 0) this.bytes.copyWithin(0, count, count + this.length)
     else if (this.bytes.length > KEPT_BYTES_MAX) this.clear()
   }
 
-  /** Gives up the bytes and their memory. */
+  /** Discards the bytes and releases the buffer. */
   clear(): void {
     const { length } = this.bytes
     if (length > spare.length && length > KEPT_BYTES_MAX && length <= SPARE_BYTES_MAX) spare = this.bytes

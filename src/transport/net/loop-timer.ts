@@ -1,6 +1,6 @@
 /**
- * One timer of the JavaScript loop. Its function is called after a poll of the sockets that followed the due time,
- * so that no deadline overtakes bytes that had already arrived.
+ * A timer that fires only after the event loop has polled its sockets, so that no deadline overtakes data
+ * that has already arrived.
  */
 export class LoopTimer {
   private wantedAtMs = Number.POSITIVE_INFINITY
@@ -10,7 +10,9 @@ export class LoopTimer {
 
   constructor(private readonly onDue: () => void) {}
 
-  /** Replaces the time asked for before; undefined disarms. A later time lets the timer run and look again. */
+  /**
+   * Sets the due time, or disarms for undefined. For a later time, the running timer rearms when it fires.
+   */
   arm(atMs: number | undefined): void {
     this.wantedAtMs = atMs ?? Number.POSITIVE_INFINITY
     if (atMs === undefined) this.disarm()
@@ -33,7 +35,7 @@ export class LoopTimer {
     else this.timeout = setTimeout(() => this.afterPoll(), Math.ceil(delayMs))
   }
 
-  /** The loop runs timers, then polls its sockets, then runs immediates: this one sees what had arrived. */
+  /** Defers the callback with `setImmediate`, which runs after the event loop's poll phase. */
   private afterPoll(): void {
     this.immediate = setImmediate(() => {
       this.immediate = undefined

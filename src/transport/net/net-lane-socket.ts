@@ -1,6 +1,6 @@
 /**
- * A lane's socket on `node:net`, with or without TLS. What arrives is handed over as Node read it, and copied only where
- * a frame was cut; what one turn writes leaves in one system call, out of the caller's own memory.
+ * A lane socket on `node:net`, with or without TLS. Reads are copied only for frames that span chunks. The
+ * writes of one task are sent in one system call, without a copy.
  */
 import type { Socket } from 'node:net'
 import type { LaneEnd, LaneSocket, LaneSocketHandler, TcpEnds } from '../lane-socket.js'
@@ -17,23 +17,23 @@ export class NetLaneSocket implements LaneSocket {
   private offerPosted = false
   private readonly unsentBytesMax: number
   private isCorked = false
-  /** Something was not taken that `onWritable` is to announce. */
+  /** A write was partial, so `onWritable` must follow. */
   private wantsRoom = false
   private finished = false
   private failure: NodeJS.ErrnoException | undefined
-  /** How the peer's side has ended, while nobody has been told. */
+  /** How the peer's side ended, stored until the handler can be notified. */
   private ending: LaneEnd | undefined
-  /** Told of the end, or destroyed: the handler is not called any more. */
+  /** The socket has ended or was destroyed. The handler is not called again. */
   private over = false
 
-  /** Takes over a socket without listeners of ours. `unread` was read from it already. */
+  /** Takes ownership of a socket. `unread` holds bytes that were already read from it. */
   constructor(
     private readonly socket: Socket,
     unread: Uint8Array,
     readonly isUnix = false,
   ) {
     this.held.append(unread, 0, unread.length)
-    // Node announces room only where its own mark was passed.
+    // Node emits `drain` only if its own high-water mark was reached.
     this.unsentBytesMax = Math.max(NET_LIMITS.laneUnsentBytesMax, socket.writableHighWaterMark)
     socket.pause()
     socket.setKeepAlive(true, NET_LIMITS.laneKeepAliveMs)
@@ -105,8 +105,8 @@ export class NetLaneSocket implements LaneSocket {
   }
 
   /**
-   * Unlike TCP a Unix socket fails the very first write after its peer has closed, and Node would close it then, with the peer's last
-   * answers and acks unread. So the stream is not told, and reading finds the end behind them.
+   * Hides EPIPE and resets on writes from Node's stream. Unlike TCP, a Unix socket fails the first write
+   * after the peer closes. Node would then destroy it, losing the peer's unread replies and acks.
    */
   private outliveFailedWrites(): void {
     const { socket } = this
@@ -127,18 +127,18 @@ export class NetLaneSocket implements LaneSocket {
     if (this.over) return
     this.begun = true
     this.socket.on('data', (chunk: Buffer) => {
-      // Not as a Buffer, whose `slice` would share the memory.
+      // Pass a plain Uint8Array, because `Buffer.slice` does not copy.
       this.receive(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength))
     })
     this.offer()
     if (this.over) return
     if (this.reading) this.socket.resume()
-    // Room that came before there was anybody to tell.
+    // The socket may have drained before the handler was attached.
     if (this.socket.writableLength === 0) this.onDrain()
   }
 
   private receive(chunk: Uint8Array): void {
-    // A destroyed TLS socket still gives out what it had deciphered.
+    // A destroyed TLS socket still emits data that it had decrypted.
     if (this.over) return
     const { held } = this
     let from = 0
@@ -163,7 +163,7 @@ export class NetLaneSocket implements LaneSocket {
     if (!this.over) held.drop(taken)
   }
 
-  /** Offers again what was left, and tells of the end behind it. */
+  /** Redelivers unconsumed bytes, then reports a pending end. */
   private offer(): void {
     if (this.held.length > 0) this.offerHeld()
     this.tellEnd()
@@ -178,7 +178,7 @@ export class NetLaneSocket implements LaneSocket {
     })
   }
 
-  /** Until the turn's own code has run: what it writes leaves together. */
+  /** Batches writes until the next microtask. */
   private cork(): void {
     this.isCorked = true
     this.socket.cork()
@@ -197,7 +197,7 @@ export class NetLaneSocket implements LaneSocket {
   private onEnding(how: LaneEnd): void {
     if (this.over || this.ending !== undefined) return
     this.ending = how
-    // What was left comes first.
+    // A pending redelivery must come before the end.
     if (this.begun && !this.offerPosted) this.tellEnd()
   }
 

@@ -1,6 +1,6 @@
 /**
- * One `node:net` socket as the engine sees it, with or without TLS: what one turn writes leaves in one system call, bytes
- * are reported as written when the kernel has them, and closing is shutdown, drain, close.
+ * Adapts a `node:net` or TLS socket to the control engine. Batches the writes of one task into one system
+ * call, and reports bytes as written once the kernel has them.
  */
 import { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -16,7 +16,7 @@ import { namesHost, type TlsEnds } from './tls-ends.js'
 export interface SocketEvents {
   onOpened(): void
   onFailed(reason: DialFailure | 'handshake'): void
-  /** The peer failed at TLS; nothing that it sends is reported. */
+  /** The peer failed the TLS checks. Its data must not be processed. */
   onRejected(fault: TlsFault): void
   onData(bytes: Uint8Array): void
   onEnded(): void
@@ -37,7 +37,7 @@ type State =
   | 'open'
 
 export class NetSocket {
-  /** What the peer's certificate was refused for. */
+  /** Why the peer's certificate was rejected. */
   certificateFault: CertificateFault | undefined
   private queue: Uint8Array[] = []
   private queuedBytes = 0
@@ -52,19 +52,19 @@ export class NetSocket {
     private readonly dialled: boolean,
     private state: State,
   ) {
-    // What may be coalesced is coalesced here; Nagle's algorithm would hold the rest back for a round trip.
+    // This class batches writes itself. Nagle's algorithm would only add a round trip of delay.
     socket.setNoDelay(true)
     this.listen()
   }
 
-  /** Undefined, and a failure reported later, for an address that no socket can be made for. */
+  /** Starts a dial. For an invalid address, returns undefined and reports the failure asynchronously. */
   static dial(address: Address, events: SocketEvents, tls: TlsEnds | undefined): NetSocket | undefined {
-    // `connect` would throw for the port, and take an empty host for this machine.
+    // `connect` would throw for the port, and treat an empty host as localhost.
     if (address.host === '' || address.port < 1 || address.port > PORT_MAX) {
       setImmediate(() => events.onFailed('unreachable'))
       return undefined
     }
-    // One that is never connected stands in until it is known which attempt has won.
+    // Use a placeholder socket until one of the connector's attempts wins.
     const dialling = new NetSocket(new Socket(), events, true, 'connecting')
     dialling.connector = new Connector(address, {
       onConnected: (socket) => dialling.adopt(tls?.dial(address, socket.setNoDelay(true)) ?? socket),
@@ -73,12 +73,12 @@ export class NetSocket {
     return dialling
   }
 
-  /** A socket that the listener accepted: with `allowHalfOpen`, or else to be secured. */
+  /** Wraps an accepted socket. One without `allowHalfOpen` is meant for TLS, and needs `secure` next. */
   static accepted(socket: Socket, events: SocketEvents): NetSocket {
     return new NetSocket(socket, events, false, socket.allowHalfOpen ? 'open' : 'securing')
   }
 
-  /** Shakes hands as the acceptor of TLS. Until then nothing is read, and nothing can be written. */
+  /** Runs the server side of the TLS handshake. Nothing is read or written until it completes. */
   secure(tls: TlsEnds): void {
     tls.accept(this.socket, {
       onSecure: (socket) => {
@@ -87,7 +87,7 @@ export class NetSocket {
         this.state = 'open'
         this.listen()
         if (socket.authorized) return
-        // Node blames the issuer of a certificate that was never shown.
+        // Node reports an unknown issuer even if the peer presented no certificate.
         const isShown = socket.getPeerX509Certificate() !== undefined
         this.certificateFault = isShown ? certificateFault(socket) : 'missing'
         this.events.onRejected('unauthenticated')
@@ -98,24 +98,24 @@ export class NetSocket {
     })
   }
 
-  /** Whether the peer has shown a certificate for this host. */
+  /** Whether the peer's certificate is valid for this host. */
   isCalled(host: string): boolean {
     if (this.socket instanceof TLSSocket && namesHost(this.socket, host)) return true
     this.certificateFault ??= 'wrongName'
     return false
   }
 
-  /** Takes the bytes over. */
+  /** Queues the bytes and takes ownership of them. */
   write(bytes: Uint8Array): void {
     this.queue.push(bytes)
     this.queuedBytes += bytes.length
     if (this.flushPosted) return
     this.flushPosted = true
-    // When the turn's own code has run, before any other callback: together, and not later than that.
+    // A microtask batches the current task's writes without waiting for other I/O.
     queueMicrotask(() => this.flush())
   }
 
-  /** Before TLS is up there is nobody to say it to: closes, which is reported. */
+  /** Flushes and sends FIN. A socket that is not open yet is destroyed, and its close is reported. */
   end(): void {
     if (this.state !== 'open') {
       this.connector?.stop()
@@ -133,7 +133,7 @@ export class NetSocket {
     this.socket.destroy()
   }
 
-  /** As `destroy`, by a reset. TLS has no such thing, and is closed. */
+  /** Like `destroy`, but sends RST. A TLS socket does not support that, and is just closed. */
   reset(): void {
     this.queue = []
     this.unlisten()
@@ -141,7 +141,7 @@ export class NetSocket {
     else this.socket.resetAndDestroy()
   }
 
-  /** The socket becomes a lane's, behind what was written; no event follows. Undefined when it is gone. */
+  /** Flushes and converts the socket to a lane socket. No event follows. Undefined if it is destroyed. */
   handOver(unread: Uint8Array): LaneSocket | undefined {
     this.flush()
     this.unlisten()
@@ -158,7 +158,7 @@ export class NetSocket {
   private listen(): void {
     const { socket, state } = this
     socket.on('error', this.onError).on('close', this.onClose)
-    // Who reads from a connection before TLS does takes its handshake away.
+    // A `data` listener would consume the bytes of the TLS handshake.
     if (state === 'securing') return
     socket.on('data', this.onData).on('end', this.onEnd)
     if (state === 'connecting') socket.on('connect', this.onConnect).on('secureConnect', this.onOpened)
@@ -173,7 +173,7 @@ export class NetSocket {
       .off('end', this.onEnd)
       .off('connect', this.onConnect)
       .off('secureConnect', this.onOpened)
-    // `error` stays: a destroyed socket may still report what was under way.
+    // Keep the `error` listener: a destroyed socket can still emit errors for pending operations.
   }
 
   private flush(): void {
@@ -214,7 +214,7 @@ export class NetSocket {
     if (this.state === 'open') this.events.onEnded()
   }
 
-  /** Followed by `close`, which reports it; but Node leaves a socket open whose TLS breaks after the handshake. */
+  /** Records the error for `onClose`. Destroys the socket after a TLS error, because Node leaves it open. */
   private readonly onError = (error: Error): void => {
     const { socket } = this
     this.failure = error

@@ -1,6 +1,6 @@
 /**
- * The transport contract on `node:net`: needs no binary. The engine runs on the JavaScript loop, so a loop that
- * does not turn sends no beats, and shows here as a pause of our own; stalls of peers are never reported.
+ * The `net` transport, which needs no binary. Its engine runs on the event loop, so a blocked loop sends no
+ * heartbeats and looks like a process pause. It cannot report stalls.
  */
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Address, Uid } from '../../core/model/address.js'
@@ -30,7 +30,7 @@ import { NetSocket, remoteOf, type SocketEvents } from './net-socket.js'
 import { nodeAuth } from './node-auth.js'
 import { TlsEnds } from './tls-ends.js'
 
-/** A transport over TCP or TLS on the JavaScript loop. `random`, uniform in [0, 1), only spreads dials. */
+/** Creates a TCP or TLS transport. `random`, uniform in [0, 1), is used only for backoff jitter. */
 export function createNetTransport(options: TransportOptions, random: () => number = Math.random): Transport {
   return new NetTransport(options, random)
 }
@@ -104,7 +104,7 @@ class NetTransport extends EngineTransport {
 
   private async listen(sink: EventSink): Promise<Address> {
     const { listen, advertise } = this.options
-    // Until TLS is up there is nothing to say to somebody who has hung up.
+    // With TLS, half-open sockets are enabled only after the TLS handshake.
     const allowHalfOpen = this.tls === undefined
     const server = createServer({ allowHalfOpen, noDelay: true, ...KEEP_ALIVE }, (socket) =>
       this.onAccepted(socket),
@@ -122,20 +122,20 @@ class NetTransport extends EngineTransport {
     const { starting } = this
     // A failed start has nothing to close, and its caller holds the rejection.
     if (starting !== undefined) await starting.catch(() => undefined)
-    // Accepts no more from here on. When its last connection ends is not waited for: lanes stay with their owner.
+    // Stop accepting, but do not wait for the server to close: the data plane still owns its lanes.
     this.server?.close()
     await this.driver.shutdown()
   }
 
   private onAccepted(socket: Socket): void {
-    // Bun does not hand the option of the server on.
+    // Bun does not pass the server's option to its sockets.
     socket.allowHalfOpen = this.tls === undefined
     const id = this.driver.newConnectionId()
-    // Known before the engine hears of it: it may refuse the connection at once.
+    // Register the socket first, because the engine may destroy it synchronously.
     const accepted = NetSocket.accepted(socket, this.eventsOf(id))
     this.sockets.set(id, accepted)
     this.driver.socketInput({ type: 'accepted', connection: id, remote: remoteOf(socket) })
-    // Only for one that was let in: it costs both ends signatures.
+    // Start the expensive TLS handshake only if the engine kept the connection.
     if (this.tls !== undefined && this.sockets.has(id)) accepted.secure(this.tls)
   }
 

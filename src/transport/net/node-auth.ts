@@ -1,4 +1,4 @@
-/** What admission by secrets needs, by `node:crypto`. */
+/** Implements the cryptography of shared-secret authentication with `node:crypto`. */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { EngineAuth } from '../control/auth.js'
 

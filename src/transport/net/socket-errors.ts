@@ -1,23 +1,23 @@
-/** What the errors of Node's sockets mean to the engine, to lanes and to whoever reads the counters. */
+/** Classifies Node's socket and TLS errors into the transport's failure reasons. */
 import type { TLSSocket } from 'node:tls'
 import type { DialFailure } from '../control/io.js'
 import type { CertificateFault } from '../transport.js'
 
-/** What ends a connection before TLS is up; the rest are failures of the network. */
+/** TLS failures that count as bad input rather than network errors. */
 export type TlsFault = 'unauthenticated' | 'badMagic'
 
 const RESET_CODES = new Set(['ECONNRESET', 'EPIPE', 'ECONNABORTED'])
-/** OpenSSL's words, in codes and messages, for what is wrong with a certificate or with the key behind it. */
+/** Matches OpenSSL codes and messages about certificates or their keys. */
 const CERTIFICATE_WORDS = /cert|unknown.ca|signature/i
 
 export function dialFailure(error: NodeJS.ErrnoException | undefined): DialFailure {
-  // One for each address of a name.
+  // An AggregateError has one error per resolved address.
   const errors: readonly (NodeJS.ErrnoException | undefined)[] =
     error instanceof AggregateError ? error.errors : [error]
   const has = (code: string): boolean => errors.some((each) => each?.code === code)
   if (has('EMFILE') || has('ENFILE')) return 'noDescriptors'
   if (has('ETIMEDOUT')) return 'timeout'
-  // A refusal says that the process is gone, unless it may listen at an address that did not answer.
+  // `refused` implies that the process is gone, so do not report it if another address was unreachable.
   return has('ECONNREFUSED') && !has('EHOSTUNREACH') ? 'refused' : 'unreachable'
 }
 
@@ -25,17 +25,17 @@ export function isReset(error: NodeJS.ErrnoException): boolean {
   return RESET_CODES.has(error.code ?? '')
 }
 
-/** Why a handshake of TLS failed; undefined when the connection was lost meanwhile, which is nobody's fault. */
+/** Classifies a TLS failure. Returns undefined if the connection was merely lost. */
 export function tlsFault(socket: TLSSocket, error: NodeJS.ErrnoException): TlsFault | undefined {
-  // Set where the peer's chain or name is not what it should be.
+  // Node sets this if the peer's chain or name failed verification.
   if (socket.authorizationError) return 'unauthenticated'
   const code = error.code ?? ''
-  // OpenSSL's own; whatever it is, it is not TLS as spoken here.
+  // Only OpenSSL errors indicate bad input.
   if (!code.startsWith('ERR_SSL_') && code !== 'EPROTO') return undefined
   return CERTIFICATE_WORDS.test(`${code} ${error.message}`) ? 'unauthenticated' : 'badMagic'
 }
 
-/** As `FaultOf` of native/io/tls_session.cc. */
+/** Must match `FaultOf` in native/io/tls_session.cc. */
 const CERTIFICATE_FAULTS: Readonly<Record<string, CertificateFault>> = {
   CERT_HAS_EXPIRED: 'expired',
   CERT_NOT_YET_VALID: 'notYetValid',
@@ -51,7 +51,7 @@ const CERTIFICATE_FAULTS: Readonly<Record<string, CertificateFault>> = {
   CRL_HAS_EXPIRED: 'crlExpired',
 }
 
-/** What Node has found wrong with the peer's certificate. Whatever its types say, that is a code. */
+/** Returns why Node rejected the peer's certificate. Despite its type, `authorizationError` is a code. */
 export function certificateFault({ authorizationError }: TLSSocket): CertificateFault | undefined {
   return authorizationError ? (CERTIFICATE_FAULTS[String(authorizationError)] ?? 'invalid') : undefined
 }

@@ -1,7 +1,6 @@
 /**
- * TLS 1.3 with mutual authentication, for both ends of a connection: each shows a certificate that the other's
- * authorities have signed. Whose name it has to bear is asked for the host that was dialled here, and for the host that a
- * hello advertises by `namesHost`.
+ * Mutual TLS 1.3 for the `net` transport. Each end verifies the other's certificate against its CAs. `dial`
+ * checks the dialled host name, and `namesHost` checks the host that a hello advertises.
  */
 import { constants } from 'node:crypto'
 import { isIP, type Socket } from 'node:net'
@@ -21,9 +20,9 @@ import { secureContextOptions } from '../tls-options.js'
 import type { TlsOptions } from '../transport.js'
 import { type TlsFault, tlsFault } from './socket-errors.js'
 
-/** What becomes of a connection that was let in: one call, or none when it is lost meanwhile. */
+/** The outcome of an inbound handshake. Neither callback runs if the connection is lost. */
 export interface TlsHandshake {
-  /** Encrypted; whether the peer is to be trusted says its `authorized`. */
+  /** The handshake completed. The callee must still check `socket.authorized`. */
   onSecure(socket: TLSSocket): void
   /** The connection is about to close. */
   onFault(fault: TlsFault): void
@@ -31,20 +30,20 @@ export interface TlsHandshake {
 
 export class TlsEnds {
   private context: SecureContext
-  /** Listens nowhere: it is given connections, and shakes hands on them. */
+  /** Never listens. It only runs handshakes on the sockets passed to `accept`. */
   private readonly server: Server
   private readonly handshakes = new Map<string, TlsHandshake>()
 
-  /** For options that `checkTls` has returned. */
+  /** The options must come from `checkTls`. */
   constructor(tls: TlsOptions) {
     const options = contextOptionsOf(tls)
     this.context = createSecureContext(options)
-    // Who has no certificate, or one that nobody here trusts, is let in as far as to be refused in words and counted; Node
-    // would close without either. `onSecure` asks, before a byte of it is read.
+    // Let untrusted clients finish the handshake, so that they are counted and get a refusal frame. Node
+    // would close silently. `onSecure` checks `authorized` before any data is read.
     this.server = createServer({ ...options, requestCert: true, rejectUnauthorized: false })
     this.server.on('secureConnection', (socket) => {
       const handshake = this.take(socket)
-      // Given up in the meantime.
+      // The connection may have closed during the handshake.
       if (handshake === undefined) socket.destroy()
       else handshake.onSecure(withHalfOpen(socket))
     })
@@ -54,33 +53,33 @@ export class TlsEnds {
     })
   }
 
-  /** For connections from now on. */
+  /** Replaces the certificates for new connections. */
   replace(tls: TlsOptions): void {
     const options = contextOptionsOf(tls)
     this.context = createSecureContext(options)
     this.server.setSecureContext(options)
   }
 
-  /** The peer must be called what it was dialled by. */
+  /** Starts a client handshake. The peer's certificate must match `host`. */
   dial({ host, port }: Address, connected?: Socket): TLSSocket {
     const socket = connect({
       socket: connected,
       host,
       port,
-      // A literal address is no name to ask a server for.
+      // SNI does not allow IP addresses.
       servername: isIP(host) === 0 ? host : '',
       secureContext: this.context,
-      // Said in words, or an environment variable could turn it off.
+      // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable it.
       rejectUnauthorized: true,
       checkServerIdentity: (_, certificate) => identityError(certificate, host),
     })
     return withHalfOpen(socket)
   }
 
-  /** For a socket without `allowHalfOpen`. */
+  /** Starts a server handshake. The socket must not have `allowHalfOpen`. */
   accept(socket: Socket, handshake: TlsHandshake): void {
     const path = pathOf(socket)
-    // Gone before it was looked at; its `close` follows.
+    // The socket has already disconnected.
     if (path === undefined) return void socket.destroy()
     this.handshakes.set(path, handshake)
     socket.once('close', () => {
@@ -89,7 +88,7 @@ export class TlsEnds {
     this.server.emit('connection', socket)
   }
 
-  /** The server tells of its own sockets, not of those it was given: both have the same ends. */
+  /** Finds and removes a handshake by its address pair, because the server emits a new wrapper socket. */
   private take(socket: TLSSocket): TlsHandshake | undefined {
     const path = pathOf(socket)
     if (path === undefined) return undefined
@@ -100,29 +99,29 @@ export class TlsEnds {
 }
 
 /**
- * No session is resumed: without tickets a server looks it up in a cache, and Node keeps none. Whoever resumes shows no certificate, and
- * Node calls it `authorized` even if it never had one.
+ * Disables session resumption: there are no tickets, and Node has no session cache. A resuming client
+ * presents no certificate, and Node marks it `authorized` even if it never had one.
  */
 function contextOptionsOf(tls: TlsOptions): SecureContextOptions {
   return { ...secureContextOptions(tls), secureOptions: constants.SSL_OP_NO_TICKET }
 }
 
-/** Whether the peer's certificate is one for this host: a name by its DNS names, a literal address by its addresses. */
+/** Whether the peer's certificate is valid for this DNS name or IP address. */
 export function namesHost(socket: TLSSocket, host: string): boolean {
   return identityError(socket.getPeerCertificate(), host) === undefined
 }
 
-/** Never throws: Node's check does for a certificate with names that it cannot read. */
+/** Returns the error of the name check. Node's check throws for names that it cannot parse. */
 function identityError(certificate: PeerCertificate, host: string): Error | undefined {
   try {
-    // Which of our interfaces leads to a peer is nothing that its certificate could know.
+    // Certificates do not contain IPv6 zones.
     return checkServerIdentity(host.replace(/%.*$/, ''), certificate)
   } catch (error) {
     return error as Error
   }
 }
 
-/** Like the sockets without TLS: one that hangs up may still be written to. */
+/** Allows writes after the peer's FIN, as on plain sockets. */
 function withHalfOpen(socket: TLSSocket): TLSSocket {
   socket.allowHalfOpen = true
   return socket

@@ -1,6 +1,7 @@
 /**
- * One end of one lane, from its handshake on TCP until it is known which socket it takes. The dialler listens and offers; the acceptor
- * connects and decides. Each does what can fail before the decision, so that a lane which cannot move goes on where it is.
+ * Negotiates the move of one lane from TCP to a Unix socket. The dialler listens and sends an offer. The
+ * acceptor connects and sends the decision. Every step that can fail comes before the decision, so a lane
+ * that cannot move continues on TCP.
  */
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
@@ -12,24 +13,24 @@ import { awaitPeer, callPeer, type Shown } from './meeting-point.js'
 import { comesFromHere, endsDigest } from './same-host.js'
 import { TcpLeg } from './tcp-leg.js'
 
-/** What differs between the transports. */
+/** The operations that differ between the `native` and `net` transports. */
 export interface UnixPorts {
-  /** Makes a lane's socket of one that is not read any more, and owns that from here on; undefined where it cannot. */
+  /** Takes ownership of a paused socket and wraps it as a lane socket. Undefined on failure. */
   adopt(socket: Socket): LaneSocket | undefined
-  /** Whose process is at the other end, where the kernel can be asked. */
+  /** Returns the peer's user id, if the kernel provides it. */
   userAt?(socket: Socket): number | undefined
 }
 
-/** `ended`: the TCP connection did. `malformed`: the peer said something else on it than it was to. */
+/** `ended`: the TCP connection closed. `malformed`: the peer sent an invalid or unexpected message. */
 export type MoveFailure = 'ended' | 'timeout' | 'malformed'
 
 export interface MoveOutcomes {
-  /** At most one of these two, once. */
+  /** At most one of `onOpened` and `onFailed` is called, once. */
   onOpened(socket: LaneSocket): void
   onFailed(why: MoveFailure): void
-  /** Nothing of this move is left. */
+  /** The move has released its resources. */
   onOver(): void
-  /** Somebody else has connected to the Unix socket, and was closed. */
+  /** A connection to the Unix socket was closed because it had no valid ticket. */
   onStranger(): void
 }
 
@@ -37,9 +38,9 @@ export class LaneMove {
   readonly ends: TcpEnds | undefined
   private readonly leg: TcpLeg
   private readonly timer: NodeJS.Timeout
-  /** Closes the listener, or the connection on which tickets are being shown. */
+  /** Closes the listener, or the connection that is exchanging tickets. */
   private endMeeting: (() => void) | undefined
-  /** The dialler's end, while the decision is awaited. */
+  /** The dialler's Unix socket, until the decision arrives. */
   private unix: LaneSocket | undefined
   private hasOffered = false
   private isTold = false
@@ -64,7 +65,7 @@ export class LaneMove {
     if (isDialler) this.offer()
   }
 
-  /** Closes all that is still this move's. True when no outcome was told, and none will be. */
+  /** Aborts the move and closes the sockets that it owns. Returns true if no outcome had been reported. */
   abandon(): boolean {
     if (this.isOver) return false
     this.leg.destroy()
@@ -77,7 +78,7 @@ export class LaneMove {
     const acceptorTicket = randomBytes(MOVE_PART_BYTES)
     const diallerTicket = randomBytes(MOVE_PART_BYTES)
     this.endMeeting = awaitPeer(name, acceptorTicket, {
-      // The name is told only once it is ours.
+      // Send the name only after binding it, so that no other process can take it.
       onListening: () => {
         if (this.ends === undefined) return this.fail('ended')
         const ends = endsDigest(this.ends.local, this.ends.remote)
@@ -86,7 +87,7 @@ export class LaneMove {
         if (!this.leg.say({ offer })) this.fail('ended')
       },
       onFailed: () => this.decideToStay('noSocket'),
-      // Where this fails the acceptor sees the socket end, and stays.
+      // If adoption fails, the acceptor sees the socket close and stays on TCP.
       onPeer: (socket) => {
         this.unix = this.ports.adopt(socket)
         this.unix?.write(diallerTicket, 0, diallerTicket.length)
@@ -112,7 +113,7 @@ export class LaneMove {
     const offer = word?.offer
     if (offer === undefined) return this.fail('malformed')
     if (ends === undefined) return this.fail('ended')
-    // Whoever has put something between two nodes wants their traffic to pass it.
+    // Do not bypass a proxy: the operator presumably wants traffic to pass through it.
     if (Buffer.compare(offer.ends, endsDigest(ends.remote, ends.local)) !== 0)
       return this.decideToStay('proxy')
     if (!comesFromHere(ends)) return this.decideToStay('otherHost')
@@ -137,7 +138,7 @@ export class LaneMove {
       unix.destroy()
       return this.fail('ended')
     }
-    // The dialler closes the connection: closed from here, it could lose the decision.
+    // Let the dialler close the TCP connection. Closing it here could lose the decision.
     this.leg.awaitEnd()
     this.isTold = true
     this.outcomes.onOpened(unix)

@@ -1,7 +1,7 @@
 /**
- * Stands between a transport and its sink, and holds back the lanes to peers on this host until they have moved to a Unix socket, or are
- * known to stay. A lane is dialled, admitted and refused on TCP as any other: so no control plane knows a second kind of socket, and what
- * moves is as well authenticated as the connection that it leaves.
+ * Moves lanes between processes on one host to Unix sockets. It wraps the transport's sink, and withholds
+ * `laneOpened` until the lane has moved or fallen back to TCP. Every lane is first authenticated on TCP, so
+ * the control planes need no Unix socket support.
  */
 import { formatAddress, type Uid } from '../../core/model/address.js'
 import type { LaneSocket } from '../lane-socket.js'
@@ -20,7 +20,7 @@ type LaneOpened = Extract<TransportEvent, { type: 'laneOpened' }>
 type LaneFailed = Extract<TransportEvent, { type: 'laneFailed' }>
 
 export class LaneMover {
-  /** For the hellos of lanes; undefined where they are to stay on TCP, and then this does nothing. */
+  /** The tag for lane hellos. Undefined if Unix sockets are disabled or unsupported. */
   readonly hostTag: string | undefined
   private readonly uid: Uid
   private readonly moves = new Map<LaneMove, LaneOpened>()
@@ -38,7 +38,7 @@ export class LaneMover {
     for (const name of ['lanesMoved', ...stays, 'laneMovesFailed', 'laneStrangers']) this.counts[name] = 0
   }
 
-  /** What the transport is to call in place of `sink`. */
+  /** Wraps the sink to intercept same-host lanes. */
   before(sink: Sink): Sink {
     if (this.hostTag === undefined) return sink
     this.sink = sink
@@ -56,13 +56,13 @@ export class LaneMover {
     }
   }
 
-  /** Lanes that were told of are their owner's; the others end, and no event follows. */
+  /** Aborts pending moves without events. Lanes that were already reported stay open. */
   close(): void {
     this.sink = undefined
     for (const move of this.moves.keys()) move.abandon()
   }
 
-  /** Those of the transport with those of moves. */
+  /** Returns the transport's counters plus those of the moves. */
   addedTo(counters: TransportCounters): TransportCounters {
     const all = { ...counters }
     for (const [name, count] of Object.entries(this.counts)) all[name] = (all[name] ?? 0) + count
@@ -100,7 +100,7 @@ export class LaneMover {
 
   private tellFailed({ peer, lane, dial, dialler }: LaneOpened, reason: LaneFailed['reason']): void {
     this.count('laneMovesFailed')
-    // The acceptor has asked for nothing: whoever dialled finds out and dials again.
+    // Only the dialler waits for an outcome. A remote dialler sees the socket close and retries.
     if (dialler !== this.uid) return
     this.count('laneDialsFailed')
     this.sink?.([{ type: 'laneFailed', uid: peer.uid, lane, dial, reason }])

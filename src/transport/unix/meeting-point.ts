@@ -1,7 +1,7 @@
 /**
- * The Unix socket at which the two ends of one lane meet, and show each other their tickets. Its name is abstract: it lives in the network
- * namespace, has no file, and goes with its process. Any process there can see it and connect, or bind it once it is free; the tickets,
- * which only the lane's TCP connection has carried, are what tells the peer from those.
+ * Connects the two ends of a lane through an abstract Unix socket, which has no file and disappears with its
+ * process. Any process in the network namespace can connect to it, or bind the name once it is free. Both
+ * ends therefore authenticate with one-time tickets, which were sent over the lane's TCP connection.
  */
 import { timingSafeEqual } from 'node:crypto'
 import { connect, createServer, type Socket } from 'node:net'
@@ -10,21 +10,24 @@ import { UNIX_LIMITS } from '../limits.js'
 /** `sun_path` on Linux. */
 const PATH_BYTES = 108
 
-/** Fills `sun_path`: Node.js 20 pads a shorter name with zeros and later ones do not, which the kernel takes for two names. */
+/**
+ * Pads the name to fill `sun_path`. Node.js 20 pads with zeros and later versions do not, so a shorter name
+ * would differ between them.
+ */
 export function pathOf(name: Uint8Array): string {
   return `\0skein-lane-${Buffer.from(name).toString('hex')}`.padEnd(PATH_BYTES, '-')
 }
 
 export interface Waiting {
   onListening(): void
-  /** Before `onListening`: there is no socket to be had. */
+  /** Listening failed. */
   onFailed(): void
-  /** The first to show the ticket. The socket is the callee's, and nobody listens any more. */
+  /** A client presented the ticket. The callee owns the socket, and the listener is closed. */
   onPeer(socket: Socket): void
   onStranger(): void
 }
 
-/** Listens until somebody shows `ticket`. Returns what ends it; nothing is called back after that. */
+/** Listens until a client presents `ticket`. Returns a cancel function, after which no callback runs. */
 export function awaitPeer(name: Uint8Array, ticket: Uint8Array, waiting: Waiting): () => void {
   const callers = new Set<Socket>()
   let isOver = false
@@ -47,7 +50,7 @@ export function awaitPeer(name: Uint8Array, ticket: Uint8Array, waiting: Waiting
     })
   })
   server.maxConnections = UNIX_LIMITS.callersMax
-  // An accept that fails closes that connection, and whoever made it stays on TCP.
+  // Ignore accept errors: that connection closes, and the peer stays on TCP.
   server.on('error', () => {
     if (!isOver && !server.listening) waiting.onFailed()
   })
@@ -55,19 +58,19 @@ export function awaitPeer(name: Uint8Array, ticket: Uint8Array, waiting: Waiting
     if (!isOver) waiting.onListening()
   })
   try {
-    // `exclusive`: a worker of `node:cluster` would have its primary listen.
+    // Without `exclusive`, a `node:cluster` worker would listen through its primary.
     server.listen({ path: pathOf(name), exclusive: true })
   } catch (error) {
-    // Node's permission model throws where the kernel would answer.
+    // Node's permission model throws instead of emitting an error.
     process.nextTick(() => server.emit('error', error))
   }
   return end
 }
 
-/** `nothing`: the connection failed or ended first. */
+/** The result of a ticket check. `nothing` means that the connection failed or closed first. */
 export type Shown = 'right' | 'wrong' | 'nothing'
 
-/** Connects, shows `own` and calls back once with what is shown in return. Throws where Node's permission model forbids it. */
+/** Connects, sends `own` and verifies the reply. Throws if Node's permission model forbids the connect. */
 export function callPeer(
   name: Uint8Array,
   own: Uint8Array,
@@ -80,7 +83,7 @@ export function callPeer(
   return socket
 }
 
-/** Neither end says more than its ticket before the other one has taken the socket over, so nothing is read ahead. */
+/** Reads and verifies a ticket. The peer sends nothing else until the socket has been adopted. */
 function expectTicket(socket: Socket, ticket: Uint8Array, onShown: (shown: Shown) => void): void {
   let heard = Buffer.alloc(0)
   const tell = (shown: Shown) => {

@@ -1,4 +1,4 @@
-/** Whether two processes share a host and a network namespace: by what they say, and by what the kernel says of their connection. */
+/** Detects whether two processes share a host and network namespace, with no proxy between them. */
 import { createHash } from 'node:crypto'
 import { readFileSync, readlinkSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
@@ -6,10 +6,10 @@ import type { Address } from '../../core/model/address.js'
 import { MOVE_PART_BYTES } from '../../wire/lane-move.js'
 import type { TcpEnds } from '../lane-socket.js'
 
-/** Null: this system does not tell. */
+/** The cached host tag. Null if it is unavailable. */
 let place: string | null | undefined
 
-/** 16 hex digits, the same for all processes of this boot and network namespace; undefined but on Linux, and without `/proc`. */
+/** Returns 16 hex digits that identify this boot and network namespace. Requires Linux with `/proc`. */
 export function hostTag(): string | undefined {
   if (place === undefined) place = process.platform === 'linux' ? readPlace() : null
   return place ?? undefined
@@ -24,25 +24,25 @@ function readPlace(): string | null {
   }
 }
 
-/** Both ends of a connection come to the same, unless a proxy or a translation of addresses stands between them. */
+/** Hashes a connection's addresses. Both ends get the same digest unless a proxy or NAT is in between. */
 export function endsDigest(dialler: Address, acceptor: Address): Uint8Array {
   const text = `${plainHost(dialler)} ${dialler.port} ${plainHost(acceptor)} ${acceptor.port}`
   return digestOf(text).subarray(0, MOVE_PART_BYTES)
 }
 
-/** Machines that were cloned while they ran have one boot id: only an address of its own shows that a connection has not left this one. */
+/** Whether the remote address is local. Host tags are not enough, because cloned VMs share a boot id. */
 export function comesFromHere({ local, remote }: TcpEnds): boolean {
   const host = plainHost(remote)
   if (host === plainHost(local) || host.startsWith('127.') || host === '::1') return true
   try {
     return Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === host))
   } catch {
-    // Sandboxes forbid the question.
+    // A sandbox may forbid listing the interfaces.
     return false
   }
 }
 
-/** A listener on `::` sees IPv4 peers as IPv6 ones, and only Node tells zones. */
+/** Strips the IPv4-mapped prefix and the IPv6 zone, which the two ends may report differently. */
 function plainHost({ host }: Address): string {
   return host.replace(/^::ffff:(?=\d+\.)|%.*$/g, '')
 }

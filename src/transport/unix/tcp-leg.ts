@@ -1,6 +1,6 @@
 /**
- * The TCP connection of a lane that may move: one word is said on it, and one is heard. Where the lane stays, it is the lane's socket from
- * then on, with whatever came behind that word.
+ * Wraps a lane's TCP connection during a move, in which each end sends at most one message. If the lane stays
+ * on TCP, this becomes its socket and passes on the bytes after that message.
  */
 import { FRAME_LENGTH_BYTES, viewOf } from '../../wire/frame.js'
 import { decodeMove, encodeMove, type MoveWord } from '../../wire/lane-move.js'
@@ -9,7 +9,7 @@ import { UNIX_LIMITS } from '../limits.js'
 import type { WhyNotUnix } from '../transport.js'
 
 export interface LegListener {
-  /** Once, after the read that has brought it. Undefined: what came is no such word. */
+  /** Called once, asynchronously, with the peer's message. Undefined means that it was malformed. */
   onWord(word: MoveWord | undefined): void
   onEnd(): void
 }
@@ -18,7 +18,7 @@ export class TcpLeg implements LaneSocket {
   whyNotUnix: WhyNotUnix | undefined
   private owner: LaneSocketHandler | undefined
   private ownerReads = true
-  /** Room came before there was an owner to tell. */
+  /** The socket became writable before the owner attached. */
   private owesRoom = false
   private hasHeard = false
 
@@ -37,18 +37,18 @@ export class TcpLeg implements LaneSocket {
     return this.socket.hasUnwritten
   }
 
-  /** False where the connection has ended: a fresh one has room for these few bytes. */
+  /** Sends a message. False means that the connection has ended, because a new one always has room. */
   say(word: MoveWord): boolean {
     const bytes = encodeMove(word)
     return this.socket.write(bytes, 0, bytes.length) === bytes.length
   }
 
-  /** Reads on, to see the peer close; whatever it says is an end, too. */
+  /** Resumes reading to detect the peer's close. Any further data also counts as the end. */
   awaitEnd(): void {
     this.socket.setReading(true)
   }
 
-  /** Nothing more is read until the lane's owner attaches. */
+  /** Keeps the lane on TCP, and pauses reading until its owner attaches. */
   stay(why: WhyNotUnix): void {
     this.whyNotUnix = why
     this.socket.setReading(false)
@@ -91,7 +91,7 @@ export class TcpLeg implements LaneSocket {
     const word = fits ? decodeMove(bytes.subarray(FRAME_LENGTH_BYTES, end)) : undefined
     this.hasHeard = true
     this.socket.setReading(false)
-    // The socket knows what is left for the owner only when this call has returned.
+    // Defer the callback until the socket has recorded how many bytes were consumed.
     queueMicrotask(() => this.listener.onWord(word))
     return end
   }
