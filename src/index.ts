@@ -37,7 +37,7 @@ export {
   leaseMajority,
 } from './cluster/lease/lease-majority.js'
 export { type MemoryLeaseOptions, memoryLease } from './cluster/lease/memory-lease.js'
-export type { ExitTask } from './cluster/lifecycle/exit-tasks.js'
+export type { ExitTask } from './cluster/lifecycle/shutdown-sequence.js'
 export type { EventsOptions, LeaveOptions, SendToAllOptions, ShutdownOptions } from './cluster/membership.js'
 export type { NodeReference } from './cluster/messaging/member-lookup.js'
 export type { OptionDescription } from './cluster/options/describe.js'

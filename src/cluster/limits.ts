@@ -10,7 +10,7 @@ export const SHELL_LIMITS = {
   leaveTimeoutMs: 30_000,
   /** The default timeout of `shutdown`: above `exitTasksTimeoutMs`, below Kubernetes' 30 s grace period. */
   shutdownTimeoutMs: 20_000,
-  /** The total time for exit tasks and in-flight requests. */
+  /** How long an exiting node waits for user tasks and requests at least, if its deadline allows. */
   exitTasksTimeoutMs: 10_000,
   /** The warning about unanswered requests names at most this many topics. */
   owedTopicsTold: 16,

@@ -40,8 +40,9 @@ import { EventHub } from './events/hub.js'
 import { NodeEvents } from './events/subscriptions.js'
 import { leaveChannel } from './events/tracing.js'
 import { emitWarnings } from './events/warnings.js'
-import { ExitTasks } from './lifecycle/exit-tasks.js'
 import type { Incarnation, NodeIdentity } from './lifecycle/incarnation.js'
+import { drainOnShutdown } from './lifecycle/request-drain.js'
+import { ShutdownSequence } from './lifecycle/shutdown-sequence.js'
 import { Incarnations, type NodeParts, type StayingNode } from './lifecycle/supervisor.js'
 import { SHELL_LIMITS } from './limits.js'
 import type { LeaveOptions, Membership, SendToAllOptions, ShutdownOptions } from './membership.js'
@@ -81,7 +82,10 @@ export class MemberNode extends NodeEvents implements Membership {
   readonly #beats: BeatRecord
   readonly #members: MemberMessaging
   readonly #watches = new DeathWatches((input) => this.#life.submit(input))
-  readonly #exitTasks: ExitTasks
+  readonly #shutdown: ShutdownSequence
+  /** When `shutdown()` closes the node, and until when an explicit timeout of `leave()` waits. */
+  #closeAtMs: number | undefined
+  #leaveByMs = 0
   readonly #removals: Removals
   readonly #incarnations: Incarnations
   readonly #health: HealthWatch
@@ -101,7 +105,10 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#hub = hub
     this.#beats = new BeatRecord(transport)
     const topics = new TopicTable(options.messaging.handlers, true, options.messaging.lendBytes)
-    this.#exitTasks = new ExitTasks(clock, logger)
+    this.#shutdown = new ShutdownSequence(clock, logger)
+    const isReachable = (uid: string) =>
+      this.state.members.some((one) => one.uid === uid && one.reachability !== 'unreachable')
+    drainOnShutdown(this.#shutdown, { clock, logger, isReachable, endpoint: () => this.#life.endpoint })
     const state = () => this.state
     this.#removals = new Removals(this.#hub, clock, state)
     this.#health = new HealthWatch(this.#hub)
@@ -230,6 +237,7 @@ export class MemberNode extends NodeEvents implements Membership {
     if (this.#incarnations.ending !== undefined && !named) return this.#awaitOwnRemoval(timeoutMs)
     this.refuseIfEnded()
     const subject = named ? findMember(this.state.members, first) : this.self
+    if (subject.uid === this.self.uid) this.#leaveByMs = this.#parts.clock.nowMs() + (options.timeoutMs ?? 0)
     const leave = () => {
       if (subject.uid === this.#life.identity.uid) return this.#leaveItself(timeoutMs)
       const removed = this.#removals.of(subject, timeoutMs)
@@ -252,6 +260,10 @@ export class MemberNode extends NodeEvents implements Membership {
   readonly shutdown = (options: ShutdownOptions = {}): Promise<Closed> => {
     METHOD_SPELLING.shutdown(options)
     const timeoutMs = shutdownTimeoutCheck(options.timeoutMs ?? SHELL_LIMITS.shutdownTimeoutMs, 'timeoutMs')
+    this.#closeAtMs = Math.min(
+      this.#closeAtMs ?? Number.POSITIVE_INFINITY,
+      this.#parts.clock.nowMs() + timeoutMs,
+    )
     if (timeoutMs === 0) this.#incarnations.end()
     else if (!this.#incarnations.isMember) this.#incarnations.retreat()
     else this.leave({ timeoutMs }).catch(() => this.#incarnations.end(this.#whyNotLeft(timeoutMs)))
@@ -297,7 +309,7 @@ export class MemberNode extends NodeEvents implements Membership {
 
   beforeExit(task: () => unknown): Registration {
     this.refuseIfEnded()
-    return registered(() => this.#exitTasks.add(task))
+    return registered(() => this.#shutdown.add('userTasks', () => task()))
   }
 
   sendToAll(topic: AnyTopic, value: unknown, options: SendToAllOptions = {}): number {
@@ -350,6 +362,7 @@ export class MemberNode extends NodeEvents implements Membership {
     const { logger } = this.#options
     return {
       cluster: this,
+      shutdown: this.#shutdown,
       reach: this.#members,
       clock,
       random,
@@ -409,8 +422,11 @@ export class MemberNode extends NodeEvents implements Membership {
         this.#members.onClusterEvent(event)
         if (event.type === 'terminated') this.#watches.fired(event.node, event.cause)
       },
-      finishWork: (done) => this.#exitTasks.run(SHELL_LIMITS.exitTasksTimeoutMs, done),
+      finishWork: () => this.#shutdown.run(this.#shutdownTimeMs()),
+      outcomeOf: (closed) =>
+        closed.reason === 'left' || this.#closeAtMs !== undefined ? this.#shutdown.outcomeOf(closed) : closed,
       stopWork: () => {
+        this.#shutdown.cancel()
         this.#members.stop()
         this.stopWork()
       },
@@ -439,6 +455,12 @@ export class MemberNode extends NodeEvents implements Membership {
   #refuseOutside(): void {
     this.refuseIfEnded()
     if (!this.#life.isInside) throw outside()
+  }
+
+  /** The time for the shutdown sequence. `leave()` never closes the node, so its timeout can only extend it. */
+  #shutdownTimeMs(): number {
+    const nowMs = this.#parts.clock.nowMs()
+    return (this.#closeAtMs ?? Math.max(this.#leaveByMs, nowMs + SHELL_LIMITS.shutdownTimeoutMs)) - nowMs
   }
 
   #whyNotLeft(timeoutMs: number): string {

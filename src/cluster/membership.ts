@@ -18,7 +18,7 @@ import type { ClusterExplanation } from './diagnostics/explanation.js'
 import type { Health } from './diagnostics/health.js'
 import type { BeatListener } from './diagnostics/heartbeat-recorder.js'
 import type { Closed, EventOf, ShellEventType, StreamItem } from './events/events.js'
-import type { ExitTask } from './lifecycle/exit-tasks.js'
+import type { ExitTask } from './lifecycle/shutdown-sequence.js'
 import type { NodeReference } from './messaging/member-lookup.js'
 import type { Operator } from './operator.js'
 import type { WaitOptions } from './waits.js'
@@ -198,8 +198,9 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   prepareShutdown(): void
 
   /**
-   * Runs `task` when this node exits gracefully. The removal waits for it for at most 10 s. Returns a
-   * function that unregisters the task.
+   * Runs `task` when this node exits gracefully. Accepted requests have finished by then, and units and
+   * locks still work. The node waits for it until 55% of the shutdown timeout has passed, 11 s by default.
+   * Returns a function that unregisters the task.
    */
   beforeExit(task: ExitTask): Registration
   /** Runs `task` when this node exits gracefully, and ignores its result. */

@@ -1,6 +1,6 @@
 /** The interface that a node provides to its services, such as sessions, the directory and units. */
-import type { FormationFacts } from '../core/founding/formation-facts.js'
 
+import type { FormationFacts } from '../core/founding/formation-facts.js'
 import type { Uid } from '../core/model/address.js'
 import type { Affiliation, ToldDate } from '../core/model/model.js'
 import type { Handler } from '../messaging/messaging.js'
@@ -8,6 +8,7 @@ import type { Reach } from '../messaging/peers/local-reachability.js'
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
 import type { ShellEvent } from './events/events.js'
+import type { ShutdownHooks } from './lifecycle/shutdown-sequence.js'
 import type { Membership } from './membership.js'
 
 export type { Affiliation }
@@ -21,6 +22,8 @@ export interface ServiceRuntime {
   /** From 0 to 1. */
   readonly random: () => number
   readonly logger: Logger
+  /** Absent where services run without a node that can leave. */
+  readonly shutdown?: ShutdownHooks
   /** Absent where services run without a membership machine. */
   readonly formation?: FormationFacts
   publish(event: ShellEvent): void

@@ -63,8 +63,8 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   readonly counters = createCounters()
   /** The identity of this node. It is set once the transport listens, before anything is sent. */
   self: PeerHello | undefined
-  /** True while this node leaves the cluster and refuses new requests and streams. */
-  isParting = false
+  /** Whose new requests and streams this node refuses while it leaves the cluster. */
+  refuses: 'none' | 'others' | 'all' = 'none'
   readonly backlog: Backlog
   private readonly expired: ExpiredRequests
   private sampledAtMs = Number.NEGATIVE_INFINITY
@@ -85,6 +85,11 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
       set: (deadline, atMs) => this.plane.set(deadline, atMs),
       deadLetter: (letter) => this.deadLetter(letter),
     })
+  }
+
+  /** True while this node leaves the cluster. */
+  get isParting(): boolean {
+    return this.refuses !== 'none'
   }
 
   /** Validates a topic and payload independently of any peer, and returns the payload as bytes. */
@@ -210,8 +215,22 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   }
 
   /** Lists the topic of each incoming request or stream that application code has not finished. */
-  owed(): readonly string[] {
-    return [...this.plane.associations()].flatMap(({ client }) => [...client.owed()])
+  owed(to: 'others' | 'all' = 'all'): readonly string[] {
+    const associations = [...this.plane.associations()].filter(
+      ({ uid }) => to === 'all' || uid !== this.self?.uid,
+    )
+    return associations.flatMap(({ client }) => [...client.owed()])
+  }
+
+  /** Whether messages for a reachable peer still wait for their connection, or for room in its outbox. */
+  hasUnsent(isReachable: (uid: string) => boolean): boolean {
+    const waits = ({ socket, outbox }: Lane<Topic>) => socket === undefined && outbox.unackedBytes > 0
+    return [...this.plane.associations()].some((association) => {
+      const { client, uid = '' } = association
+      const isUnsent =
+        client.waitingBytes > 0 || (association.hasUnackedWords && association.lanes().some(waits))
+      return isUnsent && isReachable(uid) && this.plane.keeper?.isHopeless(client) !== true
+    })
   }
 
   /**
@@ -219,8 +238,9 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
    * itself are accepted while handlers still work for other peers, because those handlers may depend on them.
    */
   refusesWhileLeaving(link: Link): boolean {
-    if (!this.isParting) return false
+    if (this.refuses === 'none') return false
     if (link.sender.uid !== this.self?.uid) return true
+    if (this.refuses === 'others') return false
     return [...this.plane.associations()].every(({ client }) => client === link || client.owed().next().done)
   }
 

@@ -192,14 +192,12 @@ export class SkeinNode extends MemberNode implements Cluster {
     const onFault = own === undefined ? (fault: StorageFault) => this.tellOf(fault) : () => {}
     this.#watch = this.snapshots && new StoreWatch(this.snapshots, onFault)
     if (this.#watch !== undefined) this.on('unitStopped', ({ unit }) => this.#watch?.forget(unit))
-    const handOver = own && (() => own.handOver())
     this.#work = new LiveWork(
       {
         runtime,
         directory,
         disk: storage?.part('units'),
         snapshots: this.#watch?.watched,
-        handOver,
         isKeptAt: own?.isKeptAt,
         authority,
         ...marginsOf(downing),

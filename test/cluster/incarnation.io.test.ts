@@ -4,7 +4,6 @@ import { describe, expect, it, vi } from 'vitest'
 import { leaseMajority } from '../../src/cluster/lease/lease-majority.js'
 import { memoryLease } from '../../src/cluster/lease/memory-lease.js'
 import type { FindSeeds } from '../../src/cluster/lifecycle/supervisor.js'
-import { SHELL_LIMITS } from '../../src/cluster/limits.js'
 import type { Address } from '../../src/core/model/address.js'
 import { Deferred } from '../../src/time/deferred.js'
 import { joining, member, OTHER, OWN, starting } from './scripted-node.js'
@@ -230,12 +229,13 @@ describe('a member', () => {
     life().publish({ type: 'memberExited', member: node.self })
     await run(4000)
     task.resolve()
-    await run(SHELL_LIMITS.exitTasksTimeoutMs - 4001)
+    await run(6999)
     expect(life().inputs).toHaveLength(1)
     await run(1)
     expect(life().inputs.slice(1)).toEqual([{ type: 'exitReady' }])
     expect(logger.warn.mock.calls).toMatchObject([
-      [{ topics: ['slow'] }, expect.stringMatching(/^2 requests/)],
+      [{ phase: 'finishLocalWork' }, expect.any(String)],
+      [{ topics: ['slow'] }, expect.stringMatching(/^2 incoming requests/)],
     ])
   })
 

@@ -1,9 +1,12 @@
 /** Requests and streams that are in flight when a member leaves. */
+
 import { afterEach, describe, expect, it } from 'vitest'
-import { finishAnswers } from '../../src/cluster/lifecycle/request-drain.js'
+import { drainOnShutdown } from '../../src/cluster/lifecycle/request-drain.js'
+import { ShutdownSequence } from '../../src/cluster/lifecycle/shutdown-sequence.js'
 import { MemberMessaging } from '../../src/cluster/messaging/member-messaging.js'
 import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
+import { silent } from '../../src/options/network.js'
 import { addEndpoint, bytesOf, type EndpointNode, textOf } from '../messaging/endpoint-world.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { Nodes } from './support.js'
@@ -23,7 +26,14 @@ function pair() {
 
 function finish(world: LaneWorld, { endpoint }: EndpointNode, withinMs: number) {
   const told: (readonly string[])[] = []
-  finishAnswers(endpoint, world.clock, world.clock.nowMs() + withinMs, (owed) => told.push(owed))
+  const shutdown = new ShutdownSequence(world.clock, silent)
+  drainOnShutdown(shutdown, {
+    clock: world.clock,
+    logger: silent,
+    endpoint: () => endpoint,
+    isReachable: () => true,
+  })
+  void shutdown.run(withinMs).then(() => told.push(endpoint.owed()))
   return told
 }
 
@@ -76,7 +86,7 @@ describe('a node that leaves', () => {
     void ask()
     await world.pass(100)
     const told = finish(world, b, 1000)
-    await world.pass(900)
+    await world.pass(800)
     expect(told).toEqual([])
     await world.pass(200)
     expect(told).toEqual([['work']])
@@ -84,7 +94,9 @@ describe('a node that leaves', () => {
 
   it('does not wait when idle, or for unreachable callers', async () => {
     const { world, a, b, ask } = pair()
-    expect(finish(world, b, 1000)).toEqual([[]])
+    const told = finish(world, b, 1000)
+    await new Promise(setImmediate)
+    expect(told).toEqual([[]])
     void ask()
     b.to(a).send('note', bytesOf('x'))
     await world.pass(10)

@@ -6,12 +6,10 @@ import { BeatRecord } from '../../src/cluster/diagnostics/heartbeat-recorder.js'
 import { HandlerFailure, withOwnTopic } from '../../src/cluster/events/handler-failure.js'
 import { EventHub } from '../../src/cluster/events/hub.js'
 import { eventJson } from '../../src/cluster/events/json.js'
-import { ExitTasks } from '../../src/cluster/lifecycle/exit-tasks.js'
 import { LinkWishes } from '../../src/cluster/lifecycle/link-refs.js'
 import { findMember } from '../../src/cluster/messaging/member-lookup.js'
 import { silent } from '../../src/options/network.js'
-import { VirtualClock } from '../../src/time/virtual-clock.js'
-import { nextUncaught, recordingLogger } from './support.js'
+import { nextUncaught } from './support.js'
 import { aMember, aState } from './views.js'
 
 const paused = { type: 'selfPaused', gapMs: 1 } as const
@@ -143,32 +141,8 @@ it('a reference resolves to one member, or the error lists up to twelve', () => 
   )
 })
 
-it('an exit without tasks does not wait, and one that gives up on them says so', () => {
-  const clock = new VirtualClock()
-  const { lines, logger } = recordingLogger()
-  const tasks = new ExitTasks(clock, logger)
-  const done = vi.fn()
-  tasks.run(10, done)
-  expect(done).toHaveBeenCalledOnce()
-  tasks.add(() => new Promise(() => {}))
-  tasks.run(10, done)
-  clock.runFor(10)
-  expect(lines).toMatchObject([{ level: 'warn' }])
-})
-
 it('keeps the counters of earlier incarnations', () => {
   const sums = new CounterSums()
   sums.add({ lost: 2 })
   expect(sums.with({})).toEqual({ lost: 2 })
-})
-
-it('a task that finishes after its timeout causes no second exit', async () => {
-  const clock = new VirtualClock()
-  const tasks = new ExitTasks(clock, silent)
-  const done = vi.fn()
-  tasks.add(() => new Promise<void>((resolve) => void clock.schedule(20, resolve)))
-  tasks.run(10, done)
-  clock.runFor(20)
-  await new Promise((resolve) => void setImmediate(resolve))
-  expect(done).toHaveBeenCalledOnce()
 })

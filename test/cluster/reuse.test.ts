@@ -9,7 +9,6 @@ import {
   type DriverOutlet,
   type MessageCodec,
 } from '../../src/cluster/lifecycle/driver.js'
-import { ExitTasks } from '../../src/cluster/lifecycle/exit-tasks.js'
 import { LinkWishes } from '../../src/cluster/lifecycle/link-refs.js'
 import { Comebacks } from '../../src/cluster/lifecycle/rejoin-policy.js'
 import { formatAddress } from '../../src/core/model/address.js'
@@ -42,45 +41,6 @@ it('a link is released with its last reference, each time', () => {
     last.disconnect(address)
     expect(links.splice(0)).toEqual(['-h:2'])
   }
-})
-
-describe('tasks before the exit', () => {
-  it('run once unless unregistered, and are awaited once', async () => {
-    const clock = new VirtualClock()
-    const tasks = new ExitTasks(clock, silent)
-    const ran: string[] = []
-    const add = (name: string) => tasks.add(() => void ran.push(name))
-    const takeBack = add('gone')
-    add('stays')
-    add('fails')
-    tasks.add(() => Promise.reject(new Error('its own fault')))
-    takeBack()
-    takeBack()
-    for (const round of [1, 2]) {
-      let done = 0
-      await new Promise<void>((resolve) =>
-        tasks.run(5000, () => {
-          done += 1
-          resolve()
-        }),
-      )
-      clock.runFor(60_000)
-      expect([done, ran.length, clock.nextEventMs()]).toEqual([1, 2 * round, undefined])
-    }
-    expect(ran).not.toContain('gone')
-  })
-
-  it('that take too long are not waited for', () => {
-    const clock = new VirtualClock()
-    const tasks = new ExitTasks(clock, silent)
-    tasks.add(() => new Promise(() => {}))
-    let done = 0
-    tasks.run(5000, () => ++done)
-    clock.runFor(4999)
-    expect(done).toBe(0)
-    clock.runFor(1)
-    expect(done).toBe(1)
-  })
 })
 
 it('each recovery counts as one false positive, and a removal as none', () => {

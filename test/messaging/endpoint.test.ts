@@ -51,7 +51,7 @@ describe('a node that leaves', () => {
         kind === 'request' ? a.to(b).request(topic, BODY) : a.to(b).stream(topic).sent,
       )
     }
-    b.endpoint.isParting = true
+    b.endpoint.refuses = 'all'
     await begin('skein:own')
     expect(await failure(begin('t'))).toMatchObject({
       code: 'ERR_SKEIN_NO_HANDLER',

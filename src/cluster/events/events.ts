@@ -19,6 +19,11 @@ export interface Closed {
   readonly reason: TerminationReason | 'closed'
   /** A human-readable description of the cause. */
   readonly detail: string
+  /**
+   * The units whose latest state a graceful shutdown could not save or replicate in time. Keep this node's
+   * `dataDir`. If there are any, the reason is `closed` instead of `left`.
+   */
+  readonly unitsAtRisk?: readonly string[]
 }
 
 /**

@@ -39,7 +39,6 @@ import {
 } from './driver.js'
 import { JoinWatch } from './join-deadline.js'
 import { LinkWishes } from './link-refs.js'
-import { finishAnswers } from './request-drain.js'
 
 export interface NodeIdentity {
   readonly nodeId: string
@@ -80,8 +79,8 @@ export interface Holder {
   findSeeds(self: UniqueAddress, seeker: Seeker): Promise<readonly Address[] | undefined> | undefined
   /** Receives each event before the listeners do. */
   noted(event: ClusterEvent): void
-  /** Runs the exit tasks. */
-  finishWork(done: () => void): void
+  /** Runs the shutdown sequence. */
+  finishWork(): Promise<void>
   /** The incarnation is up or weakly up. */
   entered(): void
   /** Called once. No membership message is sent or received afterwards. */
@@ -432,19 +431,11 @@ export class Incarnation {
     this.#holder.hub.publish(event)
   }
 
-  /** Runs the exit tasks and drains requests, outside the current batch. Then submits `exitReady`. */
+  /** Runs the shutdown sequence outside the current batch, and then lets the machine confirm the exit. */
   #finishWork(): void {
-    const { clock, defer } = this.#parts
-    const untilMs = clock.nowMs() + SHELL_LIMITS.exitTasksTimeoutMs
-    const exit = (owed: readonly string[]) => {
-      if (owed.length > 0 && this.#ending === undefined)
-        this.#options.logger.warn(
-          { ...this.identity, topics: [...new Set(owed)].slice(0, SHELL_LIMITS.owedTopicsTold) },
-          `${owed.length} incoming requests and streams were not answered in time; the node exits, and they fail`,
-        )
-      this.submit({ type: 'exitReady' })
-    }
-    defer(() => this.#holder.finishWork(() => finishAnswers(this.endpoint, clock, untilMs, exit)))
+    this.#parts.defer(() => {
+      if (!this.hasEnded) void this.#holder.finishWork().then(() => this.submit({ type: 'exitReady' }))
+    })
   }
 
   /** The machine has ended. The transport lingers so that its final messages are delivered. */

@@ -1,27 +1,60 @@
 /**
- * Drains a leaving node: waits until the requests that it accepted are answered and the answers delivered.
- * New requests are refused, so that their senders can retry elsewhere.
+ * The part of messaging in the shutdown sequence. A leaving node refuses new requests, so that their senders
+ * can retry elsewhere. It answers those that it has accepted, and delivers all that it has queued.
  */
+import type { Uid } from '../../core/model/address.js'
+import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'
+import { SHELL_LIMITS } from '../limits.js'
+import type { ShutdownHooks } from './shutdown-sequence.js'
 
-/** Calls `done` when drained, or at `untilMs` with the topics of the unanswered requests. */
-export function finishAnswers(
-  endpoint: MessagingEndpoint,
-  clock: ShellClock,
-  untilMs: number,
-  done: (owed: readonly string[]) => void,
-): void {
-  endpoint.isParting = true
-  const isHeard = endpoint.lastCall()
-  const calledUntilMs = clock.nowMs() + MESSAGING_LIMITS.lastCallMs
-  let arrived: (() => boolean) | undefined
-  const look = () => {
-    const owed = endpoint.owed()
-    if (owed.length === 0 && (isHeard() || clock.nowMs() >= calledUntilMs)) arrived ??= endpoint.arrival()
-    if (arrived?.() === true || clock.nowMs() >= untilMs) return done(owed)
-    clock.schedule(MESSAGING_LIMITS.owedLookMs, look)
+export interface DrainPorts {
+  readonly clock: ShellClock
+  readonly logger: Logger
+  /** The endpoint of the current incarnation. */
+  endpoint(): MessagingEndpoint
+  /** True if a connection to that node can be expected to open. */
+  isReachable(uid: Uid): boolean
+}
+
+export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): void {
+  const { clock, logger } = ports
+  const until = async (signal: AbortSignal, isDone: () => boolean) => {
+    while (!signal.aborted && !isDone())
+      await new Promise<void>((resolve) => void clock.schedule(MESSAGING_LIMITS.owedLookMs, resolve))
   }
-  look()
+  // Units take messages until they are handed over, in a later phase.
+  const areAnswered = (owed: readonly string[]) => owed.every((topic) => topic === UNIT_TOPIC)
+
+  shutdown.add('stopTakingWork', () => {
+    ports.endpoint().refuses = 'others'
+  })
+  shutdown.add('finishRequests', (signal) =>
+    until(signal, () => areAnswered(ports.endpoint().owed('others'))),
+  )
+  shutdown.add('finishLocalWork', async (signal) => {
+    const endpoint = ports.endpoint()
+    endpoint.refuses = 'all'
+    await until(signal, () => areAnswered(endpoint.owed()))
+    // Units may still call this node's handlers while they stop.
+    endpoint.refuses = 'others'
+  })
+  shutdown.add('flushMessages', async (signal) => {
+    const endpoint = ports.endpoint()
+    endpoint.refuses = 'all'
+    const isProbed = endpoint.lastCall()
+    const probedByMs = clock.nowMs() + MESSAGING_LIMITS.lastCallMs
+    await until(signal, () => isProbed() || clock.nowMs() >= probedByMs)
+    await until(signal, () => !endpoint.hasUnsent(ports.isReachable))
+    await until(signal, endpoint.arrival())
+    const owed = endpoint.owed()
+    if (owed.length === 0) return
+    logger.warn(
+      { topics: [...new Set(owed)].slice(0, SHELL_LIMITS.owedTopicsTold) },
+      `${owed.length} incoming requests and streams were not answered in time; the node exits, and they fail`,
+    )
+  })
 }

@@ -62,6 +62,8 @@ export interface StayingNode extends Omit<Holder, 'state' | 'isNew' | 'entered' 
   readonly watches: DeathWatches
   /** Stops all work that requires membership. */
   stopWork(): void
+  /** The outcome as users see it, which includes state that a shutdown has left at risk. */
+  outcomeOf(closed: Closed): Closed
   /** Switches to the next incarnation. */
   moveTo(next: Incarnation): void
 }
@@ -214,7 +216,7 @@ export class Incarnations {
       factsOf: (self) => ({ ...staying.factsOf(self), ...this.#lifecycle.inherited }),
       findSeeds: (self, seeker) => staying.findSeeds(self, seeker),
       noted: (event) => this.#note(event),
-      finishWork: (done) => staying.finishWork(done),
+      finishWork: () => staying.finishWork(),
       entered: () => this.#entered(),
       ended: (ending) => this.#ended(ending),
     }
@@ -277,7 +279,7 @@ export class Incarnations {
 
   #finish({ reason, detail: known, error }: Ending): void {
     const detail = reason === 'downed' ? `${known}; restart it to join as a new incarnation` : known
-    this.#ending = { reason, detail }
+    this.#ending = this.#staying.outcomeOf({ reason, detail })
     this.#startTimer?.cancel()
     // Has no effect if the join has completed.
     this.#admission.reject(error ?? this.#closedError())

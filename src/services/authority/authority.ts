@@ -70,6 +70,7 @@ export class Authority {
   #loaded: VoterState | undefined
   #driver: AuthorityDriver | undefined
   #hasEnded = false
+  #isReleased = false
   readonly #exitWaiters: (() => void)[] = []
 
   constructor(options: AuthorityOptions) {
@@ -80,7 +81,7 @@ export class Authority {
     this.#register = storage && registerIn(storage, 'authority')
     this.#notice = new WaitNotice(runtime)
     cluster.on('rejoining', () => {
-      this.#hasEnded = false
+      this.#hasEnded = this.#isReleased = false
       this.#driver?.resume()
     })
     if (this.#rule === undefined) {
@@ -194,6 +195,7 @@ export class Authority {
       },
       stepped: () => this.#onStep(),
     })
+    if (this.#isReleased) this.#driver.submit({ type: 'release' })
     if (this.#hasEnded) this.#driver.suspend()
   }
 
@@ -218,6 +220,7 @@ export class Authority {
 
   /** All exclusive work has stopped for good. Resolves when no quorum needs this node's vote (A4). */
   async release(): Promise<void> {
+    this.#isReleased = true
     if (this.#machine === undefined) return
     this.#driver?.submit({ type: 'release' })
     await new Promise<void>((resolve) => void this.#exitWaiters.push(resolve))

@@ -1,18 +1,34 @@
-/** Lets one node run each time of a task of `node-cron`: whoever gets the lock on that time first. */
+/** Runs each scheduled time of a `node-cron` task on one node: the first that gets the lock on that time. */
+import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import type { Directory } from '../directory/directory.js'
 import type { Lock, LockOptions } from './lock.js'
 
 /** The `RunCoordinator` of `node-cron` 4.6. */
 export interface CronCoordinator {
-  /** `key` names a task and one of its times. Rejects where nothing is decided within `ttlMs`; `node-cron` skips that time then. */
+  /**
+   * `key` names a task and one of its times. Rejects if there is no decision within `ttlMs`, and `node-cron`
+   * then skips that time.
+   */
   shouldRun(key: string, ttlMs: number): Promise<boolean>
   onComplete(key: string): void
-  /** The lock of a run that has not completed, for its `fence` and `signal`. Its key is `${name}:${date.toISOString()}`. */
+  /** The lock of a run in progress, for its `fence` and `signal`. Its key is `${name}:${date.toISOString()}`. */
   lockOf(key: string): Lock | undefined
 }
 
-/** By so much the clocks of nodes may differ. A process that has ended keeps its locks for as long. */
+interface CronCluster {
+  tryLock(name: string, options?: LockOptions): Promise<Lock | undefined>
+  readonly directory?: Directory
+  explain?(): Pick<ClusterExplanation, 'authority'>
+}
+
+/** The wall clocks of nodes may differ by this much. */
 const SKEW_MS = 5000
+/** A leaving node records its recent runs under this prefix, in place of the locks that it gives up. */
+const RAN_PREFIX = 'cron-ran/'
+/** How long such a record is given to reach the other members, and when a later writer removes it. */
+const SPREAD_MS = 250
+const RAN_KEPT_MS = 600_000
 
 /**
  * For `cron.setRunCoordinator`, or the option `runCoordinator` of a task that is `distributed`.
@@ -22,9 +38,7 @@ const SKEW_MS = 5000
  * cron.schedule('0 3 * * *', backUp, { name: 'backup', distributed: true })
  * ```
  */
-export function cronCoordinator(cluster: {
-  tryLock(name: string, options?: LockOptions): Promise<Lock | undefined>
-}): CronCoordinator {
+export function cronCoordinator(cluster: CronCluster): CronCoordinator {
   if (typeof cluster?.tryLock !== 'function')
     throw new InvalidOptionError('cluster', cluster, 'what joinCluster resolves with')
   const runs = new Map<string, { readonly lock: Lock; readonly complete: () => void }>()
@@ -32,9 +46,14 @@ export function cronCoordinator(cluster: {
     async shouldRun(key, ttlMs) {
       const timeoutMs = Math.min(Math.max(1, Math.ceil(ttlMs)), 2 ** 31 - 1 - SKEW_MS)
       const lock = await cluster.tryLock(`cron:${key}`, { timeoutMs })
-      if (lock === undefined) return false
+      if (lock === undefined || cluster.directory?.get(RAN_PREFIX + key) !== undefined) {
+        void lock?.release()
+        return false
+      }
       const completed = new Promise<void>((complete) => void runs.set(key, { lock, complete }))
-      void keep(lock, completed, timeoutMs).then(() => runs.delete(key))
+      void Promise.all([completed, outlastLateNodes(cluster, key, lock, timeoutMs)]).then(() =>
+        lock.release(),
+      )
       return true
     },
     onComplete(key) {
@@ -45,13 +64,38 @@ export function cronCoordinator(cluster: {
   }
 }
 
-/** Not only while it runs: a node whose clock is behind asks later, and may wait for `waitMs`. A node that leaves stays for the clocks alone. */
-async function keep(lock: Lock, completed: Promise<void>, waitMs: number): Promise<void> {
-  const stopped = new Promise<void>((resolve) => {
-    const timer = setTimeout(resolve, waitMs + SKEW_MS).unref()
-    lock.signal.addEventListener('abort', () => resolve(void clearTimeout(timer)))
+/** Resolves when no node can run this time again. A node whose clock is behind asks later, for up to `waitMs`. */
+async function outlastLateNodes(
+  cluster: CronCluster,
+  key: string,
+  { signal }: Lock,
+  waitMs: number,
+): Promise<void> {
+  const skewed = sleep(SKEW_MS)
+  await sleep(waitMs + SKEW_MS, signal)
+  const isLeaving = signal.reason?.code === 'ERR_SKEIN_CLOSED'
+  await (isLeaving && recordRun(cluster, key) ? Promise.race([sleep(SPREAD_MS), skewed]) : skewed)
+}
+
+/** Returns false if the lock is still needed. */
+function recordRun(cluster: CronCluster, key: string): boolean {
+  const { directory } = cluster
+  try {
+    // Releases before 0.3.0 do not read the record.
+    if (directory === undefined || cluster.explain?.().authority?.basis === 'margins') return false
+    for (const old of directory.list(RAN_PREFIX))
+      if (Number(old.value) < Date.now() - RAN_KEPT_MS) directory.remove(old.key)
+    directory.put(RAN_PREFIX + key, Date.now())
+    return true
+  } catch {
+    // The directory is full or closed, or the key is too long for it.
+    return false
+  }
+}
+
+function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, signal?.aborted ? 0 : ms).unref()
+    signal?.addEventListener('abort', () => resolve(void clearTimeout(timer)))
   })
-  const skewed = new Promise<void>((resolve) => void setTimeout(resolve, SKEW_MS).unref())
-  await Promise.all([completed, stopped, skewed])
-  await lock.release()
 }

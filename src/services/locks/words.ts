@@ -1,9 +1,11 @@
 /** What members and the table of locks say to each other, as JSON. */
+
 import { jsonKeys } from '../../wire/json-keys.js'
+import { LOCK_TABLE_UNIT } from '../units/allocation/offer.js'
 import { LOCK_LIMITS } from './limits.js'
 
 /** The unit that is the table. */
-export const TABLE_UNIT = 'skein:locks'
+export const TABLE_UNIT = LOCK_TABLE_UNIT
 /** Reserved: what members tell the table, and what it tells them. */
 export const TABLE_TOPIC = 'skein:lock-table'
 export const HOLDER_TOPIC = 'skein:lock-holder'

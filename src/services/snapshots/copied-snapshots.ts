@@ -22,7 +22,7 @@ import { Witnesses } from './witnesses.js'
 /** What is kept on a member that may leave. */
 export interface LeavingStore extends SnapshotStore {
   /** After the last write, and before the member leaves: others have copies of all that is kept here. */
-  handOver(): Promise<void>
+  handOver(signal?: AbortSignal): Promise<void>
   /**
    * Whether that member has a snapshot of the unit that was not discarded; false where it does not answer. With `after`, one that goes on from that:
    * only its holders are asked, and only where it is of an earlier cluster.
@@ -81,6 +81,8 @@ export function copiedSnapshots(
     refused: () => care.refused(),
   })
   const care: CopyCare = new CopyCare({ disk, copied, peers, holders, runtime, copies })
+  runtime.shutdown?.add('replicateState', (signal) => care.handOver(signal))
+  runtime.shutdown?.reportRisks(() => care.unreplicated)
   const onMissing: OnMissing = (unit, found, { fence, version, at }) => {
     const last = { fence, version }
     publish({
@@ -102,7 +104,7 @@ export function copiedSnapshots(
     history: (unit) => store.history(unit),
     holders: (unit) => holders.of(unit)?.at,
     isKeptAt: (unit, member, after) => copied.isKeptAt(unit, member, after),
-    handOver: () => care.handOver(),
+    handOver: (signal) => care.handOver(signal),
     facts: () => keptFacts(directory, cluster.self.nodeId, disk.fault),
     counters: () => {
       const { elsewhere, uncopied } = copied.counts

@@ -41,6 +41,8 @@ export interface CareParts {
 }
 
 export class CopyCare {
+  /** During the handover: the units on this disk that are not known to have enough other copies. */
+  unreplicated = new Set<string>()
   readonly #parts: CareParts
   #timer: { cancel(): void } | undefined
   #dueMs = 0
@@ -77,13 +79,17 @@ export class CopyCare {
     this.#isShort = true
   }
 
-  /** Resolves when others have enough copies without this member, or nobody takes them in time. */
-  async handOver(): Promise<void> {
-    const { clock } = this.#parts.runtime
-    const { handOverMs, handOverAgainMs } = SNAPSHOT_LIMITS
-    const endMs = clock.nowMs() + handOverMs
-    while (!(await this.#look(true)) && !this.#isOver && clock.nowMs() < endMs)
-      await new Promise<void>((resolve) => void clock.schedule(handOverAgainMs, resolve))
+  /** Resolves when other members have enough copies without this one, or when `signal` aborts. */
+  async handOver(signal?: AbortSignal): Promise<void> {
+    const { runtime, disk } = this.#parts
+    this.unreplicated = new Set(await disk.units().catch(() => []))
+    while (!(await this.#look(true))) {
+      if (this.#isOver || signal?.aborted) return
+      await new Promise<void>(
+        (resolve) => void runtime.clock.schedule(SNAPSHOT_LIMITS.handOverAgainMs, resolve),
+      )
+    }
+    this.unreplicated.clear()
   }
 
   /** What is under way is finished, and no more begun. */
@@ -136,20 +142,27 @@ export class CopyCare {
 
   async #lookAtAll(isLeaving: boolean): Promise<boolean> {
     const { disk, peers } = this.#parts
-    if (peers.places.length === 0) return true
+    // Leavers do not count as copies while any member stays, even if that one is stalled or unreachable.
+    const absent = isLeaving ? peers.absent.length : 0
+    const places = peers.places.filter(
+      ({ status }) => absent === 0 || (status !== 'leaving' && status !== 'exiting'),
+    )
+    if (places.length + absent === 0) return true
     const { careUnits, fewMembers } = SNAPSHOT_LIMITS
     const kept = await disk.units()
-    const units = peers.places.length > fewMembers ? await this.#inDoubt(kept, isLeaving) : kept
+    const units = places.length > fewMembers ? await this.#inDoubt(kept, isLeaving) : kept
     let isWell = true
     for (let at = 0; at < units.length && !this.#isOver; at += careUnits) {
       const some = units.slice(at, at + careUnits)
-      const known = await Promise.all(peers.places.map((member) => this.#ask(member, some)))
+      const known = await Promise.all(places.map((member) => this.#ask(member, some)))
       const there = known.filter((one) => one !== undefined)
-      const silent = known.length - there.length
+      const silent = known.length - there.length + absent
       // Whoever leaves needs to know no more than that enough others have it.
       isWell &&= isLeaving || silent === 0
       const restored = some.map((unit, i) => this.#restore(unit, { there, silent }, i, isLeaving))
-      if ((await Promise.all(restored)).includes(false)) isWell = false
+      const areWell = await Promise.all(restored)
+      isWell &&= !areWell.includes(false)
+      if (isLeaving) for (const unit of some.filter((_, i) => areWell[i])) this.unreplicated.delete(unit)
     }
     return isWell
   }

@@ -49,8 +49,7 @@ export const SNAPSHOT_LIMITS = {
   careAfterMs: 1000,
   careAgainMs: 10_000,
   careAgainMaxMs: 600_000,
-  /** A member that leaves sees to its copies for so long, and looks again so soon where somebody has not answered. It is given 10 s in all. */
-  handOverMs: 8000,
+  /** A leaving member retries a failed copy after this time. */
   handOverAgainMs: 200,
   /** A member that comes up gets copies at once, unless another one did within this time. */
   careApartMs: 250,

@@ -54,9 +54,20 @@ export class PeerShelves {
     return this.witnesses.filter(({ uid }) => !this.#without.has(uid))
   }
 
-  /** Where copies can be: those of them that stay. */
+  /** Where copies can go: the members that stay. If all leave together, they keep copies for each other. */
   get places(): Member[] {
-    return this.others.filter(({ status }) => !GOES.has(status))
+    const { others } = this
+    const staying = others.filter(({ status }) => !GOES.has(status))
+    if (staying.length > 0 || !GOES.has(this.#cluster.state.self.status)) return staying
+    return others.filter(({ status }) => status !== 'down')
+  }
+
+  /** Members that stay and may have a disk, but are stalled or unreachable. */
+  get absent(): Member[] {
+    return this.#cluster.state.members.filter(
+      ({ uid, status, reachability }) =>
+        status === 'up' && reachability !== 'reachable' && !this.#without.has(uid),
+    )
   }
 
   /** What those say who answer in time. */

@@ -105,11 +105,9 @@ export class Tenancy {
   async mayRun(): Promise<ReadonlySet<Uid> | undefined> {
     const { cluster } = this.#ports.runtime
     const up = cluster.state.members.filter(({ status }) => status === 'up')
-    // Where all leave nobody is given anything.
-    if (up.length === 0) return undefined
     const { authority, permit } = this.#ports
-    const oldest = up.reduce((first, member) => (member.upNumber < first.upNumber ? member : first))
-    const uid = (permit.usesLease ? authority?.coordinator : undefined) ?? oldest.uid
+    const uid = permit.usesLease ? authority?.coordinator : up.sort((a, b) => a.upNumber - b.upNumber)[0]?.uid
+    if (uid === undefined) return undefined
     const term = `${authority?.record?.term ?? ''}`
     try {
       const answer = await cluster.request({ uid }, TOPIC, term, { timeoutMs: WORK_LIMITS.wordMs })

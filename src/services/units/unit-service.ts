@@ -1,6 +1,8 @@
 /** The units of a live node: the machine with a clock, messages to other members, and what it starts and stops. */
+
 import type { ShellEventType, UnitStopReason } from '../../cluster/events/events.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
+import type { ShutdownHooks } from '../../cluster/lifecycle/shutdown-sequence.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
@@ -18,7 +20,7 @@ import type { Snapshot, SnapshotClaim, SnapshotStore } from '../snapshots/snapsh
 import { fenceAgain, firstFence, lastFence, termOf } from './allocation/fencing-token.js'
 import { WorkMachine } from './allocation/machine.js'
 import type { WorkEffect, WorkInput } from './allocation/machine-io.js'
-import { groupOf, type Offer, SHARD_SIGN } from './allocation/offer.js'
+import { groupOf, LOCK_TABLE_UNIT, type Offer, SHARD_SIGN } from './allocation/offer.js'
 import { fenceIn, ownerOf, stopsToo, UNIT_PREFIX } from './delivery/locate.js'
 import { Tenancy } from './exclusive-task.js'
 import { WORK_TOPIC, WorkPost } from './io/channel.js'
@@ -65,8 +67,6 @@ export interface WorkRuntime {
   readonly snapshots: SnapshotStore | undefined
   /** Where members keep them on their disks: whether that one has a state of the unit, or one `after` this. */
   readonly isKeptAt?: ((unit: string, member: Member, after?: Snapshot) => Promise<boolean>) | undefined
-  /** What is kept on this node gets copies elsewhere, before it leaves. */
-  readonly handOver?: (() => Promise<void>) | undefined
   /** How long others wait with the units of a member that was removed. */
   readonly removalMarginMs?: number | undefined
   /** Undefined: leases never apply. */
@@ -96,6 +96,8 @@ export class LiveWork {
   readonly #news: WorkInput[] = []
   /** Called when the keeper knows that nothing runs here any more. */
   readonly #released: (() => void)[] = []
+  /** Units that have stopped without their last snapshot while this node was leaving. */
+  readonly #unsaved = new Set<string>()
   #termSeen = 0
   #leasesLost = 0
   /** All had to stop, and the time that this node has lost is still counted. */
@@ -141,7 +143,7 @@ export class LiveWork {
       if (member.uid === this.#self.uid) void this.#obeyDown()
     })
     cluster.on('closed', () => this.#end())
-    cluster.beforeExit(() => this.#release())
+    if (given.runtime.shutdown !== undefined) this.#addShutdownTasks(given.runtime.shutdown)
     // Whoever has never run anything still answers, and knows who was removed, should it become the oldest.
     for (const type of ['memberRemoved', 'clusterFounded'] as const)
       cluster.on(type, (event) => this.#learn({ type: 'event', event }))
@@ -285,16 +287,34 @@ export class LiveWork {
     if (isNeeded) this.#permit.setInUse(true)
   }
 
-  /** Removed before the keeper knows that all has stopped, this node would be taken to run it still. */
+  #addShutdownTasks(shutdown: ShutdownHooks): void {
+    shutdown.add('handOverUnits', () => {
+      // Units may take locks until they have stopped, so the lock table goes later.
+      const groups = [...this.#groups.keys()].filter((group) => group !== LOCK_TABLE_UNIT)
+      return Promise.all(groups.map((group) => this.withdraw(group)))
+    })
+    shutdown.add('releaseLocks', () => this.tenancy.ended().then(() => this.withdraw(LOCK_TABLE_UNIT)))
+    shutdown.add('releaseLease', () => this.#release())
+    shutdown.reportRisks(() => [...this.#unsaved, ...this.#persistedUnits()])
+  }
+
+  #persistedUnits(): readonly string[] {
+    const isPersisted = (unit: string) => this.#groups.get(groupOf(unit, this.#groups) ?? '')?.program.isKept
+    return [...this.#lives.values()].flatMap(({ name, hasStarted }) =>
+      hasStarted && isPersisted(name) ? name : [],
+    )
+  }
+
+  /** Tells the coordinator that nothing runs here, so that it need not wait for a lease or a margin. */
   async #release(): Promise<void> {
     const machine = this.#machine
-    const locksReleased = this.tenancy.ended()
-    await Promise.all([...this.#groups.keys()].map((group) => this.withdraw(group)))
-    const isKnown = new Promise<void>((resolve) => {
-      if (this.#isIdle || this.#machine.isReleased) resolve()
-      else this.#released.push(resolve)
-    })
-    await Promise.all([isKnown, this.#given.handOver?.(), locksReleased])
+    for (const group of this.#groups.keys()) void this.withdraw(group)
+    if (this.#permit.usesLease) {
+      // Whatever has not stopped by now loses its lease, and can no longer save or answer.
+      for (const unit of this.#persistedUnits()) this.#unsaved.add(unit)
+      this.#onLeaseLost()
+    } else if (!this.#isIdle && !this.#machine.isReleased)
+      await new Promise<void>((resolve) => void this.#released.push(resolve))
     if (machine === this.#machine) await this.#given.authority?.release()
   }
 
@@ -474,7 +494,9 @@ export class LiveWork {
         const standing = directory.get(key)
         if (standing !== undefined) this.#giveWay(standing)
       },
-      stopped: (reason) => {
+      stopped: (reason, isUnsaved) => {
+        if (isUnsaved && program.isKept && runtime.cluster.state.self.status !== 'up' && !this.#isIdle)
+          this.#unsaved.add(unit)
         this.#lives.delete(unit)
         this.#records.delete(unit)
         this.#settleWatch()

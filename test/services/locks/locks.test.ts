@@ -101,9 +101,9 @@ describe('a lock', () => {
     const { next, hasStopped } = await test.advanceUntil(wait)
     expect(hasStopped).toBe(true)
     expect(next.fence).toBeGreaterThan(other.fence)
-    // A process that refuses connections is not waited for; a silent one is, for the margin and ten seconds.
-    if (fault === 'crash') expect(test.nowMs - sinceMs).toBeLessThan(8000)
-    else expect(test.nowMs - sinceMs).toBeGreaterThan(18_000)
+    // The lock moves when the lease of 7 s has ended. A silent coordinator must be detected first.
+    expect(test.nowMs - sinceMs).toBeLessThan(fault === 'crash' ? 8000 : 12_000)
+    expect(test.nowMs - sinceMs).toBeGreaterThan(6000)
     expect(other.signal.aborted).toBe(false)
     expect(await test.advanceUntil(b.tryLock('other'))).toBeUndefined()
   })
@@ -117,7 +117,8 @@ describe('a lock', () => {
     test.pause(c)
     const sinceMs = test.nowMs
     const next = await take(test, d)
-    expect(test.nowMs - sinceMs).toBeGreaterThan(18_000)
+    expect(test.nowMs - sinceMs).toBeGreaterThan(6000)
+    expect(c.explain().authority?.hasLease).toBe(false)
     expect(next.fence).toBeGreaterThan(lock.fence)
     test.resume(c)
     await expect(test.advanceUntil(lock.ready())).rejects.toMatchObject(code('FENCED'))
@@ -155,7 +156,10 @@ describe('a lock', () => {
   })
 
   it('waits out the margin once where the keeper is of an earlier release', async () => {
-    await using test = await testCluster(3, { downing })
+    // Like an earlier release, the coordinator has no quorum rule for leases.
+    const { isEnough: _, ...withoutLeases } = downing
+    const each = (index: number) => (index === 0 ? { downing: withoutLeases } : undefined)
+    await using test = await testCluster(3, { downing, each })
     const [a, b] = test.nodes
     b.singleton('wakes-the-keeper', () => {})
     await test.advance(1000)

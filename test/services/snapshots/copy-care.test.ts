@@ -303,15 +303,17 @@ describe('a member that leaves', () => {
   })
 
   test.each(['peer', 'disk', 'directory'])(
-    'gives up in time on its %s, and leaves no timer',
+    'gives up at the deadline on its %s, and leaves no timer',
     async (what) => {
       const { a, b } = await holding('ab')
       if (what === 'peer') b.instead['copy'] = LATE
       else if (what === 'disk') a.disk.fault = 'broken'
       else a.directory.isWhole = false
-      const handed = a.store.handOver()
+      const deadline = new AbortController()
+      const handed = a.store.handOver(deadline.signal)
       await a.pass(7800)
       expect([await outcome(handed), a.waitMs]).toEqual(['pending', 200])
+      deadline.abort()
       await a.pass(200)
       expect([await outcome(handed), a.waitMs]).toEqual([undefined, undefined])
     },

@@ -363,7 +363,8 @@ describe('a node that ends', () => {
       writes.push(store.kept.length)
       return handed.passed
     }
-    const { node, work, store } = working('a', 'a', { handOver })
+    const { node, work, store } = working('a', 'a')
+    node.shutdown.add('replicateState', handOver)
     host(work, 'job', KEPT)
     await settled()
     const exit = node.exit()

@@ -1,10 +1,13 @@
 /** What a service stands on, in the test's hands: members, events, requests, the directory and the clock. */
+
 import { EventEmitter } from 'node:events'
 import { onTestFinished } from 'vitest'
 import type { ShellEvent } from '../../../src/cluster/events/events.js'
+import { ShutdownSequence } from '../../../src/cluster/lifecycle/shutdown-sequence.js'
 import type { ServiceRuntime } from '../../../src/cluster/service-runtime.js'
 import type { ClusterState, Member } from '../../../src/core/model/model.js'
 import { SkeinError } from '../../../src/errors.js'
+import { silent } from '../../../src/options/network.js'
 import type {
   DirectoryRecord,
   HandedDirectory,
@@ -135,9 +138,11 @@ export class ScriptedNode extends EventEmitter {
   fenced = false
   /** Time that has passed while no timer ran. */
   stalledMs = 0
-  exit = async () => {}
+  readonly shutdown = new ShutdownSequence(this.clock, silent)
+  readonly exit = () => this.shutdown.run(20_000)
   readonly runtime = {
     cluster: this,
+    shutdown: this.shutdown,
     clock: {
       nowMs: () => this.clock.nowMs() + this.stalledMs,
       schedule: this.clock.schedule.bind(this.clock),
@@ -187,10 +192,6 @@ export class ScriptedNode extends EventEmitter {
     const { passed, open, fail } = gate<Uint8Array>()
     this.calls.push({ uid, topic, bytes, open, fail, ...options })
     return passed
-  }
-
-  beforeExit(task: () => Promise<void>): void {
-    this.exit = task
   }
 
   /** From timer to timer. */

@@ -1,5 +1,4 @@
 /** The cluster API that services see in a simulated process: state, events, a clock and messaging. */
-import type { ExitTask } from '../../../cluster/lifecycle/exit-tasks.js'
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../../core/model/model.js'
 import { SkeinError, type SkeinErrorCode } from '../../../errors.js'
@@ -19,7 +18,6 @@ const BROKEN_MS = 5000
 const NOTHING = new Uint8Array()
 
 export class SimulatedMember {
-  readonly exitTasks: ExitTask[] = []
   readonly clock: ShellClock = {
     nowMs: () => Math.round(this.node.clock.nowMs() + this.aheadMs),
     schedule: (delayMs, task) => this.schedule(Math.max(1, delayMs), task),
@@ -63,10 +61,6 @@ export class SimulatedMember {
       listener(event)
     }
     this.on(type, first)
-  }
-
-  beforeExit(task: ExitTask): void {
-    this.exitTasks.push(task)
   }
 
   handle(topic: string, handler: Handler): void {

@@ -4,7 +4,7 @@
 
 import { silenceOf } from '../../../cluster/detection/targets.js'
 import type { EventOf } from '../../../cluster/events/events.js'
-import { ExitTasks } from '../../../cluster/lifecycle/exit-tasks.js'
+import { ShutdownSequence } from '../../../cluster/lifecycle/shutdown-sequence.js'
 import { SHELL_LIMITS } from '../../../cluster/limits.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { formationFacts } from '../../../core/founding/formation-facts.js'
@@ -41,6 +41,7 @@ export class SimProcess {
   readonly authority: Authority
   private readonly work: LiveWork
   private readonly open: OpenDisk
+  private readonly shutdown: ShutdownSequence
   private fullUntilMs = 0
 
   constructor(
@@ -50,12 +51,14 @@ export class SimProcess {
   ) {
     const { sim, random } = all
     const member = new SimulatedMember(node, sim, all.network, (uid) => all.byUid.get(uid)?.member)
+    this.shutdown = new ShutdownSequence(member.clock, logger)
     const runtime: ServiceRuntime = {
       // As much of it as these services use.
       cluster: member as unknown as ServiceRuntime['cluster'],
       clock: member.clock,
       random,
       logger,
+      shutdown: this.shutdown,
       formation: formationFacts({
         tracker: () => member.node.machine.formation,
         submit: (input) => sim.command(member.node, input),
@@ -94,7 +97,7 @@ export class SimProcess {
       authority,
       acceptOlder: false,
     })
-    const { handOver, isKeptAt } = snapshots
+    const { isKeptAt } = snapshots
     this.directory = directory
     this.work = new LiveWork(
       {
@@ -102,7 +105,6 @@ export class SimProcess {
         directory,
         disk: this.open.part('units'),
         snapshots,
-        handOver,
         isKeptAt,
         authority,
         ...marginsOf(downing),
@@ -136,6 +138,7 @@ export class SimProcess {
     member.soon(() => {
       void this.work.stop()
       this.authority.stop()
+      this.shutdown.cancel()
       const { fleet, plan } = this.all
       const reason = node.ended
       const isExpelled = reason === 'downed' || reason === 'quarantined'
@@ -195,9 +198,7 @@ export class SimProcess {
   }
 
   private exit(node: SimNode): void {
-    const tasks = new ExitTasks(this.member.clock, logger)
-    for (const task of this.member.exitTasks) tasks.add(task)
-    tasks.run(SHELL_LIMITS.exitTasksTimeoutMs, () =>
+    void this.shutdown.run(SHELL_LIMITS.shutdownTimeoutMs).then(() =>
       this.member.soon(() => {
         if (node.ended === undefined) this.all.sim.command(node, { type: 'exitReady' })
       }),

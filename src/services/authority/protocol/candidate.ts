@@ -203,7 +203,7 @@ function continued({ leaseMs }: Context, base: AuthorityRecord, term: number): V
   return { base, record: { ...base, term, version: 0, leaseMs: Math.max(base.leaseMs, leaseMs) } }
 }
 
-/** A7. Returns undefined if all members are leaving. */
+/** A7. Returns undefined if all members have released their leases. */
 function firstRecord(
   { peers, self, leaseMs }: Context,
   answered: readonly AnsweredPeer[],
@@ -215,8 +215,7 @@ function firstRecord(
   const replaces = [...endedHistories(records, answered), ...overridden].slice(-ENDED_HISTORIES_MAX)
   const history = { id: `${term}-${self.uid}`, reason, term, startedBy: self.uid, replaces }
   const voters = answered
-    // A leaver may still be handing over units that it started under removal margins.
-    .filter((peer) => mayBecomeVoter(peer) || (peer.member.upNumber > 0 && peer.status.usesMargins))
+    .filter(mayBecomeVoter)
     .map((peer) => voterOf(peer, term, peer.status.stamp && nextVoterId(peer.status.id)))
   return voters.length === 0 ? undefined : { record: { history, term, version: 0, leaseMs, voters } }
 }

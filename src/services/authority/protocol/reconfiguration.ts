@@ -9,8 +9,9 @@ export function voterOf({ member, status }: AnsweredPeer, since: number, id = st
   return { id, uid, nodeId, address, roles, upNumber, isDurable: status.isDurable, since }
 }
 
+/** A leaver qualifies too: the requests that it finishes may be the first to take a lock. */
 export function mayBecomeVoter({ member, status }: AnsweredPeer): boolean {
-  return member.status === 'up' && !status.isReleased
+  return member.upNumber > 0 && member.status !== 'down' && !status.isReleased
 }
 
 export interface VoterFacts {

@@ -11,7 +11,7 @@ import { WORK_LIMITS } from '../limits.js'
 import { GIFTS_MAX, type TermStart } from './fencing-token.js'
 import { isSameTerm, type Term, type WorkEffect, type WorkMessage } from './machine-io.js'
 import { KnownMember } from './member-record.js'
-import { type Offer, unitsOf } from './offer.js'
+import { LOCK_TABLE_UNIT, type Offer, unitsOf } from './offer.js'
 import { type Candidate, placeOf, type Sited, successorOf } from './placement.js'
 import { Shares } from './shard-allocation.js'
 
@@ -248,9 +248,9 @@ export class Keeper {
   #candidates(living: ReadonlyMap<Uid, Member>): ReadonlyMap<string, readonly Candidate[]> {
     const groups = new Map<string, Candidate[]>()
     const able = [...living.values()]
-      .filter(({ status, reachability }) => status === 'up' && reachability === 'reachable')
+      .filter(({ status, reachability }) => status !== 'down' && reachability === 'reachable')
       .filter(({ uid }) => this.#leaseHolders?.has(uid) !== false)
-      .sort((a, b) => a.upNumber - b.upNumber)
+      .sort((a, b) => Number(b.status === 'up') - Number(a.status === 'up') || a.upNumber - b.upNumber)
     for (const member of able) {
       const { uid, nodeId, address, appVersion, upNumber } = member
       const site = siteOf(member)
@@ -258,6 +258,8 @@ export class Keeper {
       for (const [group, offer] of this.#peers.get(uid)?.offers ?? []) {
         const candidate = { uid, nodeId, host: address.host, site, appVersion, upNumber, offer }
         const known = groups.get(group)
+        // Liveness: handlers on a leaving member need locks, even if no member that stays offers the table.
+        if (member.status !== 'up' && (group !== LOCK_TABLE_UNIT || known !== undefined)) continue
         if (known === undefined) groups.set(group, [candidate])
         else if (isAlike((known[0] as Candidate).offer, offer)) known.push(candidate)
         else refused.push(group)

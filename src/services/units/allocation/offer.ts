@@ -37,3 +37,6 @@ export function groupOf<T>(unit: string, groups: ReadonlyMap<string, T>): string
   const group = unit.slice(0, unit.lastIndexOf(SHARD_SIGN))
   return unit.includes(SHARD_SIGN) && groups.has(group) ? group : undefined
 }
+
+/** The unit that decides who holds each lock. */
+export const LOCK_TABLE_UNIT = 'skein:locks'

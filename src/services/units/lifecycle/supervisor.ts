@@ -39,8 +39,8 @@ export interface UnitPorts {
   readonly fence: number
   /** It runs here now. `isStarting`: its messages are to wait with their senders, until this is said again. */
   started(fence: number, isStarting?: boolean): void
-  /** It does not run here any more. */
-  stopped(reason: UnitStopReason): void
+  /** It does not run here any more. `isUnsaved`: its last snapshot failed. */
+  stopped(reason: UnitStopReason, isUnsaved: boolean): void
   ready(signal: AbortSignal): Promise<void>
 }
 
@@ -85,6 +85,7 @@ export class UnitLife {
   /** Also where it was stopping for another reason by then. */
   #isFenced = false
   #hasEnded = false
+  #isUnsaved = false
   /** Counts snapshots as they are asked for. */
   #asked = 0
 
@@ -106,6 +107,11 @@ export class UnitLife {
       state: this.isRunning && this.#trouble === '' ? 'running' : 'starting',
       why: this.#trouble,
     }
+  }
+
+  /** An instance exists, and may have state that is not saved. */
+  get hasStarted(): boolean {
+    return this.#running !== undefined
   }
 
   get isRunning(): boolean {
@@ -248,7 +254,7 @@ export class UnitLife {
     }
     this.#hasEnded = true
     this.#ports.runtime.publish({ type: 'unitStopped', unit: this.name, reason: this.#reason })
-    this.#ports.stopped(this.#reason)
+    this.#ports.stopped(this.#reason, this.#isUnsaved)
   }
 
   async #start(): Promise<void> {
@@ -373,8 +379,10 @@ export class UnitLife {
       if (!signal.aborted) throw error
     })
     this.#latecomers?.throwIfFound()
-    if (this.#reason !== 'closed' && this.#reason !== 'fenced')
-      await this.#saveAs((snapshot) => this.#mailbox.turn(snapshot))
+    if (this.#reason === 'closed' || this.#reason === 'fenced') return
+    this.#isUnsaved = true
+    await this.#saveAs((snapshot) => this.#mailbox.turn(snapshot))
+    this.#isUnsaved = false
   }
 
   /** Snapshots at their interval, before the messages that wait, as long as this incarnation may write them. */

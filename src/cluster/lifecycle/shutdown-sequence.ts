@@ -1,0 +1,133 @@
+/**
+ * What a leaving node finishes before it exits, in order and under one deadline. Services add tasks to the
+ * phases, and have no shutdown timers of their own.
+ */
+
+import type { Logger } from '../../options/types.js'
+import type { ShellClock } from '../../time/clock.js'
+import type { Closed } from '../events/events.js'
+import { SHELL_LIMITS } from '../limits.js'
+
+export type ExitTask = () => Promise<void> | void
+
+/**
+ * The phases in their order, each with the share of the whole time by which it must end. A phase that is late
+ * continues in the background. So hung user code cannot use up the time that is needed to save state.
+ */
+const PHASES = {
+  /** Refuse new requests from other nodes. */
+  stopTakingWork: 0,
+  /** Answer the accepted requests. Their handlers can still use locks and units. */
+  finishRequests: 0.25,
+  /** Run the tasks of `beforeExit`. */
+  userTasks: 0.55,
+  /** Finish the remaining requests, including those of this node to itself. */
+  finishLocalWork: 0.55,
+  /** Stop the units, each with a last snapshot. */
+  handOverUnits: 0.7,
+  /** Copy the snapshots on this node's disk to other members. */
+  replicateState: 0.8,
+  /** Abort the signals of held locks, and wait for their release. */
+  releaseLocks: 0.85,
+  /** Fence whatever still runs, and keep voting until the quorum can do without this node. */
+  releaseLease: 0.9,
+  /** Wait until peers have acknowledged all queued messages. The rest of the time is for the removal. */
+  flushMessages: 0.95,
+} as const
+
+const UNITS_NAMED_MAX = 8
+
+export type ShutdownPhase = keyof typeof PHASES
+
+/** `signal` aborts when the sequence is over. */
+export type ShutdownTask = (signal: AbortSignal) => unknown
+
+/** What services see of the sequence. */
+export type ShutdownHooks = Pick<ShutdownSequence, 'add' | 'reportRisks'>
+
+export class ShutdownSequence {
+  readonly #tasks = new Map<ShutdownPhase, Set<ShutdownTask>>()
+  readonly #risks: (() => Iterable<string>)[] = []
+  #running: AbortController | undefined
+
+  constructor(
+    private readonly clock: ShellClock,
+    private readonly logger: Logger,
+  ) {}
+
+  /** The tasks of one phase run concurrently. Returns a function that removes the task. */
+  add(phase: ShutdownPhase, task: ShutdownTask): () => void {
+    const tasks = this.#tasks.get(phase) ?? new Set()
+    this.#tasks.set(phase, tasks.add(task))
+    return () => void tasks.delete(task)
+  }
+
+  /** `list` names the units whose latest state would not be safe if the node exited now. */
+  reportRisks(list: () => Iterable<string>): void {
+    this.#risks.push(list)
+  }
+
+  /** `left` promises that all state has its copies. Otherwise the outcome names the units at risk. */
+  outcomeOf(closed: Closed): Closed {
+    const unitsAtRisk = [...new Set(this.#risks.flatMap((list) => [...list()]))].sort()
+    if (unitsAtRisk.length === 0) return closed
+    const more = unitsAtRisk.length - UNITS_NAMED_MAX
+    const names = unitsAtRisk.slice(0, UNITS_NAMED_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
+    const risk = `the latest state of ${names} was not saved or replicated in time. Keep this node's dataDir, and restart the node if these units wait for it`
+    if (closed.reason === 'left') return { reason: 'closed', detail: `it left, but ${risk}`, unitsAtRisk }
+    return { reason: closed.reason, detail: [closed.detail, risk].filter(Boolean).join('; '), unitsAtRisk }
+  }
+
+  /** Resolves within `timeoutMs`, and never rejects. */
+  async run(timeoutMs: number): Promise<void> {
+    const running = new AbortController()
+    const { signal } = running
+    const startMs = this.clock.nowMs()
+    const late: Promise<unknown>[] = []
+    this.#running = running
+    for (const [phase, share] of Object.entries(PHASES) as [ShutdownPhase, number][]) {
+      if (phase === 'flushMessages' && late.length > 0) {
+        // With a short deadline, late tasks get the time that the other phases have not needed.
+        const graceMs = Math.min(SHELL_LIMITS.exitTasksTimeoutMs, timeoutMs * PHASES.releaseLease)
+        if (this.clock.nowMs() < startMs + graceMs)
+          await this.#endsBy(Promise.all(late), startMs + graceMs, signal)
+      }
+      const tasks = [...(this.#tasks.get(phase) ?? [])]
+      if (signal.aborted || tasks.length === 0) continue
+      const done = Promise.all(tasks.map((task) => this.#attempt(phase, task, signal)))
+      if ((await this.#endsBy(done, startMs + timeoutMs * share, signal)) || signal.aborted) continue
+      late.push(done)
+      const text = `the shutdown phase ${phase} is not done in time, and the next one begins. To give it longer, raise timeoutMs of shutdown()`
+      this.logger.warn({ phase, timeoutMs }, text)
+    }
+    running.abort()
+  }
+
+  /** The incarnation has ended. No further phase begins. */
+  cancel(): void {
+    this.#running?.abort()
+  }
+
+  async #attempt(phase: ShutdownPhase, task: ShutdownTask, signal: AbortSignal): Promise<void> {
+    try {
+      await task(signal)
+    } catch (err) {
+      this.logger.error({ err, phase }, `a ${phase === 'userTasks' ? 'beforeExit' : 'shutdown'} task failed`)
+    }
+  }
+
+  #endsBy(done: Promise<unknown>, atMs: number, signal: AbortSignal): Promise<boolean> {
+    return new Promise((resolve) => {
+      const finish = (isDone: boolean) => {
+        timer.cancel()
+        signal.removeEventListener('abort', giveUp)
+        resolve(isDone)
+      }
+      const giveUp = () => finish(false)
+      const timer = this.clock.schedule(Math.max(1, Math.round(atMs - this.clock.nowMs())), giveUp)
+      signal.addEventListener('abort', giveUp)
+      if (signal.aborted) giveUp()
+      void done.then(() => finish(true))
+    })
+  }
+}
