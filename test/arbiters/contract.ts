@@ -1,8 +1,8 @@
 /** The tests that every arbiter must pass against its real store. */
 import { createHash } from 'node:crypto'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Arbiter, ArbiterTimeOptions } from '../../src/arbiters/index.js'
-import { joinCluster, type Lease, leaseMajority } from '../../src/index.js'
+import { joinCluster, keepMajority, type Lease, leaseMajority } from '../../src/index.js'
 import { memoryNetwork } from '../../src/subpaths/testing.js'
 
 type Open = (options?: ArbiterTimeOptions) => Arbiter & Lease
@@ -60,6 +60,42 @@ export function arbiterContract(open: Open, erase: () => Promise<unknown>): void
 
   test('leaseMajority keeps one side of a partition, although a crashed node holds the lease', () =>
     partition(open))
+
+  test('a singleton has one owner when most seeds restart without disks behind a partition', () =>
+    restartSeeds(open))
+}
+
+async function restartSeeds(open: Open): Promise<void> {
+  const network = memoryNetwork()
+  const address = (port: number) => ({ host: '127.0.0.1', port })
+  const owners = new Set<number>()
+  let ownersMax = 0
+  const start = async (port: number) => {
+    const node = await joinCluster({
+      name: 'orders',
+      listen: address(port),
+      seeds: [1, 2, 3].map(address),
+      transport: network.transport,
+      downing: keepMajority({ stableAfterMs: 7000 }),
+      arbiter: open(),
+    })
+    onTestFinished(() => node.close())
+    node.singleton('job', ({ signal }) => {
+      ownersMax = Math.max(ownersMax, owners.add(port).size)
+      signal.addEventListener('abort', () => owners.delete(port))
+    })
+    return node
+  }
+  const eventually = (check: () => unknown) => vi.waitUntil(check, { timeout: 60_000 })
+  const nodes = await Promise.all([1, 2, 3, 4, 5].map(start))
+  await eventually(() => owners.size === 1 && nodes.every((node) => node.explain().authority?.hasLease))
+  network.partition([1, 2].map(address), [3, 4, 5].map(address))
+  await Promise.all(nodes.slice(0, 2).map((node) => node.close()))
+  const all = [...(await Promise.all([1, 2].map(start))), ...nodes.slice(2)]
+  const waits = () => all.some((node) => node.explain().authority?.wait?.reason === 'arbiter')
+  await eventually(() => nodes[2]?.state.members.length === 3 && owners.size > 0 && waits())
+  expect(all[0]?.state.members).toHaveLength(2)
+  expect(ownersMax).toBe(1)
 }
 
 async function partition(open: Open): Promise<void> {
