@@ -145,7 +145,9 @@ test('a live server that does not respond causes a timeout', async () => {
   await serve(b.node, { key: 'hasty' })
   const { io } = await serve(a.node, { key: 'hasty', requestTimeoutMs: 20 })
   await nodes.advance(1000)
-  await expect(io.serverSideEmitWithAck('ask')).rejects.toThrow('timeout reached: missing 1 responses')
+  await expect(io.serverSideEmitWithAck('ask')).rejects.toThrow(
+    'timeout reached: only 0 responses received out of 1',
+  )
   expect(await a.io.fetchSockets()).toHaveLength(3)
 })
 

@@ -266,8 +266,13 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
   #gather(type: MessageType, data: object, timeoutMs: number | undefined, collector: Collector): void {
     const requestId = String(++lastRequestId)
     const missing = new Set(this.#group.answering)
+    const expected = missing.size
+    // The wording matches that of the Redis adapters.
     const onTimeout = () =>
-      this.#end(requestId, new Error(`timeout reached: missing ${missing.size} responses`))
+      this.#end(
+        requestId,
+        new Error(`timeout reached: only ${expected - missing.size} responses received out of ${expected}`),
+      )
     const timer = setTimeout(onTimeout, timeoutMs || this.#timeoutMs)
     this.#open.set(requestId, { collector, missing, timer })
     this.#group.publish(this.nsp.name, { type, data: { ...data, requestId } }, (error) => {

@@ -27,17 +27,14 @@ import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link } from '../ports.js'
 import type { RequestOptions } from '../types.js'
+import { BurstSplitter } from './burst-splitter.js'
 import { type PendingRequest, RequestTable } from './request-table.js'
 import { type RequestTrace, requestChannel } from './request-tracing.js'
 
 export class OutboundRequests {
   private readonly table: RequestTable
   private lazySweep: Deadline | undefined
-  /** The requests queued since the last write, and the outbox position of that write. */
-  private batchSize = 0
-  private batchPosition = 0
-  /** Responses still needed before batches are split. A timeout restarts the count. */
-  private warmup: number = MESSAGING_LIMITS.earlyFlushRequestsMin
+  private readonly splitter = new BurstSplitter()
 
   /** `origin`: see `RequestTable`. */
   constructor(
@@ -129,23 +126,9 @@ export class OutboundRequests {
     }
     this.link.endpoint.counters.requestsOut += 1
     if (deadlineMs < this.sweep.atMs) plane.set(this.sweep, deadlineMs)
-    this.flushEarly()
-  }
-
-  /**
-   * Writes the queued requests now if they are at least half of all pending ones. This is for throughput: with
-   * one write per tick, a burst travels as a single batch, and each process idles while the other works on it.
-   */
-  private flushEarly(): void {
     const lane = this.link.association.ordinary
-    // An overloaded peer starts a request's deadline only when it reads it, so it is better off with one batch.
-    if (lane === undefined || this.warmup > 0) return
-    const { sentMostPosition } = lane.outbox
-    this.batchSize = sentMostPosition === this.batchPosition ? this.batchSize + 1 : 1
-    this.batchPosition = sentMostPosition
-    const isDue =
-      this.batchSize >= MESSAGING_LIMITS.earlyFlushRequestsMin && 2 * this.batchSize >= this.table.size
-    if (isDue && !lane.isBlocked) lane.flush()
+    if (lane?.isBlocked === false && this.splitter.onRequest(this.table.size, lane.outbox.sentMostPosition))
+      lane.flush()
   }
 
   /** Removes a pending request without settling it, so that another link can take it over. */
@@ -198,7 +181,7 @@ export class OutboundRequests {
     const nowMs = this.link.endpoint.plane.nowMs()
     const earliest = this.table.takeDue(nowMs, (correlation, pending) => {
       if (pending.topic !== RELAY_TOPIC) this.link.endpoint.counters.requestsTimedOut += 1
-      this.warmup = MESSAGING_LIMITS.earlyFlushRequestsMin
+      this.splitter.onTimeout()
       this.sendCancel(correlation, pending)
       this.fail(pending, timeoutError(this.link.sender, pending.topic))
     })
@@ -221,7 +204,7 @@ export class OutboundRequests {
   }
 
   onResponse(correlation: number, bytes: Uint8Array, from: number, to: number): void {
-    if (this.warmup > 0) this.warmup -= 1
+    this.splitter.onResponse()
     const pending = this.table.take(correlation)
     if (pending === undefined) this.link.endpoint.counters.answersLate += 1
     else if (pending.isJson === true) resolveJson(pending, bytes, from, to)
