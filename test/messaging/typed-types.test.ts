@@ -90,8 +90,8 @@ it.each([
   ['messaging.ts', 'Peer'],
   ['messaging.ts', 'ByteMessaging'],
   ['messaging.ts', 'BytePeer'],
-  ['codec-messaging.ts', 'TypedMessaging'],
-  ['codec-messaging.ts', 'TypedStream'],
+  ['codecs/codec-messaging.ts', 'TypedMessaging'],
+  ['codecs/codec-messaging.ts', 'TypedStream'],
 ])('has hover text on every member in %s of %s', (file, name) => {
   const path = join(ROOT, 'src/messaging', file)
   const { statements } = ts.createSourceFile(path, ts.sys.readFile(path)!, ts.ScriptTarget.Latest, true)
