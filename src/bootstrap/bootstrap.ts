@@ -10,7 +10,7 @@ import type { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 import { lookUpInTime } from './lookup.js'
 import type { ResolvedBootstrapOptions } from './options.js'
-import { Questioner, Rejection } from './questioner.js'
+import { ContactClient, Rejection } from './questioner.js'
 import { type Waiting, waitingText } from './waiting.js'
 
 /** Why a node that uses discovery has not joined yet. */
@@ -46,7 +46,7 @@ export class Bootstrap {
   readonly #options: ResolvedBootstrapOptions
   readonly #parts: BootstrapParts
   readonly #coordinator: Coordinator
-  readonly #questioner: Questioner
+  readonly #client: ContactClient
   readonly #timer: OneTimer
   readonly #ended = new AbortController()
   #unwatch: (() => void) | undefined
@@ -56,7 +56,7 @@ export class Bootstrap {
     this.#options = options
     this.#parts = parts
     this.#coordinator = new Coordinator({ ...options, cluster, self, random, remembered })
-    this.#questioner = new Questioner(options.probeTimeoutMs, parts.credentials)
+    this.#client = new ContactClient(options.probeTimeoutMs, parts.credentials)
     this.#timer = new OneTimer(clock, () => this.#handle())
   }
 
@@ -102,7 +102,7 @@ export class Bootstrap {
     this.#ended.abort()
     this.#unwatch?.()
     this.#timer.arm(undefined)
-    this.#questioner.close()
+    this.#client.close()
   }
 
   #handle(...inputs: readonly BootstrapInput[]): void {
@@ -121,8 +121,8 @@ export class Bootstrap {
       case 'ask':
         void this.#ask(effect.contactPoint)
         return
-      case 'hangUp':
-        return this.#questioner.hangUp(effect.contactPoint)
+      case 'disconnect':
+        return this.#client.disconnect(effect.contactPoint)
       case 'waits':
         return this.#parts.waits(effect.waiting)
       case 'decided':
@@ -160,7 +160,7 @@ export class Bootstrap {
       isMember: false,
     })
     try {
-      const answer = await this.#questioner.ask(contactPoint, asker)
+      const answer = await this.#client.ask(contactPoint, asker)
       this.#handle({ type: 'answered', contactPoint, answer })
     } catch (error) {
       this.#handle({

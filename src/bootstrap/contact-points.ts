@@ -136,7 +136,7 @@ export class ContactPoints {
   }
 
   /** Sets the other node that is expected to found the cluster. Only that one is then probed often. */
-  leaveTo(founder: Uid | undefined): void {
+  expectFounder(founder: Uid | undefined): void {
     if (founder === this.#founder) return
     this.#founder = founder
     if (founder === undefined)

@@ -23,7 +23,7 @@ export type BootstrapInput =
 export type BootstrapEffect =
   | { readonly type: 'lookUp' }
   | { readonly type: 'ask'; readonly contactPoint: Address }
-  | { readonly type: 'hangUp'; readonly contactPoint: Address }
+  | { readonly type: 'disconnect'; readonly contactPoint: Address }
   /** The kind of wait has changed. */
   | { readonly type: 'waits'; readonly waiting: Waiting }
   | { readonly type: 'decided'; readonly decision: 'found' | 'join'; readonly seeds: readonly Address[] }

@@ -65,8 +65,8 @@ export class Coordinator {
     if (this.#startedMs === undefined) this.#start(nowMs)
     for (const input of inputs) this.#take(input, nowMs)
     // Incoming probes are the most frequent input, and cannot change the decision.
-    const hasNews = nowMs >= this.#decisionDueMs() || inputs.some(({ type }) => type !== 'asked')
-    if (!this.#isOver && hasNews) this.#decide(nowMs)
+    const hasChanges = nowMs >= this.#decisionDueMs() || inputs.some(({ type }) => type !== 'asked')
+    if (!this.#isOver && hasChanges) this.#decide(nowMs)
     if (!this.#isOver) this.#ask(nowMs)
     const effects = this.#effects
     this.#effects = []
@@ -152,7 +152,7 @@ export class Coordinator {
     this.#planLookup(nowMs + Math.max(lookupIntervalMs, this.#points.intervalMs()) * (1 + 0.2 * random()))
     const { gone, hasChanged } = this.#points.replace(contactPoints, nowMs)
     if (hasChanged) this.#changedMs = nowMs
-    for (const { address } of gone) this.#effects.push({ type: 'hangUp', contactPoint: address })
+    for (const { address } of gone) this.#effects.push({ type: 'disconnect', contactPoint: address })
   }
 
   /** Keeps the previous list, which still serves for joining but not for founding. */
@@ -176,12 +176,12 @@ export class Coordinator {
     const { cluster, self } = this.#settings
     if (answer.cluster !== cluster) {
       this.#points.failed(point, `it belongs to cluster ${answer.cluster}`, nowMs)
-      this.#effects.push({ type: 'hangUp', contactPoint: address })
+      this.#effects.push({ type: 'disconnect', contactPoint: address })
       return
     }
     this.#points.answered(point, answer, nowMs)
     point.isSelf = answer.uid === self.uid
-    if (point.isSelf || !point.isOpen) this.#effects.push({ type: 'hangUp', contactPoint: address })
+    if (point.isSelf || !point.isOpen) this.#effects.push({ type: 'disconnect', contactPoint: address })
   }
 
   /** Probes the sender soon. For an unknown sender, retries the silent contact points and the lookup. */
@@ -208,7 +208,7 @@ export class Coordinator {
     const { timeoutMs, stableMarginMs } = this.#settings
     this.#decidedMs = nowMs
     const founder = this.#founder(nowMs)
-    this.#points.leaveTo(founder === this.#settings.self ? undefined : founder?.uid)
+    this.#points.expectFounder(founder === this.#settings.self ? undefined : founder?.uid)
     const waiting = this.#obstacle(founder, nowMs)
     const isStable = this.#lookupFault === '' && nowMs >= this.#changedMs + stableMarginMs
     this.#publish(nowMs, isStable, waiting.for)
@@ -319,7 +319,7 @@ export class Coordinator {
   #end(): void {
     this.#isOver = true
     for (const { address } of this.#points.all())
-      this.#effects.push({ type: 'hangUp', contactPoint: address })
+      this.#effects.push({ type: 'disconnect', contactPoint: address })
     this.#effects.push({ type: 'over' })
   }
 }

@@ -21,6 +21,6 @@ export const BOOTSTRAP_LIMITS = {
   /** The minimum time between two probes of one contact point. */
   wakeGapMs: 100,
   /** The leader searches for other clusters once in this many lookup intervals, with this many probes. */
-  lookoutIntervals: 10,
-  lookoutProbesMax: 16,
+  searchIntervals: 10,
+  searchProbesMax: 16,
 } as const

@@ -1,9 +1,3 @@
-/**
- * Continues discovery on a member. The leader probes a few contact points for other clusters of this name,
- * which may have been founded from different lists (F5). It also reports missing voters that are no longer
- * listed (A7b).
- */
-import { distinct } from '../core/founding/contacts.js'
 import { type Address, formatAddress, sameAddress, type UniqueAddress } from '../core/model/address.js'
 import type { ClusterState } from '../core/model/model.js'
 import type { Discovery } from '../discovery/discovery.js'
@@ -12,9 +6,9 @@ import { askerText, type ContactAnswer } from './contact.js'
 import type { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 import { lookUpInTime } from './lookup.js'
-import { Questioner } from './questioner.js'
+import { ContactClient } from './questioner.js'
 
-export interface LookoutParts {
+export interface PeriodicDiscoveryParts {
   readonly discovery: Discovery
   readonly self: UniqueAddress
   /** This node's contact point. Its port is the default for discovered hosts. */
@@ -32,16 +26,16 @@ export interface LookoutParts {
   readonly undiscovered: (addresses: readonly Address[]) => void
 }
 
-export class Lookout {
-  readonly #parts: LookoutParts
+export class PeriodicDiscovery {
+  readonly #parts: PeriodicDiscoveryParts
   readonly #timer: OneTimer
-  readonly #questioner: Questioner
+  readonly #client: ContactClient
   readonly #ended = new AbortController()
   #rounds = 0
 
-  constructor(parts: LookoutParts) {
+  constructor(parts: PeriodicDiscoveryParts) {
     this.#parts = parts
-    this.#questioner = new Questioner(parts.probeTimeoutMs, parts.credentials)
+    this.#client = new ContactClient(parts.probeTimeoutMs, parts.credentials)
     this.#timer = new OneTimer(parts.clock, () => void this.#look())
   }
 
@@ -55,13 +49,13 @@ export class Lookout {
   stop(): void {
     this.#ended.abort()
     this.#timer.arm(undefined)
-    this.#questioner.close()
+    this.#client.close()
   }
 
   async #look(): Promise<void> {
     const { state, self, undiscovered } = this.#parts
     const searches =
-      ++this.#rounds % BOOTSTRAP_LIMITS.lookoutIntervals === 0 && state().leader?.uid === self.uid
+      ++this.#rounds % BOOTSTRAP_LIMITS.searchIntervals === 0 && state().leader?.uid === self.uid
     const missing = this.#parts.missing()
     const points = searches || missing.length > 0 ? await this.#lookUp() : []
     if (missing.length > 0) undiscovered(await this.#unlisted(missing, points))
@@ -72,9 +66,10 @@ export class Lookout {
   /** Probes a new random sample each time, which soon includes a member of any cluster of a similar size. */
   async #search(points: readonly Address[]): Promise<void> {
     const keyed = points.map((point) => ({ point, key: this.#parts.random() })).sort((a, b) => a.key - b.key)
-    const sample = keyed.slice(0, BOOTSTRAP_LIMITS.lookoutProbesMax)
+    const sample = keyed.slice(0, BOOTSTRAP_LIMITS.searchProbesMax)
     const answers = await Promise.all(sample.map(({ point }) => this.#ask(point)))
-    const others = distinct(answers.flatMap((answer) => (answer ? this.#strangersIn(answer) : [])))
+    const named = answers.flatMap((answer) => (answer ? this.#foreignMembersIn(answer) : []))
+    const others = [...new Map(named.map((address) => [formatAddress(address), address])).values()]
     if (others.length > 0 && !this.#ended.signal.aborted)
       this.#parts.found(others.slice(0, BOOTSTRAP_LIMITS.membersNamedMax))
   }
@@ -109,17 +104,17 @@ export class Lookout {
     const { self, contactPoint } = this.#parts
     const asker = askerText({ contactPoint: formatAddress(contactPoint), uid: self.uid, isMember: true })
     try {
-      return await this.#questioner.ask(point, asker)
+      return await this.#client.ask(point, asker)
     } catch {
       // A later round probes it again.
       return undefined
     } finally {
-      this.#questioner.hangUp(point)
+      this.#client.disconnect(point)
     }
   }
 
   /** The members in an answer, if none of them belongs to this cluster. */
-  #strangersIn({ cluster, uid, members }: ContactAnswer): readonly Address[] {
+  #foreignMembersIn({ cluster, uid, members }: ContactAnswer): readonly Address[] {
     const state = this.#parts.state()
     const known = new Set(state.members.map((member) => formatAddress(member.address)))
     const isStrange = cluster === state.cluster && !state.members.some((member) => member.uid === uid)

@@ -12,17 +12,17 @@ import { type ContactAnswer, readContact } from './contact.js'
 import { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
-const CHANGING_OVER =
+const MIGRATION_HINT =
   'during a migration to TLS, set bootstrap.allowPlainHttp (agent: --allow-plain-contact-points)'
 
 /** F4: a server answered, and a token or a certificate was not accepted. */
 export class Rejection extends Error {}
 class Unauthorized extends Rejection {}
 
-export class Questioner {
+export class ContactClient {
   readonly #timeoutMs: number
   readonly #credentials: Credentials
-  readonly #lines = new Map<string, Line>()
+  readonly #lines = new Map<string, Connection>()
 
   constructor(timeoutMs: number, credentials = new Credentials()) {
     this.#timeoutMs = timeoutMs
@@ -32,17 +32,17 @@ export class Questioner {
   /** If the probe fails, closes the connection and rejects with the reason. */
   async ask(contactPoint: Address, asker: string): Promise<ContactAnswer> {
     const key = formatAddress(contactPoint)
-    const line = this.#lines.get(key) ?? new Line(this.#credentials)
+    const line = this.#lines.get(key) ?? new Connection(this.#credentials)
     this.#lines.set(key, line)
     try {
       return await line.ask(contactPoint, asker, this.#timeoutMs)
     } catch (error) {
-      this.hangUp(contactPoint)
+      this.disconnect(contactPoint)
       throw error
     }
   }
 
-  hangUp(contactPoint: Address): void {
+  disconnect(contactPoint: Address): void {
     const key = formatAddress(contactPoint)
     this.#lines.get(key)?.close()
     this.#lines.delete(key)
@@ -54,7 +54,7 @@ export class Questioner {
   }
 }
 
-class Line {
+class Connection {
   /** Probes already show liveness, so TCP keep-alive need not run every second. */
   readonly #agent = new Agent({ keepAlive: true, keepAliveMsecs: 60_000, maxSockets: 1 })
   /** A destroyed agent does not close the sockets that aborted requests hand back to it. */
@@ -90,13 +90,13 @@ class Line {
       try {
         return await this.#askOnce(question)
       } catch (error) {
-        if (!this.#isClosed && this.#takeNextWay(error as Error)) continue
+        if (!this.#isClosed && this.#tryNextOption(error as Error)) continue
         const { code, message } = error as NodeJS.ErrnoException
         // OpenSSL's error for a plain HTTP response is misleading.
         if (this.#isShakingHands && /wrong version number|packet length too long/.test(message))
-          throw new Error(`it does not use TLS; ${CHANGING_OVER}`, { cause: error })
+          throw new Error(`it does not use TLS; ${MIGRATION_HINT}`, { cause: error })
         if (this.#isShakingHands && (code === undefined || code === 'ECONNRESET'))
-          throw new Error(`${message}, perhaps because it does not use TLS; ${CHANGING_OVER}`, {
+          throw new Error(`${message}, perhaps because it does not use TLS; ${MIGRATION_HINT}`, {
             cause: error,
           })
         throw this.#isShakingHands ? new Rejection(message, { cause: error }) : error
@@ -105,7 +105,7 @@ class Line {
   }
 
   /** Switches to the next protocol or token. Returns false if none is left. */
-  #takeNextWay(error: NodeJS.ErrnoException): boolean {
+  #tryNextOption(error: NodeJS.ErrnoException): boolean {
     const isUnauthorized = error instanceof Unauthorized
     if (this.#way !== 'perhapsPlain')
       return isUnauthorized && ++this.#tokenIndex < this.#credentials.tokens.length
@@ -128,7 +128,7 @@ class Line {
     })
   }
 
-  #askOnce({ point, asker, timeoutMs, untilMs }: Question): Promise<ContactAnswer> {
+  #askOnce({ point, asker, timeoutMs, untilMs }: Probe): Promise<ContactAnswer> {
     return new Promise((resolve, reject) => {
       const path = `/bootstrap/contact?from=${encodeURIComponent(asker)}`
       const token = this.#way === 'perhapsPlain' ? undefined : this.#credentials.tokens[this.#tokenIndex]
@@ -168,7 +168,7 @@ class Line {
   }
 }
 
-interface Question {
+interface Probe {
   readonly point: Address
   readonly asker: string
   readonly timeoutMs: number

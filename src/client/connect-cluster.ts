@@ -1,5 +1,5 @@
 /** `connectCluster`: validates a client's options, starts it and waits for its first member list. */
-import { JoinDiary } from '../cluster/lifecycle/join-failure.js'
+import { SeedOutcomes } from '../cluster/lifecycle/join-failure.js'
 import { type Address, formatAddress } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
@@ -57,7 +57,7 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
   const { contacts: _contacts, zone: _zone, timeoutMs: _timeoutMs, signal: _signal, ...rest } = options
   // Use a short backoff, so that the client finds a restarted cluster within a second.
   const dial = options.dial ?? { backoffMaxMs: DIAL_DEFAULTS.backoffWatchedMaxMs }
-  const diary = new JoinDiary(contacts)
+  const diary = new SeedOutcomes(contacts)
   const place = await placeOf(reader, contacts)
   const client = new LiveClient(prepareTransport({ ...rest, dial, ...place }), contacts, {
     zone,

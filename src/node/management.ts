@@ -3,7 +3,7 @@ import { Bootstrap, type BootstrapExplanation } from '../bootstrap/bootstrap.js'
 import { type ContactAnswer, contactJson, memberContact } from '../bootstrap/contact.js'
 import { Credentials } from '../bootstrap/credentials.js'
 import { BOOTSTRAP_LIMITS } from '../bootstrap/limits.js'
-import { Lookout } from '../bootstrap/lookout.js'
+import { PeriodicDiscovery } from '../bootstrap/lookout.js'
 import { type ResolvedBootstrapOptions, resolveBootstrapOptions } from '../bootstrap/options.js'
 import { waitingText } from '../bootstrap/waiting.js'
 import { CertificateMonitor } from '../cluster/diagnostics/certificate-monitor.js'
@@ -49,7 +49,7 @@ export class NodeManagement {
   /** The address of the current incarnation. */
   #self: UniqueAddress | undefined
   #search: SeedSearch | undefined
-  #lookout: Lookout | undefined
+  #periodic: PeriodicDiscovery | undefined
   /** The hosts from the latest discovery lookup. Other nodes may use one of them to address this server. */
   #named: readonly string[] = []
 
@@ -144,16 +144,16 @@ export class NodeManagement {
         missing: seeker.missing,
         undiscovered: seeker.undiscovered,
       }
-      this.#lookout = new Lookout(parts)
-      this.#lookout.start()
+      this.#periodic = new PeriodicDiscovery(parts)
+      this.#periodic.start()
     }
     return seeds
   }
 
   #stop(): void {
     this.#search?.stop()
-    this.#lookout?.stop()
-    this.#lookout = undefined
+    this.#periodic?.stop()
+    this.#periodic = undefined
   }
 
   async #open(node: Membership): Promise<ManagementServer> {

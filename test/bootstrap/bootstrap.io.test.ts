@@ -1,4 +1,4 @@
-/** The bootstrap and the lookout in virtual time, with a contact point of this machine. */
+/** The bootstrap and periodic discovery, against real HTTP servers and a virtual clock. */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
@@ -6,9 +6,9 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Bootstrap } from '../../src/bootstrap/bootstrap.js'
 import { type ContactAnswer, contactJson } from '../../src/bootstrap/contact.js'
-import { Lookout } from '../../src/bootstrap/lookout.js'
+import { PeriodicDiscovery } from '../../src/bootstrap/lookout.js'
 import { type BootstrapOptions, resolveBootstrapOptions } from '../../src/bootstrap/options.js'
-import { Questioner } from '../../src/bootstrap/questioner.js'
+import { ContactClient } from '../../src/bootstrap/questioner.js'
 import type { Address } from '../../src/core/model/address.js'
 import type { Discovery } from '../../src/discovery/discovery.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
@@ -77,7 +77,7 @@ describe('a bootstrap', () => {
     return { ...parts, bootstrap, start }
   }
 
-  it('asks at its own port, and ends at the first decision', async () => {
+  it('probes at its own port by default, and ends at the first decision', async () => {
     const { bootstrap, start, contactPoint, askers, decided, unwatch } = await rig()
     const address = `${host}:${contactPoint.port}`
     await start()
@@ -95,7 +95,7 @@ describe('a bootstrap', () => {
     ])
   })
 
-  it('follows news of discovery and of those that ask, and hangs up on who is gone', async () => {
+  it('reacts to discovery changes and incoming probes, and disconnects from unlisted nodes', async () => {
     const { bootstrap, start, discovery, open, clock } = await rig()
     await start()
     bootstrap.asked(`${uidOf(2)}!@elsewhere`)
@@ -105,7 +105,7 @@ describe('a bootstrap', () => {
     await waitFor(() => open.size === 0)
   })
 
-  it('leaves nothing when it is stopped', async () => {
+  it('releases timers and sockets when stopped', async () => {
     const { bootstrap, start, discovery, open, clock, unwatch, decided } = await rig()
     await start()
     bootstrap.stop()
@@ -120,7 +120,7 @@ describe('a bootstrap', () => {
     await waitFor(() => open.size === 0)
   })
 
-  it('may be stopped by whoever hears what it waits for', async () => {
+  it('can be stopped from its waits callback', async () => {
     const { bootstrap, start, waits, clock } = await rig()
     waits.mockImplementation(() => bootstrap.stop())
     await start()
@@ -130,7 +130,7 @@ describe('a bootstrap', () => {
   it.each([
     [12_288, 'contactPoints'],
     [12_289, 'discovery'],
-  ])('with %i names waits for %s, and gives up in time', async (count, what) => {
+  ])('with %i results waits for %s, and times out', async (count, what) => {
     const { start, discovery, waits, clock, gaveUp } = await rig({ timeoutMs: 50 })
     discovery.lookup.mockResolvedValue(Array(count).fill({ host }))
     await start()
@@ -141,7 +141,7 @@ describe('a bootstrap', () => {
     ])
   })
 
-  it('does not wait for a discovery that heeds no signal', async () => {
+  it('times out a lookup that ignores its signal', async () => {
     const { start, discovery, waits } = await rig()
     const expire = lookupLimit()
     discovery.lookup.mockReturnValue(new Promise(() => {}))
@@ -163,7 +163,7 @@ function lookupLimit(): () => void {
   }
 }
 
-describe('a lookout', () => {
+describe('periodic discovery', () => {
   const members = [1, 2].map((n) => aMember(n, nodeOf(n)))
   const strange = answerOf(3, { members: [addressOf(3)] })
 
@@ -176,14 +176,17 @@ describe('a lookout', () => {
       lookupIntervalMs: 1000,
       probeTimeoutMs: 60_000,
     }
-    const lookout = new Lookout({ ...parts, state: () => aState(members, { cluster: 'w', leader }) })
-    onTestFinished(() => lookout.stop())
-    lookout.start()
+    const periodic = new PeriodicDiscovery({
+      ...parts,
+      state: () => aState(members, { cluster: 'w', leader }),
+    })
+    onTestFinished(() => periodic.stop())
+    periodic.start()
     const look = () => {
       parts.clock.runFor(8000)
       return waitFor(() => parts.clock.nextEventMs() === 8800)
     }
-    return { ...parts, lookout, look }
+    return { ...parts, periodic, look }
   }
 
   it.each([
@@ -213,14 +216,14 @@ describe('a lookout', () => {
     expect(undiscovered.mock.calls).toEqual([[isUndiscovered ? [addressOf(9)] : []]])
   })
 
-  it('asks nobody while another member leads, and plans nothing once it is stopped', async () => {
-    const { look, lookout, discovery, clock } = await rig(strange, members[1])
+  it('does not search unless it leads, and cancels its timer when stopped', async () => {
+    const { look, periodic, discovery, clock } = await rig(strange, members[1])
     await look()
-    lookout.stop()
+    periodic.stop()
     expect([discovery.lookup.mock.calls, clock.nextEventMs()]).toEqual([[], undefined])
   })
 
-  it('asks sixteen at a time, and tells five members, each once', async () => {
+  it('probes 16 contact points per round, and reports five distinct members', async () => {
     const { look, discovery, found } = await rig()
     const others = await Promise.all(
       Array.from({ length: 17 }, (_, n) =>
@@ -233,20 +236,20 @@ describe('a lookout', () => {
     expect(found.mock.calls).toEqual([[[3, 11, 12, 13, 14].map(addressOf)]])
   })
 
-  it('that is stopped while it asks hangs up, and tells nothing', async () => {
-    const { lookout, discovery, found, clock, askers, open } = await rig()
+  it('disconnects and reports nothing if stopped during a probe', async () => {
+    const { periodic, discovery, found, clock, askers, open } = await rig()
     const mute = await serve()
     const asked = once(mute.server.removeAllListeners('request'), 'request')
     discovery.lookup.mockResolvedValue([{ host }, mute.contactPoint])
     clock.runFor(8000)
     await asked
     await waitFor(() => askers.length === 1 && open.size === 0)
-    lookout.stop()
+    periodic.stop()
     await waitFor(() => mute.open.size === 0)
     expect([found.mock.calls, clock.nextEventMs()]).toEqual([[], undefined])
   })
 
-  it('goes on after a discovery that heeds no signal', async () => {
+  it('continues after a lookup that ignores its signal', async () => {
     const { discovery, clock } = await rig()
     const expire = lookupLimit()
     discovery.lookup.mockReturnValue(new Promise(() => {}))
@@ -257,19 +260,19 @@ describe('a lookout', () => {
   })
 })
 
-it('a question leaves no timer, and the connection of a wrong answer is reset', async () => {
+it('a probe leaves no timer, and an invalid response resets the connection', async () => {
   const { server, contactPoint } = await serve(answerOf(2), answerOf(2, { uid: 'none' }))
   const reset = once(server, 'clientError')
-  const questioner = new Questioner(5000)
+  const client = new ContactClient(5000)
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => {
     vi.useRealTimers()
-    questioner.close()
+    client.close()
   })
-  await questioner.ask(contactPoint, 'n1')
-  await expect(questioner.ask(contactPoint, 'n1')).rejects.toThrow('not that of a contact point')
+  await client.ask(contactPoint, 'n1')
+  await expect(client.ask(contactPoint, 'n1')).rejects.toThrow('not that of a contact point')
   expect((await reset)[0]).toMatchObject({ code: 'ECONNRESET' })
   server.on('connection', (socket) => socket.destroy())
-  await expect(questioner.ask(contactPoint, 'n1')).rejects.toThrow()
+  await expect(client.ask(contactPoint, 'n1')).rejects.toThrow()
   expect(vi.getTimerCount()).toBe(0)
 })

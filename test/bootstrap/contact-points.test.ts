@@ -1,4 +1,4 @@
-/** What is known of contact points: an answer ends a row of failures, and whoever is named no more goes. */
+/** Back-off, dial limits and list changes of contact points. */
 import { expect, it } from 'vitest'
 import type { ContactAnswer } from '../../src/bootstrap/contact.js'
 import { type ContactPoint, ContactPoints } from '../../src/bootstrap/contact-points.js'
@@ -20,7 +20,7 @@ function pointsOf(count: number): { points: ContactPoints; all: readonly Contact
   return { points, all: points.all() }
 }
 
-it('who answers is asked as often as before it had failed, and then later each time again', () => {
+it('backs off after failures, and resets the back-off after an answer', () => {
   const { points, all } = pointsOf(1)
   const [point] = all as [ContactPoint]
   let nowMs = 0
@@ -43,7 +43,7 @@ it('who answers is asked as often as before it had failed, and then later each t
   }
 })
 
-it('so many connections are opened at once, and the next when one of them has ended', () => {
+it('limits concurrent dials', () => {
   const { dialsMax } = BOOTSTRAP_LIMITS
   const { points, all } = pointsOf(dialsMax + 5)
   const due = points.due(0)

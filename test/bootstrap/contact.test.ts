@@ -1,4 +1,4 @@
-/** What is said at a contact point and of the bootstrap, and what is believed of it. */
+/** The contact point formats and the bootstrap options. */
 
 import { describe, expect, it } from 'vitest'
 import { askerText, contactJson, memberContact, readAsker, readContact } from '../../src/bootstrap/contact.js'
@@ -6,7 +6,7 @@ import { resolveBootstrapOptions } from '../../src/bootstrap/options.js'
 import { aMember, aState } from '../cluster/views.js'
 import { addressOf, answerOf, uidOf } from './answers.js'
 
-it('a member names five that let newcomers in, itself first', () => {
+it('a member lists five admitting members, itself first', () => {
   const members = [
     aMember(1, { status: 'leaving' }),
     aMember(2, { reachability: 'stalled' }),
@@ -28,7 +28,7 @@ it('a member names five that let newcomers in, itself first', () => {
 })
 
 it.each([answerOf(1), answerOf(1, { founder: uidOf(2), members: [1, 2, 3, 4, 5].map(addressOf) })])(
-  'an answer is read as it was written (%#)',
+  'an answer survives a round trip (%#)',
   (answer) => {
     expect(readContact(JSON.stringify(contactJson(answer)))).toEqual(answer)
   },
@@ -45,15 +45,15 @@ it.each([
   { members: Array(6).fill('a:1') },
   { mayFound: 1 },
   { founder: 'x' },
-])('an answer with %j is none', (change) => {
+])('rejects an answer with %j', (change) => {
   expect(readContact(JSON.stringify({ ...contactJson(answerOf(1)), ...change }))).toBeUndefined()
 })
 
-it.each(['null', '7', '{'])('%s is no answer', (text) => {
+it.each(['null', '7', '{'])('rejects %s', (text) => {
   expect(readContact(text)).toBeUndefined()
 })
 
-it.each([true, false])('who asks is read up to 300 characters (member: %s)', (isMember) => {
+it.each([true, false])('parses a sender of up to 300 characters (member: %s)', (isMember) => {
   const asker = { uid: uidOf(1), isMember, contactPoint: 'a'.repeat(isMember ? 282 : 283) }
   expect(readAsker(askerText(asker))).toEqual(asker)
   for (const text of [`${askerText(asker)}a`, `x${uidOf(1)}@a`, `${uidOf(1)}@`, undefined])
@@ -63,7 +63,7 @@ it.each([true, false])('who asks is read up to 300 characters (member: %s)', (is
 describe('options', () => {
   const given = { discovery: { name: 'none', lookup: async () => [] }, requiredContactPoints: 1 }
 
-  it('have careful defaults', () => {
+  it('have conservative defaults', () => {
     expect(resolveBootstrapOptions(given)).toEqual({
       ...given,
       allowPlainHttp: false,

@@ -1,4 +1,4 @@
-/** What holds of every bootstrap, in virtual time. */
+/** Properties of formation by discovery, in virtual time. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { CoordinatorSettings } from '../../src/bootstrap/coordinator.js'
@@ -52,7 +52,7 @@ test('F3: two candidates that discovery hides from each other found one cluster'
   expect(world.founders()).toEqual([0])
 })
 
-describe('while nodes wait, each asks', () => {
+describe('a waiting node probes', () => {
   /** Questions of each node to each other one in a second, when all that listen have met. */
   function questionsPerPair(present: number, settings: Partial<CoordinatorSettings>): [number, World] {
     const all = Array.from({ length: 20 }, (_, number) => number)
@@ -69,7 +69,7 @@ describe('while nodes wait, each asks', () => {
     return [(world.questions - before) / (60 * present * (present - 1)), world]
   }
 
-  test('all of them once an interval, over one connection, as long as it is not clear who founds', () => {
+  test('every contact point once per interval, over one connection, while no founder is expected', () => {
     const [perPair, world] = questionsPerPair(18, {})
     // An interval is 1 to 1.2 s, less a tenth where others are asked anyway; the two that are absent are asked ever more seldom.
     expect(perPair).toBeGreaterThan(1 / 1.25)
@@ -78,7 +78,7 @@ describe('while nodes wait, each asks', () => {
     expect(open).toEqual(open.map((_, number) => (number < 18 ? 17 : 0)))
   })
 
-  test('only the founder so often, once that is clear', () => {
+  test('only the expected founder at the full rate', () => {
     const [perPair] = questionsPerPair(20, { stableMarginMs: 100_000 })
     expect(perPair).toBeLessThan(0.4)
   })

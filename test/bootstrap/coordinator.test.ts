@@ -1,4 +1,4 @@
-/** What one node concludes from what others say, question by question. */
+/** The decisions of one bootstrap coordinator. */
 import { expect, test } from 'vitest'
 import type { ContactAnswer } from '../../src/bootstrap/contact.js'
 import { Coordinator, type CoordinatorSettings } from '../../src/bootstrap/coordinator.js'
@@ -48,7 +48,7 @@ function answered(number: number, said: Partial<ContactAnswer> = {}): BootstrapI
 const found = (...numbers: number[]): BootstrapInput => ({ type: 'found', contactPoints: numbers.map(point) })
 const decisions = (effects: readonly BootstrapEffect[]) => effects.filter(({ type }) => type === 'decided')
 
-test('a node is never its own way into a cluster: an earlier incarnation may still be named at its address', () => {
+test('never uses its own address as a seed', () => {
   const node = new Alone({ newClusterEnabled: false })
   node.at(0, found(2))
   const own = { host: '10.0.0.1', port: 7355 }
@@ -73,15 +73,15 @@ test('an operator names members to join through, or this node itself to found a 
   }
 })
 
-test('an answer of another cluster is none', () => {
+test('ignores an answer with another cluster name', () => {
   const node = new Alone({})
   node.at(0, found(2))
   const effects = node.at(10, answered(2, { cluster: 'other', members: [{ host: '10.0.0.2', port: 7355 }] }))
-  expect(effects).toContainEqual({ type: 'hangUp', contactPoint: point(2) })
+  expect(effects).toContainEqual({ type: 'disconnect', contactPoint: point(2) })
   expect(node.coordinator.contactPoints()[0]?.fault).toBe('it belongs to cluster other')
 })
 
-test('a list that changes starts the margin anew, each time', () => {
+test('every change of the list restarts the stable margin', () => {
   const node = new Alone({ requiredContactPoints: 1, contactAllPoints: false, stableMarginMs: 5000 })
   node.at(0, found(2))
   node.at(4000, found(2, 3))
@@ -90,7 +90,7 @@ test('a list that changes starts the margin anew, each time', () => {
   expect(node.at(13_000)).toMatchObject([{ discovered: { isStable: true, isComplete: true } }])
 })
 
-test('discovery that fails is asked less and less often, down to a bound, and as often as before once it answers', () => {
+test('backs off from a failing discovery, and resets the back-off when it recovers', () => {
   const node = new Alone({ lookupIntervalMs: 1000, random: () => 1 })
   let nowMs = 0
   /** Until it looks up again. */

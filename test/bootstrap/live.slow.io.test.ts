@@ -1,4 +1,4 @@
-/** Real nodes that find each other by their management servers. */
+/** Formation by discovery, on real nodes. */
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -79,7 +79,7 @@ async function serve(answer: Parameters<typeof createServer>[1]): Promise<number
   return (server.address() as AddressInfo).port
 }
 
-test('nodes that know nothing but where to look are one cluster, founded by the lowest address', async () => {
+test('discovered nodes form one cluster, founded by the lowest address', async () => {
   const ports = await freePorts(4)
   const nodes = await Promise.all(ports.slice(0, 3).map((port) => start(port, ports.slice(0, 3))))
   await waitFor(() => nodes.every(({ state }) => state.members.length === 3 && state.converged))
@@ -90,7 +90,7 @@ test('nodes that know nothing but where to look are one cluster, founded by the 
   await waitFor(() => late.state.members.length === 4)
 })
 
-test('a node alone tells what it waits for, and goes where an operator sends it', async () => {
+test('a lone node reports its wait, and joins the seeds that an operator names', async () => {
   const [port, absent] = (await freePorts(2)) as [number, number]
   const joining = start(port, [port, absent])
   const { why, contactPoints } = await explainedSo(port, 'contactPoints')
@@ -114,7 +114,7 @@ test('a node alone tells what it waits for, and goes where an operator sends it'
   expect((await joining).state.members).toHaveLength(2)
 })
 
-test('halves that discovery keeps apart found nothing where a majority is required', async () => {
+test('halves that discovery separates found no cluster if a majority is required', async () => {
   const ports = await freePorts(4)
   const halves = [ports.slice(0, 2), ports.slice(2)]
   const joins = halves.flatMap((half) =>
@@ -126,7 +126,7 @@ test('halves that discovery keeps apart found nothing where a majority is requir
   }
 })
 
-test('what answers at a contact point and is none does no harm', async () => {
+test('tolerates invalid responses from contact points', async () => {
   const [port] = (await freePorts(1)) as [number]
   const rubbish = await Promise.all([
     serve((_, response) => response.end('{"cluster":7}')),
@@ -171,7 +171,7 @@ test('an abort ends the search, and frees the contact point', async () => {
   expect(await explained(port)).toBeUndefined()
 })
 
-test('a contact point that only its own machine reaches is refused where others are to ask', async () => {
+test('rejects a loopback management server on a node with an external address', async () => {
   const advertise = 'node.example:7355'
   await expect(start(0, [1], {}, { advertise })).rejects.toMatchObject({
     code: 'ERR_SKEIN_INVALID_OPTION',
@@ -200,7 +200,7 @@ describe('options that contradict each other', () => {
   })
 })
 
-test('two clusters that were founded by nodes with different lists become one once discovery names all of them', async () => {
+test('clusters founded from different lists merge once discovery lists all nodes', async () => {
   const ports = await freePorts(3)
   const lists = ports.map(() => new Set<number>())
   const discoveryOf = (i: number): Discovery => ({

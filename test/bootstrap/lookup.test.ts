@@ -8,7 +8,7 @@ import type { Discovery } from '../../src/discovery/discovery.js'
 
 const silent = { lookup: () => new Promise(() => {}) } as unknown as Discovery
 
-it('a lookup that never answers ends in its time, though garbage is collected meanwhile', async () => {
+it('a hanging lookup times out despite garbage collection', async () => {
   const { lookupTimeoutMs } = BOOTSTRAP_LIMITS
   Object.assign(BOOTSTRAP_LIMITS, { lookupTimeoutMs: 200 })
   onTestFinished(() => void Object.assign(BOOTSTRAP_LIMITS, { lookupTimeoutMs }))
@@ -19,7 +19,7 @@ it('a lookup that never answers ends in its time, though garbage is collected me
   await ends
 })
 
-it('and when the search ends, or has ended', async () => {
+it('a lookup is cancelled when the search ends', async () => {
   const search = new AbortController()
   const lookup = lookUpInTime(silent, search.signal)
   search.abort()

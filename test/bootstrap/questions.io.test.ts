@@ -1,10 +1,10 @@
-/** Questions to contact points of this machine: again and again, over connections that are let go in the end. */
+/** How probes use connections. */
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { Lookout } from '../../src/bootstrap/lookout.js'
-import { Questioner } from '../../src/bootstrap/questioner.js'
+import { PeriodicDiscovery } from '../../src/bootstrap/lookout.js'
+import { ContactClient } from '../../src/bootstrap/questioner.js'
 import type { Address } from '../../src/core/model/address.js'
 import type { ClusterState } from '../../src/core/model/model.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
@@ -44,13 +44,13 @@ afterEach(() => {
   server.close()
 })
 
-it('one connection serves many questions, and after it was given up, or has failed, another one does', async () => {
-  const questioner = new Questioner(5000)
-  const ask = () => questioner.ask(point, 'n1')
+it('reuses one connection, and reconnects after a disconnect or failure', async () => {
+  const client = new ContactClient(5000)
+  const ask = () => client.ask(point, 'n1')
   for (const round of [1, 2, 3]) {
     for (const _ of [1, 2, 3]) expect(await ask()).toMatchObject({ uid: other.uid })
     expect(asked).toMatchObject({ connections: round, open: 1 })
-    if (round === 1) questioner.hangUp(point)
+    if (round === 1) client.disconnect(point)
     else {
       status = 500
       await expect(ask()).rejects.toThrow('status 500')
@@ -59,16 +59,16 @@ it('one connection serves many questions, and after it was given up, or has fail
     await waitFor(() => asked.open === 0)
   }
   await ask()
-  questioner.close()
-  questioner.close()
+  client.close()
+  client.close()
   await waitFor(() => asked.open === 0)
 })
 
-it('a leader looks for other clusters for as long as it is a member, and holds no connection meanwhile', async () => {
+it('a leader keeps searching for other clusters, and holds no connection between rounds', async () => {
   const clock = new VirtualClock()
   const found: (readonly Address[])[] = []
   let lookups = 0
-  const lookout = new Lookout({
+  const periodic = new PeriodicDiscovery({
     discovery: {
       name: 'of the test',
       lookup: async () => {
@@ -88,7 +88,7 @@ it('a leader looks for other clusters for as long as it is a member, and holds n
     undiscovered: () => {},
     found: (members) => void found.push(members),
   })
-  lookout.start()
+  periodic.start()
   for (let look = 1; look <= 4; look += 1) {
     clock.runFor(10_000)
     await waitFor(() => lookups === look && clock.nextEventMs() !== undefined)
@@ -96,8 +96,8 @@ it('a leader looks for other clusters for as long as it is a member, and holds n
     await waitFor(() => asked.open === 0)
   }
   expect(found[0]).toEqual([{ host: '127.0.0.1', port: 2 }])
-  lookout.stop()
-  lookout.start()
+  periodic.stop()
+  periodic.start()
   clock.runFor(60_000)
   await turn()
   expect(lookups).toBe(4)

@@ -93,7 +93,7 @@ class Fleet {
 }
 
 describe.concurrent('with discovery', () => {
-  test('the survivor of a lost majority has a cluster again, which the others join', async () => {
+  test('the survivor of a lost majority founds a cluster, which the others join', async () => {
     await using fleet = await Fleet.formed()
     await fleet.close([0, 1])
     await fleet.areOne([2])
@@ -112,7 +112,7 @@ describe.concurrent('with discovery', () => {
     expect(await fleet.waitsFor(2)).toBe('nothing')
   })
 
-  test('all are restarted where they were, then elsewhere, then after leaving', async () => {
+  test('all restart at the same addresses, at new ones, and after leaving', async () => {
     await using fleet = await Fleet.formed()
     for (const hasMoved of [false, true]) {
       await fleet.close([0, 1, 2])
@@ -137,7 +137,7 @@ describe.concurrent('with discovery', () => {
   })
 
   test.each(['as they were', 'elsewhere', 'one without its disk', 'one that founds nothing'])(
-    'two of three are back: %s',
+    'two of three restart: %s',
     async (how) => {
       await using fleet = await Fleet.formed()
       await fleet.close([0, 1, 2])
@@ -160,7 +160,7 @@ describe.concurrent('with discovery', () => {
     },
   )
 
-  test.each(['discovery is down', 'nobody may'])('nothing is founded where %s', async (why) => {
+  test.each(['discovery is down', 'nobody may'])('no cluster is founded if %s', async (why) => {
     await using fleet = await Fleet.formed()
     await fleet.close([0, 1, 2])
     fleet.isDiscoveryDown = why === 'discovery is down'

@@ -1,7 +1,7 @@
 /** Contact points that speak TLS and want a token, and a cluster that changes over to that. */
 import { afterEach, expect, it } from 'vitest'
 import { Credentials } from '../../src/bootstrap/credentials.js'
-import { Questioner } from '../../src/bootstrap/questioner.js'
+import { ContactClient } from '../../src/bootstrap/questioner.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { staticDiscovery } from '../../src/discovery/static.js'
 import { freePorts } from '../../src/lab/live/free-ports.js'
@@ -44,8 +44,8 @@ function among(ports: readonly number[], allowPlainHttp = false): Partial<JoinOp
 async function ask(port: number, ca: string, tokens: readonly string[] = [], timeoutMs = WAIT_MS) {
   const credentials = new Credentials(tokens)
   credentials.trust({ ca })
-  const questioner = new Questioner(timeoutMs, credentials)
-  return questioner.ask({ host: '127.0.0.1', port }, 'n2').finally(() => questioner.close())
+  const client = new ContactClient(timeoutMs, credentials)
+  return client.ask({ host: '127.0.0.1', port }, 'n2').finally(() => client.close())
 }
 
 it('nodes find each other with their own certificates, and with any token that they have in common', async () => {
@@ -61,7 +61,7 @@ it('nodes find each other with their own certificates, and with any token that t
   await expect(ask(ports[0]!, named.ca, [NEW])).rejects.toThrow(/unable to verify|self.signed/)
 })
 
-it.each(hosts)('a node with TLS joins one without on %s, only where that is allowed', async (host) => {
+it.each(hosts)('a node with TLS joins one without on %s only with allowPlainHttp', async (host) => {
   const [plain, one, other] = (await freePorts(3)) as [number, number, number]
   await start(plain, { host, readToken: host === 'http' ? NEW : undefined })
   // uWebSockets.js says nothing to the first bytes of TLS.
@@ -71,7 +71,7 @@ it.each(hosts)('a node with TLS joins one without on %s, only where that is allo
   expect(last.state.members).toHaveLength(3)
 })
 
-it('a certificate names the host that is asked or the one that is advertised, and follows setTls', async () => {
+it('accepts a certificate for the probed or the advertised host, and follows setTls', async () => {
   const [one, other] = (await freePorts(2)) as [number, number]
   const node = await start(one, { tls: true }, { tls })
   await ask(one, tls.ca)
@@ -86,6 +86,6 @@ it('a certificate names the host that is asked or the one that is advertised, an
   expect(await ask(other, named.ca)).toMatchObject({ address: { host: 'n1.example' } })
 })
 
-it("a server cannot have the node's certificates where that has none", async () => {
+it('management.tls: true requires node certificates', async () => {
   await expect(start(0, { tls: true })).rejects.toMatchObject({ path: 'management.tls' })
 })

@@ -1,4 +1,4 @@
-/** When each contact point has its turn, and how long its word counts. */
+/** When each contact point is probed, and how long its answer is valid. */
 
 import { expect, it } from 'vitest'
 import { ContactPoints } from '../../src/bootstrap/contact-points.js'
@@ -33,7 +33,7 @@ it.each([
   expect(points.intervalMs()).toBe(ms)
 })
 
-it('an answer counts until the next is overdue, or a question fails; of one node the first', () => {
+it('one answer per node is valid until the next is overdue or a probe fails', () => {
   const { points, at, hear } = rig(2)
   hear(0)
   hear(1, 0, answerOf(0, { mayFound: false }))
@@ -43,7 +43,7 @@ it('an answer counts until the next is overdue, or a question fails; of one node
   expect([points.silent(1), at(0).isOpen]).toEqual([[at(0)], false])
 })
 
-it('a turn may come a tenth early, unless it was brought forward or follows a failure', () => {
+it('a regular probe may be sent a tenth of an interval early', () => {
   const { points, at, hear } = rig(1)
   const isFirstDueAt = (ms: number) => points.due(ms - 1).length === 0 && points.due(ms).length === 1
   hear(0)
@@ -58,7 +58,7 @@ it('a turn may come a tenth early, unless it was brought forward or follows a fa
   expect([points.due(9000), points.nextDueMs()]).toEqual([[], Number.POSITIVE_INFINITY])
 })
 
-it('open connections neither wait for dials nor hold them up; the longest due goes first', () => {
+it('open connections bypass the dial limit, and the most overdue probe goes first', () => {
   const { points, at, hear } = rig(10)
   hear(0)
   expect(points.due(1000)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 0].map(at))
@@ -69,25 +69,25 @@ it('open connections neither wait for dials nor hold them up; the longest due go
   expect(points.due(1000)).toEqual([at(9)])
 })
 
-it('all but the founder are asked seldom, until there is none', () => {
+it('only the expected founder is probed at the full rate', () => {
   const { points, at, hear } = rig(2, 2000)
   for (const _ of [1, 2]) {
-    points.leaveTo(uidOf(0))
+    points.expectFounder(uidOf(0))
     hear(0)
     hear(1)
-    points.leaveTo(uidOf(9))
+    points.expectFounder(uidOf(9))
     expect([at(0).dueMs, at(1).dueMs, at(1).isOpen]).toEqual([2000, 8000, true])
-    points.leaveTo(undefined)
+    points.expectFounder(undefined)
     expect(at(1).dueMs).toBe(2000)
   }
   points.failed(at(1), 'x', 5000)
-  points.leaveTo(undefined)
+  points.expectFounder(undefined)
   expect(at(1).dueMs).toBe(6000)
 })
 
-it('among very many nobody waits beyond half a minute, and a failure is tried no sooner for that', () => {
+it('caps the probe interval of long lists at 30 s', () => {
   const { points, at, hear } = rig(1000)
-  points.leaveTo(uidOf(0))
+  points.expectFounder(uidOf(0))
   hear(1)
   points.failed(at(2), 'x', 0)
   expect([at(1), at(2)]).toMatchObject([{ dueMs: 30_000, isOpen: false, slackMs: 0 }, { dueMs: 15_000 }])

@@ -1,4 +1,4 @@
-/** What a coordinator waits for, whom it asks meanwhile, and how it ends. */
+/** What a bootstrap coordinator waits for, what it probes meanwhile, and how it ends. */
 
 import { describe, expect, it } from 'vitest'
 import type { ContactAnswer } from '../../src/bootstrap/contact.js'
@@ -46,8 +46,8 @@ function rig(settings: Partial<CoordinatorSettings> = {}) {
   return { node, at, dues: () => node.contactPoints().map(({ dueMs }) => dueMs) }
 }
 
-describe('what is waited for', () => {
-  it('is told when everybody was asked, and again when it is something else', () => {
+describe('the reason for waiting', () => {
+  it('is reported after the first probes, and when it changes', () => {
     const { node, at } = rig()
     expect(node.nextDeadline()).toBeUndefined()
     expect([at(0), at(1), node.nextDeadline()]).toEqual(['lookUp', '', Number.POSITIVE_INFINITY])
@@ -66,7 +66,7 @@ describe('what is waited for', () => {
     expect([at(6, failed), at(7, failed), at(8, found(6))]).toEqual([
       'waits discovery',
       '',
-      'hangUp 7,waits contactPoints',
+      'disconnect 7,waits contactPoints',
     ])
   })
 
@@ -79,22 +79,22 @@ describe('what is waited for', () => {
     ['waits cluster', { newClusterEnabled: false }, [4, 6].map((n) => answered(n, { mayFound: false }))],
     ['waits contactPoints', {}, [silent(4), answered(6, { members: [addressOf(5)] })]],
     ['waits contactPoints', { requiredContactPoints: 3 }, [answered(4, answerOf(6)), answered(6)]],
-    ['hangUp 4,waits contactPoints', {}, [answered(4, nodeOf(5)), silent(6)]],
-    ['join,hangUp 4,hangUp 6,over', {}, [failed, answered(6, { members: [addressOf(6)] })]],
+    ['disconnect 4,waits contactPoints', {}, [answered(4, nodeOf(5)), silent(6)]],
+    ['join,disconnect 4,disconnect 6,over', {}, [failed, answered(6, { members: [addressOf(6)] })]],
   ])('%s (%#)', (effects, settings, inputs) => {
     const { at } = rig(settings)
     at(0, found(4, 6))
     expect(at(0, ...inputs)).toBe(effects)
   })
 
-  it('is the margin from its own start, where discovery names nobody', () => {
+  it('is the stable margin from the start, if the list is empty', () => {
     const { node, at } = rig({ requiredContactPoints: 1, stableMarginMs: 500 })
     at(9000, found())
     expect([node.waiting, node.nextDeadline()]).toEqual([{ for: 'stability', remainingMs: 500 }, 9500])
     expect(at(9500)).toBe('complete')
   })
 
-  it('is said with five names at most', () => {
+  it('names at most five contact points', () => {
     const points = [1, 2, 3, 4, 5, 6].map((n) => ({ address: point(n), fault: 'x' }))
     expect(waitingText({ for: 'silent', silent: points })).toContain('10.0.0.5:7626 (x) and 1 more.')
     expect(waitingText({ for: 'silent', silent: points.slice(1) })).toContain('10.0.0.6:7626 (x).')
@@ -104,7 +104,7 @@ describe('what is waited for', () => {
   })
 })
 
-describe('who asks', () => {
+describe('a node that sends a probe', () => {
   it.each<[string, BootstrapInput, number[]]>([
     ['and was silent is asked back', asked(7), [1200, 100]],
     ['and has answered is not', asked(6), [1200, 1000]],
@@ -120,7 +120,7 @@ describe('who asks', () => {
   })
 })
 
-it('discovery is asked sooner for a stranger, and at once when it has news', () => {
+it('looks up sooner for an unknown sender, and at once after a change', () => {
   const { node, at } = rig({ lookupIntervalMs: 2000, random: () => 1 })
   at(100)
   at(100, found())
@@ -138,18 +138,18 @@ it.each([
   expect(node.nextDeadline()).toBe(dueMs)
 })
 
-it('answers that were not asked for count for nothing', () => {
+it('ignores unsolicited answers', () => {
   const { node, at } = rig({ requiredContactPoints: 9 })
   at(0, found(6))
   at(1, answered(6), silent(6), answered(6, { members: [addressOf(6)] }), answered(7), silent(7))
   expect(node.contactPoints()).toMatchObject([{ answer: answerOf(6), failures: 0 }])
 })
 
-it('a connection that would be silent for long is given up', () => {
+it('closes a connection that would be idle for long', () => {
   const { at } = rig({ probeIntervalMs: 3000 })
   at(0, found(4, 6))
   at(0, answered(4))
-  expect(at(0, answered(6))).toBe('hangUp 6,complete,waits founder')
+  expect(at(0, answered(6))).toBe('disconnect 6,complete,waits founder')
 })
 
 describe('the end', () => {
@@ -166,24 +166,24 @@ describe('the end', () => {
     expect(node.answer(1)).toEqual(answerOf(5, { mayFound: false }))
   })
 
-  it('is a join where an operator names others beside this node', () => {
+  it('is a join if an operator names other nodes as well as this one', () => {
     expect(rig().at(0, { type: 'told', seeds: [5, 6].map(addressOf) })).toBe('join,over')
     expect(rig({ newClusterEnabled: false }).node.answer(0).mayFound).toBe(false)
   })
 
-  it('comes when its time is over, and nothing after it', () => {
+  it('comes at the timeout, and later inputs are ignored', () => {
     const { node, at } = rig({ timeoutMs: 500 })
     at(1000, found(6))
     expect([node.nextDeadline(), at(1499, found(6)), at(1500)]).toEqual([
       1500,
       '',
-      'gaveUp contactPoints,hangUp 6,over',
+      'gaveUp contactPoints,disconnect 6,over',
     ])
     expect([at(200_000, found(7)), node.nextDeadline(), node.waiting]).toEqual(['', undefined, undefined])
   })
 })
 
-it.each([found(), failed])('news during a lookup that ends as %j bring one more', (input) => {
+it.each([found(), failed])('a change during a lookup that ends as %j triggers another lookup', (input) => {
   const { node, at } = rig()
   at(0)
   at(1, { type: 'discoveryChanged' })

@@ -122,7 +122,7 @@ export class World {
           : { type: 'found', contactPoints: found.map(pointOf) }
       this.clock.schedule(latencyMs, () => this.#handle(number, [input]))
     } else if (effect.type === 'ask') this.#ask(number, effect.contactPoint)
-    else if (effect.type === 'hangUp') node.open.delete(formatAddress(effect.contactPoint))
+    else if (effect.type === 'disconnect') node.open.delete(formatAddress(effect.contactPoint))
     else if (effect.type === 'discovered')
       this.sim.command(node.process!, { type: 'join', discovered: effect.discovered })
     else if (effect.type === 'decided') this.sim.command(node.process!, { type: 'join', seeds: effect.seeds })

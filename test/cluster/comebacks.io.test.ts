@@ -1,4 +1,4 @@
-/** Which endings a node comes back from, and what it remembers for that. */
+/** The rejoin policy, and which members are remembered. */
 
 import { describe, expect, it } from 'vitest'
 import { lastMembersOf, othersOf } from '../../src/cluster/founding/last-members.js'
@@ -22,7 +22,7 @@ it.each([
   [true, 'downed', newcomer, true],
   [false, 'downed', newcomer, false],
   [false, 'yielded', newcomer, true],
-] as const)('rejoin %s, %s after %j: comes back %s', (rejoins, reason, past, comes) => {
+] as const)('rejoin %s, %s after %j: rejoins %s', (rejoins, reason, past, comes) => {
   expect(
     new Comebacks(rejoins, () => 0).after({ reason, detail: 'olderIncarnation' }, past) !== undefined,
   ).toBe(comes)
@@ -42,13 +42,13 @@ it.each(['duplicateNodeId', 'notTheOwner', 'incompatibleConfiguration: here a'])
   },
 )
 
-it('an incarnation that was removed draws again', () => {
+it('a removed incarnation draws a new uid', () => {
   expect(new Comebacks(false, () => 0).after(refused('removedIncarnation'), newcomer)).toMatchObject({
     delayMs: 0,
   })
 })
 
-it('chance takes up to half of a pause, and the uid to be above is passed on', () => {
+it('jitter shortens the delay by up to half, and the uid to exceed is passed on', () => {
   const comebacks = new Comebacks(true, () => 1)
   comebacks.after(downed, member)
   expect(comebacks.after({ ...downed, next: { above: 'aa' } }, member)).toEqual({
@@ -59,12 +59,12 @@ it('chance takes up to half of a pause, and the uid to be above is passed on', (
 })
 
 describe('the last members', () => {
-  it('are none for who is down, and the others for who exits', () => {
+  it('are unchanged on a downed node, and exclude an exiting node itself', () => {
     expect(lastMembersOf(aState([aMember(1, { status: 'down' }), aMember(2)]), 1)).toBeUndefined()
     expect(lastMembersOf(aState([aMember(1, { status: 'exiting' }), aMember(2)]), 1)).toEqual([known(2)])
   })
 
-  it('have those that are down, and none that exit or never came up', () => {
+  it('include downed members, but none that exit or were never up', () => {
     const state = aState([
       aMember(1),
       aMember(2, { status: 'down' }),
@@ -74,7 +74,7 @@ describe('the last members', () => {
     expect(lastMembersOf(state, 1)).toEqual([1, 2].map(known))
   })
 
-  it('have a node that restarts where its newest incarnation is', () => {
+  it('list a restarting node at its newest address', () => {
     const both = [aMember(2), aMember(3, { nodeId: 'n2', status: 'joining', upNumber: 0 })]
     const moved = { ...known(3), nodeId: 'n2' }
     for (const pair of [both, both.toReversed()]) {
@@ -83,7 +83,7 @@ describe('the last members', () => {
     }
   })
 
-  it('have fifteen newcomers at most', () => {
+  it('include at most 15 joiners', () => {
     const many = Array.from({ length: 20 }, (_, i) => aMember(i + 2, { status: 'weaklyUp', upNumber: 0 }))
     expect(lastMembersOf(aState([aMember(1), ...many]), 1)).toHaveLength(16)
   })

@@ -52,7 +52,7 @@ it('two that have founded alone become one cluster, and what was registered goes
   expect(Buffer.from(await b.request('a', 'who', Buffer.alloc(0))).toString()).toBe('a')
 })
 
-it('one that waits for a silent seed founds in the end, however short its time to join is', async () => {
+it('a node that waits for a silent seed founds a cluster after foundAloneAfterMs', async () => {
   const sockets: Socket[] = []
   const mute = createServer((socket) => void sockets.push(socket.on('error', () => {})))
   // Half of two founds with the lowest address: this one has the other.
@@ -67,7 +67,7 @@ it('one that waits for a silent seed founds in the end, however short its time t
   try {
     const beganMs = performance.now()
     const seeds = [own, silent].map((port) => `127.0.0.1:${port}`)
-    const node = await start({ listen: seeds[0]!, seeds, joinTimeoutMs: 1200, foundAloneAfterMs: 4000 })
+    const node = await start({ listen: seeds[0]!, seeds, foundAloneAfterMs: 4000 })
     expect(node.self.status).toBe('up')
     expect(performance.now() - beganMs).toBeGreaterThan(3900)
     expect(waits[0]).toBeLessThan(4000)

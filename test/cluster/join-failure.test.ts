@@ -1,12 +1,12 @@
 /** What whoever could not join is told. */
 
 import { expect, it } from 'vitest'
-import { attemptText, JoinDiary, joinFailure } from '../../src/cluster/lifecycle/join-failure.js'
+import { attemptText, joinFailure, SeedOutcomes } from '../../src/cluster/lifecycle/join-failure.js'
 import type { TransportEvent } from '../../src/transport/transport.js'
 import { aMember } from './views.js'
 
 const [own, a, b] = [aMember(1), aMember(2), aMember(3)]
-const attempt = { cluster: 'c', ...own, joinTimeoutMs: 100, diary: new JoinDiary([]), blockers: [] }
+const attempt = { cluster: 'c', ...own, joinTimeoutMs: 100, outcomes: new SeedOutcomes([]), blockers: [] }
 const gated = (
   reason: 'refused' | 'timeout' | 'handshake',
   attempts = 1,
@@ -45,38 +45,42 @@ it.each<[TransportEvent[], string, string]>([
     'connected, but it did not admit this node',
     'If 127.0.0.1:7002 is in no cluster itself, `skein found` there founds one',
   ],
-])('the newest word on a seed has its way out (%#)', (events, text, wayOut) => {
-  const diary = new JoinDiary([own.address, a.address], own.address)
-  for (const event of events) diary.note(event)
-  expect([String(diary), diary.wayOut, diary.isLockedOut]).toEqual([`127.0.0.1:7002: ${text}`, wayOut, false])
+])('gives advice for the latest outcome at a seed (%#)', (events, text, advice) => {
+  const outcomes = new SeedOutcomes([own.address, a.address], own.address)
+  for (const event of events) outcomes.note(event)
+  expect([String(outcomes), outcomes.advice, outcomes.isLockedOut]).toEqual([
+    `127.0.0.1:7002: ${text}`,
+    advice,
+    false,
+  ])
 })
 
 it('a seed whose certificate is refused is not called silent', () => {
-  const diary = new JoinDiary([a.address])
-  diary.note({ type: 'badInput', remote: '127.0.0.1:7002', reason: 'unauthenticated' })
-  diary.note(gated('handshake'))
-  expect([String(diary), diary.isLockedOut]).toEqual([
+  const outcomes = new SeedOutcomes([a.address])
+  outcomes.note({ type: 'badInput', remote: '127.0.0.1:7002', reason: 'unauthenticated' })
+  outcomes.note(gated('handshake'))
+  expect([String(outcomes), outcomes.isLockedOut]).toEqual([
     expect.stringContaining('its certificate is refused'),
     true,
   ])
 })
 
-it('it is said whose certificate is refused, and for what', () => {
-  const diary = new JoinDiary([a.address, b.address])
+it('names the rejected certificate and the reason', () => {
+  const outcomes = new SeedOutcomes([a.address, b.address])
   const reason = 'unauthenticated'
-  diary.note({ type: 'badInput', remote: '127.0.0.1:7002', reason, certificate: 'wrongName' })
-  diary.note({ type: 'refused', address: b.address, by: b.uid, reason, ownCertificate: 'expired' })
-  expect(String(diary)).toMatch(
+  outcomes.note({ type: 'badInput', remote: '127.0.0.1:7002', reason, certificate: 'wrongName' })
+  outcomes.note({ type: 'refused', address: b.address, by: b.uid, reason, ownCertificate: 'expired' })
+  expect(String(outcomes)).toMatch(
     /7002: its certificate does not name .*: the certificate of this node has expired/,
   )
-  expect(diary.isLockedOut).toBe(true)
+  expect(outcomes.isLockedOut).toBe(true)
 })
 
-it('there is no other advice while all that answer want another secret', () => {
-  const diary = new JoinDiary([a.address, b.address])
+it('gives no other advice if all reached seeds reject the secret', () => {
+  const outcomes = new SeedOutcomes([a.address, b.address])
   const advised = [locked, gated('refused', 1, b)].map((event) => {
-    diary.note(event)
-    return joinFailure({ ...attempt, diary }, 'joinTimeout', '').message.includes('its own seeds')
+    outcomes.note(event)
+    return joinFailure({ ...attempt, outcomes }, 'joinTimeout', '').message.includes('its own seeds')
   })
   expect(advised).toEqual([false, true])
 })

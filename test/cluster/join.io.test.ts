@@ -230,7 +230,7 @@ describe('errors and their state', () => {
     await waitFor(() => [a, b].every((node) => node.state.unreachable.length === 1))
     const error = await nodes.join({ nodeId: 'n4', joinTimeoutMs: 1000 }, [a]).catch((reason) => reason)
     expect(error.code).toBe('ERR_SKEIN_JOIN_TIMEOUT')
-    expect(error.message).toMatch(/let in.*n3.*unreachable/)
+    expect(error.message).toMatch(/admitted.*n3.*unreachable/)
     await waitFor(() => a.state.members.every((m) => m.nodeId !== 'n4' || m.status === 'down'))
     a.down('n3')
     await waitFor(() => [a, b].every((node) => nodeIds(node.state) === 'n1,n2'))

@@ -25,7 +25,7 @@ describe('what a node remembers of its cluster', () => {
     ])
   })
 
-  it('is the first members as soon as they may have come up, and nobody before', () => {
+  it('is empty until minMembers have joined', () => {
     const sim = new Simulation({ seed: 2, settings: { minMembers: 3 } })
     const start = (port: number) => sim.start({ port })
     const isIn = (nodes: readonly SimNode[]) => () =>
@@ -39,7 +39,7 @@ describe('what a node remembers of its cluster', () => {
     expect(lastMembersOf(third.state, 3)).toHaveLength(3)
   })
 
-  it('is the others for a newcomer that may have come up without knowing', () => {
+  it('is the other members while it is joining', () => {
     const sim = new Simulation({ seed: 3 })
     sim.form(2)
     sim.runFor(1000)
@@ -56,7 +56,7 @@ describe('what a node remembers of its cluster', () => {
     ])
   })
 
-  it('keeps those that were members before, the latest first, and a bounded number of them', () => {
+  it('includes a bounded number of former members, latest first', () => {
     const [a, b, c] = ['a', 'b', 'c'].map((nodeId, i) => ({
       nodeId,
       address: { host: '10.0.0.1', port: 7000 + i },

@@ -90,7 +90,7 @@ export interface DriverOutlet {
 }
 
 /** Reading current stall ages blocks on the transport thread, so it is done only after a pause this long. */
-const STANDSTILL_MS = 4000
+const LONG_PAUSE_MS = 4000
 
 export class Driver {
   readonly #machine: DrivenMachine
@@ -175,7 +175,7 @@ export class Driver {
   }
 
   #isLate(nowMs: number): boolean {
-    return this.#armedFor !== undefined && nowMs >= this.#armedFor + STANDSTILL_MS
+    return this.#armedFor !== undefined && nowMs >= this.#armedFor + LONG_PAUSE_MS
   }
 
   #dropMalformed(from: string): void {

@@ -37,7 +37,7 @@ import {
   type MachineMaker,
   type MessageCodec,
 } from './driver.js'
-import { JoinWatch } from './join-deadline.js'
+import { JoinDeadline } from './join-deadline.js'
 import { LinkWishes } from './link-refs.js'
 
 export interface NodeIdentity {
@@ -101,7 +101,7 @@ export interface Seeker {
   undiscovered(addresses: readonly Address[]): void
 }
 
-const HAS_LAST_WORDS: ReadonlySet<TerminationReason> = new Set(['left', 'downed', 'yielded'])
+const SENDS_FINAL_MESSAGES: ReadonlySet<TerminationReason> = new Set(['left', 'downed', 'yielded'])
 
 export class Incarnation {
   readonly identity: NodeIdentity
@@ -113,10 +113,10 @@ export class Incarnation {
   readonly #holder: Holder
   /** The addresses that the previous incarnation was sent to. They precede the seeds. */
   #firstSeeds: readonly Address[] = []
-  readonly #wishes: LinkWishes
+  readonly #linkRefs: LinkWishes
   readonly #live: LiveEndpoint
   readonly #lease: LeaseKeeper
-  readonly #joinWatch: JoinWatch
+  readonly #joinDeadline: JoinDeadline
   readonly #closed = new Deferred<void>()
   /** Undefined until the listener is bound, because the machine needs the own address. */
   #driver: Driver | undefined
@@ -151,10 +151,10 @@ export class Incarnation {
     this.#options = options
     this.#parts = parts
     this.#holder = holder
-    this.#wishes = new LinkWishes(parts.transport)
+    this.#linkRefs = new LinkWishes(parts.transport)
     const { clock, defer, random, transport } = parts
     const dialler = {
-      ...this.#wishes.layer(),
+      ...this.#linkRefs.layer(),
       openLane: (...lane: Parameters<Transport['openLane']>) => transport.openLane(...lane),
     }
     this.#live = new LiveEndpoint(
@@ -174,7 +174,7 @@ export class Incarnation {
       others: () => Math.max(0, (this.#machine?.memberCount() ?? 0) - 1),
       publish: (event) => holder.hub.publish(event),
     })
-    this.#joinWatch = new JoinWatch(options, {
+    this.#joinDeadline = new JoinDeadline(options, {
       clock,
       identity,
       address: () => this.#address,
@@ -258,7 +258,7 @@ export class Incarnation {
     this.#driver?.stop()
     this.#lease.stop()
     this.detection.stop()
-    this.#joinWatch.stop()
+    this.#joinDeadline.stop()
     destroyLanes(this.#early)
     this.#early = []
     this.#holder.ended(ending)
@@ -316,7 +316,7 @@ export class Incarnation {
     if (settingUp !== undefined) await settingUp
     if (this.hasEnded) return
     this.#machine = this.#makeMachine(address)
-    this.#driver = new Driver(this.#machine, transport, this.#wishes.layer(), codec, clock, {
+    this.#driver = new Driver(this.#machine, transport, this.#linkRefs.layer(), codec, clock, {
       batch: (apply) => this.#batch(apply),
       publish: (event) => this.#publish(event),
       terminated: (reason, detail, next) => this.#terminated(reason, detail, next),
@@ -365,14 +365,14 @@ export class Incarnation {
     this.#machine = this.#makeMachine(address)
     const result = setup()
     if (!isThenable(result)) return undefined
-    return this.hasEnded ? Promise.resolve(result).then(() => {}) : this.#joinWatch.limitSetup(result)
+    return this.hasEnded ? Promise.resolve(result).then(() => {}) : this.#joinDeadline.limitSetup(result)
   }
 
   /** Starts the join. Later calls do nothing. */
   #enter(seeds: readonly Address[]): void {
     if (this.#hasEntered) return
     this.#hasEntered = true
-    if (!this.#member) this.#joinWatch.start(this.machine, seeds)
+    if (!this.#member) this.#joinDeadline.start(this.machine, seeds)
     this.submit({ type: 'join', seeds })
   }
 
@@ -395,7 +395,7 @@ export class Incarnation {
       // Also after the end: an unclaimed lane socket would keep the process alive.
       this.endpoint.plane.onTransportEvent(event)
       if (this.#ending !== undefined) continue
-      this.#joinWatch.note(event)
+      this.#joinDeadline.note(event)
       this.#holder.beats.note(event)
       const told = shellEventOf(event)
       if (told !== undefined) this.#holder.hub.publish(told)
@@ -410,7 +410,7 @@ export class Incarnation {
     if (this.machine.self().status === 'joining') return
     this.#member = true
     this.#joinMs = this.#parts.clock.nowMs() - this.#startedAtMs
-    this.#joinWatch.stop()
+    this.#joinDeadline.stop()
     this.detection.start()
     this.#holder.entered()
   }
@@ -426,7 +426,7 @@ export class Incarnation {
     this.detection.note(event)
     if (event.type === 'selfFenced') this.endpoint.plane.hold(true)
     else if (event.type === 'selfConfirmed') this.endpoint.plane.hold(false)
-    else if (event.type === 'foundingWaits') this.#joinWatch.waitsToFound()
+    else if (event.type === 'foundingWaits') this.#joinDeadline.waitsToFound()
     else if (event.type === 'memberExited' && event.member.uid === this.identity.uid) this.#finishWork()
     this.#holder.hub.publish(event)
   }
@@ -440,8 +440,8 @@ export class Incarnation {
 
   /** The machine has ended. The transport lingers so that its final messages are delivered. */
   #terminated(reason: TerminationReason, detail: string, next: NextIncarnation | undefined): void {
-    const lingerMs = HAS_LAST_WORDS.has(reason) ? SHELL_LIMITS.lingerMs : 0
-    const error = this.#member ? {} : { error: this.#joinWatch.failure(reason, detail) }
+    const lingerMs = SENDS_FINAL_MESSAGES.has(reason) ? SHELL_LIMITS.lingerMs : 0
+    const error = this.#member ? {} : { error: this.#joinDeadline.failure(reason, detail) }
     this.end(this.#retreat ?? { reason, detail, next, ...error }, lingerMs)
   }
 

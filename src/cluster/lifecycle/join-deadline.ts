@@ -8,10 +8,10 @@ import type { ShellEvent } from '../events/events.js'
 import { SHELL_LIMITS } from '../limits.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 import type { DrivenMachine } from './driver.js'
-import { JoinDiary, joinFailure, setupTimeout } from './join-failure.js'
+import { joinFailure, SeedOutcomes, setupTimeout } from './join-failure.js'
 import { formingWait, watchForming } from './min-members-notice.js'
 
-export interface JoinWatchPorts {
+export interface JoinDeadlinePorts {
   readonly clock: ShellClock
   readonly identity: { readonly nodeId: string; readonly uid: string }
   /** Both are undefined until the listener is bound. */
@@ -24,16 +24,16 @@ export interface JoinWatchPorts {
   fail(error: SkeinError): void
 }
 
-export class JoinWatch {
+export class JoinDeadline {
   readonly #options: ResolvedOptions
-  readonly #ports: JoinWatchPorts
-  #diary: JoinDiary | undefined
+  readonly #ports: JoinDeadlinePorts
+  #outcomes: SeedOutcomes | undefined
   #timer: { cancel(): void } | undefined
   #endFormingWatch: (() => void) | undefined
   /** A `foundingWaits` event has occurred since the timer was set. */
   #waitsToFound = false
 
-  constructor(options: ResolvedOptions, ports: JoinWatchPorts) {
+  constructor(options: ResolvedOptions, ports: JoinDeadlinePorts) {
     this.#options = options
     this.#ports = ports
   }
@@ -50,13 +50,13 @@ export class JoinWatch {
 
   start(machine: DrivenMachine, seeds: readonly Address[]): void {
     const { clock, address, publish } = this.#ports
-    this.#diary = new JoinDiary(seeds, address())
+    this.#outcomes = new SeedOutcomes(seeds, address())
     this.#limit(machine, this.#options.joinTimeoutMs)
     this.#endFormingWatch = watchForming(this.#options, clock, () => machine.state(), publish)
   }
 
   note(event: TransportEvent): void {
-    this.#diary?.note(event)
+    this.#outcomes?.note(event)
   }
 
   waitsToFound(): void {
@@ -66,7 +66,7 @@ export class JoinWatch {
   stop(): void {
     this.#timer?.cancel()
     this.#endFormingWatch?.()
-    this.#diary = undefined
+    this.#outcomes = undefined
   }
 
   /** Call this before `stop`, which discards the dial results. */
@@ -74,14 +74,14 @@ export class JoinWatch {
     const { name: cluster, joinTimeoutMs } = this.#options
     const { identity, machine } = this.#ports
     const address = this.#ports.address() ?? this.#options.advertise
-    const diary = this.#diary ?? new JoinDiary([])
+    const outcomes = this.#outcomes ?? new SeedOutcomes([])
     const state = machine()?.state()
     const waits = {
       blockers: state?.blockers ?? [],
       forming: state && formingWait(state, this.#options),
       isPlaceHeld: machine()?.isPlaceHeld,
     }
-    return joinFailure({ cluster, ...identity, address, joinTimeoutMs, diary, ...waits }, reason, detail)
+    return joinFailure({ cluster, ...identity, address, joinTimeoutMs, outcomes, ...waits }, reason, detail)
   }
 
   #limit(machine: DrivenMachine, timeoutMs: number): void {

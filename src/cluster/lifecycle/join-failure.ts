@@ -18,7 +18,7 @@ export function attemptText(error: unknown): string {
 
 type SeedState = 'answers' | 'refuses' | 'hangsUp' | 'gone' | 'silent' | 'undialled'
 
-interface Word {
+interface Outcome {
   readonly state: SeedState
   readonly text: string
   /** The handshake failed over a secret or a certificate. */
@@ -26,10 +26,10 @@ interface Word {
 }
 
 /** Records the outcome of dialling each seed. */
-export class JoinDiary {
+export class SeedOutcomes {
   readonly #seeds: readonly Address[]
   readonly #isSeed: boolean
-  readonly #last = new Map<string, Word>()
+  readonly #last = new Map<string, Outcome>()
 
   /** `own` is this node's address. */
   constructor(seeds: readonly Address[], own?: Address) {
@@ -70,7 +70,7 @@ export class JoinDiary {
   }
 
   /** Advice for the operator. */
-  get wayOut(): string {
+  get advice(): string {
     const named = (state: SeedState) =>
       this.#seeds.map(formatAddress).filter((seed) => this.#stateOf(seed) === state)
     const [answering, gone, silent] = (['answers', 'gone', 'silent'] as const).map(named) as [
@@ -145,7 +145,7 @@ export interface JoinAttempt {
   readonly uid: Uid
   readonly address: Address
   readonly joinTimeoutMs: number
-  readonly diary: JoinDiary
+  readonly outcomes: SeedOutcomes
   /** The members that block convergence, if this node has been admitted. */
   readonly blockers: readonly Blocker[]
   /** Set if the cluster waits for `minMembers`. */
@@ -172,7 +172,7 @@ const PLACE_HELD =
  * Distinguishes four causes: too few members, a predecessor not yet removed, no admission, no convergence.
  */
 function joinTimeout(attempt: JoinAttempt): SkeinError {
-  const { cluster, nodeId, joinTimeoutMs, diary, blockers, forming } = attempt
+  const { cluster, nodeId, joinTimeoutMs, outcomes, blockers, forming } = attempt
   const what = `node ${nodeId} did not become a member of cluster ${cluster} within ${joinTimeoutMs} ms`
   if (forming !== undefined)
     return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}: ${formingText(forming)}${CLOSED}`, {
@@ -180,10 +180,10 @@ function joinTimeout(attempt: JoinAttempt): SkeinError {
     })
   if (attempt.isPlaceHeld === true)
     return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}. ${PLACE_HELD}${CLOSED}`, { retryable: true })
-  const advice = diary.isLockedOut ? '' : `. ${diary.wayOut}`
+  const advice = outcomes.isLockedOut ? '' : `. ${outcomes.advice}`
   const why =
     blockers.length === 0
-      ? `Seeds: ${diary}${advice}`
+      ? `Seeds: ${outcomes}${advice}`
       : `It was admitted, but the members did not converge: ${blockersText(blockers)}. Bring them back or down them`
   return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}. ${why}${CLOSED}`, { retryable: true })
 }

@@ -25,7 +25,7 @@ export interface Past {
 const DELAY_MIN_MS = 500
 const DELAY_MAX_MS = 30_000
 /** A membership of this length resets the back-off. */
-const SETTLED_AFTER_MS = 30_000
+const BACKOFF_RESET_MS = 30_000
 /** Several redraws may be needed, because each member may know a higher uid than the previous one. */
 const REDRAWS_MAX = 16
 /** Members of 0.1.0 do not report the uid to exceed, so try clock errors of an hour, a day and a month. */
@@ -73,10 +73,10 @@ export class Comebacks {
     const isLost = reason === 'downed' || reason === 'quarantined'
     // The node was weakly up, and its cluster disappeared.
     const isLeft = reason === 'joinTimeout' && past.memberForMs !== undefined
-    const isMeant = reason === 'yielded' || (this.#rejoins && (isLost || isLeft))
-    if (!isMeant && !past.hasJoined) return undefined
+    const shouldRejoin = reason === 'yielded' || (this.#rejoins && (isLost || isLeft))
+    if (!shouldRejoin && !past.hasJoined) return undefined
     // A member was closed by the user, or removed while `rejoin` is off.
-    if (!isMeant && past.memberForMs !== undefined) return undefined
+    if (!shouldRejoin && past.memberForMs !== undefined) return undefined
     if (reason === 'joinRefused' && this.#isFinal(refusalOf(detail))) return undefined
     const delayMs = this.#delayMs()
     this.#attempts += 1
@@ -87,7 +87,7 @@ export class Comebacks {
     this.#redraws = 0
     this.#refusals = 0
     this.#sentTo = { firstSeeds: [] }
-    if (memberForMs >= SETTLED_AFTER_MS) this.#attempts = 0
+    if (memberForMs >= BACKOFF_RESET_MS) this.#attempts = 0
   }
 
   #redraw(above: Uid | undefined): Pick<Comeback, 'above' | 'aheadMs'> | undefined {

@@ -240,13 +240,13 @@ export class Incarnations {
   #ended(ending: Ending): void {
     this.#staying.stopWork()
     this.#address = this.#current.address ?? this.#address
-    const comeback = this.#lifecycle.ended(ending, !this.#isToEnd && this.#parts.again !== undefined)
-    if (comeback === undefined) this.#finish(ending)
-    else this.#comeBack(ending, comeback)
+    const rejoin = this.#lifecycle.ended(ending, !this.#isToEnd && this.#parts.again !== undefined)
+    if (rejoin === undefined) this.#finish(ending)
+    else this.#rejoin(ending, rejoin)
   }
 
   /** The next incarnation becomes current at once, and starts when the previous one has freed the address. */
-  #comeBack(ending: Ending, { delayMs, firstSeeds: _, ...draw }: Comeback): void {
+  #rejoin(ending: Ending, { delayMs, firstSeeds: _, ...draw }: Comeback): void {
     const last = this.#current
     const place = { ...draw, address: this.#address, tls: this.#tls }
     const { uid, transport } = this.#parts.again!(place)

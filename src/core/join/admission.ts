@@ -20,7 +20,7 @@ import type {
   Message,
 } from '../model/model.js'
 import { LARGE_FROM_MEMBERS, PACE } from '../model/pacing.js'
-import { PATIENCE_SHARE } from './joining.js'
+import { ANSWER_TIMEOUT_SHARE } from './joining.js'
 
 interface PendingJoin {
   readonly peer: UniqueAddress
@@ -57,7 +57,7 @@ const EXPECTED_WAIT_MS = 100
 const WELCOME_WAIT_MS = 1000
 
 /** The same for large batches, whose hosts are likely to be overloaded. */
-const CROWD_WAIT_MS = 5000
+const LARGE_BATCH_WAIT_MS = 5000
 
 /** The retry interval of postponed joins. A new member learns the key bindings within a round trip. */
 const IDENTIFY_AGAIN_MS = 10
@@ -82,11 +82,11 @@ export class Admission {
   /** The `membersVersion` at which `expected` was last pruned. */
   private expectedVersion = -1
   /** Admitted, but not yet welcomed. */
-  private readonly newcomers = new Set<Uid>()
+  private readonly joiners = new Set<Uid>()
   /** When each linked joiner was last welcomed. */
   private readonly welcomedMs = new Map<Uid, number>()
   /** When the first and the latest joiner of the batch were admitted. */
-  private newcomersSinceMs = 0
+  private batchSinceMs = 0
   private newestMs = 0
 
   private configuration: Digest | undefined
@@ -99,9 +99,9 @@ export class Admission {
   }
 
   initJoin(from: Uid): void {
-    if (this.hooks.isLeftOver()) return this.declineAsOutsider(from)
+    if (this.hooks.isLeftOver()) return this.declineAsNonMember(from)
     if (this.mayAdmit()) {
-      this.callIn(from)
+      this.sendAck(from)
       return
     }
     if (this.context.isMember) return this.context.send(from, { type: 'initJoinNack', reason: 'closing' })
@@ -110,20 +110,20 @@ export class Admission {
   }
 
   /** This node cannot admit joiners, so it answers as a non-member and lets them found a new cluster. */
-  private declineAsOutsider(from: Uid): void {
+  private declineAsNonMember(from: Uid): void {
     this.context.send(from, { type: 'initJoinNack', reason: 'notJoined', named: NO_UID })
   }
 
   /** This node has become a member. It sends an ack to all linked non-members, before their links close. */
   opened(linked: readonly UniqueAddress[]): void {
     for (const { uid } of linked) if (!this.context.state.members.has(uid)) this.asked.add(uid)
-    for (const uid of [...this.asked].sort()) this.callIn(uid)
+    for (const uid of [...this.asked].sort()) this.sendAck(uid)
     this.asked.clear()
   }
 
-  private callIn(outsider: Uid): void {
-    this.context.send(outsider, this.acknowledgement(outsider))
-    if (!this.context.state.members.has(outsider)) this.expected.add(outsider)
+  private sendAck(nonMember: Uid): void {
+    this.context.send(nonMember, this.acknowledgement(nonMember))
+    if (!this.context.state.members.has(nonMember)) this.expected.add(nonMember)
   }
 
   private acknowledgement(to: Uid): Message {
@@ -136,12 +136,12 @@ export class Admission {
    * Invites a new incarnation that answers at a member's address. It may be a restarted seed that would
    * otherwise found a second cluster. It accepts only if F5 holds.
    */
-  invite(outsider: UniqueAddress): void {
-    if (!this.mayAdmit() || this.context.state.members.has(outsider.uid) || this.invited.has(outsider.uid))
+  invite(nonMember: UniqueAddress): void {
+    if (!this.mayAdmit() || this.context.state.members.has(nonMember.uid) || this.invited.has(nonMember.uid))
       return
     if (this.invited.size >= CORE_LIMITS.pendingJoinsMax) return
-    this.invited.set(outsider.uid, { address: outsider.address, untilMs: this.context.nowMs + INVITE_MS })
-    this.context.dialTargets.connect('invitation', outsider.address, outsider.uid)
+    this.invited.set(nonMember.uid, { address: nonMember.address, untilMs: this.context.nowMs + INVITE_MS })
+    this.context.dialTargets.connect('invitation', nonMember.address, nonMember.uid)
   }
 
   linkUp(peer: UniqueAddress): void {
@@ -154,13 +154,13 @@ export class Admission {
     this.postponed.delete(uid)
     this.asked.delete(uid)
     this.expected.delete(uid)
-    this.newcomers.delete(uid)
+    this.joiners.delete(uid)
     this.welcomedMs.delete(uid)
   }
 
   join(peer: UniqueAddress, request: JoinRequest): void {
     this.expected.delete(peer.uid)
-    if (this.hooks.isLeftOver()) return this.declineAsOutsider(peer.uid)
+    if (this.hooks.isLeftOver()) return this.declineAsNonMember(peer.uid)
     if (!this.mayAdmit()) {
       this.context.send(peer.uid, {
         type: 'initJoinNack',
@@ -202,7 +202,7 @@ export class Admission {
 
   /** Admits joiners whose conflicts are resolved, and refuses those that have waited too long. */
   evaluate(): void {
-    if (this.newcomers.size === 0) this.context.dialTargets.setTargets('welcome', [])
+    if (this.joiners.size === 0) this.context.dialTargets.setTargets('welcome', [])
     const { membersVersion, members } = this.context.state
     if (membersVersion !== this.expectedVersion)
       for (const uid of this.expected) if (members.has(uid)) this.expected.delete(uid)
@@ -242,44 +242,47 @@ export class Admission {
    * together learn of each other in one message.
    */
   welcomeJoiners(): void {
-    if (this.newcomers.size === 0 || this.isGathering) return
+    if (this.joiners.size === 0 || this.isGathering) return
     const { state, dates, self, nowMs } = this.context
     // Gossip does not count this as delivered: a joiner that has turned to another member drops it.
     const message: Message = { type: 'welcome', state: state.whole(), date: dates.own(self, nowMs) }
-    for (const uid of this.newcomers) {
+    for (const uid of this.joiners) {
       this.welcomedMs.set(uid, nowMs)
       this.context.send(uid, message)
     }
-    this.newcomers.clear()
+    this.joiners.clear()
   }
 
   /** Whether the batch still waits for more joiners. */
   get isGathering(): boolean {
-    return this.newcomers.size > 0 && this.context.nowMs < this.welcomeAtMs()
+    return this.joiners.size > 0 && this.context.nowMs < this.welcomeAtMs()
   }
 
   private welcomeAtMs(): number {
-    const { size } = this.newcomers
-    const crowd = size + this.expected.size
-    if (this.expected.size > 0 && crowd >= LARGE_FROM_MEMBERS) {
+    const { size } = this.joiners
+    const batchSize = size + this.expected.size
+    if (this.expected.size > 0 && batchSize >= LARGE_FROM_MEMBERS) {
       const patienceMs = WELCOME_WAIT_MS + this.expected.size * PACE.crowdMs + this.context.worstLagMs * 2
-      const longestMs = Math.min(CROWD_WAIT_MS, this.context.settings.joinTimeoutMs * PATIENCE_SHARE)
-      return Math.min(this.newestMs + patienceMs, this.newcomersSinceMs + longestMs)
+      const longestMs = Math.min(
+        LARGE_BATCH_WAIT_MS,
+        this.context.settings.joinTimeoutMs * ANSWER_TIMEOUT_SHARE,
+      )
+      return Math.min(this.newestMs + patienceMs, this.batchSinceMs + longestMs)
     }
     const waitMs = this.expected.size === 0 ? 0 : EXPECTED_WAIT_MS + this.expected.size * PACE.welcomeMs
     return Math.min(
-      Math.max(this.newcomersSinceMs + waitMs, this.newestMs + size * PACE.gatherMs),
-      this.newcomersSinceMs + WELCOME_WAIT_MS,
+      Math.max(this.batchSinceMs + waitMs, this.newestMs + size * PACE.gatherMs),
+      this.batchSinceMs + WELCOME_WAIT_MS,
     )
   }
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.context
-    if (this.pending.size + this.invited.size + this.newcomers.size + this.postponed.size === 0)
+    if (this.pending.size + this.invited.size + this.joiners.size + this.postponed.size === 0)
       return undefined
     const ends = [...this.pending.values()].map(({ sinceMs }) => sinceMs + VERIFY_TIMEOUT_MS)
     for (const { untilMs } of this.invited.values()) ends.push(untilMs)
-    if (this.newcomers.size > 0) ends.push(this.welcomeAtMs())
+    if (this.joiners.size > 0) ends.push(this.welcomeAtMs())
     if (this.postponed.size > 0) ends.push(nowMs + IDENTIFY_AGAIN_MS)
     return earliest(...ends.filter((at) => at > nowMs))
   }
@@ -417,12 +420,12 @@ export class Admission {
   /** Queues a welcome, unless a recent one may still be in flight. */
   private welcome(uid: Uid): void {
     // Repeated requests must not extend the batch.
-    if (this.newcomers.has(uid)) return
+    if (this.joiners.has(uid)) return
     const againMs = this.context.living().length * PACE.welcomeAgainMs
     if (this.context.nowMs < (this.welcomedMs.get(uid) ?? Number.NEGATIVE_INFINITY) + againMs) return
-    if (this.newcomers.size === 0) this.newcomersSinceMs = this.context.nowMs
+    if (this.joiners.size === 0) this.batchSinceMs = this.context.nowMs
     this.newestMs = this.context.nowMs
-    this.newcomers.add(uid)
+    this.joiners.add(uid)
   }
 
   /**

@@ -71,7 +71,7 @@ export class InitialMembers {
       strategy: context.settings.downing.name,
       decision: 'downUnreachable',
       down: [memberView(member, context)],
-      evidence: { why: 'a newcomer fell silent before the first members were up' },
+      evidence: { why: 'a joining member became unreachable before the first members were up' },
     })
   }
 

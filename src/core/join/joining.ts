@@ -22,7 +22,7 @@ import { effectiveStatus } from '../state/member-status.js'
 import { OrphanedJoiner } from './orphaned-joiner.js'
 
 /** If the asked member is silent for this share of `joinTimeoutMs`, the joiner asks another. */
-export const PATIENCE_SHARE = 0.2
+export const ANSWER_TIMEOUT_SHARE = 0.2
 
 /** No cluster is founded for this long after a member was last heard. */
 const CLUSTER_GONE_MS = 10_000
@@ -49,7 +49,7 @@ export class Joining {
   private heardMs = 0
   private pendingMs = Number.NEGATIVE_INFINITY
   /** The timeout has been extended once, while a predecessor was being removed. */
-  private wasPutOff = false
+  private wasExtended = false
   private readonly founding: Founding
   readonly orphanedJoiner: OrphanedJoiner
   /** Linked peers that have answered as members. */
@@ -64,7 +64,7 @@ export class Joining {
   /** When such a member first refused. */
   private refusedMs: number | undefined
   /** Earlier targets, and when each was last heard. They may still admit this node. */
-  private readonly givenUp = new Map<Uid, number>()
+  private readonly formerTargets = new Map<Uid, number>()
   /** The time from which `joinTimeoutMs` counts. */
   private patienceMs = 0
   /** The request includes the configuration digest. */
@@ -190,14 +190,14 @@ export class Joining {
       this.context.dialTargets.connect('joining', peer.address)
     this.linked.delete(uid)
     if (this.members.delete(uid)) this.memberHeardMs = this.context.nowMs
-    this.givenUp.delete(uid)
+    this.formerTargets.delete(uid)
     this.orphanedJoiner.linkDown(uid)
     if (uid !== this.target || this.phase !== 'asking') return
-    if (this.isPlaceHeld && !this.wasPutOff) {
+    if (this.isPlaceHeld && !this.wasExtended) {
       // Removing the predecessor closes the link, so this node may have been admitted.
       const { patienceMs } = this
       this.allowForAnswer()
-      this.wasPutOff = this.patienceMs > patienceMs
+      this.wasExtended = this.patienceMs > patienceMs
     }
     this.seekAgain()
   }
@@ -234,7 +234,7 @@ export class Joining {
   /** Extends the timeout: giving up just after a request would leave a dead member behind. */
   private allowForAnswer(): void {
     const { nowMs, settings } = this.context
-    this.answerDueMs = nowMs + Math.min(settings.joinRetryMs, settings.joinTimeoutMs * PATIENCE_SHARE)
+    this.answerDueMs = nowMs + Math.min(settings.joinRetryMs, settings.joinTimeoutMs * ANSWER_TIMEOUT_SHARE)
     this.patienceMs = Math.max(this.patienceMs, this.answerDueMs - settings.joinTimeoutMs)
   }
 
@@ -295,8 +295,8 @@ export class Joining {
       this.mayGrantLate(from) ||
       (this.done ? this.askedAgain.delete(from) : this.phase === 'asking' && from === this.target)
     // A new generation may have the same founder, and its state must not be merged into this one.
-    const isStranger = this.orphanedJoiner.hasAsked(from) && !this.context.state.members.has(from)
-    if (isStranger && !isSameCluster(state.lineage, this.context.state.lineage)) return false
+    const isUnknown = this.orphanedJoiner.hasAsked(from) && !this.context.state.members.has(from)
+    if (isUnknown && !isSameCluster(state.lineage, this.context.state.lineage)) return false
     return asked && state.members.some((m) => m.uid === this.context.self && m.status !== 'removed')
   }
 
@@ -313,7 +313,7 @@ export class Joining {
 
   /** A welcome that is delayed beyond `stableAfterMs` is ignored: the cluster may have removed this node. */
   private mayGrantLate(from: Uid): boolean {
-    const heardMs = this.givenUp.get(from)
+    const heardMs = this.formerTargets.get(from)
     if (heardMs === undefined) return false
     return this.done || this.context.nowMs < heardMs + this.welcomeHoldsMs
   }
@@ -386,9 +386,9 @@ export class Joining {
     this.retryAtMs = nowMs + settings.joinRetryMs
     // A link to a paused or partitioned member can stay open for a long time.
     const isSilent =
-      nowMs >= this.heardMs + Math.min(settings.joinTimeoutMs * PATIENCE_SHARE, this.welcomeHoldsMs)
+      nowMs >= this.heardMs + Math.min(settings.joinTimeoutMs * ANSWER_TIMEOUT_SHARE, this.welcomeHoldsMs)
     if (this.phase === 'asking' && isSilent) {
-      this.givenUp.set(this.target as Uid, this.heardMs)
+      this.formerTargets.set(this.target as Uid, this.heardMs)
       this.seekAgain()
     }
     if (this.phase === 'asking') this.ask()
@@ -446,10 +446,10 @@ export class Joining {
     const standing = selfEntry && effectiveStatus(selfEntry)
     if (standing !== 'joining' && standing !== 'weaklyUp') return
     const isKnownThere = this.orphanedJoiner.hasAsked(from)
-    const isFellow = isKnownThere && founder !== undefined && founder === state.lineage?.founder
-    if (state.living(from) === undefined && !isFellow) return
+    const isSameFounder = isKnownThere && founder !== undefined && founder === state.lineage?.founder
+    if (state.living(from) === undefined && !isSameFounder) return
     if (selfEntry?.status === 'leaving' && !isKnownThere)
-      return this.context.end('left', 'left; those that go on have never known it')
+      return this.context.end('left', 'left; the surviving members never learned of its join')
     this.askedAgain.add(from)
     this.context.send(from, { type: 'join', request: this.request() })
   }
@@ -519,7 +519,7 @@ export class Joining {
       ...(newestUid !== undefined && { returning, newestUid }),
     })
     // A late welcome would come from another cluster, whose state must not be merged.
-    this.givenUp.clear()
+    this.formerTargets.clear()
     this.enter()
   }
 }

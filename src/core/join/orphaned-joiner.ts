@@ -6,13 +6,13 @@ import type { MemberEntry } from '../model/model.js'
 import { counts, effectiveStatus, isDownable } from '../state/member-status.js'
 
 /** A reachable member answers a direct probe (`direct-probes.ts`) within this time. */
-const SOUGHT_MS = 2000
+const DIRECT_PROBE_MS = 2000
 
 export class OrphanedJoiner {
   /** Since when no member that is up has been reachable. */
   private aloneSinceMs: number | undefined
   /** Unknown peers that treat this node as a member, and have been asked for their cluster. */
-  private readonly strangers = new Set<Uid>()
+  private readonly unknownPeers = new Set<Uid>()
 
   /** `startOver` makes the node retry as a new incarnation. */
   constructor(
@@ -27,14 +27,14 @@ export class OrphanedJoiner {
     const status = selfEntry && effectiveStatus(selfEntry)
     if (status !== 'joining' && status !== 'weaklyUp') return
     if (this.isOrphan())
-      return this.giveUp('all members that were up have gone down, and this one was still coming in')
+      return this.giveUp('all members that were up were downed while this node was joining')
     // The cluster still waits for its first members.
     if (!context.formed) return
     const isAlone = this.isAlone()
     this.aloneSinceMs = isAlone ? (this.aloneSinceMs ?? context.nowMs) : undefined
     if (selfEntry?.status === 'joining' && context.nowMs >= this.removedMs()) return this.startOver()
     if (!isAlone || context.nowMs < this.endMs(startedMs)) return
-    if (selfEntry?.status === 'leaving') context.end('left', 'left; nobody was there to confirm it')
+    if (selfEntry?.status === 'leaving') context.end('left', 'left; no member was reachable to confirm it')
     else context.end('joinTimeout', 'admitted, but no member that is up can be reached any more')
   }
 
@@ -49,7 +49,9 @@ export class OrphanedJoiner {
     if (!isDownable(selfEntry) || voters.counted().length > 0) return
     const mayTakeOver = (m: MemberEntry) => m.upNumber === 0 && m.uid !== context.self && !voters.hasEnded(m)
     if (context.living().some((m) => mayTakeOver(m) && context.isUnreachable(m.uid)))
-      this.giveUp('all members that were up have left, and another newcomer that may go on cannot be reached')
+      this.giveUp(
+        'all members that were up have left, and another joining member that may take over is unreachable',
+      )
   }
 
   /** The peer treats this node as a member. It may have joined later, through members now unreachable. */
@@ -65,16 +67,16 @@ export class OrphanedJoiner {
       ? this.isAlone()
       : context.voters.counted().every(({ uid }) => context.isUnreachable(uid))
     if (!isCutOff) return
-    this.strangers.add(peer)
+    this.unknownPeers.add(peer)
     context.send(peer, { type: 'initJoin' })
   }
 
   hasAsked(peer: Uid): boolean {
-    return this.strangers.has(peer)
+    return this.unknownPeers.has(peer)
   }
 
   linkDown(peer: Uid): void {
-    this.strangers.delete(peer)
+    this.unknownPeers.delete(peer)
   }
 
   private isAlone(): boolean {
@@ -88,7 +90,7 @@ export class OrphanedJoiner {
     const status = this.context.selfEntry?.status
     if (status === 'joining') this.startOver()
     else if (status === 'weaklyUp') this.context.end('joinTimeout', why)
-    else this.context.end('left', 'left; nobody was there to confirm it')
+    else this.context.end('left', 'left; no member was reachable to confirm it')
   }
 
   nextDeadline(startedMs: number): number | undefined {
@@ -104,11 +106,11 @@ export class OrphanedJoiner {
   private removedMs(): number {
     const { stableAfterMs } = this.context.settings.downing
     if (this.aloneSinceMs === undefined || stableAfterMs === 0) return Number.POSITIVE_INFINITY
-    return this.aloneSinceMs + stableAfterMs + SOUGHT_MS
+    return this.aloneSinceMs + stableAfterMs + DIRECT_PROBE_MS
   }
 
   private endMs(startedMs: number): number {
-    const soughtMs = (this.aloneSinceMs ?? Number.NEGATIVE_INFINITY) + SOUGHT_MS
+    const soughtMs = (this.aloneSinceMs ?? Number.NEGATIVE_INFINITY) + DIRECT_PROBE_MS
     return Math.max(startedMs + this.context.settings.joinTimeoutMs, soughtMs)
   }
 

@@ -17,13 +17,13 @@ import { MutualRemoval } from './mutual-removal.js'
 import { SameLineage } from './same-lineage.js'
 
 /** Cards are repeated at this interval, because either cluster may grow. */
-const GREET_INTERVAL_MS = 1000
+const CARD_INTERVAL_MS = 1000
 
 /** An unknown peer may be a joiner whose gossip is late. After this time it counts as another cluster's. */
-const STRANGE_AFTER_MS = 5000
+const FOREIGN_AFTER_MS = 5000
 
 /** A cluster that was not heard for this long is reported again. */
-const NEWS_AFTER_MS = 60_000
+const REPORT_AGAIN_MS = 60_000
 
 /** All members of a yielding cluster learn of the decision within this time. */
 const YIELD_WAIT_MS = 5000
@@ -205,13 +205,13 @@ export class ClusterMerge {
   }
 
   private isOld({ sinceMs }: Contact): boolean {
-    return this.context.nowMs >= sinceMs + STRANGE_AFTER_MS
+    return this.context.nowMs >= sinceMs + FOREIGN_AFTER_MS
   }
 
   answer(uid: Uid): void {
     const { context } = this
     if (!context.isMember || this.isInDoubt || this.isYielding) return
-    if (context.nowMs < (this.answeredMs.get(uid) ?? Number.NEGATIVE_INFINITY) + GREET_INTERVAL_MS) return
+    if (context.nowMs < (this.answeredMs.get(uid) ?? Number.NEGATIVE_INFINITY) + CARD_INTERVAL_MS) return
     this.answeredMs.set(uid, context.nowMs)
     this.sendCard(uid)
   }
@@ -257,19 +257,18 @@ export class ClusterMerge {
     if (context.ended || yieldsTo.length === 0) return
     this.yieldingSinceMs ??= context.nowMs
     const isOverdue = context.nowMs >= this.yieldingSinceMs + YIELD_WAIT_MS
-    if (isOverdue || isDowningDue || shutdownPhase(context) === 'ready') this.goOver(yieldsTo)
+    if (isOverdue || isDowningDue || shutdownPhase(context) === 'ready') this.moveTo(yieldsTo)
   }
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.context
     const ends: number[] = []
     for (const { greetedMs, sinceMs } of this.contacts.values())
-      ends.push(greetedMs + GREET_INTERVAL_MS, sinceMs + STRANGE_AFTER_MS)
+      ends.push(greetedMs + CARD_INTERVAL_MS, sinceMs + FOREIGN_AFTER_MS)
     // An announcement of the current lineage delays nothing.
     for (const { lineage, untilMs } of this.claims)
       if (this.contacts.size > 0 && !isSameCluster(lineage, this.context.state.lineage)) ends.push(untilMs)
-    if (this.leftOverMs !== undefined && this.contacts.size > 0)
-      ends.push(this.leftOverMs + GREET_INTERVAL_MS)
+    if (this.leftOverMs !== undefined && this.contacts.size > 0) ends.push(this.leftOverMs + CARD_INTERVAL_MS)
     if (this.yieldingSinceMs !== undefined) ends.push(this.yieldingSinceMs + YIELD_WAIT_MS)
     return earliest(
       this.mutualRemoval.nextDeadline(),
@@ -290,7 +289,7 @@ export class ClusterMerge {
       const { peer, card } = contact
       if (context.state.members.has(peer.uid)) {
         // It is a member here, and stays a contact only while it sends the other cluster's card.
-        if (!this.isAhead(card) || context.nowMs >= contact.heardMs + STRANGE_AFTER_MS)
+        if (!this.isAhead(card) || context.nowMs >= contact.heardMs + FOREIGN_AFTER_MS)
           this.contacts.delete(peer.uid)
         if (!this.isElsewhere(peer.uid)) continue
       }
@@ -301,20 +300,20 @@ export class ClusterMerge {
       this.tell(other)
       this.greet(contact)
       if (judgement.outcome === 'yields')
-        this.giveWay([card.leader, peer.address], this.isLeaderLate(contact))
+        this.yieldTo([card.leader, peer.address], this.isLeaderLate(contact))
       if (context.ended) return
     }
     const outcast = this.mutualRemoval.outcast()
     if (outcast !== undefined && context.settings.yieldsToOthers) {
       this.tell(outcast)
-      return this.goOver([outcast.address])
+      return this.moveTo([outcast.address])
     }
     const estranged = this.mutualRemoval.judge()
     if (estranged !== undefined) {
       const other = context.settings.yieldsToOthers ? estranged : { ...estranged, outcome: 'stays' as const }
       list.push(other)
       this.tell(other)
-      if (other.outcome === 'yields') this.giveWay(this.mutualRemoval.whereabouts())
+      if (other.outcome === 'yields') this.yieldTo(this.mutualRemoval.whereabouts())
       if (context.ended) return
     }
     // The other cluster's leader decides, so it needs this cluster's card.
@@ -338,7 +337,7 @@ export class ClusterMerge {
     if (!context.settings.yieldsToOthers)
       return {
         outcome: 'stays',
-        why: 'this node is set up to tell of it only; stop one of the two, or let them join',
+        why: 'merging is disabled by onOtherCluster; stop one of the clusters, or enable merging',
       }
     const { high, low } = card.configuration ?? this.configuration
     if (high !== this.configuration.high || low !== this.configuration.low)
@@ -370,12 +369,12 @@ export class ClusterMerge {
       ? {
           outcome: 'yields',
           why: this.isLeftOver
-            ? 'this node stood still while all others ended, and joins it'
-            : `it has had ${other.peak} members, and this one ${own.peak}: this one gives way and joins it`,
+            ? 'this node was paused while all other members ended, and joins it'
+            : `it has had ${other.peak} members, and this one ${own.peak}: this one yields and joins it`,
         }
       : {
           outcome: 'waits',
-          why: `it has had ${other.peak} members, and this one ${own.peak}: it gives way and joins this one`,
+          why: `it has had ${other.peak} members, and this one ${own.peak}: it yields and joins this one`,
         }
   }
 
@@ -383,7 +382,7 @@ export class ClusterMerge {
   private isOvertaken({ heardMs }: Contact): boolean {
     const { leftOverMs } = this
     return (
-      leftOverMs !== undefined && heardMs < leftOverMs && this.context.nowMs < leftOverMs + GREET_INTERVAL_MS
+      leftOverMs !== undefined && heardMs < leftOverMs && this.context.nowMs < leftOverMs + CARD_INTERVAL_MS
     )
   }
 
@@ -404,7 +403,7 @@ export class ClusterMerge {
     const { uid, nodeId, address, lineage, outcome, why } = other
     const key = lineage === undefined ? 'unknown' : `${lineage.founder} ${lineage.generation}`
     const before = this.told.get(key)
-    const isNews = before?.outcome !== outcome || this.context.nowMs >= before.heardMs + NEWS_AFTER_MS
+    const isNews = before?.outcome !== outcome || this.context.nowMs >= before.heardMs + REPORT_AGAIN_MS
     this.told.delete(key)
     this.told.set(key, { outcome, heardMs: this.context.nowMs })
     for (const old of this.told.keys()) if (this.told.size > CONTACTS_MAX) this.told.delete(old)
@@ -415,7 +414,7 @@ export class ClusterMerge {
   /** A yielding cluster must not attract a lower-ranking one, which may be the remainder of its target. */
   private greet(contact: Contact): void {
     const { context } = this
-    if (context.nowMs < contact.greetedMs + GREET_INTERVAL_MS) return
+    if (context.nowMs < contact.greetedMs + CARD_INTERVAL_MS) return
     contact.greetedMs = context.nowMs
     if (this.isYielding && !this.isAhead(contact.card))
       context.send(contact.peer.uid, { type: 'initJoinNack', reason: 'closing' })
@@ -426,10 +425,10 @@ export class ClusterMerge {
    * A sole member moves at once. Otherwise the leader decides, because only it raises the peak, and all
    * members move once they know.
    */
-  private giveWay(there: readonly (Address | undefined)[], isLeaderLate = false): void {
+  private yieldTo(there: readonly (Address | undefined)[], isLeaderLate = false): void {
     const { context } = this
     const addresses = there.flatMap((address) => address ?? [])
-    if (context.living().length === 1 || this.isLeftOver) this.goOver(addresses)
+    if (context.living().length === 1 || this.isLeftOver) this.moveTo(addresses)
     else if (
       (this.leads || isLeaderLate || this.isElsewhere(this.leader()?.uid)) &&
       context.state.yieldsTo.length === 0
@@ -440,11 +439,11 @@ export class ClusterMerge {
     }
   }
 
-  private goOver(addresses: readonly Address[]): void {
+  private moveTo(addresses: readonly Address[]): void {
     const there = addresses.map(formatAddress).join(', ')
     // The other members wait for this node's acknowledgement.
     this.links.flushNow()
-    this.context.end('yielded', `this cluster has given way to the one of ${there}`, { seeds: addresses })
+    this.context.end('yielded', `this cluster has yielded to the one at ${there}`, { seeds: addresses })
   }
 }
 

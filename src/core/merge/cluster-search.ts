@@ -71,7 +71,7 @@ export class ClusterSearch {
     this.searchAnewIfLeftOver()
     this.search()
     this.remindSought()
-    this.callAgain()
+    this.redialClosed()
     this.unaware.callIfDue()
   }
 
@@ -98,7 +98,7 @@ export class ClusterSearch {
     this.closed.set(name, { address, untilMs: this.context.nowMs + ANSWERS_AGAIN_MS })
   }
 
-  private callAgain(): void {
+  private redialClosed(): void {
     for (const [name, { address, untilMs }] of this.closed) {
       if (this.context.nowMs < untilMs) continue
       this.closed.delete(name)

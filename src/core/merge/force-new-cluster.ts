@@ -28,6 +28,6 @@ export function whatItTakes(context: Context, nodeId: string): string | undefine
   const { reached, counted } = voters.tally(isReached)
   return (
     `${nodeId} is marked as down, and that takes effect when enough members agree: ${reached} of ${counted} can be reached. ` +
-    'Mend the network, or have those in reach go on without the others (goOnWithout)'
+    'Repair the network, or let the reachable members continue without the others (goOnWithout)'
   )
 }

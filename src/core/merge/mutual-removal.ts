@@ -25,7 +25,7 @@ const GATHER_MS = 10_000
 const CONFIRM_MS = 2500
 
 /** If the other side has not yielded by then, it has counted differently. */
-const GIVES_WAY_WITHIN_MS = 5000
+const YIELDS_WITHIN_MS = 5000
 
 /** This many of the most recently downed members are searched for, even after their tombstones are pruned. */
 const LOST_MAX = 32
@@ -66,7 +66,7 @@ export class MutualRemoval {
   /** A rejection by a node that was never a member here. */
   private refusal: (Omit<Other, 'lost' | 'refuses'> & { readonly uid: Uid }) | undefined
   /** When the confirming dials were made. */
-  private calledMs: number | undefined
+  private redialledMs: number | undefined
   /** Since when the other side is expected to yield. */
   private expectedMs: number | undefined
   private isOverdue = false
@@ -96,7 +96,7 @@ export class MutualRemoval {
     const { refusal } = this
     if (refusal === undefined || !this.isConfirmed(refusal.sinceMs)) return undefined
     this.refusal = undefined
-    if (refusal.heardMs < (this.calledMs as number)) return undefined
+    if (refusal.heardMs < (this.redialledMs as number)) return undefined
     // The rejecting node may belong to a known side, and then the counts decide.
     if (this.isRefused()) return undefined
     const { uid, address } = refusal
@@ -109,12 +109,12 @@ export class MutualRemoval {
   private isConfirmed(sinceMs: number): boolean {
     const { nowMs } = this.context
     if (nowMs < sinceMs + GATHER_MS) return false
-    if (this.calledMs === undefined || this.calledMs < sinceMs) this.callAll()
-    return nowMs >= (this.calledMs as number) + CONFIRM_MS
+    if (this.redialledMs === undefined || this.redialledMs < sinceMs) this.redialAll()
+    return nowMs >= (this.redialledMs as number) + CONFIRM_MS
   }
 
-  private callAll(): void {
-    this.calledMs = this.context.nowMs
+  private redialAll(): void {
+    this.redialledMs = this.context.nowMs
     const signs = [...this.others.values()]
     for (const { address } of this.refusal === undefined ? signs : [...signs, this.refusal])
       this.context.dialTargets.redial(address)
@@ -156,11 +156,11 @@ export class MutualRemoval {
     if (first === undefined || !this.isRefused()) return this.settled()
     const { uid, nodeId, address } = first.node
     const peer = { uid, nodeId, address, lineage: undefined }
-    const reason = 'each of the two has removed the other'
+    const reason = 'the two clusters have removed each other'
     if (!this.isConfirmed(this.sinceMs()))
-      return { ...peer, outcome: 'waits', why: `${reason}: the smaller one gives way` }
+      return { ...peer, outcome: 'waits', why: `${reason}: the smaller one yields` }
     for (const [other, { heardMs }] of this.others)
-      if (heardMs < (this.calledMs as number)) this.others.delete(other)
+      if (heardMs < (this.redialledMs as number)) this.others.delete(other)
     if (this.others.size === 0) return this.settled()
     const theirs = [...this.others.keys()].sort()
     const ours = this.context
@@ -172,7 +172,7 @@ export class MutualRemoval {
     const isYounger = (theirs[0] as Uid) < (ours[0] ?? NO_UID)
     const givesWay = isSmaller || (isTied && isYounger) || this.isOverdue
     if (!givesWay) this.expect()
-    const why = `${reason}, ${ours.length} here and ${theirs.length} there: ${givesWay ? 'this one gives way and joins it' : 'it gives way and joins this one'}`
+    const why = `${reason}, ${ours.length} here and ${theirs.length} there: ${givesWay ? 'this one yields and joins it' : 'it yields and joins this one'}`
     return { ...peer, outcome: givesWay ? 'yields' : 'waits', why }
   }
 
@@ -189,18 +189,18 @@ export class MutualRemoval {
   private expect(): void {
     const { nowMs } = this.context
     this.expectedMs ??= nowMs
-    if (nowMs < this.expectedMs + GIVES_WAY_WITHIN_MS) return
+    if (nowMs < this.expectedMs + YIELDS_WITHIN_MS) return
     this.isOverdue = true
     // The other side may have ended meanwhile.
-    this.callAll()
+    this.redialAll()
   }
 
   nextDeadline(): number | undefined {
     const ends: number[] = []
-    if (this.expectedMs !== undefined) ends.push(this.expectedMs + GIVES_WAY_WITHIN_MS)
+    if (this.expectedMs !== undefined) ends.push(this.expectedMs + YIELDS_WITHIN_MS)
     if (this.refusal !== undefined) ends.push(this.refusal.sinceMs + GATHER_MS)
     if (this.others.size > 0) ends.push(this.sinceMs() + GATHER_MS)
-    if (this.calledMs !== undefined) ends.push(this.calledMs + CONFIRM_MS)
+    if (this.redialledMs !== undefined) ends.push(this.redialledMs + CONFIRM_MS)
     return earliest(...ends.filter((at) => at > this.context.nowMs))
   }
 

@@ -8,7 +8,7 @@ import type { Context } from '../context/context.js'
 import { type Address, sameAddress, type Uid } from '../model/address.js'
 
 /** Gossip about a real joiner arrives within this time. Cards are repeated every 5 s. */
-const TWIN_AFTER_MS = 9000
+const SEPARATE_AFTER_MS = 9000
 
 /** The younger leader waits for one more card, so that the two do not both raise their generation. */
 const YOUNGER_WAITS_MS = 5000
@@ -18,38 +18,38 @@ const SMALLER_WAITS_MS = 15_000
 
 export class SameLineage {
   /** By unknown peer: since when it has been heard while this node could decide, and its leader's address. */
-  private readonly strangers = new Map<Uid, { sinceMs: number | undefined; leader: Address | undefined }>()
+  private readonly unknownPeers = new Map<Uid, { sinceMs: number | undefined; leader: Address | undefined }>()
 
   constructor(private readonly context: Context) {}
 
   /** A non-member has sent this lineage. `decides`: this node is the undisputed leader. */
-  hear(stranger: Uid, leader: Address | undefined, decides: boolean): void {
+  hear(peer: Uid, leader: Address | undefined, decides: boolean): void {
     const { context } = this
     const { lineage } = context.state
     const size = context.living().length
     const isAtRest = context.verdicts.status.size === 0 && context.count('up') === size
-    const sinceMs = decides && isAtRest ? (this.strangers.get(stranger)?.sinceMs ?? context.nowMs) : undefined
-    this.strangers.set(stranger, { sinceMs, leader })
+    const sinceMs = decides && isAtRest ? (this.unknownPeers.get(peer)?.sinceMs ?? context.nowMs) : undefined
+    this.unknownPeers.set(peer, { sinceMs, leader })
     if (sinceMs === undefined || lineage === undefined) return
     const turnMs =
-      (context.self > stranger ? YOUNGER_WAITS_MS : 0) + (2 * size > lineage.peak ? 0 : SMALLER_WAITS_MS)
-    if (context.nowMs < sinceMs + TWIN_AFTER_MS + turnMs) return
+      (context.self > peer ? YOUNGER_WAITS_MS : 0) + (2 * size > lineage.peak ? 0 : SMALLER_WAITS_MS)
+    if (context.nowMs < sinceMs + SEPARATE_AFTER_MS + turnMs) return
     context.state.lineage = { ...lineage, generation: lineage.generation + 1 }
     // Gossip carries the lineage only together with another change.
     context.state.putPresence(context.state.ownPresence)
-    for (const known of this.strangers.values()) known.sinceMs = undefined
+    for (const known of this.unknownPeers.values()) known.sinceMs = undefined
   }
 
   /** The leaders of those peers, which need this cluster's card. */
   leaders(): readonly Address[] {
-    const { context, strangers } = this
-    if (strangers.size === 0) return []
-    for (const uid of strangers.keys()) if (context.state.members.has(uid)) strangers.delete(uid)
-    const named = [...strangers.values()].flatMap(({ leader }) => leader ?? [])
+    const { context, unknownPeers } = this
+    if (unknownPeers.size === 0) return []
+    for (const uid of unknownPeers.keys()) if (context.state.members.has(uid)) unknownPeers.delete(uid)
+    const named = [...unknownPeers.values()].flatMap(({ leader }) => leader ?? [])
     return named.filter((at) => !context.living().some(({ address }) => sameAddress(address, at)))
   }
 
-  forget(stranger: Uid): void {
-    this.strangers.delete(stranger)
+  forget(peer: Uid): void {
+    this.unknownPeers.delete(peer)
   }
 }

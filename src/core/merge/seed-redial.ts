@@ -7,23 +7,23 @@ import type { Context } from '../context/context.js'
 import { LISTEN_MS } from '../founding/contacts.js'
 import { type Address, sameAddress } from '../model/address.js'
 
-const CALL_INTERVAL_MS = LISTEN_MS / 2
+const DIAL_INTERVAL_MS = LISTEN_MS / 2
 
 /** Covers the restart delay of common process managers. */
-const CALLS_FOR_MS = 300_000
+const DIALS_FOR_MS = 300_000
 
 /** If no dial has failed for this long, the seed has answered in between. */
 const ANSWERED_AFTER_MS = 60_000
 
 /** Discovery may return hundreds of addresses. */
-const CALLED_MAX = 5
+const DIALLED_MAX = 5
 
 export class SeedRedial {
   private seeds: readonly Address[] = []
   private untilMs: number | undefined
   private readonly unanswered = new Set<Address>()
   private missedMs = Number.NEGATIVE_INFINITY
-  private callMs: number | undefined
+  private dialAtMs: number | undefined
   /** Seeds that this node has seen as members. Tombstones do not show that, as they come with the welcome. */
   private met: readonly Address[] = []
 
@@ -32,12 +32,12 @@ export class SeedRedial {
   /** Call this when the members change. `isWanted`: this node leads a cluster without a reachable seed. */
   choose(isWanted: boolean): void {
     const { nowMs } = this.context
-    const first = this.sought().slice(0, CALLED_MAX)
+    const first = this.sought().slice(0, DIALLED_MAX)
     this.met = first.filter((seed) => this.met.includes(seed) || this.isMember(seed))
     this.seeds = isWanted ? first.filter((seed) => this.isOnly(seed) || !this.knowsThisNode(seed)) : []
     // Starts at once, because the transport may have backed off already.
     const isNew = isWanted && this.untilMs === undefined
-    this.untilMs = isWanted ? (this.untilMs ?? nowMs + CALLS_FOR_MS) : undefined
+    this.untilMs = isWanted ? (this.untilMs ?? nowMs + DIALS_FOR_MS) : undefined
     if (isNew) for (const seed of this.seeds) this.missed(seed)
   }
 
@@ -50,23 +50,23 @@ export class SeedRedial {
     const { nowMs } = this.context
     if (this.isOnly(seed)) {
       // For a seed under an alias, only dial results show that it was back.
-      if (nowMs >= this.missedMs + ANSWERED_AFTER_MS) this.untilMs = nowMs + CALLS_FOR_MS
+      if (nowMs >= this.missedMs + ANSWERED_AFTER_MS) this.untilMs = nowMs + DIALS_FOR_MS
       this.missedMs = nowMs
     }
     if (nowMs >= (this.untilMs ?? 0)) return
     this.unanswered.add(seed)
-    this.callMs ??= this.context.nowMs + CALL_INTERVAL_MS
+    this.dialAtMs ??= this.context.nowMs + DIAL_INTERVAL_MS
   }
 
   callIfDue(): void {
-    if (this.callMs === undefined || this.context.nowMs < this.callMs) return
-    this.callMs = undefined
+    if (this.dialAtMs === undefined || this.context.nowMs < this.dialAtMs) return
+    this.dialAtMs = undefined
     for (const seed of this.unanswered) this.context.dialTargets.redial(seed)
     this.unanswered.clear()
   }
 
   nextDeadline(): number | undefined {
-    return this.callMs
+    return this.dialAtMs
   }
 
   /** A sole configured seed is sought even if a `clusterAt` address is a member. */

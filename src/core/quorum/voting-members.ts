@@ -107,14 +107,14 @@ export class VotingMembers {
     const here = new Set<Uid>()
     for (const { uid } of all) if (reached(uid)) here.add(uid)
     if (!quorum.isMetBy(here) || (!this.isSettled && !this.isQuorum(settled, here))) return false
-    return !this.mayGoOnWithoutExiting(all, here)
+    return !this.mayOtherSideSurvive(all, here)
   }
 
   /**
    * An exiting member can be removed on epoch acks from before a partition. The other side may have removed
    * those that exit `here`, and be a quorum of the rest.
    */
-  private mayGoOnWithoutExiting(all: readonly MemberEntry[], here: ReadonlySet<Uid>): boolean {
+  private mayOtherSideSurvive(all: readonly MemberEntry[], here: ReadonlySet<Uid>): boolean {
     const rest = all.filter(({ uid, status }) => status !== 'exiting' || !here.has(uid))
     if (rest.length === all.length) return false
     const others = rest.filter(({ uid }) => !here.has(uid))
@@ -151,14 +151,14 @@ export class VotingMembers {
     const { version } = this
     if (this.count?.version === version) return this.count.count
     const all = this.state.members.values().filter((m) => this.counts(m))
-    const settled = this.settledOf(all)
+    const settled = this.committedOf(all)
     const count = { all, settled, quorum: new Quorum(all, this.strategy) }
     this.count = { version, count }
     return count
   }
 
   /** Both lists are ordered by uid, so one pass suffices. */
-  private settledOf(members: readonly MemberEntry[]): readonly MemberEntry[] {
+  private committedOf(members: readonly MemberEntry[]): readonly MemberEntry[] {
     const { members: all, committed } = this.state
     let place = 0
     const chosen = members.filter((member) => {

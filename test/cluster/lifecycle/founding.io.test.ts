@@ -1,6 +1,6 @@
 /** The founding rules that depend on real handshakes and name resolution. */
 import { expect, it } from 'vitest'
-import { joinCluster } from '../../../src/index.js'
+import { joinCluster, keepMajority } from '../../../src/index.js'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
 
 const SECRET = 'the secret of this cluster'
@@ -18,6 +18,7 @@ it.each([
       name: 'f4',
       listen: seeds[1]!,
       seeds,
+      downing: keepMajority(),
       secret,
       foundAloneAfterMs: 500,
       joinTimeoutMs: 1500,
@@ -34,7 +35,13 @@ it('F2: seeds that are listed under other names count as answering', async () =>
   const seeds = ports.map((port) => `localhost:${port}`)
   const nodes = await Promise.all(
     ports.map((port) =>
-      joinCluster({ name: 'f2', listen: `127.0.0.1:${port}`, seeds, foundAloneAfterMs: false }),
+      joinCluster({
+        name: 'f2',
+        listen: `127.0.0.1:${port}`,
+        seeds,
+        downing: keepMajority(),
+        foundAloneAfterMs: false,
+      }),
     ),
   )
   const founders = nodes.filter(({ self }) => self.upNumber === 1)

@@ -1,4 +1,4 @@
-/** The only seed on a host that others can reach. Without a disk it cannot tell a restart from a first start, unless somebody calls. */
+/** F2 for a sole seed, which has no other node to ask. */
 import { describe, expect, it } from 'vitest'
 import { readPlan } from '../../../src/lab/sim/plan/read-plan.js'
 import { runPlan } from '../../../src/lab/sim/run-plan.js'
@@ -7,7 +7,7 @@ import { Simulation } from '../../../src/lab/sim/simulation.js'
 const onHosts = () => new Simulation({ seed: 1, seeds: 1, settings: { mayBeSought: true } })
 
 describe('at a first start', () => {
-  it('listens for a second where it is alone, and warns of nothing', () => {
+  it('listens for a second, without a warning', () => {
     const sim = onHosts()
     const seed = sim.start()
     sim.runFor(990)
@@ -17,14 +17,14 @@ describe('at a first start', () => {
     expect(seed.eventsOf('foundingWaits')).toEqual([])
   })
 
-  it('does not listen where the time to join is too short for that', () => {
+  it('does not listen if joinTimeoutMs is too short', () => {
     const sim = new Simulation({ seed: 1, seeds: 1, settings: { mayBeSought: true, joinTimeoutMs: 500 } })
     const seed = sim.start()
     sim.runFor(1)
     expect(seed.state.self.status).toBe('up')
   })
 
-  it('keeps no newcomer waiting', () => {
+  it('founds at once if a new node is waiting', () => {
     const sim = onHosts()
     const nodes = [sim.start(), sim.start(), sim.start()]
     sim.runFor(100)
@@ -32,7 +32,7 @@ describe('at a first start', () => {
   })
 })
 
-describe('back without its disk, twice', () => {
+describe('after each of two restarts without its disk', () => {
   const planOf = (forMs: number, settings: object) =>
     readPlan(
       JSON.stringify({
@@ -51,7 +51,7 @@ describe('back without its disk, twice', () => {
     }
   })
 
-  it('founds one on a laptop, and soon gives way', async () => {
+  it('founds a cluster on loopback, and soon yields', async () => {
     const { violation, excusedMs } = await runPlan(planOf(60_000, { loopback: true }))
     expect(violation).toBeUndefined()
     expect(excusedMs).toBeGreaterThan(0)

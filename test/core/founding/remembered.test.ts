@@ -1,4 +1,4 @@
-/** What a node remembers of others counts for as long as it holds: after that the next time is like the first. */
+/** Components reset their state, so that a repeated situation is handled like the first. */
 import { describe, expect, it } from 'vitest'
 import { Context } from '../../../src/core/context/context.js'
 import { DialTargets } from '../../../src/core/context/dial-targets.js'
@@ -37,7 +37,7 @@ function isUnreachable(context: Context, is: boolean): void {
   context.verdicts = { ...context.verdicts, status: new Map(is ? [[peer.uid, 'unreachable']] : []) }
 }
 
-it('a link that comes and goes is held back, and forgiven after some quiet minutes', () => {
+it('a flapping link is damped, and recovers after some stable minutes', () => {
   const damping = new FlapDamping()
   let nowMs = 0
   const holds = () =>
@@ -51,7 +51,7 @@ it('a link that comes and goes is held back, and forgiven after some quiet minut
   expect(holds()).toEqual(first)
 })
 
-it('a member that was silent once, and is heard again, counts as heard until it is silent again', () => {
+it('a member that was silent counts as heard again until its next silence', () => {
   const context = withPeer()
   const restarts = new RestartDetection(
     context,
@@ -74,7 +74,7 @@ it('a member that was silent once, and is heard again, counts as heard until it 
 })
 
 describe('a watch', () => {
-  it('counts each time that its node is unreachable for itself', () => {
+  it('times each period of unreachability separately', () => {
     const context = withPeer()
     const failed: string[] = []
     const watch = new DeathWatch(context, { send: () => {}, failed: ({ nodeId }) => failed.push(nodeId) })
@@ -97,7 +97,7 @@ describe('a watch', () => {
     expect(failed).toEqual(['n2'])
   })
 
-  it('is told and taken back as often as it is wished for, and nobody says goodbye to who has gone', () => {
+  it('can be added and removed repeatedly, and sends nothing to a removed watcher', () => {
     const context = withPeer()
     const told: Notice[] = []
     const watch = new DeathWatch(context, { send: (_, notice) => told.push(notice), failed: () => {} })
@@ -118,7 +118,7 @@ describe('a watch', () => {
   })
 })
 
-it('notices are sent, sent again, acknowledged and called for in each round as in the first', () => {
+it('system messages are sent, resent and acknowledged alike in every round', () => {
   const context = withPeer()
   let isLinked = false
   const messages = new SystemMessages(context, new Quarantine(context), {
@@ -151,7 +151,7 @@ it('notices are sent, sent again, acknowledged and called for in each round as i
   }
 })
 
-it('an address is called for as long as anybody wants it, and a link that nobody wants is let go', () => {
+it('an address is dialled while any component needs it', () => {
   const calls: string[] = []
   const address = at(7)
   const wishes = new DialTargets((effect) => calls.push(effect.type))
@@ -174,7 +174,7 @@ it('an address is called for as long as anybody wants it, and a link that nobody
   expect(calls).toEqual(['connect', 'connect', 'disconnect', 'connect', 'disconnect', 'disconnect'])
 })
 
-it('another cluster is told of for as long as one of its members is linked', () => {
+it('another cluster is listed while one of its members is linked', () => {
   const self = nodeOf(1)
   const node = new Machine(settingsOf(self, { seeds: [self.address], yieldsToOthers: false }))
   node.handle([{ type: 'join' }], 0)
@@ -197,7 +197,7 @@ it('another cluster is told of for as long as one of its members is linked', () 
   }
 })
 
-it('a quarantine is told once, and who did not answer is asked again', () => {
+it('a quarantine is published once, and an unanswered membership check is repeated', () => {
   const context = withPeer()
   const quarantine = new Quarantine(context)
   const inquiry = new MembershipCheck(context)

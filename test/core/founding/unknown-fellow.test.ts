@@ -1,4 +1,4 @@
-/** Node 1 has let in 2, and then 3, and is lost before 2 has heard of 3. */
+/** A cut-off joiner fetches the state from a member that it does not know yet. */
 import { expect, it } from 'vitest'
 import { FormationTracker } from '../../../src/core/founding/formation-facts.js'
 import { Joining } from '../../../src/core/join/joining.js'
@@ -19,7 +19,7 @@ function hearsOfThird(missed: readonly number[], status: MemberStatus = 'joining
   return { s, joining }
 }
 
-it('leaves it to gossip while a member that is up can be reached', () => {
+it('relies on gossip while a member that is up is reachable', () => {
   expect(hearsOfThird([]).s.effects()).toEqual([])
 })
 
@@ -34,7 +34,7 @@ it.each(['joining', 'weaklyUp', 'leaving'] as const)(
   },
 )
 
-it('takes nothing from another cluster, nor from one that has begun anew', () => {
+it('accepts no state from another cluster or generation', () => {
   const { s, joining } = hearsOfThird([1])
   joining.ack(uid(3), uid(3))
   joining.ack(uid(3), undefined)
@@ -44,7 +44,7 @@ it('takes nothing from another cluster, nor from one that has begun anew', () =>
   expect(joining.expectsWelcome(uid(3), later)).toBe(false)
 })
 
-it('forgets its question with the link', () => {
+it('discards its request when the link closes', () => {
   const { s, joining } = hearsOfThird([1])
   joining.linkDown(uid(3))
   joining.ack(uid(3), uid(1))

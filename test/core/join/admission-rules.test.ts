@@ -31,7 +31,7 @@ function setUp(count = 3, setup: Setup = {}, hooks: Partial<AdmissionHooks> = {}
   return { s, door, step, join }
 }
 
-it('calls in, once, whoever asked too early and is still linked', () => {
+it('on becoming a member, sends one ack to each linked node that asked earlier', () => {
   const { s, door, join } = setUp(0)
   for (const n of [6, 5, 4]) door.initJoin(uid(n))
   expect(s.sent()[0]).toEqual({ type: 'initJoinNack', reason: 'notJoined', named: uid(7) })
@@ -51,7 +51,7 @@ it.each(['joining', 'weaklyUp', 'up', 'leaving'] as const)('offers admission whi
   expect(s.sent()).toEqual([{ type: 'initJoinAck', founder: uid(2) }])
 })
 
-it.each(['exits', 'gives way'])('lets in and invites nobody while it %s', (what) => {
+it.each(['exits', 'gives way'])('neither admits nor invites while it %s', (what) => {
   const { s, door, join } = setUp()
   door.invite(peer(6))
   s.effects()
@@ -64,14 +64,14 @@ it.each(['exits', 'gives way'])('lets in and invites nobody while it %s', (what)
   expect(join(peer(5)).sent()).toMatchObject([{ reason: 'closing' }, { reason: 'closing' }])
 })
 
-it('answers as an outsider when it is left over', () => {
+it('answers as a non-member if its cluster has ended', () => {
   const { door, join } = setUp(3, {}, { isLeftOver: () => true })
   const nack = { type: 'initJoinNack', reason: 'notJoined', named: NO_UID }
   door.initJoin(uid(5))
   expect(join(peer(5)).sent()).toEqual([nack, nack])
 })
 
-it('invites an outsider for half a minute, or until it is in', () => {
+it('invites a non-member for 30 s, or until it joins', () => {
   const { s, door, step } = setUp()
   for (const n of [2, 5, 5, 6]) door.invite(peer(n))
   door.linkUp(peer(5))
@@ -88,7 +88,7 @@ it('invites an outsider for half a minute, or until it is in', () => {
   expect(s.effects()).toEqual(['connect 5'])
 })
 
-it('invites, and keeps waiting, no more than so many', () => {
+it('bounds invitations and pending joins', () => {
   const { s, door, join } = setUp()
   for (const n of range(10, 270)) door.invite(peer(n))
   expect(s.effects()).toHaveLength(256)
@@ -99,7 +99,7 @@ it('invites, and keeps waiting, no more than so many', () => {
   expect(door.waiting()).toHaveLength(255)
 })
 
-it('judges again, once, so many of those whose identity was not known', () => {
+it('retries a bounded number of joins with unknown identity', () => {
   let verdict: IdentityVerdict = 'unknown'
   const { door, join, step } = setUp(3, { identify: () => verdict })
   for (const n of range(10, 270)) join(peer(n))
@@ -110,7 +110,7 @@ it('judges again, once, so many of those whose identity was not known', () => {
   expect(door.nextDeadline()).toBeUndefined()
 })
 
-it('says why it refuses, and above which uid it would not', () => {
+it('a refusal carries its reason and the uid to exceed', () => {
   const { s, join } = setUp(3, { configuration: ['a=1'] })
   const refusal = (reason: JoinRefusal, above?: number) => [
     { type: 'joinRefused', reason, configuration: [], above: above && uid(above) },
@@ -148,7 +148,7 @@ it.each([
   expect(join(peer(20_001)).sent()).toMatchObject([{ reason: 'clusterFull' }])
 })
 
-it('refuses once, when the holder of the place answers or the time is up', () => {
+it('refuses once, when the conflicting member answers or verification times out', () => {
   const { s, door, join, step } = setUp()
   expect(join(peer(5, 5, 2)).effects()).toEqual(['probe 2', 'joinPending 5'])
   join(peer(6, 3)).effects()
@@ -164,7 +164,7 @@ it('refuses once, when the holder of the place answers or the time is up', () =>
 it.each([
   [22_999, 'joining'],
   [23_000, undefined],
-])('waits for a holder that is down; removed at %i, the newcomer is %s', (ms, status) => {
+])('waits for a downed predecessor; if removed at %i, the joiner is %s', (ms, status) => {
   const { s, door, join, step } = setUp()
   join(peer(5, 2)).effects()
   door.probed(uid(2), 'gone')
@@ -182,7 +182,7 @@ it.each<[string, Setup, Partial<AdmissionHooks>, string, number]>([
   ['heard here', {}, { hears: () => true }, 'up', 0],
   ['left to the lease', { downing: leaseMajorityRule() }, {}, 'up', 1],
   ['gone', { downing: leaseMajorityRule() }, { seesGone: () => true }, 'down', 1],
-])('judges a holder that is %s', (_, setup, hooks, status, waiting) => {
+])('handles a conflicting member that is %s', (_, setup, hooks, status, waiting) => {
   const { s, door, join, step } = setUp(3, setup, hooks)
   join(peer(5, 2))
   s.setVerdicts([2])
@@ -191,7 +191,7 @@ it.each<[string, Setup, Partial<AdmissionHooks>, string, number]>([
   expect(door.waiting()).toHaveLength(waiting)
 })
 
-it('gathers newcomers while others are expected, each time', () => {
+it('batches welcomes while more joiners are expected', () => {
   const { s, door, join, step } = setUp()
   for (const n of [2, 5, 6, 7, 8]) door.initJoin(uid(n))
   s.time(5000)
@@ -217,7 +217,7 @@ it('gathers newcomers while others are expected, each time', () => {
 it.each([
   [35_000, 5000],
   [10_000, 2000],
-])('with %i ms to join it keeps nobody waiting for longer than %i ms', (joinTimeoutMs, longestMs) => {
+])('with joinTimeoutMs %i, delays a welcome by at most %i ms', (joinTimeoutMs, longestMs) => {
   const { door, join } = setUp(3, { joinTimeoutMs })
   for (const n of range(10, 1000)) door.initJoin(uid(n))
   join(peer(5))
@@ -238,7 +238,7 @@ it('welcomes again after a pause, or on a new link', () => {
   expect(step(23).effects()).toEqual(['welcome 5'])
 })
 
-it('waits for the rest of a crowd while more of it come, the longer the later its own turns are', () => {
+it('extends a large batch while joiners arrive, and with event loop lag', () => {
   const { s, door, join, step } = setUp()
   for (const n of range(4, 43)) door.initJoin(uid(n))
   for (const n of range(4, 23)) join(peer(n))

@@ -8,7 +8,7 @@ import { settingsOf } from '../machines.js'
 const at = (port: number) => ({ host: '10.0.0.1', port })
 const request = { roles: [], appVersion: '', configuration: undefined, proof: undefined }
 
-it('an answer comes in time, however often a newcomer asks; and again to the next one', () => {
+it('repeated join requests do not delay the answer', () => {
   const self = { uid: makeUid(1000, 1), nodeId: 'n1', address: at(1) }
   const member = new Machine(settingsOf(self, { seeds: [at(1)] }))
   member.handle([{ type: 'join' }], 0)

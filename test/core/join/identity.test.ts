@@ -19,7 +19,7 @@ function reasons(node: TestNode): string[] {
   return node.events.flatMap((event) => (event.type === 'joinRejected' ? event.reason : []))
 }
 
-it('refuses an impostor without asking after the owner, and lets the owner take its own place', () => {
+it('refuses an impostor without a probe, and lets the key owner replace itself', () => {
   const machines = new TestMachines(bound())
   machines.start(1)
   machines.start(2)
@@ -44,7 +44,7 @@ it('refuses an impostor without asking after the owner, and lets the owner take 
   expect(machines.member(first, owner)).toBeUndefined()
 })
 
-it('does nothing for a newcomer until it is known whose the nodeId is', () => {
+it('postpones a join until the owner of the nodeId is known', () => {
   let isKnown = true
   const machines = new TestMachines(bound(() => isKnown))
   const [first, , owner] = machines.form(2).concat(machines.start(3, { proof })) as [

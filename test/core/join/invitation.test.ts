@@ -4,7 +4,7 @@ import { makeUid } from '../../../src/core/model/address.js'
 import type { Effect } from '../../../src/core/model/machine-io.js'
 import { TestMachines, type TestNode } from '../machines.js'
 
-it('stops calling an outsider once a younger incarnation has joined from its address', () => {
+it('ends an invitation once a newer incarnation has joined from the address', () => {
   const machines = new TestMachines()
   const [member, , lost] = machines.form(3) as [TestNode, TestNode, TestNode]
   const { address, nodeId } = lost.self

@@ -49,7 +49,7 @@ it('does nothing before it is started, and starts once', () => {
   expect(joining.nextDeadline()).toBe(50_500)
 })
 
-it('asks one member again and again, and gives it up when it is silent', () => {
+it('repeats its request to one member, and asks others if that one is silent', () => {
   const { s, joining, ack, step } = setUp()
   s.time(7000)
   ack(9)
@@ -71,7 +71,7 @@ it('asks one member again and again, and gives it up when it is silent', () => {
   expect(step(14_500).effects()).toEqual(['probe 2', 'initJoin 3'])
 })
 
-it('waits for an answer once more where making room has cost the link, and not again', () => {
+it('extends the timeout once if removing the predecessor closes the link', () => {
   const { s, joining, ack, step } = setUp()
   const dueMs = [3000, 29_900, 30_300].map((ms) => {
     s.time(ms)
@@ -89,7 +89,7 @@ it('waits for an answer once more where making room has cost the link, and not a
   expect(step(30_400).effects()).toEqual([expect.stringContaining('joinTimeout')])
 })
 
-it('takes a welcome or a refusal only from whom it has asked', () => {
+it('accepts a welcome or refusal only from the asked member', () => {
   const { s, joining, ack } = setUp()
   ack(2).effects()
   expect(joining.expectsWelcome(uid(3), WELCOME)).toBe(false)
@@ -107,7 +107,7 @@ it('takes a welcome or a refusal only from whom it has asked', () => {
   ])
 })
 
-it('calls back a member whose link has gone, and no non-member', () => {
+it('redials members, and only members, whose link closes', () => {
   const { s, joining, ack, nack } = setUp()
   for (const n of [6, 7, 8, 9]) joining.linkUp(peer(n))
   for (const n of [7, 6, 8]) ack(n)
@@ -134,14 +134,14 @@ it.each([
   expect(s.context.ended).toBe(ends)
 })
 
-it('is free for another cluster once the first has declined', () => {
+it('may join another cluster once the first has declined', () => {
   const { ack, nack } = setUp()
   ack(2)
   nack(2, 'closing')
   expect(ack(3, 9).effects()).toEqual(['join 2', 'join 3'])
 })
 
-it('asks once more without its configuration, where that may differ', () => {
+it('retries without its configuration digest if a difference is allowed', () => {
   const { s, joining, ack } = setUp({ enforceConfiguration: false, configuration: ['a=1', 'b=1'] })
   const refuse = s.stepper(() =>
     joining.refused(uid(2), 'incompatibleConfiguration', ['a=2', 'b=1'], undefined),
@@ -160,7 +160,7 @@ it.each([
   [4999, 30_000],
   [5000, 35_000],
   [50_000, 40_000],
-])('after a pause of %i gives up at %i', (gapMs, endMs) => {
+])('after a pause of %i ms, times out at %i', (gapMs, endMs) => {
   const { s, joining, step } = setUp()
   s.time(10_000)
   joining.discountPause(gapMs)
@@ -172,7 +172,7 @@ it.each([
 it.each([
   ['closing', true],
   ['silent', false],
-])('as a voter beside a member that is %s gives up: %s', (how, ends) => {
+])('as a seed beside a member that is %s, times out: %s', (how, ends) => {
   const { s, joining, nack, step } = setUp({ seeds: [1, 2, 3].map(at) })
   joining.pending(uid(2))
   s.time(29_500)
@@ -183,7 +183,7 @@ it.each([
 it.each([
   [30_000, 11_000],
   [8000, 5000],
-])('with %i to join founds nothing before %i where a member was', (joinTimeoutMs, ms) => {
+])('with joinTimeoutMs %i, founds no cluster before %i after hearing a member', (joinTimeoutMs, ms) => {
   const { s, joining, nack, step } = setUp({ seeds: [at(1), at(2)], foundAloneAfterMs: 2000, joinTimeoutMs })
   nack(2, 'closing')
   s.time(1000)
@@ -227,7 +227,7 @@ it.each([
   ['joining', 'joinRefused', 8000],
   ['weaklyUp', 'joinTimeout', 30_000],
   ['leaving', 'left', 30_000],
-] as const)('ends as a newcomer that is %s without those that were up', (status, reason, cutOffMs) => {
+] as const)('ends as a %s joiner if the members that were up are gone', (status, reason, cutOffMs) => {
   const one = admitted(status)
   one.s.move(2, 'down')
   expect(one.step().effects()).toEqual([`terminate ${reason}`])
@@ -238,7 +238,7 @@ it.each([
   expect(step(cutOffMs).effects()).toEqual([`terminate ${reason}`])
 })
 
-it('gives the last member that was reached the time to answer, each time anew', () => {
+it('allows time for a direct probe whenever the last member becomes unreachable', () => {
   const { s, step, joining } = admitted()
   for (const atMs of [29_500, 40_000]) {
     s.setVerdicts([])
@@ -250,7 +250,7 @@ it('gives the last member that was reached the time to answer, each time anew', 
   expect(step(42_000).effects()).toEqual(['terminate joinTimeout'])
 })
 
-it('is no orphan while somebody hands over, or where all have left', () => {
+it('is not orphaned by members that leave gracefully', () => {
   const { s, step } = admitted()
   s.add(3)
   s.remove(3)
@@ -266,7 +266,7 @@ it('is no orphan while somebody hands over, or where all have left', () => {
   expect(other.step().context.ended).toBe(false)
 })
 
-it('founds alone later by the time that it stood still, and says who waits to return', () => {
+it('discounts a pause from foundAloneAfterMs, and reports the returning members', () => {
   const { s, joining, step } = setUp({ seeds: [1, 2, 3, 4].map(at), foundAloneAfterMs: 2000 })
   joining.nack(uid(2), { type: 'initJoinNack', reason: 'notJoined', named: NO_UID, remembers: true })
   s.time(500)
@@ -276,7 +276,7 @@ it('founds alone later by the time that it stood still, and says who waits to re
   expect(s.state.lineage).toEqual({ generation: 0, founder: uid(1), peak: 1 })
 })
 
-it('waits as a newcomer for as long as nobody is up, or somebody who is can be reached', () => {
+it('keeps waiting while no member is up, or one that is up is reachable', () => {
   const { s, joining, step } = setUp()
   s.admit(1)
   joining.enter()
@@ -290,7 +290,7 @@ it.each([
   ['goes to the cluster that it was sent to', 3, [at(3)], true],
   ['stays where it was sent', 3, [at(2)], false],
   ['stays where there is no other cluster', 2, [], false],
-])('whose place is held for half of its time %s', (_, founder, clusterAt, goes) => {
+])('a joiner blocked by its predecessor for half of the timeout %s', (_, founder, clusterAt, goes) => {
   const { s, joining, ack, step } = setUp({ clusterAt, joinTimeoutMs: 10_000 })
   ack(2)
   ack(3, founder)

@@ -8,7 +8,7 @@ import { settingsOf } from '../machines.js'
 
 const at = (port: number) => ({ host: '10.0.0.1', port })
 
-it('a founder does not take the state of another cluster that grants too late what it had asked for', () => {
+it('a founder ignores a late welcome from another cluster', () => {
   const self = { uid: makeUid(2000, 2), nodeId: 'n2', address: at(2) }
   const other = { uid: makeUid(1000, 1), nodeId: 'n1', address: at(1) }
   const member = new Machine(settingsOf(other, { seeds: [at(1)] }))
@@ -40,7 +40,7 @@ it('a founder does not take the state of another cluster that grants too late wh
   expect(node.state().members.map((m) => m.nodeId)).toEqual(['n2'])
 })
 
-it('the word of a seed counts for no longer than its link, a second time too', () => {
+it('the answer of a seed counts only while its link is open', () => {
   const seeds = [1, 2, 3, 4, 5].map(at)
   const self = { uid: makeUid(2000, 1), nodeId: 'n1', address: at(1) }
   const node = new Machine(settingsOf(self, { seeds }))

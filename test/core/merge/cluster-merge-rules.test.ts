@@ -23,7 +23,7 @@ function setUp(count = 3, setup: Setup = {}) {
   return { s, node, clusterMerge, step: s.stepper(() => clusterMerge.evaluate()) }
 }
 
-it('calls seeds, lost members and fifteen of the last cluster, while it leads and they are not here', () => {
+it('the leader dials absent seeds, downed members and 15 remembered members', () => {
   const { s, node, step } = setUp(4, {
     seeds: [1, 2, 8].map(at),
     lastMembers: [peer(4, 4, 50), ...range(10, 30).map((n) => peer(n))],
@@ -46,7 +46,7 @@ it('calls seeds, lost members and fifteen of the last cluster, while it leads an
   expect(step().effects()).toHaveLength(18)
 })
 
-it('reminds whoever is sought and linked, every five seconds', () => {
+it('repeats its card to searched peers every 5 s', () => {
   const { node, clusterMerge, step } = setUp(3, { seeds: [at(8)] })
   node.peers = [peer(2, 2, 8), peer(7), peer(8)]
   expect(step().effects()).toEqual(['connect 8', 'initJoinAck 8'])
@@ -62,7 +62,7 @@ it('reminds whoever is sought and linked, every five seconds', () => {
   expect(clusterMerge.nextDeadline()).toBe(15_000)
 })
 
-it('calls once more where a quarantine stood in the way, if it still looks there', () => {
+it('redials a searched address after a quarantine', () => {
   const { s, clusterMerge, step } = setUp(3, { seeds: [6, 7, 8].map(at) })
   step().effects()
   expect(step(500).effects(), 'no seed is a member').toEqual(['probe 6', 'probe 7', 'probe 8'])
@@ -80,7 +80,7 @@ it('calls once more where a quarantine stood in the way, if it still looks there
   expect(step().effects()).toEqual([])
 })
 
-it('answers a strange founder once a second on each link, and not while in doubt', () => {
+it("answers another founder's ack once a second per link, unless fenced", () => {
   const { s, node, clusterMerge } = setUp()
   const hear = s.stepper(() => clusterMerge.hearOf(peer(9), uid(9)))
   clusterMerge.hearOf(peer(8), uid(1))
@@ -103,7 +103,7 @@ it('answers a strange founder once a second on each link, and not while in doubt
   expect(hear(5000).effects()).toEqual([])
 })
 
-it('greets a smaller cluster, calls its leader, and lists it as it is', () => {
+it('sends its card to a smaller cluster, dials its leader, and lists it', () => {
   const { node, clusterMerge, step } = setUp()
   clusterMerge.hear(peer(9), { ...cardOf(1), leader: at(8) })
   expect(step().effects()).toEqual(['otherCluster', 'initJoinAck 9', 'connect 8'])
@@ -122,7 +122,7 @@ it('greets a smaller cluster, calls its leader, and lists it as it is', () => {
   expect(clusterMerge.others()).toEqual([])
 })
 
-it('tells of a cluster again after a minute without it, or when something else comes of it', () => {
+it('reports a cluster again after a minute of absence, or when the outcome changes', () => {
   const { clusterMerge, step } = setUp()
   clusterMerge.hear(peer(9), cardOf(1))
   expect([0, 59_999, 60_000, 120_000].map((ms) => step(ms).events().length)).toEqual([1, 0, 0, 1])
@@ -142,7 +142,7 @@ it('keeps 64 contacts, and remembers the 64 clusters that were heard last', () =
   expect(step().events()).toMatchObject([{ by: peer(20) }])
 })
 
-it.each([true, false])('goes over when all know (%s), or after five seconds', (allKnow) => {
+it.each([true, false])('moves when all members know (%s), or after 5 s', (allKnow) => {
   const { s, node, clusterMerge, step } = setUp(2)
   clusterMerge.hear(peer(9), { ...cardOf(5), leader: at(8) })
   clusterMerge.hear(peer(7), cardOf(5))
@@ -157,7 +157,7 @@ it.each([true, false])('goes over when all know (%s), or after five seconds', (a
   expect(node.flushes).toBe(1)
 })
 
-it('leaves it to its leader for ten seconds in a row', () => {
+it('leaves the decision to its leader for 10 s', () => {
   const { node, clusterMerge, step } = setUp()
   node.leader = 2
   for (const [ms, peak] of [
@@ -172,7 +172,7 @@ it('leaves it to its leader for ten seconds in a row', () => {
   expect(step(12_000).state.yieldsTo).toEqual([at(9)])
 })
 
-it.each([true, false])('follows a leader that goes on speaking for a larger cluster: %s', (goesOn) => {
+it.each([true, false])('follows a leader that keeps sending the card of a larger cluster: %s', (goesOn) => {
   const { node, clusterMerge, step } = setUp()
   node.leader = 2
   clusterMerge.hear(peer(2), cardOf(5))
@@ -182,7 +182,7 @@ it.each([true, false])('follows a leader that goes on speaking for a larger clus
   expect(step(5000).state.yieldsTo).toEqual(goesOn ? [at(2)] : [])
 })
 
-it('does not give way at once to a cluster that was giving way to its last lineage', () => {
+it('does not yield at once to a cluster that was yielding to its previous lineage', () => {
   const { s, clusterMerge, step } = setUp()
   clusterMerge.hear(peer(9), cardOf(2))
   step()
@@ -209,7 +209,7 @@ it('is left over while it is fenced and all others are down or elsewhere', () =>
   expect(step().effects().at(-1)).toBe('terminate yielded')
 })
 
-it('joins an older release when alone, and else only tells of it after a while', () => {
+it('joins a cluster of 0.1.0 if alone, and otherwise only reports it', () => {
   const [alone, three] = [setUp(1), setUp()]
   for (const { clusterMerge } of [alone, three]) clusterMerge.hear(peer(9), {})
   expect(alone.step().context.ended).toBe(true)
@@ -228,7 +228,7 @@ it.each([
   [1, false],
   [9, true],
   [9, false],
-])('refused by %i, gives way as it is set up to: %s', (by, yieldsToOthers) => {
+])('rejected by %i, yields if configured to: %s', (by, yieldsToOthers) => {
   const { s, node, clusterMerge, step } = setUp(2, { self: peer(2), yieldsToOthers })
   node.leader = 2
   s.remove(1)
@@ -240,7 +240,7 @@ it.each([
   expect(step(12_500).context.ended).toBe(yieldsToOthers)
 })
 
-it('waits for those that it has told of a higher peak, before it gives way with a lower one', () => {
+it('delays yielding after it has announced a higher peak', () => {
   const { s, clusterMerge, step } = setUp(1)
   clusterMerge.card()
   s.time(1000)
@@ -260,7 +260,7 @@ it.each([
   [1, 9, true, true],
   [0, 9, false, true],
 ])(
-  'a member of generation %i by %i that has spoken here: %s, is of another cluster: %s',
+  'a member of generation %i with founder %i (active here: %s) belongs to another cluster: %s',
   (generation, by, hasSpoken, isOther) => {
     const { s, clusterMerge, step } = setUp(1)
     s.add(2)
@@ -275,7 +275,7 @@ it.each([
   },
 )
 
-it('raises the peak, but not beside an older release nor while giving way', () => {
+it('raises the peak, except beside 0.1.0 or while yielding', () => {
   const { s } = setUp()
   notePeak(s.context, 5)
   notePeak(s.context, 4)
@@ -305,7 +305,7 @@ it.each([true, false])(
   },
 )
 
-it('says nothing of clusters before it is in one', () => {
+it('sends no card before it is a member', () => {
   const { s, clusterMerge, step } = setUp(0)
   clusterMerge.hearOf(peer(9), uid(9))
   clusterMerge.hear(peer(9), cardOf(5))

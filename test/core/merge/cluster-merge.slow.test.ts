@@ -55,7 +55,7 @@ describe('two clusters meet', () => {
     expect(second.ended).toBeUndefined()
   })
 
-  it('a cluster that was founded by an older release says which one it is once all its members can', () => {
+  it('a cluster founded by 0.1.0 gets a lineage once all members are upgraded', () => {
     const { sim } = world()
     const nodes = sim.form(3)
     const stateOf = (node: SimNode) =>
@@ -69,7 +69,7 @@ describe('two clusters meet', () => {
     expect(lineages.every((lineage) => JSON.stringify(lineage) === JSON.stringify(lineages[0]))).toBe(true)
   })
 
-  it('the smaller one gives way as a whole, whichever way they came about', () => {
+  it('the whole smaller cluster yields', () => {
     for (const [a, b] of [
       [
         [7000, 7001],
@@ -96,7 +96,7 @@ describe('two clusters meet', () => {
     }
   })
 
-  it('nobody of the smaller one works on after the others have gone over', () => {
+  it('no member of the smaller cluster keeps running after the others have moved', () => {
     for (let seed = 1; seed <= 10; seed++) {
       const { sim, group, yielded } = world({ seed })
       const [left, right] = [group([7000, 7001, 7002, 7003]), group([7004, 7005, 7006, 7007, 7008])]
@@ -109,7 +109,7 @@ describe('two clusters meet', () => {
     }
   })
 
-  it('of two of one size exactly one gives way', () => {
+  it('of two equal clusters, exactly one yields', () => {
     for (let seed = 1; seed <= 5; seed++) {
       const { sim, group, yielded } = world({ seed })
       const [left, right] = [group([7000, 7001]), group([7002, 7003])]
@@ -122,9 +122,9 @@ describe('two clusters meet', () => {
     }
   })
 
-  it('they only tell where one is set up to, and where they are configured differently', () => {
+  it('they stay apart if merging is off or their configurations differ', () => {
     for (const [more, why] of [
-      [{ yieldsToOthers: false }, /only/],
+      [{ yieldsToOthers: false }, /onOtherCluster/],
       [{ configuration: ['downing=manual'] }, /configured/],
     ] as const) {
       const { sim, group, yielded } = world()
@@ -142,7 +142,7 @@ describe('two clusters meet', () => {
     }
   })
 
-  it('two sides that have removed each other become one after any time', () => {
+  it('sides that have removed each other merge after a partition of any length', () => {
     // Removals are forgotten meanwhile.
     const settings = { joinTimeoutMs: 10_000, tombstoneKeepMs: 12_000 }
     const { sim, yielded } = world({ seed: 1, downing: unsafeAutoDown({ afterMs: 3000 }), settings })
@@ -155,7 +155,7 @@ describe('two clusters meet', () => {
     expect(yielded()).toEqual(['n1'])
   })
 
-  it('two sides that have removed each other become one, too', () => {
+  it('sides that have removed each other merge', () => {
     for (const [size, order] of [
       [1, 'unsafeAutoDown'],
       [2, 'unsafeAutoDown'],

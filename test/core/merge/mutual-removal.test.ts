@@ -21,7 +21,7 @@ it.each([
   [3, [1], 2, 'waits'],
   [2, [2], 1, 'waits'],
   [2, [1], 2, 'yields'],
-])('of %i, without %j, node %i %s after all were called again', (count, lost, self, expected) => {
+])('of %i, without %j, node %i %s after the confirming dials', (count, lost, self, expected) => {
   const { s, sides, refuse, outcome } = setUp(count, lost, { self: peer(self) })
   refuse(...lost)
   s.add(9)
@@ -36,7 +36,7 @@ it.each([
   expect(outcome(12_500)).toBe(expected)
 })
 
-it('gives way itself where the other side does not, and is as patient with the next one', () => {
+it('yields if the other side does not, and resets that timeout afterwards', () => {
   const { s, sides, refuse, outcome } = setUp(3, [3])
   for (const ms of [0, 50_000]) {
     s.time(ms)
@@ -55,7 +55,7 @@ it('gives way itself where the other side does not, and is as patient with the n
   }
 })
 
-it('sees a side only where somebody refuses, and answers the second call', () => {
+it('requires a rejection and an answer to the confirming dial', () => {
   const { s, sides, refuse, outcome } = setUp(3, [2, 3])
   sides.answers(at(2))
   expect(outcome(0)).toBeUndefined()
@@ -68,7 +68,7 @@ it('sees a side only where somebody refuses, and answers the second call', () =>
   expect(sides.whereabouts()).toEqual([])
 })
 
-it('counts no member, nobody who has left or ended, and nobody who is back', () => {
+it('does not count members, or nodes that have left, exited or rejoined', () => {
   const { s, sides, refuse } = setUp(6, [5, 6])
   s.move(2, 'down')
   s.setPresence(2, { exitConfirmed: true })
@@ -88,14 +88,14 @@ it('counts no member, nobody who has left or ended, and nobody who is back', () 
   expect(sides.whereabouts()).toEqual([at(6)])
 })
 
-it('looks for the 32 that were lost last', () => {
+it('searches for the 32 most recently downed members', () => {
   const { s, sides } = setUp(40, range(2, 40))
   expect(sides.addresses()).toEqual(range(9, 40).map(at))
   s.forget(10)
   expect(sides.addresses()).toEqual(range(9, 40).map(at))
 })
 
-it('goes to a strange cluster that refuses it twice, and says so once', () => {
+it('yields to an unknown cluster that rejects it twice, and reports it once', () => {
   const { s, sides, refuse } = setUp(2, [])
   const step = s.stepper(() => expect(sides.outcast()).toBeUndefined())
   refuse(8)
@@ -115,7 +115,7 @@ it('goes to a strange cluster that refuses it twice, and says so once', () => {
   step()
 })
 
-it('takes an answer for that of who was removed from there last', () => {
+it('attributes an answer to the member last removed at the address', () => {
   const { s, sides } = setUp(3, [3])
   s.add(4, { address: at(3) })
   s.remove(4)

@@ -26,7 +26,7 @@ function setUp() {
   return { s, node, clusterMerge, generationsAt }
 }
 
-it('answers a stranger of its own lineage, and sets itself apart until they differ', () => {
+it('answers an unknown peer of its lineage, and raises its generation until they differ', () => {
   const { s, generationsAt } = setUp()
   const { version } = s.state
   expect(generationsAt(9, 0, 5000, 10_000)).toEqual([0, 0, 1])
@@ -42,7 +42,7 @@ it('lets a larger cluster go first', () => {
   expect(generationsAt(9, 0, 20_000, 25_000)).toEqual([0, 0, 1])
 })
 
-it("calls the stranger's leader though it does not lead, until the stranger is a member", () => {
+it("a non-leader dials the peer's leader until the peer is a member", () => {
   const { s, node, clusterMerge } = setUp()
   node.leader = 2
   clusterMerge.hear(peer(9), { lineage, leader: at(8) })
@@ -53,7 +53,7 @@ it("calls the stranger's leader though it does not lead, until the stranger is a
   expect(s.effects()).toEqual(['disconnect 8'])
 })
 
-it('lets an elder one go first', () => {
+it('lets an older leader go first', () => {
   expect(setUp().generationsAt(0, 0, 10_000, 15_000)).toEqual([0, 0, 1])
 })
 
@@ -63,7 +63,7 @@ it.each<[string, (scene: ReturnType<typeof setUp>) => unknown]>([
   ['the link is new', ({ clusterMerge }) => clusterMerge.linkDown(uid(9))],
   ['another member leads', ({ node }) => Object.assign(node, { leader: 2 })],
   ['this node stood still', ({ node }) => Object.assign(node, { isFenced: true })],
-])('keeps its lineage where %s', (_, change) => {
+])('keeps its lineage if %s', (_, change) => {
   const scene = setUp()
   scene.generationsAt(9, 0)
   change(scene)
@@ -71,7 +71,7 @@ it.each<[string, (scene: ReturnType<typeof setUp>) => unknown]>([
 })
 
 it.each([1, 2, 3])(
-  'the smaller of two gives way, though only it has an address of the other (seed %i)',
+  'the smaller cluster yields, even if only it knows an address of the other (seed %i)',
   (seed) => {
     const bothGoOn = {
       ...keepMajority({ stableAfterMs: 5000 }),

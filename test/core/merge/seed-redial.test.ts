@@ -26,16 +26,13 @@ it.each([
     [peer(1, 1, 5), peer(7)],
     ['probe 7', 'probe 8', 'probe 9'],
   ],
-])(
-  'calls the seeds that do not know this node where it is now, and again those that refuse: %#',
-  (lastMembers, calls) => {
-    const { step } = setUp({ lastMembers })
-    expect(step(500).effects()).toEqual(calls)
-    expect(step(1000).effects()).toEqual(calls.filter((call) => call !== 'probe 9'))
-  },
-)
+])("redials refusing seeds that do not know this node's address: %#", (lastMembers, calls) => {
+  const { step } = setUp({ lastMembers })
+  expect(step(500).effects()).toEqual(calls)
+  expect(step(1000).effects()).toEqual(calls.filter((call) => call !== 'probe 9'))
+})
 
-it('calls twice a second for five minutes, and again when the last seed is lost once more', () => {
+it('dials twice a second for five minutes whenever the last seed is lost', () => {
   const { seeds, step } = setUp()
   const callsAt = (ms: number) => step(ms).effects().length > 0
   expect([499, 500, 999, 300_000, 301_000].filter(callsAt)).toEqual([500, 300_000])
@@ -46,7 +43,7 @@ it('calls twice a second for five minutes, and again when the last seed is lost 
   expect([302_999, 303_000, 303_500].filter(callsAt)).toEqual([303_000, 303_500])
 })
 
-it('calls the only seed though it was a member, also after being sent to others', () => {
+it('dials a sole seed that was a member, also after joining through another address', () => {
   expect(
     setUp({ seeds: [at(2)] })
       .step(500)
@@ -59,7 +56,7 @@ it('calls the only seed though it was a member, also after being sent to others'
   ).toContain('probe 2')
 })
 
-it('calls the only seed for five minutes each time that it stops answering, by whatever name', () => {
+it('dials a sole seed under an alias for five minutes whenever it stops answering', () => {
   const { step } = setUp({ seeds: [at(7)] })
   for (let ms = 10_000; ms < 400_000; ms += 10_000) step(ms).effects()
   expect([400_000, 600_000, 600_500].filter((ms) => step(ms).effects().length > 0)).toEqual([600_500])

@@ -10,7 +10,7 @@ function withoutTheFourth() {
   return { state: s.state, staleYield: new StaleYield(s.state) }
 }
 
-it('whoever follows a removed member is not heard any more, and the others are', () => {
+it('ignores only the members that follow the decision of a removed member', () => {
   const { staleYield } = withoutTheFourth()
   expect(staleYield.hear(uid(2), decidedBy(4))).toBe(true)
   expect([2, 3].map((n) => staleYield.has(uid(n)))).toEqual([true, false])
@@ -18,21 +18,21 @@ it('whoever follows a removed member is not heard any more, and the others are',
   expect([2, 3].map((n) => staleYield.has(uid(n)))).toEqual([true, true])
 })
 
-it('the same where the removal is forgotten', () => {
+it('does so after the tombstone is pruned', () => {
   const { state, staleYield } = withoutTheFourth()
   state.raiseFloor(uid(4))
   state.forget(uid(4))
   expect(staleYield.hear(uid(2), decidedBy(4))).toBe(true)
 })
 
-it('the decision of a member holds, and is passed on with its name', () => {
+it('accepts and relays the decision of a member', () => {
   const { state, staleYield } = withoutTheFourth()
   expect(staleYield.hear(uid(2), decidedBy(3))).toBe(false)
   state.merge(decidedBy(3), uid(2))
   expect(state.whole()).toMatchObject({ yieldsTo: [at(9)], yieldsBy: uid(3) })
 })
 
-it.each(['shuts down already', 'has a released member'])('a cluster that %s hears everybody', (how) => {
+it.each(['shuts down already', 'has a released member'])('a cluster that %s ignores no member', (how) => {
   const { state, staleYield } = withoutTheFourth()
   if (how === 'has a released member') state.hasSeenLegacyAck = true
   else state.putPresence({ ...state.ownPresence, shuttingDown: true })

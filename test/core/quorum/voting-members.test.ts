@@ -27,8 +27,8 @@ function cluster(size: number, settings: ConstructorParameters<typeof TestMachin
   return { net, group, between, living, areOne }
 }
 
-describe('of two sides one goes on at most', () => {
-  it('though a second process takes the place of a member behind the cut', () => {
+describe('at most one side survives', () => {
+  it('if a duplicate replaces a member across the partition', () => {
     const { net, group, between, living, areOne } = cluster(4)
     const [left, right] = [group(1, 2), group(3, 4)]
     between('cut', left, right)
@@ -42,7 +42,7 @@ describe('of two sides one goes on at most', () => {
     expect(areOne() || living().includes(copy)).toBe(true)
   })
 
-  it('though an operator downs a member of the far side, once and again', () => {
+  it('if an operator repeatedly downs members of the other side', () => {
     const { net, group, between, living, areOne } = cluster(5)
     const [left, right] = [group(1, 2), group(3, 4, 5)]
     between('cut', left, right)
@@ -58,7 +58,7 @@ describe('of two sides one goes on at most', () => {
     expect(areOne()).toBe(true)
   })
 
-  it('though the cut moves after a verdict', () => {
+  it('if the partition shifts after a decision', () => {
     const { net, group, between, living, areOne } = cluster(5)
     between('cut', group(1), group(2, 3, 4, 5))
     net.run(5050)
@@ -69,8 +69,8 @@ describe('of two sides one goes on at most', () => {
   })
 })
 
-describe('whoever is enough goes on', () => {
-  it('once those that are marked have said their last word, also of two, and a second time', () => {
+describe('a quorum survives', () => {
+  it('once the downed members have confirmed their exit, down to a single member', () => {
     const { net, group, living, areOne } = cluster(3)
     const [n1, n2, n3] = group(1, 2, 3) as [TestNode, TestNode, TestNode]
     net.input(n3, { type: 'down', uid: n1.self.uid })
@@ -91,7 +91,7 @@ describe('whoever is enough goes on', () => {
     expect(group(2, 3).map(({ terminated }) => terminated)).toEqual(['downed', 'downed'])
   })
 
-  it('also without a member of two that is sent off in the moment of its arrival', () => {
+  it('if one of two members is downed as it joins', () => {
     for (let waitMs = 0; waitMs < 10; waitMs++) {
       const net = new TestMachines({ seeds: [{ host: '10.0.0.1', port: 1009 }] })
       const first = net.start(9)
@@ -107,7 +107,7 @@ describe('whoever is enough goes on', () => {
     }
   })
 
-  it('and by an operator’s word also others, as a cluster of their own', () => {
+  it("and a minority does by an operator's override, with a new lineage", () => {
     const { net, group, between, living, areOne } = cluster(5)
     const before = group(1)[0]?.machine.state()
     for (const node of group(3, 4, 5)) net.kill(node)
@@ -121,7 +121,7 @@ describe('whoever is enough goes on', () => {
   })
 })
 
-it('a newcomer that dies before anybody is up keeps nobody waiting', () => {
+it('a joiner that dies before any member is up blocks nothing', () => {
   const net = new TestMachines({ minMembers: 4 })
   const [, n2] = [net.start(1), net.start(2), net.start(3)]
   net.run(2000)
@@ -132,8 +132,8 @@ it('a newcomer that dies before anybody is up keeps nobody waiting', () => {
   net.runUntil(() => net.nodes.filter((n) => n.alive).every(isUp), 5000)
 })
 
-describe('a lease that keeps a note', () => {
-  it('removes nobody before that is written, and ends whoever finds itself in it', () => {
+describe('a lease that records removals', () => {
+  it('is written before a removal, and ends a node that it lists', () => {
     const downing = leaseMajorityRule({ stableAfterMs: 5000, acquireDelayMs: 0, releaseAfterMs: 1000 })
     const { net, group, between } = cluster(3, { downing })
     const [n1, n2, n3] = group(1, 2, 3) as [TestNode, TestNode, TestNode]
