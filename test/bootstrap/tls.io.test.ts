@@ -1,7 +1,7 @@
 /** Contact points that speak TLS and want a token, and a cluster that changes over to that. */
 import { afterEach, expect, it } from 'vitest'
+import { ContactClient } from '../../src/bootstrap/contact-client.js'
 import { Credentials } from '../../src/bootstrap/credentials.js'
-import { ContactClient } from '../../src/bootstrap/questioner.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { staticDiscovery } from '../../src/discovery/static.js'
 import { freePorts } from '../../src/lab/live/free-ports.js'

@@ -1,9 +1,9 @@
 /** The rejoin policy, and which members are remembered. */
 
 import { describe, expect, it } from 'vitest'
-import { lastMembersOf, othersOf } from '../../src/cluster/founding/last-members.js'
-import { Comebacks } from '../../src/cluster/lifecycle/rejoin-policy.js'
-import { aMember, aState } from './views.js'
+import { lastMembersOf, othersOf } from '../../../src/cluster/founding/last-members.js'
+import { Comebacks } from '../../../src/cluster/lifecycle/rejoin-policy.js'
+import { aMember, aState } from '../views.js'
 
 const member = { memberForMs: 0, hasJoined: true }
 const outside = { memberForMs: undefined, hasJoined: true }

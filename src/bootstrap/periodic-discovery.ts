@@ -3,10 +3,10 @@ import type { ClusterState } from '../core/model/model.js'
 import type { Discovery } from '../discovery/discovery.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import { askerText, type ContactAnswer } from './contact.js'
+import { ContactClient } from './contact-client.js'
 import type { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 import { lookUpInTime } from './lookup.js'
-import { ContactClient } from './questioner.js'
 
 export interface PeriodicDiscoveryParts {
   readonly discovery: Discovery
