@@ -15,7 +15,7 @@ export interface AuthorityWait {
   /**
    * - `voters`: too few voters are present for a quorum.
    * - `seeds`: this is a first start, and too few seeds have joined.
-   * - `members`: a new history needs all members, and some do not answer.
+   * - `members`: the necessary members are present, but have not stored their votes.
    * - `formerMembers`: members of the previous cluster are missing, and may still be working.
    * - `arbiter`: the arbiter is unavailable, or another cluster holds it.
    * - `newerState`: nodes that outlived a member of this cluster may have newer snapshots.

@@ -28,7 +28,7 @@ export function authorityWaitText({ reason, missing, missingCount, detail }: Aut
       return `on a first start, ${WORK} wait until ${who}. Start them. If you are sure that they run no cluster, ${OVERRIDE}`
     }
     case 'members':
-      return `${WORK} wait until all members have stored the list of voters. No answer from: ${names}. Check their network and disks, or down them`
+      return `${WORK} wait for the votes of these members: ${names}. Check their network and disks, or down them`
     case 'formerMembers':
       return `${WORK} wait for \`stableAfterMs\` plus \`downRemovalMarginMs\`, because members of the previous cluster are missing and may still be working. To skip the wait, start them, or ${OVERRIDE}`
     case 'arbiter':

@@ -92,7 +92,7 @@ export class Candidate {
     const areEnough = (some: readonly AnsweredPeer[]) => isQuorum(context.settings.rule, base, idsOf(some))
     const promised = this.#collectPromises(context, answered, areEnough)
     if (this.#term !== undefined && areEnough(promised)) return continued(context, base, this.#term)
-    return this.#waitIfSlow(context, 'voters', missingVoters(base, idsOf(promised)))
+    return this.#waitIfSlow(context, 'members', membersBesides(context, promised))
   }
 
   /** Asks for a term once enough members follow this node. Returns those that have promised it. */
