@@ -8,7 +8,7 @@
 
 namespace {
 
-// Of event records, codes and arguments; changes together with `ADDON_LAYOUT` in
+// The version of event records, codes and arguments. Must equal `ADDON_LAYOUT` in
 // src/transport/native/addon.ts.
 constexpr int kLayout = 5;
 

@@ -1,4 +1,4 @@
-// Thin wrappers; every rule is in native/core.
+// JavaScript wrappers for the detector, backoff, codecs and limits of native/core.
 #include "core_bindings.h"
 
 #include <algorithm>
@@ -146,7 +146,7 @@ Napi::Value ReadFrames(const Napi::CallbackInfo& info) {
   return result;
 }
 
-// As TypeScript names them, by their numbers on the wire.
+// TypeScript's lane names, indexed by wire code.
 constexpr std::array<const char*, 3> kLaneNames = {"control", "ordinary", "large"};
 
 Napi::Value EncodeHelloBody(const Napi::CallbackInfo& info) {

@@ -1,5 +1,5 @@
-// The pure C++ classes with `now` as a parameter: the simulator runs the control plane, and tests compare the
-// rest with its TypeScript twins.
+// Exposes the pure C++ code to JavaScript. The simulator runs the control plane, and tests compare the rest
+// with the TypeScript implementation.
 #pragma once
 
 #include "napi_headers.h"

@@ -1,4 +1,4 @@
-// Records one behind another, and the little that a shell knows of its streams.
+// Serialises a simulated control plane's effects and events into consecutive records.
 #include "effect_log.h"
 
 #include <cstring>
@@ -89,7 +89,7 @@ void EffectLog::Destroy(core::ConnectionId id) {
   Append({.type = EffectType::kDestroy, .reset = static_cast<uint8_t>(reset)}, id, {});
 }
 
-// Two records: what was read already, then the event that says whose lane it is.
+// Writes two records: the bytes received after the handshake, then the kLaneOpened event.
 void EffectLog::HandOver(core::ConnectionId id, const core::LaneHandOver& lane, core::Bytes unread) {
   streams_.erase(id);
   Append({.type = EffectType::kUnread}, id, unread);

@@ -1,6 +1,5 @@
-// What a control plane does, written down for a caller that applies it when the call is over: the world of a
-// simulated process. It knows of each stream what is unwritten, and how full the inbox is, as the shell of a
-// live node does.
+// Implements core::Effects for the simulator. It records effects in a buffer, which JavaScript applies after
+// the call. Like NodeHost, it tracks unwritten bytes and the size of the inbox.
 #pragma once
 
 #include <cstddef>
@@ -13,17 +12,16 @@
 
 namespace skein::binding {
 
-// Told from events by their numbers: both are records of one log, read by
-// `src/transport/native/native-plane.ts`.
+// Starts at 64, because effects and events share one log. `src/transport/native/native-plane.ts` reads it.
 enum class EffectType : uint8_t { kDial = 64, kWrite, kShutdown, kDestroy, kUnread };
 
 struct EffectRecord {
   uint32_t record_bytes = 0;  // whole record, a multiple of eight
   EffectType type = EffectType::kWrite;
-  uint8_t reset = 0;  // of destroy
-  uint16_t port = 0;  // of dial
+  uint8_t reset = 0;  // kDestroy only
+  uint16_t port = 0;  // kDial only
   double connection = 0;
-  uint32_t payload_bytes = 0;  // what follows: bytes to write, the host to dial, what a lane had read already
+  uint32_t payload_bytes = 0;  // size of the payload: data to write, the host to dial, or unread lane data
   uint32_t reserved = 0;
 };
 
@@ -33,13 +31,13 @@ static_assert(offsetof(EffectRecord, payload_bytes) == 16);
 
 class EffectLog final : public core::Effects {
  public:
-  // `memory` is shared by all logs of a thread: whoever has called a plane reads it before the next call.
+  // All logs of a thread share `memory`, so the caller must read a log before the next call.
   explicit EffectLog(std::span<uint8_t> memory) : memory_(memory) {}
 
-  // Starts a log with the time of the plane's next deadline in front, to be set once it is known.
+  // Starts a log, reserving space at the front for the next deadline.
   void Begin();
   void SetNextDeadline(double at_us);
-  // Bytes of the log, when they lie in `memory`; else 0, and `spilled` is the log.
+  // Returns the log's length in `memory`. If it did not fit, returns 0 and moves the log to `spilled`.
   size_t End(std::vector<uint8_t>* spilled);
 
   void Accepted(core::ConnectionId id) { streams_[id] = {}; }
@@ -51,7 +49,7 @@ class EffectLog final : public core::Effects {
   void SetLoopAge(uint32_t loop_age_ms) { loop_age_ms_ = loop_age_ms; }
   // JavaScript has taken all messages so far.
   void InboxTaken() { inbox_bytes_ = 0; }
-  // Nobody is to be sent to from here on, and no event will say so.
+  // Rejects further sends. Needed on close, which emits no kLinkDown.
   void ForgetLinks() { links_.clear(); }
 
   void Dial(core::ConnectionId id, const core::Endpoint& to) override;
@@ -73,12 +71,12 @@ class EffectLog final : public core::Effects {
   };
 
   void Append(EffectRecord record, core::ConnectionId id, core::Bytes payload, core::Bytes more = {});
-  // Room for one record; valid until the next call.
+  // Reserves space for one record. The pointer is valid until the next call.
   uint8_t* Reserve(size_t bytes);
 
   const std::span<uint8_t> memory_;
   size_t used_ = sizeof(double);
-  // Takes the whole log when `memory_` is too small for it, and only then holds anything.
+  // Holds the whole log if it outgrows `memory_`. Otherwise empty.
   std::vector<uint8_t> spilled_;
 
   std::unordered_map<core::ConnectionId, Stream> streams_;

@@ -1,4 +1,4 @@
-// Wake-ups from the control thread, and the end of an environment with transports still open.
+// Dispatches wake-ups from the control thread, and tears down an environment with open transports.
 #include "env_state.h"
 
 #include "transport_wrap.h"
@@ -36,8 +36,8 @@ void EnvState::Remove(const io::NodeHost* host) {
   if (open_.erase(host) != 0) loop_.Unhold();
 }
 
-// Node runs no cleanup hook when JavaScript calls process.exit: the process would take libuv's thread pool and
-// OpenSSL down under a control thread that still runs.
+// Detaches the transports on process.exit, which skips cleanup hooks. Otherwise libuv's thread pool and
+// OpenSSL would be destroyed while the control thread still uses them.
 void EnvState::AbandonAtExit() {
   const Napi::Env env(env_);
   const Napi::Value process = env.Global().Get("process");
@@ -53,7 +53,7 @@ void EnvState::AbandonAll() {
 
 void EnvState::OnTurn() {
   for (const void* host : loop_.TakeWoken()) {
-    // A sink may have closed it meanwhile.
+    // An earlier callback may have closed this transport.
     const auto entry = open_.find(host);
     if (entry != open_.end()) entry->second->OnWake();
   }

@@ -1,6 +1,6 @@
-// What one JavaScript environment (main thread or worker) owns in the addon: its loop handle, its open
-// transports and its data lanes. Ended by an async cleanup hook: transports leave the control thread first,
-// then the handles close, then it is freed. Transports leave at the exit of the process, too.
+// The addon's state for one JavaScript environment (main thread or worker): its loop handle, open transports
+// and data lanes. An async cleanup hook detaches the transports from the control thread, closes the handles,
+// and then frees it.
 #pragma once
 
 #include <unordered_map>
@@ -25,7 +25,7 @@ class EnvState {
 
   io::JsLoop* Loop() { return &loop_; }
   LaneBindings* Lanes() { return &lanes_; }
-  // A transport that runs on the control thread. Keeps the process alive until it is removed.
+  // Registers a running transport, which keeps the process alive until it is removed.
   void Add(const io::NodeHost* host, TransportWrap* transport);
   void Remove(const io::NodeHost* host);
 
@@ -33,7 +33,7 @@ class EnvState {
   explicit EnvState(napi_env env) : env_(env), lanes_(env) {}
 
   void AbandonAtExit();
-  // After it no transport is on the control thread, which is gone with the last one of the process.
+  // Detaches all transports. The control thread stops with the last transport of the process.
   void AbandonAll();
   void OnTurn();
   void OnCleanup(napi_async_cleanup_hook_handle hook);
@@ -41,7 +41,7 @@ class EnvState {
   napi_env env_;
   io::JsLoop loop_;
   LaneBindings lanes_;
-  std::unordered_map<const void*, TransportWrap*> open_;  // by host, as the loop names them
+  std::unordered_map<const void*, TransportWrap*> open_;  // keyed by NodeHost
   napi_async_cleanup_hook_handle hook_ = nullptr;
 };
 

@@ -1,4 +1,4 @@
-// Each failure here is an error of loading, after which `auto` takes `net`; later it would end the process.
+// Turns conditions that would crash the process later into load errors, so that `auto` falls back to `net`.
 #include "host_checks.h"
 
 #include <dlfcn.h>
@@ -10,8 +10,8 @@
 namespace skein::binding {
 namespace {
 
-// Node unloads an addon with the worker that loaded it. A control thread that waits for a name server outlives that
-// worker, and so does the handler for the exit of the process. Only ELF has a flag of the linker against that.
+// Pins the library in memory. Node unloads an addon with the worker that loaded it, but the atexit handler
+// and a control thread blocked in DNS outlive that worker. Only ELF has a linker flag for this.
 bool KeepLibraryLoaded() {
   Dl_info self{};
   return dladdr(reinterpret_cast<void*>(&KeepLibraryLoaded), &self) != 0 &&
@@ -20,9 +20,9 @@ bool KeepLibraryLoaded() {
 
 const char* FaultOfHost() {
 #if defined(__linux__) && defined(__ARM_FEATURE_CRC32)
-  if ((getauxval(AT_HWCAP) & HWCAP_CRC32) == 0) return "it was built for a CPU with CRC instructions";
+  if ((getauxval(AT_HWCAP) & HWCAP_CRC32) == 0) return "the binary requires a CPU with CRC32 instructions";
 #endif
-  return KeepLibraryLoaded() ? nullptr : "the system would unload it under its own thread";
+  return KeepLibraryLoaded() ? nullptr : "the binary cannot be pinned in memory, which its threads require";
 }
 
 }  // namespace

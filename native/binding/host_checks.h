@@ -1,11 +1,11 @@
-// What has to hold in a process before the addon does anything there.
+// Preconditions that are checked when the addon loads.
 #pragma once
 
 #include "napi_headers.h"
 
 namespace skein::binding {
 
-// Makes the library stay in memory, and looks whether the CPU can run it. False: an exception says what is wrong.
+// Pins the library and checks the CPU. On failure, returns false with a pending exception.
 bool CheckHost(Napi::Env env);
 
 }  // namespace skein::binding

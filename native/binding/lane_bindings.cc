@@ -1,4 +1,4 @@
-// Arguments in, table calls, numbers out. A value of the wrong type names no lane and no bytes.
+// Forwards JavaScript calls to the LaneTable. Calls with arguments of the wrong type do nothing.
 #include "lane_bindings.h"
 
 #include <algorithm>
@@ -30,7 +30,7 @@ int32_t IndexOf(napi_env env, napi_value value) {
   return index;
 }
 
-// What `from` and `to` leave of a Uint8Array; nothing for anything else.
+// Returns the range [from, to) of a Uint8Array, clamped to its length. Empty for other types.
 core::Bytes RangeOf(napi_env env, napi_value array, napi_value from_value, napi_value to_value) {
   napi_typedarray_type type{};
   size_t length = 0;
@@ -113,7 +113,7 @@ uint32_t LaneBindings::OnEvent(int32_t index, io::LaneEvent event, uint32_t byte
   if (napi_open_callback_scope(env_, receiver, context_, &turn) == napi_ok) {
     const napi_status status =
         napi_call_function(env_, receiver, function, arguments.size(), arguments.data(), &result);
-    // Before the ticks: what was taken stays taken, whatever somebody else throws in one of them.
+    // Read the result before the tick queue runs, so that an exception there cannot cause a redelivery.
     if (status == napi_ok) napi_get_value_uint32(env_, result, &taken);
     Surface(env_, status);
     napi_close_callback_scope(env_, turn);

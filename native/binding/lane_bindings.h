@@ -1,5 +1,5 @@
-// The lane table of one environment as an object of plain functions: `write` and the callback run per batch
-// of messages, where the convenience of node-addon-api costs as much as the work.
+// Exposes an environment's LaneTable to JavaScript. It uses the Node-API C functions directly, because
+// node-addon-api would double the cost of `write` and of the data callback.
 #pragma once
 
 #include "../io/lane_table.h"
@@ -11,11 +11,10 @@ class LaneBindings {
  public:
   explicit LaneBindings(napi_env env) : env_(env) {}
 
-  // { start, attach, write, setReading, shutdown, destroy }, as `NativeLanes` in
-  // src/transport/native/addon.ts says.
+  // Creates the object described by `NativeLanes` in src/transport/native/addon.ts.
   Napi::Object Define();
   io::LaneTable* Table() { return &table_; }
-  // Every lane ends; calls back when libuv holds nothing of this any more, perhaps at once.
+  // Closes all lanes. Calls back, possibly synchronously, once libuv has released all handles.
   void Close(void (*on_closed)(void* data), void* data);
 
  private:
@@ -30,7 +29,7 @@ class LaneBindings {
 
   napi_env env_;
   io::LaneTable table_;
-  // From start to Close.
+  // Held from Start to Close.
   napi_ref buffer_ = nullptr;
   napi_ref on_event_ = nullptr;
   napi_async_context context_ = nullptr;

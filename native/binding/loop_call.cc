@@ -1,5 +1,4 @@
-// Not through node-addon-api, to which a call is fatal when the environment is being terminated: here it
-// fails without an exception then, and the cleanup hook does the rest.
+// Uses the Node-API C functions, because node-addon-api aborts if a call fails in a terminating environment.
 #include "loop_call.h"
 
 namespace skein::binding {

@@ -1,15 +1,15 @@
-// A call of JavaScript out of a callback of its loop.
+// Calls JavaScript from a libuv callback.
 #pragma once
 
 #include "napi_headers.h"
 
 namespace skein::binding {
 
-// What `status` has left of an exception surfaces as uncaught: it must not vanish in a callback of ours.
+// Reports a pending exception as uncaught, so that it is not silently lost.
 void Surface(napi_env env, napi_status status);
 
-// Ticks and microtasks run after it. Null when it threw, which has surfaced as uncaught then, or when the
-// environment is being terminated. Needs a handle scope.
+// Calls `function`, then runs ticks and microtasks. Requires a handle scope. Returns null if it threw (which
+// is reported as uncaught) or if the environment is terminating.
 napi_value CallFromLoop(napi_env env, napi_value receiver, napi_value function, size_t count,
                         const napi_value* arguments);
 

@@ -1,4 +1,4 @@
-// node-addon-api, whose inline code is not ours to keep free of conversion warnings.
+// Includes node-addon-api with conversion warnings suppressed.
 #pragma once
 
 #if defined(__GNUC__)

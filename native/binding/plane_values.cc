@@ -1,4 +1,4 @@
-// Options in, peers and counters out.
+// Reads control plane options from JavaScript, and converts peer status and counters back.
 #include "plane_values.h"
 
 #include <string>
@@ -20,7 +20,7 @@ core::DialOptions DialOf(const Napi::Object& object) {
   return dial;
 }
 
-// The names of `DetectionPart` in `src/transport/transport.ts`; what another layer leaves out is none of ours.
+// Maps a `DetectionPart` of `src/transport/transport.ts` to its bit. Returns 0 for parts of other layers.
 uint8_t PartOf(const Napi::Value& name) {
   static const std::pair<const char*, core::DetectionPart> kParts[] = {
       {"nativeBeats", core::kNativeBeats}, {"ownPauses", core::kOwnPauses},

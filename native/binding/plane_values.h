@@ -1,4 +1,4 @@
-// What a control plane is given and what it can tell, as `src/transport/native/addon.ts` has them.
+// Conversions of control plane options and status. The shapes are in `src/transport/native/addon.ts`.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
-// Arguments in, one call of the plane, its log out. What stands here beside that is what the control thread
-// does for a live plane: it measures pauses, and keeps deadlines back until what waited meanwhile has been
-// read.
+// Each method passes one input to the control plane and returns its effect log. Like ControlThread, the
+// wrapper measures local pauses, and then defers deadlines until buffered input has been read.
 #include "plane_wrap.h"
 
 #include <algorithm>
@@ -17,7 +16,7 @@
 namespace skein::binding {
 namespace {
 
-// Real proofs over nonces of the seed, so that a run repeats.
+// Uses real HMACs but seeded nonces, so that runs are reproducible.
 class SeededAuth final : public core::Authenticator {
  public:
   explicit SeededAuth(uint64_t seed) : random_(seed) {}
@@ -100,7 +99,7 @@ uint64_t PlaneWrap::Turn(const Napi::Value& now) {
 }
 
 Napi::Value PlaneWrap::EndLog(Napi::Env env) {
-  // The loop of a control thread turns at least once a tick; that is what a pause is measured by.
+  // Wake at least once per tick, as the control thread does, so that pauses can be measured.
   const uint64_t tick_us = turned_us_ + uint64_t{core::limits::kTickMs} * 1000;
   const uint64_t next_us = held_ ? turned_us_ : std::min(plane_->NextDeadline(), tick_us);
   pause_meter_.Expect(next_us);
@@ -111,7 +110,7 @@ Napi::Value PlaneWrap::EndLog(Napi::Env env) {
   return Napi::Number::New(env, static_cast<double>(bytes));
 }
 
-// ------------------------------------------------------------------ what sockets and the clock say
+// ------------------------------------------------------------------ socket and timer inputs
 
 Napi::Value PlaneWrap::Accepted(const Napi::CallbackInfo& info) {
   const uint64_t now_us = Turn(info[1]);
@@ -148,7 +147,7 @@ Napi::Value PlaneWrap::End(const Napi::CallbackInfo& info) {
 
 Napi::Value PlaneWrap::Deadline(const Napi::CallbackInfo& info) {
   const uint64_t now_us = Turn(info[0]);
-  // When the pause shows only now, what waited in the sockets has not been read yet.
+  // If this input revealed a pause, the sockets must be read before deadlines fire.
   if (!paused_) {
     held_ = false;
     plane_->OnDeadline(now_us);
@@ -156,7 +155,7 @@ Napi::Value PlaneWrap::Deadline(const Napi::CallbackInfo& info) {
   return EndLog(info.Env());
 }
 
-// ------------------------------------------------------------------ what the layer above wants
+// ------------------------------------------------------------------ commands
 
 Napi::Value PlaneWrap::Connect(const Napi::CallbackInfo& info) {
   const uint64_t now_us = Turn(info[3]);
@@ -238,7 +237,7 @@ Napi::Value PlaneWrap::Send(const Napi::CallbackInfo& info) {
 
 Napi::Value PlaneWrap::TakeLog(const Napi::CallbackInfo& info) { return EndLog(info.Env()); }
 
-// ------------------------------------------------------------------ what a shell knows
+// ------------------------------------------------------------------ I/O state
 
 Napi::Value PlaneWrap::NextConnection(const Napi::CallbackInfo& info) {
   return Napi::Number::New(info.Env(), static_cast<double>(plane_->NextConnection()));

@@ -1,5 +1,5 @@
-// One control plane without sockets, thread or clock: JavaScript says what happens and when, and reads what
-// the plane does out of its log. The simulator runs it in place of a live node's.
+// A control plane for the simulator, without sockets, thread or clock. JavaScript supplies timestamped inputs
+// and reads the effects from a log.
 #pragma once
 
 #include <memory>
@@ -41,7 +41,7 @@ class PlaneWrap final : public Napi::ObjectWrap<PlaneWrap> {
   Napi::Value Send(const Napi::CallbackInfo& info);
   Napi::Value TakeLog(const Napi::CallbackInfo& info);
 
-  // --- what a shell knows of its streams and of JavaScript
+  // --- I/O state
   Napi::Value NextConnection(const Napi::CallbackInfo& info);
   Napi::Value ConnectionCount(const Napi::CallbackInfo& info);
   void Written(const Napi::CallbackInfo& info);
@@ -50,11 +50,11 @@ class PlaneWrap final : public Napi::ObjectWrap<PlaneWrap> {
   Napi::Value Peers(const Napi::CallbackInfo& info);
   Napi::Value Counters(const Napi::CallbackInfo& info);
 
-  // Reads the time of an input and begins its log. A pause that the time reveals goes before the input.
+  // Starts the log for an input and returns its time. Reports any local pause to the plane first.
   uint64_t Turn(const Napi::Value& now);
   Napi::Value EndLog(Napi::Env env);
 
-  // Keeps the memory of the log.
+  // Keeps the log's buffer alive.
   Napi::Reference<Napi::ArrayBuffer> memory_;
   std::unique_ptr<EffectLog> log_;
   core::Counters counters_;
@@ -62,8 +62,7 @@ class PlaneWrap final : public Napi::ObjectWrap<PlaneWrap> {
   std::unique_ptr<core::ControlPlane> plane_;
   core::PauseMeter pause_meter_;
   uint64_t turned_us_ = 0;
-  // Whether the last input has revealed a pause of our own, and whether deadlines wait for the sockets to be
-  // read after one.
+  // `paused_`: the last input revealed a local pause. `held_`: deadlines wait until the sockets are read.
   bool paused_ = false;
   bool held_ = false;
 };

@@ -1,5 +1,4 @@
-// Arguments in, host calls, plain values out. Nothing here runs per message except Send, Available and
-// Consume.
+// Forwards JavaScript calls to a NodeHost. Only Send, Available and Consume are on the message path.
 #include "transport_wrap.h"
 
 #include <bit>
@@ -81,7 +80,7 @@ Napi::Value TransportWrap::Start(const Napi::CallbackInfo& info) {
   const auto bytes = static_cast<uint32_t>(ring.ByteLength());
   host_ = std::make_shared<io::NodeHost>(options_, thread, state->Loop(), memory, bytes);
   attached_ = true;
-  // Open means reachable, whoever has dropped the object: a thread writes into its ring.
+  // Prevent garbage collection while the control thread writes to the ring.
   Ref();
   state->Add(host_.get(), this);
   host_->Start();

@@ -1,5 +1,5 @@
-// The JavaScript object behind a native transport. Owns the host's place on the control thread from `start`
-// to `dispose`, and keeps itself and the ring alive meanwhile.
+// The JavaScript handle of a native transport. From `start` to `dispose`, its NodeHost is attached to the
+// control thread, and it keeps itself and the ring alive.
 #pragma once
 
 #include <memory>
@@ -17,14 +17,14 @@ class TransportWrap final : public Napi::ObjectWrap<TransportWrap> {
   explicit TransportWrap(const Napi::CallbackInfo& info);
   ~TransportWrap() override;
 
-  // The control thread has something for this transport.
+  // Called when the ring has new events.
   void OnWake();
   // Leaves the control thread at once; no event follows. Idempotent.
   void Abandon();
 
  private:
-  // (ring: ArrayBuffer, onWake: () => void). The ring's size is a power of two. Both are held only from here
-  // to `dispose`: onWake reaches this object again, and a held cycle is never collected.
+  // (ring: ArrayBuffer, onWake: () => void). The ring's size must be a power of two. `dispose` releases both,
+  // because onWake refers back to this object and the cycle would never be collected.
   Napi::Value Start(const Napi::CallbackInfo& info);
   void Connect(const Napi::CallbackInfo& info);
   void Disconnect(const Napi::CallbackInfo& info);
@@ -37,8 +37,7 @@ class TransportWrap final : public Napi::ObjectWrap<TransportWrap> {
   // (handOver) -> index of a lane of this environment; -1 when its socket is gone.
   Napi::Value AdoptLane(const Napi::CallbackInfo& info);
   void SetHeartbeat(const Napi::CallbackInfo& info);
-  // (settings) -> undefined, or why OpenSSL does not take them, and then nothing has changed. The first one comes
-  // before `start`, or there is no TLS.
+  // (settings) -> undefined, or OpenSSL's error. To enable TLS, call it before `start`.
   Napi::Value SetTls(const Napi::CallbackInfo& info);
   void RecordBeats(const Napi::CallbackInfo& info);
   void Close(const Napi::CallbackInfo& info);
@@ -46,7 +45,7 @@ class TransportWrap final : public Napi::ObjectWrap<TransportWrap> {
   // Ring positions, exact as numbers up to 2^53 bytes.
   Napi::Value Available(const Napi::CallbackInfo& info);
   Napi::Value Consume(const Napi::CallbackInfo& info);
-  // Another turn for what is left in the ring.
+  // Schedules another wake-up for the events left in the ring.
   void Rewake(const Napi::CallbackInfo& info);
   Napi::Value Peers(const Napi::CallbackInfo& info);
   Napi::Value Counters(const Napi::CallbackInfo& info);

@@ -1,4 +1,4 @@
-// Numbers in, plain values out. A value of the wrong type names no descriptor and no lane.
+// Wraps the system calls of io/unix_lane.h. An argument of the wrong type is treated as -1.
 #include "unix_bindings.h"
 
 #include <utility>

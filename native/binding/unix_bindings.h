@@ -1,11 +1,11 @@
-// What JavaScript needs to move lanes to Unix sockets.
+// Bindings for moving lanes to Unix sockets.
 #pragma once
 
 #include "napi_headers.h"
 
 namespace skein::binding {
 
-// { adopt, userAt, endsOf }, as `NativeUnix` in src/transport/native/addon.ts says.
+// Creates the object described by `NativeUnix` in src/transport/native/addon.ts.
 Napi::Object DefineUnix(Napi::Env env);
 
 }  // namespace skein::binding

@@ -10,11 +10,10 @@
 
 namespace skein::binding {
 
-// 16 lower-case hex digits; anything else is 0, no incarnation.
+// Parses 16 lower-case hex digits. Returns 0 (no uid) for anything else.
 core::Uid UidOf(const Napi::Value& value);
 Napi::String UidToValue(Napi::Env env, core::Uid uid);
 
-// From a host and a port argument.
 core::Endpoint EndpointOf(const Napi::Value& host, const Napi::Value& port);
 Napi::Object EndpointToValue(Napi::Env env, const core::Endpoint& endpoint);
 
@@ -28,7 +27,7 @@ double NumberOf(const Napi::Object& object, const char* name);
 uint32_t CountOf(const Napi::Object& object, const char* name);
 std::string TextOf(const Napi::Object& object, const char* name);
 
-// In a worker that is being terminated every read gives an empty value, and to read from that would abort the process.
+// Reads a property safely. In a terminating worker `object` may be empty, and Get would then abort.
 Napi::Value FieldOf(const Napi::Object& object, const char* name);
 
 }  // namespace skein::binding

@@ -1,4 +1,4 @@
-// Comparison of secrets.
+// Constant-time comparison of proofs.
 #include "auth.h"
 
 namespace skein::core {

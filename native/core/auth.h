@@ -1,5 +1,5 @@
-// What admission by secrets needs of the world: randomness that nobody can guess, and HMAC-SHA-256. The shell
-// brings both, so that the core needs no library and a test can foresee them.
+// The cryptography of shared-secret authentication: secure random bytes and HMAC-SHA-256. The I/O layer
+// injects it, so the core needs no library and tests can be deterministic.
 #pragma once
 
 #include <array>
@@ -24,7 +24,7 @@ class Authenticator {
   virtual void Hmac(Bytes key, std::span<const Bytes> parts, uint8_t* out32) const = 0;
 };
 
-// In a time that depends on the lengths only: how far a guess was right must not be measurable.
+// The running time depends only on the lengths, which prevents timing attacks.
 bool EqualInConstantTime(Bytes a, Bytes b);
 
 }  // namespace skein::core

@@ -9,7 +9,7 @@
 
 namespace skein::core {
 
-static_assert(std::endian::native == std::endian::little, "the wire is little-endian and so are its readers");
+static_assert(std::endian::native == std::endian::little, "the wire codecs require a little-endian host");
 
 using Bytes = std::span<const uint8_t>;
 

@@ -1,4 +1,5 @@
-// Commands of the layer above, lookup and bookkeeping. Every public entry begins with Collect().
+// The control plane's commands, lookups and bookkeeping. Every input starts with Collect(), which frees the
+// connections and targets that the previous input retired.
 #include "control_plane.h"
 
 #include <algorithm>
@@ -27,12 +28,12 @@ void ControlPlane::Connect(const Endpoint& address, Uid uid, uint64_t now_us) {
   if (closing_ || quarantined_.contains(uid)) return;
   Target* target = EnsureTarget(address);
   if (target == nullptr) return;
-  // Callers repeat themselves: a wish that says nothing new must not jump the back-off.
+  // Repeating an identical request must not skip the backoff.
   const bool changed = !target->connect || target->connect_uid != uid;
   target->connect = true;
   target->connect_uid = uid;
   Unblock(*target, uid);
-  // A wish withdrawn and made again before the link was closed: it stays.
+  // Cancel any `disconnect` that is still pending because of a watch.
   const auto linked = linked_at_.find(address);
   for (const Uid wanted : {uid, target->answered_by, linked == linked_at_.end() ? 0 : linked->second}) {
     if (Pair* pair = FindPair(wanted)) pair->unwanted = false;
@@ -45,7 +46,7 @@ void ControlPlane::Disconnect(const Endpoint& address, uint64_t now_us) {
   if (closing_) return;
   std::vector<Uid> linked;
   const auto advertised = linked_at_.find(address);
-  // Whoever advertises the address, and whoever was reached through it under another name.
+  // Close the links to both the peer that advertises the address and the one last reached through it.
   if (advertised != linked_at_.end()) linked.push_back(advertised->second);
   if (Target* target = FindTarget(address)) {
     linked.push_back(target->answered_by);
@@ -66,8 +67,7 @@ void ControlPlane::Send(Uid uid, Bytes bytes, uint64_t /*now_us*/) {
   Collect();
   const Pair* pair = FindPair(uid);
   Connection* link = pair == nullptr ? nullptr : LinkOf(*pair);
-  // The JavaScript thread was told `sent` from what was known then. The link has ended since, and its
-  // linkDown tells the receiver of that promise so.
+  // The link went down after `send` returned. The caller learns of the loss from linkDown.
   if (link == nullptr || closing_) {
     counters_->Add(Counter::kMessagesLost);
     return;
@@ -83,7 +83,7 @@ void ControlPlane::Watch(Uid uid, const Endpoint& address, uint64_t now_us) {
   Target* target = EnsureTarget(address);
   if (target == nullptr) return;
   Pair& pair = EnsurePair(uid);
-  // A watch moves with its peer: nobody dials the former address for it any more.
+  // The peer's address changed, so remove the watch from its previous target.
   if (pair.watched && pair.watch_target_id != target->id) {
     if (Target* former = FindTarget(pair.watch_target_id)) {
       std::erase(former->watches, uid);
@@ -94,11 +94,11 @@ void ControlPlane::Watch(Uid uid, const Endpoint& address, uint64_t now_us) {
   pair.unwanted = false;
   if (std::ranges::find(target->watches, uid) == target->watches.end()) target->watches.push_back(uid);
   Unblock(*target, uid);
-  // As for a wish to connect: whoever joined through the address may have failed there until a moment ago.
+  // A new watch skips the backoff: dials may have failed only because the peer had not started.
   const DialTime time = pair.watched ? DialTime::kUnlessPlanned : DialTime::kNow;
   if (!pair.watched) {
     pair.watched = true;
-    // One that is still starting is not accused at once; one that never answers is, after the same grace.
+    // Give an unlinked peer a grace period to start before its detector runs.
     if (pair.link == 0) {
       pair.peer.uid = uid;
       pair.peer.address = address;
@@ -123,7 +123,7 @@ void ControlPlane::Probe(Uid uid, const Endpoint& address, uint64_t now_us) {
   Collect();
   if (closing_) return;
   Target* target = EnsureTarget(address);
-  // An address that refused us for good is not asked again about the incarnation that did.
+  // A blocked address is probed only for an incarnation other than the one that refused.
   if (target != nullptr) Unblock(*target, uid);
   if (target == nullptr || target->blocked) {
     EmitProbed(uid, ProbeOutcome::kUnknown);
@@ -137,7 +137,7 @@ void ControlPlane::Probe(Uid uid, const Endpoint& address, uint64_t now_us) {
 void ControlPlane::Quarantine(Uid uid, QuarantineReason reason, uint64_t now_us) {
   Collect();
   if (closing_ || uid == 0 || uid == options_.uid) return;
-  // The first reason stands: it is what the peer was told.
+  // Keep the first reason, which the peer may already have received.
   if (quarantined_.try_emplace(uid, reason).second) quarantine_order_.push_back(uid);
   if (quarantine_order_.size() > limits::kQuarantinedMax) {
     quarantined_.erase(quarantine_order_.front());
@@ -145,7 +145,7 @@ void ControlPlane::Quarantine(Uid uid, QuarantineReason reason, uint64_t now_us)
     counters_->Add(Counter::kQuarantinedForgotten);
   }
   if (Pair* pair = FindPair(uid)) {
-    // The link ends below, with the reason; not here as one that nobody wants.
+    // Prevent StopWatching from closing the link: it is closed below, with the quarantine reason.
     pair->unwanted = false;
     if (pair->watched) StopWatching(*pair, now_us);
   }
@@ -164,11 +164,11 @@ void ControlPlane::Quarantine(Uid uid, QuarantineReason reason, uint64_t now_us)
   const QuarantineBody body{uid, quarantined_[uid], {}};
   for (auto& [id, connection] : connections_) {
     if (connection->peer.uid != uid) continue;
-    // A replaced socket may still drain; nothing is delivered from it any more either.
+    // Stop delivering from a superseded socket that is still draining.
     if (connection->phase == Phase::kClosing && connection->draining == Draining::kDeliver) {
       connection->draining = Draining::kDrop;
     }
-    // Only a peer that has said hello is told; any other finds out when it says hello.
+    // Notify only after the peer's hello. Later hellos get a refusal.
     if (connection->phase != Phase::kComplete && connection->phase != Phase::kAwaitReady) continue;
     WriteStruct(*connection, FrameKind::kQuarantined, 0, 0, body);
     LoseLink(*connection, LinkDownReason::kQuarantined, DialTime::kBackoff, now_us);
@@ -180,7 +180,7 @@ void ControlPlane::Close(uint64_t now_us) {
   Collect();
   if (closing_) return;
   closing_ = true;
-  // Closing destroys connections, so that the map cannot be walked meanwhile.
+  // Copy the ids, because closing modifies the map.
   std::vector<ConnectionId> ids;
   for (const auto& [id, connection] : connections_) ids.push_back(id);
   for (const ConnectionId id : ids) {
@@ -189,7 +189,7 @@ void ControlPlane::Close(uint64_t now_us) {
       case Phase::kConnecting:
         DestroyConnection(connection);
         break;
-      // Told, not dropped: the dialler then knows that this is no fault of the network.
+      // Send a refusal, so that the dialler can tell a shutdown from a network fault.
       case Phase::kAwaitHello:
         Refuse(connection, RefusalReason::kShuttingDown, now_us);
         break;
@@ -202,7 +202,7 @@ void ControlPlane::Close(uint64_t now_us) {
         CloseConnection(connection, Draining::kDrop, now_us);
     }
   }
-  // Only the drains are still timed.
+  // Leave only the drain timeouts.
   for (const auto& [id, target] : targets_) deadlines_.Clear({DeadlineKind::kDial, id});
   for (const auto& [uid, pair] : pairs_) {
     deadlines_.Clear({DeadlineKind::kSilence, uid});
@@ -215,7 +215,7 @@ std::vector<PeerStatus> ControlPlane::Peers(uint64_t now_us) const {
   for (const auto& [uid, pair] : pairs_) {
     if (pair.link == 0 && !pair.watched) continue;
     PeerStatus status{.uid = uid, .address = pair.peer.address, .link = pair.link, .watched = pair.watched};
-    // Where it is watched, which is what the caller named; else what it advertises.
+    // Prefer the watched address to the advertised one.
     const auto target = targets_.find(pair.watch_target_id);
     if (target != targets_.end()) status.address = target->second->address;
     if (pair.detector.has_value()) {
@@ -250,8 +250,7 @@ Pair* ControlPlane::FindPair(Uid uid) {
 }
 
 Pair& ControlPlane::EnsurePair(Uid uid) {
-  // Forgetting an incarnation only restarts its numbers: the next dial is refused once and told the right
-  // one.
+  // Eviction only restarts the dial numbers. A `superseded` refusal then supplies the right one.
   if (pairs_.size() >= limits::kPairsMax && !pairs_.contains(uid)) ForgetIdlePairs();
   Pair& pair = pairs_[uid];
   pair.uid = uid;
@@ -264,7 +263,7 @@ void ControlPlane::ForgetIdlePairs() {
   for (const auto& [uid, pair] : pairs_) {
     if (pair.link == 0 && !pair.watched) idle.emplace_back(pair.last_use, uid);
   }
-  // Half at a time, so that the scan is paid for by many insertions.
+  // Evict the older half, to amortise the scan.
   std::ranges::sort(idle);
   idle.resize((idle.size() + 1) / 2);
   for (const auto& [last_use, uid] : idle) pairs_.erase(uid);
@@ -282,7 +281,7 @@ Target* ControlPlane::FindTarget(const Endpoint& address) {
 
 Target* ControlPlane::EnsureTarget(const Endpoint& address) {
   if (Target* known = FindTarget(address)) return known;
-  // Bad addresses come in with gossip; they are counted, for a command never throws.
+  // Gossip can supply invalid addresses. Count them, because commands never throw.
   const bool dialable = !address.host.empty() && address.host.size() <= limits::kHostBytesMax;
   if (!dialable || targets_.size() >= limits::kWantedPeersMax) {
     counters_->Add(Counter::kWantedRefused);
@@ -298,7 +297,7 @@ Target* ControlPlane::EnsureTarget(const Endpoint& address) {
 }
 
 std::vector<uint64_t> ControlPlane::TargetsOf(const Pair& pair) const {
-  // Linear, but targets are bounded and this is asked only when links come and go.
+  // A linear scan suffices: targets are bounded, and this runs only when a link changes.
   std::vector<uint64_t> ids;
   for (const auto& [id, target] : targets_) {
     const bool here = target->answered_by == pair.uid || target->address == pair.peer.address ||
@@ -310,7 +309,7 @@ std::vector<uint64_t> ControlPlane::TargetsOf(const Pair& pair) const {
 
 void ControlPlane::Collect() {
   destroyed_.clear();
-  // An idle target may have been wanted again since it was noted.
+  // Recheck each target, because it may have been requested again since it became idle.
   for (const uint64_t id : std::exchange(idle_targets_, {})) {
     const Target* target = FindTarget(id);
     if (target == nullptr || target->Wanted() || !target->probes.empty() || target->dial != 0) continue;
@@ -319,7 +318,7 @@ void ControlPlane::Collect() {
   }
 }
 
-// No event follows a close.
+// Suppresses events after Close.
 bool ControlPlane::Emit(const Event& event) { return closing_ || effects_->Emit(event); }
 
 }  // namespace skein::core

@@ -1,6 +1,6 @@
-// The control link of `docs/internals/protocol.md` as a state machine: inputs with the time they happened at, effects
-// through one interface, and the next deadline. It knows no socket, no clock, no thread and no JavaScript.
-// One instance is one node; it must only ever be called from one thread at a time.
+// One node's control plane as a sans-IO state machine, specified in `docs/internals/protocol.md`. It takes
+// timestamped inputs, acts through Effects, and reports its next deadline. It is not thread-safe.
+// `src/transport/control/control-plane.ts` is the TypeScript equivalent.
 #pragma once
 
 #include <deque>
@@ -21,14 +21,14 @@
 
 namespace skein::core {
 
-// Parts of detection that can be switched off, to see what each is worth.
+// Failure detection features that can be disabled, to measure their effect.
 enum DetectionPart : uint8_t {
-  kNativeBeats = 1,      // off: a beat waits for the JavaScript loop, as if a timer there had sent it
-  kOwnPauses = 2,        // off: subjects are charged for our own absence
-  kSharedLateness = 4,   // off: nothing is concluded from most subjects being late at once
-  kLocalHealth = 8,      // off: a sick observer judges like a healthy one
+  kNativeBeats = 1,      // off: a blocked event loop delays heartbeats
+  kOwnPauses = 2,        // off: local pauses count as silence of peers
+  kSharedLateness = 4,   // off: no extra interval when most peers are late at once
+  kLocalHealth = 8,      // off: local trouble does not extend timeouts
   kRefusals = 16,        // off: a process that is gone is detected by its silence only
-  kSendTimes = 32,       // off: a burst after a lost segment counts as it arrives
+  kSendTimes = 32,       // off: a burst after packet loss is sampled by arrival times
 };
 
 struct HeartbeatOptions {
@@ -58,14 +58,14 @@ struct ControlPlaneOptions {
   Endpoint advertised;
   HeartbeatOptions heartbeat;
   DialOptions dial;
-  // A peer must know one of them, and is shown the same; none: everybody is let in. Bounded by the caller.
+  // Shared secrets for mutual authentication. Empty disables it. The caller enforces the limits.
   std::vector<std::vector<uint8_t>> secrets{};
   uint64_t random_seed = 0;
-  // Told in the hellos of lanes; 0: they stay on TCP.
+  // Identifies this host in lane hellos. With 0, lanes stay on TCP.
   uint64_t host_tag = 0;
 };
 
-// What `peers()` says of one incarnation.
+// One entry of `peers()`.
 struct PeerStatus {
   Uid uid = 0;
   Endpoint address;
@@ -75,7 +75,7 @@ struct PeerStatus {
   double silent_ms = 0;
   uint32_t loop_age_ms = 0;
   double rtt_ms = 0;
-  // Of the detector: zeros before it has begun.
+  // Detector statistics. All zero until the detector starts.
   double observed_ms = 0;
   double suspect_after_ms = 0;
   double lateness_mean_ms = 0;
@@ -93,25 +93,25 @@ class ControlPlane {
   ControlPlane(const ControlPlane&) = delete;
   ControlPlane& operator=(const ControlPlane&) = delete;
 
-  // --- what sockets say. Unknown ids are ignored: they were destroyed meanwhile.
-  // 0 when too many handshakes are pending: the socket is to be closed.
+  // --- Socket inputs. Ids of destroyed connections are ignored.
+  // Returns 0 if closing or if too many handshakes are pending. The caller must then close the socket.
   ConnectionId OnAccepted(const std::string& remote, uint64_t now_us);
-  // What the next socket will be called, accepted or dialled.
+  // The id of the next accepted or dialled socket.
   ConnectionId NextConnection() const { return next_connection_id_; }
   void OnConnected(ConnectionId id, uint64_t now_us);
   void OnConnectFailed(ConnectionId id, GatedReason reason, uint64_t now_us);
   void OnData(ConnectionId id, Bytes bytes, uint64_t now_us);
   void OnEnd(ConnectionId id, EndKind kind, uint64_t now_us);
-  // The peer has failed at TLS. Nothing that it sends is reported any more, but for its end.
+  // The TLS layer rejected the peer. Only OnEnd may follow.
   void OnRejected(ConnectionId id, BadInputReason reason, uint64_t now_us);
 
-  // --- what the clock says.
+  // --- Timer inputs.
   void OnDeadline(uint64_t now_us);
-  // This process came too late; call before the input that waited meanwhile.
+  // Reports a local pause. Call it before the inputs that arrived during the pause.
   void OnAbsence(const Absence& absence, uint64_t now_us);
   uint64_t NextDeadline() { return deadlines_.Next(); }
 
-  // --- what the layer above wants.
+  // --- Commands.
   void Connect(const Endpoint& address, Uid uid, uint64_t now_us);
   void Disconnect(const Endpoint& address, uint64_t now_us);
   void Send(Uid uid, Bytes bytes, uint64_t now_us);
@@ -119,13 +119,13 @@ class ControlPlane {
   void Unwatch(Uid uid, uint64_t now_us);
   void Probe(Uid uid, const Endpoint& address, uint64_t now_us);
   void Quarantine(Uid uid, QuarantineReason reason, uint64_t now_us);
-  // Of all peers from now on; the silence so far goes on.
+  // Changes the settings for all peers. Their current silence still counts.
   void SetHeartbeat(const HeartbeatOptions& heartbeat, uint64_t now_us);
   // Raises a kBeat for every heartbeat from a watched peer.
   void RecordBeats(bool on) { record_beats_ = on; }
   // Dials a data lane beside the complete link to `uid`. One HandOver or one kLaneFailed follows.
   void OpenLane(Uid uid, Lane lane, uint32_t dial, uint64_t now_us);
-  // Goodbye on every link, then drain. No event follows; done when Drained().
+  // Sends a goodbye on every link and drains. No event follows. Complete when Drained() is true.
   void Close(uint64_t now_us);
   bool Drained() const { return closing_ && connections_.empty(); }
 
@@ -147,22 +147,22 @@ class ControlPlane {
   void ForgetIdlePairs();
   Target* FindTarget(uint64_t id);
   Target* FindTarget(const Endpoint& address);
-  // Null when wantedPeersMax is reached, or no hello could name such a host.
+  // Returns null at kWantedPeersMax, or if the host name is empty or too long.
   Target* EnsureTarget(const Endpoint& address);
   // Ids of the targets at which this incarnation is wanted or was found.
   std::vector<uint64_t> TargetsOf(const Pair& pair) const;
   void Collect();
   bool Emit(const Event& event);
 
-  // --- control_plane_close.cc: the end of connections and of links
+  // --- control_plane_close.cc: closing connections and links
   void CloseConnection(Connection& connection, Draining draining, uint64_t now_us);
   void DestroyConnection(Connection& connection);
   void SayGoodbye(Connection& connection, GoodbyeReason reason);
-  // The pair has no link any more; says so and plans the next dial.
+  // If `connection` is its pair's link, emits kLinkDown and schedules the redial.
   void LoseLink(Connection& connection, LinkDownReason reason, DialTime dial, uint64_t now_us);
-  // The pair's link, if `connection` is it.
+  // Returns the pair whose link is `connection`, or null.
   Pair* PairLinkedBy(const Connection& connection);
-  // `stranger`: who is turned away because our secrets do not fit, as he names himself.
+  // Counts, reports and closes. For a secret mismatch, `stranger` is the peer's unverified identity.
   void BadInput(Connection& connection, BadInputReason reason, uint64_t now_us,
                 SecretMismatch secrets = SecretMismatch::kNone, const PeerIdentity* stranger = nullptr);
   void CloseForPeer(Connection& connection, LinkDownReason reason, DialTime dial, uint64_t now_us);
@@ -175,7 +175,7 @@ class ControlPlane {
   bool IsLinked(Uid uid);
   void Reconsider(Target& target, DialTime time, uint64_t now_us);
   void StartDial(Target& target, uint64_t now_us);
-  // A connection that has begun to connect.
+  // Creates an outbound connection and starts its connect.
   Connection& AddDial(const Endpoint& address, Uid expected, uint64_t now_us);
   void PlanDial(Target& target, uint64_t at_us);
   uint32_t NextDialNumber(const Connection& connection, const Target& target);
@@ -210,9 +210,9 @@ class ControlPlane {
   void EmitLinkUp(const Connection& connection);
 
   // --- control_plane_refusal.cc
-  // Before a hello, or after its ack.
+  // Sends an unauthenticated refusal, when there is no valid hello to answer.
   void Refuse(Connection& connection, RefusalReason reason, uint64_t now_us);
-  // In answer to a hello; with a proof where that allows for one.
+  // Refuses a hello, with proofs if both ends use secrets.
   void RefuseHello(Connection& connection, RefusalReason reason, Hello&& hello, Bytes hello_body,
                    uint64_t now_us);
   void WriteRefusal(Connection& connection, const RefusalBody& body, Bytes proofs);
@@ -227,7 +227,7 @@ class ControlPlane {
   void EmitQuarantinedBy(Uid uid, const Endpoint& address, uint16_t reason);
   void OnQuarantined(Connection& connection, const FrameView& frame, uint64_t now_us);
 
-  // --- control_plane_auth.cc: admission by secrets; without any, nothing is asked and nothing shown
+  // --- control_plane_auth.cc: shared-secret authentication
   bool WantsProofs() const { return !options_.secrets.empty(); }
   void AddNonce(Hello* hello);
   Proof ProofOf(std::string_view label, size_t secret, Bytes transcript) const;
@@ -236,7 +236,7 @@ class ControlPlane {
   bool AdmitAcceptor(Connection& connection, Bytes signed_ack, Bytes proofs);
   bool AdmitDialler(const Connection& connection, Bytes ready_body) const;
   void WriteReady(Connection& connection);
-  // What follows a refusal: as many proofs as we have secrets, and their number before them.
+  // Returns the trailer of a refusal: a count byte and one proof per secret.
   std::vector<uint8_t> RefusalProofs(Bytes hello_body, const RefusalBody& refusal) const;
   bool IsProven(const Connection& connection, Bytes refusal_body) const;
   void TurnAway(Connection& connection, Hello&& hello, uint64_t now_us);
@@ -250,7 +250,7 @@ class ControlPlane {
 
   // --- control_plane_input.cc: frames
   void HandleFrame(Connection& connection, const FrameView& frame, uint64_t now_us);
-  // Checks in the order of the protocol; false when the connection was closed for it.
+  // Validates magic, CRC, kind and lane, in that order. Returns false if it closed the connection.
   bool AdmitFrame(Connection& connection, const FrameView& frame, uint64_t now_us);
   void HandleLinkFrame(Connection& connection, const FrameView& frame, uint64_t now_us);
   void OnMessage(Connection& connection, const FrameView& frame, uint64_t now_us);
@@ -260,7 +260,7 @@ class ControlPlane {
   void WriteStruct(Connection& connection, FrameKind kind, uint8_t flags, uint32_t sequence,
                    const Body& body);
 
-  // --- control_plane_beat.cc: beats and verdicts
+  // --- control_plane_beat.cc: heartbeats and suspicion
   void OnWatchFrame(Connection& connection, const FrameView& frame, uint64_t now_us);
   void OnHeartbeat(Connection& connection, const FrameView& frame, uint64_t now_us);
   void OnEcho(Connection& connection, const FrameView& frame, uint64_t now_us);
@@ -272,7 +272,7 @@ class ControlPlane {
   bool Uses(DetectionPart part) const { return (options_.heartbeat.without & part) == 0; }
   PhiOptions DetectorOptions() const;
   double Patience(const Pair& pair, uint64_t now_us) const;
-  // Whether most of those that are trusted are late right now: then it is more likely us.
+  // Whether most unsuspected peers are late, which suggests a local fault.
   bool MostAreLate(uint64_t now_us) const;
   void NoteSuspected(Pair& pair, uint64_t now_us);
   void EndSuspicion(Pair& pair, uint64_t now_us);
@@ -314,7 +314,7 @@ class ControlPlane {
   uint64_t next_target_id_ = 1;
   uint64_t use_counter_ = 0;
   uint32_t pending_accepts_ = 0;
-  uint32_t lane_dials_ = 0;  // whose outcome is not told yet
+  uint32_t lane_dials_ = 0;  // lane dials in flight
   uint64_t pause_offset_us_ = 0;
   uint64_t hastened_us_ = 0;
   LocalHealth health_;

@@ -1,5 +1,5 @@
-// Admission by secrets: each end proves to the other that it knows one that both know. A proof covers all
-// that both have said, so that none serves twice, elsewhere, or in the other direction.
+// Mutual challenge-response authentication with shared secrets. A proof is an HMAC over a role label and both
+// hellos, so it cannot be replayed or reflected.
 #include <string_view>
 
 #include "control_plane.h"
@@ -10,13 +10,12 @@ namespace {
 
 using namespace std::string_view_literals;
 
-// With their NUL: neither label begins the other.
+// The labels include their NUL, so that none is a prefix of another.
 constexpr std::string_view kAcceptorLabel = "skein acceptor\0"sv;
 constexpr std::string_view kDiallerLabel = "skein dialler\0"sv;
 constexpr std::string_view kRefusalLabel = "skein refusal\0"sv;
 
-// The hello's length goes first: where it ends, and what answers it begins, must not be for somebody in
-// between to say.
+// Starts a transcript. The length prefix stops an attacker from shifting the end of the hello.
 std::vector<uint8_t> TranscriptOf(Bytes hello_body) {
   std::vector<uint8_t> transcript(sizeof(uint32_t));
   Store(transcript.data(), static_cast<uint32_t>(hello_body.size()));
@@ -50,7 +49,7 @@ void ControlPlane::BeginAdmission(Connection& connection, Bytes hello_body) {
   connection.admission->transcript = TranscriptOf(hello_body);
 }
 
-// One for each of our secrets: the dialler looks for the one that it shares.
+// Appends one proof per local secret, because the dialler may know any one of them.
 void ControlPlane::AppendProofs(Connection& connection, Bytes hello_body, std::vector<uint8_t>* ack_body) {
   BeginAdmission(connection, hello_body);
   std::vector<uint8_t>& transcript = connection.admission->transcript;
@@ -62,7 +61,7 @@ void ControlPlane::AppendProofs(Connection& connection, Bytes hello_body, std::v
   }
 }
 
-// Whether one of the acceptor's proofs is by one of our secrets; the first that is will sign our `ready`.
+// Verifies the acceptor's proofs, and selects the first shared secret for the proof in `ready`.
 bool ControlPlane::AdmitAcceptor(Connection& connection, Bytes signed_ack, Bytes proofs) {
   Admission& admission = *connection.admission;
   admission.transcript.insert(admission.transcript.end(), signed_ack.begin(), signed_ack.end());
@@ -103,8 +102,7 @@ std::vector<uint8_t> ControlPlane::RefusalProofs(Bytes hello_body, const Refusal
   return proofs;
 }
 
-// Whether a refusal is from somebody who knows one of our secrets, and answers our hello. Without secrets
-// everybody is believed.
+// Whether the refusal of our hello is authenticated. Always true without secrets.
 bool ControlPlane::IsProven(const Connection& connection, Bytes refusal_body) const {
   if (!WantsProofs()) return true;
   const std::optional<Bytes> proofs = DecodeProofs(refusal_body.subspan(sizeof(RefusalBody)));
@@ -118,8 +116,7 @@ bool ControlPlane::IsProven(const Connection& connection, Bytes refusal_body) co
   return false;
 }
 
-// Leaves an acceptor that shares no secret with us. It is told so: by itself it could not know why nobody
-// comes.
+// Rejects an acceptor that shares no secret, with a goodbye so that it can log the cause.
 void ControlPlane::TurnAway(Connection& connection, Hello&& hello, uint64_t now_us) {
   const SecretMismatch secrets = hello.nonce.has_value() ? SecretMismatch::kDiffer : SecretMismatch::kOnlyHere;
   const PeerIdentity stranger = IdentityOf(std::move(hello));

@@ -1,5 +1,5 @@
-// Beats in both directions, the clock of the detectors, and the verdicts: silence, gone, stalled, trusted
-// again.
+// Failure detection: sends and receives heartbeats, discounts local pauses, and reports peers as silent,
+// gone, stalled or recovered.
 #include <algorithm>
 
 #include "control_plane.h"
@@ -9,12 +9,12 @@ namespace skein::core {
 
 namespace {
 
-// A stall is told again where it began by so much earlier than was said.
+// A stall is reported again if it turns out to have begun this much earlier.
 constexpr int64_t kStallToldMs = 1000;
 
 }  // namespace
 
-// Time as the detectors see it: our own pauses are left out.
+// The detectors' clock, which excludes local pauses.
 double ControlPlane::DetectorMs(uint64_t now_us) const {
   return static_cast<double>(now_us - pause_offset_us_) / 1000;
 }
@@ -26,7 +26,7 @@ void ControlPlane::OnAbsence(const Absence& absence, uint64_t now_us) {
   counters_->Add(Counter::kSelfPausedMs, absence.late_us / 1000);
   if (absence.gap_us == 0) return;
   counters_->Add(Counter::kSelfPauses);
-  // The clock may have jumped, and no time have passed for others: their next beats say anew how old their stalls are.
+  // Make the next heartbeats report stalls again, because the pause may really be a clock jump.
   for (auto& [uid, pair] : pairs_) pair.stalled_since_ms = INT64_MAX;
   Event event{.type = EventType::kPaused};
   event.ms = static_cast<double>(absence.gap_us) / 1000;
@@ -49,7 +49,7 @@ void ControlPlane::SetHeartbeat(const HeartbeatOptions& heartbeat, uint64_t now_
   }
 }
 
-// --- as the subject
+// --- Sending heartbeats
 
 void ControlPlane::OnWatchFrame(Connection& connection, const FrameView& frame, uint64_t now_us) {
   WatchBody body;
@@ -62,7 +62,7 @@ void ControlPlane::OnWatchFrame(Connection& connection, const FrameView& frame, 
   }
   constexpr uint64_t kIntervalMinUs = uint64_t{limits::kBeatIntervalMinMs} * 1000;
   connection.beat_interval_ms = std::max(body.interval_ms, limits::kBeatIntervalMinMs);
-  // At once, but never faster than the shortest interval, however often we are asked.
+  // Send the first heartbeat now, but do not let repeated requests exceed the maximum rate.
   const bool beat_before = connection.last_beat_us != 0;
   connection.beat_due_us = std::max(now_us, beat_before ? connection.last_beat_us + kIntervalMinUs : 0);
   if (connection.beat_due_us == now_us) return Beat(connection, now_us);
@@ -70,16 +70,16 @@ void ControlPlane::OnWatchFrame(Connection& connection, const FrameView& frame, 
 }
 
 void ControlPlane::Beat(Connection& connection, uint64_t now_us) {
-  // The watch was withdrawn after this beat was planned.
+  // The watch may have ended since this heartbeat was scheduled.
   if (connection.beat_interval_ms == 0) return;
-  // Asked even when the beat is skipped: asking is what pings the loop.
+  // Call this even if the heartbeat is skipped, because it also pings the event loop.
   const uint32_t loop_age_ms = effects_->LoopAgeMs(now_us);
   if (loop_age_ms > 0 && !Uses(kNativeBeats)) {
-    // Sent late, as by a timer of the blocked loop.
+    // With `nativeBeats` off, delay the heartbeat as a timer on the blocked event loop would.
     const uint64_t again_us = now_us + uint64_t{limits::kLatenessMinMs} * 1000;
     return deadlines_.Set({DeadlineKind::kBeat, connection.id}, again_us);
   }
-  // A beat behind an unsent beat would only tell the observer later what it does not know now.
+  // Skip this heartbeat if the previous one is still queued.
   if (connection.beat_end > effects_->WrittenBytes(connection.id)) {
     counters_->Add(Counter::kBeatsSkipped);
   } else {
@@ -91,7 +91,7 @@ void ControlPlane::Beat(Connection& connection, uint64_t now_us) {
     connection.last_beat_us = now_us;
     counters_->Add(Counter::kBeatsOut);
   }
-  // On the grid of the first beat, so that lateness does not add up; turns that were missed are left out.
+  // Schedule from the due time, so that timer lag does not accumulate. Missed heartbeats are skipped.
   const uint64_t interval_us = uint64_t{connection.beat_interval_ms} * 1000;
   connection.beat_due_us += interval_us;
   if (connection.beat_due_us <= now_us) connection.beat_due_us = now_us + interval_us;
@@ -104,17 +104,17 @@ void ControlPlane::OnEcho(Connection& connection, const FrameView& frame, uint64
   counters_->Add(Counter::kEchoesIn);
   Pair* pair = PairLinkedBy(connection);
   if (pair == nullptr) return;
-  // Only an answer to a beat of this connection measures anything.
+  // Measure the round trip only if the echo matches a heartbeat of this connection.
   const bool ours = frame.header.sequence != 0 && frame.header.sequence <= connection.beat_sequence;
   if (ours && body.sent_us <= now_us) pair->rtt_ms = static_cast<double>(now_us - body.sent_us) / 1000;
   NoteLoopAge(*pair, body.loop_age_ms, now_us);
 }
 
-// --- as the observer
+// --- Observing peers
 
 void ControlPlane::AskForBeats(Pair& pair) {
   pair.awaits_first_beat = true;
-  // Without a link it is asked as soon as there is one.
+  // Without a link, BecomeLink sends the request later.
   if (Connection* link = LinkOf(pair)) {
     WriteStruct(*link, FrameKind::kWatch, 0, 0, WatchBody{options_.heartbeat.interval_ms});
   }
@@ -141,7 +141,7 @@ void ControlPlane::StopWatching(Pair& pair, uint64_t now_us) {
   CloseIfUnwanted(pair, now_us);
 }
 
-// As if a beat had just arrived.
+// Starts the detector as if a heartbeat had just arrived.
 void ControlPlane::StartDetector(Pair& pair, uint64_t now_us) {
   deadlines_.Clear({DeadlineKind::kWatchStart, pair.uid});
   if (pair.detector.has_value()) return;
@@ -180,9 +180,9 @@ void ControlPlane::OnHeartbeat(Connection& connection, const FrameView& frame, u
   const bool was_silent = pair->silent;
   if (suspected) EndSuspicion(*pair, now_us);
   if (was_silent) HastenDials(now_us);
-  // An outage, or the time a dial took, is not the rhythm of the link.
+  // Do not sample an interval that includes an outage or a dial.
   detector.Heartbeat(now_ms, sent_ms, !suspected && !pair->awaits_first_beat);
-  // Beats that were sent in time and came after a silence were held up on their way, or here.
+  // The peer sent on time, so the delay was in the network or in this node.
   if (suspected && detector.SentGapMs() * 2 < silent_ms) health_.NoteHeldUp(pair->uid, now_ms);
   pair->awaits_first_beat = pair->excused = false;
   if (pair->dial_beside) {
@@ -196,7 +196,7 @@ void ControlPlane::OnHeartbeat(Connection& connection, const FrameView& frame, u
   NoteLoopAge(*pair, body.loop_age_ms, now_us);
 }
 
-// Before the detector learns of the beat, so that phi and silence are those that the beat ends.
+// Call before feeding the heartbeat to the detector, so that the event has the final phi and silence.
 void ControlPlane::EndSuspicion(Pair& pair, uint64_t now_us) {
   EmitSuspicion(pair, false, SuspicionCause::kSilence, now_us);
   pair.tally.NoteMistake(DetectorMs(now_us) - pair.suspected_ms);
@@ -233,7 +233,7 @@ void ControlPlane::PlanSilence(const Pair& pair, uint64_t now_us) {
   const double excused_ms = pair.excused ? options_.heartbeat.interval_ms : 0;
   const double left_ms = pair.detector->SuspectAfterMs(Patience(pair, now_us)) + excused_ms -
                          pair.detector->SilentMs(DetectorMs(now_us));
-  // Rounded up, and never now: the deadline must not fire before phi is there, nor twice in one turn.
+  // Add 1 ms, so that the deadline fires neither before phi reaches the threshold nor twice in one turn.
   const auto left_us = static_cast<uint64_t>(std::max(left_ms, 0.0) * 1000) + 1000;
   deadlines_.Set({DeadlineKind::kSilence, pair.uid}, now_us + left_us);
 }
@@ -242,7 +242,7 @@ void ControlPlane::CheckSilence(Pair& pair, uint64_t now_us) {
   if (!pair.watched || pair.silent || !pair.detector.has_value()) return;
   const double silent_ms = pair.detector->SilentMs(DetectorMs(now_us));
   const double excused_ms = pair.excused ? options_.heartbeat.interval_ms : 0;
-  // Not yet, when a pause of our own was left out since this was planned, or patience has grown.
+  // Reschedule if a local pause was discounted or the timeout has grown.
   if (silent_ms < pair.detector->SuspectAfterMs(Patience(pair, now_us)) + excused_ms) {
     return PlanSilence(pair, now_us);
   }
@@ -253,7 +253,7 @@ void ControlPlane::CheckSilence(Pair& pair, uint64_t now_us) {
   pair.silent = true;
   NoteSuspected(pair, now_us);
   EmitSuspicion(pair, true, SuspicionCause::kSilence, now_us);
-  // Healing must not wait for TCP's retransmission timer: a second socket beside the silent one.
+  // Dial a second socket, so that recovery does not wait for TCP's retransmission backoff.
   pair.dial_beside = pair.link != 0;
   if (Target* target = FindTarget(pair.watch_target_id))
     Reconsider(*target, DialTime::kUnlessPlanned, now_us);
@@ -294,14 +294,14 @@ void ControlPlane::NoteLoopAge(Pair& pair, uint32_t loop_age_ms, uint64_t now_us
   pair.loop_age_ms = loop_age_ms;
   const bool stalled = loop_age_ms >= options_.heartbeat.stalled_after_ms;
   const auto turned_ms = static_cast<int64_t>(now_us / 1000) - static_cast<int64_t>(loop_age_ms);
-  // The first beat after a silence may have been sent long before: what the next ones say counts from earlier on.
+  // The first heartbeat after a silence may be old, and understate the stall. Later ones correct it.
   const bool earlier = stalled && turned_ms + kStallToldMs <= pair.stalled_since_ms;
-  // An edge, and only of peers that are watched; the age itself is always kept for `peers`.
+  // Report only changes, and only for watched peers.
   if (!pair.watched || (stalled == pair.stalled && !earlier)) return;
   Event event{.type = EventType::kStalled, .on = stalled};
   event.uid = pair.uid;
   event.ms = loop_age_ms;
-  // The peer sets their pace: one that a full inbox did not take comes again with the next beat.
+  // If the inbox is full, keep the old state, so that the next heartbeat retries the event.
   if (!Emit(event)) return;
   pair.stalled = stalled;
   pair.stalled_since_ms = turned_ms;

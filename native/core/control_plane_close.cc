@@ -1,15 +1,15 @@
-// The end of connections and of links. A socket of ours is shut down, drained, closed: a reset from us would
-// be mistaken for a death.
+// Closes connections and links, and dispatches deadlines. Established sockets are half-closed and drained,
+// because the peer would mistake a reset for a crash.
 #include "control_plane.h"
 #include "limits.h"
 
 namespace skein::core {
 
-// Our side ends once what is queued is written; the peer's side is read to its end, within a bound.
+// Sends FIN after the queued data, and reads until the peer's FIN or kDrainTimeoutMs.
 void ControlPlane::CloseConnection(Connection& connection, Draining draining, uint64_t now_us) {
   if (connection.phase == Phase::kClosing) return;
   connection.phase = Phase::kClosing;
-  // What a dialler sends behind its `ready` on a lane are frames of another kind.
+  // On a lane, the bytes after `ready` are data frames, which this layer cannot parse.
   connection.draining = connection.lane == Lane::kControl ? draining : Draining::kUnreadable;
   connection.beat_interval_ms = 0;
   deadlines_.Clear({DeadlineKind::kBeat, connection.id});
@@ -18,7 +18,7 @@ void ControlPlane::CloseConnection(Connection& connection, Draining draining, ui
   deadlines_.Set({DeadlineKind::kConnection, connection.id}, now_us + drain_us);
 }
 
-// The object lives on until the next input: callers up the stack may still look at it.
+// Closes the socket. The object is freed at the next input, because callers may still reference it.
 void ControlPlane::DestroyConnection(Connection& connection) {
   const ConnectionId id = connection.id;
   deadlines_.Clear({DeadlineKind::kConnection, id});
@@ -33,7 +33,6 @@ void ControlPlane::SayGoodbye(Connection& connection, GoodbyeReason reason) {
   WriteStruct(connection, FrameKind::kGoodbye, 0, 0, GoodbyeBody{reason});
 }
 
-// Null for a connection that never was the link, or is not any more.
 Pair* ControlPlane::PairLinkedBy(const Connection& connection) {
   Pair* pair = FindPair(connection.peer.uid);
   return pair != nullptr && pair->link == connection.id ? pair : nullptr;
@@ -46,14 +45,14 @@ void ControlPlane::LoseLink(Connection& connection, LinkDownReason reason, DialT
   pair->dial_beside = false;
   pair->unwanted = false;
   const auto advertised = linked_at_.find(pair->peer.address);
-  // Unless a later incarnation advertises the same address by now.
+  // A newer incarnation may have taken over the address.
   if (advertised != linked_at_.end() && advertised->second == pair->uid) linked_at_.erase(advertised);
   counters_->Add(Counter::kLinksDown);
   Event event{.type = EventType::kLinkDown, .reason = static_cast<uint8_t>(reason)};
   event.uid = pair->uid;
   event.session = connection.session;
   Emit(event);
-  // A refusal from before this loss says nothing about it: `gone` takes two new ones.
+  // Discard earlier refusals: `gone` requires two after this link loss.
   for (const uint64_t id : TargetsOf(*pair)) {
     Target* target = FindTarget(id);
     target->first_refused_us = 0;
@@ -61,8 +60,7 @@ void ControlPlane::LoseLink(Connection& connection, LinkDownReason reason, DialT
   }
 }
 
-// Ends a connection for what its peer did or said, whatever it was: a link, a dial of ours, a handshake of
-// theirs.
+// Closes a link, dial or inbound handshake in response to the peer.
 void ControlPlane::CloseForPeer(Connection& connection, LinkDownReason reason, DialTime dial,
                                 uint64_t now_us) {
   const Uid uid = connection.peer.uid;
@@ -76,7 +74,7 @@ void ControlPlane::CloseForPeer(Connection& connection, LinkDownReason reason, D
 
 void ControlPlane::BadInput(Connection& connection, BadInputReason reason, uint64_t now_us,
                             SecretMismatch secrets, const PeerIdentity* stranger) {
-  // What a connection sends that is being closed anyway changes nothing.
+  // Ignore bad input on a connection that is closing and no longer delivers.
   const bool over = connection.phase == Phase::kClosing && connection.draining != Draining::kDeliver;
   connection.draining = Draining::kUnreadable;
   if (over) return;
@@ -87,8 +85,8 @@ void ControlPlane::BadInput(Connection& connection, BadInputReason reason, uint6
   event.secrets = secrets;
   event.peer = stranger;
   Emit(event);
-  // A torn frame is what a crash leaves: the kernel's word that the peer may be gone, so it is dialled at
-  // once. Anything else will be sent wrongly again.
+  // A truncated frame suggests a crash, so redial immediately to find out. Other bad input would probably
+  // recur, so back off.
   const bool torn = reason == BadInputReason::kTruncatedFrame;
   CloseForPeer(connection, LinkDownReason::kBadInput, torn ? DialTime::kNow : DialTime::kBackoff, now_us);
   connection.draining = Draining::kUnreadable;
@@ -102,8 +100,7 @@ bool ControlPlane::AwaitsReadyFrom(Uid uid) const {
   return false;
 }
 
-// A link that ended with goodbye(superseded) was held for the `ready` of its successor, which will not come
-// now.
+// Closes a superseded link that was held open for a replacement whose handshake has failed.
 void ControlPlane::ReleaseHeldLink(Uid uid, uint64_t now_us) {
   const Pair* pair = FindPair(uid);
   Connection* link = pair == nullptr ? nullptr : LinkOf(*pair);
@@ -112,7 +109,7 @@ void ControlPlane::ReleaseHeldLink(Uid uid, uint64_t now_us) {
   DestroyConnection(*link);
 }
 
-// After a `disconnect` that had to leave the link to a watch: closed once neither end watches the other.
+// Completes a `disconnect` by closing the link, once neither end watches the other.
 void ControlPlane::CloseIfUnwanted(Pair& pair, uint64_t now_us) {
   Connection* link = LinkOf(pair);
   if (link == nullptr || !pair.unwanted || pair.watched || link->beat_interval_ms != 0) return;
@@ -126,7 +123,7 @@ void ControlPlane::OnEnd(ConnectionId id, EndKind kind, uint64_t now_us) {
   Connection* connection = FindConnection(id);
   if (connection == nullptr) return;
   const Phase phase = connection->phase;
-  // Both sides have ended: this is what the drain waited for.
+  // Both sides have ended, so the drain is complete.
   if (phase == Phase::kClosing) {
     DestroyConnection(*connection);
     return;
@@ -137,7 +134,7 @@ void ControlPlane::OnEnd(ConnectionId id, EndKind kind, uint64_t now_us) {
     return;
   }
   if (kind == EndKind::kEof && phase == Phase::kComplete && connection->peer_superseded) {
-    // Still the pair's link, for sending, until its successor completes.
+    // Keep sending on this socket until its replacement completes.
     connection->held = true;
     const uint64_t drain_us = uint64_t{limits::kDrainTimeoutMs} * 1000;
     deadlines_.Set({DeadlineKind::kConnection, id}, now_us + drain_us);
@@ -154,13 +151,12 @@ void ControlPlane::OnEnd(ConnectionId id, EndKind kind, uint64_t now_us) {
 
 void ControlPlane::OnConnectionDeadline(Connection& connection, uint64_t now_us) {
   switch (connection.phase) {
-    // Nothing was sent yet, so nothing can be reset by closing at once.
+    // The connect is still pending, so there is nothing to drain.
     case Phase::kConnecting:
       DialFailed(connection, GatedReason::kTimeout, now_us);
       DestroyConnection(connection);
       return;
-    // A stopped process never ends its side: what is closed politely would linger in the kernel for a minute, and
-    // every further dial would add to it.
+    // Send RST. A paused process never sends its FIN, so each dial would stay in the kernel for a minute.
     case Phase::kHelloSent:
       DialFailed(connection, GatedReason::kTimeout, now_us);
       effects_->Reset(connection.id);
@@ -170,7 +166,7 @@ void ControlPlane::OnConnectionDeadline(Connection& connection, uint64_t now_us)
     case Phase::kAwaitReady:
       BadInput(connection, BadInputReason::kHandshakeTimeout, now_us);
       return;
-    // Held for a successor that never completed.
+    // The link was held for a replacement that never completed.
     case Phase::kComplete:
       LoseLink(connection, LinkDownReason::kSuperseded, DialTime::kNow, now_us);
       DestroyConnection(connection);
@@ -183,13 +179,13 @@ void ControlPlane::OnConnectionDeadline(Connection& connection, uint64_t now_us)
 
 void ControlPlane::OnDeadline(uint64_t now_us) {
   Collect();
-  // Bounded: whatever fires may plan a new deadline, but none that is due already.
+  // This terminates, because no handler sets a deadline that is already due.
   for (std::optional<DeadlineKey> key; (key = deadlines_.PopDue(now_us)).has_value();) Fire(*key, now_us);
 }
 
 void ControlPlane::Fire(const DeadlineKey& key, uint64_t now_us) {
-  // The observer suspects itself first. And what is given up half-way has to be done again, by one who has too much
-  // to do already.
+  // Postpone handshake timeouts while the local TLS pool is backlogged. The peer is not at fault, and a retry
+  // would add to the backlog.
   const Connection* timed = key.kind == DeadlineKind::kConnection ? FindConnection(key.id) : nullptr;
   const bool shakes = timed != nullptr && timed->phase != Phase::kComplete && timed->phase != Phase::kClosing;
   if ((shakes || key.kind == DeadlineKind::kWatchStart) && effects_->HandshakesAreBehind(now_us)) {
@@ -209,7 +205,7 @@ void ControlPlane::Fire(const DeadlineKey& key, uint64_t now_us) {
       if (Pair* pair = FindPair(key.id)) CheckSilence(*pair, now_us);
       return;
     case DeadlineKind::kWatchStart:
-      // No link has come up: from here on its silence counts, as if it had beaten just now.
+      // The grace period ended without a link, so start counting the peer's silence.
       if (Pair* pair = FindPair(key.id); pair != nullptr && pair->watched) StartDetector(*pair, now_us);
       return;
   }

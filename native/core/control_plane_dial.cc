@@ -1,5 +1,5 @@
-// Dialling: which addresses need a dial, when the next one is due, and what its outcome says about the
-// incarnations wanted there.
+// Decides which addresses to dial and when, and infers from each outcome whether the incarnations expected
+// there are alive or gone.
 #include <algorithm>
 
 #include "control_plane.h"
@@ -17,12 +17,12 @@ bool ControlPlane::IsLinked(Uid uid) {
   return pair != nullptr && pair->link != 0;
 }
 
-// The incarnation to dial for at this address (0: whoever answers); empty when nothing is missing there.
+// Returns the incarnation to dial at this address (0 for any), or nullopt if no dial is needed.
 std::optional<Uid> ControlPlane::NeededAt(const Target& target) {
   if (!target.probes.empty()) return target.probes.front().uid;
   if (target.blocked) return std::nullopt;
   const auto here = linked_at_.find(target.address);
-  // A wish for somebody who has gone must not hide who is there.
+  // Liveness: dials for a dead incarnation must not starve the one that now has its address.
   if (std::ranges::find(target.watches, target.met_instead) != target.watches.end()) {
     const Pair* met = FindPair(target.met_instead);
     if (met != nullptr && met->WantsDial()) return target.met_instead;
@@ -33,7 +33,7 @@ std::optional<Uid> ControlPlane::NeededAt(const Target& target) {
         anybody ? here != linked_at_.end() || IsLinked(target.answered_by) : IsLinked(target.connect_uid);
     if (!linked) return target.connect_uid;
   }
-  // The highest one watched; none below an incarnation that is linked from this address.
+  // Pick the newest watched incarnation, skipping those older than the one linked at this address.
   Uid best = 0;
   for (const Uid uid : target.watches) {
     const Pair* pair = FindPair(uid);
@@ -51,20 +51,20 @@ void ControlPlane::Reconsider(Target& target, DialTime time, uint64_t now_us) {
     if (!target.Wanted()) idle_targets_.push_back(target.id);
     return;
   }
-  // A dial that is planned already stands, whatever else has come to want it.
+  // Keep the time of a dial that is already scheduled.
   if (time != DialTime::kNow && deadlines_.At(key) != kNever) return;
   const uint64_t delay_us = time == DialTime::kBackoff ? BackoffUs(target) : 0;
   PlanDial(target, now_us + delay_us);
 }
 
-// Two dials to one address never begin within the floor of the back-off of each other.
+// Schedules a dial, at least kBackoffFloorMs after the previous one to this address.
 void ControlPlane::PlanDial(Target& target, uint64_t at_us) {
   const uint64_t spaced_us = target.last_dial_us == 0 ? 0 : target.last_dial_us + kSpacingUs;
   deadlines_.Set({DeadlineKind::kDial, target.id}, std::max(at_us, spaced_us));
 }
 
 void ControlPlane::StartDial(Target& target, uint64_t now_us) {
-  // Asked again: the wish may have been fulfilled or withdrawn since the dial was planned.
+  // The dial may have become unnecessary since it was scheduled.
   const std::optional<Uid> needed = NeededAt(target);
   if (closing_ || target.dial != 0 || !needed.has_value()) return;
   if (effects_->InboxFull()) {
@@ -93,7 +93,7 @@ Connection& ControlPlane::AddDial(const Endpoint& address, Uid expected, uint64_
   return *(connections_[id] = std::move(connection));
 }
 
-// The dial number to announce to whoever this connection expects, or is likely to find.
+// Returns a dial number above all that are known for the peer that this connection will probably reach.
 uint32_t ControlPlane::NextDialNumber(const Connection& connection, const Target& target) {
   const Pair* pair = FindPair(connection.expected != 0 ? connection.expected : target.answered_by);
   const auto here = linked_at_.find(target.address);
@@ -114,7 +114,7 @@ void ControlPlane::OnConnected(ConnectionId id, uint64_t /*now_us*/) {
     return;
   }
   connection->rank = {NextDialNumber(*connection, *target), options_.uid};
-  // Used up even if this dial fails: the next one must be higher.
+  // Record the number now: even if this dial fails, the next must be higher.
   if (Pair* pair = FindPair(connection->expected)) {
     pair->dial_highest = std::max(pair->dial_highest, connection->rank.dial);
   }
@@ -129,7 +129,7 @@ void ControlPlane::OnConnectFailed(ConnectionId id, GatedReason reason, uint64_t
   DestroyConnection(*connection);
 }
 
-// The dial came to nothing; the connection itself is the caller's to close.
+// Records a failed dial. The caller closes the connection.
 void ControlPlane::DialFailed(Connection& connection, GatedReason reason, uint64_t now_us) {
   if (connection.lane != Lane::kControl) return LaneDialFailed(connection, reason);
   Target* target = FindTarget(connection.target_id);
@@ -146,12 +146,12 @@ void ControlPlane::TargetFailed(Target& target, GatedReason reason, uint64_t now
   if (reason == GatedReason::kRefused) {
     confirm = OnRefusedConnection(target, now_us);
   } else {
-    // A timeout says nothing about the process: two refusals in a row are what counts.
+    // Only consecutive refusals show that a process is gone.
     target.first_refused_us = 0;
     SettleProbes(target, ProbeOutcome::kUnknown);
   }
   const uint64_t confirm_us = uint64_t{std::max(options_.dial.confirm_gone_ms, 1u)} * 1000;
-  // A question asked while this dial was under way has waited long enough.
+  // A probe that was requested during this dial gets its own dial immediately.
   const bool asked_since = !target.probes.empty() && !target.probes.front().dialed;
   const uint64_t delay_us = asked_since ? 0 : confirm ? confirm_us : BackoffUs(target);
   if (!NeededAt(target).has_value()) {
@@ -166,7 +166,7 @@ void ControlPlane::TargetFailed(Target& target, GatedReason reason, uint64_t now
   Emit(event);
 }
 
-// Nobody listens. True when a second refusal is still to confirm it.
+// Handles ECONNREFUSED. Returns true if a second dial is needed to confirm it.
 bool ControlPlane::OnRefusedConnection(Target& target, uint64_t now_us) {
   const uint64_t confirm_us = uint64_t{options_.dial.confirm_gone_ms} * 1000;
   const auto is_confirmed = [&](uint64_t first_us) {
@@ -177,12 +177,12 @@ bool ControlPlane::OnRefusedConnection(Target& target, uint64_t now_us) {
   bool owed = false;
   std::vector<PendingProbe> open;
   for (PendingProbe probe : target.probes) {
-    // What a dial from before the question met is no answer to it.
+    // A dial that started before the probe does not answer it.
     if (!probe.dialed) {
       open.push_back(probe);
       continue;
     }
-    // Heard of before or not: the question was whether it answers here.
+    // Unlike a watch, a probe reports `gone` even for a peer that was never linked.
     if (is_confirmed(probe.first_refused_us)) {
       EmitProbed(probe.uid, ProbeOutcome::kGone);
       continue;
@@ -194,7 +194,7 @@ bool ControlPlane::OnRefusedConnection(Target& target, uint64_t now_us) {
   target.probes = std::move(open);
   for (const Uid uid : target.watches) {
     Pair* pair = FindPair(uid);
-    // A peer of which nothing was ever heard may simply not have started.
+    // A peer that was never linked may not have started yet.
     if (pair == nullptr || !pair->WantsDial() || !pair->Heard() || pair->gone_raised) continue;
     if (confirmed) {
       RaiseGone(*pair, now_us);
@@ -205,7 +205,7 @@ bool ControlPlane::OnRefusedConnection(Target& target, uint64_t now_us) {
   return owed;
 }
 
-// Somebody answered at the address: `uid` lives there, and nobody else does.
+// Records that `uid` answered at the address, which shows that other incarnations there are gone.
 void ControlPlane::OnAnswer(Target& target, Uid uid, uint64_t now_us) {
   target.answered_by = uid;
   target.first_refused_us = 0;
@@ -218,7 +218,7 @@ void ControlPlane::OnAnswer(Target& target, Uid uid, uint64_t now_us) {
   }
 }
 
-// Those for which a dial was made.
+// Reports `outcome` for the probes that have been dialled.
 void ControlPlane::SettleProbes(Target& target, ProbeOutcome outcome) {
   for (const PendingProbe& probe : std::exchange(target.probes, {})) {
     if (probe.dialed) {
@@ -241,9 +241,9 @@ uint64_t ControlPlane::BackoffUs(Target& target) {
   return target.backoff.NextUs(cap_ms * 1000, &random_);
 }
 
-// A peer that was silent is heard again. Whatever has healed may have healed for others too: no silent one waits for its
-// back-off now, nor for a connect whose first packet was lost. Once in the time of the longest back-off, since each that
-// is heard leads here.
+// Redials all silent peers early after one has recovered, because a partition may have healed. Resets their
+// backoff and restarts connects whose SYN was probably lost. This is for speed only. Every recovery calls it,
+// so it runs at most once per `backoff_watched_max_ms`.
 void ControlPlane::HastenDials(uint64_t now_us) {
   const uint64_t pause_us = uint64_t{options_.dial.backoff_watched_max_ms} * 1000;
   if (closing_ || (hastened_us_ != 0 && now_us < hastened_us_ + pause_us)) return;
@@ -273,17 +273,17 @@ void ControlPlane::Unblock(Target& target, Uid uid) {
   if (target.blocked && uid != 0 && uid != target.blocked_by) target.blocked = false;
 }
 
-// No dial any more: final refusals are lifted only by a wish for somebody else.
+// Stops dialling after a permanent refusal, until a command names a different incarnation.
 void ControlPlane::Block(Target& target, Uid uid, uint64_t now_us) {
   target.blocked = true;
   target.blocked_by = uid;
   SettleProbes(target, ProbeOutcome::kUnknown);
-  // A question asked by name and since then is not held up by the refusal of another.
+  // Probes requested since the dial began still run.
   Reconsider(target, target.probes.empty() ? DialTime::kBackoff : DialTime::kNow, now_us);
 }
 
-// Gives up a dial that nobody needs any more. One whose hello is written may only be given up because its
-// wish was withdrawn, never in favour of another socket.
+// Cancels a dial that is no longer needed. After its hello is sent, it is cancelled only if the request was
+// `withdrawn`, because the peer may be about to make it the link.
 void ControlPlane::AbandonDial(Target& target, bool withdrawn, uint64_t now_us) {
   Connection* dial = FindConnection(target.dial);
   if (dial == nullptr || NeededAt(target).has_value()) return;

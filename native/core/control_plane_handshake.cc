@@ -1,4 +1,4 @@
-// Hello, helloAck, ready; and how one socket of a pair prevails.
+// The three-way handshake (hello, helloAck, ready), and the choice of one link per pair of incarnations.
 #include <algorithm>
 
 #include "control_plane.h"
@@ -13,8 +13,7 @@ bool VersionsOverlap(const Hello& hello) {
 
 }  // namespace
 
-// Those in drain count too, until they are gone: a flood of bad hellos holds no more sockets than one of slow
-// ones.
+// Draining connections still count as pending, so that a flood of bad hellos is also bounded.
 ConnectionId ControlPlane::OnAccepted(const std::string& remote, uint64_t now_us) {
   Collect();
   counters_->Add(Counter::kAccepts);
@@ -83,7 +82,7 @@ std::optional<RefusalReason> ControlPlane::WhyRefuse(const Connection& connectio
   if (hello.lane != Lane::kControl) return std::nullopt;
   const Pair* pair = FindPair(hello.uid);
   const Connection* link = pair == nullptr ? nullptr : LinkOf(*pair);
-  // A dial in flight loses to a completed handshake only, and only from below.
+  // Refuse a dial that does not outrank the established link.
   const LinkRank rank{hello.dial, hello.uid};
   if (link != nullptr && !rank.Outranks(link->rank)) return RefusalReason::kSuperseded;
   return std::nullopt;
@@ -100,7 +99,7 @@ void ControlPlane::OnHello(Connection& connection, const FrameView& frame, uint6
     RefuseHello(connection, *refusal, std::move(*hello), frame.Body(), now_us);
     return;
   }
-  // Nothing is remembered of a hello alone, its dial number included: anybody can write one.
+  // Create no pair state yet, not even the dial number, because a hello is unauthenticated.
   connection.rank = {hello->dial, hello->uid};
   connection.lane = hello->lane;
   const Endpoint dialed = hello->dialed;
@@ -111,7 +110,7 @@ void ControlPlane::OnHello(Connection& connection, const FrameView& frame, uint6
 // `rest` is what follows the hello and its nonce in `body`.
 std::optional<BadInputReason> ControlPlane::WhyRejectAck(Connection& connection, const Hello& hello,
                                                          Bytes body, Bytes rest) {
-  // An answer to another hello than ours.
+  // The ack must echo our dial number and lane.
   if (hello.dial != connection.rank.dial || hello.lane != connection.lane) return BadInputReason::kBadHello;
   const std::optional<Bytes> proofs = hello.nonce.has_value() ? DecodeProofs(rest) : Bytes();
   if (WantsProofs() && !proofs.has_value()) return BadInputReason::kBadHello;
@@ -140,8 +139,8 @@ void ControlPlane::OnHelloAck(Connection& connection, const FrameView& frame, ui
   Target* target = FindTarget(connection.target_id);
   if (target == nullptr) return CloseConnection(connection, Draining::kDrop, now_us);
   if (const auto quarantine = quarantined_.find(uid); quarantine != quarantined_.end()) {
-    // It hears of its quarantine when it dials us. A probe tells it, too: it may know nobody here, and never
-    // dial. Behind `ready`, since with secrets only a link is believed.
+    // A peer normally learns of its quarantine when it dials this node. A probe also notifies it, because it
+    // may never dial. Send `ready` first: with secrets, the peer trusts the notice only on a link.
     if (!target->probes.empty()) {
       WriteReady(connection);
       const QuarantineBody body{uid, quarantine->second, {}};
@@ -149,7 +148,7 @@ void ControlPlane::OnHelloAck(Connection& connection, const FrameView& frame, ui
     }
     target->dial = 0;
     counters_->Add(Counter::kDialsFailed);
-    // Alive, and none of our business any more; its probes are answered before its address is blocked.
+    // Answer the probes before the address is blocked.
     OnAnswer(*target, uid, now_us);
     BadInput(connection, BadInputReason::kQuarantined, now_us);
     RefusedForGood(*target, connection.expected, uid, now_us);
@@ -168,7 +167,7 @@ void ControlPlane::OnOtherIncarnation(Connection& connection, Target& target, ui
   event.uid = connection.expected;
   event.address = &target.address;
   event.peer = &connection.peer;
-  // Closed without `ready`: on the other side this link never existed.
+  // Close without `ready`, so that the peer never establishes this link.
   Emit(event);
   CloseConnection(connection, Draining::kDrop, now_us);
   OnAnswer(target, connection.peer.uid, now_us);
@@ -184,8 +183,7 @@ void ControlPlane::OnExpectedAck(Connection& connection, Target& target, uint64_
   target.met_instead = 0;
   const Pair* pair = FindPair(uid);
   const bool healthy = pair != nullptr && pair->link != 0 && !pair->Suspected();
-  // A probe asks; it does not replace a link that works.
-  // A dial that has lost to a higher link meanwhile closes without `ready` as well.
+  // Close without `ready` if a probe found a healthy link, or if a higher-ranked link exists by now.
   if ((probed && healthy) || !WouldWin(connection)) {
     CloseConnection(connection, Draining::kDrop, now_us);
   } else {
@@ -204,26 +202,26 @@ void ControlPlane::OnReady(Connection& connection, const FrameView& frame, uint6
   connection.lane == Lane::kControl ? Complete(connection, now_us) : HandOver(connection);
 }
 
-// Whether this connection would take the place of its pair's present link.
+// Whether this connection would replace its pair's current link.
 bool ControlPlane::WouldWin(const Connection& connection) {
   const Pair* pair = FindPair(connection.peer.uid);
   const Connection* link = pair == nullptr ? nullptr : LinkOf(*pair);
   return link == nullptr || connection.rank.Outranks(link->rank);
 }
 
-// The handshake is done on our side. The pair keeps the highest complete link.
+// Makes a connection the link after its handshake, unless the current link ranks higher.
 void ControlPlane::Complete(Connection& connection, uint64_t now_us) {
   connection.phase = Phase::kComplete;
   connection.admission.reset();
   deadlines_.Clear({DeadlineKind::kConnection, connection.id});
-  // From here on the pair is remembered: both sides have shown that they speak.
+  // Pair state is created only now that the handshake is complete.
   counters_->Add(Counter::kHandshakesCompleted);
   Pair& pair = EnsurePair(connection.peer.uid);
   pair.dial_highest = std::max(pair.dial_highest, connection.rank.dial);
   Connection* former = LinkOf(pair);
   if (former != nullptr) counters_->Add(Counter::kSuperseded);
   if (!WouldWin(connection)) {
-    // It never was a session here, so what comes on it could overtake; its sender sees a new session.
+    // Drop its messages, which could overtake those of the link. The sender sees a new session.
     SayGoodbye(connection, GoodbyeReason::kSuperseded);
     CloseConnection(connection, Draining::kDrop, now_us);
     // The link may have been held for this very handshake.
@@ -232,7 +230,7 @@ void ControlPlane::Complete(Connection& connection, uint64_t now_us) {
   }
   BecomeLink(connection, pair, now_us);
   if (former != nullptr) {
-    // After linkUp: what the former link still delivers carries its own, older session.
+    // The former link drains after linkUp, and its messages carry the older session number.
     SayGoodbye(*former, GoodbyeReason::kSuperseded);
     CloseConnection(*former, Draining::kDeliver, now_us);
   }
@@ -243,7 +241,7 @@ void ControlPlane::BecomeLink(Connection& connection, Pair& pair, uint64_t now_u
   if (former_address != linked_at_.end() && former_address->second == pair.uid)
     linked_at_.erase(former_address);
   pair.link = connection.id;
-  // As of this hello: an incarnation may advertise another address after it has moved.
+  // The advertised address may have changed since the last hello.
   pair.peer = connection.peer;
   pair.dial_beside = false;
   pair.gone_raised = false;
@@ -253,7 +251,7 @@ void ControlPlane::BecomeLink(Connection& connection, Pair& pair, uint64_t now_u
   EmitLinkUp(connection);
   for (const uint64_t id : TargetsOf(pair)) {
     Target* target = FindTarget(id);
-    // Whatever wants this incarnation is content, whichever side has dialled.
+    // Reset the backoff, whichever side dialled.
     target->attempts = 0;
     target->superseded_retries = 0;
     target->first_refused_us = 0;
@@ -262,7 +260,7 @@ void ControlPlane::BecomeLink(Connection& connection, Pair& pair, uint64_t now_u
     Reconsider(*target, DialTime::kBackoff, now_us);
   }
   if (!pair.watched) return;
-  // On every new session: the peer forgot the request with the socket it came on.
+  // A heartbeat request applies to one socket, so repeat it for every session.
   AskForBeats(pair);
   if (!pair.detector.has_value()) StartDetector(pair, now_us);
 }

@@ -1,4 +1,4 @@
-// Frames off a connection: admitted by length, CRC and kind, then handled by the phase they arrive in.
+// Validates incoming frames by length, CRC and kind, and routes them by the connection's phase.
 #include "control_plane.h"
 #include "limits.h"
 
@@ -30,11 +30,11 @@ void ControlPlane::OnData(ConnectionId id, Bytes bytes, uint64_t now_us) {
   Connection* connection = FindConnection(id);
   if (connection == nullptr) return;
   connection->reader.Feed(bytes);
-  // Ends with the input: every turn consumes at least a header, or closes the connection.
+  // This terminates, because each iteration consumes a frame or returns.
   while ((connection = FindConnection(id)) != nullptr) {
     const bool closing = connection->phase == Phase::kClosing;
     if (closing && connection->draining == Draining::kUnreadable) return;
-    // What never became a link gets the bound for strangers, in drain too.
+    // A connection that never became a link has the smaller frame limit, even while it drains.
     const bool early = connection->session == 0;
     FrameView frame;
     switch (connection->reader.Next(early ? limits::kHelloFrameBytesMax : limits::kControlFrameBytesMax,
@@ -56,9 +56,9 @@ void ControlPlane::OnData(ConnectionId id, Bytes bytes, uint64_t now_us) {
 }
 
 bool ControlPlane::AdmitFrame(Connection& connection, const FrameView& frame, uint64_t now_us) {
-  // Nothing comes of it, so nothing is checked.
+  // Frames that will be dropped need no validation.
   if (connection.phase == Phase::kClosing && connection.draining == Draining::kDrop) return true;
-  // A stray client of another protocol is to be told from corruption.
+  // Check the magic before the CRC, so that another protocol is not counted as corruption.
   const bool first = connection.phase == Phase::kAwaitHello;
   std::optional<BadInputReason> bad;
   if (first && !HasHelloMagic(frame.Body())) {
@@ -87,7 +87,7 @@ void ControlPlane::HandleFrame(Connection& connection, const FrameView& frame, u
       break;
     case Phase::kAwaitReady:
       if (kind == FrameKind::kReady) return OnReady(connection, frame, now_us);
-      // Only a link says so, and before a proof anybody could.
+      // Accept the notice only on a control connection. With secrets, the dialler is not authenticated yet.
       if (kind == FrameKind::kQuarantined && !WantsProofs() && connection.lane == Lane::kControl) {
         return OnQuarantined(connection, frame, now_us);
       }
@@ -124,7 +124,7 @@ void ControlPlane::HandleLinkFrame(Connection& connection, const FrameView& fram
 }
 
 void ControlPlane::OnMessage(Connection& connection, const FrameView& frame, uint64_t now_us) {
-  // Nothing is dropped silently; and what a quarantined incarnation still says has a counter of its own.
+  // Count dropped messages, separately for quarantined peers.
   if (connection.phase == Phase::kClosing && connection.draining == Draining::kDrop) {
     const bool quarantined = quarantined_.contains(connection.peer.uid);
     counters_->Add(quarantined ? Counter::kQuarantinedFramesDropped : Counter::kMessagesDropped);
@@ -138,8 +138,8 @@ void ControlPlane::OnMessage(Connection& connection, const FrameView& frame, uin
     counters_->Add(Counter::kMessagesIn);
     return;
   }
-  // JavaScript does not drain, and beats share this socket, so reading cannot simply stop. The peer is told
-  // that the link is unwanted for now, and learns from the session that messages were lost.
+  // The inbox is full. Pausing reads would also stop heartbeats, so close the link instead. The new session
+  // number tells the peer that messages may be lost.
   counters_->Add(Counter::kInboxFull);
   if (connection.phase == Phase::kComplete) SayGoodbye(connection, GoodbyeReason::kUnwanted);
   connection.draining = Draining::kDrop;
@@ -153,13 +153,12 @@ void ControlPlane::OnGoodbye(Connection& connection, const FrameView& frame, uin
     const SecretMismatch secrets = WantsProofs() ? SecretMismatch::kDiffer : SecretMismatch::kOnlyThere;
     return BadInput(connection, BadInputReason::kUnauthenticated, now_us, secrets, &connection.peer);
   }
-  // The better socket is on its way. Until it is complete here, this one stays the link, for sending.
+  // Keep sending on this socket until its replacement completes here.
   if (body.reason == GoodbyeReason::kSuperseded && connection.phase == Phase::kComplete) {
     connection.peer_superseded = true;
     return;
   }
-  // A process that shuts down is asked at once, so that its end is noticed; one that does not want us is not
-  // pressed.
+  // Redial a peer that is shutting down immediately, to detect its exit. Otherwise back off.
   const DialTime dial = body.reason == GoodbyeReason::kShutdown ? DialTime::kNow : DialTime::kBackoff;
   CloseForPeer(connection, LinkDownReason::kGoodbye, dial, now_us);
 }

@@ -1,5 +1,5 @@
-// Data lanes: sockets of their own beside a complete link. Only their handshake is ours, and it touches
-// neither links nor targets; then they leave.
+// Dials data lanes and hands their sockets over after the handshake. The outcome of a lane never affects
+// control links or targets.
 #include <utility>
 
 #include "control_plane.h"
@@ -31,7 +31,7 @@ void ControlPlane::OpenLane(Uid uid, Lane lane, uint32_t dial, uint64_t now_us) 
   if (closing_) return;
   const Pair* pair = FindPair(uid);
   if (pair == nullptr || pair->link == 0) return EmitLaneFailed(uid, lane, dial, LaneFailedReason::kNoLink);
-  // No peer would take such a hello.
+  // The peer would reject this lane or dial number.
   if (lane == Lane::kControl || lane > Lane::kLarge || dial == 0) {
     return EmitLaneFailed(uid, lane, dial, LaneFailedReason::kHandshake);
   }
@@ -54,7 +54,7 @@ void ControlPlane::EmitLaneFailed(Uid uid, Lane lane, uint32_t dial, LaneFailedR
   Emit(event);
 }
 
-// Told once, however many ways the connection goes on to fail in; it is the caller's to close.
+// Reports the failure at most once per connection. The caller closes the connection.
 void ControlPlane::LaneDialFailed(Connection& connection, GatedReason reason) {
   if (std::exchange(connection.lane_address, nullptr) == nullptr) return;
   --lane_dials_;
@@ -62,7 +62,7 @@ void ControlPlane::LaneDialFailed(Connection& connection, GatedReason reason) {
 }
 
 void ControlPlane::OnLaneAck(Connection& connection, uint64_t now_us) {
-  // Closed without `ready`: on the other side this lane never existed.
+  // Another incarnation answered. Close without `ready`, so that it never opens the lane.
   if (connection.peer.uid != connection.expected) {
     CloseConnection(connection, Draining::kUnreadable, now_us);
     LaneDialFailed(connection, GatedReason::kHandshake);
@@ -73,7 +73,7 @@ void ControlPlane::OnLaneAck(Connection& connection, uint64_t now_us) {
   HandOver(connection);
 }
 
-// The handshake is done on our side. The object lives on until the next input, as a destroyed one does.
+// Passes the socket to the I/O layer. The Connection is freed at the next input.
 void ControlPlane::HandOver(Connection& connection) {
   const ConnectionId id = connection.id;
   counters_->Add(Counter::kLanesOpened);
@@ -85,8 +85,8 @@ void ControlPlane::HandOver(Connection& connection) {
   effects_->HandOver(id, lane, unread);
 }
 
-// Of a quarantined incarnation. Its control link says why; a dialler that has taken our ack would read a
-// frame from here as data.
+// Aborts lane handshakes with a quarantined peer. Sends no control frame, because the peer may already expect
+// data frames.
 void ControlPlane::EndLaneHandshakes(Uid uid, uint64_t now_us) {
   std::vector<Connection*> ended;
   for (const auto& [id, connection] : connections_) {
@@ -96,7 +96,7 @@ void ControlPlane::EndLaneHandshakes(Uid uid, uint64_t now_us) {
   }
   for (Connection* connection : ended) {
     LaneDialFailed(*connection, GatedReason::kHandshake);
-    // Nothing was sent yet, so nothing can be reset by closing at once.
+    // A pending connect has nothing to drain.
     connection->phase == Phase::kConnecting ? DestroyConnection(*connection)
                                             : CloseConnection(*connection, Draining::kUnreadable, now_us);
   }

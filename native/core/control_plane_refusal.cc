@@ -1,4 +1,4 @@
-// Refusals and quarantine, as we say them and as we hear them.
+// Sends and handles handshake refusals and quarantine notices.
 #include <algorithm>
 
 #include "control_plane.h"
@@ -7,8 +7,7 @@
 namespace skein::core {
 namespace {
 
-// What a refusal is called when it closes a connection because of its hello; empty when nothing was wrong
-// with it.
+// Maps a refusal to its bad-input reason, or to nullopt if the peer did nothing wrong.
 std::optional<BadInputReason> BadInputOf(RefusalReason reason) {
   switch (reason) {
     case RefusalReason::kMalformed:
@@ -76,7 +75,7 @@ void ControlPlane::RefuseHello(Connection& connection, RefusalReason reason, Hel
   if (reason == RefusalReason::kSuperseded) {
     const Pair* pair = FindPair(hello.uid);
     const Connection* link = LinkOf(*pair);
-    // With this the dialler's next attempt is above both.
+    // Report the highest dial number, so that the dialler's next attempt outranks the link.
     body.dial = std::max(pair->dial_highest, link->rank.dial);
   }
   const bool can_prove = WantsProofs() && hello.nonce.has_value();
@@ -85,7 +84,7 @@ void ControlPlane::RefuseHello(Connection& connection, RefusalReason reason, Hel
   WriteRefusal(connection, body, proofs);
   const std::optional<BadInputReason> bad = BadInputOf(reason);
   if (!bad.has_value()) return CloseConnection(connection, Draining::kDrop, now_us);
-  // Else it is the certificate that does not fit, and the secrets have nothing to do with it.
+  // Distinguish a missing secret from a certificate mismatch.
   const bool lacks_secret = bad == BadInputReason::kUnauthenticated && WantsProofs() && !can_prove;
   if (!lacks_secret) return BadInput(connection, *bad, now_us);
   const PeerIdentity stranger = IdentityOf(std::move(hello));
@@ -96,7 +95,7 @@ void ControlPlane::OnRejected(ConnectionId id, BadInputReason reason, uint64_t n
   Collect();
   Connection* connection = FindConnection(id);
   if (connection == nullptr) return;
-  // It has not said who it is, but it can be told what it lacks.
+  // No hello has arrived, but a refusal still tells the peer why it was rejected.
   if (connection->phase == Phase::kAwaitHello && reason == BadInputReason::kUnauthenticated) {
     return Refuse(*connection, RefusalReason::kUnauthenticated, now_us);
   }
@@ -121,13 +120,13 @@ void ControlPlane::OnRefusal(Connection& connection, const FrameView& frame, uin
     Emit(event);
   }
   if (!proven) return OnUnprovenRefusal(connection, *target, body, reason, now_us);
-  // A refusal is an answer: its sender lives at this address, and nobody else does.
+  // A refusal also shows which incarnation is at the address.
   if (body.uid != 0) OnAnswer(*target, body.uid, now_us);
   ActOnRefusal(*target, connection.expected, body, reason, now_us);
 }
 
-// A stranger's, or that of a member of a version without proofs: the dial is repeated, and nothing is
-// concluded of who lives there.
+// Retries after an unauthenticated refusal, and infers nothing about who is at the address. The refusal may
+// be forged, or come from a version that sends no proofs.
 void ControlPlane::OnUnprovenRefusal(Connection& connection, Target& target, const RefusalBody& body,
                                      RefusalReason reason, uint64_t now_us) {
   if (reason == RefusalReason::kSuperseded) {
@@ -155,8 +154,7 @@ void ControlPlane::ActOnRefusal(Target& target, Uid expected, const RefusalBody&
   }
 }
 
-// Whoever refuses does not speak for another incarnation that is expected at its address: that one may yet
-// come.
+// Blocks the target after a permanent refusal, unless the dial expected another incarnation.
 void ControlPlane::RefusedForGood(Target& target, Uid expected, Uid by, uint64_t now_us) {
   if (expected == 0 || expected == by) {
     Block(target, by, now_us);
@@ -165,7 +163,7 @@ void ControlPlane::RefusedForGood(Target& target, Uid expected, Uid by, uint64_t
   }
 }
 
-// At once again with a higher number, unless a link serves by now or this goes on and on.
+// Redials immediately with a higher number if a link is still needed. Backs off after repeated refusals.
 void ControlPlane::OnSuperseded(Target& target, uint32_t dial, uint64_t now_us) {
   target.dial_highest = std::max(target.dial_highest, dial);
   if (++target.superseded_retries > limits::kSupersededRetriesMax && NeededAt(target).has_value()) {
@@ -190,7 +188,7 @@ void ControlPlane::OnQuarantined(Connection& connection, const FrameView& frame,
   if (body.uid != options_.uid) return BadInput(connection, BadInputReason::kUnexpectedFrame, now_us);
   const Uid uid = connection.peer.uid;
   EmitQuarantinedBy(uid, connection.peer.address, static_cast<uint16_t>(body.reason));
-  // Blocked before the loss of the link could dial it.
+  // Block the address first, because losing the link would trigger a redial.
   for (const auto& [id, target] : targets_) {
     const bool watched_here = std::ranges::find(target->watches, uid) != target->watches.end();
     const bool here = target->answered_by == uid || target->address == connection.peer.address ||

@@ -28,7 +28,7 @@ constexpr std::array<uint32_t, 256> BuildTable() {
 constexpr std::array<uint32_t, 256> kTable = BuildTable();
 
 #if defined(__x86_64__)
-// Not by `__builtin_cpu_supports`, which needs the runtime library of gcc or clang.
+// Uses CPUID directly, because `__builtin_cpu_supports` needs the compiler's runtime library.
 bool HasCrcInstruction() {
   unsigned eax = 0, ebx = 0, ecx = 0, edx = 0;
   return __get_cpuid(1, &eax, &ebx, &ecx, &edx) != 0 && (ecx & bit_SSE4_2) != 0;

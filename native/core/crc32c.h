@@ -9,7 +9,7 @@ namespace skein::core {
 // Crc32c(b, Crc32c(a)) is the CRC of a followed by b.
 uint32_t Crc32c(Bytes bytes, uint32_t previous = 0);
 
-// The fallback, exported so that a test holds it equal to the hardware's answer.
+// The software fallback, exported so that a test can compare it with the hardware result.
 uint32_t Crc32cByTable(Bytes bytes, uint32_t previous = 0);
 
 }  // namespace skein::core

@@ -1,5 +1,4 @@
-// One table of deadlines instead of one timer per peer: the next one is a lookup, and nothing needs
-// cancelling.
+// An ordered set of keyed deadlines, so that one timer can serve all peers.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +11,10 @@ namespace skein::core {
 
 inline constexpr uint64_t kNever = UINT64_MAX;
 
-// Key must be ordered; equal deadlines fire in key order, so that a run is repeatable.
+// Equal deadlines fire in key order, for determinism.
 //
-// Most deadlines are put off again and again before they come: the end of a peer's silence at every beat. One that is put off stays where
-// it stands in the order, and is moved when it gets to the front.
+// Postponing is lazy, because every heartbeat postpones a deadline. The entry keeps its position, and is
+// reinserted only when it reaches the front.
 template <typename Key>
 class DeadlineTable {
  public:
@@ -68,11 +67,11 @@ class DeadlineTable {
  private:
   struct Deadline {
     uint64_t at_us;
-    uint64_t ordered_us;  // where it stands in the order: never later
+    uint64_t ordered_us;  // its position in `ordered_`; never later than `at_us`
   };
   using Entry = typename std::map<Key, Deadline>::iterator;
 
-  // Keeps the node of the order, so that nothing is allocated.
+  // Reinserts the entry at its real time, reusing the set's node to avoid an allocation.
   void Move(Entry entry) {
     auto node = ordered_.extract({entry->second.ordered_us, entry->first});
     node.value().first = entry->second.ordered_us = entry->second.at_us;

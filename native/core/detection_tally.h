@@ -1,5 +1,6 @@
-// What the detector of one peer has achieved, in the terms of Chen, Toueg and Aguilera (2002), and what it would have achieved with other
-// thresholds. The TypeScript twin is `src/detectors/detection-tally.ts`.
+// Quality-of-service statistics for one peer's detector (Chen, Toueg and Aguilera, 2002), in which a
+// "mistake" is a false positive. Shadows give the same figures for alternative thresholds. The TypeScript
+// equivalent is in `src/detectors`.
 #pragma once
 
 #include <array>
@@ -8,7 +9,7 @@
 
 namespace skein::core {
 
-// Multiples of what is tolerated beyond the usual interval.
+// The alternative thresholds, as multiples of the tolerated delay beyond the mean interval.
 inline constexpr std::array<double, 8> kShadowFactors = {0.25, 0.5, 0.75, 1, 1.5, 2, 3, 4};
 
 struct DetectionTally {
@@ -23,7 +24,7 @@ struct DetectionTally {
   double mistaken_ms = 0;
   std::array<Shadow, kShadowFactors.size()> shadows{};
 
-  // A beat has ended a silence where the usual one is `usual_ms` and `tolerated_ms` would have been suspicious.
+  // Records a gap between heartbeats. `usual_ms` is the mean gap, and `tolerated_ms` the current timeout.
   void NoteSilence(double silent_ms, double usual_ms, double tolerated_ms) {
     ++beats;
     for (size_t at = 0; at < shadows.size(); ++at) {

@@ -1,5 +1,5 @@
-// What a control plane does to the world. The shell (`native/io`) implements it on sockets, a test in memory.
-// No call may re-enter the control plane: outcomes come back later, as inputs.
+// The control plane's interface to I/O. `native/io` implements it with sockets, and tests in memory.
+// Implementations must not re-enter the control plane: they report outcomes later, as inputs.
 #pragma once
 
 #include <cstdint>
@@ -22,30 +22,27 @@ class Effects {
 
   // Begins to connect; answered by OnConnected or OnConnectFailed, unless destroyed before.
   virtual void Dial(ConnectionId id, const Endpoint& to) = 0;
-  // Queues head and body, in order; returns how many bytes were ever queued on this connection.
+  // Queues head and body. Returns the total number of bytes queued on this connection so far.
   virtual uint64_t Write(ConnectionId id, Bytes head, Bytes body) = 0;
-  // How many of the bytes ever queued the kernel has taken.
+  // Returns the total number of bytes that the kernel has accepted.
   virtual uint64_t WrittenBytes(ConnectionId id) const = 0;
-  // Ends our side once the queue is written; reading goes on.
+  // Sends FIN after the queued data. Reading continues.
   virtual void Shutdown(ConnectionId id) = 0;
-  // What Destroy does to this connection is to be a reset: nothing was agreed on it, and nobody may be there to
-  // end the other side.
+  // Makes the following Destroy send RST.
   virtual void Reset(ConnectionId id) = 0;
-  // Closes at once; the id is never heard of again.
+  // Closes immediately. The id gets no more inputs.
   virtual void Destroy(ConnectionId id) = 0;
-  // The socket leaves the control plane: the id is never heard of again, and Destroy is not called for it.
-  // What was queued by Write goes out first. `unread` are bytes read past the handshake, valid during the
-  // call.
+  // Transfers a lane's socket out of the control plane, in place of Destroy. Queued writes go out first.
+  // `unread` holds the bytes received after the handshake, and is valid only during the call.
   virtual void HandOver(ConnectionId id, const LaneHandOver& lane, Bytes unread) = 0;
-  // False when the peer has shown a certificate, and that is not one for this host.
+  // Whether the peer's certificate is valid for `host`. Always true without TLS.
   virtual bool MayBeCalled(ConnectionId /*id*/, const std::string& /*host*/) const { return true; }
-  // True while handshakes of TLS wait for this process: that one is not through says nothing of its peer then. It
-  // does not last.
+  // Whether local TLS handshakes are backlogged, so that timeouts should wait. True only for a bounded time.
   virtual bool HandshakesAreBehind(uint64_t /*now_us*/) { return false; }
 
-  // False when a message did not fit into the bounded inbox and was not taken. Other events always fit.
+  // Returns false if the inbox is full and the event, a message or an informational one, was dropped.
   virtual bool Emit(const Event& event) = 0;
-  // True while the inbox is at its bound: nothing that feeds it may be started.
+  // Whether the inbox is full. No new link may be established while it is.
   virtual bool InboxFull() const = 0;
 
   // Pings the JavaScript loop if it is time to, and returns the age of its oldest unanswered ping.

@@ -1,4 +1,4 @@
-// Names of reasons, and who a hello is of.
+// Helpers for events: reason names and peer identities.
 #include "events.h"
 
 #include <array>

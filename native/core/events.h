@@ -1,6 +1,5 @@
-// What a control plane tells the layer above, with the names of `src/transport/transport.ts`. The order of
-// every enum is the code that crosses to JavaScript; `src/transport/native/event-codes.ts` lists the same
-// order.
+// The control plane's events, named as in `src/transport/transport.ts`. Enum values are passed to JavaScript,
+// so their order must match `src/transport/native/event-codes.ts`.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +27,9 @@ enum class EventType : uint8_t {
   kStarted,      // listening; `address` is the advertised one
   kStartFailed,  // `text` says why
   kClosed,       // every socket is closed
-  kLaneOpened,   // raised by the shell, for `reason` as the lane and `attempts` as the dial number
+  kLaneOpened,   // emitted by the I/O layer; `attempts` is the dial number
   kLaneFailed,   // `attempts` is the dial number
-  kBeat,         // while beats are recorded: `attempts` is the sequence number, `phi` when it was sent, `ms` when it came
+  kBeat,         // a recorded heartbeat: `attempts` is its sequence, `phi` its send time, `ms` its arrival
 };
 
 enum class LinkDownReason : uint8_t {
@@ -65,15 +64,15 @@ enum class BadInputReason : uint8_t {
 
 inline constexpr uint8_t kBadInputReasons = 15;
 
-// How the secrets of two nodes do not fit.
+// Which of two nodes has secrets, if they share none.
 enum class SecretMismatch : uint8_t { kNone, kOnlyHere, kOnlyThere, kDiffer };
 
-// As `transport.ts` and the counters spell it.
+// Returns the name used by `transport.ts` and the counters.
 const char* NameOf(BadInputReason reason);
 
 enum class GatedReason : uint8_t { kRefused, kTimeout, kUnreachable, kHandshake, kNoDescriptors };
 
-// The reasons of GatedReason, in their order, after one of its own.
+// kNoLink, followed by the values of GatedReason in the same order.
 enum class LaneFailedReason : uint8_t { kNoLink, kRefused, kTimeout, kUnreachable, kHandshake, kNoDescriptors };
 
 enum class SuspicionCause : uint8_t { kSilence, kGone };
@@ -83,31 +82,31 @@ enum class ProbeOutcome : uint8_t { kAlive, kGone, kUnknown };
 // One connection of one control plane; never reused.
 using ConnectionId = uint64_t;
 
-// What a hello said of the other end.
+// A peer's identity, from its hello.
 struct PeerIdentity {
   Uid uid = 0;
   std::string node_id;
-  Endpoint address;  // advertised: the one to dial and to name
+  Endpoint address;  // the advertised address
   Endpoint bind;
   uint64_t host_tag = 0;
 };
 
 PeerIdentity IdentityOf(Hello&& hello);
 
-// One event. Which fields mean something follows from the type; pointers are valid during the call only.
+// The type determines which fields are set. Pointers are valid only during the Emit call.
 struct Event {
   EventType type = EventType::kNone;
   uint8_t reason = 0;  // code of the type's reason, cause or outcome
-  bool on = false;     // suspected, stalled; of refused: not proven; of laneOpened: on this host
-  SecretMismatch secrets = SecretMismatch::kNone;  // of badInput; `peer` then is who shares none with us
+  bool on = false;     // suspected or stalled; kRefused: unauthenticated; kLaneOpened: same host
+  SecretMismatch secrets = SecretMismatch::kNone;  // kBadInput; if set, `peer` is the rejected peer
   Uid uid = 0;
   uint32_t session = 0;
   uint32_t attempts = 0;
   double phi = 0;
   double ms = 0;                // silentMs, loopAgeMs, retryInMs, gapMs
-  ConnectionId connection = 0;  // of linkUp and badInput; the name under which a laneOpened is handed over
-  Lane lane = Lane::kControl;   // of laneFailed
-  Uid dialler = 0;              // of laneOpened
+  ConnectionId connection = 0;  // kLinkUp and kBadInput; kLaneOpened: the handover id
+  Lane lane = Lane::kControl;   // kLaneOpened and kLaneFailed
+  Uid dialler = 0;              // kLaneOpened
   const Endpoint* address = nullptr;
   const PeerIdentity* peer = nullptr;
   std::string_view text = {};  // remote of badInput, message of startFailed

@@ -1,6 +1,5 @@
-// Frames of the control lane: `u32 length | FrameHeader | body`, with the fixed layouts of `frame.fbs`.
-// Read and written by layout, without a FlatBuffers runtime. Nothing here trusts a length off the wire:
-// FrameReader keeps what has arrived, never what was promised.
+// The frames of the control link: `u32 length | FrameHeader | body`. The structs mirror `frame.fbs`, so no
+// FlatBuffers runtime is needed. FrameReader allocates only for bytes that have arrived.
 #pragma once
 
 #include <array>
@@ -170,14 +169,14 @@ std::array<uint8_t, kOverheadBytes + sizeof(Body)> EncodeFrame(FrameKind kind, u
   return frame;
 }
 
-// A frame off the wire: header and body in place. Valid until the reader is fed or asked again.
+// A view of a received frame, valid until the next call of Feed or Next.
 struct FrameView {
   FrameHeader header;
-  Bytes content;  // header and body, as they were checked in
+  Bytes content;  // header and body
 
   Bytes Body() const { return content.subspan(kHeaderBytes); }
   bool CrcMatches() const;
-  // Reads a fixed struct off the front of the body; a longer body is a later version's. False if too short.
+  // Reads a struct from the start of the body, ignoring trailing bytes. Returns false if it is too short.
   template <typename T>
   bool Read(T* to) const {
     if (Body().size() < sizeof(T)) return false;
@@ -186,10 +185,10 @@ struct FrameView {
   }
 };
 
-// True for a kind that this version has a name for.
+// Whether this version knows the frame kind.
 bool IsKnownKind(FrameKind kind);
 
-// Cuts a byte stream into frames. Frames that lie whole in the input are not copied.
+// Splits a byte stream into frames. Copies only frames that span several inputs.
 class FrameReader {
  public:
   enum class Status : uint8_t { kFrame, kNeedMore, kTooLarge, kTooShort };
@@ -200,10 +199,10 @@ class FrameReader {
   // The next frame, no longer than `length_max` after its length field. kTooLarge and kTooShort are final.
   Status Next(uint32_t length_max, FrameView* frame);
 
-  // What was fed and not yet read, after a frame: no longer ours to keep.
+  // Removes and returns the input after the last frame, for the handover to a lane.
   Bytes TakeRest() { return std::exchange(input_, {}); }
 
-  // True when the stream stands inside a frame.
+  // Whether an incomplete frame is buffered.
   bool HasPartial() const { return !partial_.empty() && !partial_delivered_; }
 
  private:

@@ -1,5 +1,5 @@
-// Hello and hello ack: who is at the other end. Frozen from the first release: a later version may append
-// after the strings, which this one ignores.
+// The hello and hello ack, which identify the two ends of a connection. The layout is frozen. Later versions
+// may only append data, which this version ignores.
 #pragma once
 
 #include <optional>
@@ -31,26 +31,25 @@ struct Hello {
   std::string node_id;
   Endpoint bind;
   Endpoint advertised;
-  // What the dialler dialled; echoed by the ack.
+  // The address that was dialled. The ack echoes it.
   Endpoint dialed;
-  // Of one who wants, or gives, proofs of a common secret.
+  // The authentication challenge. Present only if the sender has secrets.
   std::optional<Nonce> nonce;
-  // Of a lane whose end would move it to a Unix socket: its host and network namespace. Else 0.
+  // The sender's host and network namespace, if the lane may move to a Unix socket. Otherwise 0.
   uint64_t host_tag = 0;
 };
 
 // Body of a hello. The caller has checked its own strings against the limits.
 std::vector<uint8_t> EncodeHelloBody(const Hello& hello);
 
-// Whether a body starts with the magic; all that is looked at before the CRC of a first frame.
+// Whether a body starts with the magic number.
 bool HasHelloMagic(Bytes body);
 
-// Empty when malformed: too short for its lengths, a length above its limit, text that is not UTF-8,
-// no uid, no dial number, no lane of ours, nothing to dial, a nonce announced and not there. `rest` is what
-// follows the strings and the nonce: the proofs of an ack, or what a later version has appended.
+// Returns nullopt if the body is truncated, exceeds a limit, has invalid UTF-8 or an unknown lane, or lacks a
+// uid, dial number or advertised address. `rest` receives the trailing bytes, such as an ack's proofs.
 std::optional<Hello> DecodeHelloBody(Bytes body, Bytes* rest = nullptr);
 
-// The proofs of an ack, back to back, out of what follows its nonce; empty when malformed.
+// Returns the concatenated proofs that follow the count byte in `rest`, or nullopt if they are malformed.
 std::optional<Bytes> DecodeProofs(Bytes rest);
 
 // Strict UTF-8: no overlong forms, no surrogates, nothing above U+10FFFF.

@@ -1,7 +1,7 @@
-// Whether beats that came late again and again have stopped doing so. While a switch flaps, a detector is right to wait
-// longer; afterwards it would go on waiting for as long as its window is. Trouble is over when it has stayed away for twice
-// its longest pause: what comes back by a rhythm, however slow, is never over. The TypeScript twin is
-// `src/detectors/hold-ups.ts`.
+// Detects the end of recurring heartbeat delays, such as those of a flapping switch. The detector can then
+// ignore the delayed samples, instead of staying slow for a whole window. The delays are over once none has
+// occurred for twice their longest gap, so periodic ones never are. The TypeScript equivalent is in
+// `src/detectors`.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +11,7 @@ namespace skein::core {
 
 class HoldUps {
  public:
-  // They are forgotten with the window, after so many beats.
+  // A delay after `window_size` timely heartbeats starts a new series.
   explicit HoldUps(uint32_t window_size) : window_size_(window_size) {}
 
   void Note(double now_ms, bool held_up) {
@@ -27,11 +27,11 @@ class HoldUps {
     over_ = count_ >= kCountMin && now_ms - last_ms_ >= std::max(kCalmMsMin, kCalmPauses * pause_ms_max_);
   }
 
-  // As of the last beat.
+  // Whether the delays had ended as of the last heartbeat.
   bool AreOver() const { return over_; }
 
  private:
-  // Fewer show no rhythm, and widen the window by little.
+  // Fewer delays show no pattern, and barely affect the window.
   static constexpr uint64_t kCountMin = 3;
   static constexpr double kCalmPauses = 2;
   static constexpr double kCalmMsMin = 10'000;

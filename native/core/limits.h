@@ -1,5 +1,5 @@
-// Every bound of the native transport. Those that both implementations share are held equal to
-// `src/transport/limits.ts` by a test; the rest bound what only the addon has (ring, overflow, pings).
+// The limits of the native transport. A test checks the shared ones against `src/transport/limits.ts`, which
+// documents them.
 #pragma once
 
 #include <cstddef>
@@ -32,27 +32,27 @@ inline constexpr uint32_t kKeepAliveMs = 20'000;
 inline constexpr uint16_t kProtocolVersionMin = 1;
 inline constexpr uint16_t kProtocolVersionMax = 1;
 
-// Pace.
-inline constexpr uint32_t kLatenessMinMs = 10;     // less than this is how timers are
-inline constexpr uint32_t kSharedLatenessPeersMin = 3;  // of fewer, most being late says nothing about us
-inline constexpr uint32_t kSharedLatenessPercentMin = 75;  // half of them may be a cut in two
-inline constexpr uint32_t kTickMs = 100;            // the timekeeping loop turns at least this often
-inline constexpr uint32_t kBeatIntervalMinMs = 20;  // whatever an observer asks for
+// Timing.
+inline constexpr uint32_t kLatenessMinMs = 10;     // timer lag below this is normal
+inline constexpr uint32_t kSharedLatenessPeersMin = 3;  // peers needed for the shared-lateness rule
+inline constexpr uint32_t kSharedLatenessPercentMin = 75;  // half could be an even partition
+inline constexpr uint32_t kTickMs = 100;            // the control thread wakes at least this often
+inline constexpr uint32_t kBeatIntervalMinMs = 20;  // the shortest interval an observer can request
 inline constexpr uint32_t kLoopPingMinMs = 50;      // at most one ping to a JavaScript loop in this time
-inline constexpr uint32_t kBackoffFloorMs = 10;     // full jitter never dials sooner
-inline constexpr uint32_t kConnectLostMs = 250;     // a connect that took so long has lost its first packet
-inline constexpr uint32_t kBusyRetryMs = 1000;      // next try of a dial put off because our inbox is full
+inline constexpr uint32_t kBackoffFloorMs = 10;     // minimum time between dials to one address
+inline constexpr uint32_t kConnectLostMs = 250;     // a slower connect has probably lost its SYN
+inline constexpr uint32_t kBusyRetryMs = 1000;      // delay of a dial while the inbox is full
 
-// A peer that keeps answering `superseded` is dialled at once this often, then with back-off.
+// Immediate retries after `superseded` refusals, before backoff applies.
 inline constexpr uint32_t kSupersededRetriesMax = 3;
 
-// By how much an unproven `superseded` may raise the dial number: a stranger must not use them up.
+// How far an unauthenticated refusal may raise the dial number, so that it cannot exhaust the range.
 inline constexpr uint32_t kUnprovenDialStepMax = 1024;
 
-// Dials of data lanes under way at once: one to each peer that may be wanted.
+// Lane dials in flight. Allows a burst to kWantedPeersMax peers.
 inline constexpr uint32_t kLaneDialsMax = 4096;
 
-// Incarnations remembered (dial numbers, sessions) beyond those linked or watched.
+// At this many pairs, those that are neither linked nor watched are evicted.
 inline constexpr uint32_t kPairsMax = 8192;
 
 // Memory.
@@ -67,7 +67,7 @@ inline constexpr uint32_t kAcceptsPerTurnMax = 64;  // then the other sockets ha
 
 // Data lanes.
 inline constexpr uint32_t kLaneReceiveBytes = 256 * 1024;  // the receive buffer of one JavaScript loop
-inline constexpr uint32_t kHandOversMax = 1024;  // sockets that JavaScript has not taken over yet, per transport
-inline constexpr uint32_t kLaneUserTimeoutMs = 30'000;  // unacknowledged bytes end a lane; idle, it is probed
+inline constexpr uint32_t kHandOversMax = 1024;  // lane sockets awaiting adoption, per transport
+inline constexpr uint32_t kLaneUserTimeoutMs = 30'000;  // TCP_USER_TIMEOUT of lane sockets
 
 }  // namespace skein::core::limits

@@ -1,4 +1,4 @@
-// The observer suspects itself first: measures by how much this process itself came too late.
+// Measures pauses and timer lag of this process, so that peers are not blamed for them.
 #pragma once
 
 #include <cstdint>
@@ -7,15 +7,15 @@
 
 namespace skein::core {
 
-// What one reading of the clock reveals of our own absence.
+// The local pause that one clock reading reveals.
 struct Absence {
-  uint64_t gap_us = 0;   // since the last reading; 0 unless it is a pause worth telling of
-  uint64_t late_us = 0;  // after the time at which we meant to be here: nobody else is charged for it
+  uint64_t gap_us = 0;   // time since the last reading, if above kSelfPauseMs; else 0
+  uint64_t late_us = 0;  // time since the planned wake-up, which the detectors discount
 
   bool Any() const { return gap_us != 0 || late_us != 0; }
 };
 
-// Fed every reading of the timekeeping loop's clock, at least every kTickMs while the process runs.
+// Call Tick with every clock reading, and at least every kTickMs.
 class PauseMeter {
  public:
   Absence Tick(uint64_t now_us) {
@@ -31,7 +31,7 @@ class PauseMeter {
     return absence;
   }
 
-  // The loop goes to sleep, and means to be back by then: at once if that has passed, after a tick at the latest.
+  // Sets the planned wake-up, clamped between the last reading and one tick after it.
   void Expect(uint64_t at_us) {
     if (at_us < expected_us_) expected_us_ = at_us > last_us_ ? at_us : last_us_;
   }

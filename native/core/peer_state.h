@@ -21,17 +21,17 @@ namespace skein::core {
 enum class Phase : uint8_t {
   kConnecting,  // dialled: connect is pending
   kHelloSent,   // dialled: waits for helloAck or refusal
-  kAwaitHello,  // accepted: nothing heard yet
+  kAwaitHello,  // accepted: waits for the hello
   kAwaitReady,  // accepted: helloAck written
   kComplete,    // handshake done on our side; the pair's link unless superseded
   kClosing,     // our side is shut down, reading to EOF
 };
 
-// What still counts of what arrives on a closing connection.
+// How a closing connection treats incoming data.
 enum class Draining : uint8_t {
-  kDrop,        // nothing; messages are counted
-  kDeliver,     // messages: the socket was superseded, the pair lives on
-  kUnreadable,  // nothing is even parsed: the stream is broken
+  kDrop,        // count messages and drop them
+  kDeliver,     // deliver messages, because the socket was only superseded
+  kUnreadable,  // do not parse the stream
 };
 
 // Orders the links of a pair: dial number first, then the dialler's uid.
@@ -41,30 +41,30 @@ struct LinkRank {
 
   friend auto operator<=>(const LinkRank&, const LinkRank&) = default;
 
-  // Whether a socket of this rank, come later, takes the place of one of that rank. Where numbers have come
-  // to an end nobody can draw a higher one: then a side may at least replace its own.
+  // Whether a new socket of this rank replaces `former`. For liveness, it wins a tie once dial numbers
+  // saturate, so that a dead link can still be replaced.
   bool Outranks(const LinkRank& former) const {
     return *this > former || (*this == former && dial == UINT32_MAX);
   }
 };
 
-// What both ends have said so far, over which they prove that they share a secret.
+// The authentication state of a handshake with secrets.
 struct Admission {
   std::vector<uint8_t> transcript;
-  size_t secret = 0;  // dialled: which of ours the acceptor has proved to know
+  size_t secret = 0;  // dialler: the index of the shared secret
 };
 
 struct Connection {
   ConnectionId id = 0;
   Phase phase = Phase::kConnecting;
   bool dialled = false;
-  // What it is, or will be once its handshake is complete.
+  // Whether this is a control link or a data lane.
   Lane lane = Lane::kControl;
-  // A lane dialled from here whose outcome is not told yet: where to.
+  // The address of an outbound lane. Cleared once a failure has been reported.
   std::unique_ptr<Endpoint> lane_address;
-  // From the hello to the end of the handshake, with secrets.
+  // Set during a handshake with secrets.
   std::unique_ptr<Admission> admission;
-  // Dialled: the target (0: none, it is a lane), and the incarnation meant (0: any).
+  // Dialler: the target (0 for a lane), and the expected incarnation (0 for any).
   uint64_t target_id = 0;
   Uid expected = 0;
   LinkRank rank;
@@ -74,12 +74,12 @@ struct Connection {
   uint32_t session = 0;
   FrameReader reader;
   Draining draining = Draining::kDrop;
-  // The peer said goodbye(superseded): its better socket is on the way.
+  // The peer sent a `superseded` goodbye, so a replacement connection is expected.
   bool peer_superseded = false;
-  // EOF arrived while that better socket's `ready` is still to come; the link is held until then.
+  // The peer has sent FIN since. The link is held open until the replacement's `ready` arrives.
   bool held = false;
 
-  uint32_t beat_interval_ms = 0;  // 0: nobody watches us here
+  uint32_t beat_interval_ms = 0;  // 0 if the peer does not watch this node
   uint64_t beat_due_us = 0;
   uint64_t last_beat_us = 0;
   uint32_t beat_sequence = 0;
@@ -96,7 +96,7 @@ struct Pair {
   uint32_t session = 0;
   uint32_t dial_highest = 0;
   PeerIdentity peer;  // as of the last completed handshake; address of the watch before that
-  // Whether a link to it was ever complete.
+  // Whether this peer has ever been linked.
   bool Heard() const { return session > 0; }
   // `disconnect` was called, but one end still watches the other: closed when neither does.
   bool unwanted = false;
@@ -106,27 +106,26 @@ struct Pair {
   std::optional<PhiAccrual> detector;
   DetectionTally tally;
   double suspected_ms = 0;        // on the detectors' clock, when it was last suspected
-  bool excused = false;           // late together with most others: given one more interval
+  bool excused = false;           // granted one extra interval, because most peers were late
   bool silent = false;            // suspicion(silence) raised and not yet withdrawn
   bool gone = false;              // suspicion(gone) raised and not yet withdrawn
-  bool gone_raised = false;       // since the link was last complete
-  bool awaits_first_beat = true;  // of the session: the interval it ends measures the dial
-  bool dial_beside = false;       // silent on a link that still stands: a second socket is wanted
+  bool gone_raised = false;       // `gone` was reported since the link was last established
+  bool awaits_first_beat = true;  // the session's first gap includes the dial, and is not sampled
+  bool dial_beside = false;       // linked but silent, so dial a second socket
   bool stalled = false;
-  int64_t stalled_since_ms = 0;  // as it was told last
+  int64_t stalled_since_ms = 0;  // start of the stall, as last reported
   uint32_t loop_age_ms = 0;
   double rtt_ms = std::nan("");
   uint64_t last_use = 0;  // order in which idle pairs are forgotten
 
   bool Suspected() const { return silent || gone; }
-  // Whether a dial to its address would serve a watch on it.
   bool WantsDial() const { return link == 0 || dial_beside; }
 };
 
 // A probe that waits for the outcome of a dial to its address.
 struct PendingProbe {
   Uid uid = 0;
-  bool dialed = false;  // the dial in flight began after the question was asked
+  bool dialed = false;  // a dial has started since the probe was requested
   uint64_t first_refused_us = 0;
 };
 
@@ -137,17 +136,17 @@ struct Target {
   Uid connect_uid = 0;  // 0: any incarnation will do
   std::vector<Uid> watches;
   std::vector<PendingProbe> probes;
-  // Who was last heard to live there.
+  // The incarnation that last answered at this address.
   Uid answered_by = 0;
-  // The one that answered in place of whom the last dial was for; 0: none.
+  // The incarnation that answered the last dial instead of the expected one, or 0.
   Uid met_instead = 0;
   ConnectionId dial = 0;
   uint32_t attempts = 0;
   uint32_t superseded_retries = 0;
-  // First of a row of refused connections; 0: none.
+  // When the current run of refused connections began, or 0.
   uint64_t first_refused_us = 0;
   uint64_t last_dial_us = 0;
-  // Highest dial number heard of here.
+  // The highest dial number reported by a `superseded` refusal from this address.
   uint32_t dial_highest = 0;
   // A final refusal by `blocked_by`: no dial until another incarnation is asked for.
   bool blocked = false;

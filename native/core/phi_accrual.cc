@@ -13,11 +13,10 @@ namespace {
 constexpr double kLinear = 1.5976;
 constexpr double kCubic = 0.070566;
 constexpr int kNewtonStepsMax = 64;
-// A beat that comes so many intervals after the one before was held up.
+// A heartbeat counts as delayed if its gap exceeds this many intervals.
 constexpr double kHeldUpIntervals = 1.5;
-// Among fewer samples one outage widens the deviation so much that a longer one is learnt next, and then a
-// crash goes unnoticed. So until then none counts for more than the interval and the acceptable pause, or than
-// so many intervals.
+// With fewer samples than this, each is capped (see SampleMsMax). Otherwise one outage would widen the
+// deviation enough for a longer one to be sampled, and so on, until crashes went undetected.
 constexpr uint32_t kYoungSamples = 30;
 constexpr double kYoungIntervalsMax = 3;
 
@@ -101,8 +100,8 @@ void PhiAccrual::Heartbeat(double now_ms, double sent_ms, bool learn) {
   const bool held_up = now_ms - last_ms_ > kHeldUpIntervals * options_.interval_ms;
   if (started_) hold_ups_.Note(now_ms, held_up);
   if (learn && started_) {
-    // A beat sooner than the sender's rhythm was held back on its way. Bounded by what was asked for, since the
-    // sender's clock is its own word.
+    // An early arrival is part of a burst, so use the gap between the send times. Cap it at the requested
+    // interval, because the sender's clock is untrusted.
     const double rhythm_ms = options_.send_times ? std::min(sent_gap_ms_, options_.interval_ms) : 0;
     const double sample_ms = std::max(std::min(now_ms - last_ms_, SampleMsMax()), rhythm_ms);
     window_.Add(sample_ms);

@@ -1,8 +1,8 @@
-// Phi accrual failure detector (Hayashibara et al.) in the form that Akka made common: arrivals taken as
-// normal, the normal tail by its logistic approximation, mean shifted by an acceptable pause, deviation
-// floored. On TCP, where a lost segment is a silence and then a burst, the beats of the burst count with the rhythm at
-// which they were sent. Pure: time is an argument, in milliseconds on a monotonic clock of the caller's. The
-// TypeScript twin is `src/detectors/phi-sent.ts`.
+// The phi accrual failure detector (Hayashibara et al.), in Akka's variant: a logistic approximation of the
+// normal distribution, an acceptable pause added to the mean, and a minimum deviation.
+//
+// On TCP, packet loss causes a silence and then a burst. The burst is sampled by its send times. The caller
+// passes monotonic milliseconds. The TypeScript equivalent is `src/detectors/phi-sent.ts`.
 #pragma once
 
 #include <cstddef>
@@ -15,15 +15,15 @@ namespace skein::core {
 
 struct PhiOptions {
   double threshold = 8;
-  double interval_ms = 1000;          // expected; only the two bootstrap samples depend on it
+  double interval_ms = 1000;          // the expected heartbeat interval
   double acceptable_pause_ms = 2000;  // added to the mean
   double min_std_deviation_ms = 20;
   uint32_t window_size = 200;
-  bool send_times = true;  // false: a burst counts as it arrives
+  bool send_times = true;  // false: sample a burst by its arrival times
 };
 
-// The last inter-arrival times. O(1) a sample: running sums, rebuilt once a revolution so that rounding
-// cannot pile up.
+// A sliding window of inter-arrival times. Running sums make Add O(1). They are recomputed on each
+// wraparound, so that rounding errors do not accumulate.
 class ArrivalWindow {
  public:
   explicit ArrivalWindow(uint32_t size);
@@ -31,7 +31,7 @@ class ArrivalWindow {
   void Add(double interval_ms);
   size_t Count() const { return count_; }
   double Mean() const { return sum_ / static_cast<double>(count_); }
-  // Of the whole population; never NaN, whatever rounding does to the sums.
+  // The population standard deviation. Never NaN.
   double Deviation() const;
 
  private:
@@ -48,24 +48,25 @@ class PhiAccrual {
  public:
   explicit PhiAccrual(const PhiOptions& options);
 
-  // A beat arrived that was sent at `sent_ms` on the sender's monotonic clock. With `learn` false the interval that it
-  // ends is not learnt: it was an outage or a change of sockets, not the rhythm of the link.
+  // Records a heartbeat. `sent_ms` is on the sender's clock. Pass `learn` = false after an outage or a
+  // reconnect, so that the gap is not sampled.
   void Heartbeat(double now_ms, double sent_ms, bool learn = true);
 
-  // Other options from here on; the silence so far goes on.
+  // Applies new options and discards the samples. The current silence still counts.
   void Reconfigure(const PhiOptions& options);
 
-  // Suspicion level, 0 before the first beat; finite for any finite silence. `patience` stretches the acceptable pause.
+  // The suspicion level: 0 before the first heartbeat, and always finite. `patience` multiplies the
+  // acceptable pause.
   double Phi(double now_ms, double patience = 1) const;
 
   // Silence after which Phi reaches the threshold.
   double SuspectAfterMs(double patience = 1) const;
 
-  // Time between the sending of the last beat and of the one before.
+  // The gap between the send times of the last two heartbeats.
   double SentGapMs() const { return sent_gap_ms_; }
-  // Beats were held up again and again, and that has ended.
+  // Whether a series of delayed heartbeats has ended.
   bool HasCalmed() const { return hold_ups_.AreOver(); }
-  // Of all samples.
+  // These two include delayed samples.
   double MeanMs() const { return window_.Mean(); }
   double DeviationMs() const { return window_.Deviation(); }
 
@@ -82,7 +83,7 @@ class PhiAccrual {
 
   PhiOptions options_;
   ArrivalWindow window_;
-  ArrivalWindow timely_;  // without those that were held up: what counts once that is over
+  ArrivalWindow timely_;  // excludes delayed samples; used once the delays have ended
   HoldUps hold_ups_;
   double y_at_threshold_;
   double last_ms_ = 0;

@@ -1,3 +1,5 @@
+// Replays a heartbeat trace through a detector.
+
 #include "replay.h"
 
 #include <algorithm>

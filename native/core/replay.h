@@ -1,5 +1,5 @@
-// The detector of live nodes over a whole trace in one call: benchmarks replay tens of millions of beats, and a call from JavaScript
-// for each would cost more than the detector.
+// Runs the production detector over a whole trace in one call. Benchmarks replay tens of millions of
+// heartbeats, and a JavaScript call for each would cost more than the detector.
 #pragma once
 
 #include <span>
@@ -8,8 +8,8 @@
 
 namespace skein::core {
 
-// Hands the beats to `detector` in order, as the control plane does: an interval that ended a suspicion is not learnt. `fresh_until_ms` takes
-// the moment from which on each beat leaves the peer suspected. As many beats are replayed as the shortest of the three holds.
+// Feeds the heartbeats in order, and writes the suspicion deadline after each to `fresh_until_ms`. As in the
+// control plane, a gap that caused a suspicion is not sampled. Stops at the end of the shortest span.
 void Replay(PhiAccrual& detector, std::span<const double> arrived_ms, std::span<const double> sent_ms,
             std::span<double> fresh_until_ms);
 

@@ -1,5 +1,5 @@
-// Connects by itself and polls for the outcome, because libuv lets go of a descriptor only by closing it. What libuv
-// holds outlives the Connector; the pointers back are cleared first.
+// Uses connect() and uv_poll instead of uv_tcp_connect, because a uv_tcp_t cannot give up its descriptor.
+// libuv's requests and handles outlive the Connector, so they are detached from it first.
 #include "connector.h"
 
 #include <fcntl.h>
@@ -28,7 +28,7 @@ struct Connector::Attempt {
 
 namespace {
 
-// Each address once, and the families in turn: where one of them is broken, the other has the second try.
+// Removes duplicates and alternates IPv4 and IPv6, so that a broken family costs only one attempt.
 std::vector<SocketAddress> InOrderOfTrial(const std::vector<SocketAddress>& addresses) {
   std::vector<SocketAddress> families[2];
   for (const SocketAddress& address : addresses) {
@@ -44,7 +44,7 @@ std::vector<SocketAddress> InOrderOfTrial(const std::vector<SocketAddress>& addr
   return ordered;
 }
 
-// Not open: errno says why.
+// Opens a non-blocking socket. On failure, errno is set.
 Descriptor OpenStreamSocket(int family) {
 #if defined(__linux__)
   return Descriptor(socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
@@ -70,7 +70,7 @@ Connector::~Connector() { Stop(); }
 void Connector::Stop() {
   if (Lookup* lookup = std::exchange(lookup_, nullptr)) {
     lookup->connector = nullptr;
-    // A lookup that runs already ends by itself, and finds nobody.
+    // A running lookup cannot be cancelled. Its callback finds the null pointer.
     uv_cancel(reinterpret_cast<uv_req_t*>(&lookup->request));
   }
   while (!attempts_.empty()) Drop(attempts_.back());
@@ -96,7 +96,7 @@ void Connector::Connect(const core::Endpoint& to) {
     Connector* self = lookup->connector;
     if (self == nullptr) return;
     self->lookup_ = nullptr;
-    // A resolver that cannot open its files and sockets says that there is no such name.
+    // Without file descriptors, the resolver reports an unknown name. Detect the real cause.
     if (addresses.empty() && !OpenStreamSocket(AF_UNIX).IsOpen()) self->errors_.push_back(errno);
     self->OnResolved(addresses);
   };
@@ -138,12 +138,12 @@ int Connector::Begin(const SocketAddress& address) {
   const int fd = attempt->socket.Get();
   if (fd < 0) return errno;
   if (address.Family() != AF_UNIX) KeepAlive(fd);
-  // No signal interrupts it: this thread blocks them all.
+  // EINTR cannot occur, because this thread blocks all signals.
   if (connect(fd, address.Get(), address.length) != 0 && errno != EINPROGRESS) return errno;
   if (const int status = uv_poll_init(loop_, &attempt->poll, fd); status != 0) return -status;
   attempt->connector = this;
   attempt->poll.data = attempt.get();
-  // libuv's status is the same for every error; the socket knows which it was.
+  // Ignore libuv's generic status. OnAttemptEnded reads SO_ERROR.
   uv_poll_start(&attempt->poll, UV_WRITABLE, [](uv_poll_t* poll, int, int) {
     auto* ended = static_cast<Attempt*>(poll->data);
     ended->connector->OnAttemptEnded(ended);
@@ -164,24 +164,24 @@ void Connector::OnAttemptEnded(Attempt* attempt) {
 
 Descriptor Connector::Drop(Attempt* attempt) {
   std::erase(attempts_, attempt);
-  // Out of the poll set with this call, so that the descriptor may be closed, or given to another handle.
+  // uv_close stops polling synchronously, so the descriptor can be closed or reused immediately.
   uv_close(reinterpret_cast<uv_handle_t*>(&attempt->poll),
            [](uv_handle_t* handle) { delete static_cast<Attempt*>(handle->data); });
   return std::move(attempt->socket);
 }
 
-// As `dialFailure` of the net transport.
+// Must match `dialFailure` in src/transport/net/socket-errors.ts.
 core::GatedReason Connector::Failure() const {
   const auto has = [this](int error) { return std::ranges::find(errors_, error) != errors_.end(); };
   if (std::ranges::any_of(errors_, IsOutOfDescriptors)) return core::GatedReason::kNoDescriptors;
   if (has(ETIMEDOUT)) return core::GatedReason::kTimeout;
-  // A refusal says that the process is gone, unless it may listen at an address that did not answer.
+  // kRefused implies that the process is gone, so do not report it if another address was unreachable.
   return has(ECONNREFUSED) && !has(EHOSTUNREACH) ? core::GatedReason::kRefused : core::GatedReason::kUnreachable;
 }
 
 void Connector::Finish(Descriptor connected) {
   Stop();
-  // From the stack: the call may delete this object.
+  // Move the callback to the stack, because it may delete this object.
   std::exchange(on_done_, nullptr)(std::move(connected), Failure());
 }
 

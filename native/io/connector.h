@@ -1,6 +1,5 @@
-// From an address to a connected descriptor: looks a name up and lets its addresses race. The next one is tried as
-// soon as one has failed, or beside those that have not answered for kNextAddressMs; the first to connect wins. All calls and
-// callbacks on the control thread.
+// Resolves a host and races connects to its addresses (Happy Eyeballs). The next attempt starts when one
+// fails or after kNextAddressMs, and the first to connect wins. Control thread only.
 #pragma once
 
 #include <uv.h>
@@ -16,17 +15,17 @@ namespace skein::io {
 
 class Connector {
  public:
-  // Called once, with a descriptor that never blocks, or with one that is not open and the reason. A failure may
-  // come out of Connect itself, a connection never does. The Connector may be deleted in this call.
+  // Called once, with a non-blocking descriptor, or with a closed one and the reason. Only failures can be
+  // reported synchronously. The callback may delete the Connector.
   using OnDone = std::function<void(Descriptor connected, core::GatedReason failure)>;
 
   Connector(uv_loop_t* loop, OnDone on_done);
-  // Gives up; nothing is called back any more.
+  // Cancels all attempts. No callback follows.
   ~Connector();
   Connector(const Connector&) = delete;
   Connector& operator=(const Connector&) = delete;
 
-  // One of these, once.
+  // Call exactly one of these overloads, once.
   void Connect(const core::Endpoint& to);
   // A stream socket of any family.
   void Connect(const SocketAddress& to);
@@ -38,12 +37,12 @@ class Connector {
   void OnResolved(const std::vector<SocketAddress>& addresses);
   void TryNext();
   void PlanNext();
-  // 0 when it is under way, or else an errno.
+  // Starts an attempt. Returns 0 or an errno.
   int Begin(const SocketAddress& address);
   void OnAttemptEnded(Attempt* attempt);
-  // The descriptor of an attempt that is no longer polled.
+  // Stops polling an attempt and returns its descriptor.
   Descriptor Drop(Attempt* attempt);
-  // What the attempts that have failed say together.
+  // Combines the errors of all failed attempts into one reason.
   core::GatedReason Failure() const;
   // Ends the look-up and all attempts.
   void Stop();

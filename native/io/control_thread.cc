@@ -18,7 +18,7 @@
 namespace skein::io {
 namespace {
 
-// Neither is ever destroyed: a process may exit while the thread still runs.
+// Deliberately leaked, because the process may exit while the thread still runs.
 std::mutex& RegistryMutex() {
   static std::mutex* const mutex = new std::mutex;
   return *mutex;
@@ -30,7 +30,7 @@ int g_references = 0;               // guarded by RegistryMutex
 // Two turns: one whose poll may have begun before the pause, and a whole one after it.
 constexpr int kTurnsAfterPause = 2;
 
-// An ordinary end takes a millisecond.
+// How long to wait for the thread before detaching it. It normally stops within a millisecond.
 constexpr std::chrono::milliseconds kJoinPatience{250};
 
 void CloseHandle(void* handle) { uv_close(static_cast<uv_handle_t*>(handle), nullptr); }
@@ -41,11 +41,11 @@ struct ControlThread::Exit {
   std::mutex mutex;
   std::condition_variable changed;
   bool ended = false;     // the loop is closed
-  bool orphaned = false;  // nobody joins: the thread deletes its ControlThread
+  bool orphaned = false;  // detached: the thread deletes its own ControlThread
 };
 
 ControlThread* ControlThread::Acquire() {
-  // A thread that is being joined holds the lock, so that there are never two.
+  // Release holds this lock while it joins, so two control threads are never active.
   const std::lock_guard<std::mutex> lock(RegistryMutex());
   if (g_references == 0) {
     auto* thread = new ControlThread;
@@ -76,7 +76,7 @@ bool ControlThread::Start() {
       uv_async_init(&loop_, &wake_, [](uv_async_t* h) { static_cast<ControlThread*>(h->data)->OnWake(); });
   if (status == 0) {
     uv_prepare_start(&prepare_, [](uv_prepare_t* h) { static_cast<ControlThread*>(h->data)->OnPrepare(); });
-    // Signals are the main thread's business.
+    // The new thread inherits a full signal mask, which leaves signals to the main thread.
     sigset_t all;
     sigset_t former;
     sigfillset(&all);
@@ -112,10 +112,10 @@ void ControlThread::StopAndJoin() {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     stopping_ = true;
-    // Under the lock: a thread that is awake already would close the handle meanwhile.
+    // Wake under the lock, or the thread could see `stopping_` and close the handle first.
     Wake();
   }
-  // The thread may delete this object as soon as it is orphaned, so that nothing of it is touched after.
+  // Copy the pointer, because an orphaned thread may delete this object.
   const std::shared_ptr<Exit> exit = exit_;
   std::unique_lock<std::mutex> lock(exit->mutex);
   exit->changed.wait_for(lock, kJoinPatience, [&exit] { return exit->ended; });
@@ -201,7 +201,7 @@ uint64_t ControlThread::TakeSuspendedUs() {
   const int64_t suspended_us =
       (boot.tv_sec - awake.tv_sec) * 1'000'000 + (boot.tv_nsec - awake.tv_nsec) / 1000;
   const int64_t grown_us = suspended_us - std::exchange(suspended_us_, suspended_us);
-  // The first reading is what the machine has slept before us. A process stopped between the two clocks has paused as well.
+  // The first reading is only the baseline. A stop between the two clock reads also counts as a pause.
   if (std::exchange(knows_suspended_, true) && grown_us > int64_t{core::limits::kSelfPauseMs} * 1000) {
     return static_cast<uint64_t>(grown_us);
   }
@@ -217,9 +217,9 @@ void ControlThread::RunTasks() {
     tasks.swap(tasks_);
     stopping = stopping_;
   }
-  // Outside of the lock: a task may take long, and posting must not.
+  // Run tasks outside the lock, so that a slow one does not block other threads.
   for (const auto& task : tasks) task();
-  // With its handles closed the loop ends once the last lookup has.
+  // Once its handles are closed, the loop ends with the last DNS lookup.
   if (!stopping || uv_is_closing(reinterpret_cast<uv_handle_t*>(&wake_)) != 0) return;
   CloseHandle(&wake_);
   CloseHandle(&timer_);
@@ -239,13 +239,13 @@ void ControlThread::RunCommands(uint64_t now_us) {
     const std::lock_guard<std::mutex> lock(mutex_);
     commanded.swap(commanded_);
   }
-  // Only tasks detach a host: none is gone.
+  // The pointers are valid, because only tasks detach hosts.
   for (NodeHost* host : commanded) host->RunCommands(now_us);
 }
 
 void ControlThread::OnPrepare() {
   const uint64_t now_us = Now();
-  // One that is touched while it settles has its turn after the next poll.
+  // A host that is touched during this loop is handled after the next poll.
   for (NodeHost* host : std::exchange(touched_, {})) {
     host->Settle(now_us);
     if (const uint64_t at_us = host->NextDeadline(); at_us != core::kNever) {
@@ -257,7 +257,7 @@ void ControlThread::OnPrepare() {
   const uint64_t next_us = std::min(now_us + uint64_t{core::limits::kTickMs} * 1000, deadlines_.Next());
   pause_meter_.Expect(next_us);
   const bool soon = turns_before_deadlines_ > 0 || next_us <= now_us;
-  // libuv counts from the time it last looked at the clock, which may be a long callback ago.
+  // Refresh libuv's cached time, which may be stale after a long callback.
   uv_update_time(&loop_);
   // Rounded up to libuv's milliseconds; one that still comes early finds nothing due and is armed again.
   const uint64_t timeout_ms = soon ? 0 : (next_us - now_us + 999) / 1000;
@@ -267,14 +267,14 @@ void ControlThread::OnPrepare() {
 
 void ControlThread::OnTimer() {
   const uint64_t now_us = Now();
-  // Those for which nobody has woken this thread.
+  // Run commands that were queued without a wake-up (`has_more`).
   RunCommands(now_us);
-  // Armed again at once by the next prepare; in between the sockets are read.
+  // After a pause, poll the sockets first. OnPrepare rearms the timer immediately.
   if (turns_before_deadlines_ > 0) {
     --turns_before_deadlines_;
     return;
   }
-  // Set again when they settle, so that none comes twice.
+  // OnPrepare reinserts each host, so none fires twice here.
   while (const std::optional<NodeHost*> host = deadlines_.PopDue(now_us)) (*host)->OnDeadline(now_us);
 }
 

@@ -1,7 +1,7 @@
-// The control thread: one per process, with a libuv loop of its own, shared by the transports of all
-// JavaScript threads. Started with the first transport, joined with the last. It keeps time whatever
-// JavaScript does, turns at least every kTickMs, and measures its own pauses by how late it is. A turn costs
-// as much as there is to do, however many transports there are.
+// The control thread runs heartbeats and failure detection on its own libuv loop, independently of
+// JavaScript. All transports of the process share it: it starts with the first and stops with the last. It
+// wakes at least every kTickMs to measure local pauses. Each iteration visits only transports with pending
+// work.
 #pragma once
 
 #include <uv.h>
@@ -24,32 +24,32 @@ class NodeHost;
 
 class ControlThread {
  public:
-  // Counted. Null when the loop or the thread cannot be made. From any JavaScript thread.
+  // Takes a reference, from any JavaScript thread. Returns null if the thread cannot be started.
   static ControlThread* Acquire();
-  // With the last release the thread ends and is joined. One that still waits for a name server is left to
-  // end by itself, for libuv's thread pool cannot be interrupted. Never from the control thread itself.
+  // Drops a reference. The last one stops and joins the thread, or detaches it if it is blocked on a DNS
+  // lookup. Never call this from the control thread.
   static void Release();
 
   // --- from any JavaScript thread
   // Runs `task` on the control thread and returns when it is done.
   void Call(const std::function<void()>& task);
-  // `host` has commands to run, at the next wake-up or tick. Not from one that is detached.
+  // Schedules an attached host's commands for the next wake-up or tick.
   void NoteCommands(NodeHost* host);
   void Wake() { SendWakeUp(&wake_); }
 
   // --- control thread
   void Attach(std::shared_ptr<NodeHost> host);
   void Detach(NodeHost* host);
-  // Something has happened to `host`: it is settled before the loop sleeps, and its next deadline is looked up.
+  // Marks `host` to be flushed and rescheduled before the loop sleeps.
   void Touch(NodeHost* host) { touched_.push_back(host); }
   uv_loop_t* Loop() { return &loop_; }
   uv_buf_t ReceiveBuffer();
-  // A descriptor kept for the day when there is no other.
+  // Opens a spare descriptor, used to reject connections when the process has no others left.
   void EnsureReserve();
-  // Gives it up while `run` runs, which may open one and has closed it when it returns.
+  // Closes the spare while `run` executes. `run` may open one descriptor, and must close it again.
   void WithReserve(const std::function<void()>& run);
-  // The time in microseconds. Every callback of the loop begins here, so that a pause is known before the
-  // input that waited for us is looked at.
+  // Returns the time in microseconds and reports any local pause. Every loop callback calls this first, so
+  // that a pause is discounted before the input that arrived during it.
   uint64_t Now();
   // The same clock without our own pauses.
   uint64_t AwakeUs(uint64_t now_us) const { return now_us - paused_us_; }
@@ -57,7 +57,7 @@ class ControlThread {
  private:
   ControlThread() = default;
 
-  // What the joiner and the thread agree on; outlives both.
+  // Shutdown state shared by the thread and its joiner.
   struct Exit;
 
   bool Start();
@@ -67,7 +67,8 @@ class ControlThread {
   void OnTimer();
   void RunTasks();
   void RunCommands(uint64_t now_us);
-  // How long the machine was suspended since the last call, where the loop's clock stands still meanwhile: on Linux. Nothing short of a pause.
+  // Returns how long the machine was suspended since the last call, if above kSelfPauseMs. Linux only, where
+  // the monotonic clock stops during a suspend.
   uint64_t TakeSuspendedUs();
 
   uv_loop_t loop_{};
@@ -86,8 +87,7 @@ class ControlThread {
   int64_t suspended_us_ = 0;
   bool knows_suspended_ = false;
 #endif
-  // Turns of the loop that must still read sockets before deadlines may fire: those in the gap of a pause are
-  // not due until the input that waited has been read.
+  // Loop iterations left before deadlines may fire again, so that input buffered in a pause is read first.
   int turns_before_deadlines_ = 0;
   Descriptor reserve_;
   std::vector<char> receive_buffer_ = std::vector<char>(core::limits::kReceiveBufferBytes);

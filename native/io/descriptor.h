@@ -1,4 +1,4 @@
-// A file descriptor, who closes it, and what its calls answer.
+// An owning file descriptor, and errno helpers.
 #pragma once
 
 #include <unistd.h>
@@ -18,7 +18,7 @@ class Descriptor {
     return *this;
   }
   ~Descriptor() {
-    // Not repeated after EINTR: Linux has closed it by then, and the number may be somebody else's.
+    // Never retry after EINTR: Linux has closed the descriptor, and its number may have been reused.
     if (fd_ >= 0) close(fd_);
   }
 
@@ -30,10 +30,8 @@ class Descriptor {
   int fd_ = -1;
 };
 
-// Of a call on a descriptor that never blocks: nothing to take, or no room, for now.
 inline bool WouldBlock(int error) { return error == EAGAIN || error == EWOULDBLOCK; }
 
-// The process, or the machine, may open no more.
 inline bool IsOutOfDescriptors(int error) { return error == EMFILE || error == ENFILE; }
 
 }  // namespace skein::io

@@ -12,7 +12,7 @@
 namespace skein::io {
 
 struct MessageRecord {
-  uint32_t record_bytes;  // whole record; 0: go on at the start of the ring
+  uint32_t record_bytes;  // size of the record; 0 means wrap to the start of the ring
   core::EventType type;
   uint8_t reserved[3];
   uint64_t uid;
@@ -26,13 +26,13 @@ struct EventRecord {
   uint32_t record_bytes;
   core::EventType type;
   uint8_t reason;
-  uint8_t on;  // of badInput: how the secrets do not fit
+  uint8_t on;  // kBadInput: the SecretMismatch
   uint8_t lane;
-  uint64_t uid;  // of laneOpened: the dialler
+  uint64_t uid;  // kLaneOpened: the dialler
   uint32_t session;
-  uint32_t attempts;  // of badInput: what the peer's certificate is refused for
+  uint32_t attempts;  // kBadInput: the CertificateFault
   double phi;
-  double ms;  // of laneOpened: under which number the socket is handed over
+  double ms;  // kLaneOpened: the handover id
   uint64_t peer_uid;
   uint16_t address_port;
   uint16_t address_host_length;

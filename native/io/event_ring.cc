@@ -11,12 +11,12 @@
 namespace skein::io {
 namespace {
 
-// What tells an operator something but changes no state of ours: may be dropped while the inbox is full.
+// Whether the event may be dropped while the inbox is full.
 bool IsInformational(core::EventType type) {
   return type == core::EventType::kBadInput || type == core::EventType::kGated ||
          type == core::EventType::kRefused || type == core::EventType::kPaused ||
          type == core::EventType::kBeat ||
-         type == core::EventType::kStalled;  // an edge that is not taken is raised again by the next beat
+         type == core::EventType::kStalled;  // the next heartbeat retries a dropped one
 }
 
 }  // namespace
@@ -34,10 +34,9 @@ bool EventRing::Put(const core::Event& event) {
     PutRecord(record, {});
     return true;
   }
-  // All of a message or nothing: half of one would block the assembly for ever.
+  // Accept all chunks of a message or none, because a partial message could never be reassembled.
   const uint64_t spilled_bytes = overflow_bytes_.load(std::memory_order_relaxed);
-  // Only messages are bounded here. What else there is follows from links, which are refused while this is
-  // full.
+  // The other events need no bound: they come from links, which are refused while the inbox is full.
   if (spilled_bytes + event.bytes.size() > core::limits::kInboxBytesMax) return false;
   const size_t chunk_max = capacity_ / 4 - sizeof(MessageRecord);
   size_t offset = 0;

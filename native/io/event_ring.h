@@ -1,7 +1,6 @@
-// Events on their way to JavaScript: a ring in memory that JavaScript allocated, and a bounded overflow
-// behind it. One producer (the control thread), one consumer (the JavaScript thread). While something has
-// spilled, the consumer is the only one who writes to the ring, refilling it; so neither ever waits for the
-// other's copying.
+// The inbox: a single-producer, single-consumer queue of events from the control thread to JavaScript. It is
+// a ring in a JavaScript ArrayBuffer, plus a bounded overflow queue. While the overflow is in use, only the
+// consumer writes to the ring, so neither thread waits for the other to copy.
 #pragma once
 
 #include <atomic>
@@ -20,7 +19,7 @@ class EventRing {
   // `capacity` is a power of two. The memory must outlive the last call of Put and Consume.
   EventRing(uint8_t* memory, uint32_t capacity);
 
-  // --- control thread. False when a message finds the overflow at its bound; nothing was taken then.
+  // --- control thread. Returns false if the overflow is full and the event was dropped.
   bool Put(const core::Event& event);
   // True while the overflow is at its bound.
   bool Full() const;
@@ -49,7 +48,7 @@ class EventRing {
   std::atomic<uint64_t> overflow_bytes_{0};
   std::mutex mutex_;
   std::deque<Record> overflow_;  // guarded by mutex_
-  std::deque<Record> refill_;    // the consumer's own
+  std::deque<Record> refill_;    // consumer only
 };
 
 }  // namespace skein::io

@@ -54,13 +54,13 @@ std::vector<const void*> JsLoop::TakeWoken() {
 
 uint32_t JsLoop::PingAndAge(uint64_t now_us) {
   if (!answered_.load(std::memory_order_acquire)) {
-    // Costs a read while the last one is pending. If that was lost all the same, an idle loop would age for ever.
+    // Repeat the wake-up, which is cheap while one is pending. A lost one would look like a permanent stall.
     SendWakeUp(&async_);
     return now_us > pinged_us_ ? static_cast<uint32_t>((now_us - pinged_us_) / 1000) : 0;
   }
   if (pinged_us_ == 0 || now_us - pinged_us_ >= uint64_t{core::limits::kLoopPingMinMs} * 1000) {
     pinged_us_ = now_us;
-    // Not a plain store, which could land behind the answer of the loop.
+    // Use an exchange, because a plain store could be reordered after the loop's answer.
     answered_.exchange(false, std::memory_order_acq_rel);
     SendWakeUp(&async_);
   }

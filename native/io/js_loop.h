@@ -1,5 +1,5 @@
-// One JavaScript loop, seen from the control thread: something to wake, and something whose age can be asked.
-// A ping is an async wake-up that the loop answers by turning; an idle loop is young because it answers.
+// Lets the control thread wake a JavaScript event loop and detect stalls. It pings the loop through an async
+// handle. The loop age is how long the current ping has gone unanswered, so an idle loop has age 0.
 #pragma once
 
 #include <uv.h>
@@ -23,14 +23,14 @@ class JsLoop {
   // Counted: while held, an otherwise idle process stays alive.
   void Hold();
   void Unhold();
-  // For whom the loop was woken since the last call.
+  // Returns the hosts passed to WakeFor since the last call.
   std::vector<const void*> TakeWoken();
 
   // --- from any thread
   void WakeFor(const void* who);
 
-  // --- control thread. Pings if the last one is answered and old enough; the age of the unanswered one in
-  // milliseconds. `now_us` leaves out our own pauses, which age nobody.
+  // --- control thread. Returns the loop age in milliseconds, and pings at most every kLoopPingMinMs.
+  // `now_us` must exclude process pauses, which are not stalls.
   uint32_t PingAndAge(uint64_t now_us);
 
  private:
@@ -43,7 +43,7 @@ class JsLoop {
   std::mutex mutex_;
   std::vector<const void*> woken_;  // guarded by mutex_
   std::atomic<bool> answered_{true};
-  // The control threads' alone; transports of one loop share one control thread.
+  // Control thread only.
   uint64_t pinged_us_ = 0;
 };
 

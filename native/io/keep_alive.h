@@ -1,4 +1,4 @@
-// A link that nobody watches carries nothing. Only the kernel can find out that the host at its other end has vanished.
+// Enables TCP keepalive, because an unwatched link has no heartbeats to detect a dead peer.
 #pragma once
 
 #include <netinet/in.h>
@@ -9,14 +9,14 @@
 
 namespace skein::io {
 
-// After kKeepAliveMs of silence the peer is asked each second, ten times, as on the sockets of `node:net`.
+// After kKeepAliveMs of idle time, sends ten probes one second apart, as `node:net` does.
 inline void KeepAlive(int fd) {
   const auto set = [fd](int level, int name, int value) { setsockopt(fd, level, name, &value, sizeof(value)); };
   set(SOL_SOCKET, SO_KEEPALIVE, 1);
 #if defined(TCP_KEEPIDLE)
   set(IPPROTO_TCP, TCP_KEEPIDLE, core::limits::kKeepAliveMs / 1000);
 #else
-  // The name that macOS has for it.
+  // The macOS name of TCP_KEEPIDLE.
   set(IPPROTO_TCP, TCP_KEEPALIVE, core::limits::kKeepAliveMs / 1000);
 #endif
   set(IPPROTO_TCP, TCP_KEEPINTVL, 1);

@@ -1,5 +1,5 @@
-// One uv_poll handle per lane. A lane is out of the loop's poll set whenever nothing is wanted of it, so
-// that an end that nobody reads does not spin.
+// Each lane has a uv_poll handle. It is stopped while the lane neither reads nor writes, so that an unread
+// EOF does not spin the loop.
 #include "lane_table.h"
 
 #include <sys/socket.h>
@@ -12,7 +12,7 @@
 namespace skein::io {
 namespace {
 
-// An index is a slot and how often it was used before, and fits a small integer of JavaScript.
+// A lane index combines a slot and a generation in 31 bits.
 constexpr uint32_t kSlotBits = 18;
 constexpr uint32_t kSlotMask = (1u << kSlotBits) - 1;
 constexpr uint32_t kGenerations = 1u << (31 - kSlotBits);
@@ -39,23 +39,23 @@ struct LaneTable::Lane {
   Descriptor socket;
   KeptBytes kept;
   std::unique_ptr<TlsSession> tls;
-  std::vector<uint8_t> unsent;  // sealed, and not taken by the kernel yet
+  std::vector<uint8_t> unsent;  // ciphertext that the kernel has not accepted yet
   int32_t index = -1;
   int armed = 0;  // events that libuv polls for
   bool attached = false;
   bool reading = true;
-  bool ended = false;          // reported
-  bool write_blocked = false;  // kWritable is owed
+  bool ended = false;          // the end has been reported
+  bool write_blocked = false;  // a kWritable event is pending
   bool write_closed = false;   // shut down, or broken
-  bool fin_owed = false;       // behind `unsent`
+  bool fin_owed = false;       // send FIN after `unsent`
   bool deferred = false;
-  // What a failed write found; reported when the read side has come to its end.
+  // The error of a failed write, reported once the remaining data has been read.
   LaneEvent failure = LaneEvent::kEnded;
 
   bool Receives() const { return attached && reading && !ended; }
-  // Nobody hears of room before somebody is attached.
+  // kWritable is reported only after Attach.
   bool AwaitsRoom() const { return attached && write_blocked; }
-  // No poll tells of this end: it was read together with what came before it.
+  // Polling cannot detect this, because the closing record was read together with the data.
   bool TlsHasEnded() const { return tls != nullptr && tls->State() != TlsState::kOpen; }
 };
 
@@ -104,7 +104,7 @@ int LaneTable::DescriptorOf(int32_t index) const {
 
 int32_t LaneTable::TakeSlot(Lane* lane) {
   if (free_slots_.empty()) {
-    // A bound of indices; descriptors run out long before.
+    // Unreachable in practice, because file descriptors run out first.
     if (slots_.size() > kSlotMask) return -1;
     free_slots_.push_back(static_cast<uint32_t>(slots_.size()));
     slots_.emplace_back();
@@ -166,7 +166,7 @@ void LaneTable::BreakWrites(Lane* lane, LaneEvent failure) {
   lane->write_blocked = false;
   lane->failure = failure;
   lane->unsent.clear();
-  // The error is taken off the socket by now, so the read side is made to end, whatever it was.
+  // The write consumed the socket's error, so force an EOF on the read side.
   shutdown(lane->socket.Get(), SHUT_RDWR);
 }
 
@@ -203,8 +203,8 @@ void LaneTable::SetReading(int32_t index, bool on) {
   Lane* lane = Find(index);
   if (lane == nullptr || lane->reading == on) return;
   lane->reading = on;
-  // Its owner may have stopped in front of a whole frame, and nothing may come after it. Within a delivery
-  // what will be kept is not known yet.
+  // Redeliver the unconsumed bytes: they may hold a complete frame, and no more data may arrive. Always
+  // defer, because their count is not known during a delivery.
   if (on && lane->attached) Defer(lane);
   Arm(lane);
 }
@@ -241,12 +241,12 @@ void LaneTable::Discard(Lane* lane) {
     delete closed;
     table->OnHandleClosed();
   });
-  // libuv has let go of the descriptor; the number may be used again at once.
+  // libuv has stopped polling, so the descriptor can be closed now.
   lane->socket = Descriptor();
   lane->kept.Assign({});
 }
 
-// Asks libuv for what is wanted now.
+// Updates the events that libuv polls for.
 void LaneTable::Arm(Lane* lane) {
   const bool writes = lane->AwaitsRoom() || !lane->unsent.empty();
   const int events = (lane->Receives() ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0);
@@ -266,13 +266,13 @@ void LaneTable::Arm(Lane* lane) {
 void LaneTable::OnPoll(Lane* lane, int status, int events) {
   const int32_t index = lane->index;
   if (status < 0) {
-    // libuv has stopped a handle with an error on it: reading says which, after the data before it.
+    // libuv stops the handle on an error. Reading returns the remaining data, and then the error.
     lane->armed = 0;
     events = UV_READABLE | UV_WRITABLE;
   }
   if ((events & UV_READABLE) != 0 && lane->Receives()) {
     Receive(lane);
-    // Whatever JavaScript did: from here on the lane may be gone.
+    // The JavaScript callback may have destroyed the lane.
     if ((lane = Find(index)) == nullptr) return;
   }
   if ((events & UV_WRITABLE) != 0 && !lane->unsent.empty()) SendUnsent(lane);
@@ -286,11 +286,11 @@ void LaneTable::OnPoll(Lane* lane, int status, int events) {
 
 void LaneTable::Receive(Lane* lane) {
   const uint32_t kept = lane->kept.count;
-  // Its turn is not there yet, but the socket's end must not come before it.
+  // Run a pending redelivery now, so that an EOF cannot overtake it.
   if (lane->deferred && kept != 0) return Deliver(lane, kept);
   if (lane->TlsHasEnded()) return EndIfTlsHas(lane);
-  // Records lie so far behind their plaintext that all of them are opened, with the one that the session has begun:
-  // no poll would tell of what it kept.
+  // Offset the ciphertext by one record, so that all of it can be decrypted in place, including a record that
+  // the session has partly buffered. Polling would not report data left in the session.
   const uint32_t at = lane->tls == nullptr ? kept : kept + tls_limits::kRecordBytesMax;
   if (at >= buffer_bytes_) return End(lane, LaneEvent::kError);
   ssize_t count;
@@ -299,22 +299,22 @@ void LaneTable::Receive(Lane* lane) {
   } while (count < 0 && errno == EINTR);
   if (count < 0 && WouldBlock(errno)) return;
   if (count < 0) return End(lane, EndOf(errno));
-  // FIN, or what a failed write has left of an error.
+  // EOF, from the peer's FIN or from BreakWrites.
   if (count == 0) return End(lane, lane->failure);
   if (lane->tls == nullptr) return Deliver(lane, kept + static_cast<uint32_t>(count));
   const size_t opened = lane->tls->Open({buffer_ + at, static_cast<size_t>(count)}, buffer_ + kept, &sealed_);
-  // Reading may have something to say: an alert, or the answer to a key update.
+  // Reading can produce output: an alert, or the answer to a key update.
   if (!sealed_.empty()) SendSealed(lane);
   opened == 0 ? EndIfTlsHas(lane) : Deliver(lane, kept + static_cast<uint32_t>(opened));
 }
 
-// Like any end it waits while reading is off, and for what is to be offered again.
+// Reports the end of the TLS session, unless reading is paused or a redelivery is pending.
 void LaneTable::EndIfTlsHas(Lane* lane) {
   if (!lane->TlsHasEnded() || !lane->Receives() || lane->deferred) return;
   End(lane, lane->tls->State() == TlsState::kEnded ? lane->failure : LaneEvent::kError);
 }
 
-// What is kept goes in front; what was received already lies behind it.
+// Delivers `bytes` bytes. The new data is already in the buffer, after space for the unconsumed bytes.
 void LaneTable::Deliver(Lane* lane, uint32_t bytes) {
   const int32_t index = lane->index;
   lane->deferred = false;
@@ -322,7 +322,7 @@ void LaneTable::Deliver(Lane* lane, uint32_t bytes) {
   const uint32_t taken = std::min(on_event_(data_, index, LaneEvent::kData, bytes), bytes);
   if ((lane = Find(index)) == nullptr) return;
   lane->kept.Assign({buffer_ + taken, bytes - taken});
-  // No room for another byte: whoever reads this lane waits for a frame that is too long.
+  // If the buffer is full and nothing was consumed, the frame can never complete.
   lane->kept.count == buffer_bytes_ ? End(lane, LaneEvent::kError) : EndIfTlsHas(lane);
 }
 

@@ -1,7 +1,6 @@
-// The data lanes of one JavaScript loop: sockets that have left the control plane, polled on the loop that
-// Node runs anyway, so that no message crosses a thread. One receive buffer serves all of them; a lane
-// keeps only the part of a frame that is incomplete. It knows nothing of frames. All calls and callbacks on
-// that loop's thread.
+// The data lane sockets of one JavaScript thread. They are polled on Node's own event loop, so user messages
+// never cross threads. All lanes share one receive buffer, and each retains only its unconsumed bytes.
+// Framing is done in JavaScript. Use this class only on that thread.
 #pragma once
 
 #include <uv.h>
@@ -16,7 +15,7 @@
 
 namespace skein::io {
 
-// Bytes in an allocation of exactly their number.
+// A byte buffer without spare capacity.
 struct KeptBytes {
   std::unique_ptr<uint8_t[]> bytes;
   uint32_t count = 0;
@@ -28,44 +27,43 @@ struct KeptBytes {
 struct HandedOver {
   Descriptor socket;
   KeptBytes unread;  // plaintext
-  std::unique_ptr<TlsSession> tls{};  // null: this socket has none
+  std::unique_ptr<TlsSession> tls{};  // null without TLS
 };
 
-// The order is the code that crosses to `src/transport/native/lane-sockets.ts`.
+// The order must match `src/transport/native/lane-sockets.ts`.
 enum class LaneEvent : uint8_t { kData, kWritable, kEnded, kReset, kError };
 
 class LaneTable {
  public:
-  // Of kData returns how many of the first `bytes` bytes of the receive buffer were taken. It may call
-  // anything here, Destroy of its own lane included.
+  // For kData, returns how many bytes of the receive buffer it consumed. It may call any method, including
+  // Destroy for its own lane.
   using OnEvent = uint32_t (*)(void* data, int32_t index, LaneEvent event, uint32_t bytes);
 
   LaneTable() = default;
   LaneTable(const LaneTable&) = delete;
   LaneTable& operator=(const LaneTable&) = delete;
 
-  // Once. `buffer` outlives the call of Close. A libuv status.
+  // Call once. `buffer` must stay valid until Close. Returns a libuv status.
   int Start(uv_loop_t* loop, uint8_t* buffer, uint32_t buffer_bytes, OnEvent on_event, void* data);
   bool IsStarted() const { return loop_ != nullptr; }
   // Closes every lane; calls back when libuv holds no handle of this table, perhaps at once.
   void Close(void (*on_closed)(void* data), void* data);
 
-  // A lane that is not read yet; -1 when it cannot be polled, or before Start, or after Close. The handles do
-  // not keep the loop alive.
+  // Adds a socket and returns its index, or -1 on failure. Reading starts with Attach. Lanes do not keep the
+  // event loop alive.
   int32_t Adopt(HandedOver handed);
 
-  // An index that was destroyed names no lane ever after, for as long as it takes the slot to be used
-  // kGenerations times; calls with it do nothing.
+  // Calls with a destroyed index do nothing, until its slot has been reused kGenerations times.
 
   void Attach(int32_t index);
-  // How many bytes the kernel took; with TLS, how many were sealed, of which up to kSealBytesMax may still wait
-  // here for it. Fewer: kWritable follows, or the lane's end.
+  // Returns the bytes accepted. With TLS, up to kSealBytesMax of them may still be buffered here. kWritable
+  // or an end event follows a partial write.
   size_t Write(int32_t index, core::Bytes bytes);
-  // What was kept is offered again when reading is resumed.
+  // Resuming redelivers the unconsumed bytes.
   void SetReading(int32_t index, bool on);
   void Shutdown(int32_t index);
   void Destroy(int32_t index);
-  // To ask the kernel about; it stays the table's. -1 for no lane.
+  // Returns a borrowed descriptor, or -1 for an invalid index.
   int DescriptorOf(int32_t index) const;
 
  private:
@@ -84,7 +82,7 @@ class LaneTable {
   size_t Send(Lane* lane, core::Bytes bytes);
   void BreakWrites(Lane* lane, LaneEvent failure);
   size_t SealAndSend(Lane* lane, core::Bytes bytes);
-  // Behind what waits already; what the kernel does not take waits, too.
+  // Sends `sealed_`, queuing it after `unsent` if the kernel does not accept it.
   void SendSealed(Lane* lane);
   void SendUnsent(Lane* lane);
   void EndIfTlsHas(Lane* lane);
@@ -93,7 +91,7 @@ class LaneTable {
   void End(Lane* lane, LaneEvent how);
   void Defer(Lane* lane);
   void Arm(Lane* lane);
-  // Closes the socket and the handle; the lane is freed when libuv has.
+  // Closes the socket and the handle. The close callback frees the lane.
   void Discard(Lane* lane);
   void OnHandleClosed();
 
@@ -103,7 +101,7 @@ class LaneTable {
   OnEvent on_event_ = nullptr;
   void* data_ = nullptr;
 
-  // What a session has just sealed; empty between calls.
+  // Scratch space for ciphertext. Empty between calls.
   std::vector<uint8_t> sealed_;
 
   std::vector<Slot> slots_;

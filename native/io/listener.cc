@@ -1,5 +1,5 @@
-// The listening half of NodeHost: resolve, bind, listen, accept. It accepts by itself: out of descriptors
-// libuv closes connections without a word.
+// The listener of a NodeHost. It calls accept() directly, because libuv silently drops connections when the
+// process is out of file descriptors.
 #include <fcntl.h>
 #include <sys/socket.h>
 
@@ -18,7 +18,7 @@ uint16_t PortOf(const sockaddr_storage& address) {
                                              : reinterpret_cast<const sockaddr_in&>(address).sin_port);
 }
 
-// Not open: errno says why.
+// Accepts one connection. On failure, errno is set.
 Descriptor AcceptFrom(int listening, std::string* remote) {
   sockaddr_storage address{};
   socklen_t length = sizeof(address);
@@ -38,14 +38,14 @@ bool IsExhausted(int error) {
   return IsOutOfDescriptors(error) || error == ENOBUFS || error == ENOMEM;
 }
 
-// Binds and listens; a libuv status. `bound` is what the kernel made of the address.
+// Binds and listens, and stores the bound address in `bound`. Returns a libuv status.
 int Listen(uv_loop_t* loop, const sockaddr_storage& address, Descriptor* listening, sockaddr_storage* bound) {
-  // libuv's handle knows how each system wants it bound, and is left again with a duplicate.
+  // Bind through a temporary libuv handle, which sets the platform's options, then duplicate its socket.
   auto* tcp = new uv_tcp_t;
   uv_tcp_init(loop, tcp);
   int status = uv_tcp_bind(tcp, reinterpret_cast<const sockaddr*>(&address), 0);
   int length = sizeof(*bound);
-  // What binding found out late comes out here.
+  // libuv defers some bind errors to this call.
   if (status == 0) status = uv_tcp_getsockname(tcp, reinterpret_cast<sockaddr*>(bound), &length);
   uv_os_fd_t fd = -1;
   if (status == 0) status = uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd);
@@ -59,8 +59,8 @@ int Listen(uv_loop_t* loop, const sockaddr_storage& address, Descriptor* listeni
   return status;
 }
 
-// On the first of `addresses` that this machine has. Not on another one because a port is taken: whoever dials the name
-// would reach the other process.
+// Listens on the first address that exists locally. It does not try the next after EADDRINUSE, because peers
+// that dial the name would reach the other process.
 int ListenOnFirst(uv_loop_t* loop, const std::vector<SocketAddress>& addresses, Descriptor* listening,
                   sockaddr_storage* bound) {
   int status = UV_EADDRNOTAVAIL;
@@ -71,7 +71,7 @@ int ListenOnFirst(uv_loop_t* loop, const std::vector<SocketAddress>& addresses, 
   return status;
 }
 
-// `::` takes IPv4 too, and so that is what is left of it on a kernel without IPv6.
+// `::` is dual-stack, so fall back to IPv4 on a kernel without IPv6.
 std::vector<SocketAddress> WithFallback(const SocketAddress& literal, uint16_t port) {
   const auto& v6 = reinterpret_cast<const sockaddr_in6&>(literal.storage);
   if (literal.Family() != AF_INET6 || !IN6_IS_ADDR_UNSPECIFIED(&v6.sin6_addr)) return {literal};
@@ -87,9 +87,9 @@ struct NodeHost::Listener {
   uv_poll_t poll{};
   Descriptor socket;
   NodeHost* host = nullptr;
-  // Not polled until then: there was nothing to accept with. 0: polled.
+  // When accepting resumes after a pause, or 0 while it is active.
   uint64_t resume_us = 0;
-  uint64_t told_us = 0;  // last event about connections that were closed for want of descriptors
+  uint64_t told_us = 0;  // when descriptor exhaustion was last reported
 };
 
 struct NodeHost::Resolve {
@@ -141,7 +141,7 @@ void NodeHost::ListenOn(const std::vector<SocketAddress>& addresses) {
   ResumeAccepting();
   const uint16_t port = PortOf(bound);
   core::ControlPlaneOptions plane = options_.plane;
-  // The address, not the name: two nodes must agree on what is the same address.
+  // Use the resolved IP, so that all nodes compare the same address.
   char host[INET6_ADDRSTRLEN] = "";
   if (uv_ip_name(reinterpret_cast<sockaddr*>(&bound), host, sizeof(host)) == 0) plane.bind.host = host;
   plane.bind.port = port;
@@ -174,7 +174,7 @@ void NodeHost::ResumeAccepting() {
   });
 }
 
-// Looked at again after a tick: polling for what cannot be accepted would spin.
+// Pauses for one tick, because polling a connection that cannot be accepted would spin the loop.
 void NodeHost::PauseAccepting(uint64_t now_us) {
   uv_poll_stop(&listener_->poll);
   listener_->resume_us = now_us + uint64_t{core::limits::kTickMs} * 1000;
@@ -190,7 +190,7 @@ void NodeHost::ResumeAcceptingIfDue(uint64_t now_us) {
 }
 
 void NodeHost::AcceptAll(uint64_t now_us) {
-  // What is left is ready again in the next turn, after the other sockets had theirs.
+  // Bound the batch, so that other sockets are not starved.
   for (uint32_t count = 0; count < core::limits::kAcceptsPerTurnMax; ++count) {
     std::string remote;
     Descriptor accepted = AcceptFrom(listener_->socket.Get(), &remote);
@@ -201,17 +201,17 @@ void NodeHost::AcceptAll(uint64_t now_us) {
     } else if (WouldBlock(error)) {
       return;
     } else if (IsExhausted(error)) {
-      // Asked before the kernel looks whether anybody waits at all.
+      // accept() reports exhaustion even if the backlog is empty.
       const int closed = CloseNext(now_us);
       if (WouldBlock(closed)) return;
       if (closed != 0) return PauseAccepting(now_us);
     }
-    // Anything else is the end of that one connection.
+    // Any other error affects only that connection.
   }
 }
 
 void NodeHost::Admit(Descriptor accepted, const std::string& remote, uint64_t now_us) {
-  // Accepted even when it will be refused: a backlog that nobody empties would refuse everybody.
+  // Accept even connections that will be rejected, because a full backlog would block all peers.
   auto socket = NewSocket(0, std::nullopt);
   if (socket->Open(std::move(accepted)) != 0) return;
   const core::ConnectionId id = plane_->OnAccepted(remote, now_us);
@@ -221,8 +221,8 @@ void NodeHost::Admit(Descriptor accepted, const std::string& remote, uint64_t no
   sockets_[id] = std::move(socket);
 }
 
-// Out of descriptors: the next connection is accepted with the one kept for this, and closed, so that its
-// dialler knows. 0, or why that could not be.
+// Uses the spare descriptor to accept and close one connection, so that its dialler fails fast. Returns 0 or
+// an errno.
 int NodeHost::CloseNext(uint64_t now_us) {
   std::string remote = "?";
   int error = 0;
@@ -232,7 +232,7 @@ int NodeHost::CloseNext(uint64_t now_us) {
   });
   if (WouldBlock(error)) return error;
   counters_.Add(core::Counter::kAcceptsFailed);
-  // Once a second is enough to act upon; the counter has them all.
+  // Emit at most one event per second. kAcceptsFailed counts every connection.
   constexpr uint64_t kToldEveryUs = 1'000'000;
   if (listener_->told_us != 0 && now_us - listener_->told_us < kToldEveryUs) return error;
   listener_->told_us = now_us;
@@ -246,7 +246,7 @@ int NodeHost::CloseNext(uint64_t now_us) {
 
 void NodeHost::CloseListener() {
   if (resolve_ != nullptr) {
-    // Keeps the close waiting if it runs already; libuv's thread pool cannot be interrupted.
+    // A running lookup cannot be cancelled, and delays the close.
     uv_cancel(reinterpret_cast<uv_req_t*>(&resolve_->request));
     if (finished_) std::exchange(resolve_, nullptr)->host = nullptr;
   }
@@ -254,7 +254,7 @@ void NodeHost::CloseListener() {
   listener_->host = nullptr;
   uv_close(reinterpret_cast<uv_handle_t*>(&listener_->poll),
            [](uv_handle_t* handle) { delete static_cast<Listener*>(handle->data); });
-  // At once: after this the address can be listened on again.
+  // Close the socket now, so that the port can be reused immediately.
   listener_->socket = Descriptor();
   listener_ = nullptr;
 }

@@ -1,5 +1,4 @@
-// Commands from JavaScript, effects of the control plane, and the life of one transport on the control
-// thread.
+// Runs JavaScript's commands and applies the control plane's effects for one transport.
 #include "node_host.h"
 
 #include <algorithm>
@@ -29,14 +28,14 @@ void NodeHost::Enqueue(Command command) {
   WakeForCommands();
 }
 
-// Once for all that is queued until they are run.
+// Registers this host with the control thread, once per batch of commands.
 void NodeHost::NoteCommands() {
   if (has_commands_.exchange(true, std::memory_order_acq_rel)) return;
   thread_->NoteCommands(this);
   owes_wake_ = true;
 }
 
-// On a busy machine the thread that is woken takes the core of the one that wakes it.
+// Separate from queuing, because on a busy machine the woken thread preempts the caller.
 void NodeHost::WakeForCommands() {
   if (std::exchange(owes_wake_, false)) thread_->Wake();
 }
@@ -62,8 +61,7 @@ SendResult NodeHost::Send(core::Uid uid, core::Bytes bytes, bool has_more) {
 }
 
 SendResult NodeHost::QueueSend(core::Uid uid, core::Bytes bytes) {
-  // Judged and queued under one lock, so that what is answered is what happens: a link that is known here
-  // takes the message, and its bytes count from now on.
+  // Check the link and its limit and queue the message under one lock, so that the result is accurate.
   const uint64_t size = core::kOverheadBytes + bytes.size();
   // Copied before the lock is taken: the control thread takes it at every link event.
   std::vector<uint8_t> copy(bytes.begin(), bytes.end());
@@ -99,7 +97,7 @@ void NodeHost::Probe(core::Uid uid, const core::Endpoint& address) {
 
 void NodeHost::Quarantine(core::Uid uid, core::QuarantineReason reason) {
   {
-    // Nothing is sent to it from this call on, whenever the control thread hears of it.
+    // Reject sends immediately, without waiting for the control thread.
     const std::lock_guard<std::mutex> lock(mutex_);
     gates_.erase(uid);
   }
@@ -138,7 +136,7 @@ void NodeHost::Close() {
 
 void NodeHost::Abandon() {
   thread_->Call([this] {
-    // No goodbye: the ring and the JavaScript loop are about to go, and what is not said now cannot be said.
+    // Skip the goodbyes: the ring and the JavaScript loop are about to be destroyed.
     finished_ = true;
     CloseListener();
     sockets_.clear();
@@ -157,7 +155,7 @@ void NodeHost::WakeAgain() {
 std::vector<HostPeer> NodeHost::Peers() {
   std::vector<HostPeer> peers;
   thread_->Call([this, &peers] {
-    // What was asked before is done before: one wake-up may be for both.
+    // Run queued commands first, so that the result reflects them.
     const uint64_t now_us = thread_->Now();
     RunCommands(now_us);
     if (plane_ == nullptr) return;
@@ -189,11 +187,11 @@ void NodeHost::RunCommands(uint64_t now_us) {
     const std::lock_guard<std::mutex> lock(mutex_);
     // Run outside of the lock, so that `send` never waits for the control plane.
     commands.swap(commands_);
-    // Whoever queues one after these finds it cleared, and wakes us.
+    // Clear the flag under the lock, so that the next command triggers a new wake-up.
     has_commands_.store(false, std::memory_order_release);
   }
   for (Command& command : commands) {
-    // While the host to listen on is being resolved there is nobody to do what is asked; except to close.
+    // No control plane exists until the listen address is resolved, so defer all commands except kClose.
     if (resolve_ != nullptr && command.kind != CommandKind::kClose) {
       early_.push_back(std::move(command));
     } else {
@@ -280,7 +278,7 @@ void NodeHost::Settle(uint64_t now_us) {
   ResumeAcceptingIfDue(now_us);
   MaybeFinish();
   if (!std::exchange(wake_wanted_, false)) return;
-  // One wake-up for everything that JavaScript has not looked at yet.
+  // Coalesce wake-ups until JavaScript has handled the pending one.
   if (wake_pending_.exchange(true, std::memory_order_acq_rel)) return;
   counters_.Add(core::Counter::kWakeups);
   js_loop_->WakeFor(this);
@@ -291,7 +289,7 @@ uint64_t NodeHost::NextDeadline() const {
 }
 
 void NodeHost::MaybeFinish() {
-  // Closed means that every socket is: after that the address can be listened on again.
+  // Emit kClosed only after all sockets have closed, so that the address can be reused.
   if (!closing_ || finished_ || resolve_ != nullptr) return;
   if (plane_ != nullptr && !(plane_->Drained() && sockets_.empty())) return;
   finished_ = true;
@@ -359,7 +357,7 @@ void NodeHost::HandOver(core::ConnectionId id, const core::LaneHandOver& lane, c
     event.on = lane.peer.host_tag != 0 && lane.peer.host_tag == options_.plane.host_tag;
     event.peer = &lane.peer;
   } else {
-    // The acceptor's JavaScript never hears of it; its peer's finds the socket closed.
+    // Only the dialler gets an event. A remote dialler sees the socket close.
     const bool dialled = lane.dialler == options_.plane.uid;
     counters_.Add(dialled ? core::Counter::kLaneDialsFailed : core::Counter::kAcceptsFailed);
     if (!dialled) return;
@@ -370,7 +368,7 @@ void NodeHost::HandOver(core::ConnectionId id, const core::LaneHandOver& lane, c
   Emit(event);
 }
 
-// False when JavaScript has left too many lying already.
+// Stores a socket until JavaScript adopts it. Returns false at kHandOversMax.
 bool NodeHost::KeepHandOver(core::ConnectionId id, HandedOver handed) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (hand_overs_.size() >= core::limits::kHandOversMax) return false;
@@ -384,7 +382,7 @@ bool NodeHost::MayBeCalled(core::ConnectionId id, const std::string& host) const
 }
 
 bool NodeHost::Emit(const core::Event& event) {
-  // Before JavaScript hears of it: whoever reacts to linkUp by sending finds the link.
+  // Allow sends before publishing the event, so that a linkUp handler can send.
   if (event.type == core::EventType::kLinkUp) OpenGate(event);
   if (event.type == core::EventType::kLinkDown) {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -407,8 +405,7 @@ core::Event NodeHost::WithFault(core::Event bad_input) const {
 
 void NodeHost::OpenGate(const core::Event& link_up) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  // A socket that replaces another goes on with its gate: what the former still holds counts until it is
-  // written.
+  // A replacement socket shares the counter, so that the old socket's unwritten bytes still count.
   std::shared_ptr<Gate>& gate = gates_[link_up.uid];
   if (gate == nullptr) gate = std::make_shared<Gate>();
   if (Socket* socket = FindSocket(link_up.connection)) socket->AttachGate(gate);

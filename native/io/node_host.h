@@ -1,6 +1,6 @@
-// One transport on the control thread: gives its control plane sockets, time and a way to JavaScript. The
-// upper half is called from the transport's JavaScript thread, the lower half from the control thread; they
-// meet in a command queue, in the gates that bound what JavaScript may queue, and in the event ring.
+// The I/O layer of one transport. It gives the control plane sockets and time, and connects it to JavaScript.
+// Methods are grouped by the thread that calls them. The two threads share a command queue, the per-peer
+// counts of queued bytes, and the event ring.
 #pragma once
 
 #include <atomic>
@@ -47,7 +47,7 @@ class NodeHost final : public core::Effects,
   void Start();
   void Connect(const core::Endpoint& address, core::Uid uid);
   void Disconnect(const core::Endpoint& address);
-  // `has_more`: the control thread is woken by the next command, or finds this one at its next tick.
+  // With `has_more`, the message waits for the next command or tick instead of waking the control thread.
   SendResult Send(core::Uid uid, core::Bytes bytes, bool has_more);
   void Watch(core::Uid uid, const core::Endpoint& address);
   void Unwatch(core::Uid uid);
@@ -56,12 +56,12 @@ class NodeHost final : public core::Effects,
   void OpenLane(core::Uid uid, core::Lane lane, uint32_t dial);
   void SetHeartbeat(const core::HeartbeatOptions& heartbeat);
   void RecordBeats(bool on);
-  // For connections from this call on; only where the options had a context.
+  // Replaces the certificates for new connections. The transport must have started with TLS.
   void SetTls(std::shared_ptr<const TlsContext> tls);
-  // The socket of a kLaneOpened event, once; not open when the transport has ended meanwhile.
+  // Takes the socket of a kLaneOpened event. The result is not open if the transport has ended.
   HandedOver TakeHandOver(core::ConnectionId id);
   void Close();
-  // Ends everything without a word: the JavaScript thread is going away. No call of any kind may follow.
+  // Closes all sockets without goodbyes, and detaches from the control thread. No command may follow.
   void Abandon();
   std::vector<HostPeer> Peers();
   const core::Counters& Counters() const { return counters_; }
@@ -76,7 +76,7 @@ class NodeHost final : public core::Effects,
   void RunCommands(uint64_t now_us);
   void OnAbsence(const core::Absence& absence, uint64_t now_us);
   void OnDeadline(uint64_t now_us);
-  // Before the loop sleeps: outcomes that had to wait, then one write per socket, then one wake-up.
+  // Runs before the loop sleeps: reports deferred connect failures, flushes sockets and wakes JavaScript.
   void Settle(uint64_t now_us);
   uint64_t NextDeadline() const;
 
@@ -139,7 +139,7 @@ class NodeHost final : public core::Effects,
   SendResult QueueSend(core::Uid uid, core::Bytes bytes);
   void NoteCommands();
   void WakeForCommands();
-  // The time. Every callback of ours begins here: something has happened to this host.
+  // Marks this host as touched and returns the time. Every I/O callback calls this first.
   uint64_t Begin();
   void Touch();
   void Run(const Command& command, uint64_t now_us);
@@ -149,7 +149,7 @@ class NodeHost final : public core::Effects,
   void StartFailed(int status, const char* what);
   void ResumeAccepting();
   void ResumeAcceptingIfDue(uint64_t now_us);
-  // kNever while it accepts.
+  // When a paused listener resumes, or kNever.
   uint64_t AcceptingAgainUs() const;
   void PauseAccepting(uint64_t now_us);
   void AcceptAll(uint64_t now_us);
@@ -160,11 +160,11 @@ class NodeHost final : public core::Effects,
   core::Event WithFault(core::Event bad_input) const;
   void OpenGate(const core::Event& link_up);
   void MaybeFinish();
-  // With TLS where this transport has it. `dialled`: the host that the peer must be called; none for an acceptor.
+  // Creates a socket, with TLS if enabled. `dialled` is the host name to verify, or nullopt for an acceptor.
   std::unique_ptr<Socket> NewSocket(core::ConnectionId id, std::optional<std::string> dialled);
   Socket* FindSocket(core::ConnectionId id) const;
 
-  NodeOptions options_;  // without its context
+  NodeOptions options_;  // its `tls` has been moved to `tls_`
   ControlThread* const thread_;
   JsLoop* const js_loop_;
   EventRing ring_;
@@ -173,26 +173,26 @@ class NodeHost final : public core::Effects,
 
   std::mutex mutex_;
   std::vector<Command> commands_;  // guarded by mutex_
-  // What JavaScript may send to, as of the last link event.
+  // The peers that JavaScript may send to, as of the last link event.
   std::unordered_map<core::Uid, std::shared_ptr<Gate>> gates_;  // guarded by mutex_
-  // Lane sockets that JavaScript has been told of and has not taken yet.
+  // Lane sockets that JavaScript has not adopted yet.
   std::unordered_map<core::ConnectionId, HandedOver> hand_overs_;  // guarded by mutex_
   std::shared_ptr<const TlsContext> tls_;                          // guarded by mutex_
   std::atomic<bool> has_commands_{false};
-  bool owes_wake_ = false;  // the JavaScript thread's alone
+  bool owes_wake_ = false;  // JavaScript thread only
 
-  // The control thread's own.
+  // Control thread only.
   OpensslAuth auth_;
-  std::shared_ptr<HandshakePool> pool_;  // with TLS, from the start on; outlives the sockets
+  std::shared_ptr<HandshakePool> pool_;  // TLS only; must outlive the sockets
   std::unique_ptr<core::ControlPlane> plane_;
   std::map<core::ConnectionId, std::unique_ptr<Socket>> sockets_;
   std::vector<core::ConnectionId> dirty_;
   std::vector<std::pair<core::ConnectionId, core::GatedReason>> failed_connects_;
-  std::vector<Command> early_;  // that came before there was a control plane
+  std::vector<Command> early_;  // deferred until the control plane exists
   Listener* listener_ = nullptr;
   Resolve* resolve_ = nullptr;
   bool has_tls_ = false;
-  bool touched_ = false;  // settles before the loop sleeps
+  bool touched_ = false;  // a flush is scheduled before the loop sleeps
   bool wake_wanted_ = false;
   bool closing_ = false;
   bool finished_ = false;

@@ -1,4 +1,4 @@
-// HMAC in one call: what is proven is a few kilobytes, once per connection.
+// Uses OpenSSL's one-shot HMAC, because a transcript is only a few kilobytes per connection.
 #include "openssl_auth.h"
 
 #include <openssl/evp.h>
@@ -16,7 +16,7 @@ OpensslAuth::OpensslAuth() { InsideOpenssl::Prepare(); }
 
 void OpensslAuth::RandomBytes(uint8_t* to, size_t count) {
   const InsideOpenssl inside;
-  // As Node does itself: a nonce that can be foreseen lets strangers in, and there is nobody to tell.
+  // Abort, as Node does: a predictable nonce would break authentication.
   if (RAND_bytes(to, static_cast<int>(count)) != 1) std::abort();
 }
 
@@ -27,7 +27,7 @@ void OpensslAuth::Hmac(core::Bytes key, std::span<const core::Bytes> parts, uint
   const InsideOpenssl inside;
   const unsigned char* made = HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), message.data(),
                                    message.size(), out32, &length);
-  // Out of memory: a proof that was not made must not look like one.
+  // Out of memory. Abort rather than use an uninitialised proof.
   if (made == nullptr) std::abort();
 }
 

@@ -1,4 +1,4 @@
-// Admission's cryptography by the OpenSSL that Node carries and exports: nothing is linked twice.
+// Implements core::Authenticator with the OpenSSL that Node exports.
 #pragma once
 
 #include "../core/auth.h"
@@ -7,7 +7,7 @@ namespace skein::io {
 
 class OpensslAuth final : public core::Authenticator {
  public:
-  // On a JavaScript thread, before the control thread asks for anything.
+  // Construct it on a JavaScript thread, before the control thread uses it.
   OpensslAuth();
 
   void RandomBytes(uint8_t* to, size_t count) override;

@@ -1,4 +1,5 @@
-// A count and no lock: a handshake on one thread must not hold up a beat or a message on another.
+// Uses an atomic count, not a mutex, so that a handshake never blocks heartbeats or messages on other
+// threads.
 #include "openssl_gate.h"
 
 #include <openssl/crypto.h>

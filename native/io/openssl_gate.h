@@ -1,14 +1,14 @@
-// A process that exits while our threads run takes OpenSSL down under them. So every call into it is made behind
-// this gate: the exit waits for those who are inside, and whoever comes later waits for the end of the process.
+// Guards OpenSSL calls against process exit, which destroys OpenSSL while the addon's threads still run. The
+// exit waits for calls in progress, and later calls block forever.
 #pragma once
 
 namespace skein::io {
 
-// Any number of threads may be inside at once, but none twice.
+// A scope guard for every OpenSSL call. Threads may hold it concurrently, but must not nest it.
 class InsideOpenssl {
  public:
-  // On a JavaScript thread, before another thread enters: OpenSSL may register its own handler for the exit as
-  // late as at its first call, and ours must run before that one.
+  // Call on a JavaScript thread before any other thread uses the guard. It initialises OpenSSL first, so that
+  // the guard's atexit handler runs before OpenSSL's.
   static void Prepare();
 
   InsideOpenssl();

@@ -23,7 +23,7 @@ struct Socket::Handle {
   static Handle* Of(uv_stream_t* stream) { return static_cast<Handle*>(stream->data); }
 };
 
-// Allocated while it is in flight: of most sockets there is none, and thousands are idle.
+// Allocated per write, so that thousands of idle sockets do not each hold one.
 struct WriteInFlight {
   uv_write_t request{};
   std::vector<uint8_t> chunk;
@@ -36,7 +36,7 @@ core::EndKind EndKindOf(ssize_t status) {
   return status == UV_ECONNRESET || status == UV_EPIPE ? core::EndKind::kReset : core::EndKind::kError;
 }
 
-// Beats say nothing of a data lane: the kernel ends one that makes no progress.
+// Lanes have no heartbeats, so let the kernel close one that makes no progress.
 void SetLaneOptions([[maybe_unused]] int fd) {
 #if defined(TCP_USER_TIMEOUT)
   const int timeout_ms = core::limits::kLaneUserTimeoutMs;
@@ -50,7 +50,7 @@ Socket::Socket(uv_loop_t* loop, SocketOwner* owner, core::ConnectionId id)
     : loop_(loop), owner_(owner), id_(id) {}
 
 Socket::~Socket() {
-  // A stopped process never ends its side: every dial that is given up would linger in the kernel for a minute.
+  // Send RST. A paused process never sends its FIN, so each dial would stay in the kernel for a minute.
   if (dialled_ && tls_ != nullptr && tls_->IsShaking()) ResetOnClose();
   CloseHandle();
   pending_.clear();
@@ -68,7 +68,7 @@ void Socket::OpenHandle() {
 void Socket::CloseHandle() {
   open_ = false;
   if (handle_ == nullptr) return;
-  // Requests in flight are cancelled by the close and answer to the handle only.
+  // Closing cancels pending requests. Their callbacks must not reach this Socket.
   handle_->socket = nullptr;
   uv_close(reinterpret_cast<uv_handle_t*>(&handle_->tcp),
            [](uv_handle_t* handle) { delete static_cast<Handle*>(handle->data); });
@@ -109,7 +109,7 @@ void Socket::StartReading() {
         Socket* self = static_cast<Handle*>(handle->data)->socket;
         *buffer = self == nullptr ? uv_buf_init(nullptr, 0) : self->owner_->ReceiveBuffer();
         if (self == nullptr || self->tls_ == nullptr) return;
-        // The plaintext goes in front.
+        // Leave room in front, to decrypt in place.
         buffer->base += tls_limits::kRecordBytesMax;
         buffer->len -= tls_limits::kRecordBytesMax;
       },
@@ -127,7 +127,7 @@ void Socket::StartReading() {
 }
 
 uint64_t Socket::QueuedBytes() const {
-  // libuv counts down the chunk it holds, so that a half-written one is half unwritten.
+  // libuv's queue size accounts for partial writes.
   const size_t in_flight =
       handle_ == nullptr || !writing_ ? 0 : uv_stream_get_write_queue_size(handle_->Stream());
   const uint64_t unwritten = pending_.size() - pending_offset_ + in_flight;
@@ -139,8 +139,7 @@ void Socket::AttachGate(std::shared_ptr<Gate> gate) {
   SettleGate();
 }
 
-// Called wherever bytes are queued or leave, so that what JavaScript may still queue is never underestimated
-// for long.
+// Updates the shared count of queued bytes. Called whenever bytes are queued or written.
 void Socket::SettleGate() {
   if (gate_ == nullptr) return;
   const uint64_t queued = QueuedBytes();
@@ -153,7 +152,7 @@ void Socket::SettleGate() {
 }
 
 uint64_t Socket::Write(core::Bytes head, core::Bytes body) {
-  // Nothing leaves a broken connection; its end is about to be reported.
+  // Discard writes to a broken connection. Its end is about to be reported.
   if (!open_) return queued_total_;
   if (tls_ != nullptr) {
     tls_->Queue(head, body);
@@ -171,7 +170,7 @@ void Socket::Shutdown() {
   shutdown_wanted_ = true;
   MarkDirty();
   if (tls_ == nullptr || !tls_->IsShaking()) return;
-  // Nobody waits for this handshake any more, only for the peer's end.
+  // Abandon the TLS handshake, and just read until the peer closes.
   tls_->GiveUp();
   deaf_ = true;
   if (handle_ != nullptr) StartReading();
@@ -195,7 +194,7 @@ void Socket::ResetOnClose() {
 
 void Socket::Flush() {
   dirty_ = false;
-  // While libuv holds a chunk everything waits here, in order; its callback comes back.
+  // While a write is in flight, its callback flushes the rest.
   if (!open_ || writing_) return;
   while (HasPending()) {
     const int status = TryWrite();
@@ -206,7 +205,7 @@ void Socket::Flush() {
   SettleGate();
   if (!open_ || writing_ || !shutdown_wanted_ || shutdown_begun_) return;
   shutdown_begun_ = true;
-  // libuv sends the FIN after what it holds; that is nothing by now.
+  // All data is written, so libuv sends the FIN immediately.
   auto* request = new uv_shutdown_t;
   const auto on_shutdown = [](uv_shutdown_t* done, int) { delete done; };
   if (uv_shutdown(request, handle_->Stream(), on_shutdown) != 0) delete request;
@@ -221,27 +220,27 @@ int Socket::TryWrite() {
   pending_offset_ += static_cast<size_t>(written);
   if (pending_offset_ == pending_.size()) {
     pending_offset_ = 0;
-    // Freed, not kept: an idle link holds no memory for what it once wrote.
+    // Free the buffer, so that an idle link holds no memory.
     std::vector<uint8_t>().swap(pending_);
   }
   return 0;
 }
 
 Descriptor Socket::HandOver() {
-  // A handshake is a few kilobytes on a fresh connection: a kernel that does not take them never will.
+  // A new connection always has room for the handshake, so treat a blocked write as a failure.
   if (!open_ || writing_) return {};
   while (HasPending()) {
     if (TryWrite() != 0) return {};
   }
   uv_os_fd_t fd = -1;
   if (uv_fileno(reinterpret_cast<uv_handle_t*>(&handle_->tcp), &fd) != 0) return {};
-  // A duplicate, because libuv lets go of a descriptor only by closing it.
+  // Duplicate the descriptor, because libuv releases one only by closing it.
   Descriptor duplicate(fcntl(fd, F_DUPFD_CLOEXEC, 0));
   if (duplicate.IsOpen()) SetLaneOptions(duplicate.Get());
   return duplicate;
 }
 
-// The kernel is full: one chunk waits in libuv, the rest here.
+// Passes one chunk to libuv when the kernel buffer is full. The rest stays in `pending_`.
 void Socket::QueueWrite() {
   const size_t left = pending_.size() - pending_offset_;
   const size_t size = std::min<size_t>(left, core::limits::kWriteChunkBytes);
@@ -250,7 +249,7 @@ void Socket::QueueWrite() {
   write->request.data = write.get();
   write->chunk.assign(from, from + static_cast<ptrdiff_t>(size));
   pending_offset_ += size;
-  // Moved down only when half of it is gone, so that each byte is moved at most once on average.
+  // Compact only when half is consumed, for amortised constant cost per byte.
   if (pending_offset_ * 2 > pending_.size()) {
     pending_.erase(pending_.begin(), pending_.begin() + static_cast<ptrdiff_t>(pending_offset_));
     pending_offset_ = 0;
@@ -269,11 +268,11 @@ void Socket::QueueWrite() {
     }
   };
   writing_ = uv_write(&write->request, handle_->Stream(), &buffer, 1, on_written) == 0;
-  // Until its callback it is libuv's.
+  // On success, the callback frees the request.
   writing_ ? void(write.release()) : Broken();
 }
 
-// The read side says how the connection ended; until then nothing more is queued for it.
+// Discards queued data after a write error. The read side reports how the connection ended.
 void Socket::Broken() {
   open_ = false;
   pending_.clear();
@@ -299,7 +298,7 @@ void Socket::OnSealed(core::Bytes sealed) {
   tls_->IsShaking() ? Shake(sealed) : Unseal(sealed);
 }
 
-// What comes meanwhile waits in the kernel, the end of the connection too.
+// Runs one handshake step on the pool. Reading is paused until it finishes.
 void Socket::Shake(core::Bytes sealed) {
   uv_read_stop(handle_->Stream());
   tls_->Shake(sealed, [this](HandshakeStep& step) { OnShaken(step); });
@@ -320,7 +319,7 @@ void Socket::Unseal(core::Bytes sealed) {
   auto* plain = reinterpret_cast<uint8_t*>(owner_->ReceiveBuffer().base);
   const size_t pending = pending_.size();
   const size_t count = tls_->Session()->Open(sealed, plain, &pending_);
-  // Reading has something to say: an alert, or the answer to a key update.
+  // Reading can produce output: an alert, or the answer to a key update.
   if (pending_.size() != pending) MarkDirty();
   const Handle* handle = handle_;
   if (count != 0) owner_->OnSocketData(*this, {plain, count});

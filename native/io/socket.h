@@ -1,6 +1,5 @@
-// One TCP connection of the control thread: connect (names included), a byte queue towards the kernel,
-// reading into the loop's shared buffer, shutdown; with TLS or without, and its owner sees plaintext only. It
-// knows nothing of frames. All calls and callbacks on the control thread.
+// A TCP connection on the control thread, with optional TLS. It resolves and connects, queues writes, and
+// reads into the loop's shared buffer. Its owner sees only plaintext and does the framing.
 #pragma once
 
 #include <uv.h>
@@ -20,7 +19,7 @@ namespace skein::io {
 
 class Socket;
 
-// Unwritten bytes towards one incarnation, shared with the JavaScript thread, which bounds them.
+// The unwritten bytes for one peer. The JavaScript thread reads this to enforce the outbox limit.
 struct Gate {
   std::atomic<uint64_t> queued_bytes{0};
 };
@@ -28,17 +27,17 @@ struct Gate {
 class SocketOwner {
  public:
   virtual ~SocketOwner() = default;
-  // With TLS, when its handshake is complete.
+  // With TLS, this is called after the TLS handshake.
   virtual void OnSocketConnected(Socket& socket) = 0;
   virtual void OnSocketData(Socket& socket, core::Bytes bytes) = 0;
   virtual void OnSocketEnd(Socket& socket, core::EndKind kind) = 0;
-  // The peer has failed at TLS: of all that it still sends only the end is reported.
+  // The peer failed the TLS checks. Its further data is dropped, and only its end is reported.
   virtual void OnSocketRejected(Socket& socket, core::BadInputReason reason) = 0;
   // The socket has something to flush before the loop sleeps.
   virtual void OnSocketDirty(Socket& socket) = 0;
-  // A connect failed. Not to be acted upon in this call: it may come out of Connect itself.
+  // May be called synchronously from Connect, so the owner must defer its reaction.
   virtual void OnSocketConnectFailed(Socket& socket, core::GatedReason reason) = 0;
-  // Memory that a read may fill now; what it holds is handed over before the next read.
+  // Returns the shared read buffer. Its content is delivered before the next read.
   virtual uv_buf_t ReceiveBuffer() = 0;
 };
 
@@ -53,29 +52,28 @@ class Socket {
   core::ConnectionId Id() const { return id_; }
   void SetId(core::ConnectionId id) { id_ = id; }
 
-  // Before it is connected or opened: it speaks TLS.
+  // Enables TLS. Call before Connect or Open.
   void Secure(std::unique_ptr<TlsChannel> tls) { tls_ = std::move(tls); }
-  // False when it speaks TLS, and the peer has shown no certificate for this host.
+  // Whether the peer's certificate is valid for `host`. Always true without TLS.
   bool MayBeCalled(const std::string& host);
-  // What the peer's certificate was refused for, by TLS or by MayBeCalled.
+  // Why the TLS handshake or MayBeCalled rejected the peer's certificate.
   CertificateFault Fault() const;
 
   void Connect(const core::Endpoint& to);
   void Connect(const SocketAddress& to);
-  // Takes over a connection, accepted or dialled. A libuv status.
+  // Takes ownership of a connected descriptor. Returns a libuv status.
   int Open(Descriptor connected);
 
   uint64_t Write(core::Bytes head, core::Bytes body);
   uint64_t WrittenBytes() const { return queued_total_ - QueuedBytes(); }
   void Shutdown();
-  // The close to come is to be a reset.
+  // Makes the close send RST.
   void ResetOnClose();
   void Flush();
-  // The connection as a descriptor of its own, ready for a data lane, with everything queued in the
-  // kernel's hands; not open when that cannot be. This object is to be deleted then, which leaves the
-  // connection alone.
+  // Flushes, and returns a duplicate descriptor for a data lane (not open on failure). The caller must then
+  // delete this Socket, which leaves the connection open.
   Descriptor HandOver();
-  // After HandOver: what goes with the descriptor. Null without TLS.
+  // Takes the TLS session after HandOver. Null without TLS.
   std::unique_ptr<TlsSession> TakeSession() { return tls_ == nullptr ? nullptr : tls_->TakeSession(); }
 
   // Counts what is and will be queued here towards `gate`.
@@ -91,9 +89,9 @@ class Socket {
   Connector& NewConnector();
   void StartReading();
   void MarkDirty();
-  // With TLS it seals the next, when the kernel has all that was.
+  // Whether data is waiting. With TLS, encrypts the next chunk once the previous one is written.
   bool HasPending();
-  // Gives the kernel one chunk of what is pending; a libuv status when it takes none.
+  // Writes one chunk without blocking. Returns 0 or a libuv error.
   int TryWrite();
   void QueueWrite();
   void Broken();
@@ -111,14 +109,14 @@ class Socket {
   std::unique_ptr<TlsChannel> tls_;
   bool dialled_ = false;
   bool misnamed_ = false;
-  bool deaf_ = false;  // TLS is over: what comes is dropped
+  bool deaf_ = false;  // the TLS session has ended
   bool open_ = false;  // connected, and not found broken
   bool writing_ = false;
   bool shutdown_wanted_ = false;
   bool shutdown_begun_ = false;
   bool dirty_ = false;
 
-  std::vector<uint8_t> pending_;  // as it goes on the wire
+  std::vector<uint8_t> pending_;  // wire bytes: ciphertext with TLS
   size_t pending_offset_ = 0;
   uint64_t queued_total_ = 0;
   std::shared_ptr<Gate> gate_;

@@ -18,7 +18,7 @@ bool ParseLiteral(const core::Endpoint& endpoint, SocketAddress* address) {
   address->length = sizeof(sockaddr_in6);
   auto* v6 = reinterpret_cast<sockaddr_in6*>(&address->storage);
   if (uv_ip6_addr(host, endpoint.port, v6) != 0) return false;
-  // libuv knows zones by name only, and leaves out what it does not know.
+  // libuv ignores numeric IPv6 zones, so parse them here.
   if (const char* zone = std::strchr(host, '%'); zone != nullptr && v6->sin6_scope_id == 0) {
     char* end = nullptr;
     const auto number = static_cast<uint32_t>(std::strtoul(zone + 1, &end, 10));

@@ -1,4 +1,4 @@
-// Between endpoints, as people and hellos write them, and the addresses of the kernel.
+// Converts between host and port endpoints and the kernel's socket addresses.
 #pragma once
 
 #include <netdb.h>
@@ -13,7 +13,7 @@
 
 namespace skein::io {
 
-// Of any family.
+// An address of any family.
 struct SocketAddress {
   sockaddr_storage storage{};
   socklen_t length = 0;
@@ -31,7 +31,7 @@ std::string FormatSockaddr(const sockaddr* address);
 // Parses an IP literal, with a zone by name or number; false for a name.
 bool ParseLiteral(const core::Endpoint& endpoint, SocketAddress* address);
 
-// What a look-up found, in its order, each with this port.
+// Converts a getaddrinfo result, preserving its order and setting the port.
 std::vector<SocketAddress> AddressesOf(const addrinfo* found, uint16_t port);
 
 }  // namespace skein::io

@@ -1,4 +1,4 @@
-// The session changes hands with its step: whoever has no pointer to it cannot touch it.
+// Ownership of the session moves into each handshake step, so only one thread can access it at a time.
 #include "tls_channel.h"
 
 #include <algorithm>
@@ -44,7 +44,7 @@ void TlsChannel::SealNext(bool is_last, std::vector<uint8_t>* wire) {
     DropQueue();
     if (is_last) session_->SealEnd(wire);
   } else if (plain_offset_ * 2 > plain_.size()) {
-    // Moved down only when half of it is gone, so that each byte is moved at most once on average.
+    // Compact only when half is consumed, for amortised constant cost per byte.
     plain_.erase(plain_.begin(), plain_.begin() + static_cast<ptrdiff_t>(plain_offset_));
     plain_offset_ = 0;
   }
@@ -54,7 +54,7 @@ uint64_t TlsChannel::UnwrittenBytes(uint64_t wire_bytes) const {
   return plain_.size() - plain_offset_ + std::min<uint64_t>(last_sealed_, wire_bytes);
 }
 
-// Freed, not kept: an idle link holds no memory for what it once wrote.
+// Frees the buffer, so that an idle link holds no memory.
 void TlsChannel::DropQueue() {
   std::vector<uint8_t>().swap(plain_);
   plain_offset_ = 0;

@@ -1,6 +1,5 @@
-// What TLS adds to a socket of the control thread: a session, which is away while the pool shakes hands with it, and
-// the plaintext that waits to be sealed. That is sealed only as the kernel takes it, so that what is unwritten can be
-// told in bytes of plaintext.
+// The TLS layer of a Socket. It lends the session to the handshake pool and queues outgoing plaintext. Data
+// is encrypted only as the kernel accepts it, so that the backlog can be measured in plaintext bytes.
 #pragma once
 
 #include <functional>
@@ -14,28 +13,28 @@ namespace skein::io {
 
 class TlsChannel {
  public:
-  // `pool` outlives it.
+  // `pool` must outlive the channel.
   TlsChannel(std::unique_ptr<TlsSession> session, HandshakePool* pool);
   ~TlsChannel();
   TlsChannel(const TlsChannel&) = delete;
   TlsChannel& operator=(const TlsChannel&) = delete;
 
-  // Null while it is away, and for ever after GiveUp.
+  // Null during a handshake step, and after GiveUp.
   TlsSession* Session() const { return session_.get(); }
   std::unique_ptr<TlsSession> TakeSession() { return std::move(session_); }
   bool IsShaking() const { return step_ != nullptr || (session_ && session_->State() == TlsState::kShaking); }
 
-  // One step at a time. When `on_done` is called the session is back; it may delete this channel.
+  // Runs one handshake step at a time. `on_done` has the session back, and may delete this channel.
   void Shake(core::Bytes input, std::function<void(HandshakeStep&)> on_done);
-  // Ends a handshake that is not complete.
+  // Aborts an incomplete handshake.
   void GiveUp();
 
-  // Dropped where nothing can be sealed.
+  // Queues plaintext, or drops it if the session cannot encrypt.
   void Queue(core::Bytes head, core::Bytes body);
-  // Seals the next of what is queued, and with `is_last` the end behind all of it. For when the kernel has all that
-  // was sealed before.
+  // Encrypts the next chunk. With `is_last`, appends close_notify after the final one. Call only when all
+  // earlier ciphertext is written.
   void SealNext(bool is_last, std::vector<uint8_t>* wire);
-  // Plaintext that the kernel has not got, while it has not got `wire_bytes` of what was sealed.
+  // Estimates the unwritten plaintext, given `wire_bytes` of unwritten ciphertext.
   uint64_t UnwrittenBytes(uint64_t wire_bytes) const;
   void DropQueue();
 

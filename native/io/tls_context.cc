@@ -1,4 +1,4 @@
-// Only calls that OpenSSL 3.0 has: one binary serves every version of Node.
+// Builds the SSL_CTX. Uses only the OpenSSL 3.0 API, so that one binary serves all supported Node versions.
 #include "tls_context.h"
 
 #include <openssl/err.h>
@@ -10,10 +10,10 @@
 namespace skein::io {
 namespace {
 
-// Without one OpenSSL would ask the terminal.
+// Stops OpenSSL from prompting on the terminal.
 int NoPassphrase(char*, int, int, void*) { return -1; }
 
-// Gives `use` each object of its kind in `pem`. False when there is none, one is damaged, or `use` says so.
+// Calls `use` for each object in `pem`. Returns false if there is none, one is damaged, or `use` fails.
 template <typename T, typename Use>
 bool EachInPem(const std::string& pem, T* (*read)(BIO*, T**, pem_password_cb*, void*), void (*release)(T*),
                Use use) {
@@ -39,8 +39,8 @@ bool ShowOwn(SSL_CTX* context, const TlsSettings& settings) {
     return SSL_CTX_add1_chain_cert(context, certificate);
   });
   if (!read) return false;
-  // As with `node:tls`, a certificate that comes alone is shown with the authorities between it and the root. They
-  // are looked for once, and the root is left out: to read a certificate is the dearest part of a handshake.
+  // As `node:tls` does, complete a lone certificate's chain from the CAs. Build it once and omit the root,
+  // because parsing certificates is the most expensive part of a handshake.
   if (certificates == 1) {
     SSL_CTX_build_cert_chain(context, SSL_BUILD_CHAIN_FLAG_NO_ROOT | SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR);
     ERR_clear_error();
@@ -55,7 +55,7 @@ bool ShowOwn(SSL_CTX* context, const TlsSettings& settings) {
 }
 
 bool Configure(SSL_CTX* context, const TlsSettings& settings) {
-  // No session is resumed: every connection shows a certificate, and is judged by the authorities of its time.
+  // Disable resumption, so that every connection's certificate is checked against the current CAs.
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
@@ -78,7 +78,7 @@ bool Configure(SSL_CTX* context, const TlsSettings& settings) {
 std::shared_ptr<const TlsContext> TlsContext::Create(const TlsSettings& settings, std::string* why) {
   InsideOpenssl::Prepare();
   const InsideOpenssl inside;
-  // The queue of errors is this thread's, and so Node's as well: nothing is taken from it, nothing left in it.
+  // Node shares this thread's error queue, so clear it before and after.
   ERR_clear_error();
   SSL_CTX* context = SSL_CTX_new(TLS_method());
   if (context != nullptr && Configure(context, settings)) {

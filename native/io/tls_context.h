@@ -1,5 +1,5 @@
-// What a node shows and whom it trusts: TLS 1.3 only, and only the given authorities. It never changes, so that
-// sessions on any thread share it; new certificates are a new context.
+// A node's TLS 1.3 configuration: its certificate and trusted CAs. It is immutable, so sessions on any thread
+// can share it. Rotating certificates creates a new context.
 #pragma once
 
 #include <openssl/types.h>
@@ -12,9 +12,9 @@
 
 namespace skein::io {
 
-// PEM, as `checkTls` of src/transport/tls-options.ts leaves it.
+// PEM strings, as normalised by `checkTls` in src/transport/tls-options.ts.
 struct TlsSettings {
-  std::string cert;  // the node's, and then its chain
+  std::string cert;  // the leaf certificate, then its chain
   std::string key;
   std::string ca;
   std::string crl;  // may be empty
@@ -23,7 +23,7 @@ struct TlsSettings {
 
 class TlsContext {
  public:
-  // On a JavaScript thread. Null when OpenSSL does not take them; `why` then has its words.
+  // Call on a JavaScript thread. On failure, returns null and stores OpenSSL's error in `why`.
   static std::shared_ptr<const TlsContext> Create(const TlsSettings& settings, std::string* why);
 
   TlsContext(SSL_CTX* context, uint32_t records_per_key) : context_(context), records_per_key_(records_per_key) {}

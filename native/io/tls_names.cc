@@ -16,10 +16,10 @@ std::string TextOfAsn1(const ASN1_STRING* text) {
   return {reinterpret_cast<const char*>(ASN1_STRING_get0_data(text)), static_cast<size_t>(length)};
 }
 
-// Which of our interfaces leads to a peer is nothing that its certificate could know.
+// Certificates do not contain IPv6 zones.
 std::string_view WithoutZone(std::string_view host) { return host.substr(0, host.find('%')); }
 
-// Neither case nor the dot of the root makes a difference.
+// Lower-cases a name and strips its trailing dot.
 std::string ComparableName(std::string_view name) {
   if (name.ends_with('.')) name.remove_suffix(1);
   std::string lower(name);
@@ -36,7 +36,7 @@ bool IsWellFormedPattern(std::string_view pattern) {
   return !has_empty_label && std::ranges::all_of(pattern, is_visible);
 }
 
-// One star stands for any part of the first label, where at least two labels follow and it is no Punycode.
+// Allows one wildcard in the first label, if that label is not Punycode and at least two labels follow.
 bool FitsPattern(std::string_view name, std::string_view pattern) {
   if (!IsWellFormedPattern(pattern)) return false;
   const std::string_view label = name.substr(0, name.find('.'));
@@ -54,7 +54,7 @@ bool FitsPattern(std::string_view name, std::string_view pattern) {
 
 std::string BytesOfLiteral(std::string_view host) {
   const std::string text(WithoutZone(host));
-  // A hello may name anything, and C would stop reading there.
+  // The host is untrusted, and inet_pton would stop at an embedded NUL.
   if (text.find('\0') != std::string::npos) return {};
   char bytes[16];
   if (inet_pton(AF_INET, text.c_str(), bytes) == 1) return {bytes, 4};
@@ -84,7 +84,7 @@ bool CertifiedHosts::Include(std::string_view host) const {
   const std::string name = ComparableName(WithoutZone(host));
   const std::string address = BytesOfLiteral(name);
   if (!address.empty()) return std::ranges::find(addresses_, address) != addresses_.end();
-  // As Node 24: a star does not stand for what no name of a host can hold.
+  // As in Node 24, a wildcard does not match characters that are invalid in host names.
   if (name.find_first_of("#/:<>?@[\\]^|") != std::string::npos || !IsWellFormedPattern(name)) return false;
   return std::ranges::any_of(names_, [&name](const std::string& pattern) { return FitsPattern(name, pattern); });
 }

@@ -1,5 +1,5 @@
-// The hosts that a certificate is for, judged as `checkServerIdentity` of `node:tls` judges them, so that both
-// transports let the same peers in. OpenSSL's own check differs: to it ".example" is any host below that name.
+// Matches hosts against a certificate with the rules of `checkServerIdentity` in `node:tls`, so that both
+// transports accept the same peers. OpenSSL's check differs: it treats ".example" as any subdomain.
 #pragma once
 
 #include <openssl/types.h>
@@ -13,10 +13,10 @@ namespace skein::io {
 class CertifiedHosts {
  public:
   CertifiedHosts() = default;
-  // Inside the gate of OpenSSL.
+  // The caller must hold InsideOpenssl.
   explicit CertifiedHosts(const X509* certificate);
 
-  // A name by the DNS names, or by the common names where there are none; a literal address by the addresses.
+  // Matches an IP against the IP entries, and a name against the DNS entries or else the common names.
   bool Include(std::string_view host) const;
 
  private:

@@ -1,7 +1,8 @@
-// More handshakes may be asked for than fit into their timeouts: a hundred nodes that start at once. So what has begun
-// is finished first, then client hellos are answered, and then our own dials begin, in their order. Of the hellos the
-// newest and the oldest take turns: only the newest has time left if its dialler is not behind, and the oldest would
-// wait for ever if he is.
+// Schedules handshakes under overload, such as a hundred nodes starting at once. The priorities are:
+// 1. Handshakes in progress.
+// 2. Inbound handshakes, alternating between newest and oldest. The newest is least likely to have timed out,
+//    and the oldest must not starve.
+// 3. Outbound handshakes, in order.
 #include "tls_pool.h"
 
 #include <openssl/crypto.h>
@@ -15,10 +16,10 @@
 namespace skein::io {
 namespace {
 
-// Peers that wait come first, but a flood of strangers must not keep us from dialling.
+// One dial runs after this many inbound handshakes, so that a flood cannot starve dialling.
 constexpr uint32_t kAcceptsPerDial = 4;
 
-// Of this control thread: one that was left to end by itself may still be there when the next one starts.
+// Per control thread, because a detached one may still exist when the next starts.
 thread_local HandshakePool* g_pool = nullptr;
 
 }  // namespace
@@ -50,7 +51,7 @@ HandshakePool::~HandshakePool() {
            [](uv_handle_t* handle) { delete reinterpret_cast<uv_async_t*>(handle); });
 }
 
-// It takes no signals, like the control thread whose mask it inherits.
+// The thread inherits the control thread's mask, which blocks all signals.
 bool HandshakePool::StartThread() {
   uv_thread_t thread{};
   if (uv_thread_create(&thread, [](void* pool) { static_cast<HandshakePool*>(pool)->Work(); }, this) != 0) {
@@ -70,7 +71,7 @@ void HandshakePool::Run(std::shared_ptr<HandshakeStep> step) {
     all_busy = WaitingCount() > idle_threads_;
   }
   changed_.notify_one();
-  // If none can be started, those that there are do the work.
+  // If the thread cannot be started, the existing ones do the work.
   if (all_busy && threads_.size() < threads_max_) StartThread();
 }
 
@@ -124,10 +125,10 @@ void HandshakePool::Work() {
       const std::lock_guard<std::mutex> lock(mutex_);
       done_.push_back(std::move(step));
     }
-    // No wake-up is missed: libuv clears its flag before OnDone takes the lock, and reads it after we had it.
+    // No wake-up is lost: libuv clears its flag before OnDone locks, and this call reads it after the unlock.
     uv_async_send(wake_);
   }
-  // What OpenSSL keeps for this thread is freed behind the gate, and not when the thread ends.
+  // Free OpenSSL's thread-local state under the guard, instead of at thread exit.
   const InsideOpenssl inside;
   OPENSSL_thread_stop();
 }

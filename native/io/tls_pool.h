@@ -1,6 +1,6 @@
-// The threads that shake hands, so that no beat waits for a signature. They are not those of libuv, behind whose
-// files and lookups a link would wait. One pool serves all transports with TLS; its threads start when there is work
-// for them. All calls and callbacks on the control thread.
+// A thread pool for TLS handshakes, so that signatures never delay heartbeats. It is separate from libuv's
+// pool, where handshakes would queue behind file and DNS work. All transports share it, and it adds threads
+// on demand. All calls and callbacks run on the control thread.
 #pragma once
 
 #include <uv.h>
@@ -16,10 +16,10 @@
 
 namespace skein::io {
 
-// One call of TlsSession::Shake. All of it but `on_done` is the pool's until that is called.
+// One call of TlsSession::Shake. The pool owns all fields except `on_done` until it calls that.
 struct HandshakeStep {
   std::unique_ptr<TlsSession> session;
-  std::vector<uint8_t> input;  // afterwards: what lay behind the handshake
+  std::vector<uint8_t> input;  // after the step: the bytes that followed the handshake
   std::vector<uint8_t> output;
   uint64_t queued_us = 0;
   std::function<void(HandshakeStep&)> on_done;
@@ -27,25 +27,25 @@ struct HandshakeStep {
 
 class HandshakePool : public std::enable_shared_from_this<HandshakePool> {
  public:
-  // The one that there is, or a new one. Null when it cannot be made.
+  // Returns the shared pool, creating it if necessary. Null on failure.
   static std::shared_ptr<HandshakePool> Of(uv_loop_t* loop);
 
   HandshakePool() = default;
-  // Waits for the steps that run. Not from `on_done`.
+  // Waits for running steps. Must not be called from `on_done`.
   ~HandshakePool();
 
   void Run(std::shared_ptr<HandshakeStep> step);
-  // Its `on_done` is not called, and it costs nothing more unless it runs already.
+  // Suppresses the step's `on_done`, and dequeues it unless it is already running.
   void Cancel(const std::shared_ptr<HandshakeStep>& step);
-  // Whether steps have had to wait of late.
+  // Whether the pool is backlogged. See tls_limits::kBehindAfterUs.
   bool IsBehind(uint64_t now_us);
 
  private:
   bool StartThread();
   void Work();
-  // Null when the pool ends.
+  // Blocks until a step is available. Returns null on shutdown.
   std::shared_ptr<HandshakeStep> AwaitStep();
-  // Under the lock.
+  // These two require `mutex_`.
   size_t WaitingCount() const { return begun_.size() + accepts_.size() + dials_.size(); }
   void NoteWaiting(uint64_t now_us);
   void OnDone();
@@ -56,7 +56,7 @@ class HandshakePool : public std::enable_shared_from_this<HandshakePool> {
 
   std::mutex mutex_;
   std::condition_variable changed_;
-  // Steps that wait, at most one for each socket: of handshakes that have begun, and first steps of either end.
+  // Queued steps, at most one per socket: handshakes in progress, new inbound ones and new outbound ones.
   std::deque<std::shared_ptr<HandshakeStep>> begun_;    // guarded by mutex_
   std::deque<std::shared_ptr<HandshakeStep>> accepts_;  // guarded by mutex_
   std::deque<std::shared_ptr<HandshakeStep>> dials_;    // guarded by mutex_

@@ -1,5 +1,5 @@
-// OpenSSL reads from and writes to the caller's memory, through a BIO of our own: its memory BIOs would copy every
-// byte once more. It does not read ahead, so it never holds more than a part of one record.
+// A custom BIO lets OpenSSL use the caller's buffers, avoiding the extra copy of a memory BIO. Read-ahead is
+// off, so OpenSSL buffers at most a partial record.
 #include "tls_session.h"
 
 #include <openssl/err.h>
@@ -15,8 +15,8 @@
 namespace skein::io {
 namespace {
 
-// By the words that `tlsFault` of src/transport/net/socket-errors.ts looks for. Empties this thread's queue of
-// errors, which on a JavaScript thread is Node's as well.
+// Drains this thread's error queue, which Node may share, and returns whether any error concerns a
+// certificate. The keywords must match `tlsFault` in src/transport/net/socket-errors.ts.
 bool TakeErrorsOfCertificates() {
   bool found = false;
   while (const unsigned long error = ERR_get_error()) {
@@ -27,7 +27,7 @@ bool TakeErrorsOfCertificates() {
   return found;
 }
 
-// As `certificateFault` of the same file.
+// Must match `certificateFault` in the same TypeScript file.
 CertificateFault FaultOf(int error) {
   switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
@@ -54,7 +54,7 @@ CertificateFault FaultOf(int error) {
 
 }  // namespace
 
-// What OpenSSL may read and where it writes, for as long as one of our calls lasts.
+// Binds the BIO's input and output buffers for the duration of one call.
 class TlsSession::Call {
  public:
   Call(TlsSession* session, core::Bytes input, std::vector<uint8_t>* wire) : session_(session) {
@@ -106,7 +106,7 @@ int TlsSession::OnRead(BIO* bio, char* to, int room) {
   return static_cast<int>(count);
 }
 
-// Takes everything, so that OpenSSL never has a write to repeat.
+// Accepts all bytes, so that OpenSSL never has to retry a write.
 int TlsSession::OnWrite(BIO* bio, const char* from, int count) {
   std::vector<uint8_t>* wire = static_cast<TlsSession*>(BIO_get_data(bio))->wire_;
   const auto* bytes = reinterpret_cast<const uint8_t*>(from);
@@ -114,8 +114,8 @@ int TlsSession::OnWrite(BIO* bio, const char* from, int count) {
   return count;
 }
 
-// A dialler breaks off with an alert, before it has shown its own certificate. An acceptor goes on, to refuse in
-// words of the protocol: to the dialler the handshake is over by then.
+// On a bad certificate, a dialler aborts with an alert before sending its own. An acceptor completes the
+// handshake, which the dialler already considers finished, so that it can send a refusal frame.
 int TlsSession::OnVerify(int good, X509_STORE_CTX* store) {
   auto* ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   auto* self = static_cast<TlsSession*>(BIO_get_data(SSL_get_rbio(ssl)));
@@ -154,7 +154,7 @@ bool TlsSession::Begin() {
   SSL_set_msg_callback(ssl_, OnMessage);
   SSL_set_msg_callback_arg(ssl_, this);
   dialled_.has_value() ? SSL_set_connect_state(ssl_) : SSL_set_accept_state(ssl_);
-  // A literal address is no name to ask a server for.
+  // SNI does not allow IP addresses.
   if (!dialled_.has_value() || !BytesOfLiteral(*dialled_).empty()) return true;
   std::string name = *dialled_;
   return SSL_ctrl(ssl_, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data()) == 1;
@@ -175,8 +175,8 @@ void TlsSession::OnShaken() {
   state_ = trusted ? TlsState::kOpen : TlsState::kUnauthenticated;
 }
 
-// SSL_get_error is not asked: it believes whatever somebody else has left in this thread's queue of errors, and to
-// empty that before each call would cost every message.
+// Avoids SSL_get_error, which is misled by stale entries in the thread's error queue. Clearing the queue
+// before each call would slow down every message.
 void TlsSession::OnStopped() {
   if (starved_ && !flooded_) return;
   const bool of_certificates = TakeErrorsOfCertificates() || Distrusts();
@@ -203,14 +203,14 @@ size_t TlsSession::Open(core::Bytes sealed, uint8_t* plain, std::vector<uint8_t>
 bool TlsSession::Seal(core::Bytes plain, std::vector<uint8_t>* wire) {
   if (!can_seal_) return false;
   const Call call(this, {}, wire);
-  // The peer is asked to change its key as well: `node:tls` never does by itself.
+  // Request the peer's key update too, because `node:tls` never initiates one.
   if (records_of_key_ >= context_->RecordsPerKey()) {
     records_of_key_ = 0;
     can_seal_ = SSL_key_update(ssl_, SSL_KEY_UPDATE_REQUESTED) == 1;
   }
   size_t count = 0;
   if (can_seal_ && SSL_write_ex(ssl_, plain.data(), plain.size(), &count) == 1) return true;
-  // Also where OpenSSL waits for the rest of a ticket or key update that the peer has broken off.
+  // Every write failure is fatal, even if OpenSSL is waiting for the rest of a post-handshake message.
   starved_ = false;
   notified_ = false;
   OnStopped();

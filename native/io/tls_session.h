@@ -1,6 +1,8 @@
-// One end of a connection of TLS 1.3, without a socket: bytes in, bytes out. It moves with its descriptor, from the
-// threads that shake hands to the control thread, and for a data lane on to a JavaScript loop; one has it at a time.
-// Whatever a call has to send is appended to `wire`, and must go out in that order.
+// One end of a TLS 1.3 connection, without I/O. Seal encrypts and Open decrypts. Every call appends its
+// output to `wire`, which must be sent in order.
+//
+// One thread owns the session at a time: a handshake thread, the control thread, or for a data lane finally a
+// JavaScript thread.
 #pragma once
 
 #include <openssl/types.h>
@@ -22,13 +24,13 @@ namespace skein::io {
 enum class TlsState : uint8_t {
   kShaking,
   kOpen,
-  // From here on nothing is read any more.
-  kEnded,            // by the peer's close_notify
-  kUnauthenticated,  // a certificate, the peer's or ours, or the key behind it, is not what it should be
-  kNotTls,           // anything else that is not TLS as it is spoken here
+  // The remaining states are final.
+  kEnded,            // the peer sent close_notify
+  kUnauthenticated,  // either end's certificate or key was rejected
+  kNotTls,           // any other protocol error
 };
 
-// The order is the code that crosses to `src/transport/native/event-codes.ts`.
+// The order must match `src/transport/native/event-codes.ts`.
 enum class CertificateFault : uint8_t {
   kNone,
   kMissing,
@@ -44,31 +46,32 @@ enum class CertificateFault : uint8_t {
 
 class TlsSession {
  public:
-  // `dialled`: the host that the peer must be called; none for an acceptor. Costs nothing before the first Shake.
+  // `dialled` is the host name to verify, or nullopt for an acceptor. The SSL object is created lazily.
   TlsSession(std::shared_ptr<const TlsContext> context, std::optional<std::string> dialled);
   ~TlsSession();
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
 
   TlsState State() const { return state_; }
-  // The first thing that was found wrong with the peer's certificate.
+  // The first problem found in the peer's certificate.
   CertificateFault Fault() const { return fault_; }
-  // Shake was called before.
+  // Whether the handshake has started.
   bool HasBegun() const { return ssl_ != nullptr; }
-  // Also of an acceptor whose peer has no good certificate: it can be told so.
+  // Also true for an acceptor that rejected the peer's certificate, so that it can send a refusal.
   bool CanSeal() const { return can_seal_; }
   bool IsCalled(const std::string& host) const { return hosts_.Include(host); }
 
-  // Goes on with the handshake, which takes milliseconds. Returns how much of `sealed` was part of it.
+  // Advances the handshake, which can take milliseconds. Returns the number of bytes consumed.
   size_t Shake(core::Bytes sealed, std::vector<uint8_t>* wire);
-  // Takes all of `sealed`, and returns how many bytes it has put at `plain`: it keeps none that it could read. They
-  // are at most kRecordBytesMax more than `sealed`, which may lie in the same memory, that far behind `plain`.
+  // Consumes all of `sealed`, decrypts every complete record into `plain`, and returns the plaintext size.
+  // That is at most `sealed.size()` + kRecordBytesMax. The buffers may overlap if `sealed` starts at least
+  // kRecordBytesMax after `plain`.
   size_t Open(core::Bytes sealed, uint8_t* plain, std::vector<uint8_t>* wire);
-  // In full records, but for the last. False when the session is broken.
+  // Encrypts into maximum-size records. Returns false if the session is broken.
   bool Seal(core::Bytes plain, std::vector<uint8_t>* wire);
-  // close_notify, once; nothing can be sealed after it.
+  // Writes close_notify, once. Seal fails afterwards.
   void SealEnd(std::vector<uint8_t>* wire);
-  // Keeps 34 KiB between calls, which is quicker: for lanes, which are few and busy. Links are many and idle.
+  // Retains 34 KiB of buffers between calls, for speed. Suits the few busy lanes, not the many idle links.
   void KeepBuffers();
 
  private:
@@ -83,7 +86,7 @@ class TlsSession {
   bool Distrusts() const { return fault_ != CertificateFault::kNone; }
   bool Begin();
   void OnShaken();
-  // A call of OpenSSL has come to nothing: for want of bytes, or for good.
+  // Handles an unsuccessful OpenSSL call, which either needs more input or ends the session.
   void OnStopped();
 
   const std::shared_ptr<const TlsContext> context_;
@@ -93,13 +96,13 @@ class TlsSession {
   TlsState state_ = TlsState::kShaking;
   bool can_seal_ = false;
   CertificateFault fault_ = CertificateFault::kNone;
-  bool notified_ = false;  // of the peer's end
+  bool notified_ = false;  // close_notify was received
   bool flooded_ = false;
   uint32_t asides_left_ = tls_limits::kAsidesMax;
   uint32_t records_in_ = 0;
-  uint32_t records_of_key_ = 0;  // both ways
+  uint32_t records_of_key_ = 0;  // counts both directions
 
-  // During a call.
+  // Valid only during a call.
   core::Bytes input_;
   std::vector<uint8_t>* wire_ = nullptr;
   bool starved_ = false;

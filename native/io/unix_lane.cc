@@ -1,4 +1,4 @@
-// Socket options and addresses, asked once for each lane.
+// Socket options, credentials and addresses for moving a lane.
 #include "unix_lane.h"
 
 #include <fcntl.h>
@@ -16,7 +16,7 @@ std::optional<core::Endpoint> TcpEndBy(Ask ask, int fd) {
   socklen_t length = sizeof(address);
   auto* named = reinterpret_cast<sockaddr*>(&address);
   char host[INET6_ADDRSTRLEN] = "";
-  // libuv names no address of another family than IPv4 and IPv6.
+  // uv_ip_name fails for families other than IPv4 and IPv6.
   if (ask(fd, named, &length) != 0 || uv_ip_name(named, host, sizeof(host)) != 0) return std::nullopt;
   const uint16_t port = address.ss_family == AF_INET6 ? reinterpret_cast<sockaddr_in6*>(named)->sin6_port
                                                       : reinterpret_cast<sockaddr_in*>(named)->sin_port;
@@ -30,7 +30,7 @@ Descriptor DuplicateUnixSocket(int fd, int send_bytes) {
   socklen_t length = sizeof(address);
   if (getsockname(fd, reinterpret_cast<sockaddr*>(&address), &length) != 0) return {};
   if (address.ss_family != AF_UNIX) return {};
-  // Unlike TCP a Unix socket has no buffer at its reader, and none that grows by itself.
+  // Enlarge the send buffer: unlike TCP, a Unix socket has no receive buffer and no autotuning.
   setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &send_bytes, sizeof(send_bytes));
   return Descriptor(fcntl(fd, F_DUPFD_CLOEXEC, 0));
 }

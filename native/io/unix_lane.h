@@ -1,5 +1,4 @@
-// What moving a lane to a Unix socket needs of the kernel, and Node does not offer. Names, tickets and the
-// decision are those of `src/transport/unix`.
+// System calls that Node lacks for moving a lane to a Unix socket. The protocol is in `src/transport/unix`.
 #pragma once
 
 #include <cstdint>
@@ -10,20 +9,20 @@
 
 namespace skein::io {
 
-// A connected Unix socket as a descriptor of its own, ready for a data lane; not open when `fd` is none, or
-// no descriptor is left. The kernel grants as much of `send_bytes` as its settings allow.
+// Duplicates a connected Unix socket and requests a send buffer of `send_bytes`. The result is not open if
+// `fd` is not a Unix socket or no descriptor is left.
 Descriptor DuplicateUnixSocket(int fd, int send_bytes);
 
-// The effective user of whoever listened or connected at the other end; empty where the kernel does not tell.
+// Returns the peer's effective user id (SO_PEERCRED), or nullopt if it is unavailable.
 std::optional<uint32_t> UserAtOtherEnd(int fd);
 
-// The two ends of a TCP connection, as the kernel of this end has them.
+// The local and remote addresses of a TCP connection.
 struct TcpEnds {
   core::Endpoint local;
   core::Endpoint remote;
 };
 
-// Empty for what is no TCP connection, or has ended.
+// Returns nullopt unless `fd` is a connected TCP socket.
 std::optional<TcpEnds> TcpEndsOf(int fd);
 
 }  // namespace skein::io

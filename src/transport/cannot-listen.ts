@@ -6,7 +6,7 @@ import { SkeinError } from '../errors.js'
 export function cannotListen(listen: Address, why: string, cause?: unknown): SkeinError {
   const way = /\bE[MN]FILE\b/.test(why)
     ? 'this process has no file descriptors left: raise its limit (ulimit -n)'
-    : 'choose a free address of this machine'
+    : 'set `listen` to a local address with a free port'
   const message = `cannot listen on ${formatAddress(listen)}: ${why}. Nothing was started; ${way}`
   return new SkeinError('ERR_SKEIN_BIND', message, { retryable: true, ...(cause !== undefined && { cause }) })
 }

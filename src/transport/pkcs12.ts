@@ -72,7 +72,7 @@ function collect(bags: Value, passphrase: string, found: Pkcs12): void {
 function opened(info: Value, passphrase: string): Buffer {
   const [kind, value] = typed(info)
   if (kind === DATA) return octetsOf(value)
-  if (kind !== ENCRYPTED_DATA) throw new Error('it is sealed with a public key, not with a passphrase')
+  if (kind !== ENCRYPTED_DATA) throw new Error('it is encrypted with a public key instead of a passphrase')
   const [, algorithm, sealed] = partsOf(partsOf(value)[1]!)
   const [cipher, key, iv] = cipherOf(algorithm!, passphrase)
   const decipher = createDecipheriv(cipher, key, iv)

@@ -26,7 +26,7 @@ interface Own {
 const KINDS = {
   certificate: { labels: /^(TRUSTED |X509 )?CERTIFICATE$/, label: 'CERTIFICATE', what: 'certificates' },
   key: { labels: /PRIVATE KEY$/, label: 'PRIVATE KEY', what: 'a private key' },
-  crl: { labels: /^X509 CRL$/, label: 'X509 CRL', what: 'lists of revoked certificates' },
+  crl: { labels: /^X509 CRL$/, label: 'X509 CRL', what: 'certificate revocation lists' },
 } as const
 
 type Kind = (typeof KINDS)[keyof typeof KINDS]
@@ -136,11 +136,11 @@ function isEncrypted(key: string | Buffer): boolean {
 
 function ownOfPfx(given: CertificateOptions): Own {
   if (given.cert !== undefined || given.key !== undefined)
-    throw new BadTlsOption('pfx', 'given beside cert or key', 'either pfx, or cert and key')
+    throw new BadTlsOption('pfx', 'set together with cert or key', 'either pfx, or cert and key')
   const [source, passphrase] = theOne('pfx', given.pfx, 'buf', given.passphrase)
   const pfx = bytesOf(source)
   if (pfx === undefined || !isDer(pfx))
-    throw new BadTlsOption('pfx', 'no PKCS #12', 'the bytes of a .pfx or .p12 file, read without an encoding')
+    throw new BadTlsOption('pfx', 'not PKCS #12', 'the bytes of a .pfx or .p12 file, read without an encoding')
   const { keys, certificates } = contentOfPfx(pfx, passphrase)
   if (keys.length !== 1) throw new BadTlsOption('pfx', `a file with ${keys.length} keys`, ONE_IDENTITY)
   return { certificates: certificatesOf('pfx', certificates), key: keys[0]! }
@@ -161,7 +161,7 @@ function contentOfPfx(pfx: Buffer, passphrase: string | undefined): Pkcs12 {
   }
 }
 
-const ONE_IDENTITY = 'one key: a node shows the same certificate to all'
+const ONE_IDENTITY = 'one key, because a node presents the same certificate to all peers'
 
 /** Unwraps the array form of `node:tls`. It must have one item, which may have its own passphrase. */
 function theOne(
@@ -217,7 +217,7 @@ function blocksOf(field: string, value: unknown, kind: Kind): string[] {
     const bytes = bytesOf(source)
     if (bytes !== undefined && isDer(bytes)) return [toPem(kind.label, bytes)]
     const text = bytes?.toString('utf8') ?? source
-    if (typeof text !== 'string') throw refuse(text === undefined ? 'missing' : 'neither text nor bytes')
+    if (typeof text !== 'string') throw refuse(text === undefined ? 'missing' : 'neither a string nor bytes')
     const blocks = pemBlocks(text)
     const wanted = blocks?.filter(({ label }) => kind.labels.test(label)) ?? []
     if (wanted.length > 0) return wanted.map((block) => block.text)
@@ -230,8 +230,8 @@ function mistakeIn(text: string, label: string | undefined): string {
   if (label !== undefined) return `PEM that holds a ${label}`
   if (text.trim() === '') return 'empty'
   if (text.includes('-----\\n')) return 'PEM with \\n in place of its line breaks'
-  if (text.includes('-----BEGIN ')) return 'PEM that is cut short, or has lost its line breaks'
+  if (text.includes('-----BEGIN ')) return 'PEM that is truncated, or has lost its line breaks'
   if (text.startsWith('LS0tLS1CRUdJTi')) return 'PEM that is still encoded as base64'
   if (/^[^\n]*\.(pem|crt|cer|key|der|crl)$/.test(text)) return 'the name of a file, not its content'
-  return text.startsWith('0') && text.includes('\uFFFD') ? 'DER that was read as a text' : 'no PEM'
+  return text.startsWith('0') && text.includes('\uFFFD') ? 'DER that was read as a string' : 'no PEM'
 }

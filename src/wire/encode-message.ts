@@ -314,7 +314,7 @@ function writeMembers(builder: Builder, tables: EncodeTables, members: readonly 
     const { host, port } = entry.address
     if ((port & 0xffff) !== port || port === 0) refuse('port', port, '1 to 65535')
     if ((entry.status === 'removed') !== (entry.cause !== 'none')) {
-      refuse('cause', entry.cause, 'a removal has one, nothing else has')
+      refuse('cause', entry.cause, 'a member has a cause if and only if it is removed')
     }
     MemberRecord.createMemberRecord(
       builder,

@@ -9,12 +9,12 @@ export function entries(count: number, what: string): number {
 }
 
 export function uid(tables: EncodeTables, value: Uid, what: string): number {
-  if (value === NO_UID) refuse(what, value, 'NO_UID names nobody')
+  if (value === NO_UID) refuse(what, value, 'NO_UID is not allowed here')
   return tables.uid(value)
 }
 
 /** Checks that the value is an integer from `min` to the u32 maximum. */
 export function counter(value: number, what: string, min: 0 | 1): number {
-  if (value >>> 0 !== value || value < min) refuse(what, value, `${min} to ${WIRE_LIMITS.counterMax}, whole`)
+  if (value >>> 0 !== value || value < min) refuse(what, value, `an integer from ${min} to ${WIRE_LIMITS.counterMax}`)
   return value
 }

@@ -1,6 +1,6 @@
 /**
- * A member's site travels in its list of roles, each name behind a control character, which no role can have. Members of 9bb8f11 would drop a
- * field that they do not know from what they pass on; roles they pass on whole, also those of a newcomer that they let in themselves.
+ * Encodes a member's site (host, zone, data centre) as extra roles, prefixed with control characters that
+ * real roles cannot contain. Nodes of 0.1.0 drop unknown fields when they forward gossip, but preserve roles.
  */
 import { SITE_KEYS, type Site } from '../core/model/site.js'
 
@@ -16,7 +16,7 @@ export function withLabels({ roles, site }: Labelled): readonly string[] {
   return [...roles, ...SITE_KEYS.flatMap((key) => (site[key] === undefined ? [] : MARKS[key] + site[key]))]
 }
 
-/** The members of a message share few lists. */
+/** Caches results, because the members of a message share a few role lists. */
 const known = new WeakMap<readonly string[], Labelled>()
 
 export function withoutLabels(list: readonly string[]): Labelled {

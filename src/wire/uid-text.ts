@@ -1,10 +1,10 @@
 /**
- * Uids as text. The same few thousand come and go in message after message: one string for each spares building it again, hashing it again at
- * every lookup, and a copy in every entry that is kept. The tables have fixed sizes, so no peer can fill them.
+ * Converts binary uids to interned strings. The same uids recur in every message, so caching them saves
+ * formatting, hashing and memory. The cache has a fixed size, so a peer cannot grow it.
  */
 import { interned, type Uid } from '../core/model/address.js'
 
-/** More than the members of any cluster; a power of two. A uid has two places, and takes one from another uid where both are taken. */
+/** The size of the two-way set-associative cache: a power of two, above the maximum cluster size. */
 const PLACES = 16_384
 
 const highs = new Uint32Array(PLACES)
@@ -17,7 +17,7 @@ export function uidText(high: number, low: number): Uid {
   if (holds(first, high, low)) return texts[first] as Uid
   const second = first ^ 1
   if (holds(second, high, low)) return texts[second] as Uid
-  // The one that was first stays for another turn: it may be in use still.
+  // Demote the previous entry to the second slot, because it may still be in use.
   put(second, highs[first] as number, lows[first] as number, texts[first] as Uid)
   return put(first, high, low, interned(hex(high) + hex(low)))
 }

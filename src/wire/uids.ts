@@ -1,19 +1,19 @@
-/** The uids of a message that is being written. The same few thousand come and go in message after message: each is read once. */
+/** Assigns uid references for the encoder. Parsed uids are cached across messages. */
 import type { Uid } from '../core/model/address.js'
 import { WIRE_LIMITS } from './limits.js'
 
-/** As many as a message has room for, twice: the table is cleared between two messages only. */
+/** Twice the uids of one message, because the cache is cleared only between messages. */
 const NUMBERS_MAX = 2 * (WIRE_LIMITS.referencesMax + 1)
 
 const numbers = new Map<Uid, number>()
 const numberedHighs = new Uint32Array(NUMBERS_MAX)
 const numberedLows = new Uint32Array(NUMBERS_MAX)
-/** By number: the message that refers to it, and how. */
+/** Per cached uid: the last message that used it, and its reference in that message. */
 const messages = new Float64Array(NUMBERS_MAX)
 const references = new Uint16Array(NUMBERS_MAX)
 let messageCount = 0
 
-/** References to uids in one message that is being written, from 1, in the order in which they were first asked for. One message at a time. */
+/** Numbers the uids of one message from 1, in order of first use. Only one instance may be in use. */
 export class UidReferences {
   private readonly message = ++messageCount
   private readonly used: number[] = []
@@ -26,13 +26,13 @@ export class UidReferences {
     return this.used.length
   }
 
-  /** Undefined for one that has none yet. */
+  /** Returns the uid's reference, or undefined if this message has not used it. */
   get(uid: Uid): number | undefined {
     const number = numbers.get(uid)
     return number !== undefined && messages[number] === this.message ? references[number] : undefined
   }
 
-  /** `halves` reads one that is new to this process. */
+  /** Adds a uid and returns its reference. `halves` parses it on a cache miss. */
   add(uid: Uid, halves: (uid: Uid) => { readonly high: number; readonly low: number }): number {
     let number = numbers.get(uid)
     if (number === undefined) {

@@ -1,7 +1,7 @@
 /**
- * Checks the shape of a FlatBuffer before any generated accessor touches it: the JavaScript runtime follows
- * whatever offset it reads. Knows no message; a `TableShape` says what to expect. Meaning is checked by the decoder.
- * Reading stays linear: what tables, vectors and strings occupy may not add up to more than the buffer.
+ * Verifies a FlatBuffer's structure against a `TableShape`, because the JavaScript runtime follows offsets
+ * unchecked. The decoder validates the values. The objects' total size may not exceed the buffer, which keeps
+ * decoding time linear.
  */
 import { WIRE_LIMITS } from './limits.js'
 
@@ -49,9 +49,8 @@ const IDENTIFIER_BYTES = 4
 const TABLE_BYTES_MAX = 0x7fff
 
 /**
- * Verifies a whole buffer whose root is `shape`. Returns undefined when every generated accessor of the shape's
- * fields stays inside the buffer, else what is wrong, as `path: reason`. Slots the shape does not name are skipped:
- * a later schema may append fields. Which fields must be present is for the caller.
+ * Returns undefined if all fields of `shape` can be read safely, or else an error as `path: reason`. Ignores
+ * unknown slots, so that later schemas can append fields. Does not check for required fields.
  */
 export function verifyBuffer(bytes: Uint8Array, shape: TableShape, identifier: string): string | undefined {
   return new Verifier(bytes).root(shape, identifier)
@@ -70,7 +69,7 @@ class Verifier {
   root(shape: TableShape, identifier: string): string | undefined {
     const { length } = this.bytes
     if (length < OFFSET_BYTES + IDENTIFIER_BYTES) return 'buffer: too short for a root'
-    // The builder pads at the end to the widest alignment, never less than 4: without this, cut padding would go unseen.
+    // The builder pads to at least 4 bytes. This check detects truncated padding.
     if (length % 4 !== 0) return 'buffer: length is not a multiple of 4'
     for (let i = 0; i < IDENTIFIER_BYTES; i++) {
       if (this.bytes[OFFSET_BYTES + i] !== identifier.charCodeAt(i)) return 'buffer: not this kind of message'
@@ -129,7 +128,7 @@ class Verifier {
     }
   }
 
-  /** Follows the offset at `at`. Offsets are unsigned and never 0, so what refers always precedes what it refers to. */
+  /** Follows the offset at `at`. Offsets must point forward, which excludes cycles. */
   private reference(at: number, path: string, visit: (to: number) => string | undefined): string | undefined {
     if (at % OFFSET_BYTES !== 0) return `${path}: misaligned`
     const offset = this.view.getUint32(at, true)
@@ -179,7 +178,7 @@ class Verifier {
     return undefined
   }
 
-  /** Takes `size` bytes at `at` for one object; the sum can only exceed the buffer when objects overlap. */
+  /** Accounts for one object's bytes. The total can exceed the buffer only if objects overlap. */
   private claim(at: number, size: number, path: string): string | undefined {
     if (at + size > this.bytes.length) return `${path}: runs past the end`
     this.claimed += size

@@ -17,7 +17,7 @@ export function checkMessage(uid: Uid, bytes: Uint8Array): void {
   if (bytes.length <= MESSAGE_BYTES_MAX) return
   throw new SkeinError(
     'ERR_SKEIN_FRAME_TOO_LARGE',
-    `message to ${uid} is ${bytes.length} bytes long, at most ${MESSAGE_BYTES_MAX} fit a control frame; nothing was sent`,
+    `cannot send to ${uid}: the message is ${bytes.length} bytes long, and the limit for a control frame is ${MESSAGE_BYTES_MAX}; nothing was sent`,
   )
 }
 

@@ -60,7 +60,7 @@ export class PlaneContext {
     this.heartbeat = options.heartbeat
     checkSecrets(secrets)
     if (secrets !== undefined && auth === undefined)
-      throw new TypeError('secrets need `auth` to be proved by')
+      throw new TypeError('`auth` is required when `secrets` is set')
     this.admission = secrets === undefined ? undefined : new Authenticator(auth!, secrets)
   }
 

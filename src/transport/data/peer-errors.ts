@@ -6,7 +6,7 @@ import { DATA_LIMITS } from '../limits.js'
 export function tooManyPeers(): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_OUTBOX_FULL',
-    `something is under way with ${DATA_LIMITS.associationsMax} peers, the most there may be; nothing was queued. Wait until some of it is done`,
+    `the limit of ${DATA_LIMITS.associationsMax} active peers is reached; nothing was queued. Retry when pending messages and requests have completed`,
     { retryable: true },
   )
 }
@@ -14,6 +14,6 @@ export function tooManyPeers(): SkeinError {
 export function goneForGood(uid: Uid): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_QUARANTINED',
-    `the incarnation ${uid} has left or is quarantined, and nothing is exchanged with it any more; nothing was queued. Ask its next one`,
+    `incarnation ${uid} has left or is quarantined; nothing was queued. If the node has rejoined, send to its new incarnation`,
   )
 }

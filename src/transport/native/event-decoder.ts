@@ -191,7 +191,7 @@ export class EventDecoder {
       case EventCode.startFailed:
         return { type: 'startFailed', message: this.textAt(at) }
       default:
-        throw new TypeError(`event code ${code}: the addon is of another version`)
+        throw new TypeError(`unknown event code ${code}: the addon is from another version of skein. Reinstall or rebuild it`)
     }
   }
 
@@ -262,6 +262,6 @@ export class EventDecoder {
 
 function named<T>(names: readonly (T | undefined)[], code: number): T {
   const name = names[code]
-  if (name === undefined) throw new TypeError(`reason code ${code}: the addon is of another version`)
+  if (name === undefined) throw new TypeError(`unknown reason code ${code}: the addon is from another version of skein. Reinstall or rebuild it`)
   return name
 }

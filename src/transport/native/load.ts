@@ -38,13 +38,13 @@ function findAddon(): Addon {
   for (const path of [`prebuilds/${platform}/skein.node`, 'build/Release/skein.node']) {
     const binary = join(root, path)
     if (!existsSync(binary)) {
-      tried.push(`${path} (not there)`)
+      tried.push(`${path} (not found)`)
       continue
     }
     try {
       const addon = requireHere(binary) as Partial<Addon>
       if (addon.layout === ADDON_LAYOUT) return addon as Addon
-      tried.push(`${path} (of another version: layout ${addon.layout}, wanted ${ADDON_LAYOUT})`)
+      tried.push(`${path} (built for another version: layout ${addon.layout}, expected ${ADDON_LAYOUT})`)
     } catch (error) {
       cause ??= error
       tried.push(`${path} (${error instanceof Error ? error.message : String(error)})`)
@@ -65,7 +65,7 @@ const OTHER_RUNTIMES = { bun: 'Bun', deno: 'Deno', electron: 'Electron' } as con
 function obstacleOn({ platform, versions }: NodeJS.Process): string | undefined {
   for (const [key, name] of Object.entries(OTHER_RUNTIMES)) {
     if (versions[key] === undefined) continue
-    return `the native binary calls the libuv and OpenSSL of Node.js, which ${name} ${versions[key]} does not offer it`
+    return `the native binary requires the libuv and OpenSSL of Node.js, which ${name} ${versions[key]} does not provide`
   }
   return platform === 'win32' ? 'there is no native binary for Windows' : undefined
 }

@@ -84,7 +84,7 @@ class NativeTransport implements Transport {
 
   start(sink: Sink): Promise<Address> {
     if (this.closing !== undefined) {
-      return Promise.reject(new SkeinError('ERR_SKEIN_CLOSED', 'this transport is closed; make a new one'))
+      return Promise.reject(new SkeinError('ERR_SKEIN_CLOSED', 'this transport is closed; create a new one'))
     }
     this.starting ??= this.listen(this.mover.before(this.own.before(sink)))
     return this.starting
@@ -188,7 +188,7 @@ class NativeTransport implements Transport {
       const ring = new ArrayBuffer(NATIVE_LIMITS.ringBytes)
       this.decoder = new EventDecoder(ring)
       if (!this.native.start(ring, () => this.drain()))
-        return this.onStarted({ type: 'startFailed', message: 'no control thread' })
+        return this.onStarted({ type: 'startFailed', message: 'the control thread could not be started' })
       const early = this.early ?? []
       this.early = undefined
       for (const run of early) run()

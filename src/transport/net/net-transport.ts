@@ -96,7 +96,7 @@ class NetTransport extends EngineTransport {
 
   start(sink: EventSink): Promise<Address> {
     if (this.closing !== undefined) {
-      return Promise.reject(new SkeinError('ERR_SKEIN_CLOSED', 'this transport is closed; make a new one'))
+      return Promise.reject(new SkeinError('ERR_SKEIN_CLOSED', 'this transport is closed; create a new one'))
     }
     this.starting ??= this.listen(this.mover.before(this.own.before(sink)))
     return this.starting
