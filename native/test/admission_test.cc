@@ -1,5 +1,4 @@
-// Admission by secrets: who is let in, what a proof covers, and that neither a recorded, a changed nor a
-// missing one opens anything.
+// Shared-secret authentication: what a proof covers, and that replayed, modified or missing proofs fail.
 #include <algorithm>
 #include <string_view>
 
@@ -23,7 +22,7 @@ using namespace std::string_view_literals;
 const std::vector<uint8_t> kOld(16, 'o');
 const std::vector<uint8_t> kNew(256, 'n');
 
-// As `docs/internals/protocol.md` has it, and not as the code does it.
+// Follows `docs/internals/protocol.md`, independently of the code under test.
 Proof ProofBy(const std::vector<uint8_t>& secret, std::string_view label, Bytes hello, Bytes ack) {
   const auto length = static_cast<uint32_t>(hello.size());
   const Bytes parts[] = {{reinterpret_cast<const uint8_t*>(label.data()), label.size()},
@@ -54,7 +53,7 @@ bool IsIn(const WorldNode& node, uint64_t now_us) {
   return !node.lanes.empty() || node.LinkedTo(kHigh, now_us) || node.LinkedTo(kLow, now_us);
 }
 
-TEST("secrets in common let both sides in, on the link and on lanes") {
+TEST("a shared secret authenticates both sides, on the link and on lanes") {
   const std::vector<Secrets> lists = {{kOld}, {kOld, kNew}, {kNew, kOld}, {kNew}, {kOther, kNew}};
   for (size_t one = 0; one < lists.size(); ++one) {
     for (size_t other = 0; other < lists.size(); ++other) {
@@ -73,7 +72,7 @@ TEST("secrets in common let both sides in, on the link and on lanes") {
       CHECK(a.lanes.size() == (common ? 1 : 0) && b.lanes.size() == (common ? 1 : 0));
       const uint64_t turned_away = a.counters.Get(BadInputReason::kUnauthenticated);
       CHECK(common ? turned_away == 0 : turned_away > 1);
-      // The other end is told why it is left.
+      // The acceptor learns why it was rejected.
       CHECK(b.Count(EventType::kBadInput) == turned_away);
       CHECK(common || a.Last(EventType::kBadInput)->secrets == core::SecretMismatch::kDiffer);
       CHECK(common || b.Last(EventType::kBadInput)->secrets == core::SecretMismatch::kDiffer);
@@ -82,7 +81,7 @@ TEST("secrets in common let both sides in, on the link and on lanes") {
   }
 }
 
-TEST("who has no secret is refused by who has one, and asked again by nobody but himself") {
+TEST("a node with a secret rejects a node without one") {
   World world(1);
   WorldNode& open = world.Add(kLow);
   WorldNode& closed = world.Add(kHigh, {kOld});
@@ -106,14 +105,14 @@ TEST("who has no secret is refused by who has one, and asked again by nobody but
   CHECK(!IsIn(open, world.now_us) && !IsIn(closed, world.now_us));
 }
 
-TEST("the acceptor's proofs and the dialler's are those of the page") {
+TEST("both sides' proofs match the protocol specification") {
   for (const Lane lane : {Lane::kControl, Lane::kOrdinary}) {
     World world(1);
     WorldNode& a = world.Add(kLow, {kOld, kNew});
     WorldNode& b = world.Add(kHigh);
     HandDriven peer(world, a);
     std::vector<uint8_t> hello = core::EncodeHelloBody(HelloWithNonce(b, lane));
-    // A later version's, and covered all the same.
+    // The proof also covers bytes that a later version appends.
     hello.push_back(99);
     peer.Write(FrameKind::kHello, hello);
     const SeenFrame ack = peer.Last();
@@ -132,7 +131,7 @@ TEST("the acceptor's proofs and the dialler's are those of the page") {
   }
 }
 
-// A node with a secret, a good link to it, and the rest of the world.
+// A node with a secret and a healthy link.
 struct Guarded {
   Guarded() : world(1), a(world.Add(kLow, {kOld})), friendly(world.Add(0x300, {kOld})), b(world.Add(kHigh)) {
     friendly.plane->Connect(a.address, 0, world.now_us);
@@ -140,7 +139,7 @@ struct Guarded {
     CHECK(a.LinkedTo(friendly.uid, world.now_us));
   }
 
-  // After this many pieces of bad input of that kind; and the good link never noticed.
+  // Checks the count of bad input, and that the healthy link was unaffected.
   void CheckShut(BadInputReason reason, size_t count) {
     world.Run(3 * kSecondUs);
     CHECK(!a.LinkedTo(kHigh, world.now_us) && a.lanes.empty());
@@ -161,7 +160,7 @@ TEST("a ready without the right proof is refused") {
   const Answer answers[] = {
       [](Bytes, const std::vector<uint8_t>&) { return std::vector<uint8_t>(); },
       [](Bytes, const std::vector<uint8_t>&) { return std::vector<uint8_t>(32); },
-      // Cut short.
+      // Truncated.
       [](Bytes hello, const std::vector<uint8_t>& ack) {
         const Proof proof = ProofBy(kOld, kDialler, hello, Signed(ack, 1));
         return std::vector<uint8_t>(proof.begin(), proof.end() - 1);
@@ -189,7 +188,7 @@ TEST("a ready without the right proof is refused") {
   }
 }
 
-TEST("a recorded handshake opens nothing when it is played again") {
+TEST("a replayed handshake is rejected") {
   Guarded guarded;
   guarded.world.Cut(guarded.a, guarded.friendly);
   const core::Hello said = HelloWithNonce(guarded.b, Lane::kOrdinary);
@@ -219,7 +218,7 @@ TEST("a recorded handshake opens nothing when it is played again") {
   guarded.CheckShut(BadInputReason::kUnauthenticated, 4);
 }
 
-TEST("a nonce that is cut short is malformed, one that is missing is refused") {
+TEST("a truncated nonce is malformed, and a missing one is refused") {
   Guarded guarded;
   std::vector<uint8_t> hello = core::EncodeHelloBody(HelloWithNonce(guarded.b, Lane::kControl));
   for (size_t cut = 1; cut <= core::limits::kNonceBytes; ++cut) {
@@ -237,7 +236,7 @@ TEST("a nonce that is cut short is malformed, one that is missing is refused") {
   bare.CheckShut(BadInputReason::kUnauthenticated, 2);
 }
 
-TEST("nothing is believed before the proof: a quarantine neither, nor another's name") {
+TEST("quarantine notices and identities are not trusted before authentication") {
   Guarded guarded;
   HandDriven peer(guarded.world, guarded.a);
   peer.WriteHello(HelloWithNonce(guarded.b, Lane::kControl));
@@ -259,7 +258,7 @@ TEST("nothing is believed before the proof: a quarantine neither, nor another's 
   CHECK(named.a.Count(EventType::kIdentityChanged) == 0 && named.a.Count(EventType::kSuspicion) == 0);
 }
 
-// What a dialler with a secret makes of an ack whose proofs it finds changed.
+// Returns why a dialler rejects a modified ack, or nullopt if it accepts it.
 std::optional<BadInputReason> Judge(void (*change)(std::vector<uint8_t>*, size_t covered_bytes)) {
   World world(1);
   WorldNode& a = world.Add(kLow, {kOld});
@@ -282,7 +281,7 @@ std::optional<BadInputReason> Judge(void (*change)(std::vector<uint8_t>*, size_t
   return reason;
 }
 
-TEST("an ack is taken with a proof that is right, alone or among others, and not otherwise") {
+TEST("an ack is accepted only if one of its proofs is valid") {
   CHECK(!Judge([](std::vector<uint8_t>*, size_t) {}).has_value());
   CHECK(!Judge([](std::vector<uint8_t>* ack, size_t at) {
            (*ack)[at] = 4;
@@ -299,7 +298,7 @@ TEST("an ack is taken with a proof that is right, alone or among others, and not
   CHECK(Judge([](std::vector<uint8_t>* ack, size_t at) { ack->resize(at); }) == BadInputReason::kBadHello);
   CHECK(Judge([](std::vector<uint8_t>* ack, size_t) { ack->back() ^= 1; }) ==
         BadInputReason::kUnauthenticated);
-  // No flag: whoever answers knows nothing of secrets.
+  // Without the flag, the acceptor has no secrets.
   CHECK(Judge([](std::vector<uint8_t>* ack, size_t) {
           (*ack)[offsetof(core::HelloBody, flags)] = 0;
         }) == BadInputReason::kUnauthenticated);
@@ -311,8 +310,7 @@ struct Carried {
   bool changed;
 };
 
-// Carries a handshake between two nodes, with one bit of one frame changed on the way, if the frame is so
-// long, and its CRC made right again.
+// Relays a handshake, flipping one bit of one frame and repairing its CRC.
 Carried Carry(Lane lane, size_t frame, size_t bit) {
   World world(1);
   WorldNode& a = world.Add(kLow, {kOld});
@@ -343,7 +341,7 @@ Carried Carry(Lane lane, size_t frame, size_t bit) {
   return {ups(a) > before, ups(b) > before, changed};
 }
 
-TEST("every bit of a handshake counts: changed on the way, it lets nobody in") {
+TEST("flipping any bit of a handshake fails authentication") {
   for (const Lane lane : {Lane::kControl, Lane::kLarge}) {
     const Carried whole = Carry(lane, 0, SIZE_MAX);
     CHECK(whole.dialler_in && whole.acceptor_in && !whole.changed);
@@ -359,7 +357,7 @@ TEST("every bit of a handshake counts: changed on the way, it lets nobody in") {
   }
 }
 
-TEST("random streams at a guarded door open nothing") {
+TEST("random input never authenticates") {
   Guarded guarded;
   core::Random random(11);
   for (int round = 0; round < 5000; ++round) {

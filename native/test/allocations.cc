@@ -1,4 +1,4 @@
-// The program's own operator new: every form of it that the library has ends here.
+// Replaces the global operator new, to count allocations.
 #include "allocations.h"
 
 #include <atomic>

@@ -1,3 +1,5 @@
+// Feeds synthetic heartbeats to one control plane.
+
 #include "beating.h"
 
 #include "hand_driven.h"

@@ -1,4 +1,4 @@
-// A control plane that watches peers whose beats are made by hand, so that nobody but the plane does anything.
+// A control plane that watches synthetic peers, so that its own cost can be measured in isolation.
 #pragma once
 
 #include <vector>
@@ -11,7 +11,7 @@ class Beating {
  public:
   explicit Beating(uint32_t peers);
 
-  // One beat of every peer, evenly over an interval.
+  // Sends one heartbeat per peer, spread evenly over an interval.
   void Round();
 
   const WorldNode& Observer() const { return *node_; }

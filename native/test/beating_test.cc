@@ -1,4 +1,4 @@
-// What a beat costs once everything has its place.
+// The steady-state cost of a heartbeat.
 #include "allocations.h"
 #include "beating.h"
 #include "check.h"
@@ -6,7 +6,7 @@
 namespace skein::test {
 namespace {
 
-TEST("a beat from a watched peer allocates nothing") {
+TEST("a heartbeat from a watched peer allocates nothing") {
   constexpr uint32_t kPeers = 20;
   Beating beating(kPeers);
   // The window of the detector fills up first.

@@ -1,5 +1,4 @@
-// The control plane on a simulated network: one link per pair whatever the order of things, verdicts,
-// quarantine.
+// The control plane on a simulated network: one link per pair in any event order, suspicion, and quarantine.
 #include "../core/limits.h"
 #include "check.h"
 #include "plane_world.h"
@@ -47,7 +46,7 @@ TEST("crossed dials: one link on both sides, never down, messages flow, over 200
   }
 }
 
-TEST("messages of a session arrive in order, and of a replaced one under its own number") {
+TEST("messages arrive in order, and those of a replaced session keep its number") {
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     World world(seed);
     world.piece_bytes_max = 30;
@@ -90,7 +89,7 @@ TEST("a killed peer is gone after two refusals, once, and silence follows") {
   CHECK(a.Last(EventType::kSuspicion)->reason == static_cast<uint8_t>(core::SuspicionCause::kSilence));
 }
 
-TEST("a cut is silence, not gone; healing takes a new socket and one beat") {
+TEST("a partition is reported as silence, and recovery needs a new socket and one heartbeat") {
   World world(4);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
@@ -108,7 +107,7 @@ TEST("a cut is silence, not gone; healing takes a new socket and one beat") {
   CHECK(a.Count(EventType::kLinkDown) == 0);
 }
 
-TEST("a cut that heals before a dial does needs no new socket") {
+TEST("a partition that heals before a redial succeeds needs no new socket") {
   World world(9);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
@@ -122,7 +121,7 @@ TEST("a cut that heals before a dial does needs no new socket") {
   CHECK(a.Count(EventType::kLinkDown) == 0 && b.Count(EventType::kLinkDown) == 0);
 }
 
-TEST("an outage is not learnt: the next one is noticed as fast") {
+TEST("an outage is not sampled, so the next one is detected as quickly") {
   World world(11);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
@@ -140,8 +139,7 @@ TEST("an outage is not learnt: the next one is noticed as fast") {
   CHECK(Suspects(a, b));
 }
 
-// A is linked to B; B's next socket has said hello, and the present one goodbye(superseded) and FIN. The
-// successor.
+// Starts a replacement handshake from B, ends the current link as superseded, and returns the replacement.
 core::ConnectionId AnnounceSuccessor(World& world, WorldNode& a, WorldNode& b) {
   b.plane->Connect(a.address, 0, world.now_us);
   world.Run(kSecondUs);
@@ -163,7 +161,7 @@ core::ConnectionId AnnounceSuccessor(World& world, WorldNode& a, WorldNode& b) {
   return successor;
 }
 
-TEST("a link whose successor was announced is held for it") {
+TEST("a superseded link is held open for its replacement") {
   World world(12);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
@@ -172,7 +170,7 @@ TEST("a link whose successor was announced is held for it") {
   CHECK(a.Count(EventType::kLinkUp) == 2 && a.Count(EventType::kLinkDown) == 0);
 }
 
-TEST("a link whose successor fails falls at once, and within the bound when nothing is heard of it") {
+TEST("a held link goes down when its replacement fails or times out") {
   for (const bool fails : {true, false}) {
     World world(13);
     WorldNode& a = world.Add(kLow);
@@ -188,14 +186,13 @@ TEST("a link whose successor fails falls at once, and within the bound when noth
   }
 }
 
-TEST("our own pause is charged to nobody") {
+TEST("a local pause causes no suspicion") {
   World world(5);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
   a.plane->Watch(b.uid, b.address, world.now_us);
   world.Run(2 * kSecondUs);
-  // What the shell does on waking up: the clock has jumped, the pause is told first, input is read, then
-  // deadlines.
+  // Follow the I/O layer's order after a pause: report it, read input, then fire deadlines.
   world.now_us += 30 * kSecondUs;
   const core::Absence absence{.gap_us = 30 * kSecondUs, .late_us = 30 * kSecondUs};
   a.plane->OnAbsence(absence, world.now_us);
@@ -205,7 +202,7 @@ TEST("our own pause is charged to nobody") {
   CHECK(a.Count(EventType::kSuspicion) == 0);
 }
 
-TEST("quarantine: told, closed, refused, nothing delivered") {
+TEST("quarantine notifies the peer, closes the link, refuses redials and delivers nothing") {
   World world(6);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
@@ -232,7 +229,7 @@ TEST("a final refusal by one incarnation does not stop the dials for another tha
   CHECK(a.Count(EventType::kRefused) > 1);
   CHECK(a.Count(EventType::kGated) > 1);
   CHECK(a.Last(EventType::kSuspicion) != nullptr);
-  // Meant for the refusing one itself, it is final.
+  // The refusal is final if the dial expected the refusing incarnation.
   WorldNode& c = world.Add(kLow + 1);
   b.plane->Quarantine(c.uid, core::QuarantineReason::kOperator, world.now_us);
   c.plane->Connect(b.address, b.uid, world.now_us);
@@ -241,7 +238,7 @@ TEST("a final refusal by one incarnation does not stop the dials for another tha
   CHECK(c.Count(EventType::kQuarantinedBy) == 1);
 }
 
-TEST("stalled is an edge that follows the loop age in beats") {
+TEST("stalled is reported when the loop age in heartbeats crosses the threshold") {
   World world(7);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
@@ -256,7 +253,7 @@ TEST("stalled is an edge that follows the loop age in beats") {
   CHECK(a.Count(EventType::kSuspicion) == 0);
 }
 
-TEST("after our own pause the age of a stall is told anew, once") {
+TEST("a stall is reported once more after a local pause") {
   World world(7);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
@@ -272,7 +269,7 @@ TEST("after our own pause the age of a stall is told anew, once") {
   }
 }
 
-TEST("an inbox at its bound closes the link that feeds it, and takes no new one") {
+TEST("a full inbox closes the sending link and refuses new ones") {
   World world(8);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
@@ -302,7 +299,7 @@ void StepAtRandom(World& world) {
       return one.plane->Watch(other.uid, other.address, world.now_us);
     case 3:
       one.plane->Unwatch(other.uid, world.now_us);
-      // Nobody withdraws a suspicion of somebody who is not watched any more.
+      // Unwatching emits no recovery event, so add one.
       one.events.push_back({EventType::kSuspicion, 0, false, other.uid, 0, 0, ""});
       return;
     case 4:
@@ -317,7 +314,7 @@ void StepAtRandom(World& world) {
   }
 }
 
-// Every linkUp and linkDown in turn, sessions rising by one, and what they add up to is what is the case.
+// Checks that link events alternate, that sessions rise by one, and that both match the final state.
 void CheckLinkEvents(const World& world, const WorldNode& node) {
   std::map<core::Uid, uint32_t> session;
   std::map<core::Uid, bool> linked;
@@ -343,7 +340,7 @@ void ForEachPair(World& world, const std::function<void(WorldNode&, WorldNode&)>
   }
 }
 
-TEST("random lives: cuts, probes, watches, connects and disconnects leave no contradiction") {
+TEST("random partitions, probes, watches, connects and disconnects leave a consistent state") {
   for (uint64_t seed = 1; seed <= 400; ++seed) {
     World world(seed);
     world.piece_bytes_max = 50;
@@ -353,7 +350,7 @@ TEST("random lives: cuts, probes, watches, connects and disconnects leave no con
       world.Run(world.random.Next() % 300'000);
     }
     for (const auto& node : world.nodes) CheckLinkEvents(world, *node);
-    // Healed and wanted: everybody finds everybody, and nobody is suspected.
+    // After healing, all pairs link and no peer is suspected.
     ForEachPair(world, [&](WorldNode& one, WorldNode& other) {
       world.Heal(one, other);
       one.plane->Watch(other.uid, other.address, world.now_us);

@@ -1,4 +1,4 @@
-// Dial numbers, and what a dial may be taken as an answer to.
+// Dial numbers, and which dials answer a probe.
 #include "../core/limits.h"
 #include "lane_rig.h"
 
@@ -23,7 +23,7 @@ uint32_t NextDialTo(Linked& pair) {
   return core::DecodeHelloBody(hello.body).value_or(core::Hello()).dial;
 }
 
-TEST("a hello that comes to nothing teaches no dial number, one that is completed does") {
+TEST("only a completed handshake raises the dial number") {
   Linked untaught(1);
   HandDriven stray(untaught.world, untaught.a);
   stray.WriteHello(HelloOf(untaught.b, UINT32_MAX, Lane::kControl));
@@ -38,7 +38,7 @@ TEST("a hello that comes to nothing teaches no dial number, one that is complete
   CHECK(NextDialTo(taught) == 41);
 }
 
-TEST("where numbers have come to an end a side may replace its own link, and none of the other's") {
+TEST("at the maximum dial number, a dialler can replace only its own link") {
   Linked pair(1);
   for (int round = 0; round < 3; ++round) {
     HandDriven last(pair.world, pair.a);
@@ -50,7 +50,7 @@ TEST("where numbers have come to an end a side may replace its own link, and non
   lower.WriteHello(HelloOf(pair.b, UINT32_MAX - 1, Lane::kControl));
   CHECK(lower.Refusal() == core::RefusalReason::kSuperseded);
   CHECK(NextDialTo(pair) == UINT32_MAX);
-  // Below the end an equal number is the same dial, come twice.
+  // Below the maximum, an equal number is a duplicate dial.
   Linked equal(1);
   HandDriven higher(equal.world, equal.a);
   higher.WriteHello(HelloOf(equal.b, 9, Lane::kControl));
@@ -60,12 +60,12 @@ TEST("where numbers have come to an end a side may replace its own link, and non
   CHECK(again.Refusal() == core::RefusalReason::kSuperseded);
 }
 
-TEST("a pair whose numbers have come to an end finds together again") {
+TEST("a pair at the maximum dial number can reconnect") {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     World world(seed);
     WorldNode& a = world.Add(seed % 2 == 0 ? kLow : kHigh);
     WorldNode& b = world.Add(seed % 2 == 0 ? kHigh : kLow);
-    // A link of which b knows nothing: its process has forgotten it, say.
+    // Create a half-open link that b does not know about.
     HandDriven last(world, a);
     last.WriteHello(HelloOf(b, UINT32_MAX, Lane::kControl));
     last.Write(FrameKind::kReady, {});
@@ -85,7 +85,7 @@ TEST("a pair whose numbers have come to an end finds together again") {
   }
 }
 
-// a's dial to b's address is under way when it is asked whether b is there.
+// A probe of b that is requested while a dial to b is in flight.
 struct Asked {
   Asked() : world(1), a(world.Add(kLow)), b(world.Add(kHigh)) {
     world.Cut(a, b);
@@ -102,7 +102,7 @@ struct Asked {
   WorldNode& b;
 };
 
-TEST("a dial from before the question is no answer to a probe; the next one follows at once") {
+TEST("the failure of an earlier dial does not answer a probe, which dials again immediately") {
   for (const GatedReason reason : {GatedReason::kRefused, GatedReason::kTimeout}) {
     Asked asked;
     asked.Fail(reason);
@@ -115,7 +115,7 @@ TEST("a dial from before the question is no answer to a probe; the next one foll
   }
 }
 
-TEST("gone takes two refusals since the question") {
+TEST("a probe reports gone only after two refusals of its own dials") {
   Asked asked;
   asked.Fail(GatedReason::kRefused);
   // The second refusal comes late enough to confirm the first, if that one counted.
@@ -130,7 +130,7 @@ TEST("gone takes two refusals since the question") {
   CHECK(asked.a.Last(EventType::kProbed)->reason == static_cast<uint8_t>(ProbeOutcome::kGone));
 }
 
-TEST("an answer is one, whichever dial it came to") {
+TEST("an ack to an earlier dial answers a probe") {
   Asked asked;
   HandDriven dial = HandDriven::LastDial(asked.world, asked.a);
   dial.Write(FrameKind::kHelloAck, AckBody(asked.b, 1, Lane::kControl));

@@ -1,5 +1,4 @@
-// The ring between two threads: order, wholeness, and that a wake-up after each Put is enough to see
-// everything.
+// The event ring across two threads: ordering, reassembly, and no missed wake-ups.
 #include "../io/event_ring.h"
 
 #include <atomic>
@@ -30,7 +29,7 @@ class Reader {
  public:
   Reader(EventRing* ring, const std::vector<uint8_t>& memory) : ring_(ring), memory_(memory) {}
 
-  // Everything that is there.
+  // Reads all available records.
   void Drain() {
     for (uint64_t end = ring_->Available(); position_ < end; end = ring_->Consume(position_)) {
       while (position_ < end) ReadOne();
@@ -43,7 +42,7 @@ class Reader {
  private:
   void ReadOne() {
     const size_t at = position_ % memory_.size();
-    // Alone first: the mark that says to start over may lie in the last eight bytes.
+    // Read only the length first, because the wrap marker may be in the last eight bytes.
     if (core::Load<uint32_t>(memory_.data() + at) == 0) {
       position_ += memory_.size() - at;
       return;
@@ -67,7 +66,7 @@ class Reader {
   uint32_t offset_ = 0;
 };
 
-TEST("event ring: what does not fit waits, and comes out in order") {
+TEST("event ring: overflow is delivered in order") {
   std::vector<uint8_t> memory(kCapacity);
   EventRing ring(memory.data(), kCapacity);
   Reader reader(&ring, memory);
@@ -80,7 +79,7 @@ TEST("event ring: what does not fit waits, and comes out in order") {
   }
 }
 
-TEST("event ring: the overflow is bounded for messages, and takes what must not be lost") {
+TEST("event ring: a full overflow drops messages but accepts essential events") {
   std::vector<uint8_t> memory(kCapacity);
   EventRing ring(memory.data(), kCapacity);
   uint32_t put = 0;
@@ -90,7 +89,7 @@ TEST("event ring: the overflow is bounded for messages, and takes what must not 
   CHECK(ring.Full());
   CHECK(!PutMessage(&ring, put, 1));
   CHECK(!ring.Put({.type = core::EventType::kBadInput}));
-  // A peer sets the pace of these: 108 MB of beats with alternating loop ages once queued 192 MB.
+  // A peer controls the rate of these events, so they must be bounded too.
   CHECK(!ring.Put({.type = core::EventType::kStalled}));
   CHECK(ring.Put({.type = core::EventType::kLinkDown}));
 }
@@ -115,7 +114,7 @@ TEST("event ring: a reader that is woken after each Put misses nothing, between 
       reader.Drain();
       last_progress = Clock::now();
     } else if (Clock::now() - last_progress > std::chrono::seconds(10)) {
-      break;  // stuck: what waits was not announced
+      break;  // stuck: a wake-up was missed
     }
   }
   CHECK(reader.messages == kMessages);

@@ -1,4 +1,4 @@
-// Admission without a library: a keyed hash that no adversary would be stopped by, and nonces from a seed.
+// An insecure Authenticator for tests: a simple keyed hash and seeded nonces.
 #pragma once
 
 #include <vector>

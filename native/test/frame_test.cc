@@ -53,7 +53,7 @@ TEST("crc32c: the check value, continuation, hardware equal to table") {
   }
 }
 
-TEST("frame reader: any cut of the stream gives the same frames") {
+TEST("frame reader: any chunking of the stream gives the same frames") {
   std::vector<uint8_t> stream;
   for (uint32_t sequence = 1; sequence <= 20; ++sequence) {
     const std::vector<uint8_t> frame = Message(sequence, sequence % 5 == 0 ? 3000 : sequence);
@@ -81,7 +81,7 @@ TEST("frame reader: any cut of the stream gives the same frames") {
   }
 }
 
-TEST("frame reader: a length is believed only up to the bound, and memory only for what arrived") {
+TEST("frame reader: enforces the length limit, and allocates only for received bytes") {
   FrameView frame;
   std::vector<uint8_t> huge = {0xff, 0xff, 0xff, 0xff, 1, 2, 3};
   FrameReader reader;
@@ -127,7 +127,7 @@ TEST("hello: round trip, every truncation refused, a longer one read") {
   CHECK(DecodeHelloBody(longer).has_value());
 }
 
-TEST("hello: a nonce is all there or refused, and what follows it is handed out") {
+TEST("hello: rejects a truncated nonce, and returns the bytes after a complete one") {
   Hello hello = SampleHello();
   hello.lane = Lane::kLarge;
   hello.nonce.emplace();
@@ -141,7 +141,7 @@ TEST("hello: a nonce is all there or refused, and what follows it is handed out"
   CHECK(rest.size() == 2 && rest[0] == 7);
 }
 
-TEST("hello: the proofs of an ack are 1 to 4, and whole") {
+TEST("hello: an ack has 1 to 4 complete proofs") {
   for (uint32_t count = 0; count <= 255; ++count) {
     std::vector<uint8_t> rest(1 + count * limits::kProofBytes, 5);
     rest[0] = static_cast<uint8_t>(count);
@@ -167,7 +167,7 @@ TEST("hello: with the longest names, a nonce and every proof it fits into a firs
   CHECK(kHeaderBytes + EncodeHelloBody(hello).size() + proofs <= limits::kHelloFrameBytesMax);
 }
 
-TEST("proofs are equal when every byte is, and no length passes for another") {
+TEST("proofs are equal only if their lengths and all bytes match") {
   std::vector<uint8_t> one(limits::kProofBytes, 9);
   CHECK(EqualInConstantTime(one, std::vector<uint8_t>(limits::kProofBytes, 9)));
   CHECK(!EqualInConstantTime(one, Bytes(one).first(31)) && !EqualInConstantTime({}, one));
@@ -178,7 +178,7 @@ TEST("proofs are equal when every byte is, and no length passes for another") {
   }
 }
 
-TEST("hello: no uid, no dial, no lane of ours, nothing to dial, names too long are refused") {
+TEST("hello: rejects a missing uid, dial number or address, an unknown lane and overlong names") {
   const auto refused = [](auto change) {
     Hello hello = SampleHello();
     change(hello);
@@ -208,7 +208,7 @@ TEST("hello: random bytes behind a right magic never read out of bounds") {
   CHECK(read < 20'000);
 }
 
-TEST("utf-8: the forms that no text has") {
+TEST("utf-8: rejects invalid sequences") {
   const auto valid = [](const std::string& text) { return IsUtf8(BytesOf(text)); };
   CHECK(valid("") && valid("skein") && valid("\xC3\xA9") && valid("\xE2\x82\xAC") &&
         valid("\xF0\x9F\x90\xA6"));

@@ -12,7 +12,7 @@ struct SeenFrame {
   std::vector<uint8_t> body;
 };
 
-// What `hello` of a node would say to whoever advertises `dialed`.
+// Builds the hello that `node` would send.
 core::Hello HelloOf(const WorldNode& node, uint32_t dial, core::Lane lane);
 
 std::vector<uint8_t> FrameOf(core::FrameKind kind, core::Bytes body);

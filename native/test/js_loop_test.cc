@@ -35,7 +35,7 @@ void uv_close(uv_handle_t*, uv_close_cb) {}
 namespace skein::io {
 namespace {
 
-TEST("js loop: one that does not turn ages, and an idle one is young again though its ping was lost") {
+TEST("js loop: a blocked loop ages, and an idle one recovers from a lost ping") {
   JsLoop loop;
   const JsLoop::OnTurn nothing = [](void*) {};
   CHECK(loop.Open(nullptr, nothing, nullptr) == 0);

@@ -1,4 +1,4 @@
-// Lanes whose handshake is cut short: by quarantine, by shutdown, by their number, by anything at random.
+// Lane handshakes that are interrupted by quarantine, shutdown, the dial limit or random faults.
 #include <algorithm>
 
 #include "../core/limits.h"
@@ -39,7 +39,7 @@ TEST("quarantine ends lane handshakes in every phase, without a frame") {
   CHECK(later.Refusal() == core::RefusalReason::kQuarantined);
 }
 
-TEST("a link held for its successor is not held for a lane") {
+TEST("a pending lane handshake does not hold a superseded link open") {
   Linked pair(1);
   const core::ConnectionId link = pair.a.plane->Peers(pair.world.now_us).front().link;
   HandDriven lane(pair.world, pair.a);
@@ -67,7 +67,7 @@ TEST("at shutdown pending lanes are closed, without an event, and none is opened
   CHECK(pair.a.dialled.size() == dials);
 }
 
-TEST("so many lane dials are under way, and one more fails until one has ended") {
+TEST("lane dials beyond the limit fail until one has ended") {
   Linked pair(1);
   pair.world.Cut(pair.a, pair.b);
   for (uint32_t dial = 1; dial <= core::limits::kLaneDialsMax; ++dial) {
@@ -83,7 +83,7 @@ TEST("so many lane dials are under way, and one more fails until one has ended")
   pair.Open(pair.a, pair.b, Lane::kOrdinary, 10'000);
   CHECK(pair.a.Count(EventType::kLaneFailed) == 1);
   pair.world.Run(2 * kSecondUs);
-  // All others have timed out, and given up their places.
+  // The others have timed out and freed their slots.
   CHECK(pair.a.Count(EventType::kLaneFailed) == core::limits::kLaneDialsMax + 1);
   for (uint32_t dial = 1; dial <= core::limits::kLaneDialsMax; ++dial) {
     pair.Open(pair.a, pair.b, Lane::kOrdinary, dial);
@@ -132,7 +132,7 @@ void CheckOutcomes(const World& world, const WorldNode& node, uint32_t opened) {
   CHECK(node.counters.Get(BadInputReason::kUnexpectedFrame) == 0);
 }
 
-TEST("random lives: every lane dial has one outcome, and nobody accepts a lane that its dialler has not") {
+TEST("under random faults, each lane dial has one outcome, and no lane opens only at the acceptor") {
   size_t handed_over = 0;
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     World world(seed);

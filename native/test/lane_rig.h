@@ -36,7 +36,7 @@ struct Linked {
     }
   }
 
-  // a was told once that this dial failed, and why.
+  // Checks that a reported this dial's failure once, with this reason.
   void CheckFailed(core::LaneFailedReason reason, core::Lane lane, uint32_t dial) {
     CHECK(a.Count(core::EventType::kLaneFailed) == 1);
     CHECK(a.counters.Get(core::Counter::kLaneDialsFailed) == 1);

@@ -1,5 +1,4 @@
-// Data lanes up to their hand-over: who gets which socket, what becomes of one that fails, and that nothing
-// else is touched by any of it.
+// Data lanes up to their handover: ownership of sockets, failures, and independence from the control link.
 #include "../core/limits.h"
 #include "check.h"
 #include "lane_rig.h"
@@ -13,7 +12,7 @@ using core::FrameKind;
 using core::Lane;
 using core::LaneFailedReason;
 
-TEST("a lane is handed over on both sides under one name, and carries bytes both ways") {
+TEST("a lane is handed over on both sides with the same rank, and carries bytes both ways") {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     Linked pair(seed);
     pair.Open(pair.a, pair.b, Lane::kOrdinary, 5);
@@ -27,7 +26,7 @@ TEST("a lane is handed over on both sides under one name, and carries bytes both
     CHECK(pair.b.lanes[0].lane.peer.address == pair.a.address);
     pair.a.SendOnLane(pair.a.lanes[0], std::string(1000, 'a'));
     pair.b.SendOnLane(pair.b.lanes[0], "from b");
-    // Longer than any timeout of the handshake: nothing of the control plane's is left that could end it.
+    // Wait beyond the handshake timeout, to show that no deadline is left.
     pair.world.Run(10 * kSecondUs);
     CHECK(pair.b.lanes[0].received == std::string(1000, 'a') && pair.a.lanes[0].received == "from b");
     CHECK(!pair.a.lanes[0].ended && !pair.b.lanes[0].ended);
@@ -77,7 +76,7 @@ TEST("bytes read past the handshake travel with the lane") {
   CHECK(pair.a.lanes[1].lane.dialler == pair.b.uid && pair.a.lanes[1].lane.dial == 1);
 }
 
-TEST("without a link, or with a name that no hello carries, a lane fails at once") {
+TEST("a lane fails immediately without a link, or with an invalid lane or dial number") {
   World world(1);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
@@ -100,7 +99,7 @@ TEST("without a link, or with a name that no hello carries, a lane fails at once
   }
 }
 
-TEST("a lane that is refused, lost or turned away fails once, and is not tried again") {
+TEST("a lane that is refused, lost or rejected fails once and is not retried") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     Linked refused(seed);
     refused.b.listening = false;
@@ -126,7 +125,7 @@ TEST("a lane that is refused, lost or turned away fails once, and is not tried a
   unreachable.CheckFailed(LaneFailedReason::kUnreachable, Lane::kLarge, 6);
 }
 
-TEST("a lane fails by its handshake on whatever is not the ack that was asked for") {
+TEST("a lane's handshake fails on anything but the expected ack") {
   using Play = void (*)(Linked&, HandDriven&);
   const Play plays[] = {
       [](Linked&, HandDriven& dial) { dial.End(); },
@@ -151,7 +150,7 @@ TEST("a lane fails by its handshake on whatever is not the ack that was asked fo
     Linked pair(1);
     HandDriven dial = pair.OpenByHand(Lane::kOrdinary, 7);
     play(pair, dial);
-    // Whatever else comes, the outcome was told.
+    // Later input must not produce a second outcome.
     dial.Write(FrameKind::kHelloAck, AckBody(pair.b, 7, Lane::kOrdinary));
     dial.End();
     pair.world.Run(5 * kSecondUs);
@@ -164,7 +163,7 @@ TEST("a lane fails by its handshake on whatever is not the ack that was asked fo
   silent.CheckFailed(LaneFailedReason::kTimeout, Lane::kOrdinary, 7);
 }
 
-TEST("a lane of a peer needs no link here, is never superseded, and teaches no dial number") {
+TEST("an inbound lane needs no link, is never superseded, and does not affect dial numbers") {
   World world(1);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
@@ -188,7 +187,7 @@ TEST("a lane of a peer needs no link here, is never superseded, and teaches no d
   CHECK(hello.has_value() && hello->dial == 2 && hello->lane == Lane::kControl);
 }
 
-TEST("what is not a lane's hello and ready ends that connection and nothing else") {
+TEST("an unexpected frame in a lane handshake closes only that connection") {
   struct Attempt {
     FrameKind kind;
     std::vector<uint8_t> body;
@@ -232,7 +231,7 @@ TEST("what is not a lane's hello and ready ends that connection and nothing else
   pair.CheckLinkUntouched();
 }
 
-TEST("a handshake that is handed over leaves the count of those that wait") {
+TEST("a lane no longer counts as a pending handshake after its handover") {
   World world(1);
   WorldNode& a = world.Add(kLow);
   WorldNode& b = world.Add(kHigh);
@@ -243,7 +242,7 @@ TEST("a handshake that is handed over leaves the count of those that wait") {
   }
   CHECK(a.lanes.size() == 2 * core::limits::kPendingHandshakesMax);
   CHECK(a.counters.Get(BadInputReason::kTooManyConnections) == 0);
-  // Nor is it waited for in any other way.
+  // No deadline is left either.
   CHECK(a.plane->NextDeadline() == core::kNever);
 }
 

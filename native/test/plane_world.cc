@@ -58,7 +58,7 @@ void WorldNode::Shutdown(core::ConnectionId id) {
   world_->SendOn(socket.wire, socket.initiator, World::Kind::kEnd, {});
 }
 
-// The world's wires have no resets: an end is an end.
+// The simulated network only counts resets.
 void WorldNode::Reset(core::ConnectionId) { ++resets; }
 
 void WorldNode::Destroy(core::ConnectionId id) {

@@ -1,6 +1,5 @@
-// Control planes joined by simulated sockets on one virtual clock: a seeded, repeatable network in memory.
-// Bytes take time and arrive in random pieces; hosts can be cut off, killed, paused. Lanes that were handed
-// over go on carrying bytes; what a plane writes to a connection that a test drives by hand is kept for it.
+// Control planes on a seeded in-memory network with a virtual clock. Bytes arrive late and in random chunks,
+// and hosts can be partitioned, killed or paused. Lanes keep carrying bytes after their handover.
 #pragma once
 
 #include <map>
@@ -69,7 +68,7 @@ class WorldNode final : public core::Effects {
   std::vector<SeenEvent> events;
   std::vector<HeldLane> lanes;
   int resets = 0;
-  // By connection: what was written where no simulated socket is.
+  // The output of each connection that a test drives by hand.
   std::map<core::ConnectionId, std::vector<uint8_t>> unwired;
   std::vector<core::ConnectionId> dialled;
   bool listening = true;
@@ -96,11 +95,12 @@ class World {
   explicit World(uint64_t seed) : random(seed) {}
 
   WorldNode& Add(core::Uid uid, Secrets secrets = {});
-  // Until then everything that is due happens, in order of time and then of insertion.
+  // Runs all events in this period, ordered by time and then by insertion.
   void Run(uint64_t for_us);
-  // Connects between the two vanish, and bytes wait as TCP's retransmissions do; nothing is closed.
+  // Partitions two nodes: connects are lost and data is held, but nothing closes.
   void Cut(const WorldNode& a, const WorldNode& b);
-  // What waited arrives; unless the sockets of before stay dead, as behind a middlebox that forgot them.
+  // Delivers held data. Without `revive`, existing sockets stay dead, as behind a firewall that lost its
+  // state.
   void Heal(const WorldNode& a, const WorldNode& b, bool revive = true);
   // The process dies: its sockets end, later connects are refused.
   void Kill(WorldNode& node);
@@ -130,7 +130,7 @@ class World {
     bool open[2] = {true, true};
     uint64_t earliest_us[2] = {0, 0};  // keeps each direction in order
     bool dead = false;
-    std::vector<Happening> waiting;  // for the end of a cut
+    std::vector<Happening> waiting;  // held until the partition heals
   };
 
   void Schedule(uint64_t at_us, Happening happening);

@@ -1,4 +1,4 @@
-// Refusals where there are secrets: what is proven ends something, what is not does not.
+// With secrets, only an authenticated refusal is trusted.
 #include <string_view>
 
 #include "../core/limits.h"
@@ -21,7 +21,7 @@ constexpr core::Uid kThird = 0x300;
 
 const std::vector<uint8_t> kShared(16, 's');
 
-// As `docs/internals/protocol.md` has it, and not as the code does it.
+// Follows `docs/internals/protocol.md`, independently of the code under test.
 std::vector<uint8_t> Proven(const RefusalBody& refusal, const std::vector<uint8_t>& secret, Bytes hello) {
   constexpr std::string_view kLabel = "skein refusal\0"sv;
   const auto length = static_cast<uint32_t>(hello.size());
@@ -54,7 +54,7 @@ struct Dialling {
     world.Run(1000);
   }
 
-  // Answers the dial under way, and waits for the next one; what it had said.
+  // Refuses the pending dial, waits for the next one, and returns the refused hello.
   SeenFrame Refuse(Bytes (*make)(const SeenFrame& hello, std::vector<uint8_t>* body)) {
     HandDriven dial = HandDriven::LastDial(world, a);
     const SeenFrame hello = dial.Last();
@@ -74,7 +74,7 @@ struct Dialling {
 
 uint32_t DialOf(const SeenFrame& hello) { return core::DecodeHelloBody(hello.body)->dial; }
 
-TEST("an acceptor proves its refusal to who has a nonce, whether or not he knows the secret") {
+TEST("an acceptor authenticates its refusal of any hello with a nonce") {
   World world(1);
   WorldNode& a = world.Add(kLow, {kOther, kShared});
   WorldNode& b = world.Add(kHigh);
@@ -103,7 +103,7 @@ TEST("an acceptor proves its refusal to who has a nonce, whether or not he knows
   CHECK(stranger.Last().body.size() == sizeof(RefusalBody));
 }
 
-TEST("quarantine is believed of whoever proves to know the secret, and of nobody else") {
+TEST("a quarantine refusal is trusted only if it is authenticated") {
   for (const bool shares : {true, false}) {
     World world(1);
     WorldNode& a = world.Add(kLow, {kShared});
@@ -118,7 +118,7 @@ TEST("quarantine is believed of whoever proves to know the secret, and of nobody
   }
 }
 
-TEST("every bit of a refusal counts: changed on the way, it ends nothing") {
+TEST("flipping any bit of a refusal invalidates it") {
   size_t bits = SIZE_MAX;
   size_t believed = 0;
   for (size_t bit = 0; bit <= bits; ++bit) {
@@ -134,11 +134,11 @@ TEST("every bit of a refusal counts: changed on the way, it ends nothing") {
     CHECK(dialling.a.Last(EventType::kRefused) == nullptr ||
           dialling.a.Last(EventType::kRefused)->on == (bit < bits));
   }
-  // The one that nothing was changed in.
+  // Only the unmodified refusal is trusted.
   CHECK(believed == 1);
 }
 
-TEST("a refusal of one dial proves nothing on the next one") {
+TEST("a refusal cannot be replayed on the next dial") {
   Dialling dialling(kHigh);
   static std::vector<uint8_t> recorded;
   dialling.Refuse([](const SeenFrame& hello, std::vector<uint8_t>* body) -> Bytes {
@@ -150,7 +150,7 @@ TEST("a refusal of one dial proves nothing on the next one") {
   CHECK(dialling.a.Count(EventType::kRefused) == 2 && dialling.a.Last(EventType::kRefused)->on);
 }
 
-TEST("a stranger at a watched address is nobody's death, nor an answer to a question") {
+TEST("an unauthenticated peer at a watched address neither reports gone nor answers a probe") {
   World world(1);
   WorldNode& a = world.Add(kLow, {kShared});
   WorldNode& b = world.Add(kHigh, {kShared});

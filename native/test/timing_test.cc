@@ -1,4 +1,4 @@
-// Detector, back-off, deadlines and pauses: everything that time is an argument of.
+// The detector, backoff, deadlines and pause measurement.
 #include <algorithm>
 #include <cmath>
 
@@ -14,7 +14,7 @@
 namespace skein::core {
 namespace {
 
-TEST("phi: zero before the first beat, rises with silence, crosses where it says") {
+TEST("phi: starts at zero, rises with silence, and reaches the threshold at SuspectAfterMs") {
   PhiAccrual phi({.threshold = 8, .interval_ms = 1000, .acceptable_pause_ms = 2000});
   CHECK(phi.Phi(1e9) == 0);
   phi.Heartbeat(10'000, 0);
@@ -29,7 +29,7 @@ TEST("phi: zero before the first beat, rises with silence, crosses where it says
   CHECK(std::isfinite(phi.Phi(1e12)));
 }
 
-TEST("phi: the window forgets, and an interval that is not learnt changes nothing but the last arrival") {
+TEST("phi: old samples expire, and an unsampled interval changes only the last arrival") {
   PhiAccrual steady(
       {.interval_ms = 100, .acceptable_pause_ms = 0, .min_std_deviation_ms = 10, .window_size = 10});
   double now = 0;
@@ -42,7 +42,7 @@ TEST("phi: the window forgets, and an interval that is not learnt changes nothin
   CHECK(steady.SuspectAfterMs() > before + 190);
 }
 
-TEST("back-off: doubles to the cap of the draw, floored, reset starts over") {
+TEST("backoff: doubles up to the cap, has a minimum, and can be reset") {
   Random random(42);
   Backoff backoff(100'000);
   uint64_t bound = 100'000;
@@ -56,7 +56,7 @@ TEST("back-off: doubles to the cap of the draw, floored, reset starts over") {
   CHECK(backoff.NextUs(10'000'000, &random) <= 100'000);
 }
 
-TEST("back-off: jitter is full, not a nudge around the bound") {
+TEST("backoff: jitter covers the full range") {
   Random random(7);
   uint64_t low = UINT64_MAX;
   uint64_t high = 0;
@@ -86,7 +86,7 @@ TEST("deadline table: moves, clears, and fires equal times in key order") {
   CHECK(table.Next() == kNever);
 }
 
-TEST("deadline table: what is put off fires at its last time, in its turn") {
+TEST("deadline table: a postponed deadline fires at its latest time, in order") {
   DeadlineTable<int> table;
   for (uint64_t at = 10; at <= 100; at += 10) table.Set(1, at);
   table.Set(2, 40);
@@ -101,7 +101,7 @@ TEST("deadline table: what is put off fires at its last time, in its turn") {
   CHECK(table.PopDue(100) == 1 && table.PopDue(100) == 3 && table.Next() == kNever);
 }
 
-TEST("phi: beats held back by a lost segment count with the rhythm at which they were sent") {
+TEST("phi: a burst after packet loss is sampled by its send times") {
   const PhiOptions options{
       .interval_ms = 100, .acceptable_pause_ms = 1000, .min_std_deviation_ms = 1, .window_size = 100};
   PhiOptions by_arrival = options;
@@ -119,12 +119,12 @@ TEST("phi: beats held back by a lost segment count with the rhythm at which they
   CHECK(std::abs(arrived.MeanMs() - 100) < 1);
   CHECK(std::abs(sent.MeanMs() - 180) < 1);
   CHECK(sent.DeviationMs() < arrived.DeviationMs());
-  // A sender that lies about its clock moves nothing beyond what was asked of it.
+  // False send times cannot raise a sample above the requested interval.
   for (int beat = 0; beat < 100; ++beat) sent.Heartbeat(now += 100, 1e12 * beat);
   CHECK(std::abs(sent.MeanMs() - 100) < 1);
 }
 
-TEST("local health: strain adds up, decays, and never stretches patience beyond three") {
+TEST("local health: strain accumulates and decays, and the multiplier never exceeds three") {
   LocalHealth health;
   CHECK(health.Patience(0) == 1);
   health.NoteLate(30'000, 1000);
@@ -136,7 +136,7 @@ TEST("local health: strain adds up, decays, and never stretches patience beyond 
   CHECK(health.Patience(1e9) < 1.000001);
 }
 
-TEST("local health: one bad link says nothing about us, one peer after another does") {
+TEST("local health: delays count only if they affect different peers") {
   LocalHealth health;
   for (int time = 0; time < 10; ++time) health.NoteHeldUp(7, time);
   CHECK(health.Patience(10) == 1);
@@ -144,7 +144,7 @@ TEST("local health: one bad link says nothing about us, one peer after another d
   CHECK(health.Patience(10) == 1.5);
 }
 
-TEST("tally: shadows are mistaken where their own threshold was passed") {
+TEST("statistics: each shadow threshold counts its own false positives") {
   DetectionTally tally;
   tally.NoteSilence(1000, 1000, 3000);
   tally.NoteSilence(2600, 1000, 3000);
@@ -152,7 +152,7 @@ TEST("tally: shadows are mistaken where their own threshold was passed") {
   CHECK(tally.shadows[3].mistakes == 0 && tally.shadows[0].mistaken_ms == 1100);
 }
 
-TEST("pause meter: late is late after the time that was meant; only a long gap is told of") {
+TEST("pause meter: measures lag from the planned wake-up, and reports only long gaps") {
   PauseMeter meter;
   CHECK(!meter.Tick(1'000'000).Any());
   CHECK(!meter.Tick(1'100'000).Any());

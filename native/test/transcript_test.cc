@@ -1,5 +1,4 @@
-// A man in the middle of two nodes that share a secret, who knows none: he has one end prove what the other
-// takes for something else.
+// A man in the middle without the secret tries to shift the boundary between hello and ack in a transcript.
 #include "check.h"
 #include "hand_driven.h"
 
@@ -11,7 +10,7 @@ using core::FrameKind;
 
 constexpr core::Uid kForged = 0xE71100000000BAD0;
 
-// The beginning of an ack by nobody, with room for `text_bytes` of somebody else's bytes as its last name.
+// The start of a forged ack, whose last string will contain `text_bytes` of the real ack.
 std::vector<uint8_t> ForgedHead(uint32_t dial, size_t text_bytes) {
   const std::string cluster = "world";
   const std::string advertised = "evil.example";
@@ -33,7 +32,7 @@ std::vector<uint8_t> ForgedHead(uint32_t dial, size_t text_bytes) {
   return bytes;
 }
 
-TEST("what was proved as a part of the hello is no part of an ack") {
+TEST("bytes authenticated as part of the hello cannot pass as part of the ack") {
   World world(1);
   const Secrets shared{std::vector<uint8_t>(16, 7)};
   // The acceptor's uid is text as well, so that its ack can pass for a name.
@@ -56,7 +55,7 @@ TEST("what was proved as a part of the hello is no part of an ack") {
   const size_t signed_bytes = honest.Last().body.size() - proofs.size();
   const std::vector<uint8_t> head = ForgedHead(asked->dial, signed_bytes - core::limits::kNonceBytes);
 
-  // Bytes behind a hello are a later version's: the acceptor proves them along with the hello.
+  // The acceptor ignores trailing bytes in a hello, but its proof covers them.
   HandDriven acceptor(world, b);
   std::vector<uint8_t> longer = hello.body;
   longer.insert(longer.end(), head.begin(), head.end());

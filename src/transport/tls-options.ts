@@ -47,9 +47,9 @@ export function checkServerTls(given: CertificateOptions): TlsOptions {
 
 function checked(given: CertificateOptions, needsCa: boolean): TlsOptions {
   if (typeof given !== 'object' || given === null)
-    throw new BadTlsOption('', 'no object', 'an object with cert, key and ca')
+    throw new BadTlsOption('', 'not an object', 'an object with cert, key and ca')
   if (given.passphrase !== undefined && typeof given.passphrase !== 'string')
-    throw new BadTlsOption('passphrase', 'no string', 'the passphrase of the key or of the pfx')
+    throw new BadTlsOption('passphrase', 'not a string', 'the passphrase of the key or of the pfx')
   const isPfx = given.pfx !== undefined
   const { certificates, key } = isPfx ? ownOfPfx(given) : ownOfParts(given)
   const own = certificates.find(({ parsed }) => parsed.checkPrivateKey(key))
@@ -90,7 +90,7 @@ export function secureContextOptions({ cert, key, ca, crl }: TlsOptions): Secure
 /** Describes a certificate for messages, by its alternative names or else its subject. */
 export function subjectOf(certificate: X509Certificate): string {
   const names = certificate.subjectAltName?.replace(/\b(DNS|IP Address):/g, '')
-  return `the certificate for ${names ?? certificate.subject?.replaceAll('\n', ', ') ?? 'nobody'}`
+  return `the certificate for ${names ?? certificate.subject?.replaceAll('\n', ', ') ?? 'an unnamed subject'}`
 }
 
 const joined = (certificates: readonly Certificate[]) => certificates.map(({ pem }) => pem).join('')
@@ -140,7 +140,11 @@ function ownOfPfx(given: CertificateOptions): Own {
   const [source, passphrase] = theOne('pfx', given.pfx, 'buf', given.passphrase)
   const pfx = bytesOf(source)
   if (pfx === undefined || !isDer(pfx))
-    throw new BadTlsOption('pfx', 'not PKCS #12', 'the bytes of a .pfx or .p12 file, read without an encoding')
+    throw new BadTlsOption(
+      'pfx',
+      'not PKCS #12',
+      'the bytes of a .pfx or .p12 file, read without an encoding',
+    )
   const { keys, certificates } = contentOfPfx(pfx, passphrase)
   if (keys.length !== 1) throw new BadTlsOption('pfx', `a file with ${keys.length} keys`, ONE_IDENTITY)
   return { certificates: certificatesOf('pfx', certificates), key: keys[0]! }
@@ -233,5 +237,5 @@ function mistakeIn(text: string, label: string | undefined): string {
   if (text.includes('-----BEGIN ')) return 'PEM that is truncated, or has lost its line breaks'
   if (text.startsWith('LS0tLS1CRUdJTi')) return 'PEM that is still encoded as base64'
   if (/^[^\n]*\.(pem|crt|cer|key|der|crl)$/.test(text)) return 'the name of a file, not its content'
-  return text.startsWith('0') && text.includes('\uFFFD') ? 'DER that was read as a string' : 'no PEM'
+  return text.startsWith('0') && text.includes('\uFFFD') ? 'DER that was read as a string' : 'not PEM'
 }

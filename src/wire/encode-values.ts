@@ -15,6 +15,7 @@ export function uid(tables: EncodeTables, value: Uid, what: string): number {
 
 /** Checks that the value is an integer from `min` to the u32 maximum. */
 export function counter(value: number, what: string, min: 0 | 1): number {
-  if (value >>> 0 !== value || value < min) refuse(what, value, `an integer from ${min} to ${WIRE_LIMITS.counterMax}`)
+  if (value >>> 0 !== value || value < min)
+    refuse(what, value, `an integer from ${min} to ${WIRE_LIMITS.counterMax}`)
   return value
 }

@@ -24,7 +24,7 @@ describe('virtual clock', () => {
     )
   })
 
-  it('stands at the time of the timer that runs, and takes new ones from there', () => {
+  it('reports the running timer’s time, and schedules new timers from it', () => {
     const clock = new VirtualClock()
     const seen: number[] = []
     clock.schedule(10, () => {
@@ -37,7 +37,7 @@ describe('virtual clock', () => {
     expect(clock.eventCount).toBe(3)
   })
 
-  it('does not run what lies beyond, and runs it later', () => {
+  it('leaves later timers for a later run', () => {
     const clock = new VirtualClock()
     let ran = 0
     clock.schedule(10, () => {
@@ -89,7 +89,7 @@ describe('virtual clock', () => {
     expect(clock.nextEventMs()).toBeUndefined()
   })
 
-  it('lets what a timer throws out, and goes on with the next one', () => {
+  it('propagates a timer’s exception, then continues with the next timer', () => {
     const clock = new VirtualClock()
     let ran = false
     clock.schedule(1, () => {

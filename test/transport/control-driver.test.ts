@@ -34,7 +34,7 @@ function setUp(onBatch?: (driver: ControlDriver, batch: readonly TransportEvent[
   const lanes: FakeLane[] = []
   /** What the adapter was asked for, in order. */
   const asked: string[] = []
-  /** What the port answers next. */
+  /** Controls the result of the next handover. */
   const next = { isGone: false }
   const engine = new ControlPlane({ ...RIG_OPTIONS, random: () => 0.5 })
   const driver = new ControlDriver(OWN_UID, engine, {
@@ -60,7 +60,7 @@ function setUp(onBatch?: (driver: ControlDriver, batch: readonly TransportEvent[
   const runPostponed = () => {
     for (const run of postponed.splice(0)) run()
   }
-  /** A link that came in; what follows on it is given to `data`. */
+  /** Establishes an inbound connection. */
   const link = (more: Partial<Hello> = {}) => {
     const connection = driver.newConnectionId()
     driver.socketInput({ type: 'accepted', connection, remote: 'peer:1' })
@@ -68,7 +68,7 @@ function setUp(onBatch?: (driver: ControlDriver, batch: readonly TransportEvent[
     driver.socketInput({ type: 'data', connection, bytes: encodeFrame(FrameKind.ready) })
     return connection
   }
-  /** A lane of ours that is answered. */
+  /** Dials a lane and answers it. */
   const dialLane = () => {
     driver.openLane(PEER_UID, 'ordinary', 3)
     const dialled = effects.at(-1)!
@@ -102,7 +102,7 @@ function hello(more: Partial<Hello>): Hello {
 const typesOf = (batches: TransportEvent[][]) => batches.map((batch) => batch.map((event) => event.type))
 
 describe('control driver', () => {
-  it('hands over what one socket input caused as one batch, before it returns', () => {
+  it('delivers the events of one socket input synchronously, as one batch', () => {
     const { driver, batches, link, message } = setUp()
     const connection = link()
     const bytes = new Uint8Array(Buffer.concat([message(1), message(2), message(3)]))
@@ -111,7 +111,7 @@ describe('control driver', () => {
     expect(driver.counters()['wakeups']).toBe(2)
   })
 
-  it('postpones what a command caused, once, and drain forestalls it', () => {
+  it('defers the events of a command, unless drain is called', () => {
     const { driver, batches, postponed, link, runPostponed } = setUp()
     link()
     driver.disconnect(PEER_ADDRESS)
@@ -135,7 +135,7 @@ describe('control driver', () => {
     expect(typesOf(batches)).toEqual([['linkUp'], ['linkDown']])
   })
 
-  it('does not call the sink while the sink is being called', () => {
+  it('never re-enters the sink', () => {
     let depth = 0
     let deepest = 0
     const { batches, link, runPostponed } = setUp((driver) => {
@@ -152,7 +152,7 @@ describe('control driver', () => {
     expect(deepest).toBe(1)
   })
 
-  it('goes on after a sink that throws, whose error reaches its caller', () => {
+  it('propagates an exception from the sink, and keeps delivering', () => {
     let thrown = 0
     const { driver, batches, link, message } = setUp(() => {
       thrown += 1
@@ -164,7 +164,7 @@ describe('control driver', () => {
     expect(typesOf(batches)).toEqual([['linkUp'], ['message'], ['message']])
   })
 
-  it('shuts down when its last socket is closed, disarms, and is deaf from then on', async () => {
+  it('finishes its shutdown with the last socket, disarms its timer and ignores later input', async () => {
     const { driver, effects, armed, batches, link } = setUp()
     const connection = link()
     let done = false
@@ -187,11 +187,11 @@ describe('control driver', () => {
 })
 
 describe('control driver, handing over a lane', () => {
-  it('tells of it in the order of the other events, with the socket that the adapter made', () => {
+  it('reports it in event order, with the adapter’s socket', () => {
     const { batches, lanes, asked, link, dialLane } = setUp()
     link()
     dialLane()
-    // Behind the hello and `ready`.
+    // The handover follows the hello and `ready`.
     expect(asked.slice(-4)).toEqual(['dial', 'write', 'write', 'handOver'])
     link({ lane: 'large', dial: 5 })
     expect(typesOf(batches)).toEqual([['linkUp'], ['laneOpened'], ['laneOpened']])
@@ -201,7 +201,7 @@ describe('control driver, handing over a lane', () => {
     expect([ours, theirs].map((event) => (event as { socket: unknown }).socket)).toEqual(lanes)
   })
 
-  it('that is gone by then tells the dialler, and nobody else', () => {
+  it('whose socket has closed reports a failure only to the dialler', () => {
     const { batches, next, link, dialLane } = setUp()
     link()
     next.isGone = true
@@ -235,7 +235,7 @@ describe('control driver, handing over a lane', () => {
     expect(typesOf(batches)).toEqual([['laneOpened']])
   })
 
-  it.each(['shutdown', 'stop'] as const)('destroys what nobody has heard of by the %s', (how) => {
+  it.each(['shutdown', 'stop'] as const)('destroys undelivered lanes on %s', (how) => {
     const { driver, batches, lanes, link } = setUp()
     link({ lane: 'ordinary' })
     driver.hold()

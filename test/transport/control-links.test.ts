@@ -39,7 +39,7 @@ function accept(): number {
   return connection
 }
 
-describe('a link that is wanted', () => {
+describe('a requested link', () => {
   it.each([
     ['its end', 'closedByPeer', 0, () => end()],
     ['a close', 'closedByPeer', 0, () => rig.input({ type: 'closed', connection: link, how: 'closed' })],
@@ -92,7 +92,7 @@ describe('a link that is wanted', () => {
         end()
       },
     ],
-  ])('and lost by %s says %s, is dialled after %i ms, and leaves no socket', (_, reason, afterMs, lose) => {
+  ])('lost by %s reports %s, is redialled after %i ms, and leaks no socket', (_, reason, afterMs, lose) => {
     rig.connect()
     lose()
     expect(rig.eventsOf('linkDown')).toEqual([{ type: 'linkDown', uid: PEER_UID, session: 1, reason }])
@@ -104,7 +104,7 @@ describe('a link that is wanted', () => {
   })
 })
 
-describe('a link that only a watch keeps', () => {
+describe('a link held open only by a watch', () => {
   it.each([
     ['a wish for its address', () => rig.connect()],
     ['a wish for its incarnation', () => rig.connect(PEER_UID, ELSEWHERE)],
@@ -124,7 +124,7 @@ describe('a link that only a watch keeps', () => {
     expect(rig.plane.peers(rig.nowMs)).toMatchObject([{ linked: true }])
   })
 
-  it('ends by a quarantine for that reason, and its watch with it', () => {
+  it('is closed as quarantined by a quarantine, which also ends the watch', () => {
     rig.watch()
     rig.disconnect()
     rig.quarantine()
@@ -136,7 +136,7 @@ describe('a link that only a watch keeps', () => {
 })
 
 describe('a link that is replaced', () => {
-  it('delivers under its own session until it has drained, and is no loss', () => {
+  it('delivers under its own session while it drains, without linkDown', () => {
     rig.acceptLink(PEER_UID, 2)
     rig.pass(999)
     rig.data(link, MESSAGE, MESSAGE.subarray(0, 3))
@@ -173,7 +173,7 @@ describe('a link that is replaced', () => {
     expect(rig.dials).toHaveLength(1)
   })
 
-  it('from another address serves the former one no more', () => {
+  it('from another address no longer satisfies a connect to the old address', () => {
     rig.linkFrom(PEER_UID, ELSEWHERE, 2)
     rig.connect()
     expect(rig.dials).toHaveLength(1)
@@ -201,7 +201,7 @@ describe('a handshake', () => {
       'handshake',
       () => rig.input({ type: 'rejected', connection: rig.lastDial, reason: 'unauthenticated' }),
     ],
-  ])('of ours that %s fails once, as %s', (_, reason, fail) => {
+  ])('that is outbound and %s fails once, as %s', (_, reason, fail) => {
     rig.connect(LATER_UID, ELSEWHERE)
     fail()
     expect(rig.eventsOf('gated')).toMatchObject([{ reason, address: ELSEWHERE }])
@@ -210,7 +210,7 @@ describe('a handshake', () => {
     expect([rig.plane.counters()['dialsFailed'], rig.plane.connectionCount]).toEqual([1, 1])
   })
 
-  it('that is complete leaves its place to another', () => {
+  it('no longer counts as pending once it is complete', () => {
     for (let count = 0; count < TRANSPORT_LIMITS.pendingHandshakesMax; count += 1) accept()
     expect(faults()).toEqual([])
   })
@@ -242,7 +242,7 @@ describe('a handshake', () => {
   })
 })
 
-it('messages are numbered and counted, and keep no memory but their own', () => {
+it('messages are numbered and counted, and do not pin larger buffers', () => {
   const before = rig.plane.counters()
   for (const uid of [PEER_UID, PEER_UID, LATER_UID]) rig.plane.send(uid, Uint8Array.of(1))
   rig.data(link, ...Array.from({ length: 9 }, () => MESSAGE))
@@ -268,7 +268,7 @@ describe('the table of peers', () => {
     expect(table.quarantineReason(PEER_UID)).toBe('operator')
   })
 
-  it('forgets one for each that is too many, the longest rested first', () => {
+  it('evicts the longest inactive peer at the limit', () => {
     const table = new PeerTable(createCounters())
     for (let count = 0; count < CONTROL_LINK_LIMITS.pairsMax; count += 1) table.ensure(String(count))
     table.clearLink(table.ensure('0'))
@@ -298,7 +298,7 @@ describe('the driver of a link', () => {
     return { driver, told, later, receive }
   }
 
-  it('holds messages up to its bound each time that the loop stands', () => {
+  it('buffers messages up to the limit each time the loop is blocked', () => {
     const { driver, later, receive } = drive()
     const mebibyte = encodeFrame(FrameKind.message, new Uint8Array(2 ** 20))
     driver.hold()
@@ -314,7 +314,7 @@ describe('the driver of a link', () => {
     expect(driver.counters()['inboxFull']).toBe(1)
   })
 
-  it('delivers after each release, also when somebody else was quarantined meanwhile', () => {
+  it('delivers after each release, even if another peer was quarantined', () => {
     const { driver, told, later, receive } = drive()
     for (const count of [1, 2]) {
       driver.hold()

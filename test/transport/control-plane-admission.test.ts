@@ -18,7 +18,7 @@ const secret = (name: string) => new TextEncoder().encode(name.repeat(16))
 const NONCE = new Uint8Array(TRANSPORT_LIMITS.nonceBytes).fill(0x70)
 const LANES = [undefined, 'ordinary'] as const
 
-/** As the page words it, by another implementation than the engine's. */
+/** Follows the protocol specification, independently of the engine. */
 function proofOf(role: 'acceptor' | 'dialler', name: string, hello: Uint8Array, ack: Uint8Array): Uint8Array {
   const helloBytes = Buffer.alloc(4)
   helloBytes.writeUInt32LE(hello.length)
@@ -63,7 +63,7 @@ function linkWith(rig: PlaneRig, name: string): void {
 }
 
 describe('an acceptor with secrets', () => {
-  it.each(LANES)('shows each of them, and takes any of them (%s)', (lane) => {
+  it.each(LANES)('proves all of them and accepts any (%s)', (lane) => {
     for (const name of 'abcd') {
       const rig = rigWith('abcd')
       const { connection, hello, ack, body } = inbound(rig, lane)
@@ -77,7 +77,7 @@ describe('an acceptor with secrets', () => {
     }
   })
 
-  it('takes a proof with something of a later version behind it', () => {
+  it('accepts a proof with trailing bytes', () => {
     const rig = rigWith('a')
     const { connection, hello, ack } = inbound(rig)
     const proof = proofOf('dialler', 'a', hello, ack)
@@ -111,7 +111,7 @@ describe('an acceptor with secrets', () => {
     },
   )
 
-  it('takes a proof once only, and only on its lane', () => {
+  it('accepts a proof only once, and only on its own lane', () => {
     const rig = rigWith('a')
     const first = inbound(rig)
     const proof = encodeFrame(FrameKind.ready, proofOf('dialler', 'a', first.hello, first.ack))
@@ -122,7 +122,7 @@ describe('an acceptor with secrets', () => {
     expect(badInputs(rig)).toEqual(['unauthenticated', 'unauthenticated'])
   })
 
-  it('refuses a hello without a nonce, before it says anything else of who is known', () => {
+  it('refuses a hello without a nonce before revealing any peer state', () => {
     const rig = rigWith('a')
     rig.input({ type: 'quarantine', uid: PEER_UID, reason: 'operator' })
     for (const [more, reason] of [
@@ -139,7 +139,7 @@ describe('an acceptor with secrets', () => {
     }
   })
 
-  it('does not believe of who has proved nothing that we are quarantined', () => {
+  it('does not trust an unauthenticated quarantine notice', () => {
     const rig = rigWith('a')
     const { connection } = inbound(rig)
     rig.data(connection, encodeQuarantined(OWN_UID, QuarantineReason.operator))
@@ -155,7 +155,7 @@ describe('an acceptor with secrets', () => {
 })
 
 describe('an acceptor without secrets', () => {
-  it('lets everybody in, and proves nothing', () => {
+  it('accepts any peer and sends no proofs', () => {
     const rig = rigWith('')
     const { connection, body } = inbound(rig)
     expect(body).toEqual(encodeHelloBody({ ...rig.hello(OWN_UID), ...ownNames(rig, connection) }))
@@ -163,7 +163,7 @@ describe('an acceptor without secrets', () => {
     expect(rig.eventsOf('linkUp')).toHaveLength(1)
   })
 
-  /** What the ack of this rig says besides what a played hello does. */
+  /** The fields in which the rig's ack differs from a fake hello. */
   function ownNames(rig: PlaneRig, connection: ConnectionId): Partial<Hello> {
     const bind = { host: '10.0.0.1', port: 7000 }
     return { nodeId: 'self', bind, advertised: bind, dialed: bind, dial: rig.dialNumber(connection) }
@@ -171,7 +171,7 @@ describe('an acceptor without secrets', () => {
 })
 
 describe('a dialler with secrets', () => {
-  it.each(LANES)('answers by the first of its own that the acceptor has shown (%s)', (lane) => {
+  it.each(LANES)('answers with its first secret that the acceptor has proved (%s)', (lane) => {
     for (const [ours, theirs, common] of [
       ['ab', 'ba', 'a'],
       ['ab', 'cb', 'b'],
@@ -234,9 +234,9 @@ describe('a dialler with secrets', () => {
         : ackBody(rig, connection, more)
     rig.data(connection, encodeFrame(FrameKind.helloAck, answer(ack, hello)))
     expect(badInputs(rig)).toEqual([reason])
-    // Who shares no secret is told so.
+    // An acceptor that shares no secret gets a goodbye.
     expect(rig.kindsTo(connection)).toEqual(reason === 'unauthenticated' ? ['hello', 'goodbye'] : ['hello'])
-    // Nothing is concluded from what is not proved: not who lives there, nor who does not.
+    // An unauthenticated ack must not show which incarnation is at the address.
     expect(rig.events.map((event) => event.type)).toEqual(['badInput', 'gated'])
     expect(rig.eventsOf('gated')[0]!.reason).toBe('handshake')
   })
@@ -250,7 +250,7 @@ describe('a dialler with secrets', () => {
     expect(rig.eventsOf('laneFailed').map((event) => event.reason)).toEqual(['handshake'])
   })
 
-  it('sees a proved identity as one', () => {
+  it('trusts an authenticated identity', () => {
     const rig = rigWith('a')
     rig.input({ type: 'watch', uid: PEER_UID, address: PEER_ADDRESS })
     const { connection, hello } = outbound(rig)
@@ -263,7 +263,7 @@ describe('a dialler with secrets', () => {
 describe('authorize', () => {
   const named = (nodeId: string): RigOptions => ({ authorize: (_, hello) => hello.nodeId === nodeId })
 
-  it('is asked for every hello and every ack, by connection', () => {
+  it('is called for every hello and ack, with the connection', () => {
     const asked: [ConnectionId, string][] = []
     const rig = new PlaneRig({
       authorize: (connection, hello) => {
@@ -282,7 +282,7 @@ describe('authorize', () => {
     ])
   })
 
-  it('is not asked when something else is amiss, and its no is unauthenticated', () => {
+  it('is skipped after another failure, and rejects as unauthenticated', () => {
     const rig = new PlaneRig(named('somebody else'))
     rig.acceptHello(PEER_UID, 1, { cluster: 'another' })
     const refused = rig.acceptHello()
@@ -302,7 +302,7 @@ describe('authorize', () => {
 })
 
 describe('secrets of the engine', () => {
-  it('are copies: the caller may wipe his', () => {
+  it('are copied, so the caller may wipe them', () => {
     for (const given of [secret('a'), Buffer.from(secret('a'))]) {
       const admission = new Authenticator(countingAuth(), [given])
       given.fill(0)
@@ -311,7 +311,7 @@ describe('secrets of the engine', () => {
     }
   })
 
-  it('prove where the hello ends', () => {
+  it('authenticate the boundary between hello and ack', () => {
     const admission = new Authenticator(countingAuth(), [secret('a')])
     const proofs = (hello: readonly number[], ack: readonly number[]) =>
       admission.acceptorProofs({ hello: Uint8Array.from(hello), ack: Uint8Array.from(ack) })

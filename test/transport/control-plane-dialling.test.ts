@@ -21,7 +21,7 @@ function watchedLink(): { rig: PlaneRig; connection: number } {
   return { rig, connection: rig.answerDial() }
 }
 
-describe('the change of sockets', () => {
+describe('replacing a link’s socket', () => {
   it('raises no linkDown when the old socket ends before its successor is ready', () => {
     const rig = new PlaneRig()
     const old = rig.acceptLink(PEER_UID, 1)
@@ -46,7 +46,7 @@ describe('the change of sockets', () => {
     expect(rig.eventsOf('linkDown').map((event) => event.reason)).toEqual(['superseded'])
   })
 
-  it('raises linkDown as soon as the successor is given up', () => {
+  it('raises linkDown as soon as the successor fails', () => {
     const rig = new PlaneRig()
     const old = rig.acceptLink(PEER_UID, 1)
     const young = rig.acceptHello(PEER_UID, 2)
@@ -57,7 +57,7 @@ describe('the change of sockets', () => {
     expect(rig.eventsOf('linkDown').map((event) => event.reason)).toEqual(['superseded'])
   })
 
-  it('without a successor in sight is the end of the link', () => {
+  it('ends the link if no successor is pending', () => {
     const rig = new PlaneRig()
     const old = rig.acceptLink(PEER_UID, 1)
     rig.data(old, encodeGoodbye(GoodbyeReason.superseded))
@@ -76,7 +76,7 @@ describe('the change of sockets', () => {
     expect(rig.kindsTo(low)).toEqual(['helloAck', 'goodbye'])
   })
 
-  it('ties of dial numbers go by uid', () => {
+  it('breaks ties between dial numbers by uid', () => {
     for (const [peerUid, peerWins] of [
       ['4000000000000000', false],
       ['6000000000000000', true],
@@ -124,7 +124,7 @@ describe('the change of sockets', () => {
 })
 
 describe('dialling', () => {
-  it('takes full jitter between the floor and the back-off, doubled up to its cap', () => {
+  it('uses full jitter above a minimum, and doubles the backoff up to its cap', () => {
     for (const [share, expected] of [
       [0, [10, 10, 10, 10]],
       [1, [100, 200, 400, 400]],
@@ -167,7 +167,7 @@ describe('dialling', () => {
     expect(rig.effects).toContainEqual({ type: 'destroy', connection, reset: true })
   })
 
-  it('never begins two dials to one address within the floor', () => {
+  it('spaces dials to one address by the minimum backoff', () => {
     const rig = new PlaneRig()
     rig.input({ type: 'connect', address: PEER_ADDRESS })
     rig.input({ type: 'opened', connection: rig.dials[0]!.connection })
@@ -177,7 +177,7 @@ describe('dialling', () => {
     expect(rig.dials).toHaveLength(2)
   })
 
-  it('backs off from a peer that goes on answering superseded', () => {
+  it('backs off after repeated superseded refusals', () => {
     const rig = new PlaneRig()
     rig.input({ type: 'connect', address: PEER_ADDRESS })
     for (let round = 0; round < 4; round += 1) {
@@ -190,7 +190,7 @@ describe('dialling', () => {
     expect(rig.dials).toHaveLength(4)
   })
 
-  it('backs off also when it has a link beside which it dials', () => {
+  it('also backs off when dialling in parallel to a silent link', () => {
     const { rig } = watchedLink()
     rig.pass(4500)
     expect(rig.eventsOf('suspicion')).toHaveLength(1)
@@ -204,7 +204,7 @@ describe('dialling', () => {
     expect(rig.eventsOf('gated').length).toBeGreaterThan(before)
   })
 
-  it('takes a final refusal as final for the incarnation that spoke, not for another one expected there', () => {
+  it('applies a final refusal only to the refusing incarnation', () => {
     for (const [expected, isFinal] of [
       [undefined, true],
       [PEER_UID, true],
@@ -222,7 +222,7 @@ describe('dialling', () => {
     }
   })
 
-  it('survives the highest dial number there is', () => {
+  it('handles the maximum dial number', () => {
     const rig = new PlaneRig()
     rig.input({ type: 'connect', address: PEER_ADDRESS })
     const { connection } = rig.dials[0]!
@@ -234,7 +234,7 @@ describe('dialling', () => {
     expect(rig.dialNumber(again)).toBe(0xffff_ffff)
   })
 
-  it('learns no number from a hello that is not completed, for anybody can write one', () => {
+  it('ignores the dial number of an incomplete handshake', () => {
     const rig = new PlaneRig()
     const link = rig.acceptLink(PEER_UID, 3)
     const forged = rig.acceptHello(PEER_UID, 0xffff_ffff)
@@ -249,7 +249,7 @@ describe('dialling', () => {
     expect(rig.dialNumber(connection)).toBe(4)
   })
 
-  it('replaces a dead link also where numbers have come to an end, by a later dial of the same end', () => {
+  it('lets the same dialler replace a dead link at the maximum dial number', () => {
     const rig = new PlaneRig()
     rig.acceptLink(PEER_UID, 0xffff_fffe)
     expect(rig.kindsTo(rig.acceptHello(PEER_UID, 0xffff_fffe))).toEqual(['refusal'])
@@ -261,7 +261,7 @@ describe('dialling', () => {
     expect(rig.eventsOf('linkDown')).toEqual([])
   })
 
-  it('does not look for a lower incarnation where a higher one is linked', () => {
+  it('does not dial an older incarnation at the address of a linked newer one', () => {
     const rig = new PlaneRig()
     rig.acceptLink(PEER_UID, 1)
     rig.input({ type: 'watch', uid: '5f00000000000000', address: PEER_ADDRESS })
@@ -284,7 +284,7 @@ describe('dialling', () => {
     }
   })
 
-  it('refuses to want more addresses than its bound, and counts it', () => {
+  it('refuses and counts addresses beyond wantedPeersMax', () => {
     const rig = new PlaneRig()
     for (let index = 0; index <= TRANSPORT_LIMITS.wantedPeersMax; index += 1) {
       rig.input({ type: 'connect', address: { host: `h${index}`, port: 1 } })

@@ -30,8 +30,8 @@ const ack = (rig: PlaneRig, dial = 7, uid = PEER_UID, lane: 'ordinary' | 'large'
 
 const failures = (rig: PlaneRig) => rig.eventsOf('laneFailed').map((event) => event.reason)
 
-describe('a lane that is dialled', () => {
-  it('goes to the advertised address of the link, and says lane and number', () => {
+describe('an outbound lane', () => {
+  it('dials the advertised address, and sends its lane and dial number', () => {
     const { rig, connection } = dialling()
     expect(rig.dials).toEqual([{ type: 'dial', connection, address: PEER_ADDRESS }])
     rig.input({ type: 'opened', connection })
@@ -39,7 +39,7 @@ describe('a lane that is dialled', () => {
     expect(decodeHello(hello!.body)).toMatchObject({ lane: 'ordinary', dial: 7, dialed: PEER_ADDRESS })
   })
 
-  it('is handed over behind its ready, with what came with the ack, and is forgotten', () => {
+  it('is handed over after ready, with the bytes that followed the ack', () => {
     const { rig, connection } = dialling()
     rig.input({ type: 'opened', connection })
     const tail = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 1)
@@ -81,7 +81,7 @@ describe('a lane that is dialled', () => {
   })
 
   it.each(['refused', 'timeout', 'unreachable'] as const)(
-    'that is %s fails with that reason, once, and no more than that',
+    'that is %s fails once with that reason, and has no other effect',
     (reason) => {
       const { rig, connection } = dialling()
       rig.input({ type: 'watch', uid: PEER_UID, address: PEER_ADDRESS })
@@ -121,7 +121,7 @@ describe('a lane that is dialled', () => {
         return encodeRefusal({ uid: PEER_UID, reason, versionMin: 1, versionMax: 1, detail: 1, dial: 0 })
       },
     ],
-  ])('answered by %s fails, and nothing is concluded', (_, answer) => {
+  ])('answered by %s fails without affecting the link', (_, answer) => {
     const { rig, connection } = dialling()
     rig.input({ type: 'watch', uid: PEER_UID, address: PEER_ADDRESS })
     rig.input({ type: 'opened', connection })
@@ -158,7 +158,7 @@ describe('a lane that is dialled', () => {
     expect(rig.handOvers).toHaveLength(1)
   })
 
-  it('is one of a bounded number at once', () => {
+  it('counts against laneDialsMax', () => {
     const rig = new PlaneRig()
     rig.acceptLink()
     for (let dial = 1; dial <= CONTROL_LINK_LIMITS.laneDialsMax; dial += 1) {
@@ -167,7 +167,7 @@ describe('a lane that is dialled', () => {
     expect(failures(rig)).toEqual([])
     rig.input({ type: 'openLane', uid: PEER_UID, lane: 'ordinary', dial: 1 })
     expect(failures(rig)).toEqual(['unreachable'])
-    // Each way in which a dial ends makes room for one.
+    // Every outcome frees a slot.
     const [first, second] = rig.dials
     rig.input({ type: 'failed', connection: first!.connection, reason: 'refused' })
     rig.input({ type: 'opened', connection: second!.connection })
@@ -181,8 +181,8 @@ describe('a lane that is dialled', () => {
   })
 })
 
-describe('a lane that comes in', () => {
-  it('needs no link, is handed over with what follows ready, and gives its place back', () => {
+describe('an inbound lane', () => {
+  it('needs no link, is handed over with the bytes after ready, and frees its slot', () => {
     const rig = new PlaneRig()
     const connection = rig.acceptHello(PEER_UID, 9, { lane: 'large' })
     expect(decodeHello(rig.framesTo(connection)[0]!.body)).toMatchObject({ lane: 'large', dial: 9 })
@@ -195,7 +195,7 @@ describe('a lane that comes in', () => {
     expect(rig.plane.counters()).toMatchObject({ lanesOpened: 1, handshakesCompleted: 0 })
   })
 
-  it('counts against the handshakes that may wait, until it is open', () => {
+  it('counts as a pending handshake until it is open', () => {
     const rig = new PlaneRig()
     const lanes = Array.from({ length: TRANSPORT_LIMITS.pendingHandshakesMax }, (_, index) =>
       rig.acceptHello(PEER_UID, index + 1, { lane: 'ordinary' }),
@@ -207,7 +207,7 @@ describe('a lane that comes in', () => {
     expect(rig.eventsOf('badInput')).toHaveLength(1)
   })
 
-  it('is timed until its ready', () => {
+  it('times out without ready', () => {
     const rig = new PlaneRig()
     const connection = rig.acceptHello(PEER_UID, 1, { lane: 'ordinary' })
     rig.pass(TRANSPORT_LIMITS.handshakeTimeoutMs)
@@ -215,7 +215,7 @@ describe('a lane that comes in', () => {
     expect(rig.effects).toContainEqual({ type: 'closeGracefully', connection })
   })
 
-  it('does not keep a link that its peer has replaced', () => {
+  it('does not hold a superseded link open', () => {
     const rig = new PlaneRig()
     const link = rig.acceptLink()
     rig.acceptHello(PEER_UID, 2, { lane: 'ordinary' })
@@ -224,14 +224,14 @@ describe('a lane that comes in', () => {
     expect(rig.eventsOf('linkDown').map((event) => event.reason)).toEqual(['superseded'])
   })
 
-  it('cannot say that we are quarantined: only a link can', () => {
+  it('cannot carry a quarantine notice', () => {
     const rig = new PlaneRig()
     const connection = rig.acceptHello(PEER_UID, 1, { lane: 'ordinary' })
     rig.data(connection, encodeQuarantined(OWN_UID, QuarantineReason.operator))
     expect(rig.events.map((event) => event.type)).toEqual(['badInput'])
   })
 
-  it('when it is given up, is read no further', () => {
+  it('is not parsed after it is aborted', () => {
     const rig = new PlaneRig()
     const connection = rig.acceptHello(PEER_UID, 1, { lane: 'ordinary' })
     const data = encodeFrame(FrameKind.message, new Uint8Array(5))
@@ -242,7 +242,7 @@ describe('a lane that comes in', () => {
   })
 })
 
-describe('lanes and the end', () => {
+describe('pending lanes', () => {
   it('quarantine ends their handshakes, on either side, without a frame', () => {
     for (const opened of [false, true]) {
       const { rig, connection, link } = dialling()
@@ -274,7 +274,7 @@ describe('lanes and the end', () => {
     expect(failures(rig)).toEqual(['handshake'])
   })
 
-  it('shutdown closes what is pending without a word, and opens nothing more', () => {
+  it('shutdown closes them without events, and opens no more', () => {
     const { rig, connection } = dialling()
     rig.input({ type: 'openLane', uid: PEER_UID, lane: 'large', dial: 8 })
     const second = rig.dials.at(-1)!.connection

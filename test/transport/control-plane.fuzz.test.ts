@@ -67,7 +67,7 @@ const frame: fc.Arbitrary<Uint8Array> = fc.oneof(
   fc.nat(6).map(encodeGoodbye),
 )
 
-/** Bytes on the wire: frames, or frames spoilt. */
+/** Valid or corrupted frames. */
 const bytes: fc.Arbitrary<Uint8Array> = fc.oneof(
   {
     weight: 8,
@@ -105,7 +105,7 @@ type Step =
     }
   /** The last dial opens and is answered by a peer. */
   | { readonly do: 'answer'; readonly uid: string }
-  /** A lane is opened to a linked peer, which answers or leaves it at that. */
+  /** A lane is opened to a linked peer, which may not answer. */
   | {
       readonly do: 'lane'
       readonly which: number
@@ -185,10 +185,10 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 )
 
-/** Long ones as likely as short ones: what takes several steps to build up would hardly ever happen otherwise. */
+/** Favours long sequences, because multi-step states would otherwise be rare. */
 const steps = (maxLength: number) => fc.array(step, { maxLength, size: 'max' })
 
-/** Sockets as an adapter keeps them: names handed out, until closed or destroyed. */
+/** Tracks open connection ids, as an adapter does. */
 class Sockets {
   readonly open = new Set<ConnectionId>()
   /** Peer, lane and number of every lane that was asked for. */
@@ -197,7 +197,7 @@ class Sockets {
 
   constructor(
     private readonly rig: PlaneRig,
-    /** Peers that shake hands prove themselves by it. */
+    /** Authenticates the fake peers. */
     readonly admission?: Authenticator,
   ) {}
 
@@ -323,7 +323,7 @@ function onSocket(
   else rig.input({ type: 'failed', connection, reason: what })
 }
 
-/** What must hold of any sequence of events, whatever peers did. */
+/** Checks the invariants of the event sequence. */
 function checkEvents(rig: PlaneRig, quarantinedAt: ReadonlyMap<string, number>): void {
   const session = new Map<string, number>()
   const up = new Set<string>()
@@ -358,7 +358,7 @@ function checkEvents(rig: PlaneRig, quarantinedAt: ReadonlyMap<string, number>):
   expect(linked.map((peer) => peer.uid)).toEqual([...up].sort())
 }
 
-/** Each lane that was asked for is told of once: as open, or as failed. */
+/** Checks that each requested lane has exactly one outcome. */
 function checkLanes(rig: PlaneRig, asked: readonly string[]): void {
   const ours = rig.handOvers.filter((effect) => effect.dialler === OWN_UID)
   const opened = ours.map((effect) => `${effect.peer.uid} ${effect.lane} ${effect.dial}`)
@@ -375,8 +375,8 @@ const newRig = (seed: number, isSecured: boolean): [PlaneRig, Sockets] => {
   return [rig, new Sockets(rig, isSecured ? new Authenticator(countingAuth(), [SECRET]) : undefined)]
 }
 
-describe('the engine, given anything', () => {
-  it('never throws, names only open sockets, and keeps its promises about events and lanes', () => {
+describe('the engine, with arbitrary input', () => {
+  it('never throws, uses only open sockets, and keeps its event and lane invariants', () => {
     fc.assert(
       fc.property(steps(80), fc.nat(), fc.boolean(), (all, seed, isSecured) => {
         const [rig, sockets] = newRig(seed, isSecured)
@@ -404,7 +404,7 @@ describe('the engine, given anything', () => {
     )
   })
 
-  it('with secrets, lets nobody in, and concludes nothing of anybody, who knows none', () => {
+  it('neither accepts nor trusts a peer without the secret', () => {
     fc.assert(
       fc.property(steps(80), fc.nat(), (all, seed) => {
         const rig = new PlaneRig({ random: createRandom(seed), secrets: [SECRET] })

@@ -14,8 +14,8 @@ function watchedLink(): { rig: PlaneRig; connection: number } {
   return { rig, connection: rig.answerDial() }
 }
 
-describe('a pause of our own', () => {
-  it('fires no deadline before what waited has been read, and charges no peer', () => {
+describe('a local pause', () => {
+  it('defers deadlines until buffered input is read, and causes no suspicion', () => {
     const { rig, connection } = watchedLink()
     for (let sequence = 1; sequence <= 10; sequence += 1) {
       rig.data(connection, beat(sequence))
@@ -25,7 +25,7 @@ describe('a pause of our own', () => {
     rig.input({ type: 'deadline' })
     expect(rig.eventsOf('paused')).toEqual([{ type: 'paused', gapMs: 60_000 }])
     expect(rig.eventsOf('suspicion')).toEqual([])
-    // At once again: the adapter has read the sockets in between.
+    // The next deadline is immediate. The adapter reads the sockets before it.
     expect(rig.plane.nextDeadline()).toBe(rig.nowMs)
     rig.data(connection, beat(11))
     rig.input({ type: 'deadline' })
@@ -36,7 +36,7 @@ describe('a pause of our own', () => {
     expect(rig.plane.counters()['selfPausedMs']).toBe(59_900)
   })
 
-  it('is subtracted also when no beat waited: the peer has its whole silence ahead', () => {
+  it('is discounted even if no heartbeat was buffered', () => {
     const { rig, connection } = watchedLink()
     rig.data(connection, beat(1))
     rig.nowMs += 60_000
@@ -49,7 +49,7 @@ describe('a pause of our own', () => {
     expect(rig.eventsOf('suspicion')).toHaveLength(1)
   })
 
-  it('is noticed by any input, and holds the deadlines until the next one that asks', () => {
+  it('is detected by any input, and defers deadlines until the next deadline input', () => {
     const { rig, connection } = watchedLink()
     rig.data(connection, beat(1))
     rig.nowMs += 10_000
@@ -61,14 +61,14 @@ describe('a pause of our own', () => {
     expect(rig.eventsOf('suspicion')).toEqual([])
   })
 
-  it('of half a second is none', () => {
+  it('of half a second is not reported', () => {
     const rig = new PlaneRig()
     rig.nowMs += TRANSPORT_LIMITS.selfPauseMs
     rig.input({ type: 'deadline' })
     expect(rig.eventsOf('paused')).toEqual([])
   })
 
-  it('never comes from an idle engine whose deadlines are kept', () => {
+  it('is not reported for an idle engine that is called on time', () => {
     const rig = new PlaneRig()
     rig.pass(60_000)
     expect(rig.eventsOf('paused')).toEqual([])
@@ -76,7 +76,7 @@ describe('a pause of our own', () => {
 })
 
 describe('the outbox', () => {
-  it('takes messages to the byte, and says outboxFull beyond', () => {
+  it('accepts messages exactly up to its limit, then returns outboxFull', () => {
     const rig = new PlaneRig()
     const connection = rig.acceptLink()
     const ack = rig.effects.reduce(
@@ -114,7 +114,7 @@ describe('the outbox', () => {
     expect(rig.kindsTo(connection).filter((kind) => kind === 'echo')).toHaveLength(2)
   })
 
-  it('beats keep their rhythm when the engine is called late', () => {
+  it('heartbeats do not drift if the engine is called late', () => {
     const rig = new PlaneRig()
     const connection = rig.acceptLink()
     rig.data(connection, encodeWatch(100))
@@ -141,7 +141,7 @@ describe('the outbox', () => {
 })
 
 describe('suspicion', () => {
-  it('does not learn the interval that ended one, nor the first of a session', () => {
+  it('excludes its interval from the samples, like the first interval of a session', () => {
     const { rig, connection } = watchedLink()
     rig.pass(300)
     rig.data(connection, beat(1))
@@ -154,7 +154,7 @@ describe('suspicion', () => {
     rig.pass(20_000)
     const silences = rig.eventsOf('suspicion').filter((event) => event.suspected)
     expect(silences).toHaveLength(2)
-    // One sample of 1000 ms was learnt beside the two of the bootstrap: mean 1000, deviation 204.
+    // One sample of 1000 ms plus the two initial ones: mean 1000, deviation 204.
     const expectedMs = 1000 + 2000 + phiAkkaInverse(8) * Math.sqrt((250 ** 2 + 250 ** 2 + 0) / 3)
     for (const silence of silences) expect(silence.silentMs).toBeCloseTo(expectedMs, 6)
     expect(rig.eventsOf('suspicion')[1]!.silentMs).toBe(20_000)
@@ -191,7 +191,7 @@ describe('suspicion', () => {
     expect(rig.eventsOf('suspicion').map((event) => event.cause)).toEqual(['gone', 'silence'])
   })
 
-  it('a timeout between two refusals starts the count anew', () => {
+  it('a timeout between two refusals resets the count', () => {
     const { rig, connection } = watchedLink()
     rig.input({ type: 'closed', connection, how: 'reset' })
     for (const reason of ['refused', 'timeout', 'refused'] as const) {
@@ -225,7 +225,7 @@ describe('quarantine', () => {
     expect(rig.kindsTo(rig.acceptHello(uidOf(1)))).toEqual(['refusal'])
   })
 
-  it('cannot be aimed at ourselves', () => {
+  it('ignores the node’s own uid', () => {
     const rig = new PlaneRig()
     rig.input({ type: 'quarantine', uid: OWN_UID, reason: 'operator' })
     rig.acceptLink()
@@ -248,7 +248,7 @@ describe('quarantine', () => {
 })
 
 describe('memory', () => {
-  it('of incarnations met is bounded; those linked or watched are kept', () => {
+  it('for known incarnations is bounded, and linked or watched ones are retained', () => {
     const rig = new PlaneRig()
     rig.acceptLink(PEER_UID, 1)
     const uidOf = (index: number) => (0x7000_0000_0000 + index).toString(16).padStart(16, '0')
@@ -264,7 +264,7 @@ describe('memory', () => {
     expect(rig.plane.peers(rig.nowMs).some((peer) => peer.uid === PEER_UID)).toBe(true)
   })
 
-  it('of connections is given back', () => {
+  it('for connections is released', () => {
     const rig = new PlaneRig()
     const connection = rig.acceptLink()
     rig.input({ type: 'ended', connection })

@@ -1,4 +1,4 @@
-/** What each part of detection is worth: the same fault with and without it, on both engines. */
+/** Runs the same fault with and without each detection feature, on both engines. */
 import { describe, expect, it } from 'vitest'
 import { type Address, makeUid, type Uid } from '../../src/core/model/address.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
@@ -14,7 +14,7 @@ interface Node {
   readonly events: { readonly atMs: number; readonly event: TransportEvent }[]
 }
 
-/** One observer, and so many subjects that it watches, after ten quiet seconds. */
+/** One observer and its watched peers, after ten seconds without faults. */
 class Ring {
   readonly clock = new VirtualClock()
   readonly network: MemoryNetwork
@@ -37,7 +37,7 @@ class Ring {
     return this.clock.nowMs()
   }
 
-  /** Suspicions by the observer since then, as `subject+` and `subject-` with how long after. */
+  /** Returns the observer's suspicion events, with times relative to `sinceMs`. */
   suspicionsSince(sinceMs: number): { subject: number; suspected: boolean; afterMs: number }[] {
     return this.observer.events.flatMap(({ atMs, event }) => {
       if (event.type !== 'suspicion' || atMs < sinceMs) return []
@@ -66,7 +66,7 @@ class Ring {
 describe.each(ENGINES)('detection on the %s engine', (engine) => {
   const allOf = (ring: Ring) => ring.subjects.map((_, index) => index)
 
-  it('charges nobody for many short pauses of the observer, unless it is told to', () => {
+  it('discounts many short local pauses, unless ownPauses is off', () => {
     for (const without of [[], ['ownPauses'] as const]) {
       const ring = new Ring(engine, 2, {
         intervalMs: 200,
@@ -83,7 +83,7 @@ describe.each(ENGINES)('detection on the %s engine', (engine) => {
       }
       const { detection } = ring.observer.transport.peers()[0]!
       expect(ring.suspicionsSince(startMs)).toEqual([])
-      // The clock of its detectors stood still meanwhile, or not.
+      // The detectors' clock excludes the pauses only if the feature is on.
       const observedMs = detection.observedMs - 10_000
       if (without.length === 0) expect(observedMs).toBeLessThan(3500)
       else expect(observedMs).toBeGreaterThan(9000)
@@ -111,7 +111,7 @@ describe.each(ENGINES)('detection on the %s engine', (engine) => {
     expect(ring.suspicionsSince(cutMs)).toMatchObject([{ subject: 2, suspected: true }])
   })
 
-  it('lets beats of a blocked JavaScript loop leave, unless they are to depend on it', () => {
+  it('sends heartbeats while the event loop is blocked, unless nativeBeats is off', () => {
     const verdicts = ([[], ['nativeBeats']] as const).map((without) => {
       const ring = new Ring(engine, 1, { without })
       const blockedMs = ring.nowMs
@@ -124,7 +124,7 @@ describe.each(ENGINES)('detection on the %s engine', (engine) => {
     expect(verdicts).toEqual([[], [true, false]])
   })
 
-  it('takes two refused connections for the end of a process, unless only silence is to count', () => {
+  it('reports gone after two refused connections, unless refusals is off', () => {
     const delays = ([[], ['refusals']] as const).map((without) => {
       const ring = new Ring(engine, 1, { without })
       const killedMs = ring.nowMs
@@ -136,7 +136,7 @@ describe.each(ENGINES)('detection on the %s engine', (engine) => {
     expect(delays[1]).toBeGreaterThan(2000)
   })
 
-  it('takes another interval and tolerance while it runs, and forgets no silence', () => {
+  it('applies new settings at runtime, without resetting the current silence', () => {
     const ring = new Ring(engine, 1)
     const { observer, subjects } = ring
     const before = observer.transport.counters()['beatsIn']!
@@ -154,7 +154,7 @@ describe.each(ENGINES)('detection on the %s engine', (engine) => {
     expect(suspicion!.afterMs).toBeLessThan(800)
   })
 
-  it('tells what it has achieved, and what other thresholds would have', () => {
+  it('reports statistics for the actual and the shadow thresholds', () => {
     const ring = new Ring(engine, 1)
     const { observer, subjects } = ring
     const detection = () => observer.transport.peers()[0]!.detection
@@ -175,7 +175,7 @@ describe.each(ENGINES)('detection on the %s engine', (engine) => {
     expect(shadows[0]!.mistakenMs).toBeGreaterThan(shadows[3]!.mistakenMs)
   })
 
-  it('records beats with both times while it is asked to', () => {
+  it('records heartbeats with send and arrival times on request', () => {
     const ring = new Ring(engine, 1)
     const { observer, subjects } = ring
     observer.transport.recordBeats(true)

@@ -1,4 +1,4 @@
-/** What dials say of who is there: probes, refused connections, and the end of a silence. */
+/** What the dialler infers from probes, refused connections and recoveries. */
 
 import { beforeEach, describe, expect, it } from 'vitest'
 import { TRANSPORT_LIMITS } from '../../src/transport/limits.js'
@@ -27,7 +27,7 @@ describe('a probe', () => {
     ])
   })
 
-  it.each(['timeout', 'refused'] as const)('takes no word from a dial that began before it: %s', (reason) => {
+  it.each(['timeout', 'refused'] as const)('ignores the failure of an earlier dial: %s', (reason) => {
     rig.connect()
     rig.probe()
     rig.pass(100)
@@ -62,7 +62,7 @@ describe('a probe', () => {
     expect(rig.eventsOf('linkUp')).toHaveLength(2)
   })
 
-  it('of one address too many is unknown, until another is wanted no more', () => {
+  it('beyond wantedPeersMax is unknown until an address is released', () => {
     for (let port = 1; port <= TRANSPORT_LIMITS.wantedPeersMax; port += 1)
       rig.connect(undefined, { ...ELSEWHERE, port })
     rig.probe()
@@ -81,7 +81,7 @@ describe('refused connections to a watched peer', () => {
     rig.failDial('refused')
   })
 
-  it('do not confirm each other sooner than the pause, which counts from the first', () => {
+  it('confirm each other only after confirmGoneMs from the first', () => {
     rig.connect()
     rig.untilDial()
     rig.failDial('refused')
@@ -103,7 +103,7 @@ describe('refused connections to a watched peer', () => {
     expect(rig.verdicts).toEqual([])
   })
 
-  it('say that it is gone once for each link that is lost, and are then backed off from', () => {
+  it('report gone once per link loss, and then back off', () => {
     const waits = (['refused', 'timeout', 'refused'] as const).map((reason) => {
       const waitMs = rig.untilDial()
       rig.failDial(reason)
@@ -122,10 +122,10 @@ describe('refused connections to a watched peer', () => {
   })
 })
 
-describe('when a silent peer is heard again', () => {
+describe('when a silent peer recovers', () => {
   let links: number[]
 
-  /** Three are silent; the last dial has just begun, to the one that stays so, after a long back-off. */
+  /** Three peers are silent. A dial to the one that stays silent has just begun, after a long backoff. */
   beforeEach(() => {
     rig = new LinkRig({ dial: { connectTimeoutMs: 60_000 } })
     links = [OLDER_UID, LATER_UID].map((uid, index) => {
@@ -154,7 +154,7 @@ describe('when a silent peer is heard again', () => {
     [249, false, []],
     [250, false, ['destroy']],
     [250, true, []],
-  ])('a connect of %i ms (through: %s) meets with %j', (ageMs, isThrough, ends) => {
+  ])('a connect of age %i ms (connected: %s) ends with %j', (ageMs, isThrough, ends) => {
     const dial = isThrough ? rig.openDial() : rig.lastDial
     rig.pass(ageMs)
     rig.beat(links[0]!)
@@ -164,7 +164,7 @@ describe('when a silent peer is heard again', () => {
   it.each([
     [999, []],
     [1000, ['destroy']],
-  ])('and one more after %i ms, a connect meets with %j', (afterMs, ends) => {
+  ])('and another recovers after %i ms, a connect ends with %j', (afterMs, ends) => {
     const dial = rig.lastDial
     rig.beat(links[0]!)
     rig.pass(afterMs)
@@ -185,7 +185,7 @@ describe('when a silent peer is heard again', () => {
       },
     ],
     ['not suspected', () => rig.watch('7000000000000000', ELSEWHERE)],
-  ])('one that is %s is not hurried', (_, prepare) => {
+  ])('a peer that is %s is not redialled early', (_, prepare) => {
     prepare()
     const dial = rig.lastDial
     rig.pass(300)

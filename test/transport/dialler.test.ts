@@ -1,4 +1,4 @@
-/** When an address is dialled again. Chance is one half: pauses are 50, 100, 200 ms and so on. */
+/** Redial timing. The random source returns 0.5, so delays are 50, 100, 200 ms and so on. */
 
 import { beforeEach, describe, expect, it } from 'vitest'
 import { encodeQuarantined, QuarantineReason, RefusalReason } from '../../src/wire/frame.js'
@@ -23,7 +23,7 @@ describe('the back-off', () => {
     expect(rig.untilDial()).toBe(waitMs)
   })
 
-  it('of a watch does not hold up a first wish to connect', () => {
+  it('of a watch does not delay a first connect', () => {
     rig.watch()
     rig.failDial()
     rig.connect()
@@ -56,7 +56,7 @@ describe('the back-off', () => {
         rig.connect()
       },
     ],
-  ])('and the count of attempts begin anew after %s', (_, between) => {
+  ])('and the attempt count are reset after %s', (_, between) => {
     rig.connect()
     for (let round = 0; round < 2; round += 1) {
       rig.failDial()
@@ -81,7 +81,7 @@ describe('the back-off', () => {
     expect(rig.untilDial()).toBe(100)
   })
 
-  it('spares three dials that are superseded, and three again after a link', () => {
+  it('is skipped for three superseded dials, and for three more after a link', () => {
     rig.connect()
     for (let round = 0; round < 2; round += 1) {
       const waits = [1, 2, 3, 4].map(() => {
@@ -96,7 +96,7 @@ describe('the back-off', () => {
   })
 })
 
-describe('a wish', () => {
+describe('a link request', () => {
   it.each([
     [
       'its address',
@@ -141,14 +141,14 @@ describe('a wish', () => {
     expect(rig.dials).toHaveLength(1)
   })
 
-  it('that is withdrawn ends the link that it led to, whatever that advertises', () => {
+  it('that is cancelled closes its link, whatever address the peer advertises', () => {
     rig.connect()
     rig.answerDial(PEER_UID, ELSEWHERE)
     rig.disconnect()
     expect(rig.downs).toEqual(['disconnected'])
   })
 
-  it('that is withdrawn leaves the dial to a watch', () => {
+  it('that is cancelled keeps a dial that a watch needs', () => {
     rig.connect()
     rig.watch()
     const dial = rig.openDial()
@@ -156,7 +156,7 @@ describe('a wish', () => {
     expect(rig.endsOf(dial)).toEqual([])
   })
 
-  it.each([false, true])('can be made again after its dial was given up (hello out: %s)', (isOut) => {
+  it.each([false, true])('can be repeated after its dial was abandoned (hello sent: %s)', (isOut) => {
     rig.connect()
     if (isOut) rig.openDial()
     rig.disconnect()
@@ -178,7 +178,7 @@ describe('a wish', () => {
     expect(rig.untilDial()).toBeUndefined()
   })
 
-  it('for somebody quarantined ends, and is not taken again; nor is a watch of ourselves', () => {
+  it('is cancelled and then ignored for a quarantined peer, as is a watch of this node', () => {
     rig.connect(PEER_UID)
     const dial = rig.openDial()
     rig.quarantine()
@@ -190,7 +190,7 @@ describe('a wish', () => {
     expect(rig.dials).toHaveLength(1)
   })
 
-  it('outlives the quarantine of somebody else', () => {
+  it('survives the quarantine of another peer', () => {
     rig.connect(PEER_UID)
     rig.failDial()
     rig.quarantine(LATER_UID)
@@ -210,7 +210,7 @@ describe('a wish', () => {
     expect(rig.eventsOf('suspicion')).toMatchObject([{ uid: PEER_UID, cause: 'gone' }])
   })
 
-  it('counts again once whoever was met in its place has been linked', () => {
+  it('resumes once the incarnation that answered instead has been linked', () => {
     rig.connect(LATER_UID)
     rig.watch()
     rig.answerDial()
@@ -222,7 +222,7 @@ describe('a wish', () => {
   })
 })
 
-describe('an address that has refused for good', () => {
+describe('a blocked address', () => {
   it.each(['connect', 'watch', 'probe'] as const)('is dialled by %s for another incarnation only', (wish) => {
     rig.connect()
     rig.refuseDial(RefusalReason.quarantined)
@@ -240,7 +240,7 @@ describe('an address that has refused for good', () => {
     ['who said it', PEER_UID, PEER_ADDRESS, false],
     ['its successor', LATER_UID, PEER_ADDRESS, true],
     ['another address', undefined, ELSEWHERE, true],
-  ])('on a link ends the dials to who said it, and no others: %s', (_, uid, address, goesOn) => {
+  ])('results from a quarantine notice, only for its sender: %s', (_, uid, address, goesOn) => {
     const link = rig.acceptLink()
     rig.connect(uid, address)
     rig.data(link, encodeQuarantined(OWN_UID, QuarantineReason.operator))
@@ -248,7 +248,7 @@ describe('an address that has refused for good', () => {
     expect(rig.untilDial() !== undefined).toBe(goesOn)
   })
 
-  it('is also one at which somebody quarantined answers', () => {
+  it('also results if a quarantined peer answers there', () => {
     rig.quarantine()
     rig.connect()
     rig.probe(OLDER_UID)
@@ -268,14 +268,14 @@ describe('the number of a dial', () => {
     expect(rig.dialNumber(rig.openDial())).toBe(8)
   })
 
-  it('is not used again after a handshake that broke off', () => {
+  it('is not reused after an aborted handshake', () => {
     rig.watch()
     rig.reset(rig.openDial())
     rig.untilDial()
     expect(rig.dialNumber(rig.openDial())).toBe(2)
   })
 
-  it('is above what the peer has named at another address', () => {
+  it('exceeds the number that the peer reported at another address', () => {
     rig.watch()
     rig.refuseDial(RefusalReason.superseded, PEER_UID, 40)
     rig.watch(PEER_UID, ELSEWHERE)

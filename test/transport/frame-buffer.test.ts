@@ -5,7 +5,7 @@ import { encodeFrame, FrameKind } from '../../src/wire/frame.js'
 
 const LIMIT = 4096
 
-/** Cuts `bytes` at the given places, in any order, empty pieces included. */
+/** Splits `bytes` at the given offsets, which may be unordered or equal. */
 function chunk(bytes: Uint8Array, places: readonly number[]): Uint8Array[] {
   const cuts = [0, ...places.map((place) => place % (bytes.length + 1)).sort((a, b) => a - b), bytes.length]
   return cuts.slice(1).map((end, index) => bytes.slice(cuts[index]!, end))
@@ -47,7 +47,7 @@ describe('frame buffer', () => {
     ['frameTooLarge', 0x8000_0000],
     ['frameTooShort', 15],
     ['frameTooShort', 0],
-  ])('says %s for a length of %i as soon as it is there', (expected, length) => {
+  ])('returns %s as soon as it reads a length of %i', (expected, length) => {
     const head = new Uint8Array(4)
     new DataView(head.buffer).setUint32(0, length, true)
     const buffer = new FrameBuffer()

@@ -1,4 +1,4 @@
-/** One engine driven by hand, with short words for what is wanted of its peer and what that peer does. */
+/** A PlaneRig with shortcuts for commands and for the peer's actions. */
 
 import type { Address } from '../../src/core/model/address.js'
 import type { DialFailure } from '../../src/transport/control/io.js'
@@ -76,7 +76,7 @@ export class LinkRig extends PlaneRig {
     this.data(this.openDial(), encodeRefusal({ uid, reason, versionMin: 1, versionMax: 1, detail: 0, dial }))
   }
 
-  /** Lets time pass until it holds, and returns how much; undefined when 20 s were not enough. */
+  /** Advances time until the condition holds. Returns the elapsed time, or undefined after 20 s. */
   until(holds: () => boolean): number | undefined {
     const fromMs = this.nowMs
     while (!holds()) {

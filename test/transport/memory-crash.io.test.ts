@@ -1,4 +1,4 @@
-/** Whoever closes a node of `memoryNetwork` that has crashed is not left waiting. */
+/** Closing a crashed node of `memoryNetwork` does not hang. */
 import { describe, expect, it } from 'vitest'
 import { type Cluster, joinCluster, manual } from '../../src/index.js'
 import { memoryNetwork, type TestNetwork } from '../../src/subpaths/testing.js'
@@ -17,7 +17,7 @@ async function pair(): Promise<readonly [TestNetwork, Cluster, Cluster]> {
 }
 
 describe('close settles after a crash', { timeout: 15_000 }, () => {
-  it('where the peer has closed, and was removed', async () => {
+  it('if the peer has closed and was removed', async () => {
     const [network, a, b] = await pair()
     await b.close()
     const removed = new Promise((resolve) => a.once('memberRemoved', resolve))
@@ -28,7 +28,7 @@ describe('close settles after a crash', { timeout: 15_000 }, () => {
     expect((await a.closed).reason).toBe('closed')
   })
 
-  it('where the peer lives, and a data lane is open', async () => {
+  it('if the peer is alive and a data lane is open', async () => {
     const [network, a, b] = await pair()
     b.handle('echo', (bytes) => bytes.slice())
     await a.request(b.self, 'echo', Uint8Array.of(1))
@@ -37,7 +37,7 @@ describe('close settles after a crash', { timeout: 15_000 }, () => {
     expect((await a.closed).reason).toBe('closed')
   })
 
-  it.each(['crash', 'resume'] as const)('where it began during a pause, which a %s ends', async (end) => {
+  it.each(['crash', 'resume'] as const)('if it began during a pause that a %s ends', async (end) => {
     const [network, a, b] = await pair()
     const { address } = a.self
     network.pause(address)

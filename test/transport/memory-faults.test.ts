@@ -15,7 +15,7 @@ interface Heard {
   readonly what: string
 }
 
-/** A stream from A to B, or to C, and what both ends have heard: data as its first byte, ends by name. */
+/** A stream and each end's events. Data is recorded as its first byte. */
 interface Wire {
   readonly dialler: MemoryStream
   readonly atDialler: Heard[]
@@ -23,7 +23,7 @@ interface Wire {
   readonly acceptor: () => MemoryStream | undefined
 }
 
-describe('faults of the ways between hosts', () => {
+describe('link faults', () => {
   let clock: VirtualClock
   let network: MemoryNetwork
   let accepted: { stream: MemoryStream; heard: Heard[] }[]
@@ -54,7 +54,7 @@ describe('faults of the ways between hosts', () => {
   }
   beforeEach(() => setUp())
 
-  /** Connected, unless the way does not let it. */
+  /** Starts a connect, which a fault may block. */
   const connect = (to: Address = B): Wire => {
     const atDialler: Heard[] = []
     const host = network.addHost({ host: A.host, port: 0 })
@@ -89,7 +89,7 @@ describe('faults of the ways between hosts', () => {
       expect(new Set(wire.atAcceptor.map((heard) => heard.atMs))).toEqual(new Set([atMs]))
     })
 
-    it('hits as often as it is told to, and loses nothing for good', () => {
+    it('occurs at the configured rate, and all data eventually arrives', () => {
       const wire = connect()
       network.loss('any', 'any', 0.2)
       const sentMs = clock.nowMs()
@@ -100,7 +100,7 @@ describe('faults of the ways between hosts', () => {
       expect(late.length).toBeLessThan(65)
     })
 
-    it('of one way leaves the other as it is', () => {
+    it('in one direction does not affect the other', () => {
       const wire = connect()
       network.loss('any', B, 1, { oneWay: true })
       wire.dialler.write(Uint8Array.of(1))
@@ -140,7 +140,7 @@ describe('faults of the ways between hosts', () => {
       expect(order).not.toEqual(sent)
     })
 
-    it('of a part of what is sent lets other streams pass', () => {
+    it('of some segments lets other streams overtake', () => {
       const [slow, quick] = [connect(), connect()]
       network.reorder('any', B, 1, 1000, { oneWay: true })
       slow.dialler.write(Uint8Array.of(1))
@@ -154,7 +154,7 @@ describe('faults of the ways between hosts', () => {
     })
   })
 
-  it('a clogged link takes connects and no bytes, then releases all that waited', () => {
+  it('a clogged link accepts connects but holds data, then releases it', () => {
     const wire = connect()
     network.clog('any', B, 5000)
     sendEvery(wire, 100, 5)
@@ -165,10 +165,10 @@ describe('faults of the ways between hosts', () => {
     expect(new Set(wire.atAcceptor.map(({ atMs }) => atMs)).size).toBe(1)
   })
 
-  describe('a bandwidth', () => {
+  describe('a bandwidth limit', () => {
     const KIB = 1024
 
-    it('is shared by the streams of a link, each way for itself', () => {
+    it('is shared by the streams of a link, per direction', () => {
       const [first, second] = [connect(), connect()]
       network.limit('any', B, 100 * KIB)
       const startMs = clock.nowMs()
@@ -181,7 +181,7 @@ describe('faults of the ways between hosts', () => {
       expect(first.atDialler.at(-1)!.atMs - startMs).toBeLessThan(LATENCY_MS + 1)
     })
 
-    it('fills the kernel, which then takes no more', () => {
+    it('causes backpressure once the kernel buffer is full', () => {
       const wire = connect()
       network.limit('any', B, 100 * KIB)
       const chunk = new Uint8Array(64 * KIB)
@@ -193,7 +193,7 @@ describe('faults of the ways between hosts', () => {
     })
   })
 
-  it('a link that flaps is cut and healed by turns, until it is healed for good', () => {
+  it('a flapping link alternates between down and up until it is healed', () => {
     const wire = connect()
     const startMs = clock.nowMs()
     network.flap('any', B, { downMs: 1000, upMs: 500 })
@@ -207,7 +207,7 @@ describe('faults of the ways between hosts', () => {
     expect(clock.nextEventMs()).toBeUndefined()
   })
 
-  it('a reset breaks living streams at both ends, behind what was under way, and no others', () => {
+  it('a reset ends only the matching streams, at both ends, after the data in flight', () => {
     const [broken, other] = [connect(B), connect(C)]
     broken.dialler.write(Uint8Array.of(1))
     network.reset('any', B)
@@ -218,7 +218,7 @@ describe('faults of the ways between hosts', () => {
     expect(whats(connect(B).atDialler)).toEqual(['opened'])
   })
 
-  it('a doubled connect arrives again with what was said at once, and nobody hears the answer', () => {
+  it('a duplicated connect repeats its first data, and its answer is discarded', () => {
     network.duplicate('any', B, 1)
     const atDialler: Heard[] = []
     const host = network.addHost({ host: A.host, port: 0 })
@@ -237,8 +237,8 @@ describe('faults of the ways between hosts', () => {
     expect(whats(atDialler)).toEqual(['9'])
   })
 
-  describe('the names of a fault', () => {
-    it('count by how much of the way they say', () => {
+  describe('fault patterns', () => {
+    it('apply the most specific match', () => {
       const [toB, toC] = [connect(B), connect(C)]
       network.loss('any', 'any', 1)
       network.loss('any', C, 0)
@@ -247,7 +247,7 @@ describe('faults of the ways between hosts', () => {
       expect([toB, toC].map((wire) => whats(wire.atAcceptor))).toEqual([[], ['1']])
     })
 
-    it('are those by which it is healed; any takes the rest with it', () => {
+    it('are healed by the same pattern, or by any', () => {
       const wires = [connect(B), connect(C)]
       const heard = () => {
         for (const wire of wires) wire.dialler.write(Uint8Array.of(1))
@@ -266,7 +266,7 @@ describe('faults of the ways between hosts', () => {
     })
   })
 
-  it('one seed gives one run, whatever is wrong', () => {
+  it('a seed determines the run under all faults', () => {
     const run = (seed: number) => {
       setUp(seed)
       network.loss('any', 'any', 0.2)

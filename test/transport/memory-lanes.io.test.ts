@@ -18,13 +18,13 @@ interface Node {
   readonly events: TransportEvent[]
 }
 
-/** One end of a lane: what it was told, and bytes that count up from where it left off. */
+/** One end of a lane, which records callbacks and sends a counting byte sequence. */
 class End implements LaneSocketHandler {
   readonly told: string[] = []
   readonly ends: LaneEnd[] = []
   received = 0
   sent = 0
-  /** How much of what is shown it takes. */
+  /** How many of the delivered bytes it consumes. */
   take = (count: number): number => count
   onBytes = (): void => {}
   kept: Uint8Array | undefined
@@ -40,7 +40,7 @@ class End implements LaneSocketHandler {
   send(count: number): number {
     const bytes = Uint8Array.from({ length: count + 2 }, (_, index) => this.sent + index - 1)
     const taken = this.socket.write(bytes, 1, count + 1)
-    // What was taken is the kernel's: what becomes of the memory is no matter of the simulation's.
+    // The socket must have copied the accepted bytes.
     bytes.fill(0)
     this.sent += taken
     return taken
@@ -103,7 +103,7 @@ function laneBetween(seed?: number, isAttached = true) {
 }
 
 describe('a lane in memory', () => {
-  it('is told of at both ends, by number and dialler', () => {
+  it('is reported at both ends, with its dial number and dialler', () => {
     const { a, b } = laneBetween()
     for (const [node, other] of [
       [a, b],
@@ -126,7 +126,7 @@ describe('a lane in memory', () => {
     expect(here.received).toBe(there.sent)
   })
 
-  it('shows what was not taken again, in front of what comes next', () => {
+  it('prepends unconsumed bytes to the next data', () => {
     const { clock, here, there } = laneBetween()
     const random = createRandom(5)
     there.take = (count) => Math.floor(random() * (count + 1))
@@ -144,14 +144,14 @@ describe('a lane in memory', () => {
     expect(there.received).toBe(here.sent)
   })
 
-  it('writes its receive buffer over after each call', () => {
+  it('overwrites its receive buffer after each call', () => {
     const { clock, here, there } = laneBetween()
     here.send(10)
     clock.runFor(1)
     expect(there.kept).toEqual(new Uint8Array(10).fill(0xdb))
   })
 
-  it('keeps what arrives before attach, and delivers it in a turn of its own', () => {
+  it('buffers data until attach, and then delivers it asynchronously', () => {
     const { clock, here, there } = laneBetween(1, false)
     here.send(500)
     clock.runFor(100)
@@ -163,7 +163,7 @@ describe('a lane in memory', () => {
 })
 
 describe('the bounds of a lane in memory', () => {
-  it('are those of the kernel: more is not taken, to the byte, and onWritable follows once there is room', () => {
+  it('equal the kernel buffer size, and onWritable follows once there is room', () => {
     const { clock, here, there } = laneBetween()
     there.socket.setReading(false)
     expect(here.send(KERNEL_BYTES - 1)).toBe(KERNEL_BYTES - 1)
@@ -180,7 +180,7 @@ describe('the bounds of a lane in memory', () => {
     expect(here.told).toEqual(['writable'])
   })
 
-  it('hold in each direction by itself', () => {
+  it('apply per direction', () => {
     const { clock, here, there } = laneBetween()
     there.socket.setReading(false)
     here.send(2 * KERNEL_BYTES)
@@ -190,7 +190,7 @@ describe('the bounds of a lane in memory', () => {
     expect(there.received).toBe(0)
   })
 
-  it('let reading stop in the middle of what waits', () => {
+  it('allow pausing in the middle of buffered data', () => {
     const { clock, here, there } = laneBetween()
     there.socket.setReading(false)
     for (let chunk = 0; chunk < 10; chunk += 1) here.send(100)
@@ -210,7 +210,7 @@ describe('the bounds of a lane in memory', () => {
 })
 
 describe('faults and a lane in memory', () => {
-  it('a cut holds its bytes back, and healing delivers them in order', () => {
+  it('a partition holds its data, and healing delivers it in order', () => {
     const { clock, network, a, b, here, there } = laneBetween()
     network.cut(a.address, b.address)
     for (let chunk = 0; chunk < 10; chunk += 1) {
@@ -224,7 +224,7 @@ describe('faults and a lane in memory', () => {
     expect([here.ends, there.ends]).toEqual([[], []])
   })
 
-  it('a one-way cut holds one direction back', () => {
+  it('a one-way partition holds one direction', () => {
     const { clock, network, a, b, here, there } = laneBetween()
     network.cut(a.address, b.address, { oneWay: true })
     here.send(10)
@@ -233,7 +233,7 @@ describe('faults and a lane in memory', () => {
     expect([here.received, there.received]).toEqual([20, 0])
   })
 
-  it('a stopped process takes nothing, its kernel takes what it can, and all comes when it runs again', () => {
+  it('a paused process buffers data in its kernel, and receives it on resume', () => {
     const { clock, network, b, here, there } = laneBetween()
     network.pause(b.address)
     expect(here.send(2 * KERNEL_BYTES)).toBe(KERNEL_BYTES)
@@ -245,7 +245,7 @@ describe('faults and a lane in memory', () => {
     expect(here.told).toEqual(['writable'])
   })
 
-  it('a stopped process is not told that it may write', () => {
+  it('a paused process gets no onWritable', () => {
     const { clock, network, a, here, there } = laneBetween()
     there.socket.setReading(false)
     here.send(2 * KERNEL_BYTES)
@@ -289,13 +289,13 @@ describe('faults and a lane in memory', () => {
     second.clock.runFor(10)
     second.here.socket.setReading(true)
     second.clock.runFor(10)
-    // In the order in which they came: the reset finds nobody any more.
+    // The FIN arrived first, so the later reset is not reported.
     expect(second.here.ends).toEqual(['ended'])
   })
 })
 
 describe('a blocked loop and a lane in memory', () => {
-  it('delivers nothing on it, while beats go on; its kernel takes what it can, and all comes afterwards', () => {
+  it('buffers lane data while heartbeats continue, and delivers it afterwards', () => {
     const { clock, network, a, b, here, there } = laneBetween()
     network.blockLoop(b.address)
     expect(here.send(2 * KERNEL_BYTES)).toBe(KERNEL_BYTES)
@@ -311,7 +311,7 @@ describe('a blocked loop and a lane in memory', () => {
     expect(there.ends).toEqual(['ended'])
   })
 
-  it('is told afterwards that it may write', () => {
+  it('defers onWritable', () => {
     const { clock, network, a, here, there } = laneBetween()
     there.socket.setReading(false)
     here.send(2 * KERNEL_BYTES)
@@ -324,7 +324,7 @@ describe('a blocked loop and a lane in memory', () => {
     expect(here.told).toEqual(['writable'])
   })
 
-  it('hears of a lane afterwards, and of what was sent on it meanwhile', () => {
+  it('defers laneOpened and the lane’s data', () => {
     const { clock, network, a, b } = setUp()
     network.blockLoop(b.address)
     a.transport.openLane(b.uid, 'large', 4)
@@ -357,7 +357,7 @@ describe('a blocked loop and a lane in memory', () => {
 })
 
 describe('runs with lanes in memory', () => {
-  it('draw the nonces of admission from the seed', () => {
+  it('derive authentication nonces from the seed', () => {
     const ackOf = (seed: number) => {
       const { clock, network, a } = setUp(seed, [new Uint8Array(16).fill(7)])
       const chunks: Uint8Array[] = []

@@ -55,7 +55,7 @@ function setUp(count: number, seed = 1) {
   return { clock, network, nodes, addNode }
 }
 
-/** Two nodes that watch each other, linked and beating. */
+/** Two linked nodes that watch each other. */
 function watchingPair(seed?: number) {
   const world = setUp(2, seed)
   const [a, b] = world.nodes as [Node, Node]
@@ -103,7 +103,7 @@ describe.each(ENGINES)('memory network on the %s engine', (kind) => {
     expect(run(7)).not.toBe(run(8))
   })
 
-  it('steady, suspects nobody for an hour', () => {
+  it('raises no suspicion in an hour without faults', () => {
     const { clock, a, b } = watchingPair()
     clock.runFor(3_600_000)
     expect(suspicions(a)).toEqual([])
@@ -112,7 +112,7 @@ describe.each(ENGINES)('memory network on the %s engine', (kind) => {
     expect(a.transport.counters()['selfPauses']).toBe(0)
   })
 
-  it('a cut holds bytes back; healing delivers them in order, and trust returns', () => {
+  it('a partition holds data, and healing delivers it in order and ends the suspicion', () => {
     const { clock, network, a, b } = watchingPair()
     network.cut(a.address, b.address)
     for (const word of ['one', 'two', 'three']) a.transport.send(b.uid, text(word))
@@ -128,7 +128,7 @@ describe.each(ENGINES)('memory network on the %s engine', (kind) => {
     expect(suspicions(b)).toEqual(['silence', 'trusted'])
   })
 
-  it('a one-way cut silences one direction only', () => {
+  it('a one-way partition silences only one direction', () => {
     const { clock, network, a, b } = watchingPair()
     network.cut(a.address, b.address, { oneWay: true })
     clock.runFor(10_000)
@@ -139,7 +139,7 @@ describe.each(ENGINES)('memory network on the %s engine', (kind) => {
     expect(eventsOf(a, 'message').map((event) => read(event.bytes))).toEqual(['still heard'])
   })
 
-  it('a partition cuts every way between two groups, and none inside them', () => {
+  it('a partition affects all links between two groups, and none within them', () => {
     const { clock, network, nodes } = setUp(4)
     for (const node of nodes) {
       for (const other of nodes) if (other !== node) node.transport.watch(other.uid, other.address)
@@ -156,7 +156,7 @@ describe.each(ENGINES)('memory network on the %s engine', (kind) => {
     for (const node of nodes) expect(suspicions(node)).toEqual(['silence', 'silence', 'trusted', 'trusted'])
   })
 
-  it('a stopped process is suspected by silence, and charges nobody for its own pause', () => {
+  it('a paused process is suspected, and suspects no peer when it resumes', () => {
     const { clock, network, a, b } = watchingPair()
     network.pause(b.address)
     expect(network.isPaused(b.address)).toBe(true)
@@ -176,7 +176,7 @@ describe.each(ENGINES)('memory network on the %s engine', (kind) => {
     expect(eventsOf(a, 'linkDown')).toEqual([])
   })
 
-  it('connects that a stopped process accepted and its diallers gave up never replace the living link', () => {
+  it('abandoned connects in a paused process’s backlog never replace the live link', () => {
     const { clock, network, a, b } = watchingPair()
     network.pause(b.address)
     clock.runFor(20_000)
@@ -204,7 +204,7 @@ describe.each(ENGINES)('memory network on the %s engine', (kind) => {
     expect(b.transport.send(a.uid, text('x'))).toBe('noLink')
   })
 
-  it('a crash while cut off is silence; after healing, its kernel says gone', () => {
+  it('a crash during a partition is reported as silence, and as gone after healing', () => {
     const { clock, network, a, b } = watchingPair()
     network.cut(a.address, b.address)
     network.crash(b.address)
@@ -245,7 +245,7 @@ describe.each(ENGINES)('memory network on the %s engine', (kind) => {
     expect(eventsOf(b, 'paused')).toEqual([])
   })
 
-  it('a loop blocked for too long gives up the link it cannot take from, and counts it', () => {
+  it('a blocked loop closes the link once its inbox is full, and counts it', () => {
     const { clock, network, a, b } = watchingPair()
     network.blockLoop(b.address)
     const chunk = new Uint8Array(4 * 1024 * 1024 - 16)
@@ -285,7 +285,7 @@ describe.each(ENGINES)('memory network on the %s engine', (kind) => {
     expect(a.transport.peers()[0]!.outboxBytes).toBe(0)
   })
 
-  it('holds no beat behind an unsent one', () => {
+  it('queues at most one heartbeat', () => {
     const { clock, network, a, b } = watchingPair()
     network.pause(a.address)
     const chunk = new Uint8Array(1024 * 1024)
@@ -294,7 +294,7 @@ describe.each(ENGINES)('memory network on the %s engine', (kind) => {
     expect(b.transport.counters()['beatsSkipped']).toBeGreaterThanOrEqual(8)
   })
 
-  it('answers data to an end that is gone with a reset', () => {
+  it('answers data for a closed socket with a reset', () => {
     const { clock, network } = setUp(0)
     const accepted: MemoryStream[] = []
     const server = network.addHost({ host: '10.0.0.1', port: 1 }, (stream) => accepted.push(stream))

@@ -1,4 +1,4 @@
-/** Simulated streams and processes: how they end, and what is as before after a fault. */
+/** How simulated streams and processes end, and how they recover from faults. */
 
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { Address } from '../../src/core/model/address.js'
@@ -47,7 +47,7 @@ beforeEach(() => {
 })
 
 describe('a simulated stream', () => {
-  it('ends behind what was unsent, takes no more, and is forgotten by both hosts', () => {
+  it('sends FIN after queued data, ignores later writes, and is released by both hosts', () => {
     near.write(new Uint8Array(2 ** 20))
     near.write(BYTE)
     near.end()
@@ -66,7 +66,7 @@ describe('a simulated stream', () => {
     expect(heardIn(100)).toEqual(['far 1'])
   })
 
-  it('sends again after two minutes at most, and quickly at the next loss', () => {
+  it('caps the retransmission timeout at two minutes, and resets it after delivery', () => {
     for (const [lostMs, waitMs] of [
       [205_000, 120_000],
       [20, 200],
@@ -96,7 +96,7 @@ describe('a simulated stream', () => {
     expect(far.host.openStreams).toHaveLength(2)
   })
 
-  it('is released once for each cut', () => {
+  it('is released once per partition', () => {
     network.cut(A, B)
     near.write(BYTE)
     clock.runFor(100)
@@ -113,7 +113,7 @@ describe('a simulated stream', () => {
 })
 
 describe('a simulated process', () => {
-  it('has its whole backlog each time it is stopped, and gets what waited once', () => {
+  it('has its full backlog in each pause, and receives buffered data once', () => {
     for (let round = 0; round < 2; round += 1) {
       network.pause(B)
       near.write(BYTE)

@@ -7,7 +7,7 @@ import { NET_LIMITS } from '../../src/transport/limits.js'
 import { NetLaneSocket } from '../../src/transport/net/net-lane-socket.js'
 import { isSame, LaneProbe, pattern } from './contract/lane-probe.js'
 
-/** A socket whose kernel is the test: `writes` holds what each system call was given. */
+/** A fake socket. `writes` records the buffers of each system call. */
 class FakeSocket extends Duplex {
   readonly writes: Uint8Array[][] = []
   keepAliveMs: number | undefined
@@ -82,7 +82,7 @@ function frames(lengths: readonly number[]): Buffer {
   )
 }
 
-/** Takes whole frames; keeps where each call's bytes lay. */
+/** Consumes complete frames, and records the buffer of each call. */
 class FrameTaker implements LaneSocketHandler {
   readonly calls: { buffer: ArrayBufferLike; offered: number }[] = []
   readonly received: Buffer[] = []
@@ -102,7 +102,7 @@ class FrameTaker implements LaneSocketHandler {
 }
 
 describe('writing to a lane socket', () => {
-  it('of one turn is one system call, out of the memory of the caller', async () => {
+  it('batches one task into one system call, without copying', async () => {
     const { socket, lane } = laneOn()
     const bytes = pattern(3000)
     for (const [from, to] of [
@@ -121,7 +121,7 @@ describe('writing to a lane socket', () => {
     expect(socket.writes).toHaveLength(2)
   })
 
-  it('takes as much as its bound, and announces room when all of it has left', async () => {
+  it('accepts up to its limit, and calls onWritable once it has drained', async () => {
     const { socket, lane, probe } = laneOn()
     probe.attach()
     await turn()
@@ -145,7 +145,7 @@ describe('writing to a lane socket', () => {
     expect(probe.writables).toBe(2)
   })
 
-  it('that took everything announces no room', async () => {
+  it('does not call onWritable after a complete write', async () => {
     const { socket, lane, probe } = laneOn()
     probe.attach()
     await turn()
@@ -154,7 +154,7 @@ describe('writing to a lane socket', () => {
     expect([socket.writes.length, probe.writables]).toEqual([1, 0])
   })
 
-  it('of nothing asks for nothing, and a full socket that nobody had attached to says when there is room', async () => {
+  it('ignores empty writes, and reports room that appeared before attach', async () => {
     const { socket, lane, probe } = laneOn()
     socket.taking = false
     const { laneUnsentBytesMax } = NET_LIMITS
@@ -170,7 +170,7 @@ describe('writing to a lane socket', () => {
     expect(probe.writables).toBe(1)
   })
 
-  it('ends behind what was taken in the same turn', async () => {
+  it('sends FIN after the data of the same task', async () => {
     const { socket, lane } = laneOn()
     let finished = 0
     socket.on('finish', () => {
@@ -183,20 +183,20 @@ describe('writing to a lane socket', () => {
     expect(finished).toBe(1)
   })
 
-  it('asks the kernel to look after a peer that says nothing', () => {
+  it('enables TCP keepalive', () => {
     expect(laneOn().socket.keepAliveMs).toBe(NET_LIMITS.laneKeepAliveMs)
   })
 })
 
 describe('reading from a lane socket', () => {
-  it('takes whole frames where they lie, and copies of a frame that was cut no more than that', async () => {
+  it('delivers complete frames in place, and copies only split ones', async () => {
     const { socket, lane } = laneOn()
     const taker = new FrameTaker()
     lane.attach(taker)
     await turn()
     const stream = frames([60, 70_000, 50, 80])
     const chunks = [stream.subarray(0, 40_000), stream.subarray(40_000)].map((part) =>
-      // Of its own, as what Node reads is.
+      // Use a separate buffer per chunk, as Node does.
       Buffer.from(new Uint8Array(part).buffer),
     )
     for (const chunk of chunks) {
@@ -210,7 +210,7 @@ describe('reading from a lane socket', () => {
     ])
   })
 
-  it('hands over plain arrays, of which slices are copies', async () => {
+  it('delivers plain Uint8Arrays, whose slices are copies', async () => {
     const { socket, lane } = laneOn()
     const seen: Uint8Array[] = []
     lane.attach({
@@ -227,7 +227,7 @@ describe('reading from a lane socket', () => {
     expect(seen.map((bytes) => bytes.constructor)).toEqual([Uint8Array])
   })
 
-  it('gives any frames, however they were cut, once and in order', async () => {
+  it('delivers frames once and in order, in any chunking', async () => {
     const lengths = fc.array(fc.oneof(fc.nat(40), fc.nat(20_000), fc.constantFrom(0, 65_552)), {
       minLength: 1,
       maxLength: 12,
@@ -258,7 +258,7 @@ describe('reading from a lane socket', () => {
     )
   })
 
-  it('gives bytes that are no frames in order as well, whatever is left of them each time', async () => {
+  it('delivers unframed bytes in order, however many are left unconsumed', async () => {
     const { socket, probe } = laneOn()
     probe.attach()
     await turn()
@@ -273,7 +273,7 @@ describe('reading from a lane socket', () => {
     expect(stream.equals(probe.received)).toBe(true)
   })
 
-  it('offers what was left while reading was off, without anything new having come', async () => {
+  it('redelivers unconsumed bytes on resume, without new data', async () => {
     const { socket, lane, probe } = laneOn()
     probe.attach()
     await turn()
@@ -291,7 +291,7 @@ describe('reading from a lane socket', () => {
     expect(isSame(probe.received, pattern(100))).toBe(true)
   })
 
-  it('tells of the end behind what was left, and not while reading is off', async () => {
+  it('reports the end after the remaining bytes, and not while paused', async () => {
     const { socket, lane, probe } = laneOn(pattern(5))
     lane.setReading(false)
     probe.attach()
@@ -307,7 +307,7 @@ describe('reading from a lane socket', () => {
     ['ECONNRESET', 'reset'],
     ['EPIPE', 'reset'],
     ['ETIMEDOUT', 'error'],
-  ])('tells of %s as %s, once', async (code, how) => {
+  ])('reports %s as %s, once', async (code, how) => {
     const { socket, lane, probe } = laneOn()
     probe.attach()
     await turn()
@@ -317,7 +317,7 @@ describe('reading from a lane socket', () => {
     expect(lane.write(pattern(10), 0, 10)).toBe(0)
   })
 
-  it('tells of the end that came first', async () => {
+  it('reports only the first end', async () => {
     const { socket, lane, probe } = laneOn()
     probe.attach()
     await turn()
@@ -333,7 +333,7 @@ describe('reading from a lane socket', () => {
     expect(probe.ends).toEqual(['ended'])
   })
 
-  it('tells nothing of an error that comes after the end', async () => {
+  it('ignores an error after the end', async () => {
     const { socket, probe } = laneOn()
     probe.attach()
     await turn()
@@ -344,7 +344,7 @@ describe('reading from a lane socket', () => {
     expect(probe.ends).toEqual(['ended'])
   })
 
-  it('that ended before anybody had attached says so afterwards', async () => {
+  it('reports an end that occurred before attach', async () => {
     const { socket, probe } = laneOn()
     socket.destroy(Object.assign(new Error('gone'), { code: 'ECONNRESET' }))
     await turns(2)

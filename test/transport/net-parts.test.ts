@@ -1,10 +1,10 @@
-/** Memory for frames that were cut, and what errors of sockets mean. */
+/** The buffer for split frames, and the classification of socket errors. */
 
 import { describe, expect, it } from 'vitest'
 import { HeldBytes } from '../../src/transport/net/held-bytes.js'
 import { dialFailure, isReset } from '../../src/transport/net/socket-errors.js'
 
-describe('bytes that are held', () => {
+describe('buffered bytes', () => {
   function holding(length: number): HeldBytes {
     const held = new HeldBytes()
     held.append(new Uint8Array(length), 0, length)
@@ -14,13 +14,13 @@ describe('bytes that are held', () => {
   it.each([
     [4096, 4096],
     [4097, 0],
-  ])('of %i keep %i of memory once they are taken', (length, kept) => {
+  ])('of size %i retain a buffer of %i once consumed', (length, kept) => {
     const held = holding(length)
     held.drop(length)
     expect(held.bytes.length).toBe(kept)
   })
 
-  it('leave their memory to one other lane, unless it is very large', () => {
+  it('pass their buffer to another lane, unless it is very large', () => {
     const lanes = [2 ** 18, 2 ** 19, 5000].map(holding)
     const { bytes } = lanes[0]!
     for (const held of lanes) held.clear()
@@ -48,6 +48,6 @@ it.each([
   [['ENETUNREACH', 'EADDRNOTAVAIL'], 'unreachable'],
 ])('a name whose addresses fail with %j fails a dial as %s', (codes, reason) => {
   const errors = codes.map((code) => Object.assign(new Error(code), { code }))
-  // Node gives the whole the code of the first.
+  // Node gives the aggregate the code of its first error.
   expect(dialFailure(Object.assign(new AggregateError(errors), { code: codes[0]! }))).toBe(reason)
 })

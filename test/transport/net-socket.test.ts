@@ -1,4 +1,4 @@
-/** What the engine hears of a socket whose kernel is the test. */
+/** NetSocket's events and writes, over a fake socket. */
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
@@ -33,7 +33,7 @@ function accepted(allowHalfOpen = true) {
 }
 
 describe('a socket of the engine', () => {
-  it('writes what each turn has queued together, unless it is much, and reports every byte once', async () => {
+  it('coalesces small writes per task, and reports every byte once', async () => {
     const { socket, raw, written, told } = accepted()
     for (const lengths of [
       [1, 2],
@@ -54,7 +54,7 @@ describe('a socket of the engine', () => {
   it.each([
     ['destroy', 0],
     ['reset', 1],
-  ] as const)('writes and tells nothing after %s', async (end, resets) => {
+  ] as const)('writes and reports nothing after %s', async (end, resets) => {
     const { socket, raw, written, told } = accepted()
     socket.write(new Uint8Array(1))
     socket[end]()

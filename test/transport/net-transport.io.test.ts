@@ -33,7 +33,7 @@ const hasIpv6Loopback = Object.values(networkInterfaces()).some((all) =>
 )
 
 describe('net transport', () => {
-  it('takes a blocked loop for a pause of its own, and suspects nobody', async () => {
+  it('treats a blocked loop as a local pause, and suspects no peer', async () => {
     const heartbeat = { acceptablePauseMs: 1000 }
     const [a, b] = await linkedPair(harness, open, { heartbeat })
     a.transport.watch(b.uid, b.address)
@@ -53,7 +53,7 @@ describe('net transport', () => {
     expect([...eventsOf(a, 'linkDown'), ...eventsOf(b, 'linkDown')]).toEqual([])
   })
 
-  it('reports a loop age of 0: a loop that does not turn sends no beat', async () => {
+  it('reports a loop age of 0, because a blocked loop sends no heartbeats', async () => {
     const [a, b] = await linkedPair(harness, open)
     a.transport.watch(b.uid, b.address)
     await harness.waitFor(() => counter(a, 'beatsIn') >= 2, 'beats')
@@ -91,7 +91,7 @@ describe('net transport', () => {
     await expect(closed.start(() => {})).rejects.toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
   })
 
-  it('writes on a lane behind what the handshake has still to say', async () => {
+  it('writes lane data after the pending handshake bytes', async () => {
     const probes: LaneProbe[] = []
     const onBatch: NonNullable<NodeOptions['onBatch']> = (batch) => {
       for (const event of batch) {
@@ -121,7 +121,7 @@ describe('net transport', () => {
     expect(eventsOf(node, 'gated')[0]).toMatchObject({ address, reason: 'unreachable' })
   })
 
-  it('dials what was wanted before it was started', async () => {
+  it('runs connects that were requested before start', async () => {
     const b = await startNode(harness, open)
     const uid = freshUid()
     const transport = createNetTransport(transportOptions(harness, uid))

@@ -1,4 +1,4 @@
-/** What node-forge cannot make, by the `openssl` command: PKCS #12 as people have it, and lists of revocations. */
+/** Uses the `openssl` command for fixtures that node-forge cannot make: PKCS #12 files and CRLs. */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -24,19 +24,19 @@ describe('secrets', () => {
   })
 
   it.each([
-    ['no list', 'sixteen letters!', /^option secrets is no list, expected 1 to 4/],
+    ['not an array', 'sixteen letters!', /^option secrets is not an array, expected 1 to 4/],
     ['an empty list', [], /^option secrets has 0 items/],
     ['five', [16, 16, 16, 16, 16].map(secret), /^option secrets has 5 items/],
     ['too short', [secret(16), secret(15)], /^option secrets\[1\] is 15 bytes long, expected 16 to 256/],
     ['too long', [secret(257)], /^option secrets\[0\] is 257 bytes long/],
-    ['text', ['sixteen letters!'], /^option secrets\[0\] is no Uint8Array/],
+    ['text', ['sixteen letters!'], /^option secrets\[0\] is not a Uint8Array/],
   ])('that are %s are refused, and not quoted', (_, secrets, message) => {
     const given = secrets as unknown as TransportOptions['secrets']
     expect(() => checkSecrets(given)).toThrow(invalid(message))
     expect(() => checkSecrets(given)).not.toThrow(/sixteen|94|5e/)
   })
 
-  it('are checked by every transport that stands on the engine, when it is made', () => {
+  it('are checked when a net or memory transport is created', () => {
     const options = { ...RIG_OPTIONS, secrets: [secret(15)] }
     const network = new MemoryNetwork({ clock: new VirtualClock() })
     expect(() => network.createTransport(options)).toThrow(invalid(/secrets\[0\]/))
@@ -45,10 +45,12 @@ describe('secrets', () => {
 })
 
 describe('tls', () => {
-  it('is refused where there is none', () => {
+  it('is rejected by a transport without TLS', () => {
     const tls = { cert: '', key: '', ca: '' }
     expect(() => refuseTls(undefined, 'native')).not.toThrow()
-    expect(() => refuseTls(tls, 'native')).toThrow(invalid(/the native transport has none; use .*'net'/))
+    expect(() => refuseTls(tls, 'native')).toThrow(
+      invalid(/not supported by the native transport; use .*'net'/),
+    )
     const network = new MemoryNetwork({ clock: new VirtualClock() })
     expect(() => network.createTransport({ ...RIG_OPTIONS, tls })).toThrow(invalid(/memory/))
   })

@@ -43,7 +43,7 @@ export interface RigOptions {
   readonly authorize?: NonNullable<ControlPlaneOptions['authorize']>
 }
 
-/** Nonces that rise by one, so that runs are equal and no two connections are. */
+/** Uses sequential nonces, which are reproducible and unique. */
 export function countingAuth(): EngineAuth {
   let drawn = 0
   return {
@@ -144,7 +144,7 @@ export class PlaneRig {
     }
   }
 
-  /** A connection that came in, with its hello answered; not ready yet. */
+  /** Accepts a connection and answers its hello, without `ready`. */
   acceptHello(uid: Uid = PEER_UID, dial = 1, more: Partial<Hello> = {}): ConnectionId {
     const connection = this.plane.newConnectionId()
     this.input({ type: 'accepted', connection, remote: '10.0.0.2:40000' })
@@ -152,7 +152,7 @@ export class PlaneRig {
     return connection
   }
 
-  /** A complete link that came in. */
+  /** Establishes an inbound link. */
   acceptLink(uid: Uid = PEER_UID, dial = 1): ConnectionId {
     const connection = this.acceptHello(uid, dial)
     this.data(connection, encodeFrame(FrameKind.ready))

@@ -1,4 +1,7 @@
-/** The stories of sockets.test.ts: `node socket-stories.mjs BUILT TRANSPORT STORY`, in namespaces of network and mounts that are its own. */
+/**
+ * The scenarios of sockets.slow.io.test.ts: `node socket-stories.mjs BUILT TRANSPORT STORY`. Each runs in its
+ * own network and mount namespaces.
+ */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { lookup } from 'node:dns/promises'
@@ -11,7 +14,7 @@ const [built, transport, story] = process.argv.slice(2)
 const { createTransport, joinCluster, keepMajority } = await import(built)
 const sh = (script, input = '') => execFileSync('sh', ['-ec', script], { input, encoding: 'utf8' })
 const setting = (name, value) => writeFileSync(`/proc/sys/net/${name}`, `${value}`)
-/** No time limit decides a story. */
+/** Long timeouts, so that none decides a scenario. */
 const PATIENT = {
   dial: { connectTimeoutMs: 60_000 },
   messaging: { requestTimeoutMs: 30_000, unreachableTimeoutMs: 30_000 },
@@ -31,7 +34,7 @@ function hosts(names) {
   rmSync(folder, { recursive: true })
 }
 
-/** In place of the rule before. */
+/** Replaces the firewall rule. */
 function filter(rule = '') {
   sh(
     'nft -f -',
@@ -87,20 +90,20 @@ async function names() {
   assert.equal(await who(caller, 'many:7003'), last.uid)
   assert.deepEqual(gated, [])
 
-  // There is a way to the others, which puts them first, but they are not of this machine.
+  // A route makes the resolver list these addresses first, although they are not local.
   sh('ip route add 192.0.2.0/24 dev lo src 127.0.0.1')
   const partly = await start('partly:7004')
   assert.equal(await who(caller, 'partly:7004'), partly.uid)
 }
 
 async function ipv6() {
-  // What `[::]` takes must not depend on this.
+  // `[::]` must be dual-stack regardless of this setting.
   setting('ipv6/bindv6only', 1)
   const both = await start('[::]:7001', { advertise: '127.0.0.1:7001' })
   assert.equal(await who(await start('[::1]:0'), '127.0.0.1:7001'), both.uid)
 
   sh('ip addr del 127.0.0.1/8 dev lo; for n in 1 2 3; do ip addr add fd00::$n/128 dev lo nodad; done')
-  // As `${POD_IP}:7355` comes out, in two parts, and at length.
+  // Spell the address without brackets, as host and port, and uncompressed.
   const seeds = ['[FD00:0:0:0:0:0:0:1]:7355']
   const members = [
     await member({ listen: 'fd00::1:7355', seeds }),
@@ -155,13 +158,13 @@ async function pair() {
 
 async function reboot() {
   const { caller, callee } = await pair()
-  // Its last words reach nobody, and the reset makes its kernel forget them.
+  // Its goodbye is blocked, and the reset stops retransmission.
   filter('tcp sport 7002 reject with tcp reset')
   await callee.close()
   await until(() => sockets('sport = 7002').length === 0, 'the kernel to forget the connections')
   filter()
   const next = await start('127.0.0.2:7002')
-  // It leaves on a socket that is dead, so that nobody can know what has become of it.
+  // The request is sent on a dead socket, so its outcome is unknown.
   await assert.rejects(who(caller, next.address), { message: /discarded the state of/, maybeHandled: true })
   assert.equal(await who(caller, next.address), next.uid)
 }
@@ -191,7 +194,7 @@ async function descriptors() {
   const told = { message: /no file descriptors left.*ulimit -n/ }
   for (const { address } of callees.slice(0, 2)) await assert.rejects(who(caller, address), told)
   assert.deepEqual([...reasons], ['noDescriptors'])
-  // The link stands, and the lane is missing.
+  // The link is up, but this lane is not open yet.
   await assert.rejects(
     caller.request(callees[2].address, 'who', '', { lane: 'large', timeoutMs: 1000 }),
     told,

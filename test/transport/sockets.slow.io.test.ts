@@ -1,4 +1,4 @@
-/** Sockets on networks that are not as the loopback of this machine is. Each story has a process, a network and an /etc/hosts of its own. */
+/** Sockets on unusual networks. Each scenario has its own process, network namespace and /etc/hosts. */
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'

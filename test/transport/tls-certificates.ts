@@ -41,7 +41,7 @@ function newCertificate(name: string, publicKey: forge.pki.rsa.PublicKey): forge
   return certificate
 }
 
-/** Signs certificates that it alone vouches for. */
+/** A certificate authority for tests. */
 export class Authority {
   readonly pem: string
   private readonly keys = newKey()

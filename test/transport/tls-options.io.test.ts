@@ -17,7 +17,7 @@ const locked = { cipher: 'aes-256-cbc', passphrase: 'sesame' } as const
 const lockedPem = key.export({ type: 'pkcs8', format: 'pem', ...locked })
 const lockedDer = key.export({ type: 'pkcs8', format: 'der', ...locked })
 
-describe('certificates come out the same', () => {
+describe('certificates are normalised', () => {
   const both = good.key + good.cert
   it.each<[string, CertificateOptions]>([
     ['what came out', plain],
@@ -38,7 +38,7 @@ describe('certificates come out the same', () => {
       { key: key.export({ type: 'pkcs1', format: 'pem', ...locked }), passphrase: 'sesame' },
     ],
     ['a key with its own passphrase', { key: [{ pem: lockedPem, passphrase: 'sesame' }], passphrase: 'no' }],
-  ])('of %s', (_, given) => expect(checkTls({ ...good, ...given })).toEqual(plain))
+  ])('from %s', (_, given) => expect(checkTls({ ...good, ...given })).toEqual(plain))
 
   it("with the node's own first", () => {
     expect(checkTls({ ...good, cert: [good.ca, good.cert] }).cert).toBe(plain.cert + plain.ca)
@@ -50,14 +50,14 @@ it.each<[string, object]>([
   ['tls.ca is missing', { ca: undefined }],
   ['tls.ca is an empty list', { ca: [] }],
   ['tls.ca is empty (item 2 of 2)', { ca: [good.ca, ''] }],
-  ['tls.cert is neither text nor bytes', { cert: 5 }],
+  ['tls.cert is neither a string nor bytes', { cert: 5 }],
   ['tls.cert is the name of a file', { cert: '/etc/skein/tls.crt' }],
   ['tls.cert is PEM that holds a RSA PRIVATE KEY', { cert: good.key }],
   ['tls.key is PEM that holds a CERTIFICATE', { key: good.cert }],
-  ['tls.ca is PEM that is cut short', { ca: good.ca + other.cert.slice(0, 300) }],
+  ['tls.ca is PEM that is truncated', { ca: good.ca + other.cert.slice(0, 300) }],
   ['tls.key is PEM with \\n in place', { key: good.key.replace(/\r?\n/g, '\\n') }],
   ['tls.key is PEM that is still encoded as base64', { key: btoa(good.key) }],
-  ['tls.cert is DER that was read as a text', { cert: der(good.cert).toString() }],
+  ['tls.cert is DER that was read as a string', { cert: der(good.cert).toString() }],
   ['tls.ca is damaged in certificate 2 of 2', { ca: good.ca + good.ca.replace('\nMII', '\nAAA') }],
   ['tls.key is damaged', { key: good.key.replace('\nMII', '\nAAA') }],
   ['tls.key is 2 keys', { key: good.key + other.key }],
@@ -67,7 +67,7 @@ it.each<[string, object]>([
   ['tls.passphrase is missing', { key: lockedDer }],
   ['tls.passphrase is wrong', { key: lockedPem, passphrase: 'hunter2' }],
   ['tls.passphrase is wrong', { key: lockedDer, passphrase: 'hunter2' }],
-  ['tls.pfx is given beside cert or key', { pfx: der(good.cert) }],
+  ['tls.pfx is set together with cert or key', { pfx: der(good.cert) }],
   ['tls.pfx is unreadable', { cert: undefined, key: undefined, pfx: der(good.cert) }],
   ['tls.crl is damaged in list 1 of 1', { crl: der(good.cert) }],
 ])('says that %s, and quotes no secret', (words, wrong) => {
@@ -77,7 +77,7 @@ it.each<[string, object]>([
   expect(inspect(error)).not.toMatch(/MII|hunter2/)
 })
 
-it('says that a passphrase is wrong also where it happens to leave a padding that looks right', () => {
+it('reports a wrong passphrase even if it yields valid padding', () => {
   const isLucky = (passphrase: string) => {
     const error = thrownBy(() =>
       createPrivateKey({ key: lockedDer, format: 'der', type: 'pkcs8', passphrase }),
@@ -89,18 +89,18 @@ it('says that a passphrase is wrong also where it happens to leave a padding tha
   expect(() => checkTls({ ...good, key: lockedDer, passphrase })).toThrow('tls.passphrase is wrong')
 })
 
-it('quotes no key that has the wrong name', () => {
+it('does not quote a key in a misspelled field', () => {
   const error = thrownBy(() => plainTls({ ...good, keys: good.key } as CertificateOptions))
   expect(inspect(error)).toContain('expected tls.key')
   expect(inspect(error)).not.toContain('MII')
 })
 
-it('lets setTls be given things of its owner beside the certificates, but no slip', () => {
+it('setTls ignores unrelated fields, but rejects misspelled ones', () => {
   expect(plainTls({ ...good, serial: 7, expiresAt: 0 } as CertificateOptions)).toEqual(plain)
   expect(() => plainTls({ ...good, crls: [] } as CertificateOptions)).toThrow('expected tls.crl')
 })
 
-describe.skipIf(!hasOpenssl)('of what openssl writes', () => {
+describe.skipIf(!hasOpenssl)('files written by openssl', () => {
   const legacy = '-certpbe PBE-SHA1-3DES -keypbe PBE-SHA1-3DES -macalg sha1'
   it.each([
     ['sesame', ''],
@@ -109,13 +109,13 @@ describe.skipIf(!hasOpenssl)('of what openssl writes', () => {
     ['sésame-that-is-longer-than-one-block-of-the-hash', legacy],
     ['', legacy],
     ['sesame', '-certpbe NONE -keypbe NONE'],
-  ])('a pfx with the passphrase "%s" %s has all three', (passphrase, flags) => {
+  ])('a pfx with the passphrase "%s" %s yields cert, key and ca', (passphrase, flags) => {
     const pfx = pfxOf(good, passphrase, flags)
     const given = passphrase === '' ? { pfx } : { pfx, passphrase }
     expect(checkTls(given)).toEqual({ ...plain, cert: plain.cert + plain.ca })
   })
 
-  it('a pfx brings no authority where others are named, and wants its passphrase', () => {
+  it('an explicit ca overrides that of a pfx, and the passphrase is required', () => {
     const buf = pfxOf(good, 'sesame')
     expect(checkTls({ pfx: [{ buf, passphrase: 'sesame' }], ca: other.cert }).ca).toBe(checkTls(other).cert)
     expect(() => checkTls({ pfx: buf })).toThrow('tls.passphrase is missing')
@@ -128,7 +128,7 @@ describe.skipIf(!hasOpenssl)('of what openssl writes', () => {
     expect(() => checkTls(given)).toThrow('tls.ca is missing')
   })
 
-  it('lists of revocations are kept, as PEM and as DER', () => {
+  it('CRLs are accepted as PEM and as DER', () => {
     const crl = revocationsBy(ours, other)
     const asDer = Buffer.from(crl.replace(/-----.*-----/g, ''), 'base64')
     expect(checkTls({ ...good, crl: [crl, asDer] }).crl).toBe(crl + crl)

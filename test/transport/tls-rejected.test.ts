@@ -9,8 +9,8 @@ function accepted(rig: PlaneRig) {
   return connection
 }
 
-describe('a connection rejected below the engine', () => {
-  it('without authority is refused, counted, and not read', () => {
+describe('a connection rejected by TLS', () => {
+  it('as unauthenticated is refused, counted and not read', () => {
     const rig = new PlaneRig()
     const connection = accepted(rig)
     rig.input({ type: 'rejected', connection, reason: 'unauthenticated' })
@@ -24,7 +24,7 @@ describe('a connection rejected below the engine', () => {
     ])
     expect(rig.plane.counters()).toMatchObject({ 'badInput.unauthenticated': 1, refusedOut: 1 })
     expect(rig.effects.at(-1)).toEqual({ type: 'closeGracefully', connection })
-    // Not even frames without a hello count as anything.
+    // Further input is not even counted as bad.
     rig.data(connection, encodeFrame(FrameKind.ready), new Uint8Array(100).fill(0xff))
     rig.input({ type: 'rejected', connection, reason: 'badMagic' })
     expect(rig.eventsOf('badInput')).toHaveLength(1)
@@ -33,7 +33,7 @@ describe('a connection rejected below the engine', () => {
     expect(rig.plane.connectionCount).toBe(0)
   })
 
-  it('by a stranger to the protocol is told nothing', () => {
+  it('as another protocol gets no refusal', () => {
     const rig = new PlaneRig()
     const connection = accepted(rig)
     rig.input({ type: 'rejected', connection, reason: 'badMagic' })
@@ -79,7 +79,7 @@ describe('a connection rejected below the engine', () => {
     expect([...rig.eventsOf('gated'), ...rig.eventsOf('linkDown')]).toEqual([])
   })
 
-  it('given up below the engine without a fault fails by handshake and is not counted', () => {
+  it('without a peer fault is a failed handshake, not bad input', () => {
     const rig = new PlaneRig()
     rig.input({ type: 'connect', address: PEER_ADDRESS })
     rig.input({ type: 'failed', connection: rig.dials[0]!.connection, reason: 'handshake' })

@@ -18,7 +18,7 @@ export const stranger = theirs.issue({ hosts: [LOCAL] })
 export const elsewhere = ours.issue({ hosts: ['elsewhere.example', '127.0.0.2'] })
 export const expired = ours.issue({ hosts: [LOCAL], days: -1 })
 
-/** Trusts ours, and shows what `shown` has. */
+/** Presents the certificate of `shown`, and trusts our CA. */
 export const showing = (shown: TlsOptions): TlsOptions => ({ ...shown, ca: ours.pem })
 
 const FACTORIES = { net: createNetTransport, native: createNativeTransport }
@@ -31,7 +31,7 @@ export const PAIRS = KINDS.flatMap((first) => KINDS.map((second) => [first, seco
 let kinds: readonly Kind[] = []
 let made = 0
 
-/** The transports of each test are of these kinds, in turns. Call it in a `describe`. */
+/** Alternates each test's transports between these kinds. Call it in a `describe`. */
 export function takeTurns(...given: readonly Kind[]): void {
   beforeEach(() => {
     kinds = given
@@ -77,7 +77,7 @@ export function plainTo(address: Address): Socket & { readonly isOver: boolean }
   return socket
 }
 
-/** Somebody who speaks TLS, but not as a node does; resolves with what the node has said, once it is over. */
+/** Connects a plain TLS client, and resolves with the node's output once the connection closes. */
 export async function strangeClient(
   address: Address,
   options: tls.ConnectionOptions,

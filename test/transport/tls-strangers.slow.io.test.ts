@@ -1,4 +1,4 @@
-/** One node with TLS, and what is no node, or no certificate. */
+/** A TLS node with invalid clients, servers and certificates. */
 import { once } from 'node:events'
 import { createServer, type Socket } from 'node:net'
 import * as tls from 'node:tls'
@@ -33,7 +33,7 @@ import {
   takeTurns,
 } from './tls-rig.js'
 
-describe.each(KINDS)('TLS with somebody who does not speak it, on %s', (kind) => {
+describe.each(KINDS)('an invalid TLS peer, on %s', (kind) => {
   takeTurns(kind)
 
   it.each([
@@ -56,7 +56,7 @@ describe.each(KINDS)('TLS with somebody who does not speak it, on %s', (kind) =>
     await expectUndisturbed(harness, a, b)
   })
 
-  it('without a certificate is refused in words, before anything that it says is read', async () => {
+  it('without a certificate gets a refusal before its data is read', async () => {
     const [a, b] = await linked()
     const received = await strangeClient(a.address, {})
     const refusal = decodeFrame(new Uint8Array(received.subarray(4)))
@@ -67,7 +67,7 @@ describe.each(KINDS)('TLS with somebody who does not speak it, on %s', (kind) =>
     await expectUndisturbed(harness, a, b)
   })
 
-  it('without a certificate is not let near the parser', async () => {
+  it('without a certificate never reaches the frame parser', async () => {
     const a = await secured(good)
     await strangeClient(a.address, {}, Buffer.alloc(10_000, 0xff))
     await harness.waitFor(() => badInputs(a).length > 0, 'the news')
@@ -106,7 +106,7 @@ describe.each(KINDS)('TLS with somebody who does not speak it, on %s', (kind) =>
     await expectUndisturbed(harness, a, b)
   })
 
-  it('a server of TLS 1.2 is no peer', async () => {
+  it('a TLS 1.2 server is rejected', async () => {
     const server = tls.createServer({ ...good, maxVersion: 'TLSv1.2', requestCert: true })
     server.on('tlsClientError', () => {})
     played.push({ destroy: () => server.close() })
@@ -118,7 +118,7 @@ describe.each(KINDS)('TLS with somebody who does not speak it, on %s', (kind) =>
     expect(badInputs(a)[0]).toBe('badMagic')
   })
 
-  it('a server that talks first is no peer', async () => {
+  it('a server that sends first is rejected', async () => {
     const listener = await harness.listenRaw()
     const a = await secured(good)
     a.transport.connect(listener.address)
@@ -130,7 +130,7 @@ describe.each(KINDS)('TLS with somebody who does not speak it, on %s', (kind) =>
   })
 })
 
-describe.each(KINDS)('TLS that does not come to an end, on %s', (kind) => {
+describe.each(KINDS)('an incomplete TLS handshake, on %s', (kind) => {
   takeTurns(kind)
 
   it('is closed in time, whether nothing came or half a client hello', async () => {
@@ -144,9 +144,9 @@ describe.each(KINDS)('TLS that does not come to an end, on %s', (kind) => {
     await expectUndisturbed(harness, a, b)
   })
 
-  it('counts against the pending handshakes, and costs none once there are too many', async () => {
+  it('counts as pending, and is not started beyond the limit', async () => {
     const [a, b] = await linked()
-    // On a busy machine net takes longer to begin so many handshakes than the first of them may last: its time stands still.
+    // Freeze the clock, because on a busy machine the first handshake would time out before the last starts.
     const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now())
     played.push({ destroy: () => now.mockRestore() })
     const pending = Array.from({ length: TRANSPORT_LIMITS.pendingHandshakesMax }, () => plainTo(a.address))
@@ -157,7 +157,7 @@ describe.each(KINDS)('TLS that does not come to an end, on %s', (kind) => {
     await harness.waitFor(() => badInputs(a).length > 0, 'the excess to be told')
     expect(badInputs(a)).toEqual(['tooManyConnections'])
     for (const socket of pending) socket.destroy()
-    // Somebody who hangs up gives room, and is nobody's fault.
+    // A client that disconnects frees a slot, and is not bad input.
     const dials = () => eventsOf(b, 'laneOpened').length + eventsOf(b, 'laneFailed').length
     for (let dial = 1; dial <= 50 && eventsOf(b, 'laneOpened').length === 0; dial += 1) {
       b.transport.openLane(a.uid, 'ordinary', dial)
@@ -186,7 +186,7 @@ describe.each(KINDS)('TLS that does not come to an end, on %s', (kind) => {
     expect(badInputs(a)).toEqual([])
   })
 
-  it('is given up by a dialler in its own time', async () => {
+  it('times out at the dialler', async () => {
     const listener = await harness.listenRaw()
     const a = await secured(good, { dial: { connectTimeoutMs: 200 } })
     a.transport.connect(listener.address)
@@ -249,7 +249,7 @@ describe.each(KINDS)('certificates, on %s', (kind) => {
     expect(make).not.toThrow(/BEGIN|PRIVATE/)
   })
 
-  it('cannot be given to a transport that was made without', async () => {
+  it('cannot be set on a transport without TLS', async () => {
     const node = await startNode(harness, open)
     expect(() => node.transport.setTls!(good)).toThrow(
       expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' }),

@@ -32,7 +32,7 @@ const FLAWED = [
   ['a certificate that is not valid yet', early, 'notYetValid'],
 ] as const
 
-/** A good peer, which is to notice nothing. */
+/** Links a healthy peer that must stay unaffected. */
 async function witnessOf(node: Node): Promise<Node> {
   const witness = await secured(good)
   witness.transport.connect(node.address, node.uid)
@@ -43,7 +43,7 @@ async function witnessOf(node: Node): Promise<Node> {
 describe.each(PAIRS)('TLS between nodes, %s and %s', (first, second) => {
   takeTurns(first, second)
 
-  it('carries the link and the lanes, and nothing of it can be read on the way', async () => {
+  it('encrypts the link and the lanes', async () => {
     const [a, b] = [await secured(good), await secured(good)]
     const seen: Buffer[] = []
     const relay = createServer((from) => {
@@ -108,7 +108,7 @@ describe.each(PAIRS)('TLS between nodes, %s and %s', (first, second) => {
   })
 })
 
-describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (first, second) => {
+describe.each(PAIRS)('TLS with an invalid certificate, %s and %s', (first, second) => {
   takeTurns(first, second)
 
   it.each(FLAWED)('as the dialler, with %s: is refused, and both sides say why', async (_, shown, fault) => {
@@ -135,7 +135,7 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
   })
 
   it.each(FLAWED)(
-    'as the acceptor, with %s: is refused, and told so by an alert where the dialler has one',
+    'as the acceptor, with %s: is refused, with an alert if the dialler supports it',
     async (_, shown, fault) => {
       const b = await secured(shown)
       const a = await secured(good)
@@ -160,7 +160,7 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
     },
   )
 
-  it('as the acceptor, though the environment says that anybody will do', async () => {
+  it('as the acceptor, despite NODE_TLS_REJECT_UNAUTHORIZED=0', async () => {
     const was = process.env['NODE_TLS_REJECT_UNAUTHORIZED']
     process.env['NODE_TLS_REJECT_UNAUTHORIZED'] = '0'
     try {
@@ -176,7 +176,7 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
     }
   })
 
-  it('as the acceptor, that is who was dialled but not whom it advertises', async () => {
+  it('as the acceptor, valid for the dialled host but not the advertised one', async () => {
     const b = await secured(good, { advertise: { host: 'elsewhere.example', port: 0 } })
     const a = await secured(good)
     a.transport.connect({ host: LOCAL, port: b.address.port })
@@ -186,7 +186,7 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
     expect([...eventsOf(a, 'linkUp'), ...eventsOf(b, 'linkUp')]).toEqual([])
   })
 
-  it('a node without TLS is counted by the one that has it, whoever dials', async () => {
+  it('a node without TLS is counted as bad input in both directions', async () => {
     const [plain, sure] = [await startNode(harness, open), await secured(good)]
     plain.transport.connect(sure.address)
     await harness.waitFor(() => badInputs(sure).length > 0, 'the news')
@@ -201,22 +201,25 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
     expect(eventsOf(sure, 'gated')[0]!.reason).toBe('handshake')
   })
 
-  it.skipIf(!hasOpenssl)('that is revoked: is refused, whoever dials, and others are not', async () => {
-    const crl = revocationsBy(theirs) + revocationsBy(ours, revoked)
-    const [a, b] = [await secured({ ...good, crl }), await secured(revoked)]
-    const c = await secured(good)
-    c.transport.connect(a.address, a.uid)
-    await harness.waitFor(() => isLinked(a, c.uid) && isLinked(c, a.uid), 'the link to another')
-    b.transport.connect(a.address, a.uid)
-    await harness.waitFor(() => eventsOf(b, 'refused').length > 0, 'the refusal')
-    a.transport.connect(b.address, b.uid)
-    await harness.waitFor(() => eventsOf(a, 'gated').length > 0, 'the failure')
-    expect(new Set(badInputs(a))).toEqual(new Set(['unauthenticated']))
-    expect(eventsOf(a, 'badInput')[0]).toMatchObject({ certificate: 'revoked' })
-    expect(eventsOf(b, 'refused')[0]).not.toHaveProperty('ownCertificate')
-    expect(eventsOf(b, 'linkUp')).toEqual([])
-    await expectUndisturbed(harness, a, c)
-  })
+  it.skipIf(!hasOpenssl)(
+    'that is revoked: is refused in both directions, while others are accepted',
+    async () => {
+      const crl = revocationsBy(theirs) + revocationsBy(ours, revoked)
+      const [a, b] = [await secured({ ...good, crl }), await secured(revoked)]
+      const c = await secured(good)
+      c.transport.connect(a.address, a.uid)
+      await harness.waitFor(() => isLinked(a, c.uid) && isLinked(c, a.uid), 'the link to another')
+      b.transport.connect(a.address, a.uid)
+      await harness.waitFor(() => eventsOf(b, 'refused').length > 0, 'the refusal')
+      a.transport.connect(b.address, b.uid)
+      await harness.waitFor(() => eventsOf(a, 'gated').length > 0, 'the failure')
+      expect(new Set(badInputs(a))).toEqual(new Set(['unauthenticated']))
+      expect(eventsOf(a, 'badInput')[0]).toMatchObject({ certificate: 'revoked' })
+      expect(eventsOf(b, 'refused')[0]).not.toHaveProperty('ownCertificate')
+      expect(eventsOf(b, 'linkUp')).toEqual([])
+      await expectUndisturbed(harness, a, c)
+    },
+  )
 
   it('for a lane: the link stays', async () => {
     const [a, b] = await linked()
@@ -232,7 +235,7 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
 describe.each(PAIRS)('new certificates, %s and %s', (first, second) => {
   takeTurns(first, second)
 
-  it('are shown and asked for on new connections; those that stand stay', async () => {
+  it('apply to new connections, and existing ones stay open', async () => {
     const [a, b] = await linked()
     const next = theirs.issue({ hosts: [LOCAL] })
     a.transport.setTls!(next)
@@ -249,7 +252,7 @@ describe.each(PAIRS)('new certificates, %s and %s', (first, second) => {
     await openLane(harness, b, a, 'ordinary', 2)
   })
 
-  it('of several authorities are trusted each, so that one can be exchanged for another', async () => {
+  it('may trust several CAs, which allows rotating them', async () => {
     const both = { ...good, ca: `${ours.pem}\n${theirs.pem}` }
     await linked({ ...stranger, ca: both.ca }, both)
   })

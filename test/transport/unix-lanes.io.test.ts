@@ -1,4 +1,4 @@
-/** How a lane comes to a Unix socket, and how it stays on TCP where it must. The bytes on it are the contract's (`contract/unix.test.ts`). */
+/** The move of a lane to a Unix socket, and the fallback to TCP. `contract/` tests the data on it. */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -55,7 +55,7 @@ function start(kind: Kind, more: Partial<TransportOptions> = {}): Promise<Node> 
   return startNode({ ...harness, createTransport }, open)
 }
 
-/** Links the two, opens a lane, and sees bytes pass both ways; what each end says of its socket. */
+/** Opens a lane, checks traffic in both directions, and returns each end's socket type. */
 async function carriers(a: Node, b: Node): Promise<string[]> {
   a.transport.connect(b.address, b.uid)
   await harness.waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
@@ -86,7 +86,7 @@ onLinux.each(PAIRS)('a lane from %s to %s', (dialler, acceptor) => {
     expect([a, b].map((node) => counter(node, 'lanesMoved'))).toEqual([1, 1])
   })
 
-  it('gives out what a peer has written before it closed, though a write has failed since', async () => {
+  it('delivers the peer’s last data even after a failed write', async () => {
     const [a, b] = [await start(dialler), await start(acceptor)]
     a.transport.connect(b.address, b.uid)
     await harness.waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
@@ -100,7 +100,7 @@ onLinux.each(PAIRS)('a lane from %s to %s', (dialler, acceptor) => {
     expect(here!.receivedBytes).toBe(1000)
   })
 
-  it('stays where either end says no', async () => {
+  it('stays on TCP if either end disables Unix sockets', async () => {
     const no = { unixSockets: false }
     expect(await carriers(await start(dialler, no), await start(acceptor))).toEqual(['tcp', 'tcp'])
     expect(await carriers(await start(dialler), await start(acceptor, no))).toEqual(['tcp', 'tcp'])
@@ -109,7 +109,7 @@ onLinux.each(PAIRS)('a lane from %s to %s', (dialler, acceptor) => {
   it.each([
     ['in the clear', {}],
     ['with tls', { tls }],
-  ])('goes on through a proxy %s', async (_, more) => {
+  ])('stays on TCP through a proxy %s', async (_, more) => {
     let bytes = 0
     let port = 0
     const proxy = createServer({ allowHalfOpen: true }, (near) => {
@@ -132,7 +132,7 @@ onLinux.each(PAIRS)('a lane from %s to %s', (dialler, acceptor) => {
   })
 })
 
-/** A played peer of this host that has dialled a lane, and an offer with which it would move. */
+/** Dials a lane from a fake peer on this host, and prepares its offer. */
 async function playDialler(node: Node, tag = hostTag()!): Promise<{ peer: FakePeer; offer: MoveOffer }> {
   const peer = await FakePeer.dial(harness, node.address, { lane: Lane.ordinary, hostTag: tag })
   const { socket } = peer.stream as unknown as { socket: Socket }
@@ -146,7 +146,7 @@ async function playDialler(node: Node, tag = hostTag()!): Promise<{ peer: FakePe
   return { peer, offer }
 }
 
-/** Holds the name of an offer, and answers whoever comes. Returns all that it has been told. */
+/** Listens on the offered name, and returns the data received there. */
 async function holdName(offer: MoveOffer, answer: (socket: Socket) => void): Promise<Buffer[]> {
   const heard: Buffer[] = []
   const server = createServer((socket) => {
@@ -159,7 +159,7 @@ async function holdName(offer: MoveOffer, answer: (socket: Socket) => void): Pro
   return heard
 }
 
-/** The lane of a played dialler has stayed for this reason, both know it, and what was sent right behind the offer has come. */
+/** Expects both ends to stay on TCP for this reason, with the data after the offer intact. */
 async function expectStay(node: Node, peer: FakePeer, offer: MoveOffer, why: string): Promise<void> {
   peer.send(concat([encodeMove({ offer }), pattern(100)]))
   const lane = new LaneProbe((await laneAt(harness, node, 'ordinary', 1, peer.uid)).socket).attach()
@@ -171,7 +171,7 @@ async function expectStay(node: Node, peer: FakePeer, offer: MoveOffer, why: str
 }
 
 onLinux.each(KINDS)('%s, offered a Unix socket,', (kind) => {
-  it('stays on TCP where nobody listens there', async () => {
+  it('stays on TCP if the socket has no listener', async () => {
     const node = await start(kind)
     const { peer, offer } = await playDialler(node)
     await expectStay(node, peer, offer, 'noSocket')
@@ -180,7 +180,7 @@ onLinux.each(KINDS)('%s, offered a Unix socket,', (kind) => {
   it.each([
     ['hangs up', 'noSocket', (socket: Socket) => socket.destroy()],
     ['guesses', 'stranger', (socket: Socket) => socket.write(randomBytes(16))],
-  ])('stays on TCP where who holds the name %s, and tells it its own ticket only', async (_, why, answer) => {
+  ])('stays on TCP if the listener %s, and reveals only its own ticket', async (_, why, answer) => {
     const node = await start(kind)
     const { peer, offer } = await playDialler(node)
     const heard = await holdName(offer, answer)
@@ -188,7 +188,7 @@ onLinux.each(KINDS)('%s, offered a Unix socket,', (kind) => {
     expect(Buffer.concat(heard)).toEqual(offer.acceptorTicket)
   })
 
-  it.runIf(kind === 'native')('stays on TCP where the kernel names another user than the offer', async () => {
+  it.runIf(kind === 'native')('stays on TCP if the peer credentials do not match the offer', async () => {
     const node = await start(kind)
     const { peer, offer } = await playDialler(node)
     await holdName(offer, (socket) => socket.write(offer.diallerTicket))
@@ -211,7 +211,7 @@ onLinux.each(KINDS)('%s, offered a Unix socket,', (kind) => {
     ['too long', Uint8Array.of(255, 255, 0, 0)],
     ['too short', Uint8Array.of(1, 0, 0, 0, 0)],
     ['no offer', encodeMove({})],
-  ])('closes a lane whose first word is %s', async (_, bytes) => {
+  ])('closes a lane whose first message is %s', async (_, bytes) => {
     const node = await start(kind)
     const { peer } = await playDialler(node)
     peer.send(bytes)
@@ -221,14 +221,14 @@ onLinux.each(KINDS)('%s, offered a Unix socket,', (kind) => {
     expect(eventsOf(node, 'laneOpened')).toEqual([])
   })
 
-  it('waits for none from a peer that names another host', async () => {
+  it('expects no offer from a peer on another host', async () => {
     const node = await start(kind)
     const { peer } = await playDialler(node, '0123456789abcdef')
     expect((await laneAt(harness, node, 'ordinary', 1, peer.uid)).isSameHost).toBeUndefined()
   })
 })
 
-/** A node that has dialled a lane to a played peer of this host, and what it has offered. */
+/** Makes a node dial a lane to a fake peer on this host, and returns its offer. */
 async function playAcceptor(kind: Kind): Promise<{ node: Node; peer: FakePeer; offer: MoveOffer }> {
   const node = await start(kind)
   const listener = await harness.listenRaw()
@@ -253,7 +253,7 @@ function call(offer: MoveOffer, ticket: Uint8Array): { socket: Socket; heard: ()
 }
 
 onLinux.each(KINDS)('%s, offering a Unix socket,', (kind) => {
-  it('tells nothing to who has no ticket, and gives the lane to who has', async () => {
+  it('answers only the client with the right ticket', async () => {
     const { node, peer, offer } = await playAcceptor(kind)
     const silent = call(offer, new Uint8Array(0))
     const wrong = call(offer, randomBytes(16))
@@ -268,7 +268,7 @@ onLinux.each(KINDS)('%s, offering a Unix socket,', (kind) => {
     expect([silent.heard().length, wrong.heard().length, counter(node, 'laneStrangers')]).toEqual([0, 0, 1])
   })
 
-  it('gives up a socket on which tickets were shown, where the peer stays', async () => {
+  it('closes an authenticated socket if the peer stays on TCP', async () => {
     const { node, peer, offer } = await playAcceptor(kind)
     const right = call(offer, offer.acceptorTicket)
     await harness.waitFor(() => right.heard().length === 16, 'the other ticket')
@@ -285,7 +285,7 @@ onLinux.each(KINDS)('%s, offering a Unix socket,', (kind) => {
       'the peer is quarantined',
       (node: Node, peer: FakePeer) => node.transport.quarantine(peer.uid, 'operator'),
     ],
-  ])('fails once and listens no more where %s', async (_, act) => {
+  ])('fails once and stops listening if %s', async (_, act) => {
     const { node, peer, offer } = await playAcceptor(kind)
     act(node, peer)
     await harness.waitFor(() => eventsOf(node, 'laneFailed').length > 0, 'the failure')
@@ -293,7 +293,7 @@ onLinux.each(KINDS)('%s, offering a Unix socket,', (kind) => {
     expect([listens(offer.name), counter(node, 'laneDialsFailed')]).toEqual([false, 1])
   })
 
-  it('does not wait for ever', async () => {
+  it('times out', async () => {
     const timers = vi.spyOn(globalThis, 'setTimeout')
     played.push(() => timers.mockRestore())
     const { node, offer } = await playAcceptor(kind)
@@ -317,7 +317,7 @@ onLinux.each(KINDS)('%s, offering a Unix socket,', (kind) => {
 describe('the addresses of a connection', () => {
   const at = (host: string) => ({ host, port: 7 })
 
-  it('are the same to a listener on :: and with a zone', () => {
+  it('ignore IPv4 mapping and IPv6 zones', () => {
     expect(endsDigest(at('::ffff:127.0.0.1'), at('fe80::1%eth0'))).toEqual(
       endsDigest(at(LOCAL), at('fe80::1')),
     )

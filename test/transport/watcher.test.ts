@@ -1,4 +1,4 @@
-/** Verdicts about watched peers, the first time and again; and the beats that are given to those who watch. */
+/** Suspicion of watched peers, and the heartbeats sent to observers. */
 
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { HeartbeatOptions } from '../../src/transport/transport.js'
@@ -34,7 +34,7 @@ function watchOthers(count: number): number[] {
   })
 }
 
-/** The engine is called so much later than it asked for. */
+/** Calls the engine `lateMs` after its deadline. */
 function comeLate(lateMs: number): void {
   rig.nowMs = rig.plane.nextDeadline()! + lateMs
   rig.input({ type: 'deadline' })
@@ -43,7 +43,7 @@ function comeLate(lateMs: number): void {
 describe('a watch', () => {
   beforeEach(() => rig.watch())
 
-  it('that has ended says nothing more, and can begin again', () => {
+  it('emits nothing after unwatch, and can be restarted', () => {
     rig.unwatch()
     rig.beat(link, 5000)
     rig.pass(10_000)
@@ -54,7 +54,7 @@ describe('a watch', () => {
     expect(rig.verdicts).toEqual(['silence'])
   })
 
-  it('suspects once for each silence, and adds up for how long it was wrong', () => {
+  it('suspects once per silence, and sums the duration of false positives', () => {
     const fromMs = rig.nowMs
     for (const wrongMs of [300, 400]) {
       const silentMs = rig.untilSuspicion()!
@@ -76,7 +76,7 @@ describe('a watch', () => {
     })
   })
 
-  it('counts a mistake from the first of two verdicts, and says gone only once', () => {
+  it('times a false positive from its first suspicion, and reports gone once', () => {
     rig.untilSuspicion()
     for (let round = 0; round < 2; round += 1) {
       rig.pass(200)
@@ -87,13 +87,13 @@ describe('a watch', () => {
     expect(status().detection.mistakenMs).toBeCloseTo(400)
   })
 
-  it('dials beside a silent link until there is a new one', () => {
+  it('dials in parallel to a silent link until a new one is up', () => {
     rig.untilSuspicion()
     rig.answerDial()
     expect(rig.untilDial()).toBeUndefined()
   })
 
-  it('does not take a linked peer for gone by what a probe meets at its address', () => {
+  it('does not mark a linked peer as gone because of a probe at its address', () => {
     rig.probe(OLDER_UID)
     rig.failDial('refused')
     rig.untilDial()
@@ -104,7 +104,7 @@ describe('a watch', () => {
     expect([rig.outcomes, rig.verdicts]).toEqual([['gone', 'gone'], []])
   })
 
-  it('takes a shorter tolerance at once, and asks for the new interval', () => {
+  it('applies a shorter timeout immediately, and requests the new interval', () => {
     rig.watch(LATER_UID, ELSEWHERE)
     setHeartbeat({ intervalMs: 100, acceptablePauseMs: 300 })
     const { suspectAfterMs } = status().detection
@@ -113,7 +113,7 @@ describe('a watch', () => {
     expect(framesOf(FrameKind.watch).map(({ body }) => decodeWatch(body))).toEqual([1000, 100])
   })
 
-  it('tells of a stall from its bound on, and again where it began a second earlier than was said', () => {
+  it('reports a stall at the threshold, and again if it began a second earlier than reported', () => {
     for (const ageMs of [1999, 2000, 2999, 3000, 3999, 0, 1500, 2000]) rig.beat(link, ageMs)
     expect(rig.eventsOf('stalled').map(({ stalled, loopAgeMs }) => [stalled, loopAgeMs])).toEqual([
       [true, 2000],
@@ -137,7 +137,7 @@ describe('a watch', () => {
     expect(3000 + rig.untilSuspicion()!).toBeCloseTo(status().detection.suspectAfterMs + longerMs)
   })
 
-  it('is not excused by those that are suspected already, nor for what it was excused before', () => {
+  it('gets no extra interval from suspected peers or from an earlier extension', () => {
     watchOthers(3)
     rig.pass(status().detection.suspectAfterMs + 500)
     rig.beat(link)
@@ -149,7 +149,7 @@ describe('a watch', () => {
   it.each([
     [1000, true],
     [6000, false],
-  ])('after silences of two peers whose beats were sent %i ms apart is more patient: %s', (gapMs, isMore) => {
+  ])('extends its timeout after two silent peers sent heartbeats %i ms apart: %s', (gapMs, isMore) => {
     const links = [link, ...watchOthers(1)]
     const sentMs = rig.nowMs
     for (const each of links) rig.beat(each)
@@ -163,21 +163,18 @@ describe('a watch', () => {
     [9, 0],
     [10, 10],
     [300, 300],
-  ])(
-    'of an engine that is %i ms late takes %i ms off the silence, and is more patient for them',
-    (lateMs, offMs) => {
-      const before = status().detection.suspectAfterMs
-      comeLate(lateMs)
-      expect(status().silentMs).toBe(100 + lateMs - offMs)
-      expect(rig.plane.counters()).toMatchObject({ selfPausedMs: offMs, selfPauses: 0 })
-      expect(status().detection.suspectAfterMs > before).toBe(offMs > 0)
-      setHeartbeat({ without: ['localHealth'] })
-      expect(status().detection.suspectAfterMs).toBe(before)
-    },
-  )
+  ])('of an engine that is %i ms late discounts %i ms, and extends its timeout', (lateMs, offMs) => {
+    const before = status().detection.suspectAfterMs
+    comeLate(lateMs)
+    expect(status().silentMs).toBe(100 + lateMs - offMs)
+    expect(rig.plane.counters()).toMatchObject({ selfPausedMs: offMs, selfPauses: 0 })
+    expect(status().detection.suspectAfterMs > before).toBe(offMs > 0)
+    setHeartbeat({ without: ['localHealth'] })
+    expect(status().detection.suspectAfterMs).toBe(before)
+  })
 })
 
-describe('beats that a peer has asked for', () => {
+describe('requested heartbeats', () => {
   beforeEach(() => {
     rig.data(link, encodeWatch(100))
     rig.pass(0)
@@ -192,13 +189,13 @@ describe('beats that a peer has asked for', () => {
     rig.data(link, encodeEcho(decodeFrame(beat.subarray(4)), loopAgeMs))
   }
 
-  it('come no faster for being asked for again', () => {
+  it('are rate-limited despite repeated requests', () => {
     written()
     rig.data(link, encodeWatch(100))
     expect(rig.until(() => framesOf(FrameKind.heartbeat).length === 2)).toBe(20)
   })
 
-  it('are not made up for after a pause', () => {
+  it('that were missed in a pause are skipped', () => {
     written()
     comeLate(450)
     rig.pass(99)
@@ -235,7 +232,7 @@ describe('beats that a peer has asked for', () => {
     expect(rig.plane.counters()['echoesIn']).toBe(2)
   })
 
-  it('bring news of the loop of the peer by their echoes, on the present link only', () => {
+  it('update the peer’s loop age from echoes on the current link only', () => {
     rig.watch()
     echo(1, 5, 2500)
     rig.acceptLink(PEER_UID, 2)

@@ -1,4 +1,4 @@
-/** The offsets that data frames are written and read by are those of the schema. */
+/** Checks the data frame offsets against the schema. */
 import * as fc from 'fast-check'
 import { ByteBuffer } from 'flatbuffers'
 import { describe, expect, it } from 'vitest'
@@ -64,7 +64,7 @@ function written(outbox: Outbox): Uint8Array {
 }
 
 describe('offsets of data frames', () => {
-  it('are as long as the structs of the schema', () => {
+  it('match the struct sizes of the schema', () => {
     expect(DATA_HEADER_BYTES).toBe(DataHeader.sizeOf())
     expect(DATA_OVERHEAD_BYTES).toBe(DATA_LENGTH_BYTES + DataHeader.sizeOf())
     expect([LENGTH_AT, BODY_AT]).toEqual([0, DATA_OVERHEAD_BYTES])
@@ -116,8 +116,8 @@ describe('offsets of data frames', () => {
   })
 })
 
-describe('frames that are a lane’s own', () => {
-  it('of a resume hold what the schema reads, and are read back', () => {
+describe('resume and ack frames', () => {
+  it('a resume matches the schema and round-trips', () => {
     fc.assert(
       fc.property(lane, u32, u32, position, position, (of, epoch, seenEpoch, received, frames) => {
         const bytes = encodeResume(of, { epoch, seenEpoch, received, frames })
@@ -141,7 +141,7 @@ describe('frames that are a lane’s own', () => {
     )
   })
 
-  it('of an ack hold what the schema reads, and are read back', () => {
+  it('an ack matches the schema and round-trips', () => {
     fc.assert(
       fc.property(lane, position, position, (of, received, frames) => {
         const bytes = encodeAck(of, { received, frames })
@@ -154,7 +154,7 @@ describe('frames that are a lane’s own', () => {
     )
   })
 
-  it('that are too short are none, and longer ones are a later version’s', () => {
+  it('are rejected if too short, and may have trailing bytes', () => {
     const resume = encodeResume(Lane.large, { epoch: 1, seenEpoch: 2, received: 3, frames: 4 })
     const ack = encodeAck(Lane.large, { received: 3, frames: 4 })
     expect(decodeResume(viewOf(resume), BODY_AT, resume.length - 1)).toBeUndefined()
@@ -165,15 +165,15 @@ describe('frames that are a lane’s own', () => {
     expect(decodeAck(viewOf(longer), BODY_AT, longer.length)).toBeDefined()
   })
 
-  it('with positions beyond what a double holds read as more than was ever sent', () => {
+  it('decode a position above 2^53 as out of range', () => {
     const bytes = encodeAck(Lane.large, { received: 0, frames: 0 })
     bytes.fill(0xff, BODY_AT)
     expect(decodeAck(viewOf(bytes), BODY_AT, bytes.length)!.received).toBeGreaterThan(Number.MAX_SAFE_INTEGER)
   })
 })
 
-describe('heads of bodies', () => {
-  it('of a chunk hold what the schema reads, and are read back', () => {
+describe('body headers', () => {
+  it('of a chunk match the schema and round-trip', () => {
     const kind = fc.constantFrom(DataKind.message, DataKind.request, DataKind.response)
     fc.assert(
       fc.property(position, u32, kind, fc.nat(255), fc.nat(3), (total, correlation, of, patience, at) => {
@@ -188,7 +188,7 @@ describe('heads of bodies', () => {
     )
   })
 
-  it('of a failure and of a credit are what the schema reads', () => {
+  it('of a failure and a credit match the schema', () => {
     const failure = failureBody(FailureCode.tooLarge, 'too long')
     expect(readFailure(failure, 0, failure.length)).toEqual({ code: FailureCode.tooLarge, text: 'too long' })
     expect(new Failure().__init(0, new ByteBuffer(failure)).code()).toBe(FailureCode.tooLarge)
@@ -198,7 +198,7 @@ describe('heads of bodies', () => {
   })
 })
 
-it('keeps the numbers of headers and of a refused input, and reads a later code as a remote error', () => {
+it('keep their wire codes, and read an unknown failure code as a remote error', () => {
   expect([DataKind.headers, FailureCode.invalid]).toEqual([16, 7])
   const read = (code: number) => readFailure(failureBody(code, 'why'), 0, FAILURE_BYTES).code
   expect([read(7), read(8)]).toEqual([FailureCode.invalid, FailureCode.remoteError])

@@ -180,7 +180,7 @@ describe('the proofs of an ack', () => {
     }
   })
 
-  it('are none when there are too few, too many, or less than promised', () => {
+  it('are rejected if missing, too many or truncated', () => {
     expect(decodeAckProofs(body)).toBeUndefined()
     expect(decodeAckProofs(appendProofs(body, []))).toBeUndefined()
     expect(decodeAckProofs(appendProofs(body, proofs(secretsMax + 1)))).toBeUndefined()

@@ -135,7 +135,7 @@ describe('frame', () => {
     )
   })
 
-  it('loses its CRC by any single flipped bit', () => {
+  it('fails its CRC after any single bit flip', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), fc.nat(), (body, at) => {
         const bytes = encodeFrame(FrameKind.message, body).slice(4)

@@ -97,7 +97,7 @@ const viewDigest = digest.filter(({ high, low }) => high + low > 0)
 const lineage = fc.record({ generation: counter(0), founder: uids, peak: counter(0) })
 const address = fc.record({ host: name(CORE_LIMITS.hostBytesMax), port: fc.integer({ min: 1, max: 65_535 }) })
 
-/** What older nodes leave out is left out, not undefined. */
+/** Omits an absent field instead of setting it to undefined. */
 function optional<K extends string, V>(
   key: K,
   value: fc.Arbitrary<V>,

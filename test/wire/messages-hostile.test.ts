@@ -1,4 +1,4 @@
-/** What the codec makes of bytes no honest peer sends: nothing throws, nothing out of bounds comes out. */
+/** The decoder never throws or returns out-of-range values for malformed input. */
 
 import fc from 'fast-check'
 import { Builder } from 'flatbuffers'
@@ -19,7 +19,7 @@ import { VectorRecord } from '../../src/wire/generated/vector-record.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
 import { messages } from './message-arbitraries.js'
 
-/** Whatever is accepted must be a message this node could have sent itself: the encoder checks every bound. */
+/** Checks that an accepted message can be re-encoded, because the encoder enforces every limit. */
 function acceptedOnlyIfSound(bytes: Uint8Array): boolean {
   const decoded = decodeMessage(bytes)
   if (!decoded.ok) return false
@@ -27,7 +27,7 @@ function acceptedOnlyIfSound(bytes: Uint8Array): boolean {
   return true
 }
 
-describe('damage', () => {
+describe('corruption', () => {
   test('every truncation is refused', () => {
     fc.assert(
       fc.property(messages, (message) => {
@@ -40,7 +40,7 @@ describe('damage', () => {
     )
   })
 
-  test('any flipped bits leave a sound message or none', () => {
+  test('flipped bits yield a valid message or a rejection', () => {
     let accepted = 0
     fc.assert(
       fc.property(
@@ -59,7 +59,7 @@ describe('damage', () => {
     expect(accepted).toBeGreaterThan(0)
   })
 
-  test('every single byte set to each of its extremes leaves a sound message or none', () => {
+  test('extreme values in any byte yield a valid message or a rejection', () => {
     const [message] = fc.sample(
       messages.filter((m) => m.type === 'welcome' && m.state.members.length > 0 && m.state.rows.length > 0),
       { numRuns: 1, seed: 7 },
@@ -117,7 +117,7 @@ interface Raw {
   readonly broadcasts?: readonly Numbers[]
   readonly broadcastBytes?: readonly number[]
   readonly joinRoles?: number
-  /** So many bytes of it. */
+  /** The length in bytes. */
   readonly publicKey?: number
   readonly signature?: number
   readonly number?: number
@@ -127,7 +127,7 @@ interface Raw {
 
 type Create = (builder: Builder, ...numbers: number[]) => number
 
-/** A well-formed buffer with whatever values: what a peer with a broken or evil encoder can send. */
+/** Builds a structurally valid buffer with arbitrary values. */
 function craft(raw: Raw): Uint8Array {
   const builder = new Builder(1024)
   const structs = (
@@ -216,13 +216,13 @@ const uids: readonly Numbers[] = [
 const strings = ['host', 'node']
 const { up, removed } = MemberStatus
 
-/** One good member, with the numbers at the given places replaced. */
+/** A valid member record, with the fields at the given indices replaced. */
 function member(changes: Readonly<Record<number, number>> = {}): Numbers {
   return [1, 1, 2, 0, 2, 7355, up, 0, 0, 0, 0, 0, 1, 1].map((value, i) => changes[i] ?? value)
 }
 
-describe('a well-formed message that means nothing', () => {
-  test('the parts used below are good', () => {
+describe('a well-formed buffer with invalid values', () => {
+  test('the base fixtures are valid', () => {
     const good: readonly Raw[] = [
       { uids, strings, members: [member()] },
       { uids, strings, members: [member(), member({ 0: 2 })] },

@@ -83,11 +83,11 @@ function roundTrip(message: Message): void {
 }
 
 describe('round trip', () => {
-  test('any message comes out as it went in', () => {
+  test('preserves any message', () => {
     fc.assert(fc.property(messages, roundTrip), { numRuns: 500 })
   })
 
-  test('at any place of a larger buffer', () => {
+  test('works at any offset of a larger buffer', () => {
     fc.assert(
       fc.property(messages, fc.integer({ min: 0, max: 9 }), (message, before) => {
         const bytes = encodeMessage(message)
@@ -107,7 +107,7 @@ describe('round trip', () => {
     expect(decoded).toEqual({ ok: true, message })
   })
 
-  test('a thousand members in at most 61 bytes each, with everything known of them in at most 100', () => {
+  test('1000 members take at most 61 bytes each, or 100 with all their state', () => {
     const delta = sampleDelta(1000)
     roundTrip({ type: 'welcome', state: delta })
     expect(encodeMessage(gossip({ members: delta.members })).length / 1000).toBeLessThanOrEqual(61)
@@ -122,7 +122,7 @@ describe('round trip', () => {
   })
 })
 
-describe('limits: the edge passes, one more does not leave', () => {
+describe('limits: the maximum is encoded, and one more is rejected', () => {
   const many = (count: number): string[] => distinctUids(count)
   const accepted: readonly (readonly [string, Message])[] = [
     ['entries', gossip({ members: many(WIRE_LIMITS.entriesMax).map((uid) => ({ ...member, uid })) })],
@@ -229,13 +229,13 @@ describe('limits: the edge passes, one more does not leave', () => {
   })
 })
 
-/** So many pairs, in order. */
+/** Returns `count` sorted pairs. */
 function keys(count: number): [string, string][] {
   return Array.from({ length: count }, (_, i) => [`key-${String(i).padStart(3, '0')}`, `${i}`])
 }
 
 describe('the schema', () => {
-  test('is what the verifier is told of it', () => {
+  test('matches the verifier’s shape', () => {
     const schema = readFileSync(new URL('../../src/wire/schema/messages.fbs', import.meta.url), 'utf8')
     const body = /table Message \{([^}]*)\}/.exec(schema)?.[1] ?? ''
     const fields = [...body.matchAll(/^ {2}(\w+): (\[?)(\w+)\]?;/gm)]

@@ -4,7 +4,7 @@ import { decodePatience, encodePatience } from '../../src/wire/data-frame.js'
 
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
-it('how long a request is waited for fits into a byte, and is never cut short', () => {
+it('a request timeout fits in a byte and is never rounded down', () => {
   const anyMs = fc.oneof(fc.integer({ min: 1, max: 5000 }), fc.integer({ min: 1, max: TIMEOUT_MS_MAX }))
   const holds = (timeoutMs: number) => {
     const code = encodePatience(timeoutMs)
@@ -17,6 +17,6 @@ it('how long a request is waited for fits into a byte, and is never cut short', 
   for (const edgeMs of [1, 8, 9, 10, 15, 16, 17, 300, 10_000, 2 ** 30, TIMEOUT_MS_MAX]) holds(edgeMs)
 })
 
-it('whoever does not say how long waits for ever', () => {
+it('code 0 means no timeout', () => {
   expect(decodePatience(0)).toBe(Number.POSITIVE_INFINITY)
 })

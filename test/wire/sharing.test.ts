@@ -1,4 +1,4 @@
-/** What is read or written once for all who need it must be what each would have got by itself. */
+/** The codec's caches and shared buffers must not change any result. */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { Delta, MemberEntry, Message } from '../../src/core/model/model.js'
@@ -17,7 +17,7 @@ function carried(message: Message): Message {
 
 const deltaIn = (message: Message): Delta => (carried(message) as { delta: Delta }).delta
 
-it('an entry is one object, whichever message brings it', () => {
+it('equal entries of different messages share one object', () => {
   const rows = [{ subject: uid(2), status: 'stalled', quarantine: 'none' }] as const
   const words = () => ({
     members: [entry(1)],
@@ -93,7 +93,7 @@ const ALIKE: readonly (readonly Message[])[] = [
   [{}, { founder: uid(1) }, { lineage: LINEAGE }].map((more) => ({ type: 'initJoinAck', ...more })),
 ]
 
-it('what differs in one thing from the message before it arrives as it was sent', () => {
+it('a message that differs from the previous one in one field is not served from the cache', () => {
   for (const [first, ...others] of ALIKE)
     for (const other of others) {
       expect(carried(first as Message)).toEqual(first)
@@ -101,7 +101,7 @@ it('what differs in one thing from the message before it arrives as it was sent'
     }
 })
 
-it.each([1, 200])('a message of %i members is read anew when its buffer holds another one', (count) => {
+it.each([1, 200])('a message of %i members is decoded again if its buffer was overwritten', (count) => {
   const messageOf = (seq: number) => gossip({ members: range(1, count).map((n) => entry(n, { seq })) })
   const bytes = Buffer.from(encodeMessage(messageOf(70)))
   const first = decodeMessage(bytes)
@@ -110,14 +110,14 @@ it.each([1, 200])('a message of %i members is read anew when its buffer holds an
   expect(decodeMessage(bytes)).toEqual({ ok: true, message: messageOf(71) })
 })
 
-it('each reader of a broadcast has bytes of its own', () => {
+it('each reader of a broadcast gets its own copy', () => {
   const broadcasts = [{ name: 'news', bytes: Uint8Array.of(1) }]
   const message = gossip({ broadcasts: [{ uid: uid(1), seq: 2, sent: 1, broadcasts }] })
   deltaIn(message).broadcasts[0]?.broadcasts[0]?.bytes.fill(9)
   expect(carried(message)).toEqual(message)
 })
 
-it('entries of members that nobody speaks of any more are let go', () => {
+it('entries of members that no longer appear are evicted', () => {
   const read = (n: number, seq: number) => deltaIn(gossip({ members: [entry(n)], vector: [[uid(1), seq]] }))
   const [forgotten, kept] = [read(1, 2), read(2, 2)]
   for (const lot of range(1, 9)) {
@@ -127,7 +127,7 @@ it('entries of members that nobody speaks of any more are let go', () => {
   expect(read(1, 99).members[0]).not.toBe(forgotten.members[0])
 })
 
-it('uids that share their places in the table keep their texts', () => {
+it('uids that collide in the cache keep their values', () => {
   const halves = fc.tuple(fc.constantFrom(0, 1, 16_384, 0xffff_ffff), fc.constantFrom(1, 16_385, 32_769))
   fc.assert(
     fc.property(fc.array(halves), (uids) => {

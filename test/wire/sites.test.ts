@@ -19,20 +19,17 @@ const member: MemberEntry = {
   seq: 2,
 }
 
-it.each(CENTER_MESSAGE_KINDS)(
-  'the word %s of a data centre comes back as it went, with the sites of its members',
-  (word) => {
-    const message: Message = {
-      type: 'dataCenter',
-      name: 'eu',
-      word,
-      delta: { ...EMPTY_DELTA, members: [member] },
-    }
-    expect(decodeMessage(encodeMessage(message))).toEqual({ ok: true, message })
-  },
-)
+it.each(CENTER_MESSAGE_KINDS)('the data centre message %s round-trips with its members’ sites', (word) => {
+  const message: Message = {
+    type: 'dataCenter',
+    name: 'eu',
+    word,
+    delta: { ...EMPTY_DELTA, members: [member] },
+  }
+  expect(decodeMessage(encodeMessage(message))).toEqual({ ok: true, message })
+})
 
-it('a word that no data centre says is malformed', () => {
+it('an unknown data centre message is malformed', () => {
   const bytes = encodeMessage({
     type: 'dataCenter',
     name: 'eu',

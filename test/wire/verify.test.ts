@@ -1,4 +1,4 @@
-/** The verifier on shapes of its own: what it must pass, and every way of lying about an offset or a size. */
+/** The verifier with valid buffers, and with every kind of invalid offset or size. */
 import { Builder } from 'flatbuffers'
 import { describe, expect, test } from 'vitest'
 import { WIRE_LIMITS } from '../../src/wire/limits.js'
@@ -161,7 +161,7 @@ describe('refuses', () => {
     ['names: 4 elements, at most 3', raw(96, [NAMES, [36, 32, 16], [52, 32, 4]])],
     ['names: offset is outside', raw(96, [NAMES, [36, 32, 16], [52, 32, 1], [56, 32, 40]])],
     ['names: string is not terminated', raw(96, [NAMES, [36, 32, 16], [52, 32, 1], [56, 32, 4], [64, 8, 1]])],
-    // Three names that are one and the same: together longer than the buffer.
+    // Three offsets to one string, whose total size exceeds the buffer.
     [
       'names: overlaps something else',
       raw(80, [NAMES, [36, 32, 16], [52, 32, 3], [56, 32, 12], [60, 32, 8], [64, 32, 4], [68, 32, 7]]),
@@ -192,7 +192,7 @@ describe('depth', () => {
   const nested: { next?: ReturnType<typeof table> } = {}
   nested.next = table(nested as TableShape)
 
-  test('stands at its bound', () => {
+  test('is accepted at the limit', () => {
     expect(verifyBuffer(chain(WIRE_LIMITS.depthMax), nested as TableShape, 'TEST')).toBeUndefined()
   })
 

@@ -191,7 +191,9 @@ export class EventDecoder {
       case EventCode.startFailed:
         return { type: 'startFailed', message: this.textAt(at) }
       default:
-        throw new TypeError(`unknown event code ${code}: the addon is from another version of skein. Reinstall or rebuild it`)
+        throw new TypeError(
+          `unknown event code ${code}: the addon is from another version of skein. Reinstall or rebuild it`,
+        )
     }
   }
 
@@ -262,6 +264,9 @@ export class EventDecoder {
 
 function named<T>(names: readonly (T | undefined)[], code: number): T {
   const name = names[code]
-  if (name === undefined) throw new TypeError(`unknown reason code ${code}: the addon is from another version of skein. Reinstall or rebuild it`)
+  if (name === undefined)
+    throw new TypeError(
+      `unknown reason code ${code}: the addon is from another version of skein. Reinstall or rebuild it`,
+    )
   return name
 }

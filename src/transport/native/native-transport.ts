@@ -181,7 +181,7 @@ class NativeTransport implements Transport {
           return resolve(event.address)
         }
         this.native.dispose()
-        const why = event.type === 'startFailed' ? event.message : 'closed meanwhile'
+        const why = event.type === 'startFailed' ? event.message : 'the transport was closed while starting'
         reject(cannotListen(this.options.listen, why))
       }
       this.sink = sink

@@ -1,4 +1,4 @@
-/** What somebody who knows no secret, or knows the wrong one, can try on a raw stream. */
+/** Handshakes on a raw stream by a peer with a missing or wrong secret. */
 import { describe, expect, it } from 'vitest'
 import {
   decodeRefusal,
@@ -50,14 +50,14 @@ function isIn(node: Node, peer: FakePeer): boolean {
   return isLinked(node, peer.uid) || eventsOf(node, 'laneOpened').some((lane) => lane.peer.uid === peer.uid)
 }
 
-/** On a lane, too, whose bytes after the ack the fake peer does not read as frames. */
+/** Reads the refusal, also on a lane, whose bytes after the ack the fake peer does not parse. */
 function refusalTo(peer: FakePeer): ReturnType<typeof decodeRefusal> {
   const isFirst = peer.count(FrameKind.refusal) > 0
   const body = isFirst ? peer.frames[0]!.body : peer.laneBytes.subarray(FRAME_OVERHEAD_BYTES)
   return decodeRefusal(peer.identity.lane === Lane.control ? peer.frames.at(-1)!.body : body)
 }
 
-/** The node has told the peer that it is not admitted, counted that once, and let nobody in. */
+/** Expects one counted refusal, and no new link or lane. */
 async function expectRefused(context: ContractContext, node: Node, peer: FakePeer): Promise<void> {
   const { harness } = context
   await harness.waitFor(() => peer.stream.ended || peer.stream.closed, 'the connection to be closed')
@@ -68,7 +68,7 @@ async function expectRefused(context: ContractContext, node: Node, peer: FakePee
   expect(isIn(node, peer)).toBe(false)
 }
 
-/** A proof that is right but for one thing: its hello, or the secret, or the end that it is for. */
+/** Proofs with one defect each: the hello, the secret or the role. */
 const WRONG_PROOFS: [string, (peer: FakePeer) => Uint8Array][] = [
   ['none at all', () => new Uint8Array(0)],
   ['one byte short', (peer) => peer.diallerProof(SECRET).slice(0, -1)],
@@ -101,8 +101,8 @@ function firstProof(peer: FakePeer): Uint8Array {
 }
 
 export function admissionAttackContract(context: ContractContext): void {
-  describe.each(LANES)('admission to %s by a dialler', (_, lane) => {
-    it('who knows a secret: the acceptor proves each of its own, and both are right', async () => {
+  describe.each(LANES)('authentication on %s: a dialler', (_, lane) => {
+    it('that knows any secret is accepted, and gets a valid proof for each', async () => {
       const { harness } = context
       const [a] = await securePair(context)
       for (const secret of [SECRET, OLD]) {
@@ -118,7 +118,7 @@ export function admissionAttackContract(context: ContractContext): void {
       expect(badInputs(a)).toEqual([])
     })
 
-    it('of a later version, who says more than he must', async () => {
+    it('of a later version that appends data is accepted', async () => {
       const { harness } = context
       const [a] = await securePair(context)
       const peer = await FakePeer.connect(harness, a.address, { lane, secret: SECRET })
@@ -138,7 +138,7 @@ export function admissionAttackContract(context: ContractContext): void {
       await expectUndisturbed(harness, a, b)
     })
 
-    it('without a nonce is refused before he is told anything', async () => {
+    it('without a nonce is refused before any ack', async () => {
       const { harness } = context
       const [a, b] = await securePair(context)
       const peer = await FakePeer.connect(harness, a.address, { lane })
@@ -148,7 +148,7 @@ export function admissionAttackContract(context: ContractContext): void {
       await expectUndisturbed(harness, a, b)
     })
 
-    it('without a nonce does not even hear that the uid he names is quarantined', async () => {
+    it('without a nonce does not learn that its uid is quarantined', async () => {
       const { harness } = context
       const [a] = await securePair(context)
       const uid = freshUid()
@@ -173,7 +173,7 @@ export function admissionAttackContract(context: ContractContext): void {
       await expectUndisturbed(harness, a, b)
     })
 
-    it('who repeats what another one said is refused', async () => {
+    it('that replays a handshake is refused', async () => {
       const { harness } = context
       const [a, b] = await securePair(context)
       const peer = await FakePeer.halfDial(harness, a.address, { lane, secret: SECRET })
@@ -196,7 +196,7 @@ export function admissionAttackContract(context: ContractContext): void {
       await expectUndisturbed(harness, a, b)
     })
 
-    it('who proves nothing is not believed when he speaks of quarantine, or says goodbye', async () => {
+    it('that is unauthenticated has no effect with a quarantine notice or goodbye', async () => {
       const { harness } = context
       const [a, b] = await securePair(context)
       const before = a.events.length
@@ -211,7 +211,7 @@ export function admissionAttackContract(context: ContractContext): void {
       await expectUndisturbed(harness, a, b)
     })
 
-    it('who offers a proof where none is asked for is let in', async () => {
+    it('that offers a proof to a node without secrets is accepted', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       const peer = await FakePeer.connect(harness, node.address, { lane, secret: SECRET })
@@ -230,7 +230,7 @@ type Answer = (peer: FakePeer, signed: Uint8Array) => Uint8Array
 
 const right: Answer = (peer, signed) => proofOf('acceptor', SECRET, peer.helloBody, signed)
 
-/** Acks that are in order but for their proofs: what follows the nonce. */
+/** Acks that are valid except for their proofs. */
 const WRONG_ACKS: [string, string, Answer][] = [
   ['no proof that is right', 'unauthenticated', () => ackTail([new Uint8Array(PROOF_BYTES)])],
   [
@@ -272,7 +272,7 @@ const WRONG_ACKS: [string, string, Answer][] = [
 ]
 
 function acceptorContract(context: ContractContext): void {
-  /** A node with secrets that dials a played acceptor: the control link, or a lane beside a link in order. */
+  /** Starts a node with secrets that dials a fake acceptor, for a control link or a lane. */
   const dialled = async (lane: Lane, uid = freshUid()) => {
     const { harness, open } = context
     const listener = await harness.listenRaw()
@@ -308,8 +308,8 @@ function acceptorContract(context: ContractContext): void {
     return signed
   }
 
-  describe.each(LANES)('admission to %s by an acceptor', (_, lane) => {
-    it('who knows one of our secrets, among others that we do not, is answered by that one', async () => {
+  describe.each(LANES)('authentication on %s: an acceptor', (_, lane) => {
+    it('that shares one of several secrets is answered with that secret', async () => {
       const { node, peer, harness } = await dialled(lane)
       const others = ['x', 'y', 'z'].map((name) => secretOf(name))
       const signed = await ack(peer, (met, body) =>
@@ -335,7 +335,7 @@ function acceptorContract(context: ContractContext): void {
       expect(first!.equals(second!)).toBe(false)
     })
 
-    it.each(WRONG_ACKS)('whose ack has %s is left (%s)', async (_name, reason, tail) => {
+    it.each(WRONG_ACKS)('whose ack has %s is rejected (%s)', async (_name, reason, tail) => {
       const { node, peer, harness } = await dialled(lane)
       await ack(peer, tail)
       await expectFailed(node, lane, reason)
@@ -343,7 +343,7 @@ function acceptorContract(context: ContractContext): void {
       expect(peer.count(FrameKind.ready)).toBe(0)
     })
 
-    it('whose ack has no nonce is left', async () => {
+    it('whose ack has no nonce is rejected', async () => {
       const { node, peer } = await dialled(lane)
       const { dial } = await peer.hello()
       const { secret: _secret, ...identity } = peer.identity
@@ -351,7 +351,7 @@ function acceptorContract(context: ContractContext): void {
       await expectFailed(node, lane, 'unauthenticated')
     })
 
-    it('who repeats an ack from another handshake is left', async () => {
+    it('that replays an ack is rejected', async () => {
       const first = await dialled(lane)
       const signed = await ack(first.peer, (peer, body) => ackTail([right(peer, body)]))
       await context.harness.waitFor(() => isIn(first.node, first.peer), 'the original')
@@ -362,7 +362,7 @@ function acceptorContract(context: ContractContext): void {
       await expectFailed(node, lane, 'unauthenticated')
     })
 
-    it('who is another incarnation, and proves nothing, says nothing of the one expected', async () => {
+    it('with another uid and no valid proof does not mark the expected peer as gone', async () => {
       const { node, peer } = await dialled(lane)
       const impostor = new FakePeer(peer.harness, peer.stream, { lane, uid: freshUid(), secret: WRONG })
       const { dial } = await impostor.hello()

@@ -1,4 +1,4 @@
-/** Admission by secrets between two nodes; of any two adapters that speak to each other. */
+/** Shared-secret authentication between any two compatible adapters. */
 import { describe, expect, it } from 'vitest'
 import { formatAddress } from '../../../src/core/model/address.js'
 import { TRANSPORT_LIMITS } from '../../../src/transport/limits.js'
@@ -59,7 +59,7 @@ async function pairWith(
 const badInputs = (node: Node) => eventsOf(node, 'badInput').map((event) => event.reason)
 
 export function admissionContract(context: ContractContext): void {
-  describe('admission of those who share a secret', () => {
+  describe('nodes that share a secret', () => {
     it.each(SHARED)('%s and %s: a link, and lanes both ways', async (here, there) => {
       const { harness } = context
       const [a, b] = await pairWith(context, named(here), named(there))
@@ -77,7 +77,7 @@ export function admissionContract(context: ContractContext): void {
       await expectUndisturbed(harness, a, b)
     })
 
-    it('secrets and names as long as they may be fit a first frame', async () => {
+    it('the longest secrets and names fit in a hello frame', async () => {
       const { harness, open } = context
       const secrets = [...'abcd'].map((name) => secretOf(name, secretBytesMax))
       const cluster = 'c'.repeat(TRANSPORT_LIMITS.clusterNameBytesMax)
@@ -98,7 +98,7 @@ export function admissionContract(context: ContractContext): void {
       )
     })
 
-    it('secrets are copied: what becomes of the array given changes nothing', async () => {
+    it('secrets are copied, so the caller may modify them', async () => {
       const { harness, open } = context
       const secrets = [secretOf('a')]
       const a = await startNode(harness, open, { secrets })
@@ -109,7 +109,7 @@ export function admissionContract(context: ContractContext): void {
       await harness.waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
     })
 
-    it('beats, quarantine and a new link go as without', async () => {
+    it('heartbeats, quarantine and reconnects work as without secrets', async () => {
       const { harness } = context
       const [a, b] = await pairWith(context, named('ab'), named('b'))
       a.transport.watch(b.uid, b.address)
@@ -124,7 +124,7 @@ export function admissionContract(context: ContractContext): void {
       expect([...badInputs(a), ...badInputs(b)]).toEqual([])
     })
 
-    it('a probe tells of quarantine with a proof', async () => {
+    it('a probe delivers an authenticated quarantine notice', async () => {
       const { harness } = context
       const [a, b] = await pairWith(context, named('ab'), named('b'))
       await harness.waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
@@ -141,7 +141,7 @@ export function admissionContract(context: ContractContext): void {
 }
 
 function strangersContract(context: ContractContext): void {
-  /** Each dial that fails so is told once, with who it is. */
+  /** Expects one event per failed dial, with the peer's identity. */
   const expectTold = async (node: Node, other: Node, secrets: SecretMismatch) => {
     await context.harness.waitFor(() => badInputs(node).length >= 2, 'the news')
     const { uid, nodeId, address } = other
@@ -157,7 +157,7 @@ function strangersContract(context: ContractContext): void {
     }
   }
 
-  describe('admission of those who share none', () => {
+  describe('nodes that share no secret', () => {
     it.each(NOT_SHARED)(
       '%s and %s: the dialler finds no proof, and there is no link',
       async (here, there) => {
@@ -166,7 +166,7 @@ function strangersContract(context: ContractContext): void {
         await harness.waitFor(() => eventsOf(a, 'gated').length >= 2, 'two dials to fail')
         expect(eventsOf(a, 'gated').every((event) => event.reason === 'handshake')).toBe(true)
         expect(new Set(badInputs(a))).toEqual(new Set(['unauthenticated']))
-        // It dials on, and its counter is ahead of an event that is still on its way.
+        // The node keeps dialling, so its counter can be ahead of its events.
         const isCounted = () => counter(a, 'badInput.unauthenticated') === badInputs(a).length
         await harness.waitFor(isCounted, 'as many events as were counted')
         expect([...eventsOf(a, 'refused'), ...eventsOf(b, 'refused')]).toEqual([])
@@ -177,7 +177,7 @@ function strangersContract(context: ContractContext): void {
       },
     )
 
-    it('a dialler without secrets is refused, told so, and tries again', async () => {
+    it('a dialler without secrets gets a refusal and retries', async () => {
       const { harness } = context
       const [a, b] = await pairWith(context, undefined, named('a'))
       await harness.waitFor(() => eventsOf(a, 'gated').length >= 2, 'two dials to fail')
@@ -195,7 +195,7 @@ function strangersContract(context: ContractContext): void {
       expect([...eventsOf(a, 'linkUp'), ...eventsOf(b, 'linkUp')]).toEqual([])
     })
 
-    it('an acceptor without secrets proves nothing to a dialler that has some', async () => {
+    it('a dialler with secrets rejects an acceptor without any', async () => {
       const { harness } = context
       const [a, b] = await pairWith(context, named('a'), undefined)
       await harness.waitFor(() => eventsOf(a, 'gated').length >= 2, 'two dials to fail')
@@ -206,7 +206,7 @@ function strangersContract(context: ContractContext): void {
       expect([...eventsOf(a, 'linkUp'), ...eventsOf(b, 'linkUp')]).toEqual([])
     })
 
-    it('says nothing of who is there: no identity, no verdict', async () => {
+    it('infer no identity change or death from each other', async () => {
       const { harness, open } = context
       const stranger = await startNode(harness, open, { secrets: named('b') })
       const node = await startNode(harness, open, {
@@ -223,7 +223,7 @@ function strangersContract(context: ContractContext): void {
         expect(eventsOf(node, type)).toEqual([])
     })
 
-    it('goes on beside a good link, which is undisturbed; the stranger gets no lane either', async () => {
+    it('open no lane, and do not disturb a healthy link', async () => {
       const { harness, open } = context
       const [a, b] = await pairWith(context, named('a'), named('ab'))
       await harness.waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
@@ -269,7 +269,7 @@ function secretsOptionContract(context: ContractContext): void {
       expect(message).not.toContain([...secret.slice(0, 4)].join())
     })
 
-    it('takes them at their bounds', async () => {
+    it('accepts values at the limits', async () => {
       const { harness } = context
       const bounds = [secretOf('a', secretBytesMin), secretOf('b', secretBytesMax), ...named('cd')]
       expect(bounds).toHaveLength(secretsMax)

@@ -1,4 +1,4 @@
-/** Admission by secrets through somebody in the middle, who changes what the two ends say to each other. */
+/** Shared-secret authentication through a relay that modifies the handshake. */
 import { describe, expect, it } from 'vitest'
 import { encodeFrame, FrameKind } from '../../../src/wire/frame.js'
 import { secretOf } from './fake-admission.js'
@@ -9,7 +9,7 @@ import type { ContractContext } from './transport-contract.js'
 const SECRET = secretOf('right')
 
 export function admissionRelayContract(context: ContractContext): void {
-  /** Passes the frames of a handshake on between two nodes, changed; whether they linked. */
+  /** Relays a handshake between two nodes, applying `change` to each frame. */
   const relayed = async (change: (body: Uint8Array, kind: FrameKind) => void): Promise<[Node, Node]> => {
     const { harness, open } = context
     const [a, b] = [
@@ -35,8 +35,8 @@ export function admissionRelayContract(context: ContractContext): void {
     return [a, b]
   }
 
-  describe('admission through somebody in the middle', () => {
-    it('goes through when nothing is changed', async () => {
+  describe('authentication through a man in the middle', () => {
+    it('succeeds if nothing is changed', async () => {
       const [a, b] = await relayed(() => {})
       await context.harness.waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
     })

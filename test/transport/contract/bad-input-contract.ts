@@ -34,7 +34,7 @@ function ofAnotherLane(): Uint8Array {
   })
 }
 
-/** A hello whose struct was spoilt at an offset, and a CRC that is right for it. */
+/** A hello that is corrupted at an offset, with a valid CRC. */
 function spoiltHello(offset: number, value: number): Uint8Array {
   const body = hello().slice(20)
   new DataView(body.buffer).setUint16(offset, value, true)
@@ -167,7 +167,7 @@ export function badInputContract(context: ContractContext): void {
       await expectUndisturbed(harness, a, b)
     })
 
-    it('the end inside a frame is a truncated frame, before and after the handshake', async () => {
+    it('EOF inside a frame is a truncated frame, before and after the handshake', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const stream = harness.dialRaw(a.address)
@@ -198,7 +198,7 @@ export function badInputContract(context: ContractContext): void {
       await expectUndisturbed(harness, a, b)
     })
 
-    it('one connection too many without a handshake is closed at once', async () => {
+    it('a connection beyond the limit of pending handshakes is closed immediately', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const streams = Array.from({ length: TRANSPORT_LIMITS.pendingHandshakesMax + 3 }, () =>

@@ -14,7 +14,7 @@ function refusalOf(
 
 export function diallingContract(context: ContractContext): void {
   describe('dialling', () => {
-    it('where nobody listens, is gated with a growing and bounded back-off', async () => {
+    it('retries a closed port with a growing, bounded backoff', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open, { dial: { backoffMinMs: 20, backoffMaxMs: 80 } })
       const address = await harness.deadAddress()
@@ -31,7 +31,7 @@ export function diallingContract(context: ContractContext): void {
       expect(new Set(gated.map((event) => event.retryInMs)).size).toBeGreaterThan(1)
     })
 
-    it('finds a peer that starts listening later, and begins with the first back-off again', async () => {
+    it('reaches a peer that starts later, and resets the backoff', async () => {
       const { harness, open } = context
       const late = await startNode(harness, open)
       await harness.settle(late.transport.close())
@@ -46,11 +46,11 @@ export function diallingContract(context: ContractContext): void {
       expect(eventsOf(node, 'gated')[failures]!.attempts).toBe(1)
     })
 
-    it('a peer that is watched from now on does not wait for the back-off of an older wish', async () => {
+    it('a new watch skips the backoff of an earlier connect', async () => {
       const { harness, open } = context
       const late = await startNode(harness, open)
       await harness.settle(late.transport.close())
-      // The wait is drawn from nothing up to the back-off: of a day, hardly ever less than a minute.
+      // With full jitter over a day, the delay is almost never below a minute.
       const dayMs = 86_400_000
       const node = await startNode(harness, open, { dial: { backoffMinMs: dayMs, backoffMaxMs: dayMs } })
       node.transport.connect(late.address)
@@ -63,14 +63,14 @@ export function diallingContract(context: ContractContext): void {
       expect(eventsOf(node, 'gated')).toHaveLength(1)
     })
 
-    it('a peer that accepts and says nothing is gated as a timeout', async () => {
+    it('times out if the peer accepts but does not answer', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
       const node = await startNode(harness, open, { dial: { connectTimeoutMs: 150 } })
       node.transport.connect(listener.address)
       await harness.waitFor(() => eventsOf(node, 'gated').length > 0, 'the timeout')
       expect(eventsOf(node, 'gated')[0]).toMatchObject({ reason: 'timeout', address: listener.address })
-      // By a reset where there is one: a stopped process would never end its side, and each dial would leave a socket behind.
+      // The dialler sends RST if it can, so that dials to a paused process leave no sockets behind.
       const stream = listener.streams[0]!
       await harness.waitFor(() => stream.ended || stream.closed, 'the socket to be closed')
     })
@@ -88,7 +88,7 @@ export function diallingContract(context: ContractContext): void {
       expect(listener.streams).toHaveLength(1)
     })
 
-    it('refused as superseded without a link, dials again with a higher number', async () => {
+    it('retries with a higher number after a superseded refusal', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
       const node = await startNode(harness, open)
@@ -111,7 +111,7 @@ export function diallingContract(context: ContractContext): void {
       ['busy', RefusalReason.busy],
       ['shuttingDown', RefusalReason.shuttingDown],
       ['busy', 999 as RefusalReason],
-    ])('refused with %s (%i), says so and tries again after the back-off', async (name, reason) => {
+    ])('reports a %s (%i) refusal, and retries after the backoff', async (name, reason) => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
       const node = await startNode(harness, open)
@@ -126,7 +126,7 @@ export function diallingContract(context: ContractContext): void {
       expect(counter(node, 'refusedIn')).toBe(1)
     })
 
-    it('refused as quarantined, is told by whom and does not dial again until another uid is named', async () => {
+    it('reports a quarantine refusal, and stops until another uid is requested', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
       const node = await startNode(harness, open)
@@ -152,7 +152,7 @@ export function diallingContract(context: ContractContext): void {
       await harness.waitFor(() => isLinked(node, successor), 'the link to the successor')
     })
 
-    it('a node that dials itself is refused for good', async () => {
+    it('a node that dials itself is refused permanently', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       node.transport.connect(node.address)
@@ -163,7 +163,7 @@ export function diallingContract(context: ContractContext): void {
       expect(counter(node, 'badInput.sameUid')).toBe(1)
     })
 
-    it('answered by another incarnation than expected, says who it is and does not link', async () => {
+    it('reports an unexpected incarnation, and does not link to it', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
       const node = await startNode(harness, open)
@@ -184,7 +184,7 @@ export function diallingContract(context: ContractContext): void {
       expect(eventsOf(node, 'linkUp')).toEqual([])
     })
 
-    it('finds a watched peer where an incarnation is wished for that has gone', async () => {
+    it('reaches a watched peer although connect names a dead incarnation at its address', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
       const node = await startNode(harness, open)
@@ -228,7 +228,7 @@ export function diallingContract(context: ContractContext): void {
       expect(eventsOf(node, 'probed')[0]).toMatchObject({ uid, outcome: 'gone' })
     })
 
-    it('of an address where nobody listens is gone, after a second refusal', async () => {
+    it('of a closed port is gone after a second refusal', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       const uid = freshUid()
@@ -238,7 +238,7 @@ export function diallingContract(context: ContractContext): void {
       expect(counter(node, 'dials')).toBe(2)
     })
 
-    it('of a process that accepts and says nothing is unknown', async () => {
+    it('of a process that accepts but does not answer is unknown', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
       const node = await startNode(harness, open, { dial: { connectTimeoutMs: 150 } })

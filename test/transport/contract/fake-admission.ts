@@ -1,4 +1,4 @@
-/** Admission as the protocol's page words it, written for the tests anew: what the transports prove is checked against this. */
+/** An independent implementation of the specified authentication, used to check the transports' proofs. */
 import { createHmac } from 'node:crypto'
 
 export const NONCE_BYTES = 32
@@ -20,7 +20,7 @@ export function proofOf(
   return new Uint8Array(hmac.digest())
 }
 
-/** What an ack with the proof flag says after its strings, whose end is at `at`. */
+/** Reads an ack's proofs. `at` is the end of its strings. */
 export function readAckProofs(body: Uint8Array, at: number): { signed: Uint8Array; proofs: Uint8Array[] } {
   const signed = body.slice(0, at + NONCE_BYTES)
   const count = body[signed.length] ?? 0
@@ -40,7 +40,7 @@ export function concat(parts: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(Buffer.concat(parts))
 }
 
-/** A secret that a name stands for. */
+/** Derives a secret from a name. */
 export function secretOf(name: string, bytes = 32): Uint8Array {
   return new TextEncoder().encode(name.repeat(bytes)).slice(0, bytes)
 }

@@ -1,4 +1,4 @@
-/** A peer played by the test: speaks frames over a raw stream, as badly as the test wants it to. */
+/** A scripted peer that writes valid or invalid frames on a raw stream. */
 import { randomBytes } from 'node:crypto'
 import type { Address, Uid } from '../../../src/core/model/address.js'
 import { FrameBuffer } from '../../../src/transport/control/frame-buffer.js'
@@ -26,7 +26,7 @@ export interface FakeIdentity {
   readonly lane?: Lane
   /** Known to the fake peer, which then proves it. */
   readonly secret?: Uint8Array
-  /** The host that it names. Default none. */
+  /** The host tag of its hello. Default: none. */
   readonly hostTag?: string
 }
 
@@ -51,7 +51,7 @@ export function fakeHello(identity: FakeIdentity & { uid: Uid }): Hello {
   }
 }
 
-/** The body of a hello or an ack: lane and nonce are put in by hand, whatever the encoder under test makes of them. */
+/** Builds a hello or ack body. Writes the lane and nonce by hand, independently of the encoder under test. */
 export function fakeHelloBody(identity: FakeIdentity & { uid: Uid }): Uint8Array {
   const body = encodeHelloBody(fakeHello(identity))
   body[HELLO_LANE_AT] = identity.lane ?? Lane.control
@@ -69,7 +69,7 @@ export function stringsEnd(body: Uint8Array): number {
 export class FakePeer {
   readonly uid: Uid
   readonly frames: Frame[] = []
-  /** Of the hello and the ack, whichever side wrote it. */
+  /** The hello's body, whichever side sent it. */
   helloBody: Uint8Array = new Uint8Array(0)
   private readonly buffer = new FrameBuffer()
   private readonly lane: Lane
@@ -85,7 +85,7 @@ export class FakePeer {
     this.lane = identity.lane ?? Lane.control
   }
 
-  /** Dials and shakes hands; resolves once the transport's answer has come and `ready` is written. */
+  /** Dials and completes the handshake. */
   static async dial(harness: Harness, to: Address, identity: FakeIdentity = {}): Promise<FakePeer> {
     const peer = await FakePeer.halfDial(harness, to, identity)
     peer.send(peer.ready())
@@ -100,14 +100,14 @@ export class FakePeer {
     return peer
   }
 
-  /** Connects and says nothing. */
+  /** Connects without sending anything. */
   static async connect(harness: Harness, to: Address, identity: FakeIdentity = {}): Promise<FakePeer> {
     const peer = new FakePeer(harness, harness.dialRaw(to), identity)
     await harness.waitFor(() => peer.stream.opened, 'the fake peer to connect')
     return peer
   }
 
-  /** Takes the `index`-th connection of a listener and shakes hands as the acceptor. */
+  /** Completes the handshake on a listener's `index`-th connection. */
   static async accept(
     harness: Harness,
     listener: RawListener,
@@ -141,7 +141,7 @@ export class FakePeer {
     this.send(encodeFrame(FrameKind.helloAck, this.ackBody(dial)))
   }
 
-  /** To the hello that has come, with a proof where there is a secret. */
+  /** Builds the ack for the received hello, with a proof if there is a secret. */
   ackBody(dial: number): Uint8Array {
     const { secret } = this.identity
     const body = fakeHelloBody({ ...this.identity, uid: this.uid, dial })
@@ -149,7 +149,7 @@ export class FakePeer {
     return concat([body, ackTail([proofOf('acceptor', secret, this.helloBody, body)])])
   }
 
-  /** `ready` for the ack that has come, with a proof where there is a secret. */
+  /** Builds `ready` for the received ack, with a proof if there is a secret. */
   ready(): Uint8Array {
     const { secret } = this.identity
     if (secret === undefined) return encodeFrame(FrameKind.ready)
@@ -176,7 +176,7 @@ export class FakePeer {
     return decodeHello(frame.body)!
   }
 
-  /** The first frame of this kind, waited for. */
+  /** Waits for the first frame of this kind. */
   async frame(kind: FrameKind): Promise<Frame> {
     await this.harness.waitFor(() => this.count(kind) > 0, `a ${FrameKind[kind]} frame`)
     return this.frames.find((frame) => frame.kind === kind)!

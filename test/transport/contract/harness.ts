@@ -1,7 +1,4 @@
-/**
- * What the transport contract needs of an adapter under test: transports, raw byte streams to play a peer on, and
- * time, virtual or real.
- */
+/** What the contract tests need from an adapter: transports, raw streams for fake peers, and a clock. */
 
 import { expect } from 'vitest'
 import type { Address, Uid } from '../../../src/core/model/address.js'
@@ -14,7 +11,7 @@ import type {
   TransportOptions,
 } from '../../../src/transport/transport.js'
 
-/** A stream below the protocol: the test writes what it likes and sees what came. */
+/** A raw byte stream that the test reads and writes. */
 export interface RawStream {
   /** Everything received so far. */
   readonly received: Uint8Array
@@ -45,10 +42,10 @@ export interface Harness {
   /** Where a transport under test may listen; port 0 where the adapter draws one. */
   listenAddress(): Address
   dialRaw(address: Address): RawStream
-  /** A connection on which nothing will be said, not even to secure it. Default: `dialRaw`. */
+  /** Opens a connection that sends nothing, not even a TLS hello. Default: `dialRaw`. */
   dialIdle?(address: Address): RawStream
   listenRaw(): Promise<RawListener>
-  /** An address at which nobody listens. */
+  /** Returns an address with no listener. */
   deadAddress(): Promise<Address>
   advance(ms: number): Promise<void>
   /** Waits until `condition` holds; fails with `what` after a generous bound. */
@@ -62,7 +59,7 @@ export interface Harness {
 
 export const WAIT_MS_MAX = 10_000
 
-/** A started transport and all that its sink was given. */
+/** A started transport and its recorded events. */
 export interface Node {
   readonly uid: Uid
   readonly nodeId: string
@@ -146,7 +143,7 @@ export function eventsOf<T extends TransportEvent['type']>(
   return node.events.filter((event): event is Extract<TransportEvent, { type: T }> => event.type === type)
 }
 
-/** By the events that the sink was given, not by `peers()`, which may be ahead of them. */
+/** Uses the delivered events, because `peers()` may be ahead of them. */
 export function isLinked(node: Node, uid: Uid): boolean {
   const last = node.events.findLast(
     (event) =>
@@ -161,13 +158,13 @@ export function counter(node: Node, name: string): number {
   return value
 }
 
-/** Ends the nodes of a test. Their lanes are the test's, and end first: a transport does not close what it has handed over. */
+/** Closes a test's lanes and then its nodes. A transport does not close lanes that it has handed over. */
 export async function closeNodes(harness: Harness, nodes: readonly Node[]): Promise<void> {
   for (const node of nodes) for (const { socket } of eventsOf(node, 'laneOpened')) socket.destroy()
   await harness.settle(Promise.all(nodes.map((node) => node.transport.close())))
 }
 
-/** A link that stood before something bad happened beside it still carries messages, and has not been replaced. */
+/** Expects that an existing link still carries messages and was not replaced. */
 export async function expectUndisturbed(harness: Harness, a: Node, b: Node): Promise<void> {
   const before = [a, b].map((node) => eventsOf(node, 'message').length)
   expect(a.transport.send(b.uid, Uint8Array.of(1))).toBe('sent')

@@ -28,7 +28,7 @@ const PAIRS: [string, Factory, Factory][] = [
 
 const text = (value: string) => new TextEncoder().encode(value)
 
-/** Nothing that one implementation sends may look bad to the other. */
+/** Expects that neither implementation rejected the other's input. */
 function expectNoBadInput(...nodes: Node[]): void {
   for (const node of nodes) expect(eventsOf(node, 'badInput')).toEqual([])
 }
@@ -55,7 +55,7 @@ function interop(makeA: Factory, makeB: Factory): void {
     return [a, b]
   }
 
-  it('link, each seeing who the other is', async () => {
+  it('link and report each other’s identity', async () => {
     const [a, b] = await linked()
     expect(eventsOf(a, 'linkUp')).toMatchObject([
       { session: 1, peer: { uid: b.uid, nodeId: b.nodeId, address: b.address } },
@@ -112,7 +112,7 @@ function interop(makeA: Factory, makeB: Factory): void {
     expectNoBadInput(a, b)
   })
 
-  it('beat to each other and measure round trips', async () => {
+  it('exchange heartbeats and measure round trips', async () => {
     const sinceMs = performance.now()
     const [a, b] = await linked({ heartbeat: { acceptablePauseMs: 3000 } })
     a.transport.watch(b.uid, b.address)
@@ -135,7 +135,7 @@ function interop(makeA: Factory, makeB: Factory): void {
     expectNoBadInput(a, b)
   })
 
-  it('tell each other of quarantine, and refuse what comes after', async () => {
+  it('notify each other of quarantine, and refuse later dials', async () => {
     const [a, b] = await linked()
     a.transport.quarantine(b.uid, 'reliableDeliveryFailed')
     await harness.waitFor(() => eventsOf(b, 'quarantinedBy').length === 1, 'the news')
@@ -146,7 +146,7 @@ function interop(makeA: Factory, makeB: Factory): void {
     await harness.waitFor(() => eventsOf(b, 'probed').length === 1, 'the probe')
   })
 
-  it('refuse another cluster with the same words', async () => {
+  it('refuse another cluster with the same reason', async () => {
     const a = await start(makeA, { cluster: 'blue' })
     const b = await start(makeB, { cluster: 'green' })
     a.transport.connect(b.address, b.uid)
@@ -169,7 +169,7 @@ function interop(makeA: Factory, makeB: Factory): void {
     expectNoBadInput(a, reborn)
   })
 
-  it('withdraw a wish with the same effect', async () => {
+  it('handle disconnect alike', async () => {
     const [a, b] = await linked()
     b.transport.watch(a.uid, a.address)
     await harness.waitFor(() => counter(b, 'beatsIn') > 0, 'a beat')

@@ -1,4 +1,4 @@
-/** Data lanes that a played peer dials, well and badly. */
+/** Inbound data lanes from a fake peer, valid and invalid. */
 import { describe, expect, it } from 'vitest'
 import {
   decodeRefusal,
@@ -27,7 +27,7 @@ import type { ContractContext } from './transport-contract.js'
 
 const badInputs = (node: Node) => eventsOf(node, 'badInput').map((event) => event.reason)
 
-/** A lane hello, spoilt in one way, and a CRC that is right for it. */
+/** A corrupted lane hello with a valid CRC. */
 function laneHello(change: (body: Uint8Array) => Uint8Array | undefined): Uint8Array {
   const body = fakeHelloBody({ uid: freshUid(), lane: Lane.ordinary })
   return encodeFrame(FrameKind.hello, change(body) ?? body)
@@ -65,7 +65,7 @@ export function laneAcceptContract(context: ContractContext): void {
       expect(counter(node, 'lanesOpened')).toBe(1)
     })
 
-    it('hands over what came with ready, whatever it is and however it was cut', async () => {
+    it('hands over any bytes that follow ready, in any chunking', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       const tails = [
@@ -106,7 +106,7 @@ export function laneAcceptContract(context: ContractContext): void {
       expect([...probe.received]).toEqual([1, 2, 3])
     })
 
-    it('carries bytes that are no frames, and ends as its socket does', async () => {
+    it('carries arbitrary bytes, and ends with its socket', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       const peer = await FakePeer.dial(harness, node.address, { lane: Lane.ordinary })
@@ -116,7 +116,7 @@ export function laneAcceptContract(context: ContractContext): void {
       probe.send(pattern(100, 4))
       await harness.waitFor(() => probe.receivedBytes === 100 && peer.laneBytes.length === 100, 'both ways')
       expect(isSame(peer.laneBytes, pattern(100, 4))).toBe(true)
-      // Longer than a handshake may take: no deadline of it is left.
+      // Wait beyond the handshake timeout, to show that no deadline is left.
       await harness.advance(2500)
       expect(probe.ends).toEqual([])
       peer.stream.destroy()
@@ -176,7 +176,7 @@ function refusedContract(context: ContractContext): void {
       expect(refusal.reason).toBe(RefusalReason.sameUid)
     })
 
-    it('with quarantined, from an incarnation that is', async () => {
+    it('with quarantined, for a quarantined incarnation', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       const uid = freshUid()
@@ -239,7 +239,7 @@ function unfinishedContract(context: ContractContext): void {
       ['says goodbye', (peer: FakePeer) => peer.send(encodeGoodbye(GoodbyeReason.shutdown))],
       ['closes', (peer: FakePeer) => peer.stream.end()],
       ['is killed', (peer: FakePeer) => peer.stream.destroy()],
-    ])('because the dialler %s is nothing to be told of', async (_, leave) => {
+    ])('because the dialler %s emits no event', async (_, leave) => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const before = a.events.length
@@ -258,7 +258,7 @@ function unfinishedContract(context: ContractContext): void {
       peer.send(peer.ready())
       await harness.waitFor(() => peer.stream.ended || peer.stream.closed, 'the connection to be closed')
       expect(eventsOf(node, 'laneOpened')).toEqual([])
-      // Had its `ready` been under way, a frame would be taken for data.
+      // A peer that had already sent `ready` would read a control frame as data.
       expect(peer.laneBytes).toHaveLength(0)
     })
 

@@ -1,4 +1,4 @@
-/** Data lanes between two nodes; of any two adapters that speak to each other. */
+/** Data lanes between any two compatible adapters. */
 import { describe, expect, it } from 'vitest'
 import type { DataLane } from '../../../src/transport/transport.js'
 import {
@@ -16,7 +16,7 @@ import type { ContractContext } from './transport-contract.js'
 
 const LANES: readonly DataLane[] = ['ordinary', 'large']
 
-/** Nothing that a lane does may look bad, or end the link beside it. */
+/** Expects no bad input and no loss of the control link. */
 async function expectQuiet(context: ContractContext, a: Node, b: Node): Promise<void> {
   for (const node of [a, b]) {
     expect(eventsOf(node, 'badInput')).toEqual([])
@@ -28,7 +28,7 @@ async function expectQuiet(context: ContractContext, a: Node, b: Node): Promise<
 
 export function laneContract(context: ContractContext): void {
   describe('data lanes', () => {
-    it.each(LANES)('%s opens once on each side, and says who is at the other end', async (lane) => {
+    it.each(LANES)('%s opens once on each side, with the peer’s identity', async (lane) => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       a.transport.openLane(b.uid, lane, 7)
@@ -48,14 +48,17 @@ export function laneContract(context: ContractContext): void {
       await expectQuiet(context, a, b)
     })
 
-    it.each([1, 0x8000_0000, 0xffff_ffff])('dial number %i is told on both sides as it is', async (dial) => {
-      const { harness, open } = context
-      const [a, b] = await linkedPair(harness, open)
-      await openLane(harness, a, b, 'ordinary', dial)
-      expect(eventsOf(b, 'laneOpened').map((event) => event.dial)).toEqual([dial])
-    })
+    it.each([1, 0x8000_0000, 0xffff_ffff])(
+      'dial number %i is reported unchanged on both sides',
+      async (dial) => {
+        const { harness, open } = context
+        const [a, b] = await linkedPair(harness, open)
+        await openLane(harness, a, b, 'ordinary', dial)
+        expect(eventsOf(b, 'laneOpened').map((event) => event.dial)).toEqual([dial])
+      },
+    )
 
-    it('is never told of inside the command that opens it', async () => {
+    it('are never reported synchronously from openLane', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const before = a.events.length
@@ -89,7 +92,7 @@ export function laneContract(context: ContractContext): void {
       await harness.waitFor(() => probes.every((probe) => probe.receivedBytes === 3), 'bytes both ways')
     })
 
-    it('opened by both sides at once are two, told apart by their dialler', async () => {
+    it('opened by both sides at once are distinguished by their dialler', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       a.transport.openLane(b.uid, 'ordinary', 1)
@@ -134,7 +137,7 @@ export function laneContract(context: ContractContext): void {
       await expectQuiet(context, a, b)
     })
 
-    it('of another incarnation than the linked one, or without a link, come to nothing', async () => {
+    it('fail for an incarnation that is not linked', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const unknown = freshUid()
@@ -154,7 +157,7 @@ export function laneContract(context: ContractContext): void {
       expect(counter(a, 'lanesOpened') + counter(b, 'lanesOpened')).toBe(0)
     })
 
-    it('to or from a quarantined incarnation come to nothing', async () => {
+    it('fail to or from a quarantined incarnation', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       a.transport.quarantine(b.uid, 'operator')
@@ -174,7 +177,7 @@ export function laneContract(context: ContractContext): void {
 
 function laneAndLinkContract(context: ContractContext): void {
   describe('a data lane and its link', () => {
-    it('end apart: the end of a lane leaves the link, and the other lane', async () => {
+    it('closing a lane leaves the link and the other lane open', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const ordinary = await openLane(harness, a, b, 'ordinary')
@@ -190,7 +193,7 @@ function laneAndLinkContract(context: ContractContext): void {
       await expectQuiet(context, a, b)
     })
 
-    it('end apart: the end of the link leaves the lane, and a new link takes a new one', async () => {
+    it('closing the link leaves the lane open, and a new link can open another', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const [here, there] = await openLane(harness, a, b)
@@ -243,7 +246,7 @@ function laneAndLinkContract(context: ContractContext): void {
       await harness.waitFor(() => there.ends.length === 1, 'the end')
     })
 
-    it('nothing is opened before the start or after the end, and no event says so', async () => {
+    it('openLane is ignored before start and after close', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const before = eventsOf(a, 'laneFailed').length
@@ -279,7 +282,7 @@ function laneAndLinkContract(context: ContractContext): void {
 
 function laneLeakContract(context: ContractContext): void {
   describe('descriptors of data lanes', () => {
-    /** Runs it once to warm up, then asks that more rounds leave no more open than the first. */
+    /** Runs a warm-up round, then expects that further rounds leak no descriptors. */
     const expectNoLeak = async (round: () => Promise<unknown>): Promise<void> => {
       const { harness } = context
       await round()
@@ -289,7 +292,7 @@ function laneLeakContract(context: ContractContext): void {
       await harness.waitFor(() => (harness.openDescriptors() ?? 0) <= before, `no more than ${before}`)
     }
 
-    it('are all given back: used, never attached to, and ended by the other side', async () => {
+    it('are released for used, unattached and remotely closed lanes', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       let dial = 0
@@ -308,7 +311,7 @@ function laneLeakContract(context: ContractContext): void {
       })
     })
 
-    it('are all given back when the transport closes while lanes are being opened', async () => {
+    it('are released if the transport closes while lanes are opening', async () => {
       const { harness, open } = context
       await expectNoLeak(async () => {
         const [a, b] = await linkedPair(harness, open)

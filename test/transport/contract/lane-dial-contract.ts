@@ -1,4 +1,4 @@
-/** Data lanes that a node dials, answered by a played peer in every way but the right one. */
+/** Outbound data lanes, and every wrong answer that a fake peer can give. */
 import { describe, expect, it } from 'vitest'
 import { CONTROL_LINK_LIMITS } from '../../../src/transport/limits.js'
 import { encodeFrame, encodeRefusal, FrameKind, Lane, RefusalReason } from '../../../src/wire/frame.js'
@@ -34,7 +34,7 @@ async function linkedToFake(context: ContractContext, options: NodeOptions = {})
   return { node, listener, peer }
 }
 
-/** The lane's dial has failed, once and for good; the link stands, and nobody is dialled again. */
+/** Expects one lane failure, no retry, and an intact link. */
 async function expectFailed(context: ContractContext, dialled: Dialled, reason: string): Promise<void> {
   const { harness } = context
   const { node, listener, peer } = dialled
@@ -52,7 +52,7 @@ async function expectFailed(context: ContractContext, dialled: Dialled, reason: 
   await peer.frame(FrameKind.message)
 }
 
-/** Opens lane 5 to the fake peer and meets its connection. */
+/** Opens a lane with dial number 5, and returns the fake peer's end. */
 async function laneMet(
   context: ContractContext,
   dialled: Dialled,
@@ -69,7 +69,7 @@ export function laneDialContract(context: ContractContext): void {
     it.each([
       ['ordinary', Lane.ordinary],
       ['large', Lane.large],
-    ] as const)('of lane %s goes to the advertised address, and says what it is', async (lane, code) => {
+    ] as const)('of lane %s goes to the advertised address, and names its lane', async (lane, code) => {
       const { harness, open } = context
       const [front, advertised] = [await harness.listenRaw(), await harness.listenRaw()]
       const node = await startNode(harness, open)
@@ -94,7 +94,7 @@ export function laneDialContract(context: ContractContext): void {
       expect(front.streams).toHaveLength(1)
     })
 
-    it('hands over what came with the ack, and writes behind ready', async () => {
+    it('hands over the bytes after the ack, and writes data after ready', async () => {
       const { harness } = context
       const dialled = await linkedToFake(context)
       const lane = await laneMet(context, dialled)
@@ -110,21 +110,21 @@ export function laneDialContract(context: ContractContext): void {
       expect(lane.frames.map((frame) => frame.kind)).toEqual([FrameKind.hello, FrameKind.ready])
     })
 
-    it('is refused where nobody listens any more', async () => {
+    it('is refused if the listener has closed', async () => {
       const dialled = await linkedToFake(context)
       await dialled.listener.close()
       dialled.node.transport.openLane(dialled.peer.uid, 'ordinary', 5)
       await expectFailed(context, dialled, 'refused')
     })
 
-    it('times out where nobody answers', async () => {
+    it('times out without an answer', async () => {
       const dialled = await linkedToFake(context, { dial: { connectTimeoutMs: 200 } })
       const lane = await laneMet(context, dialled)
       await expectFailed(context, dialled, 'timeout')
       await context.harness.waitFor(() => lane.stream.ended || lane.stream.closed, 'its socket to be closed')
     })
 
-    it('fails where another incarnation answers, and says nothing of its identity', async () => {
+    it('fails if another incarnation answers, without an identity event', async () => {
       const dialled = await linkedToFake(context)
       const lane = await laneMet(context, dialled, freshUid())
       lane.sendAck(5)
@@ -138,7 +138,7 @@ export function laneDialContract(context: ContractContext): void {
       ['unauthenticated', RefusalReason.unauthenticated],
       ['superseded', RefusalReason.superseded],
       ['a reason of a later version', 99 as RefusalReason],
-    ])('fails where it is refused (%s), and is not repeated', async (_, reason) => {
+    ])('fails if it is refused (%s), and is not retried', async (_, reason) => {
       const dialled = await linkedToFake(context)
       const lane = await laneMet(context, dialled)
       const { uid } = dialled.peer
@@ -155,7 +155,7 @@ export function laneDialContract(context: ContractContext): void {
       ['ready', (lane: FakePeer) => lane.send(encodeFrame(FrameKind.ready)), 'unexpectedFrame'],
       ['garbage', (lane: FakePeer) => lane.send(new Uint8Array(64).fill(0xa7)), 'frameTooLarge'],
       ['half an ack', (lane: FakePeer) => sendHalf(lane), 'truncatedFrame'],
-    ])('fails where it is answered by %s', async (_, answer, reason) => {
+    ])('fails if it is answered by %s', async (_, answer, reason) => {
       const dialled = await linkedToFake(context)
       const lane = await laneMet(context, dialled)
       answer(lane)
@@ -167,7 +167,7 @@ export function laneDialContract(context: ContractContext): void {
     it.each([
       ['closed', (lane: FakePeer) => lane.stream.end()],
       ['killed', (lane: FakePeer) => lane.stream.destroy()],
-    ])('fails where the connection is %s without an answer', async (_, end) => {
+    ])('fails if the connection is %s without an answer', async (_, end) => {
       const dialled = await linkedToFake(context)
       end(await laneMet(context, dialled))
       await expectFailed(context, dialled, 'handshake')
@@ -186,7 +186,7 @@ export function laneDialContract(context: ContractContext): void {
       expect(eventsOf(node, 'laneOpened')).toEqual([])
     })
 
-    it('ends with the transport, and nobody is told', async () => {
+    it('ends without an event when the transport closes', async () => {
       const { harness } = context
       const dialled = await linkedToFake(context)
       const { node, peer } = dialled
@@ -200,11 +200,11 @@ export function laneDialContract(context: ContractContext): void {
       expect(node.events.slice(events).every((event) => event.type === 'linkDown')).toBe(true)
     })
 
-    it('is bounded: one more than may be under way fails at once, and later there is room again', async () => {
+    it('fails immediately beyond the limit of concurrent dials, until one ends', async () => {
       const { harness } = context
       const { laneDialsMax } = CONTROL_LINK_LIMITS
       const { node, listener, peer } = await linkedToFake(context, { dial: { connectTimeoutMs: 1500 } })
-      // What is open is under way no more.
+      // An open lane no longer counts as a dial.
       node.transport.openLane(peer.uid, 'large', 1)
       await FakePeer.accept(harness, listener, 1, { uid: peer.uid, lane: Lane.large })
       for (let dial = 1; dial <= laneDialsMax + 1; dial += 1)
@@ -215,7 +215,7 @@ export function laneDialContract(context: ContractContext): void {
       await harness.waitFor(() => failed().length > laneDialsMax, 'all the others')
       expect(new Set(failed().map((event) => event.reason))).toEqual(new Set(['unreachable', 'timeout']))
       expect(failed()).toHaveLength(laneDialsMax + 1)
-      // Refused there, not here: it was dialled.
+      // A refusal shows that the dial was attempted.
       await listener.close()
       node.transport.openLane(peer.uid, 'ordinary', 999)
       await harness.waitFor(() => failed().length > laneDialsMax + 1, 'the next one')

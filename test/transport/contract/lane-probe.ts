@@ -1,4 +1,4 @@
-/** One end of a data lane in the hands of a test: writes what it is given as the socket takes it, keeps what it is told. */
+/** A test's end of a data lane. Writes queued data as the socket accepts it, and records all callbacks. */
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../../../src/transport/lane-socket.js'
 import type { DataLane, TransportEvent } from '../../../src/transport/transport.js'
 import { eventsOf, type Harness, type Node } from './harness.js'
@@ -11,7 +11,7 @@ export class LaneProbe implements LaneSocketHandler {
   dataCalls = 0
   /** Calls of the handler that came after `destroy`, or after the end. */
   lateCalls = 0
-  /** A Buffer among them would be sliced without a copy. */
+  /** The types of the delivered arrays. Buffer is not allowed, because its `slice` does not copy. */
   readonly arrayTypes = new Set<unknown>()
   /** How many of `count` bytes to take; replaced by tests of partial frames. */
   take: (count: number) => number = (count) => count
@@ -34,7 +34,7 @@ export class LaneProbe implements LaneSocketHandler {
     return this.receivedCount
   }
 
-  /** All that was taken, in order. */
+  /** All consumed bytes, in order. */
   get received(): Uint8Array {
     if (this.chunks.length !== 1) this.chunks = [new Uint8Array(Buffer.concat(this.chunks))]
     return this.chunks[0]!
@@ -98,7 +98,7 @@ export function lanesAt(node: Node, lane: DataLane): LaneOpened[] {
   return eventsOf(node, 'laneOpened').filter((event) => event.lane === lane)
 }
 
-/** The lane socket with this name, once its event has come. */
+/** Waits for the matching `laneOpened` event. */
 export async function laneAt(
   harness: Harness,
   node: Node,
@@ -125,7 +125,7 @@ export async function openLane(
   return [new LaneProbe(here.socket), new LaneProbe(there.socket)]
 }
 
-/** Bytes that no shift or truncation leaves equal. */
+/** Generates bytes that reveal any shift or truncation. */
 export function pattern(length: number, seed = 0): Uint8Array {
   const bytes = new Uint8Array(length)
   for (let index = 0; index < length; index += 1) bytes[index] = (index * 31 + (index >> 8) + seed) & 0xff

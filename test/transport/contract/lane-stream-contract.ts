@@ -1,4 +1,4 @@
-/** The bytes of a data lane, from its hand-over to its end; between any two adapters that speak to each other. */
+/** The byte stream of a data lane after its handover, between any two compatible adapters. */
 import { describe, expect, it } from 'vitest'
 import { linkedPair } from './harness.js'
 import { isSame, type LaneProbe, openLane, pattern } from './lane-probe.js'
@@ -19,13 +19,13 @@ async function attachedPair(context: ContractContext): Promise<[LaneProbe, LaneP
   return [here.attach(), there.attach()]
 }
 
-/** Writes until the socket takes no more; how many bytes it took. The reader must not read. */
+/** Writes until the socket is full, and returns the byte count. The reader must be paused. */
 async function fill(context: ContractContext, probe: LaneProbe, seed: number): Promise<number> {
   let given = 0
   while (probe.unsentBytes === 0 && given < STALL_BYTES_MAX) {
     probe.send(pattern(256 * KIB, seed + given))
     given += 256 * KIB
-    // What a first buffer takes at once may still move on into the next one.
+    // Data may still be moving from the send buffer to the receive buffer.
     if (probe.unsentBytes > 0) await context.harness.advance(50)
   }
   return given
@@ -62,7 +62,7 @@ export function laneStreamContract(context: ContractContext): void {
       expect(probes.map((probe) => [...probe.arrayTypes])).toEqual(probes.map(() => [Uint8Array]))
     })
 
-    it('of a part of an array are those of that part', async () => {
+    it('may be written from a range of an array', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       const whole = pattern(1000)
@@ -74,7 +74,7 @@ export function laneStreamContract(context: ContractContext): void {
       expect(isSame(there.received, whole.subarray(300, 600))).toBe(true)
     })
 
-    it('written before the other end is attached to wait, and so does its end', async () => {
+    it('and EOF are buffered until the receiver attaches', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const [here, there] = await openLane(harness, a, b)
@@ -83,14 +83,14 @@ export function laneStreamContract(context: ContractContext): void {
       await harness.advance(100)
       expect(there.receivedBytes).toBe(0)
       there.attach()
-      // Whatever waits comes in a turn of its own: whoever attaches is not yet ready for it.
+      // Buffered data must be delivered asynchronously.
       expect(there.dataCalls + there.ends.length).toBe(0)
       await harness.waitFor(() => there.ends.length === 1, 'the end')
       expect(isSame(there.received, pattern(50_000, 3))).toBe(true)
       expect(there.ends).toEqual(['ended'])
     })
 
-    it('written before this end is attached to are taken', async () => {
+    it('may be written before attach', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const [here, there] = await openLane(harness, a, b)
@@ -100,7 +100,7 @@ export function laneStreamContract(context: ContractContext): void {
       expect(isSame(there.received, pattern(1000, 9))).toBe(true)
     })
 
-    it('that are not taken come again, in front of what arrives next', async () => {
+    it('that are not consumed are prepended to the next data', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       const frame = 999
@@ -119,7 +119,7 @@ export function laneStreamContract(context: ContractContext): void {
       expect(seen.some((count) => count % frame !== 0)).toBe(true)
     })
 
-    it('may be of a frame of 64 KiB that nothing of is taken before it is whole', async () => {
+    it('accumulate until a 64 KiB frame is complete', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       const frame = 64 * KIB + 20
@@ -133,7 +133,7 @@ export function laneStreamContract(context: ContractContext): void {
       expect(isSame(there.received, sent)).toBe(true)
     })
 
-    it('that are not taken because reading was turned off come again when it is on, before the end', async () => {
+    it('left unconsumed by a pause are redelivered on resume, before the end', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       there.take = () => {
@@ -160,7 +160,7 @@ export function laneStreamContract(context: ContractContext): void {
       expect(there.ends).toEqual(['ended'])
     })
 
-    it('that the socket does not take at once are announced when it takes more', async () => {
+    it('that do not fit are followed by onWritable', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       there.socket.setReading(false)
@@ -176,7 +176,7 @@ export function laneStreamContract(context: ContractContext): void {
       expect(isSame(there.received, filled(bytes, 1))).toBe(true)
     })
 
-    it('stop while reading is off, and so does the news of the end', async () => {
+    it('and EOF are withheld while reading is paused', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       here.send(pattern(100))
@@ -193,7 +193,7 @@ export function laneStreamContract(context: ContractContext): void {
       expect(there.ends).toEqual(['ended'])
     })
 
-    it('stop at once when reading is turned off while they are handed over', async () => {
+    it('stop immediately if the handler pauses reading', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       there.afterData = () => there.socket.setReading(false)
@@ -216,7 +216,7 @@ export function laneStreamContract(context: ContractContext): void {
 
 function laneEndContract(context: ContractContext): void {
   describe('the end of a data lane', () => {
-    it('by shutdown comes after all data, and the other direction goes on', async () => {
+    it('by shutdown follows all data, and leaves the other direction open', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       there.socket.setReading(false)
@@ -235,7 +235,7 @@ function laneEndContract(context: ContractContext): void {
       await harness.waitFor(() => here.ends.length === 1, 'the end of the other direction')
     })
 
-    it('by destroy is heard at the other end, and calls nothing at this one', async () => {
+    it('by destroy is reported only to the peer', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       here.destroy()
@@ -252,7 +252,7 @@ function laneEndContract(context: ContractContext): void {
       here.socket.shutdown()
     })
 
-    it('by destroy before attach is heard at the other end', async () => {
+    it('by destroy before attach is reported to the peer', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const [here, there] = await openLane(harness, a, b)
@@ -262,7 +262,7 @@ function laneEndContract(context: ContractContext): void {
       expect(['ended', 'reset']).toContain(there.ends[0])
     })
 
-    it('by a reset is not told while reading is off, whatever is written meanwhile', async () => {
+    it('by a reset is not reported while reading is paused, even after writes', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       for (const probe of [here, there]) probe.socket.setReading(false)
@@ -293,7 +293,7 @@ function laneEndContract(context: ContractContext): void {
       expect([here.lateCalls, there.lateCalls]).toEqual([0, 0])
     })
 
-    it('may be made inside any call of the handler', async () => {
+    it('may be triggered from any handler callback', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const inData = await openLane(harness, a, b, 'ordinary', 1)
@@ -317,7 +317,7 @@ function laneEndContract(context: ContractContext): void {
       for (const probe of [...inData, ...inWritable, ...bystander]) expect(probe.lateCalls).toBe(0)
     })
 
-    it('may be made where a frame that was cut is offered again, with more behind it', async () => {
+    it('may be triggered during the redelivery of a split frame', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       const frames = Uint8Array.from([16, 0, 0, 0, ...pattern(16), ...pattern(500)])
@@ -331,7 +331,7 @@ function laneEndContract(context: ContractContext): void {
       expect([there.dataCalls, there.lateCalls]).toEqual([2, 0])
     })
 
-    it('by both sides at once is told to each of them once', async () => {
+    it('by both sides at once is reported once to each', async () => {
       const { harness } = context
       const [here, there] = await attachedPair(context)
       here.send(pattern(1000))

@@ -25,7 +25,7 @@ const COUNTERS = [
 
 export function lifecycleContract(context: ContractContext): void {
   describe('life cycle', () => {
-    it('port 0 is drawn, and the bound address is what it advertises', async () => {
+    it('port 0 picks a free port, and the bound address is advertised', async () => {
       const listen = { ...context.harness.listenAddress(), port: 0 }
       const node = await startNode(context.harness, context.open, { listen })
       expect(node.address.host).toBe(listen.host)
@@ -34,14 +34,14 @@ export function lifecycleContract(context: ContractContext): void {
       await context.harness.waitFor(() => isLinked(node, peer.uid), 'the link')
     })
 
-    it('advertises what it is told to, its port 0 meaning the port bound', async () => {
+    it('advertises the configured address, with port 0 meaning the bound port', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open, { advertise: { host: 'node-a.example', port: 0 } })
       expect(node.address.host).toBe('node-a.example')
       expect(node.address.port).toBeGreaterThan(0)
     })
 
-    it('says in its hello where it is bound and what it advertises', async () => {
+    it('sends its bound and advertised addresses in the hello', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
       const node = await startNode(harness, open, { advertise: { host: 'node-a.example', port: 4711 } })
@@ -57,7 +57,7 @@ export function lifecycleContract(context: ContractContext): void {
       expect(hello.dial).toBe(1)
     })
 
-    it('an address that is taken rejects with ERR_SKEIN_BIND, and the one that has it is undisturbed', async () => {
+    it('an address in use rejects with ERR_SKEIN_BIND, without affecting its owner', async () => {
       const { harness, open } = context
       const first = await startNode(harness, open)
       const second = harness.createTransport(transportOptions(harness, freshUid(), { listen: first.address }))

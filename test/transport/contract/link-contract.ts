@@ -17,7 +17,7 @@ const text = (value: string) => new TextEncoder().encode(value)
 
 export function linkContract(context: ContractContext): void {
   describe('one link per pair', () => {
-    it('raises linkUp once on both sides, with what the hello said', async () => {
+    it('emits linkUp once on both sides, with the peer’s identity', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const ups = eventsOf(a, 'linkUp')
@@ -52,7 +52,7 @@ export function linkContract(context: ContractContext): void {
       }
     })
 
-    it('a higher dial number takes the place of the link; what was on the old one is delivered', async () => {
+    it('a higher dial number replaces the link, and the old link’s messages are delivered', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       const uid = freshUid()
@@ -99,7 +99,7 @@ export function linkContract(context: ContractContext): void {
       expect(eventsOf(node, 'badInput')).toEqual([])
     })
 
-    it('a handshake whose dialler never says ready does not replace the link', async () => {
+    it('a handshake without ready does not replace the link', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       const uid = freshUid()
@@ -187,7 +187,7 @@ export function linkContract(context: ContractContext): void {
       expect(isLinked(a, b.uid)).toBe(false)
     })
 
-    it('disconnect leaves a link that we watch, until we watch it no more', async () => {
+    it('disconnect keeps the link until this node stops watching', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       a.transport.watch(b.uid, b.address)
@@ -201,7 +201,7 @@ export function linkContract(context: ContractContext): void {
       await harness.waitFor(() => eventsOf(b, 'linkDown').length === 1, 'linkDown there')
     })
 
-    it('disconnect leaves a link on which the peer wants our beats, until it wants them no more', async () => {
+    it('disconnect keeps the link until the peer stops watching', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
       const node = await startNode(harness, open)

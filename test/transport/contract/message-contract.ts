@@ -10,7 +10,7 @@ const MESSAGE_BYTES_MAX = TRANSPORT_LIMITS.controlFrameBytesMax - 16
 const FRAME_OVERHEAD = 20
 const MIB = 1024 * 1024
 
-/** Bytes that no shift or truncation leaves equal. */
+/** Generates bytes that reveal any shift or truncation. */
 function pattern(length: number, seed: number): Uint8Array {
   const bytes = new Uint8Array(length)
   for (let index = 0; index < length; index += 1) bytes[index] = (index * 31 + (index >> 8) + seed) & 0xff
@@ -88,14 +88,14 @@ export function messageContract(context: ContractContext): void {
       })
     })
 
-    it('to a peer without a link are not taken', async () => {
+    it('to an unlinked peer return noLink', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       expect(node.transport.send(freshUid(), new Uint8Array(1))).toBe('noLink')
       expect(counter(node, 'sendNoLink')).toBe(1)
     })
 
-    it('fill the outbox up to its bound, and every one that was taken arrives', async () => {
+    it('fill the outbox to its limit, and all accepted ones arrive', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       const peer = await FakePeer.dial(harness, node.address)
@@ -123,7 +123,7 @@ export function messageContract(context: ContractContext): void {
   })
 
   describe('delivery', () => {
-    it('never happens inside a command, and drain hands over what waits', async () => {
+    it('never happens inside a command, and drain delivers pending events', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const before = a.events.length
@@ -139,7 +139,7 @@ export function messageContract(context: ContractContext): void {
       expect(eventsOf(a, 'linkDown')).toHaveLength(1)
     })
 
-    it('hands events over in batches that concatenate to the order in which they happened', async () => {
+    it('preserves the order of events across batches', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       for (let index = 0; index < 300; index += 1)

@@ -7,7 +7,7 @@ import type { TlsOptions, Transport, TransportOptions } from '../../../src/trans
 import { type Harness, type RawListener, type RawStream, WAIT_MS_MAX } from './harness.js'
 
 const POLL_MS = 5
-/** A played peer is silent to further connections. Thousands of handshakes would keep it from accepting, and the kernel resets what waits too long. */
+/** Limits a fake peer's TLS handshakes. Thousands would stall its accepts until the kernel resets them. */
 const HANDSHAKES_MAX = 64
 const BACKLOG = 8192
 
@@ -89,16 +89,16 @@ async function listenRaw(secured: TlsOptions | undefined): Promise<RawListener> 
   }
 }
 
-/** `secured`: every node, and every peer that a test plays, speaks TLS and shows this certificate. */
+/** With `secured`, all nodes and fake peers use TLS with this certificate. */
 export function realHarness(
   createTransport: (options: TransportOptions) => Transport,
   reportsStalls: boolean,
   secured?: TlsOptions,
 ): Harness {
   const raw: { destroy(): void }[] = []
-  // Once: to read keys takes longer than to shake hands with them.
+  // Create the context once, because parsing keys is slower than a handshake.
   const secureContext = secured === undefined ? undefined : tls.createSecureContext(secured)
-  // While its handshakes are behind, the addon lets timeouts wait: for 30 s at most.
+  // The addon suspends timeouts for up to 30 s while its handshakes are backlogged.
   const waitMs = WAIT_MS_MAX + (secured === undefined ? 0 : 30_000)
   const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
   const dial = (address: Address, context: tls.SecureContext | undefined): SocketStream => {
@@ -149,7 +149,7 @@ export function realHarness(
 
 type Factory = (options: TransportOptions) => Transport
 
-/** A harness whose nodes are of either kind in turn. */
+/** A harness that alternates between two transport kinds. */
 export function alternating(makeA: Factory, makeB: Factory, secured?: TlsOptions): Harness {
   let made = 0
   const make: Factory = (options) => {

@@ -39,7 +39,7 @@ export function refusalContract(context: ContractContext): void {
       expect(eventsOf(node, 'linkUp')).toEqual([])
     })
 
-    it('a wider range of versions that overlaps ours is taken', async () => {
+    it('an overlapping version range is accepted', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       const peer = await FakePeer.dial(harness, node.address, { versionMin: 0, versionMax: 40 })
@@ -71,7 +71,7 @@ export function refusalContract(context: ContractContext): void {
       expect(counter(b, 'badInput.clusterMismatch')).toBeGreaterThan(0)
     })
 
-    it('an answer from another cluster is not taken either', async () => {
+    it('an ack from another cluster is rejected', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
       const node = await startNode(harness, open)
@@ -104,7 +104,7 @@ export function refusalContract(context: ContractContext): void {
       expect(eventsOf(a, 'linkUp')).toHaveLength(1)
     })
 
-    it('refuses the hello of a quarantined incarnation with its reason, and takes its successor', async () => {
+    it('refuses a quarantined incarnation with the reason, and accepts its successor', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       const uid = freshUid()
@@ -122,7 +122,7 @@ export function refusalContract(context: ContractContext): void {
       await harness.waitFor(() => isLinked(node, successor.uid), 'the link of the successor')
     })
 
-    it('is told to whoever answers a probe, which may never dial by itself, and makes no link here', async () => {
+    it('is announced to a probed peer, without establishing a link', async () => {
       const { harness, open } = context
       const a = await startNode(harness, open)
       const b = await startNode(harness, open)

@@ -1,4 +1,4 @@
-/** Refusals where there are secrets: what an acceptor proves by them, and what a dialler believes of one that proves nothing. */
+/** Authenticated refusals, and how a dialler treats unauthenticated ones. */
 import { describe, expect, it } from 'vitest'
 import { CONTROL_LINK_LIMITS } from '../../../src/transport/limits.js'
 import {
@@ -20,7 +20,7 @@ const OLD = secretOf('old')
 const WRONG = secretOf('wrong')
 const STRUCT_BYTES = 24
 
-/** The body of a refusal, as its struct says it. */
+/** Encodes the fixed struct of a refusal. */
 function structOf(refusal: Partial<RefusalBody>): Uint8Array {
   const frame = encodeRefusal({
     uid: freshUid(),
@@ -73,7 +73,7 @@ export function refusalProofContract(context: ContractContext): void {
       return { peer, struct: body.slice(0, STRUCT_BYTES), tail: [...body.slice(STRUCT_BYTES)] }
     }
 
-    it('proves each of them, whatever it says', async () => {
+    it('has a proof for each secret, whatever its reason', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open, { secrets: [OLD, SECRET] })
       const linked = await FakePeer.dial(harness, node.address, { dial: 7, secret: SECRET })
@@ -100,7 +100,7 @@ export function refusalProofContract(context: ContractContext): void {
       expect(seen.size).toBe(cases.length)
     })
 
-    it('proves nothing to a hello without a nonce; nor does one by a node without secrets', async () => {
+    it('has no proofs unless both ends use secrets', async () => {
       const { harness, open } = context
       const guarded = await startNode(harness, open, { secrets: [SECRET] })
       expect((await refusalTo(guarded, { cluster: 'another' })).tail).toEqual([])
@@ -114,7 +114,7 @@ export function refusalProofContract(context: ContractContext): void {
   unprovenContract(context)
 }
 
-/** A node with secrets whose dials reach a played acceptor. */
+/** Starts a node with secrets that dials a fake acceptor. */
 async function dialling(context: ContractContext, uid?: string) {
   const { harness, open } = context
   const listener = await harness.listenRaw()
@@ -134,8 +134,8 @@ async function dialling(context: ContractContext, uid?: string) {
 }
 
 function proofBelievedContract(context: ContractContext): void {
-  describe('a refusal that is proven', () => {
-    it('ends the dials where it is final, with something of a later version behind it', async () => {
+  describe('an authenticated refusal', () => {
+    it('stops dials if it is final, even with trailing bytes', async () => {
       for (const reason of [RefusalReason.quarantined, RefusalReason.sameUid]) {
         const { harness, listener, node, refuse } = await dialling(context)
         const by = freshUid()
@@ -154,7 +154,7 @@ function proofBelievedContract(context: ContractContext): void {
       }
     })
 
-    it('is taken by any secret of ours, among proofs of others', async () => {
+    it('is accepted if any of its proofs matches a secret', async () => {
       const { harness, node, refuse } = await dialling(context)
       await refuse(0, {}, (peer, struct) =>
         ackTail([WRONG, OLD].map((secret) => proofOf('refusal', secret, peer.helloBody, struct))),
@@ -162,7 +162,7 @@ function proofBelievedContract(context: ContractContext): void {
       await harness.waitFor(() => eventsOf(node, 'quarantinedBy').length === 1, 'the news')
     })
 
-    it('says who lives there', async () => {
+    it('identifies the incarnation at the address', async () => {
       const expected = freshUid()
       const { harness, listener, node, refuse } = await dialling(context, expected)
       node.transport.probe(expected, listener.address)
@@ -172,7 +172,7 @@ function proofBelievedContract(context: ContractContext): void {
       expect(eventsOf(node, 'probed')[0]).toMatchObject({ uid: expected, outcome: 'gone' })
     })
 
-    it('with superseded names the number to overtake', async () => {
+    it('with superseded supplies the dial number to exceed', async () => {
       const { refuse } = await dialling(context)
       const dial = 4_000_000_000
       await refuse(0, { reason: RefusalReason.superseded, dial }, proved)
@@ -182,8 +182,8 @@ function proofBelievedContract(context: ContractContext): void {
 }
 
 function unprovenContract(context: ContractContext): void {
-  describe('a refusal that is not proven', () => {
-    it.each(UNPROVEN)('with %s, is no word of quarantine', async (_, tail) => {
+  describe('an unauthenticated refusal', () => {
+    it.each(UNPROVEN)('with %s is not trusted as a quarantine', async (_, tail) => {
       const { harness, node, refuse } = await dialling(context)
       for (const index of [0, 1]) {
         await refuse(index, {}, tail)
@@ -192,13 +192,13 @@ function unprovenContract(context: ContractContext): void {
       }
       expect(eventsOf(node, 'quarantinedBy')).toEqual([])
       expect(eventsOf(node, 'gated').every((event) => event.reason === 'handshake')).toBe(true)
-      // Whoever can prove it is believed after that.
+      // A later authenticated refusal is still trusted.
       await refuse(2, {}, proved)
       await harness.waitFor(() => eventsOf(node, 'quarantinedBy').length === 1, 'the news')
       expect(counter(node, 'refusedIn')).toBe(3)
     })
 
-    it('does not make a node take itself for the other end', async () => {
+    it('with sameUid is not final', async () => {
       const { harness, listener, node, refuse } = await dialling(context)
       await refuse(0, { reason: RefusalReason.sameUid, uid: node.uid }, () => new Uint8Array(0))
       const next = await FakePeer.accept(harness, listener, 1, { secret: SECRET })
@@ -206,7 +206,7 @@ function unprovenContract(context: ContractContext): void {
       expect(eventsOf(node, 'refused')).toMatchObject([{ reason: 'sameUid', isUnproven: true }])
     })
 
-    it('says nothing of who lives there, or does not', async () => {
+    it('does not show which incarnation is at the address', async () => {
       const expected = freshUid()
       const { harness, listener, node, refuse } = await dialling(context, expected)
       const peer = await FakePeer.accept(harness, listener, 0, { uid: expected, secret: SECRET })
@@ -222,7 +222,7 @@ function unprovenContract(context: ContractContext): void {
       for (const type of ['suspicion', 'identityChanged'] as const) expect(eventsOf(node, type)).toEqual([])
     })
 
-    it('with superseded is dialled past, by a bounded step', async () => {
+    it('with superseded raises the dial number by a bounded step', async () => {
       const { refuse } = await dialling(context)
       const superseded = (dial: number) => ({ reason: RefusalReason.superseded, dial })
       const step = CONTROL_LINK_LIMITS.unprovenDialStepMax

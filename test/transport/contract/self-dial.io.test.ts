@@ -1,4 +1,4 @@
-/** A node that dials itself under another name is told so at once, whatever the name resolves to, and each time that it is asked. */
+/** A node that dials itself under another name detects it immediately, every time. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
 import { createNativeTransport } from '../../../src/transport/native/native-transport.js'

@@ -34,7 +34,7 @@ export function contractParts(makeHarness: () => Harness, parts: readonly Contra
     context.open = []
   })
   afterEach(async () => {
-    // Played peers first: one that never closes its side would make each close wait for the drain's bound.
+    // Close the fake peers first, or each node would wait for the drain timeout.
     await context.harness.dispose()
     await closeNodes(context.harness, context.open)
   })

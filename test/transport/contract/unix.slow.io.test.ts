@@ -12,7 +12,7 @@ import { contractParts } from './transport-contract.js'
 
 type Factory = (options: TransportOptions) => Transport
 
-/** Nodes of either kind in turn. A test in which a lane has stayed on TCP fails: it would show nothing new. */
+/** Alternates between transport kinds, and fails the test if a lane stays on TCP. */
 function onUnixSockets(kinds: readonly Factory[]): Harness {
   const made: Transport[] = []
   const harness = realHarness((options) => {

@@ -19,8 +19,8 @@ async function watched(context: ContractContext, options: Parameters<typeof star
 }
 
 export function watchContract(context: ContractContext): void {
-  describe('beats', () => {
-    it('are asked for on the link, and end with unwatch', async () => {
+  describe('heartbeats', () => {
+    it('are requested by watch and stopped by unwatch', async () => {
       const { harness, listener, node, uid, peer } = await watched(context)
       expect(decodeWatch((await peer.frame(FrameKind.watch)).body)).toBe(50)
       node.transport.watch(uid, listener.address)
@@ -32,7 +32,7 @@ export function watchContract(context: ContractContext): void {
       expect(node.transport.peers()).toMatchObject([{ uid, watched: false, linked: true }])
     })
 
-    it('are asked for again on every new session', async () => {
+    it('are requested again on every new session', async () => {
       const { harness, listener, peer, uid } = await watched(context)
       await peer.frame(FrameKind.watch)
       peer.stream.end()
@@ -58,7 +58,7 @@ export function watchContract(context: ContractContext): void {
       expect(seenByB.rttMs).toBeLessThan(5000)
     })
 
-    it('leave at once, are numbered from 1, and every n-th wants an echo', async () => {
+    it('start immediately, are numbered from 1, and periodically request an echo', async () => {
       const { harness, open } = context
       const node = await startNode(harness, open)
       const peer = await FakePeer.dial(harness, node.address)
@@ -91,7 +91,7 @@ export function watchContract(context: ContractContext): void {
       expect(bodies.every((body) => body.intervalMs === 20)).toBe(true)
     })
 
-    it('that want an echo get one: body and sequence copied, loop age our own', async () => {
+    it('are echoed with their body and sequence, and the local loop age', async () => {
       const { peer } = await watched(context)
       peer.sendBeat(41, 1234, true)
       const echo = await peer.frame(FrameKind.echo)
@@ -103,7 +103,7 @@ export function watchContract(context: ContractContext): void {
   })
 
   describe('suspicion', () => {
-    it('by silence is raised once, with a dial beside the old socket; a beat ends it', async () => {
+    it('by silence is raised once, triggers a parallel dial, and ends with a heartbeat', async () => {
       const { harness, listener, node, uid, peer } = await watched(context)
       peer.sendBeat(1)
       await harness.waitFor(() => suspicions(node).length === 1, 'suspicion')
@@ -178,7 +178,7 @@ export function watchContract(context: ContractContext): void {
       expect(eventsOf(node, 'identityChanged')[0]).toMatchObject({ expected: uid, actual: { uid: actual } })
     })
 
-    it('ends with a beat also after gone', async () => {
+    it('ends with a heartbeat, even after gone', async () => {
       const { harness, listener, node, uid, peer } = await watched(context, {
         heartbeat: { acceptablePauseMs: 8000 },
       })
@@ -192,7 +192,7 @@ export function watchContract(context: ContractContext): void {
       expect(suspicions(node)[1]).toMatchObject({ uid, suspected: false })
     })
 
-    it('does not happen while beats come', async () => {
+    it('is not raised while heartbeats arrive', async () => {
       const { harness, node, peer } = await watched(context, { heartbeat: { acceptablePauseMs: 3000 } })
       for (let sequence = 1; sequence <= 20; sequence += 1) {
         peer.sendBeat(sequence)
@@ -204,7 +204,7 @@ export function watchContract(context: ContractContext): void {
   })
 
   describe('stalls', () => {
-    it('are reported as edges when a peer says that its loop does not turn', async () => {
+    it('are reported when a peer’s loop age crosses the threshold', async () => {
       const { harness, node, uid, peer } = await watched(context)
       for (const [sequence, loopAgeMs] of [0, 199, 200, 260, 10, 0].entries())
         peer.sendBeat(sequence + 1, loopAgeMs)

@@ -27,26 +27,23 @@ describe('closing', () => {
     ['it is acknowledged', () => b.plane.hold(false)],
     ['the peer has left', () => a.plane.endPeer(b.node.uid, 'left')],
     ['the last socket breaks', () => world.killLanes()],
-  ])(
-    'waits on a lane whose link is lost until %s, takes nothing meanwhile, and says so once',
-    (_, happen) => {
-      const onDrained = vi.fn()
-      deliver()
-      b.plane.hold(true)
-      world.cutSilently(a.node, b.node)
-      deliver()
-      a.plane.close(onDrained)
-      b.send(a, 1, BODY)
-      pass(100)
-      expect(onDrained).not.toHaveBeenCalled()
-      happen()
-      pass(100)
-      expect(onDrained).toHaveBeenCalledOnce()
-      a.plane.stop()
-      expect(onDrained).toHaveBeenCalledOnce()
-      expect(a.received).toEqual([])
-    },
-  )
+  ])('waits on a lane without a link until %s, accepts no messages, and calls back once', (_, happen) => {
+    const onDrained = vi.fn()
+    deliver()
+    b.plane.hold(true)
+    world.cutSilently(a.node, b.node)
+    deliver()
+    a.plane.close(onDrained)
+    b.send(a, 1, BODY)
+    pass(100)
+    expect(onDrained).not.toHaveBeenCalled()
+    happen()
+    pass(100)
+    expect(onDrained).toHaveBeenCalledOnce()
+    a.plane.stop()
+    expect(onDrained).toHaveBeenCalledOnce()
+    expect(a.received).toEqual([])
+  })
 
   it('leaves no timer', () => {
     deliver()

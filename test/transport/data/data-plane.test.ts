@@ -1,4 +1,4 @@
-/** What the pool of lanes counts, times and gives back. */
+/** The data plane's counters, timers and resource release. */
 
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { DataPlaneOptions } from '../../../src/transport/data/data-plane-ports.js'
@@ -30,7 +30,7 @@ function deliver(to = b, lane: DataLane = 'ordinary'): void {
   pass(100)
 }
 
-/** From now on lane dials are written down, and answered by the test. */
+/** Records lane dials, for the test to answer. */
 function keepDials() {
   const dials: { lane: DataLane; dial: number; atMs: number }[] = []
   a.node.openLane = (_, lane, dial) => dials.push({ lane, dial, atMs: world.clock.nowMs() })
@@ -57,7 +57,7 @@ describe('lane dials', () => {
     expect([...a.node.expected.values()]).toEqual([b.node.uid])
   })
 
-  it('back off up to a ceiling, whatever is sent meanwhile, and from the start after an acknowledgement', () => {
+  it('back off up to a cap regardless of sends, and reset after an ack', () => {
     world = Object.assign(new LaneWorld(), { random: () => 0.5 })
     a = addPlane(world, 0)
     b = addPlane(world, 1)
@@ -100,7 +100,7 @@ describe('lane dials', () => {
     expect(a.ends).not.toContain('unreachable')
   })
 
-  it('keep to 32 bits', () => {
+  it('have numbers of at most 32 bits', () => {
     const dials = keepDials()
     world.join(b.node, a.node, 'ordinary', 0xffff_ffff)
     pass(1)
@@ -110,7 +110,7 @@ describe('lane dials', () => {
     expect(dials).toMatchObject([{ dial: 0xffff_ffff }])
   })
 
-  it('that are never answered give the peer up in time, counted from the first', () => {
+  it('that get no answer time out the peer, counted from the first dial', () => {
     world.link(a.node, b.node)
     keepDials()
     a.send(b, 1, BODY)
@@ -120,7 +120,7 @@ describe('lane dials', () => {
     expect(a.ends).toEqual(['unreachable'])
   })
 
-  it('wait for a link, also where there was one before anything was sent', () => {
+  it('wait for a new link if the earlier one is down', () => {
     const dials = keepDials()
     world.link(a.node, b.node)
     world.cut(a.node, b.node)
@@ -129,7 +129,7 @@ describe('lane dials', () => {
     expect(dials).toEqual([])
   })
 
-  it('of one lane do not give up a peer that speaks on the other', () => {
+  it('do not time out a peer whose other lane is open', () => {
     deliver(b, 'large')
     keepDials()
     deliver()
@@ -138,7 +138,7 @@ describe('lane dials', () => {
   })
 })
 
-describe('the place of an open lane', () => {
+describe('the slot of an open lane', () => {
   it.each([
     ['its socket breaks', () => world.killLanes()],
     ['its peer leaves', () => a.plane.endPeer(b.node.uid, 'left')],
@@ -158,7 +158,7 @@ describe('the place of an open lane', () => {
         a.plane.endPeer(b.node.uid, 'left')
       },
     ],
-  ])('is given back once when %s', (_, end) => {
+  ])('is freed once when %s', (_, end) => {
     setUp({ lanesMax: 2 })
     deliver()
     end()
@@ -180,7 +180,7 @@ describe('the place of an open lane', () => {
       },
     ],
     ['owes an acknowledgement', () => b.send(a, 1, BODY)],
-  ])('is taken from a younger one where the oldest %s', (_, use) => {
+  ])('is taken from a newer lane if the oldest %s', (_, use) => {
     setUp({ lanesMax: 2 })
     use()
     pass(5)
@@ -191,7 +191,7 @@ describe('the place of an open lane', () => {
     expect(world.lanes.map((made) => world.openLanes.includes(made))).toEqual([true, false, true])
   })
 
-  it('is given up with the link when it is idle, each time, and leaves no timer', () => {
+  it('is freed with the link whenever it is idle, leaving no timer', () => {
     setUp({ laneIdleMs: 1000 })
     for (const count of [1, 2]) {
       deliver()
@@ -209,14 +209,14 @@ describe('the place of an open lane', () => {
     }
   })
 
-  it('is not given up before what came on it is acknowledged', () => {
+  it('is not freed while an ack is pending', () => {
     setUp({ laneIdleMs: 20 })
     b.send(a, 1, BODY)
     pass(45)
     expect(a.plane.counters.lanesClosedIdle).toBe(0)
   })
 
-  it('is given up in time however many others open meanwhile', () => {
+  it('is freed on time even if other lanes open', () => {
     setUp({ laneIdleMs: 1000 })
     deliver()
     pass(800)
@@ -227,7 +227,7 @@ describe('the place of an open lane', () => {
 })
 
 describe('a lane', () => {
-  it('writes with the end of the turn, or at once when much is queued', () => {
+  it('flushes at the end of the task, or immediately at flushBytes', () => {
     deliver()
     a.send(b, 2, new Uint8Array(DATA_LIMITS.flushBytes - 2 * DATA_OVERHEAD_BYTES))
     expect(a.laneTo(b).outbox.unsentBytes).toBeGreaterThan(0)
@@ -235,7 +235,7 @@ describe('a lane', () => {
     expect(a.laneTo(b).outbox.unsentBytes).toBe(0)
   })
 
-  it('acknowledges within the delay, whatever comes on others', () => {
+  it('acknowledges within the delay, regardless of other lanes', () => {
     b.send(a, 1, BODY)
     pass(40)
     c.send(a, 1, BODY)
@@ -243,7 +243,7 @@ describe('a lane', () => {
     expect(b.to(a).hasUnacked).toBe(false)
   })
 
-  it('is not stuck for what was sent just before it is looked at', () => {
+  it('is not considered stuck for data sent just before the check', () => {
     deliver()
     pass(2 * DATA_LIMITS.ackTimeoutMs - 110)
     deliver()
@@ -264,14 +264,14 @@ describe('a lane', () => {
     expect(a.plane.counters.lanesStuck).toBe(1)
   })
 
-  it('goes by rank again once it has a socket from after the loss of its link', () => {
+  it('compares ranks again after replacing the socket from before a link loss', () => {
     deliver()
     world.cutSilently(a.node, b.node)
     const joined = [7, 6, 7].map((dial) => world.join(b.node, a.node, 'ordinary', dial))
     expect(joined.map(({ sockets }) => sockets[1].destroyed)).toEqual([false, true, true])
   })
 
-  it('takes nothing while the pool is held, be it old or new', () => {
+  it('does not read while the pool is paused, even if it opened later', () => {
     deliver()
     b.plane.hold(true)
     deliver()
@@ -300,7 +300,7 @@ describe('a peer', () => {
     expect([a.to(b).gatedUntilMs, a.told]).toEqual([undefined, ['unreachable']])
   })
 
-  it('ends once, and withdraws no wish that it has not made', () => {
+  it('ends once, and does not disconnect a link that it never requested', () => {
     b.send(a, 1, BODY)
     pass(100)
     const association = a.to(b)
@@ -320,7 +320,7 @@ describe('a peer', () => {
     )
   })
 
-  it('that has left is remembered among a bounded number', () => {
+  it('that has left is remembered, up to a limit', () => {
     a.plane.endPeer(b.node.uid, 'left')
     for (let count = 1; count < TRANSPORT_LIMITS.quarantinedMax; count += 1)
       a.plane.endPeer(String(count), 'left')
@@ -346,21 +346,18 @@ describe('a peer', () => {
   it.each([
     ['a link', () => world.link(a.node, b.node)],
     ['a lane', () => world.join(b.node, a.node, 'large', 1)],
-  ])(
-    'known by its address is named by %s, which is enough to stay when an earlier one answers',
-    (_, meet) => {
-      const earlier = addPlane(world, 1, {}, -1)
-      const association = a.plane.ensureAt(b.node.address)
-      meet()
-      pass(1)
-      world.link(a.node, earlier.node)
-      expect(association).toMatchObject({ uid: b.node.uid, nodeId: 'node-1', ended: undefined })
-      world.link(a.node, addPlane(world, 1, {}, 1).node)
-      expect(association.ended).toBe('peerReset')
-    },
-  )
+  ])('known by address is identified by %s, and is then not replaced by an older incarnation', (_, meet) => {
+    const earlier = addPlane(world, 1, {}, -1)
+    const association = a.plane.ensureAt(b.node.address)
+    meet()
+    pass(1)
+    world.link(a.node, earlier.node)
+    expect(association).toMatchObject({ uid: b.node.uid, nodeId: 'node-1', ended: undefined })
+    world.link(a.node, addPlane(world, 1, {}, 1).node)
+    expect(association.ended).toBe('peerReset')
+  })
 
-  it('that is silent gives way to whoever opens a lane from its address', () => {
+  it('that is disconnected is replaced by any incarnation that opens a lane from its address', () => {
     a.to(addPlane(world, 1, {}, 1))
     world.join(b.node, a.node, 'large', 1)
     expect(a.ends).toEqual(['peerReset'])

@@ -1,4 +1,4 @@
-/** What happens to what waits when sockets, links and peers go in awkward orders. */
+/** Queued data when sockets, links and peers end in unusual orders. */
 import { expect, it } from 'vitest'
 import { LoopSocket } from '../../../src/transport/data/loop-socket.js'
 import { LaneWorld } from './lane-world.js'
@@ -11,7 +11,7 @@ function pair() {
   return { world, a: addPlane(world, 0), b: addPlane(world, 1) }
 }
 
-it('large work is given up in time when only an idle lane still stands', async () => {
+it('data on the large lane times out if only an idle lane is open', async () => {
   const { world, a, b } = pair()
   a.send(b, 1, BODY)
   a.send(b, 2, BODY, 'large')
@@ -24,7 +24,7 @@ it('large work is given up in time when only an idle lane still stands', async (
   expect(a.letters.map(({ correlation }) => correlation)).toEqual([3])
 })
 
-it('a peer that takes lanes and closes them at once is given up as if it could not be reached', async () => {
+it('a peer that accepts lanes and closes them immediately times out as unreachable', async () => {
   const { world, a, b } = pair()
   world.prepare = (socket) => {
     socket.takes = () => 0
@@ -36,7 +36,7 @@ it('a peer that takes lanes and closes them at once is given up as if it could n
   expect(a.letters).toMatchObject([{ correlation: 1, reason: 'unreachable' }])
 })
 
-it('a socket whose link was lost gives way to any other, whatever its rank', async () => {
+it('a socket whose link was lost is replaced by one of any rank', async () => {
   const { world, a, b } = pair()
   world.link(a.node, b.node)
   const first = world.join(a.node, b.node, 'ordinary', 5000)
@@ -100,7 +100,7 @@ it('two incarnations at one address do not take the link from each other', async
   expect(a.node.wanted.has('10.0.0.2:7000')).toBe(true)
 })
 
-it('a lane to this node itself delivers in turns of its own, and takes more when that is done', () => {
+it('the loopback lane delivers asynchronously, and then accepts more', () => {
   const turns: (() => void)[] = []
   const socket = new LoopSocket((run) => turns.push(run))
   const seen: number[] = []

@@ -1,4 +1,4 @@
-/** Nothing of a stream that was given up is counted into the next one. */
+/** An abandoned stream leaves no state in the next epoch. */
 
 import { expect, it } from 'vitest'
 import { LoopSocket } from '../../../src/transport/data/loop-socket.js'
@@ -6,7 +6,7 @@ import { DATA_OVERHEAD_BYTES, DataKind } from '../../../src/wire/data-frame.js'
 import { LaneWorld } from './lane-world.js'
 import { addPlane } from './plane-world.js'
 
-it('an outbox that was abandoned is as a new one, each time', () => {
+it('an abandoned outbox behaves like a new one', () => {
   const outbox = addPlane(new LaneWorld(), 0).laneTo(addPlane(new LaneWorld(), 1)).outbox
   const socket = new LoopSocket(() => {})
   for (const epoch of [7, 8]) {
@@ -30,7 +30,7 @@ it('an outbox that was abandoned is as a new one, each time', () => {
   }
 })
 
-it('a peer that starts over again and again is understood and acknowledged each time', () => {
+it('a peer that repeatedly restarts its stream is received and acknowledged each time', () => {
   const world = new LaneWorld()
   const [a, b] = [addPlane(world, 0), addPlane(world, 1)]
   for (const topic of ['t', 'u', 'v']) {

@@ -1,6 +1,6 @@
 /**
- * Nodes joined by simulated lanes, under a virtual clock: sockets that take fewer bytes than offered, die at chosen moments and
- * deliver in pieces; links that come and go. What a socket was given is read only when it arrives, so that memory used again too early shows.
+ * Nodes joined by simulated lanes under a virtual clock, with partial writes, chunked reads, and socket and
+ * link failures. Written memory is read only on arrival, which exposes buffers that are reused too early.
  */
 import { type Address, formatAddress, makeUid, type Uid } from '../../../src/core/model/address.js'
 import { createRandom, type Random, randomInteger } from '../../../src/time/random.js'
@@ -21,9 +21,9 @@ export class FakeSocket implements LaneSocket {
   takes: (count: number) => number = (count) => count
   /** How many bytes arrive at once. */
   pieces: (count: number) => number = (count) => count
-  /** What may be on its way before nothing more is taken. */
+  /** The maximum bytes in flight. */
   capacityBytes = 1024 * 1024
-  /** Bytes taken, ever. */
+  /** The total bytes accepted. */
   writtenBytes = 0
   destroyed = false
   private handler: LaneSocketHandler | undefined
@@ -41,7 +41,7 @@ export class FakeSocket implements LaneSocket {
 
   constructor(private readonly clock: VirtualClock) {}
 
-  /** What is under way lies where it was taken from. */
+  /** Data in flight still references the writer's memory. */
   get hasUnwritten(): boolean {
     return this.flyingBytes > 0
   }
@@ -81,14 +81,14 @@ export class FakeSocket implements LaneSocket {
   destroy(): void {
     if (this.destroyed) return
     this.destroyed = true
-    // From here on its memory is its owner's again.
+    // Copy the data, because the writer may now reuse its memory.
     for (let index = 0; index < this.flying.length; index += 1)
       this.flying[index] = this.flying[index]!.slice()
     this.isShut = true
     this.move()
   }
 
-  /** What is on its way is lost, and both ends hear of it. */
+  /** Drops the data in flight and notifies both ends. */
   kill(): void {
     for (const end of [this, this.peer]) {
       end.isDead = true
@@ -99,7 +99,7 @@ export class FakeSocket implements LaneSocket {
     }
   }
 
-  /** Puts bytes on the way as the other program might. */
+  /** Injects raw bytes into the stream. */
   inject(bytes: Uint8Array): void {
     this.flying.push(bytes.slice())
     this.flyingBytes += bytes.length
@@ -147,7 +147,7 @@ export class FakeSocket implements LaneSocket {
 
   private receive(bytes: Uint8Array): void {
     if (this.destroyed || this.isOver) return
-    // In a buffer of its own, at an offset, as a view that does not begin where its buffer does.
+    // Deliver a view with a non-zero byte offset.
     const before = 24
     const whole = new Uint8Array(before + this.rest.length + bytes.length).subarray(8)
     whole.set(this.rest, before - 8)
@@ -254,14 +254,14 @@ export class FakeNode implements LaneDialler {
 }
 
 export class LaneWorld {
-  /** Not from 0: a time that nobody has looked up shows. */
+  /** Starts above 0, to expose uninitialised timestamps. */
   readonly clock = new VirtualClock(1_000_000)
   readonly random: Random
   /** Every lane connection so far, the newest last. */
   readonly lanes: FakeLane[] = []
   /** Lane dials are answered with a failure. */
   refuseLanes = false
-  /** Called for both sockets of each new lane before anybody has them. */
+  /** Called for both sockets of a new lane, before the handover. */
   prepare: (socket: FakeSocket) => void = () => {}
   private readonly nodes: FakeNode[] = []
   private readonly links = new Set<string>()
@@ -278,7 +278,7 @@ export class LaneWorld {
     return node
   }
 
-  /** A link as whoever wants one gets it. */
+  /** Establishes a control link. */
   link(a: FakeNode, b: FakeNode): void {
     if (this.links.has(linkKey(a, b))) return
     this.links.add(linkKey(a, b))
@@ -293,7 +293,7 @@ export class LaneWorld {
     this.unlink(a, b)
   }
 
-  /** As `cut`, and neither end hears of its lanes. */
+  /** Like `cut`, but the lane sockets report nothing. */
   cutSilently(a: FakeNode, b: FakeNode): void {
     this.cuts.add(linkKey(a, b))
     this.unlink(a, b)
@@ -393,7 +393,7 @@ export class LaneWorld {
     }
   }
 
-  /** What a promise comes to, as time passes. */
+  /** Advances time until the promise settles. */
   async settle<T>(promise: Promise<T>, waitMs = WAIT_MS_MAX): Promise<T> {
     let settled = false
     const mark = () => {

@@ -1,4 +1,4 @@
-/** What a lane takes of what comes in, and how it goes on when it cannot. */
+/** A lane's frame parsing, acks and recovery. */
 import { describe, expect, it } from 'vitest'
 import { DATA_LIMITS } from '../../../src/transport/limits.js'
 import {
@@ -28,7 +28,7 @@ interface RawFrame {
   readonly correlation?: number
   readonly sequence?: number
   readonly body?: Uint8Array
-  /** Of the length field; default: what is true. */
+  /** Overrides the length field. */
   readonly length?: number
 }
 
@@ -69,7 +69,7 @@ class Rig {
     this.world.link(this.node.node, this.other)
     this.other.onEvent = (event) => {
       if (event.type !== 'laneOpened') return
-      // The test’s own end takes everything and looks at nothing.
+      // The test's end discards its input.
       event.socket.attach({ onData: (_, from, to) => to - from, onWritable: () => {}, onEnd: () => {} })
     }
     this.reopen()
@@ -97,7 +97,7 @@ class Rig {
 }
 
 describe('the frames of a lane', () => {
-  it('are taken with any cut between reads', async () => {
+  it('are parsed in any chunking', async () => {
     const rig = new Rig()
     const bytes = Buffer.concat([
       resume(5),
@@ -177,7 +177,7 @@ describe('the frames of a lane', () => {
     expect(rig.node.received).toEqual([])
   })
 
-  it('name topics of up to the bound, in any letters', async () => {
+  it('may define Unicode topic names up to the length limit', async () => {
     const rig = new Rig()
     const names = ['x'.repeat(topicBytesMax), 'naïve 日本 🧶', '\ufeffmark', '\0']
     await rig.say(
@@ -188,7 +188,7 @@ describe('the frames of a lane', () => {
     expect(rig.node.received.map((frame) => frame.topic)).toEqual(names)
   })
 
-  it('name as many topics as the bound, and not one more', async () => {
+  it('may define exactly topicsMax topics', async () => {
     const rig = new Rig()
     const frames = [resume(5)]
     for (let number = 1; number <= topicsMax; number += 1) frames.push(topic(`t${number}`, number, number))
@@ -198,7 +198,7 @@ describe('the frames of a lane', () => {
     expect(rig.node.faults).toEqual(['badTopic'])
   })
 
-  it('that were good before a bad one are taken, acknowledged and not asked for again', async () => {
+  it('before an invalid one are delivered, acknowledged and not resent', async () => {
     const rig = new Rig()
     await rig.say(
       Buffer.concat([
@@ -217,8 +217,8 @@ describe('the frames of a lane', () => {
   })
 })
 
-describe('the topics that are sent', () => {
-  it('are named once, and again for a new stream', async () => {
+describe('outgoing topics', () => {
+  it('are defined once per epoch', async () => {
     const { world, a, b } = pair()
     a.send(b, 1, NO_BYTES, 'ordinary', 'x')
     a.send(b, 2, NO_BYTES, 'ordinary', 'y')
@@ -235,7 +235,7 @@ describe('the topics that are sent', () => {
     expect(b.received.at(-1)).toMatchObject({ topic: 'y', correlation: 4 })
   })
 
-  it('are bounded, and no name is known before it was used, the empty one neither', () => {
+  it('are bounded, and unknown until first used', () => {
     const { a, b } = pair()
     const lane = a.laneTo(b)
     expect(lane.knownTopic('')).toBeUndefined()
@@ -257,7 +257,7 @@ async function exchange(world: LaneWorld, from: PlaneNode, to: PlaneNode, correl
 }
 
 describe('acknowledgements', () => {
-  it('come within their delay, or at once when much has come', async () => {
+  it('are sent within ackDelayMs, or immediately at ackEveryBytes', async () => {
     const { world, a, b } = pair()
     await exchange(world, a, b, 1)
     a.send(b, 2, NO_BYTES)
@@ -273,7 +273,7 @@ describe('acknowledgements', () => {
 })
 
 describe('a socket that dies', () => {
-  it('costs nothing: what was not taken comes on the next one', async () => {
+  it('loses no data, which is resent on the next socket', async () => {
     const { world, a, b } = pair()
     await exchange(world, a, b, 1)
     a.send(b, 2, NO_BYTES)
@@ -285,7 +285,7 @@ describe('a socket that dies', () => {
     expect([a.letters, b.letters, a.told, b.told]).toEqual([[], [], [], []])
   })
 
-  it('is not missed while nothing waits', async () => {
+  it('is not replaced while nothing is queued', async () => {
     const { world, a, b } = pair()
     await exchange(world, a, b, 1)
     world.killLanes()
@@ -345,7 +345,7 @@ describe('both ends dial at once', () => {
     expect(low.sockets.map(({ destroyed }) => destroyed)).toEqual([true, true])
   })
 
-  it('and dial above all they have heard of', async () => {
+  it('and dial above the highest number seen', async () => {
     const { world, a, b } = pair()
     world.link(a.node, b.node)
     world.join(b.node, a.node, 'ordinary', 40)
@@ -357,9 +357,9 @@ describe('both ends dial at once', () => {
     expect(world.lanes.at(-1)).toMatchObject({ dial: 41, dialler: a.node })
   })
 
-  it('and one who has forgotten dials above the sockets that the other still has', async () => {
+  it('and a new association outranks the sockets that the peer still holds', async () => {
     const { world, a, b } = pair()
-    // The link stays when this end gives it up, and so does what the other end makes of its sockets.
+    // Keep the link up, so that the peer still trusts its socket.
     b.node.wanted.add('10.0.0.1:7000')
     for (let index = 0; index < 5; index += 1) {
       await exchange(world, a, b, index)
@@ -367,7 +367,7 @@ describe('both ends dial at once', () => {
       await world.pass(1)
     }
     await exchange(world, a, b, 5)
-    // The end of the last one is not heard of.
+    // The peer does not see the last socket close.
     const stale = world.openLanes[0]!.sockets[1]
     a.plane.end(a.to(b), 'left')
     stale.setReading(false)
@@ -378,7 +378,7 @@ describe('both ends dial at once', () => {
   })
 })
 
-describe('a peer that has forgotten', () => {
+describe('a peer that has lost its state', () => {
   it('gets nothing of the old stream, and is sent the new one from its beginning', async () => {
     const { world, a, b } = pair()
     await exchange(world, a, b, 1)
@@ -387,7 +387,7 @@ describe('a peer that has forgotten', () => {
     await world.pass(0)
     b.plane.end(b.to(a), 'left')
     await world.pass(500)
-    // It was acknowledged in part: what it was not told of is told here.
+    // The unacknowledged frames become dead letters.
     expect(a.letters).toMatchObject([{ correlation: 3, sent: true, reason: 'peerReset' }])
     expect(a.told).toContain('peerReset ordinary')
     await exchange(world, a, b, 4)
@@ -398,7 +398,7 @@ describe('a peer that has forgotten', () => {
     ])
   })
 
-  it('gets what it was never sent', async () => {
+  it('gets the frames that were never sent', async () => {
     const { world, a, b } = pair()
     world.refuseLanes = true
     a.send(b, 1, NO_BYTES)
@@ -422,7 +422,7 @@ describe('a peer that has forgotten', () => {
     expect(a.letters).toMatchObject([{ correlation: 1, sent: true, reason: 'peerReset' }])
   })
 
-  it('and says a position that cannot be is started over with', async () => {
+  it('and reports an invalid position gets a new stream', async () => {
     const rig = new Rig()
     await rig.say(resume(5))
     const { lane } = rig
@@ -438,7 +438,7 @@ describe('a peer that has forgotten', () => {
 })
 
 describe('a handler that ends its own association', () => {
-  it('hears nothing of what lay behind in the same batch', async () => {
+  it('gets no further frames of the batch', async () => {
     const { world, a, b } = pair()
     await exchange(world, a, b, 1)
     b.onReceived = (_, association) => b.plane.end(association, 'quarantined')

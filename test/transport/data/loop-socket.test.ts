@@ -24,7 +24,7 @@ describe('a lane to this node itself', () => {
     return { socket, told, write: (bytes: number) => socket.write(new Uint8Array(bytes), 0, bytes) }
   }
 
-  it('has all its room again after a turn, and says so only to whom it had refused', () => {
+  it('frees its buffer on delivery, and calls onWritable only after a refused write', () => {
     const { socket, told, write } = loop()
     expect([2 ** 20 - 1, 1, 1].map(write)).toEqual([2 ** 20 - 1, 1, 0])
     clock.runFor(1)

@@ -22,7 +22,7 @@ import {
   TOPIC_AT,
 } from '../../../src/wire/data-frame.js'
 
-/** Takes what it is told to, and keeps it. */
+/** A socket that records a configurable number of bytes per write. */
 class Taker implements LaneSocket {
   hasUnwritten = false
   taken: Uint8Array = new Uint8Array(0)
@@ -55,7 +55,7 @@ interface Frame {
   readonly endsAt: number
 }
 
-/** Whole frames of `bytes`; what is left of the last one is not. */
+/** Parses the complete frames, ignoring a trailing partial one. */
 function parse(bytes: Uint8Array): Frame[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const frames: Frame[] = []
@@ -122,7 +122,7 @@ describe('an outbox', () => {
     expect(outbox.endPosition).toBe(size + DATA_OVERHEAD_BYTES)
   })
 
-  it('adds to its last frame while that is of the same stream, has room, and is neither the first that waits nor under way', () => {
+  it('extends its last frame only for the same stream, with room, and behind another unsent frame', () => {
     const outbox = makeOutbox()
     const socket = new Taker()
     const add = (correlation: number, size: number) =>
@@ -137,7 +137,7 @@ describe('an outbox', () => {
     socket.takes = () => DATA_OVERHEAD_BYTES + 6
     outbox.flush(socket, true)
     expect(add(7, 0)).toBe(false)
-    // What may have arrived stays as it was, on the next socket too.
+    // A frame that may have arrived must not change, even after a reconnect.
     outbox.unsend()
     expect(add(7, 0)).toBe(false)
     socket.takes = (count) => count
@@ -166,7 +166,7 @@ describe('an outbox', () => {
     expect(outbox.hasAcknowledged).toBe(true)
   })
 
-  it('keeps the stream back until it may go, but not what goes aside', () => {
+  it('withholds the stream until it is allowed, but still sends acks', () => {
     const outbox = makeOutbox()
     const socket = new Taker()
     append(outbox, 1, 10)
@@ -177,7 +177,7 @@ describe('an outbox', () => {
     expect(parse(socket.taken).map(({ kind }) => kind)).toEqual([DataKind.ack, DataKind.message])
   })
 
-  it('sends the newest of the acks that wait, and never half of one and half of another', () => {
+  it('sends only the newest pending ack, and never mixes two', () => {
     const outbox = makeOutbox()
     const socket = new Taker()
     const ack = (received: number) => encodeAck(Lane.large, { received, frames: received })
@@ -193,7 +193,7 @@ describe('an outbox', () => {
     expect(frames[0]!.endsAt).toBe(socket.taken.length)
   })
 
-  it('sends at most so much beyond what is acknowledged', () => {
+  it('respects the send window', () => {
     const outbox = makeOutbox()
     const socket = new Taker()
     const { unackedBytesMax, frameBodyBytesMax } = DATA_LIMITS
@@ -214,7 +214,7 @@ describe('an outbox', () => {
   })
 })
 
-describe('acknowledgements that cannot be', () => {
+describe('invalid acknowledgements', () => {
   function sent() {
     const outbox = makeOutbox()
     const socket = new Taker()
@@ -239,14 +239,14 @@ describe('acknowledgements that cannot be', () => {
     expect(outbox.restart(received, frames)).toBe(false)
   })
 
-  it('do not stand in the way of those that can', () => {
+  it('do not affect later valid ones', () => {
     const outbox = sent()
     expect(outbox.acknowledge(3 * size + 1, 3, true)).toBe(false)
     expect(outbox.acknowledge(3 * size, 3, true)).toBe(true)
     expect(outbox.unackedFrames).toBe(1)
   })
 
-  it('of half a frame lead at worst to frames that are wrong, within what was queued', () => {
+  it('of half a frame never cause reads beyond the queued data', () => {
     for (let cut = DATA_OVERHEAD_BYTES; cut < 3 * size; cut += 1) {
       const outbox = makeOutbox()
       const socket = new Taker()
@@ -275,7 +275,7 @@ describe('acknowledgements that cannot be', () => {
 })
 
 describe('an outbox that is abandoned', () => {
-  it('gives back every frame that was not acknowledged, once, and says which were sent', () => {
+  it('reports each unacknowledged frame once, and whether it was sent', () => {
     const outbox = makeOutbox()
     const socket = new Taker()
     const sizes = [0, 5, 2000, 60_000, 0, 1, 65_536, 300]
@@ -319,7 +319,7 @@ describe('an outbox that is abandoned', () => {
 })
 
 describe('memory of outboxes', () => {
-  it('grows with what waits, and is given back when all is acknowledged', () => {
+  it('grows with the queue, and is released once all is acknowledged', () => {
     const pool = new SegmentPool()
     const outbox = makeOutbox(pool)
     append(outbox, 1, 10)
@@ -330,11 +330,11 @@ describe('memory of outboxes', () => {
     const socket = new Taker()
     outbox.flush(socket, true)
     outbox.acknowledge(outbox.endPosition, outbox.frames, true)
-    // The next one to ask gets that same memory.
+    // The next allocation reuses the segment.
     expect(pool.take(0, 1).bytes).toBe(small)
   })
 
-  it('is used again only when what lay there is acknowledged', () => {
+  it('is reused only after its frames are acknowledged', () => {
     const pool = new SegmentPool()
     const one = makeOutbox(pool)
     const socket = new Taker()
@@ -370,7 +370,7 @@ describe('memory of outboxes', () => {
   })
 })
 
-/** What may happen to an outbox; numbers are shares of what is possible then. */
+/** Operations on an outbox. Numbers are fractions of the range that is valid at the time. */
 const act = fc.oneof(
   { weight: 4, arbitrary: fc.record({ do: fc.constant('append' as const), share: fc.nat(1000) }) },
   { weight: 6, arbitrary: fc.record({ do: fc.constant('flush' as const), share: fc.nat(1000) }) },
@@ -379,7 +379,7 @@ const act = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('die' as const), share: fc.nat(1000) }) },
 )
 
-/** The peer, and the one socket between: frames are taken whole, what is behind them is lost with the socket. */
+/** Models the peer and its socket. A partial frame is lost with the socket. */
 class Model {
   readonly outbox = makeOutbox()
   socket = new Taker()
@@ -435,8 +435,8 @@ class Model {
   }
 }
 
-describe('whatever the socket takes and whenever it dies', () => {
-  it('nothing is lost, doubled, moved or mixed', () => {
+describe('with any partial writes and socket failures', () => {
+  it('no frame is lost, duplicated, reordered or interleaved', () => {
     fc.assert(
       fc.property(fc.array(act, { maxLength: 120 }), fc.nat(), (acts, seed) => {
         const random = createRandom(seed)
@@ -493,7 +493,7 @@ it('does not use memory again that a socket may still read', () => {
   expect(other.segmentBytes()).not.toBe(before)
 })
 
-it('owes an ack that finds another one half out', () => {
+it('refuses an ack while another is partly written', () => {
   const outbox = makeOutbox()
   const socket = new Taker()
   const ack = (received: number) => encodeAck(Lane.large, { received, frames: 0 })

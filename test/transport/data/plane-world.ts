@@ -1,4 +1,4 @@
-/** Data planes on simulated nodes, with a layer above that writes down what it is told. */
+/** Data planes on simulated nodes, with a client that records all callbacks. */
 import type { Association, AssociationEnd } from '../../../src/transport/data/association.js'
 import {
   type AssociationClient,

@@ -11,7 +11,7 @@ function pair(options: Parameters<typeof addPlane>[2] = {}) {
   return { world, a: addPlane(world, 0, options), b: addPlane(world, 1, options) }
 }
 
-/** Makes associations with peers that do not exist, from an index up to another; with something queued for them or not. */
+/** Creates associations with non-existent peers, optionally with queued data. */
 function remember(node: PlaneNode, from: number, to: number, isBusy: boolean): void {
   for (let index = from; index < to; index += 1) {
     const uid = (0x1000_0000 + index).toString(16).padStart(16, '0')
@@ -21,7 +21,7 @@ function remember(node: PlaneNode, from: number, to: number, isBusy: boolean): v
 }
 
 describe('open lanes beyond their bound', () => {
-  it('cost the one that was idle for longest', async () => {
+  it('evict the longest idle lane', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0, { lanesMax: 3 })
     const peers = [1, 2, 3, 4].map((index) => addPlane(world, index))
@@ -35,14 +35,14 @@ describe('open lanes beyond their bound', () => {
     await world.pass(200)
     expect(peers.map((peer) => a.to(peer).hasSocket)).toEqual([true, false, true, true])
     expect(a.plane.counters.lanesClosedIdle).toBe(1)
-    // It is opened again when it is needed, and another one goes.
+    // The lane reopens on demand and evicts another.
     a.send(peers[1]!, 2, BODY)
     await world.pass(200)
     expect(peers.map(({ correlations }) => correlations)).toEqual([[1, 2], [1, 2], [1], [1]])
     expect(peers.filter((peer) => a.to(peer).hasSocket).length).toBe(3)
   })
 
-  it('cost none that has something under way', async () => {
+  it('evict no lane with pending data', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0, { lanesMax: 1 })
     const [b, c] = [addPlane(world, 1), addPlane(world, 2)]
@@ -66,7 +66,7 @@ describe('an idle lane that is closed while the peer sends', () => {
     await world.pass(200)
     const socket = socketOf(world, a)
     const destroy = socket.destroy.bind(socket)
-    // On its way when the socket goes.
+    // This message is in flight when the socket closes.
     socket.destroy = () => {
       b.send(a, 2, BODY)
       b.laneTo(a).flush()
@@ -80,10 +80,10 @@ describe('an idle lane that is closed while the peer sends', () => {
   })
 })
 
-describe('peers of which something is remembered', () => {
+describe('associations', () => {
   const { associationsMax } = DATA_LIMITS
 
-  it('are as many as the bound', () => {
+  it('are limited to associationsMax', () => {
     const { a } = pair()
     remember(a, 0, associationsMax, false)
     expect(a.ends).toEqual([])
@@ -92,7 +92,7 @@ describe('peers of which something is remembered', () => {
     expect([...a.plane.associations()].length).toBe(associationsMax)
   })
 
-  it('when all are busy are joined by no other, asked or not', async () => {
+  it('are refused in both directions if all are busy', async () => {
     const { world, a, b } = pair({ unreachableTimeoutMs: 3_600_000 })
     remember(a, 0, associationsMax, true)
     const full = expect.objectContaining({ code: 'ERR_SKEIN_OUTBOX_FULL', retryable: true })
@@ -103,7 +103,7 @@ describe('peers of which something is remembered', () => {
     expect(sockets[1].destroyed).toBe(true)
     expect(a.plane.counters.lanesRefused).toBe(1)
     expect(a.ends).toEqual([])
-    // One that is done with makes room.
+    // Ending one frees a slot.
     const [first] = a.plane.associations()
     a.plane.end(first!, 'left')
     expect(() => a.plane.ensureAt(b.node.address)).not.toThrow()
@@ -119,7 +119,7 @@ describe('peers of which something is remembered', () => {
 })
 
 describe('one address', () => {
-  it('is one incarnation: a later one takes the place of the earlier', async () => {
+  it('has one incarnation, so a newer one replaces the older', async () => {
     const { world, a, b } = pair()
     a.send(b, 1, BODY)
     await world.pass(200)
@@ -147,7 +147,7 @@ describe('a plane that closes', () => {
     return state
   }
 
-  it('with nothing under way is closed at once', async () => {
+  it('finishes immediately without pending data', async () => {
     const { world, a, b } = pair()
     a.send(b, 1, BODY)
     await world.pass(200)
@@ -172,7 +172,7 @@ describe('a plane that closes', () => {
     expect(a.letters).toEqual([])
   })
 
-  it('and is stopped before gives up the rest, and says so', async () => {
+  it('and is stopped early reports the remaining frames', async () => {
     const { world, a, b } = pair()
     a.send(b, 1, BODY)
     await world.pass(200)
@@ -187,7 +187,7 @@ describe('a plane that closes', () => {
     expect(a.plane.isClosing).toBe(true)
   })
 
-  it('takes no new lane', async () => {
+  it('accepts no new lane', async () => {
     const { world, a, b } = pair()
     a.send(b, 1, BODY)
     await world.pass(200)

@@ -15,7 +15,7 @@ function pair(options: Parameters<typeof addPlane>[2] = {}) {
 }
 
 describe('a peer that is not linked yet', () => {
-  it('is waited for from the time of the first message on, however long nothing has happened', async () => {
+  it('times out from its first message, regardless of earlier idle time', async () => {
     const { world, a, b } = pair()
     world.cut(a.node, b.node)
     await world.pass(100_000)
@@ -27,7 +27,7 @@ describe('a peer that is not linked yet', () => {
     expect(a.letters).toMatchObject([{ correlation: 1, bytes: 3, sent: false, reason: 'unreachable' }])
   })
 
-  it('gets what waited when it answers in time', async () => {
+  it('gets the queued messages if it answers in time', async () => {
     const { world, a, b } = pair()
     world.cut(a.node, b.node)
     a.send(b, 1, BODY)
@@ -40,7 +40,7 @@ describe('a peer that is not linked yet', () => {
     expect(a.letters).toEqual([])
   })
 
-  it('known by its address only is named when it answers', async () => {
+  it('and known only by address is identified when it answers', async () => {
     const { world, a, b } = pair()
     const association = a.plane.ensureAt(b.node.address)
     a.sendOn(association, 1, BODY)
@@ -50,7 +50,7 @@ describe('a peer that is not linked yet', () => {
     expect(b.correlations).toEqual([1])
   })
 
-  it('known by its address first and by its uid then is one peer', async () => {
+  it('has one association for its address and its uid', async () => {
     const { world, a, b } = pair()
     a.sendOn(a.plane.ensureAt(b.node.address), 1, BODY)
     a.send(b, 2, BODY)
@@ -61,7 +61,7 @@ describe('a peer that is not linked yet', () => {
 })
 
 describe('a batch of frames', () => {
-  it('that ends in a fault still lets out what its good frames have queued', async () => {
+  it('that ends in a fault still flushes the output of its valid frames', async () => {
     const { world, a, b } = pair()
     const c = addPlane(world, 2)
     b.send(c, 1, BODY)
@@ -69,7 +69,7 @@ describe('a batch of frames', () => {
     await world.pass(200)
     b.onReceived = ({ correlation }) => correlation === 2 && b.send(c, 2, BODY)
     const socket = socketOf(world, a)
-    // One whole frame, and behind it in the same batch one that is none.
+    // One valid frame and one invalid frame in the same batch.
     const good = socket.peer
     good.pieces = (count) => count
     socket.pieces = (count) => count
@@ -80,14 +80,14 @@ describe('a batch of frames', () => {
     expect(b.faults).toEqual(['frameTooLarge'])
     await world.pass(10)
     expect(c.correlations).toEqual([1, 2])
-    // Time goes on too: what is sent now waits its full time.
+    // The cached time must advance too, so that a new message gets its full timeout.
     world.cut(b.node, c.node)
     b.send(c, 3, BODY)
     await world.pass(9_000)
     expect(b.ends).toEqual([])
   })
 
-  it('lets out what the layer above queues in answer to room', async () => {
+  it('flushes frames that are queued from onRoom', async () => {
     const { world, a, b } = pair()
     a.send(b, 1, BODY)
     await world.pass(200)
@@ -118,7 +118,7 @@ describe('an idle lane', () => {
     expect(a.letters).toEqual([])
   })
 
-  it('is not one that sends, though nothing comes back but acks', async () => {
+  it('is not one that only sends', async () => {
     const { world, a, b } = pair({ laneIdleMs: 1000 })
     for (let index = 0; index < 50; index += 1) {
       a.send(b, index, BODY)
@@ -128,7 +128,7 @@ describe('an idle lane', () => {
     expect(b.correlations.length).toBe(50)
   })
 
-  it('is not one that something above holds open', async () => {
+  it('is not one that the messaging layer holds open', async () => {
     const { world, a, b } = pair({ laneIdleMs: 1000 })
     a.send(b, 1, BODY)
     await world.pass(200)
@@ -141,7 +141,7 @@ describe('an idle lane', () => {
 })
 
 describe('an association', () => {
-  it('that something holds open ends when its peer is gone, though nothing was queued', async () => {
+  it('that is held open ends when its peer is gone, even with an empty outbox', async () => {
     const { world, a, b } = pair()
     a.send(b, 1, BODY)
     await world.pass(200)
@@ -153,7 +153,7 @@ describe('an association', () => {
     expect(a.ends).toEqual(['unreachable'])
   })
 
-  it('that nothing needs outlives the loss of its peer without a word', async () => {
+  it('that is idle survives the loss of its peer', async () => {
     const { world, a, b } = pair()
     a.send(b, 1, BODY)
     await world.pass(200)
@@ -163,7 +163,7 @@ describe('an association', () => {
     expect(a.letters).toEqual([])
   })
 
-  it('that ended can begin anew from the very call that tells of its end', async () => {
+  it('can be recreated from its own onEnded callback', async () => {
     const { world, a, b } = pair()
     a.sendOn(a.plane.ensureAt(b.node.address), 1, BODY)
     world.cut(a.node, b.node)
@@ -178,8 +178,8 @@ describe('an association', () => {
   })
 })
 
-describe('what may be remembered', () => {
-  it('is bounded: one more peer takes the place of the one idle for longest', async () => {
+describe('the association table', () => {
+  it('evicts the longest idle peer at its limit', async () => {
     const { world, a, b } = pair()
     const { associationsMax } = DATA_LIMITS
     a.send(b, 1, BODY)
@@ -191,7 +191,7 @@ describe('what may be remembered', () => {
     expect(a.ends).toEqual([])
     a.plane.ensure(uidOf(associationsMax), { host: 'i', port: 1 }, 'n')
     expect(a.ends).toEqual(['closed'])
-    // Never used at all is idle for longer than used a moment ago.
+    // An unused association counts as the longest idle.
     expect(a.plane.get(b.node.uid)).toBeDefined()
   })
 })
@@ -200,11 +200,11 @@ function uidOf(index: number): string {
   return (0x1000_0000 + index).toString(16).padStart(16, '0')
 }
 
-describe('acks that lie', () => {
-  it('about half frames end in nothing worse than wrong letters', async () => {
+describe('invalid acks', () => {
+  it('of half a frame cause at worst incorrect dead letters', async () => {
     const { world, a, b } = pair()
     const lane = a.laneTo(b)
-    // With the topic's frame exactly a segment: whoever reads on from the midst of a frame reads beyond it.
+    // Fill exactly one segment, so that a misaligned read would overrun it.
     a.send(b, 1, new Uint8Array(DATA_LIMITS.segmentBytes[0]! - 2 * DATA_OVERHEAD_BYTES - 1))
     await world.pass(2)
     expect(lane.outbox.endPosition).toBe(DATA_LIMITS.segmentBytes[0])

@@ -4,10 +4,10 @@ import { LaneWorld } from './lane-world.js'
 import { addPlane, type PlaneNode } from './plane-world.js'
 
 const BODY = Uint8Array.of(1, 2, 3)
-/** Well below the time for which a peer that is gone is waited for. */
+/** Well below `unreachableTimeoutMs`. */
 const SOON_MS = 1000
 
-/** `a` has known `b` by what it sent, and is in the middle of something when `b` ends. */
+/** Crashes `b` while `a` has pending work for it. */
 async function lose(world: LaneWorld, a: PlaneNode, b: PlaneNode): Promise<void> {
   b.send(a, 1, BODY)
   await world.pass(100)
@@ -18,11 +18,11 @@ async function lose(world: LaneWorld, a: PlaneNode, b: PlaneNode): Promise<void>
   await world.pass(50)
 }
 
-describe('whoever lives at an address now', () => {
+describe('a new incarnation at an address', () => {
   it.each([
     ['a higher uid', [1, 2, 3]],
     ['a lower uid, by a clock that was set back', [3, 2, 1]],
-  ])('is soon found there by its name, with %s, time and again', async (_, generations) => {
+  ])('is reached quickly by address after each restart, with %s', async (_, generations) => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
     let b = addPlane(world, 1, {}, generations[0])
@@ -38,7 +38,7 @@ describe('whoever lives at an address now', () => {
     expect(a.ends).toEqual(['peerReset', 'peerReset'])
   })
 
-  it('does not end what there is with one that speaks from elsewhere', async () => {
+  it('does not replace a newer one that is still connected', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
     const b = addPlane(world, 1, {}, 2)

@@ -1,4 +1,4 @@
-/** Two data planes over whatever may happen to their sockets, links and memories of each other. */
+/** Two data planes under random socket failures, link failures and loss of state. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { DataLane } from '../../../src/transport/transport.js'
@@ -40,7 +40,7 @@ const dial = fc.record({
 })
 const forget = fc.record({ do: fc.constant('forget' as const), from: fc.nat(1) })
 
-/** A run without amnesia; everything sent is to arrive. */
+/** Runs without loss of state, in which every frame must arrive. */
 const steady: fc.Arbitrary<Act[]> = fc.array(
   fc.oneof(
     { weight: 5, arbitrary: send },
@@ -105,7 +105,7 @@ class Run {
     }
   }
 
-  /** Fair weather until nothing is under way any more. */
+  /** Heals all faults and waits until the outboxes are empty. */
   async calm(): Promise<void> {
     const { world, nodes } = this
     world.heal(nodes[0].node, nodes[1].node)
@@ -154,7 +154,7 @@ describe('frames between two planes', () => {
     )
   }, 110_000)
 
-  it('arrive at most once and in order, or are told of as lost, when an end forgets', async () => {
+  it('arrive at most once and in order, or are reported as lost, if one end loses its state', async () => {
     await fc.assert(
       fc.asyncProperty(forgetful, sockets, async (acts, given) => {
         const run = new Run(given, acts)

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest'
 import { SegmentPool } from '../../../src/transport/data/segments.js'
 
-it('memory of outboxes is used again however often it was', () => {
+it('a segment can be reused indefinitely', () => {
   const pool = new SegmentPool()
   const segment = pool.take(0, 100_000)
   for (let round = 0; round < 100; round += 1) {

@@ -1,4 +1,4 @@
-/** A lane whose control link stands may be dead all the same: acks tell. */
+/** Missing acks reveal a dead lane even while the control link is up. */
 import { expect, it } from 'vitest'
 import { DATA_LIMITS } from '../../../src/transport/limits.js'
 import { LaneWorld } from './lane-world.js'

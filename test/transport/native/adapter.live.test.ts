@@ -25,7 +25,7 @@ describe.skipIf(NATIVE_MISSING)('the native adapter', () => {
     return transport
   }
 
-  it('does what was asked of it before it was started', async () => {
+  it('runs commands that were issued before start', async () => {
     const peer = await startNode(bench.harness, bench.open)
     for (const host of ['127.0.0.1', 'localhost']) {
       const uid = freshUid()
@@ -36,7 +36,7 @@ describe.skipIf(NATIVE_MISSING)('the native adapter', () => {
     }
   })
 
-  it('rejects what no hello can carry, secrets out of bounds, and empty certificates', () => {
+  it('rejects invalid hello fields, invalid secrets and empty certificates', () => {
     const options = transportOptions(bench.harness, freshUid())
     const cases = [
       { ...options, identity: { ...options.identity, uid: 'xyz' } },
@@ -55,7 +55,7 @@ describe.skipIf(NATIVE_MISSING)('the native adapter', () => {
     }
   })
 
-  it('refuses a lane that there is none of', async () => {
+  it('rejects an unknown lane', async () => {
     const transport = make()
     for (const lane of ['control', undefined])
       expect(() => transport.openLane(freshUid(), lane as never, 1)).toThrow(
@@ -63,13 +63,13 @@ describe.skipIf(NATIVE_MISSING)('the native adapter', () => {
       )
   })
 
-  it('gives out what comes with and after an event that it cannot read, which it tells of once', async () => {
+  it('throws once for an undecodable event, and delivers the others', async () => {
     const uid = freshUid()
     const transport = make({}, uid)
     const seen: TransportEvent[] = []
     await transport.start((batch) => seen.push(...batch))
     const { native } = transport as unknown as { native: NativeHandle }
-    // Of a lane that no adapter names.
+    // An invalid lane code.
     native.openLane(freshUid(), 9, 1)
     transport.openLane(freshUid(), 'large', 2)
     // Asks the control thread, and waits for the answer: both events are in the ring.
@@ -123,10 +123,10 @@ describe.skipIf(NATIVE_MISSING)('the native adapter', () => {
     expect(deepest).toBe(1)
   })
 
-  it('delivers no message of an incarnation after it was quarantined, not even what lay in the ring', async () => {
+  it('drops a quarantined incarnation’s messages, even those already in the ring', async () => {
     const [a, b] = await linkedPair(bench.harness, bench.open)
     for (let index = 0; index < 200; index += 1) b.transport.send(a.uid, new Uint8Array(500))
-    // This loop does not turn, so they pile up in the ring meanwhile.
+    // Block the event loop, so that the messages stay in the ring.
     for (let tries = 0; a.transport.counters()['messagesIn']! < 200 && tries < 10_000_000; tries += 1);
     a.transport.quarantine(b.uid, 'operator')
     await waitFor(() => eventsOf(a, 'linkDown').length === 1, 'linkDown')

@@ -42,7 +42,7 @@ describe.skipIf(NATIVE_MISSING)('addresses', () => {
     const b = await listenOn('127.0.0.1')
     a.transport.connect({ host: 'localhost', port: b.address.port }, b.uid)
     await waitFor(() => isLinked(a, b.uid), 'the link')
-    // Linked under the advertised address; the name asked for is content with it.
+    // The link to the advertised address also satisfies the connect by name.
     a.transport.watch(b.uid, b.address)
     await waitFor(() => counter(a, 'beatsIn') > 5, 'beats over it')
     expect(a.transport.counters()['linksUp']).toBe(1)
@@ -56,7 +56,7 @@ describe.skipIf(NATIVE_MISSING)('addresses', () => {
     expect(['unreachable', 'timeout']).toContain(eventsOf(a, 'gated')[0]!.reason)
   })
 
-  it('what is no address is refused and counted, not thrown', async () => {
+  it('an invalid address is counted instead of throwing', async () => {
     const a = await listenOn('127.0.0.1')
     a.transport.connect({ host: '', port: 7000 })
     a.transport.watch(freshUid(), { host: 'x'.repeat(256), port: 7000 })

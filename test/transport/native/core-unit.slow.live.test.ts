@@ -6,7 +6,7 @@ import { runBinary } from './support.js'
 
 const TESTS = fileURLToPath(new URL('../../../build/Release/skein_native_test', import.meta.url))
 
-/** A prebuilt binary comes without them. */
+/** A prebuilt binary does not include the C++ tests. */
 const NOT_BUILT = process.env['SKEIN_REQUIRE_NATIVE'] !== '1' && !existsSync(TESTS)
 
 describe.skipIf(NATIVE_MISSING || NOT_BUILT)('the pure C++ core', () => {

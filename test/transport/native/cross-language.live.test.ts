@@ -16,7 +16,7 @@ import { decodeFrame, encodeFrame, encodeHeartbeat, frameCrcMatches } from '../.
 import { decodeHello, encodeHelloBody, type Hello } from '../../../src/wire/hello.js'
 import { NATIVE_MISSING } from '../../cluster/support.js'
 
-/** The size of the ring and of logs and the rounds of a drain are JavaScript's alone. */
+/** These three limits exist only in JavaScript. */
 const { ringBytes, planeLogBytes, drainRoundsMax, ...NATIVE_LANE_LIMITS } = NATIVE_LIMITS
 const bytesOf = (bytes: Uint8Array) => [...bytes]
 const u32 = fc.nat({ max: 0xffff_ffff })
@@ -141,7 +141,7 @@ describe.skipIf(NATIVE_MISSING)('C++ and TypeScript, byte for byte', () => {
     expect(refused).toBeGreaterThan(100)
   })
 
-  it('read the same in random bytes as hello', () => {
+  it('decode random hello bytes identically', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 56, maxLength: 200 }), (body) => {
         expect(core().decodeHelloBody(body)).toEqual(decodeHello(body))
@@ -150,7 +150,7 @@ describe.skipIf(NATIVE_MISSING)('C++ and TypeScript, byte for byte', () => {
     )
   })
 
-  it('come to the same phi, and to the same moment of suspicion', () => {
+  it('compute the same phi and suspicion deadline', () => {
     const options = fc.record({
       phiThreshold: fc.double({ min: 0.5, max: 16, noNaN: true }),
       intervalMs: fc.integer({ min: 20, max: 5000 }),

@@ -5,9 +5,9 @@ import { NATIVE_MISSING } from '../../cluster/support.js'
 import { freshUid, isLinked, type RawStream, startNode } from '../contract/harness.js'
 import { type Bench, BINARY, fixture, jsonLines, makeBench, waitFor } from './support.js'
 
-/** Changes the bounds of a running process. */
+/** Changes the resource limits of a running process. */
 const PRLIMIT = '/usr/bin/prlimit'
-/** Its place in `BAD_INPUT_REASONS`. */
+/** The index in `BAD_INPUT_REASONS`. */
 const TOO_MANY_CONNECTIONS = 13
 
 describe.skipIf(NATIVE_MISSING || !existsSync(PRLIMIT))('a process out of descriptors', () => {
@@ -34,12 +34,12 @@ describe.skipIf(NATIVE_MISSING || !existsSync(PRLIMIT))('a process out of descri
   const news = () =>
     lines.filter((line) => line['type'] === 'badInput' && line['reason'] === TOO_MANY_CONNECTIONS)
 
-  /** No descriptor of this number or above is given to the process any more. */
+  /** Sets the child's RLIMIT_NOFILE. */
   function setLimit(limit: number): void {
     execFileSync(PRLIMIT, ['--pid', String(child.pid), `--nofile=${limit}:`])
   }
 
-  /** Leaves the process room for so many descriptors more. */
+  /** Allows the child this many more descriptors. */
   function allow(more: number): void {
     const open = new Set(readdirSync(`/proc/${child.pid}/fd`).map(Number))
     let limit = 0
@@ -68,7 +68,7 @@ describe.skipIf(NATIVE_MISSING || !existsSync(PRLIMIT))('a process out of descri
     await node.transport.close()
   }
 
-  it('closes the connections that it cannot take, counts them, and says so', async () => {
+  it('closes, counts and reports the connections that it cannot accept', async () => {
     await expectLinkable()
     allow(10)
     const streams = await dial(60)
@@ -84,9 +84,9 @@ describe.skipIf(NATIVE_MISSING || !existsSync(PRLIMIT))('a process out of descri
     await expectLinkable()
   })
 
-  it('without one to spare leaves them waiting, and takes them when there is one again', async () => {
+  it('leaves connections in the backlog without a spare descriptor, and accepts them later', async () => {
     await expectLinkable()
-    // Also what it gives up for a moment it does not get back.
+    // With this limit, even the spare descriptor cannot be reopened.
     setLimit(3)
     const [stream] = await dial(1)
     await waitFor(() => news().length > 0, 'the news')
@@ -98,7 +98,7 @@ describe.skipIf(NATIVE_MISSING || !existsSync(PRLIMIT))('a process out of descri
       await bench.harness.advance(20)
     }
     expect(after).toBeGreaterThan(before)
-    // One look in a tick of 100 ms, however late this test is told: a loop that spins looks a hundred thousand times.
+    // The listener retries once per 100 ms tick. A spinning loop would count about 100,000 attempts.
     expect(after - before).toBeLessThan(1000)
     expect([stream!.ended, stream!.closed]).toEqual([false, false])
     allow(50)

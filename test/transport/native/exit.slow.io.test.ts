@@ -5,16 +5,16 @@ import { BINARY, fixture, runNode } from './support.js'
 const BOUND_MS = 20_000
 const end = (how: string) => runNode([fixture('exit.mjs'), BINARY, how], BOUND_MS)
 
-describe.skipIf(NATIVE_MISSING)('the end of a process', () => {
-  it('comes by itself once its transports are closed', async () => {
+describe.skipIf(NATIVE_MISSING)('process exit', () => {
+  it('happens naturally once all transports are closed', async () => {
     expect(await end('close')).toEqual({ code: 0, signal: null, stdout: 'linked\n', stderr: '' })
   })
 
-  it('comes by itself when a transport was made but never started', async () => {
+  it('happens naturally if a transport was never started', async () => {
     expect(await end('unstarted')).toEqual({ code: 0, signal: null, stdout: '', stderr: '' })
   })
 
-  it('does not come while a transport is open', async () => {
+  it('is prevented by an open transport', async () => {
     // An unreferenced timer ends it with 9: it runs only if something else keeps the loop alive that long.
     expect(await end('kept')).toEqual({ code: 9, signal: null, stdout: 'linked\n', stderr: '' })
   })
@@ -25,7 +25,7 @@ describe.skipIf(NATIVE_MISSING)('the end of a process', () => {
     }
   })
 
-  // At no particular moment, so that it takes rounds to meet a bad one.
+  // The exit time is random, so several rounds are needed to hit a race.
   it.each([
     ['peers are dialled by name', 'names', 'exit'],
     ['peers are turned away for their secrets', 'secrets', 'exit'],
@@ -41,7 +41,7 @@ describe.skipIf(NATIVE_MISSING)('the end of a process', () => {
     60_000,
   )
 
-  it('what a sink throws is an uncaught exception, and delivery goes on', async () => {
+  it('an exception in the sink is reported as uncaught, and delivery continues', async () => {
     const finished = await end('throw')
     expect(finished).toMatchObject({ code: 0, signal: null, stderr: '' })
     expect(finished.stdout).toBe('uncaught thrown by the sink\nlinked\n')

@@ -1,4 +1,4 @@
-/** One control plane, of either engine, fed with damaged frames in every phase of a connection. No socket and no clock: microseconds for each. */
+/** Feeds corrupted frames to either control engine in every connection phase, without sockets or a clock. */
 import { createRandom, pick, type Random, randomInteger } from '../../../src/time/random.js'
 import { BAD_INPUT_REASONS } from '../../../src/transport/control/counters.js'
 import type { ControlEngine } from '../../../src/transport/control/engine.js'
@@ -8,9 +8,9 @@ import { decodeHello, encodeHello, type Hello } from '../../../src/wire/hello.js
 import { OWN_ADDRESS, PEER_ADDRESS, PEER_UID } from '../plane-rig.js'
 import { LINK_FRAMES, mutateFrame, READY, REFUSALS } from './fuzz-mutations.js'
 
-/** No deadline may be due again and again at one moment. */
+/** Detects deadlines that fire endlessly at one instant. */
 const DEADLINES_MAX = 10_000
-/** After so many frames a connection is ended: it may wait for the rest of one that claims megabytes. */
+/** Ends a connection that may be waiting for the rest of a huge frame. */
 const FRAMES_PER_CONNECTION_MAX = 30
 const FRIEND_UID = '0123456789abcdef'
 
@@ -56,7 +56,7 @@ export class FrameFuzzer {
     this.input({ type: 'watch', uid: PEER_UID, address: PEER_ADDRESS })
   }
 
-  /** Feeds so many damaged frames, and ends the plane. Throws when something does not hold. */
+  /** Feeds `count` corrupted frames and shuts down. Throws if an invariant fails. */
   run(count: number): void {
     for (let left = count; left > 0; ) {
       left -= this.converse(Math.min(left, FRAMES_PER_CONNECTION_MAX))
@@ -71,7 +71,7 @@ export class FrameFuzzer {
     if (this.plane.connectionCount > 0) throw new Error(`${this.plane.connectionCount} connections are left`)
   }
 
-  /** One connection from its beginning to its end; how many damaged frames it carried. */
+  /** Runs one connection, and returns the number of corrupted frames sent. */
   private converse(countMax: number): number {
     const { random } = this
     let frames = this.begin()
@@ -89,10 +89,10 @@ export class FrameFuzzer {
     return count
   }
 
-  /** Takes a new connection to some phase; the frames that belong there. */
+  /** Advances a new connection to a random phase, and returns the frames that are valid there. */
   private begin(): readonly Uint8Array[] {
     const phase = this.random()
-    // At ever other ports: after a word of quarantine an address is not dialled again.
+    // Vary the port, because a quarantine notice blocks an address.
     const address = { host: PEER_ADDRESS.host, port: randomInteger(this.random, 1, 65_535) }
     if (this.random() < 0.15) this.input({ type: 'probe', uid: PEER_UID, address })
     const dial = this.dials.pop()

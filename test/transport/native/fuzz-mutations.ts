@@ -16,7 +16,7 @@ import {
 } from '../../../src/wire/frame.js'
 import { OWN_UID, PEER_UID } from '../plane-rig.js'
 
-/** Where numbers end, or change their sign or their width. */
+/** Boundary values. */
 const EDGES = [0, 1, 2, 0x7f, 0x80, 0xff, 0x100, 0x7fff, 0xffff, 0x7fff_ffff, 0x8000_0000, 0xffff_ffff]
 const CRC_AT = 4
 
@@ -29,7 +29,7 @@ export const REFUSALS = [RefusalReason.busy, RefusalReason.superseded, RefusalRe
   refusalOf,
 )
 
-/** Of a link; those that leave it standing are there several times. */
+/** Link frames, weighted towards those that keep the link open. */
 export const LINK_FRAMES = [
   ...[0, 1, 2, 3].flatMap((round) => [
     encodeWatch(round * 20),
@@ -62,7 +62,7 @@ export function mutate(random: Random, bytes: Uint8Array): Uint8Array {
   return changed
 }
 
-/** Most get the length and the checksum that fit the damage, or nothing behind those two checks would ever see any. */
+/** Usually repairs the length and CRC, so that the corruption reaches the later checks. */
 export function mutateFrame(random: Random, frame: Uint8Array): Uint8Array {
   const changed = mutate(random, frame)
   if (changed.length < FRAME_OVERHEAD_BYTES || random() < 0.05) return changed

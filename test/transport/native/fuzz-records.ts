@@ -1,6 +1,6 @@
 /**
- * Damaged records of TLS for a live node. One that does not pass ends its session, so that most cost a handshake: a thousand times
- * what a frame costs. The seed decides what is damaged and where; the keys are new each time.
+ * Sends corrupted TLS records to a test node. A bad record ends its session, so most cost a handshake. The
+ * seed determines the corruption, but not the keys.
  */
 import { setImmediate as turn } from 'node:timers/promises'
 import type { SecureContext } from 'node:tls'
@@ -20,7 +20,7 @@ const HANDSHAKES = [
   Uint8Array.of(13, 0, 0, 3, 0, 0, 0),
 ]
 
-/** One connection, up to its end; how many damaged records it carried. */
+/** Runs one connection, and returns the number of corrupted records sent. */
 export async function damageRecords(address: Address, context: SecureContext, seed: number): Promise<number> {
   const random = createRandom(seed)
   // The client hello, the flight with the certificate, or what follows the handshake.
@@ -31,7 +31,7 @@ export async function damageRecords(address: Address, context: SecureContext, se
   const client: TrickClient = new TrickClient(address, context, hello, (bytes) => {
     pieces += 1
     if (pieces !== damagedPiece) return bytes
-    // Or the node would wait for what was cut off.
+    // Send FIN, or the node would wait for the rest of a truncated record.
     void turn().then(() => client.socket.end())
     return mutate(random, bytes)
   })

@@ -1,6 +1,7 @@
 /**
- * Damaged frames and records of TLS into both engines: nothing throws, hangs or is left, and bystanders notice nothing. Short here;
- * `SKEIN_FUZZ_INPUTS=10000000 npm run test:sanitize -- address` is the long form. One input in a thousand is a record.
+ * Fuzzes both engines with corrupted frames and TLS records (1 in 1000), checking for exceptions, hangs,
+ * leaks and effects on other links. For a long run: `SKEIN_FUZZ_INPUTS=10000000 npm run test:sanitize --
+ * address`.
  */
 import { setImmediate as turn } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -25,7 +26,7 @@ const RECORDS = Math.max(INPUTS / 1000, 150)
 const FRAMES_PER_PLANE = 2000
 const BOUND_MS = 60_000 + INPUTS
 
-/** A lane that nobody closes would keep its client waiting. */
+/** Reads and closes lanes, so that their clients do not hang. */
 function readLanes(batch: readonly TransportEvent[]): void {
   for (const event of batch) {
     if (event.type !== 'laneOpened') continue
@@ -34,7 +35,7 @@ function readLanes(batch: readonly TransportEvent[]): void {
   }
 }
 
-describe.skipIf(NATIVE_MISSING).each(['native', 'net'])('seeded damage for the engine of %s', (kind) => {
+describe.skipIf(NATIVE_MISSING).each(['native', 'net'])('seeded fuzzing of the %s engine', (kind) => {
   it(`${INPUTS} frames`, { timeout: BOUND_MS }, async () => {
     const seen = new Set<string>()
     for (let round = 0; round * FRAMES_PER_PLANE < INPUTS; round += 1) {
@@ -51,7 +52,7 @@ describe.skipIf(NATIVE_MISSING).each(['native', 'net'])('seeded damage for the e
         throw new Error(`round ${round} of SKEIN_FUZZ_SEED=${SEED}: ${(cause as Error).message}`, { cause })
       }
       for (const name of Object.keys(fuzzer.seen)) seen.add(name)
-      // Planes of C++ are freed between turns.
+      // Yield, so that the C++ planes can be freed.
       await turn()
     }
     // The damage gets past the first checks, and into all phases.

@@ -33,7 +33,7 @@ const hello = encodeHello(FrameKind.hello, {
   advertised: here,
   dialed: here,
 })
-/** Everything a healthy peer may say, one after the other. */
+/** A valid sequence of frames. */
 const conversation = Buffer.concat([
   hello,
   encodeFrame(FrameKind.ready),
@@ -53,7 +53,7 @@ const conversation = Buffer.concat([
   encodeGoodbye(GoodbyeReason.shutdown),
 ])
 
-describe.skipIf(NATIVE_MISSING)('a live listener fed with damage', () => {
+describe.skipIf(NATIVE_MISSING)('a live listener with corrupted input', () => {
   let bench: Bench
   let a: Node
   let b: Node
@@ -78,7 +78,7 @@ describe.skipIf(NATIVE_MISSING)('a live listener fed with damage', () => {
     await closed
   }
 
-  /** The link that was there is still there and carries messages; nothing is left of the strays. */
+  /** Expects that the existing link still works, and that the fuzzed connections are gone. */
   async function expectUnharmed(): Promise<void> {
     const before = eventsOf(b, 'message').filter((event) => event.uid === a.uid).length
     expect(a.transport.send(b.uid, Buffer.from('still here'))).toBe('sent')
@@ -122,7 +122,7 @@ describe.skipIf(NATIVE_MISSING)('a live listener fed with damage', () => {
     expect(counter(b, 'badInput.badCrc')).toBeGreaterThan(20)
   })
 
-  it('frames in an order that no peer would choose', async () => {
+  it('frames in random order', async () => {
     const kinds = fc.integer({ min: 0, max: 12 })
     const frames = fc.array(fc.tuple(kinds, fc.uint8Array({ maxLength: 80 })), { maxLength: 12 })
     await fc.assert(
@@ -141,7 +141,7 @@ describe.skipIf(NATIVE_MISSING)('a live listener fed with damage', () => {
       const claim = Buffer.alloc(64)
       claim.writeUInt32LE(0xffff_ffff, 0)
       await feed(claim)
-      // After the handshake the bound is another one.
+      // A different limit applies after the handshake.
       await feed(Buffer.concat([hello, encodeFrame(FrameKind.ready), claim]))
     }
     expect(counter(b, 'badInput.frameTooLarge')).toBe(100)

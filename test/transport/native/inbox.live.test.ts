@@ -6,7 +6,7 @@ import { type Bench, makeBench, waitFor } from './support.js'
 
 const MIB = 1024 * 1024
 
-/** Sends without letting the loop turn, waiting for room in the outbox; the number of messages taken. */
+/** Sends without yielding, waiting for room in the outbox. Returns the number of accepted messages. */
 function sendBlocking(from: Node, to: Node, count: number, bytesEach: number, stop: () => boolean): number {
   for (let sent = 0; sent < count; sent += 1) {
     const bytes = new Uint8Array(bytesEach).fill(sent & 0xff)
@@ -21,7 +21,7 @@ function sendBlocking(from: Node, to: Node, count: number, bytesEach: number, st
 const numbersAt = (node: Node) =>
   eventsOf(node, 'message').map((event) => new DataView(event.bytes.buffer).getUint32(0, true))
 
-describe.skipIf(NATIVE_MISSING)('messages for a loop that does not turn', () => {
+describe.skipIf(NATIVE_MISSING)('messages for a blocked event loop', () => {
   let bench: Bench
 
   beforeEach(() => {
@@ -33,7 +33,7 @@ describe.skipIf(NATIVE_MISSING)('messages for a loop that does not turn', () => 
     ['40 MiB in messages of 1 MiB', 40, MIB],
     ['6 MiB in messages of 100 bytes', 60_000, 100],
     ['20 MiB in messages just above a quarter of the ring', 300, 65_537],
-  ])('%s wait behind the ring, and all arrive in order', async (_, count, bytesEach) => {
+  ])('%s overflow the ring, and all arrive in order', async (_, count, bytesEach) => {
     const [a, b] = await linkedPair(bench.harness, bench.open)
     expect(sendBlocking(a, b, count, bytesEach, () => false)).toBe(count)
     await waitFor(() => eventsOf(b, 'message').length === count, 'all messages')
@@ -42,7 +42,7 @@ describe.skipIf(NATIVE_MISSING)('messages for a loop that does not turn', () => 
     expect(eventsOf(b, 'linkDown')).toEqual([])
   })
 
-  it('drain hands over what waits without a turn of the loop', async () => {
+  it('are delivered synchronously by drain', async () => {
     const [a, b] = await linkedPair(bench.harness, bench.open)
     sendBlocking(a, b, 8, MIB, () => false)
     for (let tries = 0; eventsOf(b, 'message').length < 8 && tries < 10_000_000; tries += 1) {
@@ -64,7 +64,7 @@ describe.skipIf(NATIVE_MISSING)('messages for a loop that does not turn', () => 
     // A prefix: nothing is lost in the middle.
     expect(first).toEqual(Array.from({ length: first.length }, (_, index) => index))
     expect(first.length * MIB).toBeGreaterThanOrEqual(CONTROL_LINK_LIMITS.inboxBytesMax - 2 * MIB)
-    // Room again: the sender finds its way back by itself.
+    // Once the inbox has room, the sender reconnects.
     await waitFor(() => eventsOf(b, 'linkUp').length > 1, 'a new link')
   })
 })

@@ -79,7 +79,7 @@ describe.skipIf(NATIVE_MISSING).each(PAIRS)('%s', (_, createA, createB) => {
     expect([...eventsOf(a, 'badInput'), ...eventsOf(b, 'badInput')]).toEqual([])
   })
 
-  it('quarantine is told across', async () => {
+  it('quarantine is reported to the peer', async () => {
     a.transport.connect(b.address, b.uid)
     await waitFor(bothLinked, 'the link')
     b.transport.quarantine(a.uid, 'removedAfterDown')

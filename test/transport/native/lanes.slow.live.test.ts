@@ -29,13 +29,13 @@ import { type Bench, BINARY, fixture, jsonLines, makeBench, runNode, waitFor } f
 const KIB = 1024
 const MIB = 1024 * KIB
 
-/** Without a turn of this loop. */
+/** Busy-waits without yielding to the event loop. */
 function blockUntil(holds: () => boolean): void {
   const untilMs = performance.now() + WAIT_MS_MAX
   while (!holds()) if (performance.now() > untilMs) throw new Error(`not within ${WAIT_MS_MAX} ms: ${holds}`)
 }
 
-/** The contract suite holds the native lanes to `LaneSocket`; here is what only they have. */
+/** Behaviour specific to native lanes. The contract suite covers `LaneSocket`. */
 describe.skipIf(NATIVE_MISSING)('native lanes', () => {
   let bench: Bench
   let child: ChildProcess | undefined
@@ -84,7 +84,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     let pauses = 0
     const reader: LaneSocketHandler = {
       onData: (bytes, from, to) => {
-        // Now and then only a part, as a frame's end would have it.
+        // Sometimes consume only a part, as at a frame boundary.
         const count = random() < 0.5 ? to - from : Math.ceil((to - from) * random())
         received.update(bytes.subarray(from, from + count))
         taken += count
@@ -119,7 +119,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     expect(here.writables).toBeGreaterThan(0)
   }, 70_000)
 
-  it('keep what is not taken up to the receive buffer, and end there', async () => {
+  it('retain unconsumed bytes up to the receive buffer size, and then fail', async () => {
     const [here, there] = await attachedPair()
     let offered = 0
     there.take = (count) => {
@@ -142,7 +142,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     expect(there.ends).toEqual(['error'])
   })
 
-  it('offer what was kept again when reading is resumed', async () => {
+  it('redeliver unconsumed bytes when reading resumes', async () => {
     const [here, there] = await attachedPair()
     there.take = (count) => {
       there.socket.setReading(false)
@@ -158,7 +158,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     expect(isSame(there.received, pattern(100))).toBe(true)
   })
 
-  it('take nothing of what is no range of bytes', async () => {
+  it('ignore writes with an invalid range', async () => {
     const [here, there] = await attachedPair()
     const { socket } = here
     const bytes = pattern(100)
@@ -175,7 +175,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     expect(isSame(there.received, bytes.subarray(90))).toBe(true)
   })
 
-  it('an index that was destroyed names no lane, also when its slot is used again', async () => {
+  it('ignore a destroyed index, even after its slot is reused', async () => {
     const { lanes } = loadAddon()
     const [a, b] = await linkedPair(bench.harness, bench.open)
     const [first] = await openLane(bench.harness, a, b, 'ordinary', 1)
@@ -213,11 +213,11 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     await waitFor(() => here.receivedBytes === 1010 && there.receivedBytes === 1000, 'the bytes')
   })
 
-  it('of a peer that was quarantined while they lay in the ring are closed', async () => {
+  it('are closed if their peer is quarantined before adoption', async () => {
     const [a, b] = await linkedPair(bench.harness, bench.open)
     a.transport.openLane(b.uid, 'ordinary', 1)
     b.transport.openLane(a.uid, 'large', 1)
-    // This loop does not turn meanwhile.
+    // Block the event loop meanwhile.
     blockUntil(() => counter(a, 'lanesOpened') === 2)
     a.transport.quarantine(b.uid, 'operator')
     await waitFor(() => eventsOf(a, 'laneFailed').length === 1, 'the failure')
@@ -228,7 +228,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     await waitFor(() => probe.ends.length === 1, 'its end')
   })
 
-  it('that nobody has taken over are closed with the transport', async () => {
+  it('that were not adopted are closed with the transport', async () => {
     const { node, uid } = await linkedToProcess()
     const probe = (await laneTo(node, uid, 1)).attach()
     probe.send(pattern(10))
@@ -236,7 +236,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     const before = bench.harness.openDescriptors()!
     for (let dial = 2; dial <= 20; dial += 1) node.transport.openLane(uid, 'ordinary', dial)
     blockUntil(() => counter(node, 'lanesOpened') === 20)
-    // From here on nobody is told: what lies in the ring has no owner.
+    // After close, the lanes in the ring are never adopted.
     await node.transport.close()
     expect(eventsOf(node, 'laneOpened')).toHaveLength(1)
     expect(bench.harness.openDescriptors()!).toBeLessThan(before)
@@ -244,7 +244,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     await waitFor(() => probe.receivedBytes === 20, 'the echo of the one that was taken over')
   })
 
-  it('wait for a loop that does not turn, up to a bound', async () => {
+  it('wait for a blocked event loop, up to a limit', async () => {
     const { node, uid, lines } = await linkedToProcess()
     const { handOversMax } = NATIVE_LIMITS
     const directory = mkdtempSync(join(tmpdir(), 'skein-lanes-'))
@@ -254,7 +254,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     const opened = () => lanesAt(node, 'ordinary').length
     for (let dial = 1; dial <= handOversMax + 3; dial += 1) {
       node.transport.openLane(uid, 'ordinary', dial)
-      // Fewer than an acceptor allows to be under way at once.
+      // Stay below the acceptor's limit of pending handshakes.
       if (dial % 100 === 0) await waitFor(() => opened() === dial, 'a hundred lanes')
     }
     await waitFor(() => opened() === handOversMax + 3, 'all lanes')
@@ -272,7 +272,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     expect(lines.find((line) => line['type'] === 'turned')).toMatchObject({ acceptsFailed: 3 })
   }, 30_000)
 
-  it('to a process that is killed end, in the middle of whatever was under way', async () => {
+  it('end if the peer is killed in mid-transfer', async () => {
     const { node, uid, lines } = await linkedToProcess()
     const probes = await Promise.all([1, 2, 3, 4].map((dial) => laneTo(node, uid, dial)))
     for (const probe of probes.slice(1)) probe.attach()
@@ -313,15 +313,12 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     ['handler', 'uncaught thrown by the handler\ntaken 1,2,3,4,5\n'],
     ['tick', 'taken 1,2,3\nuncaught thrown in a tick\ntaken 4,5\n'],
     ['both', 'uncaught thrown by the handler\nuncaught thrown in a tick\ntaken 1,2,3,4,5\n'],
-  ])(
-    'what is thrown (%s) is an uncaught exception, and only what was not taken comes again',
-    async (who, stdout) => {
-      const finished = await runNode([fixture('lane-throw.mjs'), BINARY, who], 20_000)
-      expect(finished).toEqual({ code: 0, signal: null, stdout, stderr: '' })
-    },
-  )
+  ])('report an exception (%s) as uncaught, and redeliver only unconsumed bytes', async (who, stdout) => {
+    const finished = await runNode([fixture('lane-throw.mjs'), BINARY, who], 20_000)
+    expect(finished).toEqual({ code: 0, signal: null, stdout, stderr: '' })
+  })
 
-  it('offer what was left again when reading went off and on within the delivery', async () => {
+  it('redeliver if the handler pauses and resumes reading', async () => {
     const [here, there] = await attachedPair()
     there.take = (count) => {
       there.socket.setReading(false)
@@ -333,19 +330,19 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     expect(isSame(there.received, pattern(100))).toBe(true)
   })
 
-  it('tell of the end behind the bytes that came with the hand-over, whoever attaches when', async () => {
+  it('report EOF after the handover bytes, whenever they are attached', async () => {
     const node = await startNode(bench.harness, bench.open)
     const probes: LaneProbe[] = []
     for (let dial = 1; dial <= 2; dial += 1) {
       const peer = await FakePeer.halfDial(bench.harness, node.address, { lane: Lane.ordinary, dial })
-      // One segment: what is behind the frame travels with the socket.
+      // Use one segment, so that the data is read with the handshake.
       peer.send(Buffer.concat([peer.ready(), pattern(10, dial)]))
       peer.stream.end()
       await waitFor(() => lanesAt(node, 'ordinary').length === dial, 'the lane')
       probes.push(new LaneProbe(lanesAt(node, 'ordinary')[dial - 1]!.socket))
     }
     const [first, second] = probes as [LaneProbe, LaneProbe]
-    // So that this end is found before the turn that the bytes wait for.
+    // Let the EOF be polled before the deferred delivery.
     await bench.harness.advance(50)
     first.afterData = () => second.attach()
     first.attach()

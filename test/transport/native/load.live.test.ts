@@ -11,7 +11,7 @@ import { BINARY } from './support.js'
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 const LOADER = ['errors', 'platform/package-files', 'transport/native/addon', 'transport/native/load']
 
-/** The loader as it lies in an installed package, with binaries of the test's choice. */
+/** Tests the loader in the layout of an installed package. */
 describe('the loader', () => {
   let root: string
   let prebuild: string
@@ -41,7 +41,7 @@ describe('the loader', () => {
     else copyFileSync(content.copyOf, file)
   }
 
-  /** What a fresh process says when it loads the addon from the package at `root`. `before` makes it pass for another kind. */
+  /** Loads the addon in a new process. `before` is code that fakes another platform or runtime. */
   async function load(before = ''): Promise<{ ok?: true; code?: string; message?: string }> {
     const script = `
       const { loadAddon, nativeAvailable } = await import(${JSON.stringify(join(root, 'dist/transport/native/load.js'))})
@@ -83,7 +83,7 @@ describe('the loader', () => {
     Object.defineProperties(process, { platform: { value: '${platform}' }, arch: { value: '${arch}' } })
     process.report.getReport = () => ({ header: ${JSON.stringify({ glibcVersionRuntime: glibc })} })`
 
-  it('looks for each binary that is published where it is put', async () => {
+  it('looks for each published binary at its published path', async () => {
     const { TARGETS } = (await import(join(ROOT, 'scripts/native/cross/targets.mjs'))) as {
       TARGETS: readonly { name: string; system: string; arch: string }[]
     }
@@ -93,7 +93,7 @@ describe('the loader', () => {
         arch,
         system === 'glibc' ? '2.28' : undefined,
       )
-      expect((await load(host)).message).toContain(`tried prebuilds/${name}/skein.node (not there)`)
+      expect((await load(host)).message).toContain(`tried prebuilds/${name}/skein.node (not found)`)
     }
   })
 
@@ -124,7 +124,7 @@ describe('the loader', () => {
   it.skipIf(NATIVE_MISSING)('takes the prebuilt binary, else the one built here', async () => {
     put('build/Release/skein.node', { copyOf: BINARY })
     expect(await load()).toEqual({ ok: true })
-    // A prebuilt binary that does not load is not the end.
+    // If the prebuilt binary fails, the local build is used.
     put(prebuild, 'not a binary')
     expect(await load()).toEqual({ ok: true })
     rmSync(join(root, 'build'), { recursive: true })

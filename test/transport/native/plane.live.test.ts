@@ -33,7 +33,7 @@ const typesOf = (effects: readonly Effect[]) =>
   effects.map((effect) => (effect.type === 'event' ? effect.event.type : effect.type))
 
 describe.skipIf(NATIVE_MISSING)('the C++ control plane without sockets', () => {
-  it('does when it starts what was asked of it before, in order', () => {
+  it('runs commands from before the start, in order', () => {
     const plane = makePlane()
     expect(plane.nextDeadline()).toBeUndefined()
     expect(plane.handle({ type: 'connect', address: PEER_ADDRESS }, 0)).toEqual([])
@@ -46,7 +46,7 @@ describe.skipIf(NATIVE_MISSING)('the C++ control plane without sockets', () => {
     ])
   })
 
-  it('begins at a time of zero like at any other', () => {
+  it('works with a clock that starts at zero', () => {
     const runFrom = (startMs: number) => {
       const plane = makePlane()
       const told: string[] = typesOf(plane.handle(START, startMs))
@@ -61,7 +61,7 @@ describe.skipIf(NATIVE_MISSING)('the C++ control plane without sockets', () => {
     expect(runFrom(0).length).toBeGreaterThan(10)
   })
 
-  it('is asked again at least once a tick, so that a pause shows; then deadlines wait for one turn', () => {
+  it('wakes every tick to detect pauses, and defers deadlines after one', () => {
     const plane = makePlane()
     plane.handle(START, 1000)
     accept(plane, 1000)
@@ -76,7 +76,7 @@ describe.skipIf(NATIVE_MISSING)('the C++ control plane without sockets', () => {
     expect(typesOf(plane.handle({ type: 'deadline' }, nowMs))).toEqual(['badInput', 'closeGracefully'])
   })
 
-  it('destroys a socket more than may be in a handshake, under the name it was given', () => {
+  it('destroys a connection beyond the limit of pending handshakes', () => {
     const plane = makePlane()
     plane.handle(START, 0)
     const acceptNext = () => {
@@ -92,7 +92,7 @@ describe.skipIf(NATIVE_MISSING)('the C++ control plane without sockets', () => {
     expect(plane.connectionCount).toBe(TRANSPORT_LIMITS.pendingHandshakesMax)
   })
 
-  it('tells of a message that is longer than the memory for its log', () => {
+  it('delivers a message larger than the shared log buffer', () => {
     const plane = makePlane()
     plane.handle(START, 0)
     const connection = accept(plane, 0)
@@ -108,7 +108,7 @@ describe.skipIf(NATIVE_MISSING)('the C++ control plane without sockets', () => {
     expect(typesOf(effects).slice(2)).toEqual(['badInput', 'linkDown', 'closeGracefully'])
   })
 
-  it('cannot be made of anything else than options, memory and a time', () => {
+  it('rejects invalid constructor arguments', () => {
     const { ControlPlane } = loadAddon().core
     const make = (...given: unknown[]) => Reflect.construct(ControlPlane, given)
     for (const given of [[], [{}], [{}, new ArrayBuffer(7), 1], [{}, new Uint8Array(64), 1]]) {
@@ -116,7 +116,7 @@ describe.skipIf(NATIVE_MISSING)('the C++ control plane without sockets', () => {
     }
   })
 
-  it('is the one incarnation that its options name', () => {
+  it('ignores a watch of its own uid', () => {
     const plane = makePlane()
     plane.handle(START, 0)
     plane.handle({ type: 'watch', uid: OWN_UID, address: OWN_ADDRESS }, 0)

@@ -4,7 +4,7 @@ import { NATIVE_MISSING } from '../../cluster/support.js'
 import { counter, eventsOf, freshUid, startNode } from '../contract/harness.js'
 import { type Bench, BINARY, fixture, jsonLines, makeBench, waitFor } from './support.js'
 
-describe.skipIf(NATIVE_MISSING)('a process that does not turn', () => {
+describe.skipIf(NATIVE_MISSING)('an unresponsive process', () => {
   let bench: Bench
   let child: ChildProcess | undefined
 
@@ -24,7 +24,7 @@ describe.skipIf(NATIVE_MISSING)('a process that does not turn', () => {
     return jsonLines(child)
   }
 
-  /** An observer here and a subject in a process of its own, beating. */
+  /** Starts a local observer and a watched peer in a child process. */
   async function observe(watchBack: boolean) {
     const heartbeat = { intervalMs: 50, acceptablePauseMs: 2000, stalledAfterMs: 300 }
     const observer = await startNode(bench.harness, bench.open, { cluster: 'raw', heartbeat })
@@ -37,7 +37,7 @@ describe.skipIf(NATIVE_MISSING)('a process that does not turn', () => {
     return { observer, uid, lines }
   }
 
-  it('is stalled, not suspected, while its loop is blocked, and its beats go on', async () => {
+  it('is stalled but not suspected while its event loop is blocked', async () => {
     const { observer, uid } = await observe(false)
     const before = counter(observer, 'beatsIn')
     child!.stdin!.write('2500\n')
@@ -51,7 +51,7 @@ describe.skipIf(NATIVE_MISSING)('a process that does not turn', () => {
     expect(counter(observer, 'beatsIn')).toBeGreaterThan(before + 10)
   })
 
-  it('that was stopped whole blames nobody when it goes on, and says how long it was away', async () => {
+  it('reports its pause after SIGCONT, and suspects no peer', async () => {
     const { observer, uid, lines } = await observe(true)
     const seen = (type: string) => lines.filter((line) => line['type'] === type)
     await waitFor(() => seen('linkUp').length > 0, 'its own link')
@@ -62,15 +62,15 @@ describe.skipIf(NATIVE_MISSING)('a process that does not turn', () => {
     await waitFor(() => eventsOf(observer, 'suspicion').length === 2, 'the observer to trust it again')
     expect(eventsOf(observer, 'suspicion')[1]).toMatchObject({ uid, suspected: false })
     await waitFor(() => seen('paused').length > 0, 'it to notice its own pause')
-    // It would have had all the time to suspect somebody.
+    // Allow enough time for a false suspicion.
     const before = counter(observer, 'beatsIn')
     await waitFor(() => counter(observer, 'beatsIn') > before + 10, 'it to go on beating')
     expect(seen('suspicion')).toEqual([])
-    // A pause of the whole process is no stall of its loop.
+    // A process pause is not an event loop stall.
     expect(eventsOf(observer, 'stalled').filter((event) => event.stalled)).toEqual([])
   })
 
-  it('that is killed is gone, well before its silence says so', async () => {
+  it('that is killed is reported as gone well before the heartbeat timeout', async () => {
     const { observer, uid } = await observe(false)
     child!.kill('SIGKILL')
     await waitFor(() => eventsOf(observer, 'suspicion').length === 1, 'the verdict')

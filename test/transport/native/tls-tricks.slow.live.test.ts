@@ -1,4 +1,4 @@
-/** A peer with a good certificate that does with TLS what no node would. */
+/** Unusual and invalid TLS traffic from a peer with a valid certificate. */
 import { connect } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { createNativeTransport } from '../../../src/transport/native/native-transport.js'
@@ -56,7 +56,7 @@ const KINDS = [
   ['net', createNetTransport],
 ] as const
 
-describe.skipIf(NATIVE_MISSING).each(KINDS)('tricks of TLS against %s', (kind, create) => {
+describe.skipIf(NATIVE_MISSING).each(KINDS)('TLS edge cases on %s', (kind, create) => {
   const clients: { destroy(): void }[] = []
   const open: Node[] = []
   let harness: Harness
@@ -76,7 +76,7 @@ describe.skipIf(NATIVE_MISSING).each(KINDS)('tricks of TLS against %s', (kind, c
   const badInputs = () => eventsOf(node, 'badInput').map(({ reason }) => reason)
   const texts = () => eventsOf(node, 'message').map(({ bytes }) => Buffer.from(bytes).toString())
 
-  /** Its hello is answered; `ready` is still to be said. */
+  /** Runs the handshake up to the ack, without sending `ready`. */
   async function greeted(lane: Lane) {
     const uid = freshUid()
     const hello = encodeFrame(FrameKind.hello, fakeHelloBody({ uid, lane }))
@@ -93,7 +93,7 @@ describe.skipIf(NATIVE_MISSING).each(KINDS)('tricks of TLS against %s', (kind, c
     return client
   }
 
-  /** `behind` comes in one piece with `ready`: the control plane reads it, and the lane has to tell. */
+  /** Sends `behind` in one write with `ready`, so that the control plane reads it before the handover. */
   async function lane(behind: Trick = () => []) {
     const { client, uid } = await greeted(Lane.ordinary)
     client.write(client.seal(READY), ...behind(client))
@@ -103,7 +103,7 @@ describe.skipIf(NATIVE_MISSING).each(KINDS)('tricks of TLS against %s', (kind, c
 
   const breaks = kind === 'native' ? [...BREAKS, ...STORMS] : BREAKS
 
-  it.each(breaks)('on a link, %s: is counted, and ends it behind what was good', async (_, trick) => {
+  it.each(breaks)('on a link, %s: is counted, and closes it after the valid data', async (_, trick) => {
     const client = await link()
     client.write(client.seal(message('before')))
     await harness.waitFor(() => texts().length === 1, 'the message')
@@ -122,7 +122,7 @@ describe.skipIf(NATIVE_MISSING).each(KINDS)('tricks of TLS against %s', (kind, c
     expect([probe.ends, probe.receivedBytes]).toEqual([['error'], 100])
   })
 
-  it.runIf(kind === 'native')('a bad record is answered with an alert that says so', async () => {
+  it.runIf(kind === 'native')('a bad record is answered with the matching alert', async () => {
     const client = await link()
     client.write(flipLast(client.seal(message('no'))))
     await harness.waitFor(() => client.alert !== undefined, 'the alert')
@@ -140,13 +140,13 @@ describe.skipIf(NATIVE_MISSING).each(KINDS)('tricks of TLS against %s', (kind, c
     expect(probe.ends).toEqual([])
   })
 
-  it('records of any size, padded, and cut anywhere are read as one stream', async () => {
+  it('records of any size, padding and chunking are read as one stream', async () => {
     const sent = pattern(40_000)
     let rest: Buffer = Buffer.alloc(0)
     const { client, probe } = await lane((early) => {
       const records = [early.seal(sent.subarray(0, 1)), early.seal(sent.subarray(1, 16_385))]
       rest = records[1]!.subarray(-1)
-      // All but a byte of a full record travels with the session.
+      // The session is handed over with all but one byte of a record buffered.
       return [records[0]!, records[1]!.subarray(0, -1)]
     })
     await harness.waitFor(() => probe.receivedBytes === 1, 'the first byte')
@@ -157,7 +157,7 @@ describe.skipIf(NATIVE_MISSING).each(KINDS)('tricks of TLS against %s', (kind, c
     expect(isSame(probe.received, sent)).toBe(true)
   })
 
-  it('close_notify ends a link without a FIN, and nothing behind it counts', async () => {
+  it('close_notify ends a link without a FIN, and later data is ignored', async () => {
     const client = await link()
     const last = client.seal(message('last'))
     client.write(last, client.seal(CLOSE_NOTIFY, Content.alert), client.seal(message('behind')))
@@ -179,14 +179,14 @@ describe.skipIf(NATIVE_MISSING).each(KINDS)('tricks of TLS against %s', (kind, c
     expect([probe.ends, probe.receivedBytes]).toEqual([['ended'], count])
   })
 
-  it('half a record and a FIN is what a killed process leaves: the link ends, and nothing is read', async () => {
+  it('a truncated record and a FIN end the link without delivering it', async () => {
     const client = await link()
     client.socket.end(client.seal(message('half')).subarray(0, -1))
     await harness.waitFor(() => eventsOf(node, 'linkDown').length === 1, 'the end')
     expect([eventsOf(node, 'linkDown')[0]!.reason, texts()]).toEqual(['closedByPeer', []])
   })
 
-  it('a handshake that is never finished is closed in time, however much it says', async () => {
+  it('an unfinished handshake times out even if data keeps arriving', async () => {
     let pieces = 0
     const client = new TrickClient(node.address, context, READY, (bytes) => {
       pieces += 1
@@ -198,7 +198,7 @@ describe.skipIf(NATIVE_MISSING).each(KINDS)('tricks of TLS against %s', (kind, c
     expect(badInputs()).toEqual(['handshakeTimeout'])
   })
 
-  it('TLS 1.2, in which one could negotiate anew, is refused by its version', async () => {
+  it('TLS 1.2, which allows renegotiation, is refused', async () => {
     const socket = connect({ ...node.address, ...tls, servername: '', maxVersion: 'TLSv1.2' })
     clients.push(socket)
     const error = await new Promise<NodeJS.ErrnoException>((resolve) => socket.on('error', resolve))

@@ -1,4 +1,4 @@
-/** What only the addon has of TLS: its threads, its keys, its own check of names. The rest is in test/transport and test/transport/contract. */
+/** TLS behaviour specific to the addon: handshake threads, key updates and host name checks. */
 import { spawn } from 'node:child_process'
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -110,7 +110,7 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     await closeNodes(bench.harness, bench.open)
   })
 
-  it('a loop that is blocked for 5 s is stalled and never suspected; its node beats and shakes hands meanwhile', async () => {
+  it('a node whose loop is blocked for 5 s keeps sending heartbeats and completing handshakes', async () => {
     const heartbeat = { acceptablePauseMs: 3000, stalledAfterMs: 300 }
     const observer = await startNode(bench.harness, bench.open, { cluster: 'raw', heartbeat })
     const late = await startNode(bench.harness, bench.open, { cluster: 'raw' })
@@ -137,37 +137,34 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     expect([...eventsOf(observer, 'suspicion'), ...eventsOf(observer, 'linkDown')]).toEqual([])
   })
 
-  it.each(['native', 'net'])(
-    'a lane to %s fills its records, and changes its keys as it goes',
-    async (kind) => {
-      const other = kind === 'net' ? realHarness(createNetTransport, false, tls) : bench.harness
-      const a = await startNode(bench.harness, bench.open)
-      const { port } = await other.deadAddress()
-      const relay = await countingRelay({ host: LOCAL, port })
-      const b = await startNode(other, bench.open, {
-        listen: { host: LOCAL, port },
-        advertise: relay.address,
-      })
-      const handle = Reflect.get(a.transport, 'native') as NativeHandle
-      expect(handle.setTls({ ...tls, recordsPerKey: 16 })).toBeUndefined()
-      a.transport.connect(b.address, b.uid)
-      await waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
-      const [here, there] = await openLane(bench.harness, a, b)
-      const bytes = pattern(64 * 16_384)
-      here.attach().send(bytes)
-      there.attach()
-      await waitFor(() => there.receivedBytes === bytes.length, 'the bytes')
-      there.send(bytes)
-      await waitFor(() => here.receivedBytes === bytes.length, 'the bytes that come back')
-      expect([isSame(there.received, bytes), isSame(here.received, bytes)]).toEqual([true, true])
-      // Behind its content a record has a byte of type and 16 of tag; a key update is 5 bytes.
-      const records = (content: number) => relay.lengths.filter((length) => length === content + 17).length
-      expect(records(16_384)).toBe(64)
-      expect(records(5)).toBeGreaterThanOrEqual(3)
-    },
-  )
+  it.each(['native', 'net'])('a lane to %s uses full records and updates its keys', async (kind) => {
+    const other = kind === 'net' ? realHarness(createNetTransport, false, tls) : bench.harness
+    const a = await startNode(bench.harness, bench.open)
+    const { port } = await other.deadAddress()
+    const relay = await countingRelay({ host: LOCAL, port })
+    const b = await startNode(other, bench.open, {
+      listen: { host: LOCAL, port },
+      advertise: relay.address,
+    })
+    const handle = Reflect.get(a.transport, 'native') as NativeHandle
+    expect(handle.setTls({ ...tls, recordsPerKey: 16 })).toBeUndefined()
+    a.transport.connect(b.address, b.uid)
+    await waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
+    const [here, there] = await openLane(bench.harness, a, b)
+    const bytes = pattern(64 * 16_384)
+    here.attach().send(bytes)
+    there.attach()
+    await waitFor(() => there.receivedBytes === bytes.length, 'the bytes')
+    there.send(bytes)
+    await waitFor(() => here.receivedBytes === bytes.length, 'the bytes that come back')
+    expect([isSame(there.received, bytes), isSame(here.received, bytes)]).toEqual([true, true])
+    // Behind its content a record has a byte of type and 16 of tag; a key update is 5 bytes.
+    const records = (content: number) => relay.lengths.filter((length) => length === content + 17).length
+    expect(records(16_384)).toBe(64)
+    expect(records(5)).toBeGreaterThanOrEqual(3)
+  })
 
-  it('more handshakes at once than fit into their timeout all come through', async () => {
+  it('a backlog of handshakes completes although it exceeds their timeout', async () => {
     const [a, b] = await linkedPair(bench.harness, bench.open, { dial: { connectTimeoutMs: 300 } })
     for (let dial = 1; dial <= 100; dial += 1) a.transport.openLane(b.uid, 'ordinary', dial)
     const outcomes = () => eventsOf(a, 'laneOpened').length + eventsOf(a, 'laneFailed').length
@@ -192,7 +189,7 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
   it.each([
     ['its names and addresses', [...NAMES, LOCAL, 'fe80::1'], HOSTS, 10],
     ['its common name, where it has no other', [], ['nobody', 'NOBODY.', 'somebody', LOCAL], 2],
-  ])('a certificate is for the hosts that node:tls finds in %s', async (_, names, hosts, count) => {
+  ])('matches the same hosts as node:tls for %s', async (_, names, hosts, count) => {
     const shown = authority.issue({ hosts: names })
     const certificate = new X509Certificate(shown.cert).toLegacyObject()
     const named = hosts.filter(
@@ -202,13 +199,13 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     expect(await admits(await startNode(bench.harness, bench.open), shown, hosts)).toEqual(named)
   })
 
-  it('a wildcard does not stand for what is no name of a host', async () => {
+  it('a wildcard does not match invalid host names', async () => {
     const shown = authority.issue({ hosts: ['*.nodes.example'] })
     const hosts = ['a', 'a/b', 'a@b', 'a b', 'a\0', ''].map((label) => `${label}.nodes.example`)
     expect(await admits(await startNode(bench.harness, bench.open), shown, hosts)).toEqual([hosts[0]])
   })
 
-  it('shares the queue of errors with node:crypto, and neither finds what the other has left', async () => {
+  it('shares the OpenSSL error queue with node:crypto without interference', async () => {
     const [a, b] = await linkedPair(bench.harness, bench.open)
     const [here, there] = await openLane(bench.harness, a, b)
     there.afterData = () => expect(() => createPrivateKey('no key')).toThrow(/unsupported/)
@@ -232,7 +229,7 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     await waitFor(() => threadsCalled('skein-tls').length === 0, 'the threads to end')
   })
 
-  // At no particular moment, so that it takes rounds to meet a bad one.
+  // The exit time is random, so several rounds are needed to hit a race.
   it.each(['exit', 'reallyExit'])('lets a process end by %s in the middle of handshakes', async (how) => {
     for (let round = 0; round < 4; round += 1) {
       const finished = await runNode(

@@ -1,6 +1,6 @@
 /**
- * A client of TLS 1.3 that writes its own records. `node:tls` shakes hands and reads for it, and gives its secret away; from the second
- * record on the test seals what it likes, by RFC 8446, 5.2 and 7.
+ * A TLS 1.3 client that writes its own records (RFC 8446, sections 5.2 and 7). `node:tls` does the handshake
+ * and the reading, and exports the traffic secret.
  */
 import { createCipheriv, createHmac } from 'node:crypto'
 import { connect as connectPlain, type Socket } from 'node:net'
@@ -30,13 +30,13 @@ function expand(secret: Buffer, label: string, length: number): Buffer {
 }
 
 export class TrickClient {
-  /** Plaintext that has come. */
+  /** The received plaintext. */
   readonly received: Buffer[] = []
-  /** The first bytes are written, and the records are the test's. */
+  /** The first record is sent, and the test writes all further ones. */
   isOpen = false
   /** The connection is closed. */
   isOver = false
-  /** What `node:tls` made of an alert. */
+  /** The alert that `node:tls` reported. */
   alert: string | undefined
   readonly socket: Socket
   private readonly secured: TLSSocket
@@ -62,7 +62,7 @@ export class TrickClient {
       },
     })
     socket.on('data', (bytes) => between.push(bytes)).on('error', () => {})
-    // What came last is still on its way through the stream.
+    // Let the stream deliver its last data first.
     socket.on('close', () => setImmediate(() => this.destroy()))
     this.secured = connect({ socket: between, secureContext, host: address.host, servername: '' })
     this.secured.on('keylog', (line) => {
@@ -97,7 +97,7 @@ export class TrickClient {
     return record
   }
 
-  /** In one piece. */
+  /** Sends the records in one write. */
   write(...records: readonly Uint8Array[]): void {
     this.socket.write(Buffer.concat(records))
   }
