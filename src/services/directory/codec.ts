@@ -1,4 +1,4 @@
-/** Messages of the directory as JSON. Reading is total: what is no such message is undefined. */
+/** Encodes directory messages as JSON. Decoders never throw, and return undefined for malformed input. */
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import type { DirectoryRecord } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
@@ -23,7 +23,7 @@ function plainOf(message: DirectoryMessage): object {
   return { type, digest: hex(message.digest), records, part: message.part }
 }
 
-/** `[key, version, author, value]`; of what was removed `[key, version, author, null, for how long]`. */
+/** `[key, version, author, value]`, or for a tombstone `[key, version, author, null, age in ms]`. */
 export function plainRecord({ record, text, removedForMs }: Carried): unknown[] {
   const { key, version, author, value } = record
   return text === '' ? [key, version, author, null, Math.round(removedForMs)] : [key, version, author, value]
@@ -57,7 +57,7 @@ export function parse(bytes: Uint8Array): unknown {
   }
 }
 
-/** Undefined where `list` is none, or anything in it is wrong. */
+/** Returns undefined unless `list` is an array of valid items. */
 function readAll<T>(list: unknown, read: (plain: unknown) => T | undefined): T[] | undefined {
   if (!Array.isArray(list)) return undefined
   const all = list.map(read)

@@ -1,4 +1,4 @@
-/** What the cluster knows beside its members: a map that every node has, and that outlives them. */
+/** The types of the directory, an eventually consistent map that is replicated to every member. */
 
 export type JsonValue =
   | null
@@ -10,45 +10,45 @@ export type JsonValue =
 
 export interface DirectoryRecord {
   readonly key: string
-  /** Undefined: it was removed. */
+  /** Undefined if the record was removed. */
   readonly value: JsonValue | undefined
   /** Rises with every change of this key. */
   readonly version: number
-  /** The nodeId of whoever wrote it. */
+  /** The nodeId of the writer. */
   readonly author: string
 }
 
 /**
- * Every node has the whole of it, a moment late. Of two writes side by side the one of the higher version stands, then that of the greater nodeId: the
- * same one everywhere.
+ * An eventually consistent map. Every member holds a full replica. Of two concurrent writes, the higher
+ * version wins, and then the greater nodeId.
  */
 export interface Directory {
-  /** Undefined also for what was removed. */
+  /** Returns undefined if the key is absent or removed. */
   get(key: string): DirectoryRecord | undefined
-  /** In the order of their keys. */
+  /** Returns the records whose keys begin with `prefix`, sorted by key. */
   list(prefix: string): readonly DirectoryRecord[]
-  /** Throws `ERR_SKEIN_INVALID_OPTION` for what is too long, `ERR_SKEIN_CLOSED`. */
+  /** Throws `ERR_SKEIN_INVALID_OPTION` if a size limit is exceeded, or `ERR_SKEIN_CLOSED`. */
   put(key: string, value: JsonValue): void
   remove(key: string): void
-  /** Called for each record that has changed, here or elsewhere. Returns what ends it. */
+  /** Calls `listener` for each local or remote change. Returns a function that unsubscribes. */
   onChange(listener: (record: DirectoryRecord) => void): () => void
 }
 
-/** For records whose writers have an order of their own: of two writes side by side the one of the higher rank stands. */
+/** Lets writers supply their own order. Of two concurrent writes, the higher rank wins. */
 export interface RankedDirectory extends Directory {
   put(key: string, value: JsonValue, rank?: number): void
 }
 
-/** For records that others must have before their writer goes on. */
+/** Lets a writer replicate and persist a record explicitly before it continues. */
 export interface HandedDirectory extends RankedDirectory {
-  /** Nobody had known more when this node joined. */
+  /** True once the initial sync has finished, or has timed out. */
   readonly isWhole: boolean
-  /** That is so by the word of another member, and not only because nobody has spoken. */
+  /** True if another member has confirmed the initial sync. */
   readonly isCompared: boolean
-  /** The record as JSON, for `takeIn` of another node. */
+  /** Encodes a record for `takeIn` on another node. */
   handOut(key: string): unknown
-  /** Stands if it is the later one. False where it is no record of this key, or `from` no member. */
+  /** Merges a record. Returns false if it is malformed or has another key, or if `from` is not a member. */
   takeIn(from: string, key: string, record: unknown): boolean
-  /** Resolves when all that is known now is on disk, as far as there is one that takes it. */
+  /** Resolves when all current records are on disk, or the write has failed. Without a disk, at once. */
   stored(): Promise<void>
 }

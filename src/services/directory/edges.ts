@@ -1,19 +1,19 @@
-/** With which neighbours this node is of one mind, and when it asks the others. */
+/** Schedules anti-entropy: tracks which neighbours are in sync, and when to compare digests with the rest. */
 import type { Uid } from '../../core/model/address.js'
 
 interface Edge {
-  /** Undefined while both are known to have the same. */
+  /** Undefined while the neighbour is known to be in sync. */
   differsSinceMs: number | undefined
   askAtMs: number
-  /** Without an answer. */
+  /** The number of attempts, for the back-off. */
   asked: number
 }
 
-/** After a change others are told of it at once; whether they all heard is asked when it has been quiet for so long. */
+/** Updates are pushed at once. Digests are compared after this long without a change. */
 const QUIET_MS = 1000
-/** And in a stream of changes at least so often. */
+/** The longest that continuous changes can postpone a comparison. */
 const IMPATIENT_MS = 5000
-/** What was missing here may be missing at the next one too. */
+/** The delay after a repair. It is short, because other neighbours may lack the same records. */
 const SOON_MS = 20
 const RETRY_MIN_MS = 1000
 const RETRY_MAX_MS = 60_000
@@ -34,7 +34,7 @@ export class Edges {
     return [...this.#edges.keys()]
   }
 
-  /** Whom there is no word of yet is asked at once. */
+  /** Sets the neighbours. New ones are due at once. */
   replace(neighbours: ReadonlySet<Uid>, nowMs: number): void {
     for (const uid of this.#edges.keys()) if (!neighbours.has(uid)) this.#edges.delete(uid)
     for (const uid of neighbours) {
@@ -42,7 +42,7 @@ export class Edges {
     }
   }
 
-  /** The map has changed. `byNews`: all who are concerned are being told. */
+  /** Schedules comparisons after a change. `byNews` means that the change is also being pushed. */
   changed(byNews: boolean, nowMs: number): void {
     for (const edge of this.#edges.values()) {
       edge.differsSinceMs ??= nowMs
@@ -52,7 +52,7 @@ export class Edges {
     }
   }
 
-  /** Whatever they have said before. */
+  /** Makes all neighbours due, even those in sync. */
   askAll(nowMs: number): void {
     for (const uid of this.#edges.keys()) this.#edges.set(uid, unasked(nowMs))
   }
@@ -62,7 +62,7 @@ export class Edges {
     if (edge !== undefined) edge.differsSinceMs = undefined
   }
 
-  /** Those to be asked now. Each is asked again, later each time, until it agrees. */
+  /** Returns the neighbours that are due, and schedules their retries with exponential back-off. */
   due(nowMs: number): Uid[] {
     const due: Uid[] = []
     for (const [uid, edge] of this.#edges) {

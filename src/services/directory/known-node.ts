@@ -1,4 +1,7 @@
-/** What the directory says of nodeIds: `node/<nodeId>`, `key/<nodeId>`, `impostor/<nodeId>`. Others may have written it: reading is total. */
+/**
+ * Parses the directory records `node/<nodeId>`, `key/<nodeId>` and `impostor/<nodeId>`. Any member may have
+ * written them, so the parsers accept any input and never throw.
+ */
 import { parseAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
 import type { MemberStatus } from '../../core/model/model.js'
 import type { JsonValue } from './directory.js'
@@ -8,25 +11,28 @@ export const KEY = 'key/'
 export const IMPOSTOR = 'impostor/'
 export const UNIT = 'unit/'
 
-/** What the cluster knows of a nodeId, whether it is a member now or not. */
+/** A current or former member, by nodeId. */
 export interface KnownNode {
   readonly nodeId: string
-  /** Of its newest incarnation. */
+  /** The uid of its newest incarnation. */
   readonly uid: Uid
-  /** Where that one is reached, or was: `host:port`. */
+  /** The `host:port` of that incarnation. */
   readonly address: string
   readonly roles: readonly string[]
-  /** `gone`: it is no member now. */
+  /** `gone` if it is not a member now. */
   readonly status: MemberStatus | 'gone'
-  /** Milliseconds since 1970 by the clock of whoever noted it: when it ended or, if nobody was there to note that, when it joined. Of a member: now. */
+  /**
+   * When it was last seen, in Unix milliseconds by the recording node's clock. For a member, this is now. For
+   * a former member it is the time of its removal or, if no leader recorded that, of its join.
+   */
   readonly seenAtMs: number
-  /** Only who knows its `nodeSecret` can be it. */
+  /** True if joining under this nodeId requires its `nodeSecret`. */
   readonly isBound: boolean
   /** Units that it runs, or ran last. */
   readonly units: readonly string[]
 }
 
-/** What a node writes of itself; whoever leads adds when it was gone. */
+/** The record that a node writes about itself. The leader updates `seenAtMs` on its removal. */
 export type NodeNote = Pick<KnownNode, 'uid' | 'address' | 'roles' | 'seenAtMs'>
 
 export function readNote(value: JsonValue | undefined): NodeNote | undefined {
@@ -43,7 +49,7 @@ export function readNote(value: JsonValue | undefined): NodeNote | undefined {
 export interface RefusedImpostor {
   readonly node: UniqueAddress
   readonly by: UniqueAddress
-  /** Of the member that had come up last at the time; 0 where that is not said. */
+  /** The highest up number at the time of the refusal, or 0 if it was not recorded. */
   readonly upNumberMax: number
 }
 

@@ -1,31 +1,31 @@
-/** Every bound of the directory. What comes off the wire is checked against these before anything is kept. */
+/** The limits of the directory. Received records are checked against them before they are merged. */
 export const DIRECTORY_LIMITS = {
   keyBytesMax: 512,
-  /** Of a value as JSON. */
+  /** The size of a value as JSON. */
   valueBytesMax: 16 * 1024,
-  /** Records, those removed and still remembered included, up to which this node's users may write. */
+  /** Local writes are refused above this many records, including tombstones. */
   recordsMax: 65_536,
-  /** Of all records as they travel, up to which this node's users may write. */
+  /** Local writes are refused above this total encoded size. */
   bytesMax: 16 * 1024 * 1024,
   /**
-   * Writes of many nodes side by side may exceed both together, by this factor: one node must take what the others have taken. Beyond it
-   * records are refused, and counted.
+   * Concurrent writers can together exceed both limits, and replicas must still converge. So received records
+   * are accepted up to this multiple. Further ones are refused and counted.
    */
   overshootMax: 4,
-  /** Changes a key can see; a higher version is a lie. */
+  /** A record with a higher version is malformed. */
   versionMax: 2 ** 48,
-  /** Records in a message, but for the last one, which may be longer. */
+  /** The target size of a message. Its last record may exceed it. */
   chunkBytes: 24 * 1024,
-  /** Longer messages are no words of this protocol. */
+  /** A longer message is malformed. */
   messageBytesMax: 64 * 1024,
   /**
-   * How long it is remembered that a record was removed. Whoever was away for longer may bring it back. Strategies end a partition within
-   * minutes; a day also covers a machine that is repaired.
+   * The lifetime of a tombstone. A node that was away for longer may resurrect the record. Downing ends a
+   * partition within minutes, and a day also covers the repair of a machine.
    */
   removedKeepMs: 24 * 3_600_000,
-  /** Newcomers with a `nodeSecret` whose keys a member holds until they are up. Beyond it the oldest binds its nodeId alone. */
+  /** Pending keys of joining nodes. Above this, the oldest joiner has to publish its key itself. */
   claimsMax: 4096,
-  /** Impostors that one node tells the others of within this time; all are in its own log. */
+  /** The rate at which one node reports impostors to the cluster. Its own log has all of them. */
   impostorsMax: 10,
   impostorsWithinMs: 10_000,
 } as const

@@ -1,4 +1,4 @@
-/** The directory of a live node: the machine with a clock, messages to other members, and a disk where there is one. */
+/** Runs the directory's replica on a node: connects it to the clock, messaging and the optional disk. */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
@@ -15,7 +15,6 @@ import { RecordStore } from './record-store.js'
 import { Replica } from './replica.js'
 import type { DirectoryMessage, ReplicaEffect, ReplicaInput } from './replica-io.js'
 
-/** Reserved for it. */
 const TOPIC = 'skein:directory'
 
 type Listener = (record: DirectoryRecord) => void
@@ -26,10 +25,10 @@ export class LiveDirectory implements HandedDirectory {
   readonly #store: RecordStore | undefined
   readonly #timer: OneTimer
   readonly #listeners = new Set<Listener>()
-  /** Told in the order in which they came to be, also where a listener writes. */
+  /** Queued notifications. The queue preserves their order if a listener writes. */
   #untold: DirectoryRecord[] = []
   #isTelling = false
-  /** Others have come, gone or changed their reachability since the machine was told. */
+  /** The membership has changed since it was last passed to the replica. */
   #isStale = true
   #isListening = false
   #looking: { cancel(): void } | undefined
@@ -54,7 +53,7 @@ export class LiveDirectory implements HandedDirectory {
       else if (!this.#mayTell(from.uid, message)) this.#refused += 1
       else this.#submit([{ type: 'message', from: from.uid, message }])
     })
-    // A thousand may come at once, and are looked at together.
+    // Coalesce membership events, because a thousand may arrive at once.
     const onMembers = () => {
       this.#isStale = true
       if (this.#replica.isEmpty || this.#isClosed) return
@@ -75,7 +74,7 @@ export class LiveDirectory implements HandedDirectory {
         if (member.uid === cluster.self.uid)
           this.#submit([{ type: 'joined', isAlone: cluster.state.members.length === 1 }])
       })
-    // The next incarnation begins with what this one knows, as another process would with what is on disk.
+    // The next incarnation starts from the current records, as if it had read them from disk.
     cluster.on('rejoining', ({ uid }) => {
       const records = this.#replica.records(clock.nowMs())
       this.#replica = new Replica({ self: uid, author: nodeId, random })
@@ -84,7 +83,7 @@ export class LiveDirectory implements HandedDirectory {
     })
   }
 
-  /** What is not known here was not known to anybody when this node joined. */
+  /** True once the initial sync has finished, or has timed out. */
   get isWhole(): boolean {
     return this.#replica.isWhole(this.#runtime.clock.nowMs())
   }
@@ -93,10 +92,10 @@ export class LiveDirectory implements HandedDirectory {
     return this.#replica.isCompared
   }
 
-  /** Finds out whether the others know something, where this node has not heard yet. */
+  /** Requests the initial sync, even if the local replica is empty. */
   ask(): void {
     if (this.#asking !== undefined || this.#isClosed) return
-    // Asked by the membership in the midst of a step, when there is no state to be read.
+    // Defer: the membership machine calls this during a step, when its state cannot be read.
     this.#asking = this.#runtime.clock.schedule(0, () => {
       this.#asking = undefined
       if (this.isWhole) return
@@ -105,13 +104,13 @@ export class LiveDirectory implements HandedDirectory {
     })
   }
 
-  /** What was kept on disk. Before the join; rejects with `ERR_SKEIN_STORAGE`. */
+  /** Loads the persisted records. Call it before joining. Rejects with `ERR_SKEIN_STORAGE`. */
   async load(): Promise<void> {
     const records = await this.#store?.load()
     if (records !== undefined) this.#submit([{ type: 'restore', records }])
   }
 
-  /** Resolves when all is on disk, as far as the disk takes it. */
+  /** Resolves when the pending writes have succeeded or failed. */
   async close(): Promise<void> {
     this.#isClosed = true
     this.#timer.arm(undefined)
@@ -164,7 +163,7 @@ export class LiveDirectory implements HandedDirectory {
   takeIn(from: Uid, key: string, record: unknown): boolean {
     const carried = readRecord(record)
     if (carried?.record.key !== key) return false
-    // Nothing is said of the rest of the sender's map.
+    // The digest -1 never matches, so the sender is not marked as in sync.
     const message = { type: 'records', digest: -1n, records: [carried], part: 'news' } as const
     if (this.#isClosed || !this.#mayTell(from, message)) return false
     this.#submit([{ type: 'message', from, message }])
@@ -176,13 +175,13 @@ export class LiveDirectory implements HandedDirectory {
   }
 
   onChange(listener: Listener): () => void {
-    // Its own, so that a listener given twice is called twice, and ended one by one.
+    // Wrap the listener, so that the same function can subscribe twice.
     const own: Listener = (record) => listener(record)
     this.#listeners.add(own)
     return () => this.#listeners.delete(own)
   }
 
-  /** `directoryMalformed`: messages that were none. `directoryRefused`: words of strangers, and records for which there was no room. */
+  /** `directoryRefused` counts messages from non-members, and records that exceeded the limits. */
   counters(): Readonly<Record<string, number>> {
     return { directoryMalformed: this.#malformed, directoryRefused: this.#refused }
   }
@@ -191,7 +190,7 @@ export class LiveDirectory implements HandedDirectory {
     if (this.#isClosed) return
     const nowMs = this.#runtime.clock.nowMs()
     const effects = [...this.#replica.handle(inputs, nowMs)]
-    // Who is there matters only to those that have something to tell.
+    // Optimisation: an empty replica sends nothing, so it does not need the member list.
     if (this.#isStale && this.#isListening && !this.#replica.isEmpty) {
       this.#isStale = false
       effects.push(...this.#replica.handle([{ type: 'members', others: this.#others() }], nowMs))
@@ -201,7 +200,7 @@ export class LiveDirectory implements HandedDirectory {
     this.#tell()
   }
 
-  /** Whoever reaches this node can send it messages, members or not. Before it is a member itself it only hears that there is something to know. */
+  /** Accepts messages only from members. Before this node has joined, it accepts `compare` from any node. */
   #mayTell(from: Uid, { type }: DirectoryMessage): boolean {
     const { members, self } = this.#runtime.cluster.state
     const isKnown = (uid: Uid) => members.some((member) => member.uid === uid)
@@ -227,7 +226,7 @@ export class LiveDirectory implements HandedDirectory {
     }
   }
 
-  /** What cannot be sent now is made up for by the next comparison. */
+  /** A failed send is only logged, because anti-entropy repairs the loss. */
   #send(to: Uid, message: DirectoryMessage): void {
     const { cluster, logger } = this.#runtime
     try {

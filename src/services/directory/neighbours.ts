@@ -1,11 +1,11 @@
 /**
- * With whom a node compares its map. Each pair is of one mind about it, and all pairs together connect everybody: once every pair agrees,
- * all do. In a large cluster it is a few, however many there are.
+ * Chooses the members with which a node compares its replica. The relation is symmetric and the graph is
+ * connected, so all replicas agree once all pairs do. The number of neighbours is bounded.
  */
 import type { Uid } from '../../core/model/address.js'
 import { ringPosition } from '../../core/model/hash.js'
 
-/** Up to so many others each one is a neighbour. */
+/** With up to this many other members, all of them are neighbours. */
 export const NEIGHBOURS_MAX = 8
 
 export function neighboursOf(self: Uid, others: readonly Uid[]): ReadonlySet<Uid> {
@@ -19,7 +19,7 @@ export function neighboursOf(self: Uid, others: readonly Uid[]): ReadonlySet<Uid
   return found
 }
 
-/** The two next to `self` on one ring. */
+/** Returns the predecessor and the successor of `self` on one hash ring. */
 function besides(self: Uid, others: readonly Uid[], ring: number): [Uid, Uid] {
   const own = ringPosition(self, ring)
   let before = others[0] as Uid
@@ -28,7 +28,7 @@ function besides(self: Uid, others: readonly Uid[], ring: number): [Uid, Uid] {
   let most = Number.NEGATIVE_INFINITY
   for (const uid of others) {
     const at = ringPosition(uid, ring)
-    // Two at one place stand in the order of their uids.
+    // Uids break ties between equal positions.
     const isAfter = at > own || (at === own && uid > self)
     const ahead = isAfter ? at - own : at - own + 2 ** 32
     if (ahead < least || (ahead === least && uid < after)) {

@@ -1,12 +1,12 @@
-/** The key that a nodeId is bound to: Ed25519, made from the node's secret, so that there is no file to lose. */
+/** Proves ownership of a nodeId. The Ed25519 key is derived from `nodeSecret`, so there is no key file. */
 import { createPrivateKey, createPublicKey, hkdfSync, type KeyObject, sign, verify } from 'node:crypto'
 import { formatAddress, type UniqueAddress } from '../../core/model/address.js'
 import type { IdentityProof } from '../../core/model/model.js'
 
-/** PKCS #8 of an Ed25519 key, up to its 32 bytes; RFC 8410. */
+/** The PKCS #8 prefix of a 32-byte Ed25519 key (RFC 8410). */
 const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex')
 
-/** Shows that whoever knows `secret` is starting this incarnation, at this address: of no use to anybody who has overheard it. */
+/** Signs the cluster name, nodeId, uid and address, so that no other incarnation can replay the proof. */
 export function proofOf(secret: Uint8Array, cluster: string, self: UniqueAddress): IdentityProof {
   const seed = Buffer.from(hkdfSync('sha256', secret, '', `skein node key ${self.nodeId}`, 32))
   const key = createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, seed]), format: 'der', type: 'pkcs8' })
@@ -23,7 +23,7 @@ export function isProven(
     const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' })
     return verify(null, claimOf(cluster, peer), key, signature)
   } catch {
-    // Not every 32 bytes are a key.
+    // The bytes are not a valid public key.
     return false
   }
 }

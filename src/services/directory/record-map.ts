@@ -1,6 +1,6 @@
 /**
- * The records of one node: a lattice. Whatever is merged in whatever order, and however often, the same records stand in the end.
- * What was removed is remembered for a time, since an old copy of it may still come from a node that was away.
+ * The records of one replica, as a last-writer-wins map. Merging is commutative and idempotent. A removal
+ * leaves a tombstone for `removedKeepMs`, because a returning node may still have the old record.
  */
 import type { DirectoryRecord } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
@@ -8,7 +8,7 @@ import { BUCKETS, type Entry, order, precedence, type Written } from './record.j
 
 const { removedKeepMs, recordsMax, bytesMax, overshootMax } = DIRECTORY_LIMITS
 
-/** Others forget a removal a moment later, and still tell of it: so long it is ignored instead of learned anew. */
+/** An expired tombstone is ignored for this long, because peers may expire theirs slightly later. */
 const IGNORE_MS = 3_600_000
 
 export class RecordMap {
@@ -20,7 +20,7 @@ export class RecordMap {
   #bytes = 0
   #dueMs = Number.POSITIVE_INFINITY
 
-  /** Removed ones included. */
+  /** Includes tombstones. */
   get size(): number {
     return this.#entries.size
   }
@@ -37,7 +37,7 @@ export class RecordMap {
     return this.#entries.get(key)
   }
 
-  /** Of the newest record of this key that is remembered in any way; 0 without one. */
+  /** The newest known version of the key, including that of a recently expired tombstone, or 0. */
   versionOf(key: string): number {
     return this.#remembered(key)?.record.version ?? 0
   }
@@ -53,14 +53,14 @@ export class RecordMap {
     return found.sort((a, b) => order(a.key, b.key))
   }
 
-  /** Whether there is room for one more record of `bytes`; `factor` is 1 for those written here. */
+  /** Whether a record of `bytes` fits the limits. `factor` is 1 for local writes. */
   hasRoom(key: string, bytes: number, factor: number = overshootMax): boolean {
     const before = this.#entries.get(key)
     const isFew = before !== undefined || this.#entries.size < factor * recordsMax
     return isFew && this.#bytes + bytes - (before?.bytes ?? 0) <= factor * bytesMax
   }
 
-  /** What stands here, or is ignored since it was forgotten, is at least as good. */
+  /** True if this map has the same record or a newer one. */
   knows(written: Written): boolean {
     const before = this.#remembered(written.record.key)
     return before !== undefined && precedence(written, before) <= 0
@@ -81,12 +81,12 @@ export class RecordMap {
     return 'changed'
   }
 
-  /** When a removal is to be forgotten next. */
+  /** When the next tombstone expires. */
   nextDeadline(): number | undefined {
     return this.#dueMs === Number.POSITIVE_INFINITY ? undefined : this.#dueMs
   }
 
-  /** Forgets what was removed long enough ago, and returns its keys. */
+  /** Deletes the expired tombstones, and returns their keys. */
   expire(nowMs: number): string[] {
     if (nowMs < this.#dueMs) return []
     const keys: string[] = []

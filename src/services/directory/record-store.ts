@@ -1,11 +1,11 @@
-/** The directory in a node's `dataDir`: read once, before the join; then what has changed is written in batches, one at a time. */
+/** Persists the directory in `dataDir`. Changes are written in batches, one batch at a time. */
 import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Change, StoragePart } from '../storage/storage.js'
 import { parse, plainRecord, readRecord } from './codec.js'
 import type { Carried } from './replica-io.js'
 
-/** After the disk has refused. */
+/** The delay after a failed write. */
 const RETRY_MS = 5000
 
 export class RecordStore {
@@ -14,7 +14,7 @@ export class RecordStore {
   readonly #logger: Logger
   #waiting = new Map<string, Carried | undefined>()
   #writing: Promise<void> | undefined
-  /** The last batch that was begun. */
+  /** The latest write. */
   #batch: Promise<void> | undefined
   #retry: { cancel(): void } | undefined
   #isClosing = false
@@ -25,7 +25,7 @@ export class RecordStore {
     this.#logger = logger
   }
 
-  /** What is no record is passed over, and told. Rejects with `ERR_SKEIN_STORAGE`. */
+  /** Skips malformed records with a warning. Rejects with `ERR_SKEIN_STORAGE`. */
   async load(): Promise<Carried[]> {
     const records: Carried[] = []
     let damaged = 0
@@ -43,19 +43,19 @@ export class RecordStore {
     return records
   }
 
-  /** Undefined: it is forgotten. */
+  /** Queues a write. Undefined deletes the key. */
   note(key: string, carried: Carried | undefined): void {
     this.#waiting.set(key, carried)
     this.#start()
   }
 
-  /** Resolves when all that was noted has been written, or refused: with the batch under way, or the one after it. */
+  /** Resolves when the queued changes are written or have failed. They are in this batch or the next. */
   async stored(): Promise<void> {
     await this.#batch
     await this.#batch
   }
 
-  /** What waits is written, or the disk refuses it again. */
+  /** Makes one last attempt to write the queued changes. */
   async close(): Promise<void> {
     this.#isClosing = true
     this.#retry?.cancel()
@@ -69,7 +69,7 @@ export class RecordStore {
   }
 
   async #writeAll(): Promise<void> {
-    // What changes in one turn is written together.
+    // Batch the changes of one turn.
     await undefined
     while (this.#waiting.size > 0 && this.#retry === undefined && !this.#isClosing) {
       this.#batch = this.#write()
@@ -100,7 +100,7 @@ export class RecordStore {
   }
 }
 
-/** With the time of day at which it was removed, since a node's own clock begins anew with it. */
+/** Includes the wall-clock time of a removal, because the monotonic clock restarts with the process. */
 function bytesOf(carried: Carried): Uint8Array {
   return Buffer.from(JSON.stringify([Date.now() - carried.removedForMs, plainRecord(carried)]))
 }

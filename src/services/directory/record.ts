@@ -1,25 +1,25 @@
-/** A record with what is reckoned from it once: its place and its part in the digest. */
+/** Validates, hashes and orders directory records. */
 import crypto from 'node:crypto'
 import { mix } from '../../core/model/hash.js'
 import type { DirectoryRecord, JsonValue } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 
-/** Records are compared in so many groups, by a hash of their keys. */
+/** Anti-entropy compares records in this many buckets, chosen by a hash of the key. */
 export const BUCKETS = 256
 
 export interface Written {
   readonly record: DirectoryRecord
-  /** The value as JSON; empty for what was removed. */
+  /** The value as JSON. Empty for a tombstone. */
   readonly text: string
 }
 
 export interface Entry extends Written {
   readonly bucket: number
-  /** 64 bits over all of it. */
+  /** A 64-bit hash of the key, version, author and value. */
   readonly hash: bigint
-  /** As it travels, about. */
+  /** The approximate encoded size. */
   readonly bytes: number
-  /** By this node's clock. Undefined while it stands. */
+  /** For a tombstone, the time of removal on this node's clock. */
   readonly removedAtMs: number | undefined
 }
 
@@ -36,14 +36,14 @@ export function isName(value: unknown, bytesMax: number): value is string {
   )
 }
 
-/** A copy of `value` as JSON has it, with its text; undefined for what JSON cannot say or what is too long. */
+/** Returns a JSON copy of `value` and its text, or undefined if it is too large or not serialisable. */
 export function jsonOf(value: unknown): { readonly value: JsonValue; readonly text: string } | undefined {
   try {
     const text: string | undefined = JSON.stringify(value)
     if (text === undefined || Buffer.byteLength(text) > DIRECTORY_LIMITS.valueBytesMax) return undefined
     return { value: JSON.parse(text) as JsonValue, text }
   } catch {
-    // A cycle, a BigInt, a `toJSON` that throws, or deeper than the stack.
+    // The value has a cycle, a BigInt or a `toJSON` that throws, or is nested too deeply.
     return undefined
   }
 }
@@ -67,17 +67,14 @@ function bucketOf(key: string): number {
   return place % BUCKETS
 }
 
-/**
- * Above 0 where `a` stands against `b`. The text decides only between two writes that an author made of one version: it forgot the first
- * when it was restarted.
- */
+/** Positive if `a` wins over `b`. The text breaks the tie if a restarted author has reused a version. */
 export function precedence(a: Written, b: Written): number {
   return (
     a.record.version - b.record.version || order(a.record.author, b.record.author) || order(a.text, b.text)
   )
 }
 
-/** By code units, the same on every machine. */
+/** Compares by code units, independently of the locale. */
 export function order(a: string, b: string): number {
   return a < b ? -1 : Number(a > b)
 }

@@ -1,6 +1,7 @@
 /**
- * Who has been a member under which nodeId, and whose it is. A node with a `nodeSecret` binds its nodeId to a key when it has come up;
- * members then let nobody else in under it, whether its owner lives or not.
+ * Records current and former members in the directory, and checks the ownership of nodeIds. A node with a
+ * `nodeSecret` binds its nodeId to a key when it comes up. Members then refuse other nodes under that nodeId,
+ * even while the owner is not running.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { formatAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
@@ -25,7 +26,7 @@ import { isProven, proofOf } from './node-key.js'
 export interface RegistrySettings {
   readonly cluster: string
   readonly nodeSecret: Uint8Array | undefined
-  /** This node has a `dataDir`, or another reason to be remembered. */
+  /** The node is to be recorded even without a `nodeSecret`, for example because it has a `dataDir`. */
   readonly isDurable: boolean
 }
 
@@ -36,11 +37,11 @@ export class Registry {
   readonly #directory: LiveDirectory
   readonly #settings: RegistrySettings
   #proof: IdentityProof | undefined
-  /** What this node has written of itself. */
+  /** This node's own record. */
   #noted: { readonly key: string; readonly note: NodeNote } | undefined
-  /** Keys of those that were let in here under a nodeId that is nobody's, until they are up. */
+  /** The keys of joiners that this node admitted under an unbound nodeId, until they are up. */
   readonly #claims = new Map<Uid, { readonly nodeId: string; readonly key: string }>()
-  /** When impostors were reported from here. */
+  /** The times of this node's recent impostor reports. */
   #reportedMs: readonly number[] = []
 
   constructor(runtime: ServiceRuntime, directory: LiveDirectory, settings: RegistrySettings) {
@@ -65,14 +66,14 @@ export class Registry {
     })
   }
 
-  /** For the membership of this node, once its address is known. */
+  /** Returns the identity checks for this incarnation's membership machine. */
   rules(self: UniqueAddress): IdentityRules {
     const { nodeSecret, cluster } = this.#settings
     this.#proof = nodeSecret && proofOf(nodeSecret, cluster, self)
     return { proof: this.#proof, identify: (peer, proof) => this.#identify(peer, proof) }
   }
 
-  /** In the order of their nodeIds. */
+  /** Sorted by nodeId. */
   known(): readonly KnownNode[] {
     const units = this.#units()
     const known = new Map<string, KnownNode>()
@@ -99,7 +100,7 @@ export class Registry {
     return units
   }
 
-  /** Asked in the midst of a step of the membership: reads nothing but the directory. */
+  /** Runs during a step of the membership machine, so it must not read the cluster state. */
   #identify(peer: UniqueAddress, proof: IdentityProof | undefined): IdentityVerdict {
     const key = this.#keyOf(peer.nodeId)
     if (proof !== undefined && !isProven(proof, this.#settings.cluster, peer)) return 'impostor'
@@ -113,7 +114,10 @@ export class Registry {
     return 'owner'
   }
 
-  /** The owner's own word takes a lane, which is not open yet: until then the nodeId would be anybody's, and for good if the owner dies first. */
+  /**
+   * Binds the key on behalf of a new member. The member's own write needs a lane that is not yet open, and
+   * would be lost if the member crashed first.
+   */
   #witness({ nodeId, uid }: Member): void {
     const claim = this.#claims.get(uid)
     this.#claims.delete(uid)
@@ -126,7 +130,7 @@ export class Registry {
   }
 
   /**
-   * Of two that claim a new nodeId at once, one comes up. That one binds it, and no other.
+   * Records this node once it is up. Of two nodes that claim a new nodeId at once, only one gets this far.
    */
   #enter({ nodeId, uid, address, roles }: Member): void {
     if (this.#proof !== undefined) this.#put(KEY + nodeId, textOf(this.#proof))
@@ -136,7 +140,7 @@ export class Registry {
     this.#put(NODE + nodeId, note)
   }
 
-  /** The end of the last incarnation may be noted after the beginning of this one. */
+  /** Rewrites this node's record if, for example, the removal of its predecessor has overwritten it. */
   #insist(value: JsonValue | undefined): void {
     if (this.#noted === undefined || readNote(value)?.uid === this.#noted.note.uid) return
     this.#put(this.#noted.key, this.#noted.note)
@@ -147,7 +151,7 @@ export class Registry {
     if (note?.uid === uid) this.#put(NODE + nodeId, { ...note, seenAtMs: Date.now() })
   }
 
-  /** A directory that is full says so to the log: what a member is told of must not fail for it. */
+  /** Only logs a failure, because a full directory must not break the delivery of membership events. */
   #put(key: string, value: JsonValue): void {
     try {
       this.#directory.put(key, value)
@@ -156,11 +160,11 @@ export class Registry {
     }
   }
 
-  /** Whoever knocks again and again must not keep all members busy with it. */
+  /** Reports an impostor to all members, with a rate limit. */
   #report(node: UniqueAddress): void {
     const nowMs = this.#runtime.clock.nowMs()
     const lately = this.#reportedMs.filter((atMs) => atMs + impostorsWithinMs > nowMs)
-    // Only bound ones, of which there is a number: a broken proof comes under any name.
+    // Report only bound nodeIds. An invalid proof can carry any name, and could fill the directory.
     if (this.#keyOf(node.nodeId) === undefined || lately.length >= impostorsMax) return
     this.#reportedMs = [...lately, nowMs]
     const { self, state } = this.#runtime.cluster
@@ -171,13 +175,13 @@ export class Registry {
     this.#put(IMPOSTOR + node.nodeId, { node: refused, by, upNumberMax })
   }
 
-  /** A newcomer is not told of what was before it. While it catches up, old refusals arrive among new ones. */
+  /** Emits `impostorRefused`, except for old refusals that arrive during the initial sync. */
   #tellOfImpostor(value: JsonValue | undefined): void {
     const refusal = readImpostor(value)
     if (refusal === undefined) return
     const { node, by, upNumberMax } = refusal
     const { self, members } = this.#runtime.cluster.state
-    // Up numbers begin anew with each cluster, and the directory outlives it.
+    // Up numbers restart with each cluster, so also check that the reporter is a current member.
     const wasUp =
       self.upNumber > 0 && self.upNumber <= upNumberMax && members.some(({ uid }) => uid === by.uid)
     if (wasUp || this.#directory.isWhole) this.#runtime.publish({ type: 'impostorRefused', node, by })

@@ -1,24 +1,24 @@
-/** What goes into the machine of the directory and comes out of it, and what one says to another. */
+/** The inputs, effects and messages of the directory's state machine. */
 import type { Uid } from '../../core/model/address.js'
 import type { DirectoryRecord } from './directory.js'
 import type { Entry, Written } from './record.js'
 
-/** A record on its way. */
+/** A record as it is sent or persisted. */
 export interface Carried extends Written {
-  /** How long ago it was removed. 0 while it stands. */
+  /** The age of a tombstone, otherwise 0. */
   readonly removedForMs: number
 }
 
 export type DirectoryMessage =
-  /** Of the sender's whole map. Whoever has the same says so, once; whoever has not answers with `buckets`. */
+  /** The digest of the sender's map. The receiver replies with `compare` if it matches, else `buckets`. */
   | {
       readonly type: 'compare'
       readonly digest: bigint
-      /** The sender has heard of all that the others have. */
+      /** The sender has finished its initial sync. */
       readonly isWhole: boolean
       readonly isAnswer: boolean
     }
-  /** The digests of groups of records, by their number; those not named are empty. Answered with the records of those that differ. */
+  /** The digests of the non-empty buckets. The receiver replies with the records of those that differ. */
   | {
       readonly type: 'buckets'
       readonly buckets: ReadonlyMap<number, bigint>
@@ -26,10 +26,10 @@ export type DirectoryMessage =
     }
   | {
       readonly type: 'records'
-      /** Of the sender's whole map. */
+      /** The digest of the sender's whole map. */
       readonly digest: bigint
       readonly records: readonly Carried[]
-      /** `news` has just changed; `more` and `last` answer `buckets`. */
+      /** `news` pushes recent updates. `more` and `last` are the chunks of a reply to `buckets`. */
       readonly part: 'news' | 'more' | 'last'
     }
 
@@ -37,26 +37,26 @@ export type ReplicaInput =
   /** The other members that can be reached now. */
   | { readonly type: 'members'; readonly others: readonly Uid[] }
   | { readonly type: 'message'; readonly from: Uid; readonly message: DirectoryMessage }
-  /** A write of this node's user; `text` is empty to remove it. */
+  /** A local write. An empty `text` removes the key. */
   | {
       readonly type: 'write'
       readonly key: string
       readonly value: DirectoryRecord['value']
       readonly text: string
-      /** Its version is at least this. */
+      /** The minimum version of the new record. */
       readonly rank?: number
     }
-  /** This node has become a member, alone or of a cluster that may know something. */
+  /** This node has become a member. If it is alone, it needs no initial sync. */
   | { readonly type: 'joined'; readonly isAlone: boolean }
-  /** It matters now whether anything is known: neighbours are asked even by who knows nothing. */
+  /** Compare with the neighbours even if the local map is empty. */
   | { readonly type: 'ask' }
-  /** What was kept on disk, before anything else. */
+  /** The persisted records. This input comes first. */
   | { readonly type: 'restore'; readonly records: readonly Carried[] }
 
 export type ReplicaEffect =
   | { readonly type: 'send'; readonly to: Uid; readonly message: DirectoryMessage }
   | { readonly type: 'changed'; readonly entry: Entry }
-  /** A removal is no longer remembered. */
+  /** A tombstone has expired. */
   | { readonly type: 'forgotten'; readonly key: string }
-  /** There is no room for what others have. */
+  /** A received record exceeded the limits. */
   | { readonly type: 'refused'; readonly key: string; readonly from: Uid }

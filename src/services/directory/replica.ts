@@ -1,8 +1,9 @@
 /**
- * The directory of one node, without I/O: `handle(inputs, now) -> effects` and `nextDeadline()`.
+ * The sans-IO state machine of a directory replica.
  *
- * A change goes to the neighbours at once, and in a large cluster from there to theirs. Neighbours then compare digests until both have
- * the same, whatever was lost; what differs they exchange in groups. When all agree nothing is sent, and an empty map sends nothing at all.
+ * A replica pushes each update to its neighbours, and in a large cluster they forward it. Anti-entropy
+ * repairs losses: neighbours compare digests, and exchange the buckets that differ. Replicas that are in sync
+ * or empty send nothing.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { DirectoryRecord } from './directory.js'
@@ -20,15 +21,15 @@ export interface ReplicaSettings {
   readonly random: () => number
 }
 
-/** What changes within it travels together. */
+/** Updates within this time are sent together. */
 const GATHER_MS = 1
-/** In a large cluster each record passes every pair of neighbours: when many write at once, what follows the first news waits for company. */
+/** The minimum interval between pushes in a large cluster, where every update crosses every link. */
 const APART_MS = 50
-/** Whoever has something to tell a newcomer has tried more than once by then. */
+/** The timeout of the initial sync. By then, a neighbour that has records has offered them repeatedly. */
 const WHOLE_AFTER_MS = 5000
 /**
- * One neighbour at a time fills a map that lacks much; after this another may. In a large cluster none does sooner: while many write, digests always
- * differ, and one exchange after the other would leave no time for the news that makes them equal.
+ * A replica pulls from one neighbour at a time, for at most this long. In a large cluster this is also the
+ * minimum interval. Under many writes digests always differ, and continuous pulls would starve the pushes.
  */
 const FILL_MS = 1000
 
@@ -36,25 +37,27 @@ type RecordsMessage = Extract<DirectoryMessage, { readonly type: 'records' }>
 type BucketsMessage = Extract<DirectoryMessage, { readonly type: 'buckets' }>
 
 export class Replica {
-  /** It is whole by the word of another member, and not only because nobody has spoken. */
+  /** True if another member has confirmed the initial sync. */
   isCompared = false
   readonly #settings: ReplicaSettings
   readonly #map = new RecordMap()
   readonly #edges: Edges
-  /** Keys to tell the neighbours of, with who told this node. */
+  /** The keys to push, each with the neighbour from which its update came. */
   readonly #news = new Map<string, Uid | undefined>()
   #newsAtMs = 0
   #toldMs = Number.NEGATIVE_INFINITY
-  /** In a small cluster whoever writes tells everybody. */
+  /** False in a small cluster, where the writer reaches all members directly. */
   #passesOn = false
   #filling: { readonly from: Uid; readonly untilMs: number } | undefined
-  /** Written before anything was heard of the others: newer than what they have, whatever its version. Undefined from then on. */
+  /**
+   * Keys written before the first sync. They win over received records of any version. Undefined after it.
+   */
   #early: Set<string> | undefined = new Set()
-  /** From when on this node counts as knowing all that the others do. */
+  /** When the initial sync counts as finished. */
   #wholeAtMs = Number.POSITIVE_INFINITY
   #isAsking = false
   #isMember = false
-  /** Who had something to tell before this node was a member, and could not be answered. */
+  /** A node that offered records before this node had joined. The replica pulls from it after the join. */
   #knocked: Uid | undefined
   #effects: ReplicaEffect[] = []
   #nowMs = 0
@@ -64,12 +67,12 @@ export class Replica {
     this.#edges = new Edges(settings.random)
   }
 
-  /** Nothing is known, and nothing remembered that was removed. */
+  /** True if there are neither records nor tombstones. */
   get isEmpty(): boolean {
     return this.#map.size === 0
   }
 
-  /** Whether this node has heard of all that was known when it joined: what it does not know is not known. */
+  /** True once the initial sync has finished or timed out. A missing key then counts as absent everywhere. */
   isWhole(nowMs: number): boolean {
     return nowMs >= this.#wholeAtMs
   }
@@ -87,12 +90,12 @@ export class Replica {
     return this.#map.list(prefix)
   }
 
-  /** All that is known, and what is remembered to be removed. */
+  /** All records, including tombstones. */
   records(nowMs: number): readonly Carried[] {
     return [...this.#map.entries()].map((entry) => carriedOf(entry, nowMs))
   }
 
-  /** Whether this node's user may write a value of this text. */
+  /** Whether a local write fits the limits. */
   hasRoom(key: string, text: string): boolean {
     return this.#map.hasRoom(key, this.#written(key, null, text).bytes, 1)
   }
@@ -144,7 +147,7 @@ export class Replica {
     else if (message.type === 'buckets') this.#fill(from, message)
     else if (message.digest === this.digest) {
       this.#agree(from)
-      // Before it joins anybody may say so: it asks again then.
+      // Before the join, the sender may not be a member. The replica compares again after the join.
       if (message.isWhole && this.#isMember) {
         this.#wholeAtMs = Math.min(this.#wholeAtMs, this.#nowMs)
         this.isCompared = true
@@ -161,7 +164,7 @@ export class Replica {
     this.#edges.askAll(this.#nowMs)
   }
 
-  /** Others that have more are asked later, for there may be nothing left to ask for then. */
+  /** Pulls from one neighbour. Others wait, because this pull may already repair the difference. */
   #askToFill(from: Uid): void {
     if (!this.#isMember) {
       this.#knocked ??= from
@@ -177,7 +180,7 @@ export class Replica {
     return new Map([...this.#map.buckets.entries()].filter(([, hash]) => hash !== 0n))
   }
 
-  /** Hands over what differs, and asks for the same. */
+  /** Sends the records of the buckets that differ, and requests the peer's. */
   #fill(to: Uid, { buckets, isAnswer }: BucketsMessage): void {
     const own = this.#map.buckets
     const differing = new Set(own.flatMap((hash, at) => (hash === (buckets.get(at) ?? 0n) ? [] : at)))
@@ -192,7 +195,7 @@ export class Replica {
     const isNews = part === 'news'
     let changes = 0
     for (const carried of records) {
-      // In a large cluster most of what arrives has arrived before.
+      // Optimisation: in a large cluster most records are duplicates, so skip hashing them.
       if (this.#map.knows(carried)) continue
       const entry = this.#received(carried)
       if (this.#standsByEarly(entry)) continue
@@ -207,11 +210,14 @@ export class Replica {
     if (part === 'last' && this.#filling?.from === from && !this.#passesOn) this.#filling = undefined
     if (digest !== this.digest) return
     this.#agree(from)
-    // Its answer says whether there is more to be heard.
+    // The reply confirms the initial sync.
     if (part === 'last') this.#send(from, this.#comparison(this.isWhole(this.#nowMs)))
   }
 
-  /** What was written here before the others were heard is written again above what they have; once, for two may have done so. */
+  /**
+   * Repeats a write from before the first sync, above the received version. It does so only once, because two
+   * nodes could otherwise outbid each other forever.
+   */
   #standsByEarly(theirs: Entry): boolean {
     const { key, version } = theirs.record
     const own = this.#map.get(key)
@@ -231,7 +237,7 @@ export class Replica {
     const before = this.#map.get(key)
     const isSame = (before?.text ?? '') === text && rank <= this.#map.versionOf(key)
     if (isSame && (text === '' || before?.record.author === this.#settings.author)) return
-    // A rank says by itself which write is the later one: another node may have written since.
+    // A ranked write is never repeated: its rank orders it, and another node may have written since.
     if (rank === 0) this.#early?.add(key)
     this.#put(this.#written(key, value, text, Math.max(rank - 1, this.#map.versionOf(key))))
   }
@@ -254,7 +260,7 @@ export class Replica {
     this.#changed(true)
   }
 
-  /** Until this node is whole it wants to hear so, and what changes meanwhile keeps digests from being the same. */
+  /** During the initial sync, compare again soon, because each change can spoil a comparison in flight. */
   #changed(byNews: boolean): void {
     this.#edges.changed(byNews && this.isWhole(this.#nowMs), this.#nowMs)
   }

@@ -1,8 +1,8 @@
-/** Why a session has ended, as its user is told. */
+/** The errors that tell the user why a session has ended. */
 import { SkeinError } from '../../errors.js'
 import type { SessionLoss } from './outgoing-io.js'
 
-/** `from`: the nodeId that the outbox itself names. */
+/** `from` is the sender's nodeId as recorded in the outbox. */
 export function copiedError(to: string, from?: string): SkeinError {
   const why =
     from === undefined

@@ -1,6 +1,7 @@
 /**
- * Messages one after another, as they wait, travel and are kept on disk: `u32 length [| u8 | topic] | bytes`, little-endian. The highest bit
- * of a length says that a topic follows; where there is none it is that of the message before.
+ * Encodes the messages of a batch. The outbox, the wire and the disk use the same little-endian format: `u32
+ * length [| u8 | topic] | bytes`. If the top bit of the length is set, a topic follows. Otherwise the entry
+ * has the topic of the previous one.
  */
 import { DATA_LIMITS } from '../../transport/limits.js'
 
@@ -9,11 +10,11 @@ const LENGTH_MASK = 0x7fff_ffff
 const LENGTH_BYTES = 4
 /** Below this a loop is quicker than `TypedArray.set`. */
 const LOOP_BYTES_MAX = 16
-/** Besides its bytes and its topic. */
+/** The size of an entry without its payload and topic. */
 export const ENTRY_OVERHEAD_BYTES = LENGTH_BYTES
 export const ENTRY_OVERHEAD_BYTES_MAX = LENGTH_BYTES + 1 + DATA_LIMITS.topicBytesMax
 
-/** Writes an entry and returns where it ends; `topic`: undefined when it is that of the entry before. */
+/** Writes an entry and returns its end offset. Omit `topic` if it equals that of the previous entry. */
 export function writeEntry(
   into: Buffer,
   at: number,
@@ -57,10 +58,10 @@ function wordAt(bytes: Buffer, at: number): number {
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
 }
 
-/** Reads entries that are known to be whole, one by one. */
+/** Iterates over entries that have already been validated. */
 export class EntryReader {
   topic = ''
-  /** Where the bytes of the message lie that was read last. */
+  /** The start and end offsets of the current payload. */
   from = 0
   to = 0
 

@@ -1,21 +1,22 @@
 /**
- * What the two ends of a session say to each other, little-endian. Sequences are 48 bits wide. A `batch` carries messages and, in a
- * place that is always there, what its sender has to acknowledge of a session the other way.
+ * The wire format of sessions. Integers are little-endian, sizes are in bytes, and sequence numbers have 48
+ * bits. Every frame begins with `kind 1 | flags 1 | session 8`, followed by:
  *
- *   hello    kind | flags | session 8 | base 6                                  from the sender: I go on with `base`
- *   welcome  kind | flags | session 8 | epoch 4 | handled 6                      the receiver is ready; batches name this epoch
- *   batch    kind | flags | session 8 | epoch 4 | base 6 | first 6 | count 4 | transmission 4 | ack 28 | entries
- *   ack      kind | flags | session 8 | epoch 4 | handled 6 | arrived 6 | transmission 4 | refused 6 + 6 | (from 6 | to 6)*
- *   unknown  kind | flags | session 8 | epoch 4                                  the receiver has never heard of it, or forgotten it; epoch 0: has it with another node
- *   end      kind | flags | session 8 | epoch 4                                  from the sender: there will be no more
+ * - hello: `base 6`. The sender opens or resumes the session at `base`.
+ * - welcome: `epoch 4 | handled 6`. The receiver accepts batches of this epoch.
+ * - batch: `epoch 4 | base 6 | first 6 | count 4 | transmission 4 | ack 28 | entries`. The `ack` slot can
+ *   carry an ack for a session in the opposite direction.
+ * - ack: `epoch 4 | handled 6 | arrived 6 | transmission 4 | refused 6 + 6 | (from 6 | to 6)*`.
+ * - unknown: `epoch 4`. The receiver does not know the session. Epoch 0 means that another node owns it.
+ * - end: `epoch 4`. The sender has closed the session.
  */
 import { SESSION_LIMITS } from './limits.js'
 
 export const FrameKind = { hello: 1, welcome: 2, batch: 3, ack: 4, unknown: 5, end: 6 } as const
 
-/** Of a hello: the session may be gone on with by another incarnation of its sender. */
+/** Flag of a hello: a later incarnation of the sender may resume the session. */
 const DURABLE = 1
-/** Of a batch: there is something in its place for an acknowledgement. */
+/** Flag of a batch: the ack slot is filled. */
 const WITH_ACK = 1
 
 const SESSION_AT = 2
@@ -26,11 +27,10 @@ const SEQUENCE_MAX = 2 ** (8 * SEQUENCE_BYTES) - 1
 const RANGE_BYTES = 2 * SEQUENCE_BYTES
 const SLOT_AT = BODY_AT + 2 * SEQUENCE_BYTES + 8
 const SLOT_BYTES = 8 + 4 + 2 * SEQUENCE_BYTES + 4
-/** A batch begins with so many bytes before its entries. */
 export const BATCH_HEAD_BYTES = SLOT_AT + SLOT_BYTES
 const ACK_BYTES = BODY_AT + 4 * SEQUENCE_BYTES + 4
 
-/** From and to, both included. */
+/** An inclusive range of sequence numbers. */
 export type Range = readonly [from: number, to: number]
 
 export interface Ack {
@@ -42,19 +42,19 @@ export interface Ack {
   readonly arrived: number
   /** The latest transmission that has arrived. */
   readonly transmission: number
-  /** Messages that nobody there handles, 0 to 0 for none; said until the sender has moved on. */
+  /** Messages that no handler accepted, or [0, 0]. Repeated until the sender's `base` has passed them. */
   readonly refused: Range
-  /** What has arrived beyond a gap, in order. */
+  /** Selective acks: the ranges that arrived after a gap, in ascending order. */
   readonly ranges: readonly Range[]
 }
 
 export interface BatchHead {
   readonly session: string
   readonly epoch: number
-  /** What lies before is acknowledged or given up: it will not be sent again. */
+  /** Earlier messages are acknowledged or dropped, and will not be resent. */
   readonly base: number
   readonly first: number
-  /** 0: a question how far the receiver has come. */
+  /** An empty batch asks for an ack. */
   readonly count: number
   readonly transmission: number
 }
@@ -71,7 +71,7 @@ export type Frame =
       readonly kind: 'batch'
       readonly ack: Ack | undefined
       readonly bytes: Buffer
-      /** Where its entries begin. */
+      /** The offset of the first entry. */
       readonly at: number
     } & BatchHead)
   | ({ readonly kind: 'ack' } & Ack)
@@ -107,7 +107,7 @@ export function ackFrame(ack: Ack): Buffer {
   return frame
 }
 
-/** Writes the head of a batch in front of its entries, and nothing into the place for an acknowledgement. */
+/** Writes the header in front of the entries, with an empty ack slot. */
 export function writeBatchHead(into: Buffer, at: number, head: BatchHead): void {
   into[at] = FrameKind.batch
   into[at + 1] = 0
@@ -120,7 +120,7 @@ export function writeBatchHead(into: Buffer, at: number, head: BatchHead): void 
   into.fill(0, next, next + SLOT_BYTES)
 }
 
-/** An acknowledgement without ranges and refusals rides along with a batch. */
+/** Piggybacks an ack on a batch. The slot has no room for ranges or refusals. */
 export function addAck(batch: Buffer, ack: Ack): void {
   batch[1] = WITH_ACK
   batch.write(ack.session, SLOT_AT, 'hex')
@@ -138,7 +138,7 @@ function begin(kind: number, session: string, length: number, epoch = 0): Buffer
   return frame
 }
 
-/** Undefined for what is no frame. Entries are not looked into. */
+/** Returns undefined for a malformed frame. Does not validate the entries. */
 export function readFrame(lent: Uint8Array): Frame | undefined {
   const { length } = lent
   if (length < BODY_AT) return undefined
@@ -173,7 +173,7 @@ function readBatch(bytes: Buffer, session: string, epoch: number): Frame | undef
   const first = sequenceAt(bytes, BODY_AT + SEQUENCE_BYTES)
   const countAt = BODY_AT + 2 * SEQUENCE_BYTES
   const count = bytes.readUInt32LE(countAt)
-  // Its last message is acknowledged by number, too.
+  // The last sequence number must also fit into an ack.
   if (base === 0 || first === 0 || first + count - 1 > SEQUENCE_MAX) return undefined
   return {
     kind: 'batch',

@@ -1,4 +1,4 @@
-/** The sessions that others have with this node. */
+/** Manages this node's inbound sessions: routes their frames, and schedules acks and retries. */
 import type { Uid } from '../../core/model/address.js'
 import type { Sender } from '../../messaging/messaging.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -24,14 +24,14 @@ type FrameOf<K extends Frame['kind']> = Extract<Frame, { kind: K }>
 
 export class Inbox implements ReceptionPorts {
   resumeAfter: ResumeAfter | undefined
-  /** No handler is called any more: what it did could be done again elsewhere. */
+  /** Stops all handler calls. They could no longer be acknowledged, so another node might repeat them. */
   isClosed = false
   readonly counters = { sessionMessagesIn: 0, sessionFramesRefused: 0, sessionsRefused: 0 }
   private readonly entries = new Map<string, Entry>()
-  /** Whom an acknowledgement is owed that may ride along, by peer: the last of them. */
+  /** For each peer, the latest session with a delayed ack that can be piggybacked. */
   private readonly owing = new Map<Uid, Entry>()
   private readonly held = { bytes: 0 }
-  /** Never said twice by one incarnation. */
+  /** Epochs are unique within one incarnation. */
   private lastEpoch = 0
 
   constructor(
@@ -61,7 +61,7 @@ export class Inbox implements ReceptionPorts {
         this.ports.send(from.uid, shortFrame('unknown', session, 0))
         return
       }
-      // Of an older incarnation.
+      // Ignore a delayed hello from an older incarnation.
       if (from.uid < reception.from.uid) return
       if (from.uid !== reception.from.uid) this.lastEpoch += 1
       reception.from = from
@@ -101,7 +101,7 @@ export class Inbox implements ReceptionPorts {
     this.settle(entry)
   }
 
-  /** An incarnation is gone for good. Who has its nodeId next may go on with what it kept. */
+  /** Ends the sessions of a removed member, except those that its next incarnation may resume. */
   onRemoved(uid: Uid): void {
     this.owing.delete(uid)
     for (const entry of this.entries.values()) {
@@ -112,7 +112,7 @@ export class Inbox implements ReceptionPorts {
     }
   }
 
-  /** What is owed to a peer, to ride along with something else. */
+  /** Takes the pending ack for a peer, to piggyback it on a batch. */
   takeAckFor(uid: Uid): Ack | undefined {
     const entry = this.owing.get(uid)
     if (entry === undefined) return undefined
@@ -123,7 +123,7 @@ export class Inbox implements ReceptionPorts {
     return incoming.takeAck()
   }
 
-  // ---- what a reception asks for
+  // ---- `ReceptionPorts`
 
   get clock() {
     return this.ports.clock
@@ -171,7 +171,7 @@ export class Inbox implements ReceptionPorts {
     this.entries.set(session, entry)
   }
 
-  /** Says what is due, and forgets what has ended. */
+  /** Sends or schedules the pending ack, and deletes the session if it has ended. */
   private settle(entry: Entry): void {
     const { reception, ackDue } = entry
     const { incoming } = reception
@@ -197,7 +197,7 @@ export class Inbox implements ReceptionPorts {
       this.owing.delete(entry.reception.incoming.from)
   }
 
-  /** Makes room where it can: of sessions that nobody may ever go on with, the oldest goes. */
+  /** Checks the session limits. At the total limit, evicts the oldest idle session of a non-member. */
   private hasRoomFor({ uid }: Sender): boolean {
     let ofPeer = 0
     for (const { reception } of this.entries.values()) if (reception.incoming.from === uid) ofPeer += 1

@@ -1,6 +1,6 @@
 /**
- * The receiving end of a session, without clock and network: what has arrived, in which order it is handed out, and what its sender is
- * told. One parcel is out at a time; the next one follows when every message of it is finished.
+ * The sans-IO receiver of a session. It reorders and deduplicates batches, and decides when to acknowledge.
+ * It releases the next batch only when all messages of the previous one are handled.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { Ack, BatchHead, Range } from './frames.js'
@@ -9,10 +9,10 @@ import { SESSION_LIMITS } from './limits.js'
 /** Messages in order, to be handled one after another. */
 export interface Parcel {
   readonly bytes: Buffer
-  /** Where the entries of the batch begin, and the number of the first. */
+  /** The offset of the first entry, whose sequence number is `first`. */
   readonly at: number
   readonly first: number
-  /** Handled before, or given up by the sender: the first that is to be handled comes after. */
+  /** Skip messages up to this one: they are duplicates, or the sender has dropped them. */
   readonly after: number
   readonly last: number
 }
@@ -31,12 +31,12 @@ const NOTHING: Range = [0, 0]
 export class Incoming {
   arrived: number
   handled: number
-  /** Bytes kept here until their turn comes. */
+  /** The size of the buffered batches. */
   heldBytes = 0
   private lastTransmission = 0
-  /** In order, and waiting for what is out. */
+  /** In-order batches that wait for the handlers. */
   private readonly queue: Held[] = []
-  /** Beyond a gap, sorted. */
+  /** Batches that arrived after a gap, sorted by sequence number. */
   private readonly stash: Held[] = []
   private isOut = false
   private refused = NOTHING
@@ -45,29 +45,29 @@ export class Incoming {
 
   constructor(
     readonly session: string,
-    /** The incarnation that sends now. */
+    /** The sender's current incarnation. */
     public from: Uid,
     public epoch: number,
     public isDurable: boolean,
     base: number,
-    /** What all sessions of this node keep together. */
+    /** The buffered bytes of all inbound sessions of this node. */
     private readonly all: { bytes: number },
   ) {
     this.arrived = base - 1
     this.handled = base - 1
   }
 
-  /** When an acknowledgement is due; Infinity: nothing is owed. */
+  /** When the next ack is due, or Infinity if none is pending. */
   get dueMs(): number {
     return this.ackAtMs
   }
 
-  /** May ride along with something else: then it has no room for more than how far we are. */
+  /** True if the ack has no ranges or refusals, so that it fits the slot of a batch. */
   get isPlain(): boolean {
     return this.refused === NOTHING && this.stash.length === 0
   }
 
-  /** The sender says hello again, perhaps as another incarnation. */
+  /** Handles a repeated hello, which may come from a new incarnation. */
   greeted(from: Uid, epoch: number, isDurable: boolean): void {
     this.lastTransmission = 0
     this.isDurable = isDurable
@@ -77,8 +77,9 @@ export class Incoming {
   }
 
   /**
-   * A batch of this epoch. Returns what is to be handled now: its own bytes, which are lent, or earlier ones that were kept. What must wait
-   * and finds no room is dropped, and comes again.
+   * Accepts a batch of the current epoch, and returns the messages to handle now. They are either in the
+   * batch's borrowed bytes or in a buffered copy. If the buffer is full, the batch is dropped, and the sender
+   * retransmits it.
    */
   take(batch: ArrivedBatch, nowMs: number): Parcel | undefined {
     if (batch.transmission > this.lastTransmission) this.lastTransmission = batch.transmission
@@ -120,22 +121,20 @@ export class Incoming {
     return { bytes: batch.bytes, at: batch.at, first: batch.first, after, last }
   }
 
-  /** The parcel that was out is finished; returns the next one. */
+  /** Marks the current batch as handled, and returns the next one. */
   finished(last: number, nowMs: number): Parcel | undefined {
     this.isOut = false
     this.progress(last, nowMs)
     return this.next()
   }
 
-  /** Of a parcel that is out: `sequence` and what came before is done. */
+  /** Marks the current batch as handled up to `sequence`. */
   progress(sequence: number, nowMs: number): void {
     this.handled = sequence
     this.owe(nowMs + SESSION_LIMITS.ackDelayMs)
   }
 
-  /**
-   * Nobody handles this message. False: the sender has yet to hear of others, and this one must wait.
-   */
+  /** Rejects a message. Returns false if the sender must first confirm an earlier, separate range. */
   refuse(sequence: number, nowMs: number): boolean {
     const [from, to] = this.refused
     if (to > 0 && to !== sequence - 1) return false
@@ -145,7 +144,7 @@ export class Incoming {
     return true
   }
 
-  /** What is owed is said with this. */
+  /** Builds an ack, and clears the ack deadline. */
   takeAck(): Ack {
     this.ackAtMs = Number.POSITIVE_INFINITY
     this.unsaidBytes = 0
@@ -169,7 +168,7 @@ export class Incoming {
     this.all.bytes += bytes
   }
 
-  /** What its sender has given up does not come any more. */
+  /** Stops waiting for messages that the sender has dropped. */
   private skipTo(sequence: number): void {
     this.arrived = sequence
     this.unstash()
@@ -192,13 +191,13 @@ export class Incoming {
     const { first, bytes, at } = batch
     const place = into.findLastIndex((held) => held.first <= first) + 1
     if (into === this.stash && into[place - 1]?.first === first) return
-    // The bytes are lent; those that wait are copied.
+    // The frame's bytes are borrowed, so copy them.
     const copy = Buffer.from(bytes.subarray(at))
     into.splice(place, 0, { bytes: copy, at: 0, first, after: Math.max(first - 1, this.arrived), last, size })
     this.keep(size)
   }
 
-  /** The gap before the stash may be closed. */
+  /** Moves out-of-order batches to the queue once the gap before them has closed. */
   private unstash(): void {
     for (
       let held = this.stash[0];

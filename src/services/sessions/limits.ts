@@ -1,59 +1,59 @@
-/** Every bound of reliable sessions. Those marked default can be set by an option. */
+/** The limits and timing constants of reliable sessions. */
 export const SESSION_LIMITS = {
-  /** Default and ceiling of `bytesMax`: what waits for its acknowledgement, per session. */
+  /** Default and maximum of the option `bytesMax`: unacknowledged bytes per session. */
   bytesMax: 64 * 1024 * 1024,
   bytesCeiling: 8 * 1024 * 1024 * 1024,
-  /** The same of `messagesMax`. */
+  /** Default and maximum of the option `messagesMax`. */
   messagesMax: 1_000_000,
   messagesCeiling: 1_000_000_000,
   /** Ceiling of `ageMsMax`: a year. */
   ageMsCeiling: 366 * 24 * 3_600_000,
-  /** A message is given up at most this part of `ageMsMax` late. */
+  /** A message expires at most `ageMsMax / ageSteps` late. */
   ageSteps: 16,
-  /** From here on `send` returns false, and from there on `drain` resolves. */
+  /** `send` returns false above the high-water mark. `drain` resolves at the low-water mark. */
   highWaterBytes: 4 * 1024 * 1024,
   lowWaterBytes: 2 * 1024 * 1024,
-  /** Messages that wait travel together, up to so many bytes: one frame of the ordinary lane. A longer one goes alone. */
+  /** A batch fits one frame of the ordinary lane. A larger message gets its own batch. */
   batchBytesMax: 32 * 1024,
-  /** Batches are cut from pieces of memory that grow from the first size to the second, and are used again. */
+  /** Batches are allocated from segments that grow between these sizes. Full-size segments are pooled. */
   segmentBytesMin: 4 * 1024,
   segmentBytes: 256 * 1024,
   segmentsPooledMax: 32,
-  /** Sent and not yet handled, per session, in bytes and in batches; one batch may always be. */
+  /** The send window per session: data that is sent but not yet handled. One batch is always allowed. */
   windowBytes: 2 * 1024 * 1024,
   windowBatches: 1024,
   /**
-   * What a receiver keeps of one session while a handler is busy or something before it is missing, and of all together. One batch may always be.
-   * Twice the window: a sender may have given up some of it.
+   * The receive buffer, per session and in total. One batch is always allowed. It is twice the window,
+   * because the sender may have dropped messages that are still buffered here.
    */
   heldBytesMax: 4 * 1024 * 1024,
   heldBatchesMax: 2048,
   heldBytesTotalMax: 512 * 1024 * 1024,
-  /** Ranges beyond a gap that one acknowledgement lists. */
+  /** Selective ranges per ack. */
   rangesMax: 16,
-  /** The receiver says how far it has come when so much has been handled since its last word, else after `ackDelayMs`. */
+  /** The receiver acknowledges after this many bytes, or else after `ackDelayMs`. */
   ackEveryBytes: 256 * 1024,
   ackDelayMs: 5,
-  /** Transmissions to one receiver are counted up to here, then anew: a frame has 32 bits for them. */
+  /** The transmission counter restarts here, because its field has 32 bits. */
   transmissionsMax: 2 ** 31,
-  /** Without a word of the receiver for so long its sender asks again; the pause doubles up to the second value. */
+  /** The retransmission timeout doubles from the minimum to the maximum. */
   resendMinMs: 100,
   resendMaxMs: 5000,
-  /** Longer messages are given more time: so many bytes a millisecond are expected at least. */
+  /** The assumed minimum throughput. It extends the timeout by the data in flight. */
   bytesPerMs: 10_000,
-  /** A message whose topic nobody handles waits for a handler for so long, since a node that has just started may not have registered it yet. */
+  /** How long a message waits for a handler. A node that has just started may not have registered it yet. */
   handlerWaitMs: 10_000,
-  /** Topics of a session that are not waited for again; one more, and all are. */
+  /** Topics per session for which that wait is skipped after it has timed out. Overflow clears the set. */
   unhandledTopicsMax: 256,
-  /** How often a receiver looks again for a handler, or asks again where a session is to go on. */
+  /** How often a blocked receiver checks whether it can continue. */
   retryMs: 50,
-  /** Sessions of one node that another one remembers, and of all nodes. One more is not opened until another has ended. */
+  /** Inbound sessions, per peer and in total. Further ones wait until one ends. */
   sessionsPerPeerMax: 1024,
   sessionsMax: 65_536,
   /** Name of a durable outbox, in bytes. */
   nameBytesMax: 128,
-  /** Of a durable outbox on disk: what a node's storage takes. */
+  /** The largest batch of a durable outbox, which is the storage's limit for a value. */
   recordBytesMax: 16 * 1024 * 1024,
-  /** What has been acknowledged is taken off the disk with the next write, or alone after so long. */
+  /** Acknowledged batches are deleted from disk with the next write, or after this delay. */
   forgetDelayMs: 50,
 } as const

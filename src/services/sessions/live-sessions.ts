@@ -1,4 +1,4 @@
-/** Sessions on a live node. */
+/** Connects sessions to the messaging, membership events and shutdown sequence of a running node. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { formatAddress, NO_UID } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
@@ -14,11 +14,11 @@ export interface SessionRuntime {
   readonly topicOf: (name: string) => HandledTopic
   readonly storage: Storage | undefined
   readonly messageBytesMax: number
-  /** This node goes on with its sessions as another incarnation. */
+  /** The option `rejoin`: the next incarnation resumes this node's sessions. */
   readonly comesBack: boolean
 }
 
-/** Takes part in sessions of others from now on; costs a handler until there is one. */
+/** Starts accepting sessions. Until one opens, the only cost is a registered handler. */
 export function sessionsOn(given: SessionRuntime): Sessions {
   const { runtime, topicOf, storage, messageBytesMax, comesBack } = given
   const sessions = new Sessions({ ...portsOf(runtime, topicOf), comesBack }, storage, messageBytesMax)
@@ -47,7 +47,7 @@ function portsOf(
         cluster.send({ uid }, SESSION_TOPIC, frame)
         return true
       } catch (error) {
-        // Full, gone or closed: what was not taken is sent again when its time comes.
+        // The outbox is full, the peer is gone or this node is closed. The session retransmits the frame.
         if (isSkeinError(error)) return false
         throw error
       }
@@ -90,7 +90,7 @@ function portsOf(
   }
 }
 
-/** While one incarnation takes the place of another, both may be members. */
+/** During a restart, two incarnations of one nodeId may both be members. */
 function newest(members: readonly Member[]): Member | undefined {
   let found: Member | undefined
   for (const member of members) if (member.uid > (found?.uid ?? NO_UID)) found = member

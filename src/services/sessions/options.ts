@@ -1,32 +1,36 @@
+// Declares and validates the options of `cluster.session()`.
 import { flag, integer, oneOf, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { Undelivered } from './ports.js'
 
-/** How a session is kept. Sizes in bytes, times in milliseconds. */
+/** The options of a session. Sizes are in bytes, and times in milliseconds. */
 export interface SessionOptions {
-  /** The only kind there is. */
+  /** Sessions are always reliable. */
   readonly reliable?: true | undefined
   /**
-   * Name of an outbox on disk, in this node's `dataDir`: what waits in it outlives this process, and whoever opens it again goes on with the same
-   * session. 1 to 128 bytes. Default: it is kept in memory.
+   * Persists the outbox in this node's `dataDir` under this name (1 to 128 bytes). Opening the same name
+   * after a restart resumes the session. By default the outbox is in memory.
    */
   readonly durable?: string | undefined
   /**
-   * What becomes of a session whose receiver is restarted, or removed: `redirect` goes on with the new incarnation, from the first message that is
-   * not acknowledged, and waits until there is one; `fail` ends it. Default `redirect`.
+   * What happens when the receiver restarts or is removed. `redirect` waits for its next incarnation, and
+   * resumes at the first unacknowledged message. `fail` ends the session. Default: `redirect`.
    */
   readonly onNewIncarnation?: 'redirect' | 'fail' | undefined
-  /** What may wait for its acknowledgement. Default 64 MiB. */
+  /** The maximum size of the unacknowledged messages. Default: 64 MiB. */
   readonly bytesMax?: number | undefined
-  /** The same in messages. Default 1_000_000. */
+  /** The maximum number of unacknowledged messages. Default: 1,000,000. */
   readonly messagesMax?: number | undefined
-  /** Messages that are not acknowledged after so long are given up. Default: they wait for as long as the session lasts. */
+  /** Drops messages that are still unacknowledged after this time. By default they never expire. */
   readonly ageMsMax?: number | undefined
-  /** When there is no more room: `refuse` throws `ERR_SKEIN_OUTBOX_FULL`, `dropOldest` gives up the oldest message. Default `refuse`. */
+  /**
+   * What `send` does if the outbox is full. `refuse` throws `ERR_SKEIN_OUTBOX_FULL`, and `dropOldest` drops
+   * the oldest messages. Default: `refuse`.
+   */
   readonly overflow?: 'refuse' | 'dropOldest' | undefined
-  /** Told of every message that is given up, with its reason. A `deadLetter` event tells of it too, without its bytes. */
+  /** Called for each dropped message. A `deadLetter` event also reports it, but without the payload. */
   readonly onUndelivered?: ((message: Undelivered) => void) | undefined
 }
 

@@ -1,49 +1,49 @@
-/** What goes into the sending end of a session, and what comes out of it. */
+/** The inputs and effects of the sender's state machine. */
 import type { Uid } from '../../core/model/address.js'
 import type { Ack } from './frames.js'
 import type { GivenUp } from './session-outbox.js'
 
-/** Why a message is not delivered; `maybeDelivered` says what is not known of it. */
+/** Why a session dropped a message. If `maybeDelivered` is true, the receiver may still have handled it. */
 export type SessionLoss =
   /** Its receiver has no handler for the topic, or has found the value invalid. */
   | 'unhandled'
   /** It waited for longer than `ageMsMax`. */
   | 'expired'
-  /** It was the oldest when there was no more room, and `overflow` is `dropOldest`. */
+  /** The outbox was full, and `overflow` is `dropOldest`. */
   | 'outboxFull'
   /** The receiver came back as a new incarnation, or left, or was removed, and `onNewIncarnation` is `fail`. */
   | 'replaced'
   | 'left'
   | 'quarantined'
-  /** The receiver knows later messages than the outbox, or has the session with another node: the outbox is a copy. */
+  /** The outbox is a copy: the receiver has seen later messages, or another node owns the session. */
   | 'refused'
   /** The session was closed. */
   | 'closed'
 
 export type OutgoingInput =
-  /** Who has the receiver's nodeId now; said again when there is a way to it once more. */
+  /** The receiver's current incarnation. Repeated when it becomes reachable again. */
   | { readonly type: 'peer'; readonly uid: Uid }
-  /** That incarnation is no member any more. */
+  /** That incarnation was removed from the cluster. */
   | { readonly type: 'removed'; readonly uid: Uid; readonly cause: 'left' | 'quarantined' }
   | { readonly type: 'welcome'; readonly from: Uid; readonly epoch: number; readonly handled: number }
   | { readonly type: 'ack'; readonly from: Uid; readonly ack: Ack }
-  /** This node is another incarnation from now on: receivers know it by its greeting only. */
+  /** This node is rejoining, and must repeat the handshake as its new incarnation. */
   | { readonly type: 'renamed' }
-  /** Another nodeId is to get what waits. */
+  /** `moveTo` has changed the receiver. */
   | { readonly type: 'moved' }
-  /** The receiver does not know the session, or not that epoch of it; epoch 0: it has it with another node. */
+  /** The receiver does not know the session. Epoch 0 means that another node owns it. */
   | { readonly type: 'unknown'; readonly from: Uid; readonly epoch: number }
   /** Everything up to `upTo` is on disk. */
   | { readonly type: 'stored'; readonly upTo: number }
   | { readonly type: 'close'; readonly loss: SessionLoss; readonly isKept?: true }
 
 export type OutgoingEffect =
-  /** Lent: to be copied at once. */
+  /** The frame is borrowed, and must be copied at once. */
   | { readonly type: 'send'; readonly to: Uid; readonly frame: Buffer }
-  /** To be written, from the first batch that is not stored; `stored` follows. */
+  /** Persist the new batches, then reply with `stored`. */
   | { readonly type: 'store' }
   | { readonly type: 'undelivered'; readonly loss: SessionLoss; readonly messages: readonly GivenUp[] }
-  /** Something is acknowledged or given up: there may be room. */
+  /** Messages have left the outbox, so waiting callers may continue. */
   | { readonly type: 'progress' }
-  /** The session is over, after everything else. What is on disk is left to whoever opens it next, or erased. */
+  /** The last effect. `isKept` says whether the durable outbox stays on disk. */
   | { readonly type: 'ended'; readonly loss: SessionLoss; readonly isKept: boolean }

@@ -1,7 +1,7 @@
 /**
- * The sending end of a session, without clock and network. It greets whoever has the receiver's nodeId, is told from where to go on, and
- * sends batches within a window until each is acknowledged. What is silence and what is a gap it learns from acknowledgements; the lanes below lose
- * nothing while an association lasts, so it seldom sends twice.
+ * The sans-IO sender of a session. A handshake with the receiver's current incarnation sets the resume
+ * position. The sender then sends batches within a window, and retransmits after a reported gap or a timeout.
+ * Retransmissions are rare, because lanes lose nothing while their association lasts.
  */
 import type { Uid } from '../../core/model/address.js'
 import { type Ack, BATCH_HEAD_BYTES, helloFrame, shortFrame, writeBatchHead } from './frames.js'
@@ -12,23 +12,23 @@ import { type Batch, type GivenUp, lastOf, type SessionOutbox } from './session-
 export interface OutgoingSettings {
   readonly session: string
   readonly isDurable: boolean
-  /** Another incarnation of its sender may go on with it. */
+  /** A later incarnation of this node may resume the session. */
   readonly outlivesSender: boolean
   readonly onNewIncarnation: 'redirect' | 'fail'
-  /** Undefined: messages may wait for ever. */
+  /** Undefined if messages never expire. */
   readonly ageMsMax: number | undefined
-  /** The incarnation that the session was opened with, where it goes on after a restart. */
+  /** For a restored outbox, the receiver's incarnation before the restart. */
   readonly boundTo: Uid | undefined
 }
 
 export class Outgoing {
-  /** The incarnation that has last welcomed this session, or the first one that was greeted. */
+  /** The receiver's latest known incarnation. Unlike `peer`, it stays set after a removal. */
   boundTo: Uid | undefined
   private peer: Uid | undefined
-  /** Said by the present receiver; 0: it has not welcomed us. */
+  /** Assigned by the receiver. 0 until the handshake completes. */
   private epoch = 0
   private lastTransmission = 0
-  /** Batches sent to the present receiver and not done with, and their bytes. */
+  /** The number and size of the batches in flight. */
   private sent = 0
   private sentBytes = 0
   private isStoring = false
@@ -36,9 +36,9 @@ export class Outgoing {
   private silences = 0
   private over = false
   private effects: OutgoingEffect[] = []
-  /** Given up for want of room, and not told yet. */
+  /** Messages that were dropped on overflow, and are not yet reported. */
   private dropped: GivenUp[] = []
-  /** The last message that anybody can have had of this session. */
+  /** The highest sequence number that any receiver can have seen. */
   private sentUpTo: number
 
   constructor(
@@ -53,7 +53,7 @@ export class Outgoing {
     return this.over
   }
 
-  /** Takes inputs, and sends what has been appended to the outbox since. */
+  /** Applies the inputs, then sends newly appended messages. */
   handle(inputs: readonly OutgoingInput[], nowMs: number): readonly OutgoingEffect[] {
     for (const input of inputs) if (!this.over) this.take(input, nowMs)
     if (!this.over) {
@@ -66,7 +66,7 @@ export class Outgoing {
     return this.takeEffects()
   }
 
-  /** Sends batches that are full, before the turn that fills them has ended. */
+  /** Sends full batches without waiting for the end of the event loop turn. */
   sendFull(nowMs: number): readonly OutgoingEffect[] {
     if (!this.over && !this.settings.isDurable) this.pump(nowMs, true)
     return this.takeEffects()
@@ -80,7 +80,6 @@ export class Outgoing {
     return atMs === Number.POSITIVE_INFINITY ? undefined : atMs
   }
 
-  /** Makes room by giving up the oldest message. */
   dropOldest(): void {
     const { outbox } = this
     const { length } = outbox
@@ -141,7 +140,7 @@ export class Outgoing {
     this.greet(nowMs)
   }
 
-  /** Whoever waits for the next incarnation asks nobody until it is there. */
+  /** Ends the session, or stops sending until the receiver's next incarnation joins. */
   private removed(uid: Uid, cause: SessionLoss): void {
     if (this.settings.onNewIncarnation === 'fail' && uid === this.boundTo) return this.end(cause)
     if (uid === this.peer) this.waitForPeer()
@@ -159,7 +158,7 @@ export class Outgoing {
     this.askAtMs = nowMs
   }
 
-  /** The receiver does, too, when it is greeted again. */
+  /** Restarts the transmission counter. The new handshake resets it at the receiver too. */
   private countAnew(nowMs: number): void {
     if (this.epoch === 0) return
     this.lastTransmission = 0
@@ -167,7 +166,7 @@ export class Outgoing {
   }
 
   private open(epoch: number, handled: number): void {
-    // It knows messages that this outbox does not: what is sent now would be taken for those.
+    // Safety: the receiver is ahead of this outbox, and would discard new messages as duplicates.
     if (handled >= this.outbox.base && handled > this.sentUpTo) return this.end('refused')
     this.epoch = epoch
     this.silences = 0
@@ -184,10 +183,10 @@ export class Outgoing {
     this.sentBytes = 0
   }
 
-  /** A receiver that has forgotten a session it was in is to it what a new incarnation is. */
+  /** Treats a receiver that has lost the session like a new incarnation. */
   private forgotten(from: Uid, epoch: number, nowMs: number): void {
     if (from !== this.peer || epoch !== this.epoch) return
-    // It answers a greeting so: two nodes have this outbox, and what is in either is not the other's.
+    // The hello was refused: another node uses a copy of this outbox, with different messages.
     if (epoch === 0) return this.end('refused', this.settings.isDurable)
     if (this.settings.onNewIncarnation === 'fail') this.end('replaced')
     else this.greet(nowMs)
@@ -202,7 +201,7 @@ export class Outgoing {
     }
     this.release(ack.handled)
     this.recount()
-    // It says so until it is told that it was heard.
+    // The receiver repeats the refusal until it sees the new `base`.
     if (to >= base) this.sendBatch(undefined)
     const isProgress = this.markArrived(ack) || this.outbox.base > base
     if (isProgress) this.silences = 0
@@ -219,11 +218,11 @@ export class Outgoing {
     this.effects.push({ type: 'progress' })
   }
 
-  /** After batches have left the outbox: those on the way are its oldest ones. */
+  /** Recomputes the window after batches have left the outbox. The oldest batches are those in flight. */
   private recount(): void {
     let sent = 0
     let bytes = 0
-    // The oldest that has gone takes its bytes with it, so they are summed up anew; the window bounds how many there are.
+    // The window size bounds this loop.
     for (let batch = this.outbox.batch(0); batch !== undefined && batch.transmission > 0; ) {
       sent += 1
       bytes += batch.to - batch.at
@@ -233,10 +232,10 @@ export class Outgoing {
     this.sentBytes = bytes
   }
 
-  /** Sends again what was overtaken by something sent later. Returns whether anything is known to have arrived that was not before. */
+  /** Marks batches as received, and retransmits those that a later one overtook. Returns true on progress. */
   private markArrived(ack: Ack): boolean {
     const { arrived, ranges } = ack
-    // Of an older count it tells nothing.
+    // Ignore a number from before the counter restarted.
     const transmission = ack.transmission > this.lastTransmission ? 0 : ack.transmission
     let isProgress = false
     for (let place = 0; place < this.sent; place += 1) {
@@ -248,7 +247,7 @@ export class Outgoing {
         isProgress = true
         continue
       }
-      // A long message takes a lane of its own, and more time.
+      // A large message uses a separate lane, so being overtaken does not mean that it was lost.
       const isLong = batch.to - batch.at > SESSION_LIMITS.batchBytesMax
       if (batch.transmission < transmission && !isLong) this.sendBatch(batch)
     }
@@ -273,7 +272,7 @@ export class Outgoing {
     }
   }
 
-  /** Undefined: an empty one, which tells where the session stands and asks the same. */
+  /** Without `batch`, sends an empty one that reports `base` and asks for an ack. */
   private sendBatch(batch: Batch | undefined): void {
     const { session } = this.settings
     this.lastTransmission += 1
@@ -304,7 +303,7 @@ export class Outgoing {
     this.effects.push({ type: 'send', to: this.peer!, frame })
   }
 
-  /** Nothing has been heard for too long. */
+  /** After a timeout, resends the hello or the oldest missing batch. */
   private ask(nowMs: number): void {
     const { session, outlivesSender } = this.settings
     if (this.epoch === 0) this.send(helloFrame(session, this.outbox.base, outlivesSender))
@@ -331,7 +330,7 @@ export class Outgoing {
     this.askAtMs = nowMs + pauseMs + Math.ceil(this.sentBytes / bytesPerMs)
   }
 
-  /** One write at a time: what comes meanwhile goes with the next. */
+  /** Starts a write unless one is running. Batches added meanwhile go with the next. */
   private store(): void {
     if (!this.settings.isDurable || this.isStoring) return
     const newest = this.outbox.batch(this.outbox.length - 1)
@@ -364,18 +363,18 @@ export class Outgoing {
     this.recount()
   }
 
-  /** Of the newest message that may be in it. */
+  /** When the newest message that the batch can contain expires. */
   private expiryOf(batch: Batch): number {
     const ageMsMax = this.settings.ageMsMax as number
     return batch.sinceMs + ageMsMax + Math.ceil(ageMsMax / SESSION_LIMITS.ageSteps)
   }
 
-  /** `isKept`: what is on disk is gone on with by whoever opens it next. */
+  /** With `isKept`, persisted messages stay on disk and are not reported as lost. */
   private end(loss: SessionLoss, isKept = loss === 'closed' && this.settings.isDurable): void {
     this.over = true
     if (isKept) this.outbox.acknowledge(this.lastStored())
     const messages = this.outbox.giveUp(this.outbox.next - 1)
-    // Without progress: whoever waits for these hears of the end.
+    // Emit no `progress`: callers that wait for these messages must be rejected, not resolved.
     if (messages.length > 0) this.effects.push({ type: 'undelivered', loss, messages })
     if (this.epoch !== 0 && !isKept) this.send(shortFrame('end', this.settings.session, this.epoch))
     this.effects.push({ type: 'ended', loss, isKept })

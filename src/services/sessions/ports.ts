@@ -1,14 +1,14 @@
-/** What sessions need of the node they stand on. */
+/** The interface that sessions need from their node. */
 import type { Uid } from '../../core/model/address.js'
 import type { Handler, Sender } from '../../messaging/messaging.js'
 import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { SessionLoss } from './outgoing-io.js'
 
-/** Reserved: what sessions say to each other. */
+/** The reserved topic of session frames. */
 export const SESSION_TOPIC = 'skein:session'
 
-/** A topic as it is handled now, or not yet. */
+/** A live view of a topic's current handler. */
 export interface HandledTopic {
   readonly handler: Handler | undefined
 }
@@ -17,45 +17,45 @@ export interface SessionPorts {
   readonly clock: ShellClock
   readonly random: () => number
   readonly logger: Logger
-  /** Another incarnation of this node goes on with its sessions, durable or not. */
+  /** The next incarnation of this process resumes its sessions, even those in memory. */
   readonly comesBack: boolean
-  /** Of this node. Undefined where it comes from its address, and may be another one at its next start. */
+  /** The configured nodeId. Undefined if it derives from the address, and so may change on restart. */
   chosenNodeId(): string | undefined
-  /** Runs a task when the turn's own code has run. */
+  /** Runs a task after the current synchronous code. */
   readonly defer: (run: () => void) => void
-  /** To the incarnation of that uid. The frame is copied. False: it could not be taken. */
+  /** Copies and queues the frame. Returns false if messaging refused it. */
   send(to: Uid, frame: Uint8Array): boolean
   topicOf(name: string): HandledTopic
-  /** Whoever has this nodeId now. */
+  /** The newest member with this nodeId. */
   memberOf(nodeId: string): Sender | undefined
   isMember(uid: Uid): boolean
-  /** True while this node is no member, or does not know whether it is still one: its handlers wait. */
+  /** True while this node is not a member or has fenced itself. Delivery to handlers pauses. */
   isFenced(): boolean
-  /** A message that came, and that nobody here gets. */
+  /** Reports a received message that no handler accepted. */
   notHandled(from: Sender, topic: string, bytes: number): void
   handlerFailed(topic: string, from: Sender, error: unknown): void
   undelivered(to: Sender, loss: SessionLoss, messages: readonly Undelivered[]): void
-  /** Tells of members that come, go, or can be reached again, from now on. */
+  /** Subscribes to membership changes. */
   watch(listener: MembershipListener): void
 }
 
 export interface MembershipListener {
-  /** Whoever has this nodeId has come, or can be reached again. */
+  /** A member with this nodeId has joined, or is reachable again. */
   changed(nodeId: string): void
   removed(uid: Uid, nodeId: string, cause: 'left' | 'quarantined'): void
-  /** This node is no member any more, and becomes another incarnation. */
+  /** This node was removed, and is rejoining. */
   left(): void
-  /** It is a member again. */
+  /** This node has rejoined. */
   returned(): void
   closed(): void
 }
 
-/** A message that its session gave up. */
+/** A message that a session has dropped. */
 export interface Undelivered {
   readonly sequence: number
   readonly topic: string
   readonly bytes: Uint8Array
   readonly reason: SessionLoss
-  /** It had been sent, and it is not known whether it was handled. */
+  /** True if the message had been sent, so that the receiver may have handled it. */
   readonly maybeDelivered: boolean
 }

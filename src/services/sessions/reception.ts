@@ -1,4 +1,4 @@
-/** Hands the messages of one session to their handlers, one after another, and says how far it has come. */
+/** Delivers the messages of one inbound session to their handlers, one at a time. */
 
 import { isThenable } from '../../messaging/bytes.js'
 import { refusedIssues } from '../../messaging/codecs/invalid-message.js'
@@ -14,9 +14,9 @@ import { SESSION_LIMITS } from './limits.js'
 import type { HandledTopic, SessionPorts } from './ports.js'
 
 /**
- * Where a session that this incarnation has not seen before is to go on: after this message, 0 for none. It is asked when the session's first
- * message has found its handler, which waits for the answer. One that is no such number, or an error, is told by `handlerFailed`; then it is asked
- * again after 5 s.
+ * Returns the sequence number of the last message that the application has already processed, or 0. It is
+ * called for a session that is new to this node, before its first message is handled. An error or invalid
+ * result emits `handlerFailed`, and the call is retried after 5 s.
  */
 export type ResumeAfter = (session: string, from: Sender) => number | PromiseLike<number>
 
@@ -24,13 +24,13 @@ export interface ReceptionPorts
   extends Pick<SessionPorts, 'clock' | 'logger' | 'topicOf' | 'isFenced' | 'notHandled' | 'handlerFailed'> {
   readonly resumeAfter: ResumeAfter | undefined
   readonly counters: { sessionMessagesIn: number }
-  /** It has come further while nobody waited for it. */
+  /** Reports asynchronous progress, which may need an ack. */
   moved(reception: SessionReceiver): void
   retry(reception: SessionReceiver, delayMs: number): void
 }
 
 const NEVER = sharedController().signal
-/** It has not been asked yet. */
+/** `resumeAfter` has not answered yet. */
 const UNPLACED = -1
 const UNHANDLED: HandledTopic = { handler: undefined }
 
@@ -60,26 +60,26 @@ class SessionContext implements MessageContext {
 }
 
 export class SessionReceiver {
-  /** Its sender will say no more. */
+  /** The sender has closed the session, or was removed. */
   isEnding = false
   private parcel: Parcel | undefined
   private readonly reader = new EntryReader(Buffer.alloc(0), 0)
   private readonly views = new ViewMaker()
-  /** The message that was read last. */
+  /** The sequence number of the current message. */
   private sequence = 0
-  /** It was read, and not given to a handler yet. */
+  /** The current message has been read but not yet handled. */
   private isPending = false
-  /** It is pending, and goes back to its sender: it is invalid, or whoever it was for has gone. */
+  /** The current message is to be rejected, because it is invalid or its subscriber has gone. */
   private isDeclined = false
   private isLent = false
-  /** A handler, or whoever says where to go on, has not answered. */
+  /** The promise of a handler or of `resumeAfter` is pending. */
   private isBusy = false
   private topicName = ''
   private topic = UNHANDLED
   private waitsSinceMs: number | undefined
-  /** The application has done what came up to here before this incarnation. */
+  /** The result of `resumeAfter`. Messages up to this one are skipped. */
   private after = UNPLACED
-  /** Topics for which no handler came in time: they are not waited for again. */
+  /** Topics whose wait for a handler has timed out. Further messages are rejected at once. */
   private readonly unhandled = new Set<string>()
 
   constructor(
@@ -92,14 +92,14 @@ export class SessionReceiver {
     return this.parcel === undefined
   }
 
-  /** `isLent`: its bytes are gone when this returns. */
+  /** If `isLent`, the bytes are valid only during this call. */
   run(parcel: Parcel, isLent: boolean): void {
     this.begin(parcel, isLent)
     this.go()
     if (this.isLent) this.keepRest()
   }
 
-  /** After a pause of its own choice. */
+  /** Continues after a retry delay or an asynchronous handler. */
   resume(): void {
     if (this.isBusy || this.parcel === undefined) return
     this.go()
@@ -124,7 +124,7 @@ export class SessionReceiver {
     }
   }
 
-  /** One message. False: what follows has to wait. */
+  /** Processes one message. Returns false if delivery must pause. */
   private step(parcel: Parcel): boolean {
     const { reader } = this
     if (this.isDeclined) return this.giveBack()
@@ -169,7 +169,7 @@ export class SessionReceiver {
     else this.ports.handlerFailed(topic, from, error)
   }
 
-  /** Its sender, who still has the bytes, is told as of one that nobody handles. False: that has yet to hear of an earlier one. */
+  /** Rejects the current message as `unhandled`. Returns false while an earlier rejection is unconfirmed. */
   private giveBack(): boolean {
     if (!this.incoming.refuse(this.sequence, this.ports.clock.nowMs())) {
       this.ports.retry(this, SESSION_LIMITS.retryMs)
@@ -193,7 +193,7 @@ export class SessionReceiver {
     })
   }
 
-  /** Nobody handles it: it waits for a while, since a node that has just started may not have come to it. */
+  /** Rejects a message that has had no handler for `handlerWaitMs`. Returns false while it still waits. */
   private isRefused(): boolean {
     const nowMs = this.ports.clock.nowMs()
     this.waitsSinceMs ??= nowMs
@@ -211,7 +211,7 @@ export class SessionReceiver {
     return true
   }
 
-  /** Asks where to go on. False: the answer has to be waited for. */
+  /** Calls `resumeAfter`. Returns false if the position is not yet known. */
   private place(): boolean {
     const { resumeAfter } = this.ports
     if (resumeAfter === undefined) {
@@ -238,7 +238,7 @@ export class SessionReceiver {
     return false
   }
 
-  /** False for what is no answer: it is asked for again. */
+  /** Sets the resume position. For an invalid one, schedules a retry and returns false. */
   private placeAfter(after: number): boolean {
     if (!Number.isSafeInteger(after) || after < 0) {
       this.notPlaced(
@@ -261,7 +261,7 @@ export class SessionReceiver {
     this.ports.retry(this, SESSION_LIMITS.resendMaxMs)
   }
 
-  /** What was lent and is not handled yet. */
+  /** Copies the unhandled rest of a borrowed batch. */
   private keepRest(): void {
     this.isLent = false
     const { reader } = this

@@ -1,18 +1,18 @@
-/** Memory of outboxes, cut into batches one after another. A piece of which nothing waits any more is used again. */
+/** A pool of the memory segments from which outboxes allocate their batches. */
 import { SESSION_LIMITS } from './limits.js'
 
 export interface Segment {
   readonly bytes: Buffer
-  /** Up to where it is taken. */
+  /** The offset of the first free byte. */
   end: number
-  /** Batches that lie in it. */
+  /** The number of live batches in the segment. */
   batches: number
 }
 
 export class SessionSegments {
   private readonly unused: Segment[] = []
 
-  /** With room for `bytes`; longer than that if `last`, the one before, was soon full. */
+  /** Returns a segment of at least `bytes`. Sizes grow fourfold from `last`, the previous segment's size. */
   take(bytes: number, last: number): Segment {
     const { segmentBytes, segmentBytesMin } = SESSION_LIMITS
     const size = Math.max(bytes, Math.min(segmentBytes, Math.max(segmentBytesMin, 4 * last)))
@@ -23,7 +23,7 @@ export class SessionSegments {
     return { bytes: Buffer.allocUnsafeSlow(size), end: 0, batches: 0 }
   }
 
-  /** A batch in it is done with. True when that was the last, and the segment is not its owner's any more; a small one stays. */
+  /** Releases one batch. Returns true if the outbox must give up the segment. It keeps a small one. */
   release(segment: Segment): boolean {
     segment.batches -= 1
     if (segment.batches > 0) return false

@@ -1,6 +1,6 @@
 /**
- * What a session has yet to see acknowledged: messages numbered from 1, in batches that are sent, sent again and kept on disk as they
- * lie. `base` is the oldest message that is neither acknowledged nor given up.
+ * The unacknowledged messages of a session, numbered from 1. They are encoded into batches once, and then
+ * sent and persisted in that form. `base` is the oldest message that is neither acknowledged nor dropped.
  */
 import { ENTRY_OVERHEAD_BYTES, ENTRY_OVERHEAD_BYTES_MAX, EntryReader, writeEntry } from './entries.js'
 import { BATCH_HEAD_BYTES } from './frames.js'
@@ -9,27 +9,25 @@ import type { Segment, SessionSegments } from './segments.js'
 
 export interface Batch {
   readonly segment: Segment
-  /** Where its entries lie; in front of them is room for a head. */
+  /** The offset of the first entry. Room for the header is reserved before it. */
   readonly at: number
   to: number
   readonly first: number
   count: number
-  /** When its first message came. */
+  /** When the first message was appended. */
   readonly sinceMs: number
-  /** Number of its latest transmission to the present receiver; 0: none. */
+  /** The number of its latest transmission to the current receiver, or 0. */
   transmission: number
-  /** Whether any part may have reached anybody. */
+  /** True if it may have reached any receiver. */
   wasSent: boolean
   hasArrived: boolean
-  /** Nothing is added to it any more. */
+  /** No more messages are appended. */
   isSealed: boolean
-  /** On disk, where that is wanted. */
   isStored: boolean
-  /** Of its bytes, those of messages that were given up one by one. */
+  /** The bytes of its dropped messages, which no longer count towards the outbox's size. */
   freed: number
 }
 
-/** A message that is given up. */
 export interface GivenUp {
   readonly sequence: number
   readonly topic: string
@@ -46,22 +44,22 @@ export class SessionOutbox {
   /** Number of the next message. */
   next: number
   base: number
-  /** Of everything in it, what lies beside a message included. */
+  /** The size of all entries, including their lengths and topics. */
   bytes = 0
-  /** From the oldest to the newest. Those before `head` are done with. */
+  /** Oldest first. Those before `head` have been released. */
   private batches: Batch[] = []
   private head = 0
   private current: Segment | undefined
   private topic = ''
   private topicBytes: Uint8Array = new Uint8Array(0)
-  /** Where giving up messages one by one has got to. */
+  /** A cursor in the oldest batch, so that dropping messages one by one takes linear time. */
   private reader: EntryReader | undefined
   private readerNext = 0
 
   constructor(
     private readonly pool: SessionSegments,
     first = 1,
-    /** Nothing is added to a batch that is older. */
+    /** An older batch takes no more messages. This bounds how late a message expires. */
     private readonly sealAfterMs = Number.POSITIVE_INFINITY,
   ) {
     this.next = first
@@ -76,17 +74,17 @@ export class SessionOutbox {
     return this.batches.length - this.head
   }
 
-  /** By its place, from 0 for the oldest. */
+  /** Index 0 is the oldest batch. */
   batch(place: number): Batch | undefined {
     return this.batches[this.head + place]
   }
 
-  /** True when that begins a new batch. */
+  /** Returns true if the message starts a new batch. */
   append(topic: string, bytes: Uint8Array, nowMs: number): boolean {
     const last = this.batches[this.batches.length - 1]
     const { length } = bytes
     const size = ENTRY_OVERHEAD_BYTES + length
-    // With room for a topic, needed or not.
+    // Always leave room for a topic.
     const fits =
       last !== undefined &&
       !last.isSealed &&
@@ -140,7 +138,7 @@ export class SessionOutbox {
     return batch
   }
 
-  /** A batch as it was kept: it follows the ones before. It may have been sent. */
+  /** Appends a batch read from disk. The previous process may have sent it. */
   restore(entries: Uint8Array, count: number, sinceMs: number): void {
     const bytes = Buffer.allocUnsafeSlow(BATCH_HEAD_BYTES + entries.length)
     bytes.set(entries, BATCH_HEAD_BYTES)
@@ -154,7 +152,7 @@ export class SessionOutbox {
     this.bytes += entries.length
   }
 
-  /** Forgets what is acknowledged, `upTo` included. */
+  /** Releases the messages up to and including `upTo`. */
   acknowledge(upTo: number): void {
     if (upTo < this.base) return
     this.base = Math.min(upTo + 1, this.next)
@@ -162,7 +160,7 @@ export class SessionOutbox {
       this.shift(batch)
   }
 
-  /** Gives up the oldest messages, `upTo` included. */
+  /** Drops the messages up to and including `upTo`. */
   giveUp(upTo: number): GivenUp[] {
     const given: GivenUp[] = []
     while (this.base <= upTo && this.base < this.next) given.push(this.giveUpOldest())
@@ -192,7 +190,7 @@ export class SessionOutbox {
     this.reader = undefined
     this.head += 1
     if (this.pool.release(batch.segment) && batch.segment === this.current) this.current = undefined
-    // Now and then, so that each one is moved a few times at most.
+    // Compact only when half the array is unused, for amortised constant time.
     if (2 * this.head < this.batches.length) return
     this.batches = this.batches.slice(this.head)
     this.head = 0

@@ -1,4 +1,4 @@
-/** A session as its user holds it: messages go into an outbox, and the machine sees to the rest. */
+/** The public `Session`, and its implementation, which drives the sender's state machine and its store. */
 
 import { SkeinError } from '../../errors.js'
 import { bytesFor, type Payload } from '../../messaging/bytes.js'
@@ -23,41 +23,49 @@ import type { SessionPorts, Undelivered } from './ports.js'
 import type { GivenUp, SessionOutbox } from './session-outbox.js'
 import { type OutboxStore, STORED_MESSAGE_BYTES_MAX, type StoredSession, type StoreOwner } from './store.js'
 
-/** Messages to one node: each one once, in the order of their sending, whatever happens to connections in between. */
+/** A reliable channel to one node. Messages arrive once and in order, even across reconnects. */
 export interface Session extends AsyncDisposable {
-  /** The same at both ends, and after a restart of a durable one. */
+  /** Identifies the session at both ends. A durable session keeps its ID across restarts. */
   readonly id: string
   /** The receiver's nodeId. `moveTo` changes it. */
   readonly to: string
-  /** What waits for its acknowledgement. */
+  /** The number and size of the unacknowledged messages. */
   readonly waiting: { readonly messages: number; readonly bytes: number }
-  /** Queues a value of a `message()` type; returns and throws as for bytes. One that its receiver finds invalid is given up as `unhandled`. */
+  /**
+   * Queues a value of a `message()` type. Returns and throws like the overload for bytes. A value that fails
+   * validation at the receiver is dropped with the reason `unhandled`.
+   */
   send<Given>(type: Sendable<Given>, value: Fixed<Given>): boolean
   /**
-   * Queues bytes, which are copied, or a text, for the receiver's handler of `topic`. False asks for `drain`.
-   * Throws `ERR_SKEIN_OUTBOX_FULL`, `_FRAME_TOO_LARGE`, `_SESSION_ENDED`, `_CLOSED`; then nothing was queued.
+   * Queues a string, or a copy of the bytes, for the receiver's handler of `topic`. Returns false if you
+   * should await `drain()`. Throws `ERR_SKEIN_OUTBOX_FULL`, `ERR_SKEIN_FRAME_TOO_LARGE`,
+   * `ERR_SKEIN_SESSION_ENDED` or `ERR_SKEIN_CLOSED` without queuing the message.
    */
   send(topic: string, bytes: Payload): boolean
-  /** Number of the message that was sent last, from 1. Of a durable outbox that is opened again: of the last that is on disk. */
+  /** The number of the last message sent, counted from 1. After reopening, that of the last one persisted. */
   readonly sequence: number
   readonly writableNeedDrain: boolean
   /** Resolves once there is room again, or the session has ended. */
   drain(): Promise<void>
   /**
-   * Resolves when nothing of what has been sent so far waits any more: it was handled, or `onUndelivered` was told of it. Rejects with
-   * `ERR_SKEIN_SESSION_ENDED` when the session ends before.
+   * Resolves when every message sent so far has been handled or passed to `onUndelivered`. Rejects with
+   * `ERR_SKEIN_SESSION_ENDED` if the session ends first.
    */
   flushed(): Promise<void>
-  /** Resolves when all that has been sent so far outlives this process: it is on disk, or was handled. Rejects as `flushed`, and for a session that is not durable. */
+  /**
+   * Resolves when every message sent so far is on disk or has been handled. Rejects like `flushed`, and also
+   * if the session is not durable.
+   */
   stored(): Promise<void>
   /**
-   * Gives what waits, and all that is sent from now on, to another node: for a receiver that is gone for good. Resolves when a restart of this
-   * process would go on with the other node too. One that still runs may handle what it has already received.
+   * Redirects all unacknowledged and future messages to another node. Use it when the receiver will not
+   * return: if it still runs, it may also handle the messages that it has received. For a durable session,
+   * resolves once the change is on disk.
    */
   moveTo(to: SessionTarget): Promise<void>
   /**
-   * Ends the session. What still waits is given up, so await `flushed()` first; of a durable one it stays on disk instead, for whoever opens it
-   * next.
+   * Ends the session and drops its unacknowledged messages, so await `flushed()` first. A durable session
+   * keeps them on disk instead, and sends them when it is reopened.
    */
   close(): Promise<void>
 }
@@ -67,9 +75,9 @@ export interface SessionOwner extends Pick<SessionPorts, 'clock' | 'defer' | 'un
   set(deadline: Deadline, atMs: number): void
   clear(deadline: Deadline): void
   ended(session: ReliableSession): void
-  /** Throws for what names no node. */
+  /** Throws if `to` is neither a nodeId nor a member. */
   peerOf(to: SessionTarget): Sender
-  /** Tells it who has its receiver's nodeId, if anybody has. */
+  /** Gives the session its receiver's current incarnation, if that is a member. */
   introduce(session: ReliableSession): void
   messageBytesMax: number
   readonly comesBack: boolean
@@ -96,7 +104,7 @@ export class ReliableSession implements Session, StoreOwner {
   private readonly highWaterBytes: number
   private readonly highWaterMessages: number
   private isFlushing = false
-  /** Nobody is greeted before the disk knows for whom this is. */
+  /** Pending `moveTo` calls. The handshake waits until the new receiver is recorded on disk. */
   private moves = 0
   private turnMs = 0
   private knownTopic = ''
@@ -104,7 +112,7 @@ export class ReliableSession implements Session, StoreOwner {
   private readonly flushWaiters: Waiter[] = []
   private readonly storeWaiters: Waiter[] = []
   private error: SkeinError | undefined
-  /** Why messages were given up at its end, if any were. */
+  /** Why messages were dropped when the session ended, if any were. */
   private lastLoss: SessionLoss | undefined
   private isClosing = false
   private closing = Promise.resolve()
@@ -127,7 +135,7 @@ export class ReliableSession implements Session, StoreOwner {
     this.machine = new Outgoing(settings, outbox)
   }
 
-  /** Of its outbox on disk. */
+  /** The name of the durable outbox. */
   get name(): string | undefined {
     return this.options.durable
   }
@@ -166,7 +174,7 @@ export class ReliableSession implements Session, StoreOwner {
       this.turnMs = this.owner.clock.nowMs()
       this.owner.defer(() => this.flush())
     }
-    // The batch before is full, and need not wait for the end of the turn.
+    // The previous batch is full, so send it now.
     if (outbox.append(topic, bytes, this.turnMs) && outbox.length > 1)
       this.apply(this.machine.sendFull(this.turnMs))
     return !this.writableNeedDrain
@@ -187,7 +195,7 @@ export class ReliableSession implements Session, StoreOwner {
       return Promise.reject(
         new InvalidOptionError('durable', undefined, 'a name, to wait for what is on disk'),
       )
-    // The outbox is empty then too: what the disk did not take was given up.
+    // Check this first: a failed write also empties the outbox.
     if (this.error?.code === 'ERR_SKEIN_STORAGE') return Promise.reject(this.error)
     if (this.lastLoss !== undefined) return Promise.reject(this.error ?? endedError(this.to, this.lastLoss))
     if (this.outbox.batch(this.outbox.length - 1)?.isStored !== false) return Promise.resolve()
@@ -223,8 +231,8 @@ export class ReliableSession implements Session, StoreOwner {
   }
 
   /**
-   * Its outbox is that of another node. A receiver that does not know the session yet would take this one, and refuse the original: so nobody is greeted. It ends
-   * as if its receiver had refused it, after the turn in which it is opened.
+   * Ends the session after the current turn, because its outbox was copied from another node. No hello is
+   * sent: a receiver that does not yet know the session would accept the copy, and then refuse the original.
    */
   refuseAsCopy(): void {
     this.isCopy = true
@@ -247,7 +255,7 @@ export class ReliableSession implements Session, StoreOwner {
     return this.close()
   }
 
-  /** Who has the receiver's nodeId now. */
+  /** Sets the receiver's current incarnation. */
   meet(peer: Sender): void {
     if (this.moves > 0 || this.isCopy) return
     this.peer = peer
@@ -262,7 +270,7 @@ export class ReliableSession implements Session, StoreOwner {
     else if (atMs !== this.due.atMs) this.owner.set(this.due, atMs)
   }
 
-  // ---- what its store asks for
+  // ---- `StoreOwner`
 
   record(): StoredSession {
     const { id: session, from, to } = this
@@ -292,7 +300,7 @@ export class ReliableSession implements Session, StoreOwner {
     this.handle([])
   }
 
-  /** Frames first: what they lie in may be used again by whoever is told of the rest. */
+  /** Sends frames first, because the other effects run user code that may reuse the frames' memory. */
   private apply(effects: readonly OutgoingEffect[]): void {
     for (const effect of effects) if (effect.type === 'send') this.owner.send(effect.to, effect.frame)
     for (const effect of effects) {
@@ -331,7 +339,7 @@ export class ReliableSession implements Session, StoreOwner {
       try {
         inCleanContext(() => onUndelivered(message))
       } catch (error) {
-        // Its user's own fault, in a task of its own: the session goes on.
+        // Rethrow the user's error in a separate task, so that the session's state stays consistent.
         setImmediate(() => {
           throw error
         })
@@ -365,7 +373,7 @@ export class ReliableSession implements Session, StoreOwner {
     }
     while (outbox.messages > 0 && (outbox.bytes + size > bytesMax || outbox.messages >= messagesMax))
       this.machine.dropOldest()
-    // At the end of the turn the machine tells of them.
+    // The state machine reports the dropped messages at the end of the turn.
   }
 
   private checkLength(bytes: number): void {

@@ -1,4 +1,4 @@
-/** All sessions of one node, those of others with it included: frames in, frames out, and one timer for all. */
+/** The session service of a node. It opens sessions, routes their frames, and runs one timer for all. */
 import { NO_UID, type Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import type { Sender } from '../../messaging/messaging.js'
@@ -35,7 +35,7 @@ export class Sessions implements SessionOwner, MembershipListener {
   private closing = Promise.resolve()
   /** Durable outboxes that are open, or being opened. */
   private readonly names = new Set<string>()
-  /** Of those that are not open any more, by name: until their last write has ended. */
+  /** The final writes of closed durable outboxes, by name. */
   private readonly endings = new Map<string, Promise<void>>()
 
   constructor(
@@ -66,7 +66,7 @@ export class Sessions implements SessionOwner, MembershipListener {
       durable === undefined ? this.make(peer, options) : await this.restore(peer, options, durable)
     this.sessions.set(session.id, session)
     this.watch()
-    // Asked again: while the outbox was read another incarnation may have come.
+    // Look the receiver up again: it may have restarted while the outbox was loading.
     this.introduce(session)
     return session
   }
@@ -81,17 +81,17 @@ export class Sessions implements SessionOwner, MembershipListener {
     return { ...this.counters, ...this.inbox.counters }
   }
 
-  /** Sessions that others have with this node. */
+  /** The number of inbound sessions. */
   get received(): number {
     return this.inbox.size
   }
 
-  /** What they keep here until its turn comes. */
+  /** The bytes that inbound sessions have buffered. */
   get heldBytes(): number {
     return this.inbox.heldBytes
   }
 
-  /** A frame of another node; what is none is counted. */
+  /** Routes a received frame. Malformed frames are counted and dropped. */
   onFrame(from: Sender, bytes: Uint8Array): void {
     const frame = readFrame(bytes)
     if (frame === undefined) {
@@ -116,7 +116,7 @@ export class Sessions implements SessionOwner, MembershipListener {
     }
   }
 
-  // ---- what sessions ask for
+  // ---- `SessionOwner`
 
   peerOf(to: SessionTarget): Sender {
     const nodeId = typeof to === 'string' ? to : to?.nodeId
@@ -169,7 +169,7 @@ export class Sessions implements SessionOwner, MembershipListener {
     )
   }
 
-  // ---- what the cluster tells
+  // ---- `MembershipListener`
 
   changed(nodeId: string): void {
     for (const session of this.sessions.values()) if (session.to === nodeId) this.introduce(session)
@@ -186,7 +186,7 @@ export class Sessions implements SessionOwner, MembershipListener {
     for (const session of this.sessions.values()) session.handle([{ type: 'renamed' }])
   }
 
-  /** Nobody has told who was removed meanwhile. */
+  /** Catches up with removals, for which this node got no events while it was rejoining. */
   returned(): void {
     for (const session of this.sessions.values()) {
       const { boundTo } = session.machine
@@ -200,7 +200,7 @@ export class Sessions implements SessionOwner, MembershipListener {
     void this.close()
   }
 
-  /** Ends all sessions. Resolves when what durable ones keep is on disk. */
+  /** Ends all sessions. Resolves when the durable outboxes are on disk. */
   close(): Promise<void> {
     if (!this.isClosed) {
       this.isClosed = true
@@ -246,7 +246,7 @@ export class Sessions implements SessionOwner, MembershipListener {
       throw new InvalidOptionError('durable', name, 'the name of an outbox that no open session has')
     this.names.add(name)
     try {
-      // What the session before has given up may still be on disk.
+      // The previous session of this name may still be deleting dropped messages.
       await this.endings.get(name)
       const part = storage.part('sessions')
       const kept = await readOutbox(part, name)

@@ -1,6 +1,6 @@
 /**
- * A durable outbox on disk: a record that says whose it is and how far it has come, and one for each batch. One write is under way at a time;
- * what comes meanwhile goes with the next.
+ * Persists a durable outbox as one record for the session and one for each batch. One write runs at a time,
+ * and changes made meanwhile go with the next.
  */
 
 import type { Uid } from '../../core/model/address.js'
@@ -14,18 +14,18 @@ import { lastOf, type SessionOutbox } from './session-outbox.js'
 const SEQUENCE_BYTES = 6
 /** `wall-clock milliseconds 6 | count 4 | entries`. */
 const HEAD_BYTES = SEQUENCE_BYTES + 4
-/** A long message is a batch of its own, and a record. */
+/** A large message gets its own batch, which must fit one record. */
 export const STORED_MESSAGE_BYTES_MAX = SESSION_LIMITS.recordBytesMax - HEAD_BYTES - ENTRY_OVERHEAD_BYTES_MAX
 
-/** What a session is, besides its messages. */
+/** The persisted metadata of a session. */
 export interface StoredSession {
   readonly session: string
-  /** The nodeId under which it was made, where that was chosen. Those of 9bb8f11 have none. */
+  /** The sender's configured nodeId, if any. Absent in outboxes of 0.1.0. */
   readonly from?: string | undefined
   /** The receiver's nodeId, and the incarnation that it was last opened with. */
   readonly to: string
   readonly boundTo: Uid | undefined
-  /** The first message that is neither acknowledged nor given up. */
+  /** The first message that is neither acknowledged nor dropped. */
   readonly base: number
 }
 
@@ -43,9 +43,9 @@ export interface StoredOutbox {
 
 export interface StoreOwner {
   readonly outbox: SessionOutbox
-  /** As it is to be kept now. */
+  /** The current metadata. */
   record(): StoredSession
-  /** Milliseconds since 1970 of a time on the node's own clock. */
+  /** Converts a time of the monotonic clock to Unix milliseconds. */
   wallMs(atMs: number): number
   onStored(upTo: number): void
   onStoreFailed(error: unknown): void
@@ -63,19 +63,19 @@ export class OutboxStore {
     private readonly part: StoragePart,
     private readonly name: string,
     private readonly owner: StoreOwner,
-    /** Those that were read back. */
+    /** The batches that are already on disk. */
     batches: readonly StoredBatch[] = [],
   ) {
     this.kept = batches.map(({ first, count }) => ({ first, last: first + count - 1 }))
   }
 
-  /** The session is over: nothing of it is kept. */
+  /** Deletes the outbox of a session that has ended. */
   erase(): void {
     this.isOver = true
     this.write()
   }
 
-  /** Something on disk is acknowledged or given up by now. */
+  /** True if a batch on disk is no longer needed. */
   get hasStale(): boolean {
     const oldest = this.kept[0]
     return oldest !== undefined && oldest.last < this.owner.outbox.base
@@ -103,7 +103,7 @@ export class OutboxStore {
     )
   }
 
-  /** Those that are not on disk yet. Returns the number of their last message. */
+  /** Adds the sealed batches that are not yet on disk. Returns their last sequence number. */
   private addBatches(changes: Change[]): number {
     const { outbox } = this.owner
     let upTo = 0
@@ -123,7 +123,7 @@ export class OutboxStore {
     return upTo
   }
 
-  /** When nothing is being written. */
+  /** Resolves when no write is running. */
   settled(): Promise<void> {
     if (!this.isWriting) return Promise.resolve()
     return new Promise((resolve) => this.idle.push(resolve))
@@ -131,7 +131,7 @@ export class OutboxStore {
 
   private written(upTo: number): void {
     this.isWriting = false
-    // Also when nothing was left of what it had asked for: else it never asks again.
+    // Report even a write without batches. Otherwise the state machine would never request another.
     this.owner.onStored(upTo)
     if (this.isWanted && !this.isWriting) this.write()
     if (!this.isWriting) this.release()
@@ -142,7 +142,7 @@ export class OutboxStore {
   }
 }
 
-/** What was kept under a name; undefined when there is nothing. Rejects with `ERR_SKEIN_STORAGE` where a part is missing or damaged. */
+/** Loads the outbox of this name, if any. Rejects with `ERR_SKEIN_STORAGE` if it is incomplete or damaged. */
 export async function readOutbox(part: StoragePart, name: string): Promise<StoredOutbox | undefined> {
   const bytes = await part.get(recordKey(name))
   if (bytes === undefined) return undefined
@@ -202,7 +202,7 @@ export function decodeRecord(bytes: Uint8Array): StoredSession | undefined {
 
 const SEQUENCE_DIGITS = 12
 
-/** Names have no control characters, so that none is the beginning of another. */
+/** Names contain no newline, so the keys of different outboxes cannot collide. */
 function recordKey(name: string): string {
   return `${name}\nsession`
 }

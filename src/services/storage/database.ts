@@ -1,6 +1,7 @@
 /**
- * LevelDB under a store. After a write that failed half way, as on a full disk, its log ends in half a record, and what it appends then could not
- * be read again: so it is opened anew before the next write, and what the failed one may have left is taken back.
+ * Wraps LevelDB to recover from failed writes. A full disk can leave half a record in the log, which would
+ * make later records unreadable. So before the next write, the database is reopened and the failed write is
+ * rolled back.
  */
 import { statfs } from 'node:fs/promises'
 import type { ClassicLevel } from 'classic-level'
@@ -17,7 +18,7 @@ export class Database {
   readonly #open: () => Promise<Level>
   readonly #path: string
   #level: Level
-  /** What was there before the write that failed. */
+  /** The operations that undo the failed write. */
   #former: readonly Operation[] | undefined
 
   /** `open` is called again after a failure. */
@@ -31,13 +32,13 @@ export class Database {
     return this.#level
   }
 
-  /** One at a time. Resolves when all of it is on disk. */
+  /** Resolves when the write is synced. Calls must not overlap. */
   async write(operations: readonly Operation[]): Promise<void> {
     if (this.#former !== undefined) await this.#reopen(this.#former)
     try {
       await this.#level.batch([...operations], { sync: true })
     } catch (error) {
-      // Where that cannot be read either the write may stand; what follows it must not be lost for that.
+      // If the old values cannot be read, skip the rollback, but still reopen to protect later writes.
       this.#former = await this.#read(operations.map(({ key }) => key)).catch(() => [])
       throw error
     }
@@ -53,7 +54,7 @@ export class Database {
 
   async #reopen(former: readonly Operation[]): Promise<void> {
     const { bavail, bsize } = await statfs(this.#path)
-    // It stays readable as long as it is not closed, and without room it could not be opened.
+    // Reopening needs free space. Until there is some, keep the database open for reads.
     const { reopenBytesMin } = STORAGE_LIMITS
     if (this.#level.status === 'open' && bavail * bsize < reopenBytesMin)
       throw new SkeinError(

@@ -1,14 +1,14 @@
-/** Files that are there whole or not at all, whenever the power goes. */
+/** Writes files atomically and durably, so that a power loss leaves either the old or the new content. */
 import { type FileHandle, mkdir, open, rename, unlink } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 
-/** What has this ending was not finished, and can go. */
+/** The suffix of temporary files. Leftovers can be deleted. */
 export const UNFINISHED = '.unfinished'
 
-/** Long writes leave the thread pool to others now and then. */
+/** Large files are written in chunks, so that other tasks can use the thread pool. */
 const CHUNK_BYTES = 8 * 1024 * 1024
 
-/** Resolves once `path` has these bytes on disk, in place of what it had. A failure leaves what was there. */
+/** Replaces the file, and resolves once it is synced. A failure never leaves partial content. */
 export async function writeDurably(path: string, parts: readonly Uint8Array[]): Promise<void> {
   const draft = path + UNFINISHED
   try {
@@ -27,19 +27,19 @@ export async function writeDurably(path: string, parts: readonly Uint8Array[]): 
   await syncFolder(dirname(path))
 }
 
-/** Makes it where it is missing, with those above it. The names of all that it has made are on disk afterwards. */
+/** Creates the folder and its missing parents, and syncs their directory entries. */
 export async function makeFolder(path: string): Promise<void> {
   const first = await mkdir(path, { recursive: true })
   if (first === undefined) return
-  // It is as relative as `path`, and might be shorter than the root of the file system.
+  // Resolve it before comparing lengths, because `first` is relative if `path` is.
   const top = resolve(first)
   for (let made = resolve(path); made.length >= top.length; made = dirname(made))
     await syncFolder(dirname(made))
 }
 
-/** Names that were made, changed or removed in it are on disk afterwards. */
+/** Syncs the folder's entries. */
 export async function syncFolder(path: string): Promise<void> {
-  // Windows opens no folders, and keeps names without being asked.
+  // Windows cannot open a folder, and persists entries without a sync.
   if (process.platform === 'win32') return
   const folder = await open(path, 'r')
   try {

@@ -1,32 +1,32 @@
-/** What is told of a disk: to the operator as an event, to the caller as an error. */
+/** Reports disk faults: as events for the operator, and as errors for the caller. */
 import { isSkeinError, SkeinError } from '../../errors.js'
 
 export interface StorageFault {
   readonly path: string
   readonly fault: string
-  /** Where what was there is kept; undefined when it is still in its place. */
+  /** Where the damaged data was moved, if it was. */
   readonly setAside: string | undefined
 }
 
 export type OnFault = (fault: StorageFault) => void
 
-/** `what` says what did not happen, and what is left. */
+/** `what` names the failed operation and its consequence. */
 export function storageError(what: string, cause: unknown): SkeinError {
   if (isSkeinError(cause)) return cause
   return new SkeinError('ERR_SKEIN_STORAGE', `${what}: ${reasonOf(cause)}`, { cause, retryable: true })
 }
 
-/** LevelDB wraps the reason that counts. */
+/** Returns the message of the underlying error, which LevelDB wraps in `cause`. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   if (isSkeinError(error) && error.cause instanceof Error) return reasonOf(error.cause)
   const told = error.cause instanceof Error ? error.cause : error
-  // What Node makes of a name whose addresses all fail has no words of its own.
+  // If all addresses of a host name fail, Node throws an AggregateError without a message.
   const isWordless = told instanceof AggregateError && told.message === ''
   return isWordless ? told.errors.map(reasonOf).join(', ') : told.message
 }
 
-/** Tells of a disk that takes no writes: once, and again only after it has taken one. */
+/** Reports the first failure of each series of failed writes. */
 export class WriteWatch {
   readonly #path: string
   readonly #onFault: OnFault
@@ -38,12 +38,12 @@ export class WriteWatch {
     this.#onFault = onFault
   }
 
-  /** Of the last write, where it has failed. */
+  /** Why the last write failed, if it did. */
   get reason(): string | undefined {
     return this.#reason
   }
 
-  /** The same path has just failed otherwise, and that was told. */
+  /** Suppresses the next report, because another fault of this path has just been reported. */
   told(): void {
     this.#isFailing = true
   }
@@ -67,7 +67,7 @@ export class WriteWatch {
   }
 }
 
-/** What is found before there is a node to tell of it waits for that. */
+/** Buffers faults until the node exists and can emit them. */
 export class FaultFeed {
   #listener: OnFault | undefined
   #early: readonly StorageFault[] = []

@@ -1,6 +1,6 @@
 /**
- * One process at a time has a folder. Node gives no lock that ends with its process, LevelDB does: an empty database stands in the folder and is
- * kept open. It is not the one with the data, since that must be looked at before LevelDB opens it.
+ * Locks a folder for one process. Node has no file lock that ends with the process, so this holds an empty
+ * LevelDB open. The real database cannot serve as the lock, because it must be checked before it is opened.
  */
 import { readFile, realpath, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
@@ -14,19 +14,19 @@ export interface FolderLock {
   release(): Promise<void>
 }
 
-/** Whoever keeps nothing on disk does not load it. */
+/** Loads LevelDB lazily, so that nodes without a `dataDir` do not pay for it. */
 export async function loadLevel(): Promise<typeof import('classic-level')> {
   return (await importPackage('classic-level')) as typeof import('classic-level')
 }
 
 /**
- * The folders of this process, by their real paths. LevelDB must not be asked for one of them: it opens and closes the file of the lock
- * to refuse, and the kernel takes a lock from a process that closes any descriptor of its file.
+ * The real paths that this process has locked. Safety: never ask LevelDB to lock one again. It would open and
+ * close the lock file, and POSIX releases a lock when the process closes any descriptor of that file.
  */
 const held = new Set<string>()
 const refusals = new WeakSet<SkeinError>()
 
-/** Rejects with `ERR_SKEIN_STORAGE` that names who has it. */
+/** Rejects with `ERR_SKEIN_STORAGE`. If the folder is in use, the error names the holder. */
 export async function lockFolder(folder: string): Promise<FolderLock> {
   const real = await realpath(folder).catch((error: unknown) => {
     throw storageError(`${folder} cannot be used; nothing was started`, error)
@@ -36,7 +36,7 @@ export async function lockFolder(folder: string): Promise<FolderLock> {
   try {
     const lock = await takeLock(folder)
     let released: Promise<void> | undefined
-    // Once: by a second call the folder may be somebody else's.
+    // Release only once, because another node may have locked the folder since.
     return { release: () => (released ??= lock.release().then(() => void held.delete(real))) }
   } catch (error) {
     held.delete(real)
@@ -72,11 +72,11 @@ async function takeLock(folder: string): Promise<FolderLock> {
     await level.close()
     throw storageError(`${folder} cannot be written to; nothing was started`, error)
   }
-  // The kernel releases what does not close with the process.
+  // If closing fails, the kernel releases the lock when the process exits.
   return { release: () => level.close().catch(() => {}) }
 }
 
-/** Of what `lockFolder` has rejected with: another process has the folder. */
+/** True if `lockFolder` failed because the folder is already locked. */
 export function isInUse(error: SkeinError): boolean {
   return refusals.has(error)
 }
@@ -87,7 +87,7 @@ async function open(Level: typeof ClassicLevel, path: string): Promise<ClassicLe
     await level.open()
   } catch (error) {
     if (codeOf(error) !== 'LEVEL_CORRUPTION') throw error
-    // There is nothing in it to lose.
+    // The lock database holds no data.
     await Level.destroy(path)
     await level.open()
   }

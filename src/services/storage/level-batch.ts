@@ -1,4 +1,4 @@
-/** A record of LevelDB's log: what was written at once. The number of the first write, how many there are, the writes. */
+/** Parses a write batch in LevelDB's log: the first sequence number, a count, and the operations. */
 import { TableReader } from './level-table.js'
 
 const COUNT_AT = 8
@@ -8,11 +8,11 @@ const PUT = 1
 export interface LoggedWrite {
   readonly key: Buffer
   readonly number: bigint
-  /** Undefined: the key was removed. */
+  /** Undefined for a deletion. */
   readonly value: Buffer | undefined
 }
 
-/** Undefined where it is none, or does not end where its last write does. */
+/** Returns undefined if the record is malformed or has trailing bytes. */
 export function readBatch(record: Buffer): readonly LoggedWrite[] | undefined {
   if (record.length < HEAD_BYTES) return undefined
   const first = record.readBigUInt64LE(0)

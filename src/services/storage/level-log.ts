@@ -1,6 +1,7 @@
 /**
- * LevelDB's logs, as far as it takes to see that one is damaged. LevelDB itself skips what does not match its checksum without a word, unless it is
- * asked not to, and `classic-level` does not let one ask. Blocks of 32 KiB hold records: a masked CRC32C, a length of two bytes, a type, the bytes.
+ * Parses LevelDB's log files to detect damage. LevelDB silently skips records with a bad checksum, and
+ * `classic-level` has no option to change that. A log consists of 32 KiB blocks. Each record has a masked
+ * CRC32C, a two-byte length, a type and a payload.
  */
 import { crc32c } from '../../wire/crc32c.js'
 
@@ -8,29 +9,26 @@ const BLOCK_BYTES = 32 * 1024
 const HEAD_BYTES = 7
 const TYPE_AT = 6
 const TYPES = 4
-/** Of what is written as a whole: all of it, or its first, a middle, its last part. */
+/** The record types: a whole record, or its first, middle or last fragment. */
 const [FULL, FIRST, , LAST] = [1, 2, 3, 4]
 
 export interface LogContents {
-  /** As they were written, in their order; without those of which a part is damaged. */
+  /** The intact records, in order. */
   readonly records: readonly Buffer[]
   readonly isDamaged: boolean
 }
 
-/** Also LevelDB's tables have their checksums like this. */
+/** The masked CRC32C that LevelDB uses in logs and tables. */
 export function maskedSum(bytes: Uint8Array, start: number, end: number): number {
   const sum = crc32c(bytes, start, end)
   return (((sum >>> 15) | (sum << 17)) + 0xa282ead8) >>> 0
 }
 
-/**
- * A last record of which the end is missing is no damage where `mayEndEarly`: its write was under way when the process or the machine ended, so nobody
- * was told that it was on disk.
- */
+/** With `mayEndEarly`, a truncated last record is not damage: its write was never acknowledged. */
 export function readLog(log: Buffer, mayEndEarly: boolean): LogContents {
   const records: Buffer[] = []
   let isDamaged = false
-  /** Of the record that has begun and not ended. */
+  /** The fragments of the current record. */
   let parts: Buffer[] | undefined
   let at = 0
   while (at < log.length) {
@@ -39,7 +37,7 @@ export function readLog(log: Buffer, mayEndEarly: boolean): LogContents {
     if (end !== undefined) {
       const type = log[at + TYPE_AT]!
       const isBeginning = type === FULL || type === FIRST
-      // Parts without a beginning, or a beginning without the rest.
+      // A first or last fragment is missing.
       if (isBeginning === (parts !== undefined)) isDamaged = true
       if (isBeginning) parts = []
       parts?.push(log.subarray(at + HEAD_BYTES, end))
@@ -61,8 +59,8 @@ export function readLog(log: Buffer, mayEndEarly: boolean): LogContents {
 }
 
 /**
- * Without an end that LevelDB takes for a write that was under way: zeros, as a loss of power leaves them where the file had grown already, or a head in the last
- * block that states more than there is. Only for a log of which a lost end shows otherwise.
+ * Removes a tail that LevelDB treats as an interrupted write: zeros left by a power loss, or a header in the
+ * last block whose length exceeds the file. Use it only if a lost tail is detected in another way.
  */
 export function withoutTornEnd(log: Buffer): Buffer {
   let at = 0
@@ -79,7 +77,7 @@ export function withoutTornEnd(log: Buffer): Buffer {
   return log
 }
 
-/** Undefined where there is no whole record. */
+/** Returns undefined unless an intact record starts at `at`. */
 function recordEnd(log: Buffer, at: number, blockEnd: number): number | undefined {
   const end = statedEnd(log, at, blockEnd)
   const type = log[at + TYPE_AT]!
@@ -87,18 +85,21 @@ function recordEnd(log: Buffer, at: number, blockEnd: number): number | undefine
   return maskedSum(log, at + TYPE_AT, end) === log.readUInt32LE(at) ? end : undefined
 }
 
-/** By its length, which no checksum covers. */
+/** The end according to the length field, which the checksum does not cover. */
 function statedEnd(log: Buffer, at: number, blockEnd: number): number | undefined {
   return at + HEAD_BYTES > blockEnd ? undefined : at + HEAD_BYTES + log.readUInt16LE(at + 4)
 }
 
-/** After one that is damaged. Where its length leads nowhere, the next block: what looks like a record before that may be part of a value. */
+/**
+ * Skips a damaged record. If no intact record follows it directly, skips to the next block, because a value
+ * may contain bytes that look like a record.
+ */
 function nextRecord(log: Buffer, at: number, blockEnd: number): number {
   const end = statedEnd(log, at, blockEnd)
   return end !== undefined && recordEnd(log, end, blockEnd) !== undefined ? end : blockEnd
 }
 
-/** True when the file ends before the record does, and not because its length was changed. */
+/** True if the record is truncated, as opposed to having a damaged length. */
 function isUnfinished(log: Buffer, at: number): boolean {
   const end = statedEnd(log, at, log.length)
   if (end === undefined) return true
@@ -106,7 +107,7 @@ function isUnfinished(log: Buffer, at: number): boolean {
   return holdsNoRecord(log, at)
 }
 
-/** From here to the end: neither one whose length was changed, nor any behind it. */
+/** True if the rest of the log has no intact record, not even one with a damaged length. */
 function holdsNoRecord(log: Buffer, at: number): boolean {
   if (maskedSum(log, at + TYPE_AT, log.length) === log.readUInt32LE(at)) return false
   for (let other = at + 1; other < log.length; other += 1)

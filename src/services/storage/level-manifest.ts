@@ -1,11 +1,13 @@
-/** Which files LevelDB's manifest counts on. Others may be half written: what was to become a table when the process ended. */
+/**
+ * Reads the live files from LevelDB's manifest. Other files may be leftovers of an interrupted compaction.
+ */
 import { TableReader } from './level-table.js'
 
 export interface LiveFiles {
   readonly tables: ReadonlySet<number>
-  /** The log that must be there; 0 before the first one. */
+  /** The number of the required log file, or 0 before the first one. */
   readonly log: number
-  /** LevelDB opens only what has been said all that it asks for. */
+  /** True if the manifest has all the fields that LevelDB needs to open. */
   readonly isComplete: boolean
 }
 
@@ -17,7 +19,7 @@ const COMPACT_POINTER = 5
 const DELETED_TABLE = 6
 const NEW_TABLE = 7
 
-/** Each record is a list of changes: a tag, then what belongs to it. */
+/** Replays the manifest. Each record is a list of tagged edits. */
 export function liveFilesOf(records: readonly Buffer[]): LiveFiles {
   const tables = new Set<number>()
   const numbers = new Map<number, number>()

@@ -1,4 +1,4 @@
-/** The parts of a store over one LevelDB. Writes that are made while the disk is busy go to it together, with one sync. */
+/** Implements `Storage` on one LevelDB, with group commit: concurrent writes share one sync. */
 import { join } from 'node:path'
 import { SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
@@ -90,7 +90,7 @@ export class LevelStorage implements Storage {
 
   async *#entries(prefix: string, from: string): AsyncGenerator<readonly [string, Uint8Array]> {
     this.#refuseIfClosed()
-    // No key of a part begins with a character below that of the next prefix: names have no control characters.
+    // Part names have no control characters, so this range contains no key of another part.
     const range = { gte: prefix + from, lt: `${prefix.slice(0, -1)}\x01` }
     try {
       for await (const [key, sealed] of this.#database.level.iterator(range))
@@ -133,7 +133,7 @@ export class LevelStorage implements Storage {
   }
 
   async #drain(): Promise<void> {
-    // What the same turn writes goes together.
+    // Batch the writes of one turn.
     await Promise.resolve()
     while (this.#waiting.length > 0) {
       const group = this.#nextGroup()
@@ -146,7 +146,7 @@ export class LevelStorage implements Storage {
       }
       for (const { bytes } of group) this.#waitingBytes -= bytes
     }
-    // In the turn that found nothing more, so that the next write begins anew.
+    // Reset synchronously after the last check, so that the next write starts a new loop.
     this.#writing = undefined
   }
 

@@ -1,12 +1,12 @@
 /**
- * LevelDB's tables, as far as it takes to check every block: LevelDB has their checksums, and does not look at them unless it is told to. The last 48 bytes say
- * where two blocks are that say where all others are.
+ * Parses LevelDB's table files to verify every block, which LevelDB does not do by default. The 48-byte
+ * footer locates two index blocks, which locate all other blocks.
  */
 import { maskedSum } from './level-log.js'
 
 const FOOTER_BYTES = 48
 const MAGIC = Buffer.from('57fb808b247547db', 'hex')
-/** Behind each block: whether it is compressed, and its checksum. */
+/** Each block is followed by its compression type and checksum. */
 const TRAILER_BYTES = 5
 
 interface Place {
@@ -19,13 +19,13 @@ export interface TableContents {
   readonly isDamaged: boolean
 }
 
-/** Keys are LevelDB's own, with the number of the write behind them. */
+/** The key is LevelDB's internal key, which ends with the sequence number. */
 export interface Entry {
   readonly key: Buffer
   readonly value: Buffer
 }
 
-/** Without its index nothing of a table is found. */
+/** Returns the entries of all intact blocks, or none if the index is damaged. */
 export function readTable(table: Buffer): TableContents {
   const lost = { entries: [], isDamaged: true }
   if (table.length < FOOTER_BYTES || !table.subarray(-MAGIC.length).equals(MAGIC)) return lost
@@ -44,7 +44,7 @@ export function readTable(table: Buffer): TableContents {
 
 function isBlockWhole(table: Buffer, { offset, length }: Place): boolean {
   const end = offset + length
-  // Compressed ones are not ours.
+  // skein never writes compressed blocks.
   if (end + TRAILER_BYTES > table.length || table[end] !== 0) return false
   return maskedSum(table, offset, end + 1) === table.readUInt32LE(end + 1)
 }
@@ -53,7 +53,10 @@ function placesIn(table: Buffer, block: Place): readonly Place[] {
   return entriesOf(table, block).map(({ value }) => new TableReader(value, 0).place())
 }
 
-/** Of a block that is whole. Each has the number of bytes shared with the key before, of further ones, of the value; then these. */
+/**
+ * Decodes an intact block. An entry has three lengths (shared key prefix, key suffix and value), followed by
+ * the suffix and the value.
+ */
 function entriesOf(table: Buffer, { offset, length }: Place): readonly Entry[] {
   const end = offset + length
   const restarts = table.readUInt32LE(end - 4)
@@ -83,7 +86,7 @@ export class TableReader {
     return this.bytes.subarray(this.at - count, this.at)
   }
 
-  /** Seven bits a byte, the lowest first. */
+  /** Reads a varint. */
   number(): number {
     let value = 0
     for (let factor = 1; factor < Number.MAX_SAFE_INTEGER; factor *= 128) {

@@ -1,14 +1,14 @@
-/** Every bound of what a node keeps in its `dataDir`. */
+/** The limits of the key-value store in `dataDir`. */
 export const STORAGE_LIMITS = {
   pathBytesMax: 4096,
   partNameBytesMax: 64,
   keyBytesMax: 1024,
-  /** What is longer belongs in a file of its own. */
+  /** Larger data belongs in its own file. */
   valueBytesMax: 16 * 1024 * 1024,
-  /** Concurrent writes go to disk together up to so many bytes; a longer one goes alone. */
+  /** The size of one group commit. A larger write is committed alone. */
   commitBytesMax: 4 * 1024 * 1024,
-  /** Of writes that wait for the disk. More are refused. */
+  /** Writes are refused while this many bytes are queued. */
   queuedBytesMax: 256 * 1024 * 1024,
-  /** Free space that a store is opened anew with after a write has failed: what its log comes to, twice. */
+  /** The free space needed to reopen the database after a failed write: twice the size of its log. */
   reopenBytesMin: 16 * 1024 * 1024,
 }

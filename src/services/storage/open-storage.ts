@@ -1,4 +1,4 @@
-/** The store of a node: LevelDB in its `dataDir`, for one process at a time. */
+/** Locks, checks and opens the LevelDB in a node's `dataDir`. */
 import { join, resolve } from 'node:path'
 import { Database, type Level } from './database.js'
 import { makeFolder } from './durable-file.js'
@@ -7,7 +7,7 @@ import { loadLevel, lockFolder } from './folder-lock.js'
 import { LevelStorage } from './level-storage.js'
 import type { Storage } from './storage.js'
 
-/** Makes the folder where it is missing. Rejects with `ERR_SKEIN_STORAGE`: another process has it, or the disk refuses. */
+/** Creates the folder if needed. Rejects with `ERR_SKEIN_STORAGE` if it is locked or the disk fails. */
 export async function openStorage(dataDir: string, onFault: OnFault): Promise<Storage> {
   const folder = resolve(dataDir)
   await makeFolder(folder).catch((error: unknown) => {
@@ -20,7 +20,7 @@ export async function openStorage(dataDir: string, onFault: OnFault): Promise<St
       const level = new ClassicLevel<string, Uint8Array>(path, {
         keyEncoding: 'utf8',
         valueEncoding: 'view',
-        // The check of its tables reads them as they are.
+        // The integrity check cannot decompress tables.
         compression: false,
       })
       await level.open()
@@ -28,7 +28,7 @@ export async function openStorage(dataDir: string, onFault: OnFault): Promise<St
     }
     const path = join(folder, 'store')
     await rescue(path, openLevel, onFault)
-    // LevelDB syncs what is in its folder, not the name of that.
+    // LevelDB syncs the content of its folder, but not the folder's own entry.
     await makeFolder(path)
     const database = new Database(path, await openLevel(path), () => openLevel(path))
     return new LevelStorage(folder, database, onFault, () => lock.release())

@@ -1,6 +1,7 @@
 /**
- * Looks at all of a database before LevelDB opens it, since that goes on without what it cannot read. A damaged one is set aside as it is, and what can be
- * read of it is put in its place. LevelDB's own repair believes what it reads, and ends the process at some of it. Only for whoever has the lock.
+ * Checks a database before LevelDB opens it, because LevelDB silently skips unreadable data. A damaged
+ * database is moved aside unchanged, and replaced by its readable entries. LevelDB's own repair is not used,
+ * because some damage makes it abort the process. The caller must hold the folder's lock.
  */
 import { readdir, readFile, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
@@ -15,9 +16,9 @@ import { openValue } from './sealed-value.js'
 
 const LOG = /^\d+\.log$/
 const TABLE = /^\d+\.(ldb|sst)$/
-/** One line, with its end. */
+/** The content of the file `CURRENT`, including the newline. */
 const CURRENT = /^(MANIFEST-\d+)\n$/
-/** Behind each key of a table: the number of its write, and in the lowest byte what that did. */
+/** The suffix of a key in a table: the sequence number, with the operation in the lowest byte. */
 const MARK_BYTES = 8
 const PUT = 1n
 
@@ -28,7 +29,7 @@ export async function rescue(
 ): Promise<void> {
   const rescued = `${path}.rescued`
   const names = await namesIn(path)
-  // It was whole before the damaged one was set aside; beside that one it may be half done.
+  // Finish an interrupted recovery. The new database is complete only if the old one was already moved.
   if (names === undefined && (await namesIn(rescued)) !== undefined) return rename(rescued, path)
   await rm(rescued, { recursive: true, force: true })
   if (names === undefined) return
@@ -49,7 +50,7 @@ export async function rescue(
   onFault({ path, fault: `${fault}; ${outcome}`, setAside })
 }
 
-/** One file after another, so that a store may be larger than the memory. */
+/** Reads one file at a time, so that the database may be larger than memory. */
 async function check(
   path: string,
   names: readonly string[],
@@ -63,7 +64,7 @@ async function check(
   return { files, fault: undefined }
 }
 
-/** What the last readable write to each key has left. */
+/** Returns the newest readable value of each key. */
 async function readAll(path: string, files: readonly string[]): Promise<readonly Operation[]> {
   const newest = new Map<string, LoggedWrite>()
   for (const name of files)
@@ -76,7 +77,7 @@ async function readAll(path: string, files: readonly string[]): Promise<readonly
   )
 }
 
-/** All that can be read in a table or a log. */
+/** Returns the readable operations of a table or log. */
 async function readWrites(path: string): Promise<{ writes: readonly LoggedWrite[]; isDamaged: boolean }> {
   const file = await readFile(path)
   if (!LOG.test(basename(path))) {
@@ -100,7 +101,7 @@ function writeOf({ key, value }: Entry): LoggedWrite {
   }
 }
 
-/** Which files count; undefined where that cannot be known, so that all do. */
+/** Reads the list of live files. If `live` is undefined, all files must be considered. */
 async function readList(
   path: string,
   names: readonly string[],
@@ -111,12 +112,11 @@ async function readList(
   const current = names.includes('CURRENT') ? await readFile(join(path, 'CURRENT'), 'utf8') : undefined
   const manifest = CURRENT.exec(current ?? '')?.[1]
   if (manifest === undefined || !names.includes(manifest)) {
-    // Without it LevelDB would begin anew, and remove everything. Where it names nothing, or its line has no end, LevelDB does not open at all.
+    // Without CURRENT, LevelDB would start empty and delete the data. With an invalid one, it does not open.
     const isDamaged = current !== undefined || numbers.size > 0
     return { live: undefined, fault: isDamaged ? 'CURRENT is damaged' : undefined }
   }
-  // What its last record would have changed has not been done where the end of that is missing: LevelDB goes on without it, too.
-  // Where it has been done, files are missing.
+  // Ignore a truncated last edit, as LevelDB does. If it had been applied, a file is found missing below.
   const { records, isDamaged } = readLog(withoutTornEnd(await readFile(join(path, manifest))), true)
   const live = liveFilesOf(records)
   if (isDamaged || !live.isComplete) return { live: undefined, fault: `${manifest} is damaged` }

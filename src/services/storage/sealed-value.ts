@@ -1,4 +1,4 @@
-/** A value with its checksum in front. The key is part of the sum: a value that turns up under another one is damaged. */
+/** Prefixes values with a checksum. It also covers the key, which detects a value under the wrong key. */
 import zlib from 'node:zlib'
 
 const SUM_BYTES = 4
@@ -10,10 +10,10 @@ export function sealValue(key: string, value: Uint8Array): Uint8Array {
   return sealed
 }
 
-/** Undefined where it is not what was sealed. */
+/** Returns undefined if the checksum does not match. */
 export function openValue(key: string, sealed: Uint8Array): Uint8Array | undefined {
   if (sealed.length < SUM_BYTES) return undefined
-  // Not a Buffer, as LevelDB's are.
+  // Return a plain Uint8Array, not LevelDB's Buffer.
   const value = new Uint8Array(sealed.buffer, sealed.byteOffset + SUM_BYTES, sealed.length - SUM_BYTES)
   const expected = new DataView(sealed.buffer, sealed.byteOffset).getUint32(0, true)
   return sum(key, value) === expected ? value : undefined
@@ -21,6 +21,6 @@ export function openValue(key: string, sealed: Uint8Array): Uint8Array | undefin
 
 function sum(key: string, value: Uint8Array): number {
   const sumOfKey = zlib.crc32(key)
-  // Of no bytes zlib may forget what it had.
+  // For empty input, zlib may discard the initial value.
   return value.length === 0 ? sumOfKey : zlib.crc32(value, sumOfKey)
 }

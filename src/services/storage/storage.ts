@@ -1,28 +1,28 @@
-/** What a node keeps on disk, in its `dataDir`. One process has it open at a time. */
+/** The key-value store in a node's `dataDir`. Only one process can open it at a time. */
 
 export interface Storage {
   readonly dataDir: string
-  /** Why the last write has failed; undefined where it has not. */
+  /** Why the last write failed, if it did. */
   readonly fault?: string | undefined
-  /** A part with keys of its own. The same object for the same name. */
+  /** Returns a separate key space. The same name returns the same object. */
   part(name: string): StoragePart
   /** A value in a preallocated file of this name. */
   register?(name: string): Register
-  /** What is being written is written first. Never rejects. */
+  /** Waits for pending writes. Never rejects. */
   close(): Promise<void>
 }
 
 export interface Change {
   readonly key: string
-  /** Undefined: the key is removed. */
+  /** Undefined deletes the key. */
   readonly value: Uint8Array | undefined
 }
 
 export interface StoragePart {
   get(key: string): Promise<Uint8Array | undefined>
-  /** In the order of the keys' bytes, from `from` on. */
+  /** Iterates in the byte order of the keys, starting at `from`. */
   entries(from?: string): AsyncIterable<readonly [key: string, value: Uint8Array]>
-  /** All or none of it; resolves when it is on disk. Rejects with `ERR_SKEIN_STORAGE`. */
+  /** Writes atomically, and resolves once the data is synced. Rejects with `ERR_SKEIN_STORAGE`. */
   write(changes: readonly Change[]): Promise<void>
 }
 

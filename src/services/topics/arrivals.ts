@@ -1,4 +1,4 @@
-/** The values of one subscriber, read from their bytes in the order in which they came. */
+/** Decodes the messages of one subscriber, and preserves their order if the schema is asynchronous. */
 import { SkeinError } from '../../errors.js'
 import { refusedInput } from '../../messaging/codecs/invalid-message.js'
 import type { Coding, Refuse } from '../../messaging/codecs/shape.js'
@@ -8,10 +8,10 @@ export class ArrivingValues {
   readonly #topic: string
   readonly #coding: Coding<unknown>
   readonly #refuse: Refuse
-  /** Those that an asynchronous schema is busy with, or that wait behind one. */
+  /** Messages that are being validated, or are queued behind one that is. */
   #waiting = 0
   #waitingBytes = 0
-  /** Resolves when the last of them has had its turn. */
+  /** Resolves when the last queued message has been delivered. */
   #last: Promise<unknown> | undefined
 
   constructor(topic: string, coding: Coding<unknown>) {
@@ -20,7 +20,7 @@ export class ArrivingValues {
     this.#refuse = (issues, cause) => refusedInput(topic, issues, cause)
   }
 
-  /** Calls `take` with the value in `bytes`, and returns what that does. Throws or rejects for what is invalid. */
+  /** Calls `take` with the decoded value, and returns its result. Throws or rejects for an invalid value. */
   read(bytes: Uint8Array, take: (value: unknown) => unknown): unknown {
     if (this.#waiting > 0) this.#refuseIfFull(bytes.length)
     const value = this.#coding.read(bytes, this.#refuse)
@@ -38,7 +38,7 @@ export class ArrivingValues {
       if (read.status === 'rejected') throw read.reason
       return take(read.value)
     })
-    // Not `result`: a subscriber that takes its time holds up no message, as with bytes.
+    // Do not wait for `result`: a slow subscriber must not delay later messages.
     this.#last = turn.then(() => undefined)
     return result
   }

@@ -1,30 +1,30 @@
-/** Every bound of the cluster tools. Times in milliseconds. */
+/** The limits of topics, the service registry and messages to units. Times are in milliseconds. */
 export const TOOLS_LIMITS = {
   /** Names of topics, groups, services and units. */
   nameBytesMax: 255,
-  /** Topics that one node subscribes to, or services that it offers; and the bytes of what the cluster is told of them. */
+  /** The subscribed topics or registered services of one node, and their size in the directory. */
   entriesMax: 1024,
   entriesBytesMax: 15 * 1024,
   /** Groups of one topic that one node has subscribers in. */
   groupsMax: 64,
-  /** Defaults of what a loop over a topic may leave unread; and what may wait for an asynchronous schema. */
+  /** The default buffer of a topic iterator. Also bounds the queue of an asynchronous schema. */
   unreadMax: 10_000,
   unreadBytesMax: 16 * 1024 * 1024,
-  /** The most that a loop may ask for. */
+  /** The largest buffer that an iterator may request. */
   unreadCeiling: 1_000_000,
   unreadBytesCeiling: 2 ** 32,
 
-  /** Default of `timeoutMs` of a message to a unit: longer than it takes to find its owner dead and to start it elsewhere. */
+  /** The default `timeoutMs` of a message to a unit. It is longer than a failover. */
   unitTimeoutMs: 60_000,
-  /** Messages to one unit that are not answered yet, waiting or under way; and their bytes. */
+  /** Unanswered messages to one unit, buffered or in flight, and their size. */
   unitMessagesMax: 4096,
   unitBytesMax: 16 * 1024 * 1024,
   /** The same for all units together. */
   heldMessagesMax: 32_768,
   heldBytesMax: 64 * 1024 * 1024,
-  /** An owner that did not take a message is asked again after this, twice as long each time, unless the directory names another one before. */
+  /** Exponential back-off after an owner has refused a message. A new owner is tried at once. */
   retryMinMs: 100,
   retryMaxMs: 2000,
-  /** It is asked with one message. The rest follow when that is answered, or has not been refused for so long. */
+  /** A retry sends one message. The rest follow when it is answered, or is not refused within this time. */
   trialMs: 500,
 } as const

@@ -1,7 +1,7 @@
 /**
- * What members say of themselves by name: the topics they listen to, the services they offer. Each keeps one record of the directory, under
- * its nodeId, so that what comes and goes leaves nothing behind. It counts for as long as the incarnation that wrote it is a member;
- * a new one does not inherit it.
+ * Publishes each member's named entries, such as its subscriptions or services. A member writes all of them
+ * into one directory record under its nodeId, so a deleted entry leaves no tombstone. A record is valid only
+ * while the incarnation that wrote it is a member.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isUid, NO_UID, type Uid } from '../../core/model/address.js'
@@ -20,12 +20,12 @@ interface Said<T> {
   readonly value: T
 }
 
-/** Turns what another member wrote into a value, or undefined for what is none. */
+/** Validates a value from another member. Returns undefined if it is malformed. */
 export type ReadValue<T> = (value: JsonValue) => T | undefined
 
 const NONE: readonly never[] = []
 
-/** Whether it can be counted on now. Others may come back, or are about to go. */
+/** True if the member is reachable and has joined, and is not leaving. */
 export function isReady({ status, reachability }: Member): boolean {
   return reachability === 'reachable' && (status === 'up' || status === 'weaklyUp')
 }
@@ -33,7 +33,7 @@ export function isReady({ status, reachability }: Member): boolean {
 export class MemberEntries<T extends JsonValue> {
   readonly #runtime: ServiceRuntime
   readonly #directory: Directory
-  /** Of all these records, as in `topics/`. */
+  /** The prefix of the directory keys, for example `topics/`. */
   readonly #prefix: string
   readonly #read: ReadValue<T>
   readonly #own = new Map<string, T>()
@@ -42,13 +42,13 @@ export class MemberEntries<T extends JsonValue> {
   readonly #said = new Map<string, Map<string, Said<T>>>()
   /** The names that each nodeId's record has. */
   readonly #names = new Map<string, readonly string[]>()
-  /** Answers that hold until a record or the cluster's state changes. */
+  /** Caches the results of `of` until a record or the cluster state changes. */
   readonly #answers = new Map<string, readonly MemberEntry<T>[]>()
   #answeredFor: ClusterState | undefined
   readonly #listeners = new Set<() => void>()
   #writing: { cancel(): void } | undefined
   #isOver = false
-  /** Records of others, and entries in them, that were passed over because they could not be read. */
+  /** Counts the malformed records and entries that were skipped. */
   malformed = 0
 
   constructor(runtime: ServiceRuntime, directory: Directory, prefix: string, read: ReadValue<T>) {
@@ -61,7 +61,7 @@ export class MemberEntries<T extends JsonValue> {
       if (record.key.startsWith(prefix)) this.#learn(record)
     })
     runtime.cluster.on('memberRemoved', ({ member }) => this.#forget(member))
-    // What this node says it says again as the next incarnation.
+    // Republish this node's entries under its new uid.
     runtime.cluster.on('rejoining', () => {
       if (this.#own.size > 0) this.#changeOwn()
     })
@@ -71,12 +71,12 @@ export class MemberEntries<T extends JsonValue> {
     })
   }
 
-  /** The node has closed: it says nothing any more. */
+  /** True once the node has closed. */
   get isOver(): boolean {
     return this.#isOver
   }
 
-  /** Throws `ERR_SKEIN_INVALID_OPTION` where this node has said too much, `ERR_SKEIN_CLOSED`; then nothing changed. */
+  /** Throws `ERR_SKEIN_INVALID_OPTION` above the limits, or `ERR_SKEIN_CLOSED`, and then changes nothing. */
   set(name: string, value: T): void {
     if (this.#isOver)
       throw new SkeinError(
@@ -102,7 +102,7 @@ export class MemberEntries<T extends JsonValue> {
     if (this.#own.delete(name)) this.#changeOwn()
   }
 
-  /** Ordered by address; the same list until something changes. */
+  /** The members with this entry, by address. Returns the same array until something changes. */
   of(name: string): readonly MemberEntry<T>[] {
     const said = this.#said.get(name)
     if (said === undefined) return NONE
@@ -120,7 +120,7 @@ export class MemberEntries<T extends JsonValue> {
     return answer
   }
 
-  /** Called when an answer may have changed by what members say. */
+  /** Calls the listener when any member's entries change. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
@@ -135,7 +135,7 @@ export class MemberEntries<T extends JsonValue> {
     return value === undefined ? 0 : bytesOf(name, value)
   }
 
-  /** Here at once, elsewhere a moment later: all that one turn changes is one record. */
+  /** Applies a change locally at once. All changes of one turn are published in one write. */
   #changeOwn(): void {
     const { nodeId, uid } = this.#self
     this.#replace(nodeId, uid, this.#own)
@@ -164,7 +164,8 @@ export class MemberEntries<T extends JsonValue> {
     if (value !== undefined && sheet === undefined) this.malformed += 1
     const { self } = this.#runtime.cluster
     if (nodeId === self.nodeId) {
-      // Left by an earlier incarnation, or taken away by somebody who did not know this one yet. A later one has the last word.
+      // Repair the record if an earlier incarnation wrote it, or a peer deleted it by mistake. Never
+      // overwrite that of a later incarnation.
       const isOwn = sheet?.uid === self.uid
       const isDue = this.#own.size > 0 ? !isOwn : value !== undefined
       if (isDue && (sheet === undefined || sheet.uid <= self.uid)) this.#write()
@@ -195,7 +196,10 @@ export class MemberEntries<T extends JsonValue> {
     for (const listener of [...this.#listeners]) listener()
   }
 
-  /** One of those that have a record tidies up after a member that is gone; should it err, whoever wrote the record writes it again. */
+  /**
+   * Deletes the record of a removed member. Only the first reachable member that has a record does so. If the
+   * deletion races with a restart, the new incarnation rewrites its record.
+   */
   #forget(gone: Member): void {
     const { members } = this.#runtime.cluster.state
     const tidy = members.find(
@@ -218,7 +222,7 @@ interface Sheet {
   readonly entries: readonly (readonly [string, JsonValue])[]
 }
 
-/** Undefined for what is no record of this kind. */
+/** Returns undefined for a malformed record. */
 function readSheet(value: JsonValue): Sheet | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
   const { uid, entries } = value as { uid?: unknown; entries?: unknown }

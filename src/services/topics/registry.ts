@@ -1,4 +1,4 @@
-/** Who offers what: a registry that every member has. */
+/** The service registry: nodes register services by key, and every member can look them up locally. */
 import { metadata as metadataCheck } from '../../cluster/options/checks.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
@@ -15,9 +15,9 @@ import { isReady, MemberEntries, type MemberEntry } from './member-entries.js'
 
 type Metadata = Readonly<Record<string, string>>
 
-/** What is said of an offer, and until when it stands. */
+/** The options of `register`. */
 export interface RegisterOptions extends ListenOptions {
-  /** What is to be known of it besides its member: at most 32 pairs, 1 KiB. */
+  /** Describes the registration, in at most 32 pairs and 1 KiB. */
   readonly metadata?: Metadata | undefined
 }
 
@@ -29,21 +29,27 @@ export interface Offer {
 
 export interface ServiceRegistry {
   /**
-   * This node offers `key` from now on, until what this returns is called, `signal` fires, or it is no member any more; others learn of either a moment later. Throws
-   * `ERR_SKEIN_INVALID_OPTION` where it offers `key` already, or too much (1024 services, 15 KiB of what is said of them), `ERR_SKEIN_CLOSED`.
+   * Registers this node as a provider of `key`, until you call the returned function, `signal` aborts or the
+   * node is removed. Other members see changes after a short delay. Throws `ERR_SKEIN_CLOSED`, or
+   * `ERR_SKEIN_INVALID_OPTION` if this node has already registered `key` or would exceed 1,024 services or 15
+   * KiB.
    */
   register(key: string, options?: RegisterOptions): Registration
-  /** Every member that offers `key`: first those that are up and reachable, then those that may be again. By address within both. */
+  /**
+   * Lists the providers of `key`. Those that are up and reachable come first; ties are ordered by address.
+   */
   find(key: string): readonly Offer[]
-  /** Calls `listener` with what `find` gives, soon and after every change of it. Returns what ends it. */
+  /**
+   * Calls `listener` with the result of `find`, once at first and then on each change, until unsubscribed.
+   */
   subscribe(key: string, listener: (offers: readonly Offer[]) => void, options?: ListenOptions): Registration
-  /** Sends and asks whoever offers `key`, as `cluster.router` does with a role. `key` is at most 64 bytes long there. */
+  /** Routes messages to the providers of `key` (at most 64 bytes), as `cluster.router` does for a role. */
   router(key: string, options?: RouterOptions): Router
 }
 
 const name = text(TOOLS_LIMITS.nameBytesMax)
 
-/** Each can change what `find` gives. */
+/** The events that can change the result of `find`. */
 const CHANGES = [
   'memberJoined',
   'memberWeaklyUp',
@@ -63,7 +69,7 @@ const CHANGES = [
 export class Services implements ServiceRegistry {
   readonly #runtime: ServiceRuntime
   readonly #entries: MemberEntries<Metadata>
-  /** By the list that it was made from: that is the same one until something changes. */
+  /** A cache, keyed by the array from `MemberEntries.of`. */
   readonly #offers = new WeakMap<object, readonly Offer[]>()
   readonly #watchers = new Set<() => void>()
   #isWatching = false
@@ -113,7 +119,7 @@ export class Services implements ServiceRegistry {
     this.#watch()
     let told: string | undefined
     let due: { cancel(): void } | undefined
-    // In a task of its own: what changes together is told once, and a listener that throws disturbs nobody.
+    // Notify in a separate task. This coalesces changes, and isolates a listener that throws.
     const look = () => {
       due ??= this.#runtime.clock.schedule(0, () => {
         due = undefined
@@ -136,7 +142,7 @@ export class Services implements ServiceRegistry {
     const { cluster, clock, random, reach } = this.#runtime
     let from: readonly [ClusterState, readonly Offer[]] | undefined
     let seen: ClusterState
-    // The same object for the same member: by that a router knows that there is no news of it.
+    // The router detects changes by identity, so return the same object for an unchanged member.
     const holders = new WeakMap<Member, Member>()
     const holderOf = ({ member }: Offer): Member => {
       const holder = holders.get(member) ?? { ...member, roles: [key] }
@@ -144,7 +150,7 @@ export class Services implements ServiceRegistry {
       return holder
     }
     return createRouter(resolveRouterOptions(key, options), {
-      // A cluster in which the service is the role of those that offer it.
+      // Present the providers to the router as members whose role is `key`.
       state: () => {
         const offers = this.find(key)
         if (from?.[0] === cluster.state && from[1] === offers) return seen

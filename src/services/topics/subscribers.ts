@@ -1,25 +1,25 @@
-/** The subscribers of one topic on this node, and who of them gets what. */
+/** Holds the local subscribers of one topic, and selects the recipients of each message. */
 import type { BorrowedBytes, MessageContext } from '../../messaging/messaging.js'
 import type { TopicAudience } from './topic-frame.js'
 import { NO_GROUP } from './topic-plan.js'
 
-/** What a subscriber is told besides the message. */
+/** The context that a subscriber receives with each message. */
 export type TopicContext = Pick<MessageContext, 'from' | 'topic' | 'headers' | 'session'>
 
 /**
- * What it returns is ignored; a throw or a rejection is told by `handlerFailed`. Bytes are lent, as to any handler: valid until it returns, for an
- * asynchronous one until its first `await`.
+ * A subscriber. Its result is ignored; an error or rejection emits `handlerFailed`. Bytes are borrowed: they
+ * are valid until the function returns or first awaits.
  */
 export type TopicHandler<Value = BorrowedBytes> = (value: Value, context: TopicContext) => unknown
 
 export class Subscribers {
   readonly #groups = new Map<string, readonly TopicHandler[]>()
-  /** Whose turn it is in each group, by the list of its subscribers. */
+  /** The round-robin position of each group, keyed by its array of subscribers. */
   readonly #turns = new WeakMap<object, number>()
 
-  /** Returns what takes it away again. */
+  /** Returns a function that unsubscribes. */
   add(group: string, handler: TopicHandler): () => void {
-    // A function of its own, so that the same one may subscribe twice.
+    // Wrap the handler, so that the same function can subscribe twice.
     const own: TopicHandler = (bytes, context) => handler(bytes, context)
     this.#groups.set(group, [...this.#of(group), own])
     return () => {
@@ -33,7 +33,7 @@ export class Subscribers {
     return [...this.#groups.keys()].sort()
   }
 
-  /** In the order in which they subscribed. */
+  /** Returns the recipients of a publication, in the order of subscription. */
   choose(audience: TopicAudience): readonly TopicHandler[] {
     if (audience.type === 'group') {
       const handlers = this.#of(audience.group)
@@ -44,7 +44,7 @@ export class Subscribers {
     return audience.type === 'each' ? this.#of(NO_GROUP) : [...this.#groups.values()].flat()
   }
 
-  /** Of what was sent to this node: all outside of groups, and one of each group. */
+  /** Returns the recipients of a direct message: all ungrouped subscribers, and one of each group. */
   chooseHere(): readonly TopicHandler[] {
     return [...this.#groups.keys()].flatMap((group) =>
       this.choose(group === NO_GROUP ? { type: 'each' } : { type: 'group', group }),

@@ -1,4 +1,4 @@
-/** Topics, the registry and messages to units of one node. Each is made when it is first asked for: who does not use it pays nothing. */
+/** Creates a node's topics, service registry and unit proxies on first use, so unused ones cost nothing. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { AnyMessageType } from '../../messaging/codecs/message-type.js'
 import type { Shape } from '../../messaging/codecs/shape.js'
@@ -25,7 +25,7 @@ export class Tools {
     this.#directory = directory
   }
 
-  /** What each overload of `TopicSource` is: they say which kind of topic `T` is. */
+  /** Implements all overloads of `TopicSource.topic`, which determine `T`. */
   topic<T = Topic>(name: string | object, shape?: object): T {
     this.#topics ??= new Topics(this.#runtime, this.#directory)
     return this.#topics.topic(name as string | AnyMessageType, shape as Shape<unknown> | undefined) as T
@@ -40,7 +40,6 @@ export class Tools {
     return this.#messages.unit(name)
   }
 
-  /** One of a shard. */
   entity(shard: string, id: string): Unit {
     return this.#messages.entity(shard, id)
   }

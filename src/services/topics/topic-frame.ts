@@ -1,4 +1,4 @@
-/** A message to a topic as it travels: for whom at its receiver, the topic's name, the group's, the payload. */
+/** The wire format of a publication: audience, topic, group and payload. */
 import type { BorrowedBytes } from '../../messaging/messaging.js'
 
 /** `each`: every subscriber outside of groups. `group`: one of `group`. `all`: every subscriber, in a group or not. */
@@ -12,19 +12,19 @@ export interface TopicMessage {
   readonly payload: BorrowedBytes
 }
 
-/** As bytes, by their place in this list. */
+/** The index is the value on the wire. */
 const AUDIENCES = ['each', 'all', 'group'] as const
 /** Audience, and the lengths of both names. */
 const HEAD_BYTES = 3
 
-/** What precedes the payload. Names are at most `nameBytesMax` long, which fits a byte. */
+/** Encodes the header. Names have at most `nameBytesMax` bytes, so each length fits one byte. */
 export function topicHead(audience: TopicAudience, topic: string): Uint8Array {
   const name = Buffer.from(topic)
   const group = Buffer.from(audience.type === 'group' ? audience.group : '')
   return Uint8Array.of(AUDIENCES.indexOf(audience.type), name.length, group.length, ...name, ...group)
 }
 
-/** Undefined for what is no such message. The payload lies in `bytes`. */
+/** Returns undefined for a malformed frame. The payload is a view of `bytes`. */
 export function readTopicFrame(bytes: BorrowedBytes): TopicMessage | undefined {
   const type = AUDIENCES[bytes[0] ?? AUDIENCES.length]
   const nameEnd = HEAD_BYTES + (bytes[1] ?? 0)

@@ -1,4 +1,4 @@
-/** What this node subscribes to, and what comes for it: handed out here, each subscriber by itself. */
+/** Registers this node's subscriptions, and delivers incoming messages to them. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isThenable } from '../../messaging/bytes.js'
 import { refusedIssues } from '../../messaging/codecs/invalid-message.js'
@@ -58,7 +58,7 @@ export class TopicInbox {
     }
   }
 
-  /** From the first subscription on, and then for good: what was sent before others knew of the end of the last one is told, too. */
+  /** The handler is never removed, so that messages in flight at an unsubscribe become dead letters. */
   #listen(): void {
     if (this.#isListening) return
     this.#isListening = true
@@ -76,15 +76,15 @@ export class TopicInbox {
     return callEach(handlers, payload, { from, topic, headers }, this.#tell)
   }
 
-  /** What was sent to the topic of this node, and not published. */
+  /** Handles a message that was sent directly to this node, not published. */
   readonly #receiveSent = (bytes: BorrowedBytes, context: MessageContext): Promise<void> | undefined => {
     const handlers = this.#subscribers.get(context.topic)?.chooseHere() ?? []
-    // They have gone while an interceptor took its time.
+    // The subscribers have unsubscribed while an asynchronous interceptor was running.
     if (handlers.length === 0) return Promise.reject(new NotTaken())
     if (context.session === undefined) return callEach(handlers, bytes, context, this.#tell)
     const errors: unknown[] = []
     const conclude = () => {
-      // Where no subscriber has had it, its session is to give it back.
+      // If no subscriber accepted the message, throw, so that the session reports it to the sender.
       const refusal =
         errors.length === handlers.length && errors.every(isUnhandled) ? errors.pop() : undefined
       for (const error of errors) if (!(error instanceof NotTaken)) this.#tell(error, context)
@@ -99,7 +99,10 @@ export class TopicInbox {
     this.#runtime.publish({ type: 'handlerFailed', topic, from, error })
 }
 
-/** One that throws disturbs none of the others. Resolves when the asynchronous ones have ended, if there are any: a session and a span last as long. */
+/**
+ * Calls every handler, even if one throws. If some are asynchronous, returns a promise for their completion,
+ * which sessions and tracing spans wait for.
+ */
 function callEach(
   handlers: readonly TopicHandler[],
   bytes: BorrowedBytes,
@@ -124,7 +127,7 @@ function isUnhandled(error: unknown): boolean {
   return error instanceof NotTaken || refusedIssues(error) !== undefined
 }
 
-/** Messaging's own dead letters have the bare `PUBLISHED_TOPIC`: it does not know which topic was meant. */
+/** Builds a dead letter that names the topic. Those of the messaging layer name only `PUBLISHED_TOPIC`. */
 export function lostMessage(
   reason: DeadLetterReason,
   { uid, nodeId, address }: Sender,

@@ -1,28 +1,28 @@
-/** To which nodes a message to a topic goes, by what members say they subscribe to. */
+/** Computes the nodes to which a publication goes, from the members' subscriptions. */
 import type { Member } from '../../core/model/model.js'
 import { isReady, type MemberEntry } from './member-entries.js'
 import { topicHead } from './topic-frame.js'
 
-/** In place of a group's name: those outside of groups. */
+/** The group name of ungrouped subscribers. */
 export const NO_GROUP = ''
 
 /** One message, to each of `members` or to one of them. */
 export interface TopicRoute {
   readonly to: 'each' | 'one'
-  /** At least one. */
+  /** Never empty. */
   readonly members: readonly Member[]
   readonly head: Uint8Array
 }
 
 export interface TopicPlan {
-  /** To those outside of groups, and to one of each group. */
+  /** Reaches all ungrouped subscribers, and one of each group. */
   readonly onePerGroup: readonly TopicRoute[]
   readonly toAll: readonly TopicRoute[]
 }
 
 /**
- * Unreachable members are sent to as well: messages wait for a moment in case they come back. In a group such a one is chosen only where
- * there is no other. Members on their way out are left alone.
+ * Skips members that are exiting or down. Includes unreachable members, whose messages are queued in case
+ * they return. A group uses those only if it has no ready member.
  */
 export function planOf(topic: string, entries: readonly MemberEntry<readonly string[]>[]): TopicPlan {
   const here = entries.filter(({ member }) => member.status !== 'exiting' && member.status !== 'down')

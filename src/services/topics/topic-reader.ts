@@ -1,4 +1,4 @@
-/** A subscription as an iterator. A reader that falls behind loses nothing silently: it gets what was kept, in order, and then an error. */
+/** An async iterator over a subscription. On overflow it yields the buffered messages, and then throws. */
 import { SkeinError } from '../../errors.js'
 import type { Sender } from '../../messaging/messaging.js'
 import type { TopicMessages } from './topic.js'
@@ -7,7 +7,7 @@ export interface Unread<Value> {
   readonly value: Value
   readonly bytes: number
   readonly from: Sender
-  /** Of a message of a session, which waits for this call. */
+  /** Acknowledges or rejects a session message. The session waits for this call. */
   readonly release: ((isRead: boolean) => void) | undefined
 }
 
@@ -15,11 +15,11 @@ export interface ReaderOwner<Value> {
   readonly topic: string
   readonly bufferMax: number
   readonly bufferBytesMax: number
-  /** Called once, when nothing more is to be pushed. */
+  /** Called once, when the reader accepts no more messages. */
   ended(): void
-  /** Called once, when nothing more is to be read. */
+  /** Called once, when iteration has finished. */
   finished(): void
-  /** The reader will never see these. */
+  /** Reports messages that will never be yielded. */
   lost(messages: readonly Unread<Value>[]): void
 }
 
@@ -29,15 +29,15 @@ const DONE = Object.freeze({ done: true, value: undefined })
 
 export class TopicReader<Value> implements TopicMessages<Value> {
   readonly #owner: ReaderOwner<Value>
-  /** What has come, oldest first; and what is to be read next, oldest last: `shift` moves all of a long list. */
+  /** A queue of two stacks, because `shift` is slow on long arrays. */
   #come: Unread<Value>[] = []
   #next: Unread<Value>[] = []
   #bytes = 0
-  /** Calls of `next` that are ahead of the messages. */
+  /** Calls of `next` that wait for a message. */
   readonly #waiters: ((result: Result<Value>) => void)[] = []
   #isEnded = false
   #isFinished = false
-  /** Told to the reader after the messages that came before it. */
+  /** Thrown after the buffered messages have been read. */
   #failure: SkeinError | undefined
 
   constructor(owner: ReaderOwner<Value>) {
@@ -65,16 +65,16 @@ export class TopicReader<Value> implements TopicMessages<Value> {
     this.#owner.lost([message])
   }
 
-  /** No more will come; what is kept can still be read. */
+  /** Stops accepting messages. Buffered ones can still be read. */
   end(): void {
     if (this.#isEnded) return
     this.#isEnded = true
     this.#owner.ended()
-    // There are waiters only while nothing is kept, so none of them is owed a message.
+    // If calls are waiting, the buffer is empty, so iteration can finish.
     if (this.#waiters.length > 0) this[Symbol.dispose]()
   }
 
-  /** The next message, or the failure once, or the end. Calls may overlap; they are answered in order. */
+  /** Calls may overlap, and settle in order. An overflow rejects only one of them. */
   next(): Promise<Result<Value>> {
     if (this.#next.length === 0) [this.#next, this.#come] = [this.#come.reverse(), this.#next]
     const message = this.#next.pop()

@@ -1,4 +1,4 @@
-/** The loops over topics on one node: each is a subscriber that keeps what comes, until it is read. */
+/** Creates the topic iterators of a node, and ends them when the node closes. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { SkeinError } from '../../errors.js'
 import type { Coding } from '../../messaging/codecs/shape.js'
@@ -30,13 +30,13 @@ export class TopicReaders {
       this.#isClosed = true
       for (const reader of this.#open) reader.end()
     }
-    // `closed` resolves only when units have ended, and they may be in such a loop.
+    // Use the event: the promise `closed` waits for units, which may be iterating over a topic.
     runtime.cluster.on('closed', endAll)
-    // This may have been made after that event.
+    // The event may have been emitted before this object was created.
     void runtime.cluster.closed.then(endAll)
   }
 
-  /** Without a coding it yields bytes. Throws as a subscription does. */
+  /** Without `coding`, the reader yields bytes. Throws like `subscribe`. */
   open(topic: string, coding: Coding<unknown> | undefined, settings: ReaderSettings): TopicReader<unknown> {
     if (this.#isClosed)
       throw new SkeinError(
@@ -70,7 +70,7 @@ export class TopicReaders {
     return reader
   }
 
-  /** Who leaves a loop wants no more; but what came for a group or by a session was meant to be worked on. */
+  /** Reports unread messages of a group or session, which needed processing. Others are just discarded. */
   #lose(topic: string, messages: readonly Unread<unknown>[], isOfGroup: boolean): void {
     const bySender = new Map<string, Unread<unknown>[]>()
     for (const message of messages) {
@@ -94,7 +94,7 @@ function feeder(reader: TopicReader<unknown>, values: ArrivingValues | undefined
     })
   }
   return (lent, context) => {
-    // Before it is decoded: the values of some codecs refer to their bytes.
+    // Copy before decoding, because some codecs return views of their input.
     const bytes = copyBytes(lent)
     if (values === undefined) return keep(bytes, bytes.length, context)
     return values.read(bytes, (value) => keep(value, bytes.length, context))

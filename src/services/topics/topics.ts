@@ -1,7 +1,4 @@
-/**
- * Publish and subscribe across nodes. Every member knows who subscribes to what, so a message goes to those nodes and to no others, and is
- * handed out there.
- */
+/** Publish/subscribe. Every member knows all subscriptions, and sends only to nodes with subscribers. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
@@ -29,7 +26,7 @@ import { type ReaderSettings, TopicReaders } from './topic-readers.js'
 
 const name = text(TOOLS_LIMITS.nameBytesMax)
 
-/** What would be the same for every member. */
+/** Errors that do not depend on the receiver. They are thrown to the publisher. */
 const SAME_FOR_ALL: ReadonlySet<SkeinErrorCode> = new Set([
   'ERR_SKEIN_INVALID_OPTION',
   'ERR_SKEIN_FRAME_TOO_LARGE',
@@ -50,11 +47,11 @@ export class Topics {
   readonly #entries: MemberEntries<readonly string[]>
   readonly #inbox: TopicInbox
   readonly #readers: TopicReaders
-  /** By the list that it was made for: that is the same one until something changes. */
+  /** A cache, keyed by the array from `MemberEntries.of`. */
   readonly #plans = new WeakMap<object, TopicPlan>()
-  /** Whose turn it is in each group, by the list of its members. */
+  /** The round-robin position of each group, keyed by its array of members. */
   readonly #turns = new WeakMap<object, number>()
-  /** Where a new list begins: anywhere, so that publishers that start together do not all choose the same one. */
+  /** The initial position. It is random, so that publishers that start together pick different members. */
   #turn: number
 
   constructor(runtime: ServiceRuntime, directory: Directory) {
@@ -123,7 +120,7 @@ export class Topics {
     return sent
   }
 
-  /** Where one has no room another is sent it: nothing was queued, so nothing is repeated. */
+  /** Tries the next member if a send is refused. A refused send queues nothing, so there is no duplicate. */
   #sendToOne(all: readonly Member[], topic: string, frame: Uint8Array, options?: SendOptions): number {
     const first = this.#turns.get(all) ?? this.#turn
     this.#turns.set(all, first + 1)
@@ -139,7 +136,7 @@ export class Topics {
     }
   }
 
-  /** What stands in the way of this member alone; throws what would be the same for all. */
+  /** Returns the code of an error that concerns only this member, and throws any other. */
   #send(member: Member, frame: Uint8Array, options?: SendOptions): SkeinErrorCode | undefined {
     try {
       this.#runtime.cluster.send(member, PUBLISHED_TOPIC, frame, options)
@@ -156,7 +153,7 @@ export class Topics {
   }
 }
 
-/** No coding: a topic of bytes. */
+/** `coding` is undefined for a topic of bytes. */
 function resolveTopic(given: string | AnyMessageType, shape: Shape<unknown> | undefined) {
   if (typeof given !== 'object' || given === null) {
     const topic = name(given, 'name')
@@ -198,7 +195,7 @@ function readMessagesOptions(options: TopicMessagesOptions): ReaderSettings {
   }
 }
 
-/** The groups that a member has subscribers in, `NO_GROUP` for those outside. */
+/** Validates the list of groups in which a member has subscribers. */
 function readGroups(value: JsonValue): readonly string[] | undefined {
   const isList = Array.isArray(value) && value.length > 0 && value.length <= TOOLS_LIMITS.groupsMax
   return isList && value.every((group) => typeof group === 'string') ? (value as string[]) : undefined
