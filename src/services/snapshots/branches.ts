@@ -1,4 +1,4 @@
-/** A8: when two histories have saved one unit, the snapshots of the winner come first, whatever their fences. */
+/** A8: if two histories have saved a unit, the winner's snapshots come first, whatever their tokens. */
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type { Branch, SnapshotMark } from './shelf.js'
 
@@ -12,8 +12,8 @@ export function branchAfter(mark: SnapshotMark | undefined, history: string): Br
 }
 
 /**
- * The snapshots of other histories that have higher fences than the newest one of `history`, but do not
- * continue from it. `snapshots` is sorted newest first. Undefined if `history` has not saved the unit.
+ * The snapshots of other histories that have higher fencing tokens than the newest one of `history`, but do
+ * not continue from it. `snapshots` is sorted newest first. Undefined if `history` has not saved the unit.
  */
 export function losingSnapshots(
   snapshots: readonly SnapshotMark[],

@@ -1,4 +1,4 @@
-/** What claims and snapshots look like that come from elsewhere: another node, a shared store. */
+/** The JSON keys and validators of claim and snapshot metadata, for the wire, files and shared stores. */
 
 import { isUid } from '../../core/model/address.js'
 import { jsonKeys } from '../../wire/json-keys.js'
@@ -19,7 +19,7 @@ const OWNER_KEYS = jsonKeys<SnapshotOwner>({ nodeId: 'nodeId', uid: 'uid' })
 const ORIGIN_KEYS = jsonKeys<Origin>({ fence: 'fence', uid: 'uid', version: 'version' })
 const FORK_KEYS = jsonKeys<Fork>({ history: 'history', fence: 'fence', version: 'version' })
 const BRANCH_KEYS = jsonKeys<Branch>({ history: 'history', forks: ['forks', FORK_KEYS] })
-/** A mark can be passed as a position. */
+/** Full metadata can be passed as a position. */
 export const PLACE_KEYS = jsonKeys<SnapshotPlace | Missing | Pick<SnapshotMark, 'from' | 'savedAtMs'>>({
   fence: 'fence',
   owner: ['owner', OWNER_KEYS],
@@ -28,7 +28,7 @@ export const PLACE_KEYS = jsonKeys<SnapshotPlace | Missing | Pick<SnapshotMark, 
   from: 'from',
   savedAtMs: 'savedAtMs',
 })
-/** The JSON keys of claims and snapshot marks, for tables of types that extend them. */
+/** The JSON keys of claim and snapshot metadata, for tables of types that extend them. */
 export const MARK_FIELDS = {
   fence: 'fence',
   owner: ['owner', OWNER_KEYS],
@@ -63,7 +63,7 @@ function isOwned(value: unknown): boolean {
   return isCount(fence, 1) && typeof owner?.nodeId === 'string' && isUid(owner.uid)
 }
 
-/** The file of a claim has version 0. */
+/** Allows version 0, which claim files use. */
 export function isMark(value: unknown): value is SnapshotMark {
   const { version, savedAtMs, origins = [], branch } = (value ?? {}) as Partial<SnapshotMark>
   return (
@@ -84,7 +84,7 @@ function areOrigins(value: unknown): boolean {
   return Array.isArray(value) && value.length <= SNAPSHOT_LIMITS.originsMax && value.every(isOrigin)
 }
 
-/** Without whatever else stands beside it. */
+/** Copies only the metadata fields. */
 export function bareMark(mark: SnapshotMark): SnapshotMark {
   const { fence, owner, from, discarded, version, savedAtMs, origins, branch } = mark
   return {
@@ -99,7 +99,7 @@ export function bareMark(mark: SnapshotMark): SnapshotMark {
   }
 }
 
-/** Undefined where it is none. */
+/** Returns undefined for a malformed record. */
 export function readRecord(value: unknown): UnitRecord | undefined {
   const { claim, snapshots } = (value ?? {}) as Partial<UnitRecord>
   const isWhole =
@@ -107,7 +107,7 @@ export function readRecord(value: unknown): UnitRecord | undefined {
   return isWhole ? { claim, snapshots } : undefined
 }
 
-/** Undefined for what is no JSON. */
+/** Returns undefined for invalid JSON. */
 export function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())

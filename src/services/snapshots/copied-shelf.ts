@@ -1,7 +1,7 @@
 /**
- * A disk, and copies on those of other members. A snapshot goes to this disk and to `copies` others, chosen by the unit's name among those
- * that can be reached; whoever claims a unit asks everybody. Where the downing strategy lets both sides of a cut go on, what both wrote is found by
- * its versions afterwards. Where this disk takes nothing one more of the others has it.
+ * A backend that writes each snapshot to the local disk and to `copies` reachable members, chosen by the
+ * unit's name. If the local disk fails, one more member gets a copy. A claim queries all members. If both
+ * sides of a partition have saved, their versions reveal the conflict afterwards.
  */
 
 import type { Member } from '../../core/model/model.js'
@@ -24,30 +24,30 @@ export interface CopiedParts {
   readonly peers: PeerShelves
   readonly holders: Holders
   readonly witnesses: Witnesses
-  /** Other members that are to have each snapshot. */
+  /** The number of replicas on other members. */
   readonly copies: number
   readonly affiliationOf: AffiliationOf
   self(): Member
   /** The history of this node's lease. */
   history?(): string | undefined
-  /** A snapshot has fewer copies than it could: somebody did not take it. */
+  /** Called when a snapshot is under-replicated because a member did not accept it. */
   refused?(): void
 }
 
-/** How many snapshots were kept otherwise than they should be. */
+/** Counts the snapshots that were saved in a degraded way. */
 export interface CopyCounts {
-  /** By others only: this disk did not take them. */
+  /** Saved only on other members, because the local disk failed. */
   readonly elsewhere: number
-  /** On this disk only. */
+  /** Saved only on the local disk. */
   readonly uncopied: number
 }
 
 export class CopiedShelf implements Shelf {
   readonly knowsMembers = true
   readonly #parts: CopiedParts
-  /** The last snapshot of each unit that was begun to be kept here. */
+  /** The latest snapshot of each unit that this node has started to write. */
   readonly #begun = new Map<string, SnapshotPlace>()
-  /** One that is missed when the snapshot is to be read has not lost it. */
+  /** The members that answered the lookup. If one is silent during the read, it may still have the data. */
   readonly #foundAmong = new WeakMap<SnapshotMark, readonly Member[]>()
   #counts: CopyCounts = { elsewhere: 0, uncopied: 0 }
 
@@ -59,7 +59,7 @@ export class CopiedShelf implements Shelf {
     return this.#counts
   }
 
-  /** The last snapshot that this node has kept, or is keeping. */
+  /** The latest snapshot that this node has written or is writing. */
   begun(unit: string): SnapshotPlace | undefined {
     return this.#begun.get(unit)
   }
@@ -81,7 +81,7 @@ export class CopiedShelf implements Shelf {
     )
   }
 
-  /** What a new owner would find. Undefined while that would have to wait for more members. */
+  /** The record that a new owner would find, or undefined if too few members answer. */
   async lookAsOwner(unit: string): Promise<UnitRecord | undefined> {
     const answers = await this.#parts.witnesses.hearOnce(unit)
     return answers && this.#recordOf(unit, answers)
@@ -93,14 +93,17 @@ export class CopiedShelf implements Shelf {
       return false
     const theirs = await peers.insistAt(member, unit, witnesses.patienceMs)
     if (theirs === undefined || theirs.snapshots.length === 0) return false
-    // This node's claim says what was discarded while that member was away.
+    // This node's claim records any discard that the member has missed.
     const own = await local.look(unit).catch(() => undefined)
     const isTheirs = (mark: SnapshotMark) => theirs.snapshots.some((one) => newestFirst(one, mark) === 0)
     const newest = own && mergeRecords([own, theirs]).snapshots.find(isTheirs)
     return newest !== undefined && (after === undefined || goesOnFrom(newest, after))
   }
 
-  /** Within a cluster a claim hears of the last snapshot. The cluster before may have shrunk to holders that its founders have not heard. */
+  /**
+   * Whether the member can have a snapshot that continues from this one. Within one cluster, a claim always
+   * finds the latest. But the previous cluster may have shrunk to holders that were absent at formation.
+   */
   #mayHaveGoneOn(unit: string, { nodeId }: Member, { owner }: SnapshotPlace): boolean {
     const { holders, affiliationOf } = this.#parts
     const wasHolder = nodeId === owner.nodeId || holders.of(unit)?.at.includes(nodeId) === true
@@ -127,10 +130,10 @@ export class CopiedShelf implements Shelf {
     for (const mark of merged.snapshots) this.#foundAmong.set(mark, members)
     const owns = [holders.own(unit), ...answers.map((one) => testimonyOf(one).ownHolders)]
     const holding = holders.awaited(unit, owns)
-    // Without a word on who has the last one it may be on the disk that says nothing.
+    // Safety: without an index entry, the latest snapshot may be on the unreadable local disk.
     if (own instanceof SkeinError && holding === undefined) throw own
     if (holding !== undefined && losers?.some((mark) => compareClaims(mark, holding) === 0)) return merged
-    // What was passed over is no sign of a later owner.
+    // A demoted snapshot of another cluster is no evidence of a later owner.
     const [first] = merged.snapshots
     const isOwnHolding =
       holding !== undefined && (owns.includes(holding) || affiliationOf(holding.owner.uid) === 'member')
@@ -166,7 +169,7 @@ export class CopiedShelf implements Shelf {
     const wanted = Math.min(copies, candidates.length)
     const header = await snapshotHeader(unit, mark, bytes)
     const copy = async (): Promise<Kept | undefined> => {
-      // Whoever cannot take it is replaced by the next one.
+      // If a member fails, try the next candidate.
       for (let to = candidates.shift(); to !== undefined; to = candidates.shift()) {
         const verdict = await peers.give(to, 'keep', [header, bytes])
         if (verdict !== undefined) return { nodeId: to.nodeId, later: verdict.later }
@@ -246,7 +249,7 @@ interface Kept extends Verdict {
   readonly nodeId: string
 }
 
-/** A higher fence alone does not say so: its owner may have begun from less, in a cluster of its own. */
+/** A higher fencing token is not enough: an owner in another cluster may have started from older state. */
 function goesOnFrom(mark: SnapshotMark, earlier: SnapshotPlace): boolean {
   const order = compareClaims(mark, earlier)
   return order === 0 ? mark.version > earlier.version : order > 0 && mark.from >= earlier.version
@@ -256,7 +259,7 @@ function later(a: ClaimMark, b: ClaimMark): ClaimMark {
   return compareClaims(a, b) >= 0 ? a : b
 }
 
-/** A disk that fails is gone on without, as long as others can do what it does not. */
+/** Returns a storage error instead of throwing it, so that other members can stand in for a failed disk. */
 async function orRefusal<T>(task: Promise<T>): Promise<T | SkeinError> {
   try {
     return await task

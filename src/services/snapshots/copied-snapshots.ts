@@ -1,3 +1,4 @@
+// Assembles the replicated snapshot store of a node that has a `dataDir`.
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
@@ -19,37 +20,34 @@ import type { AffiliationOf } from './strangers.js'
 import { Succession } from './succession.js'
 import { Witnesses } from './witnesses.js'
 
-/** What is kept on a member that may leave. */
+/** A snapshot store on the members' disks. */
 export interface LeavingStore extends SnapshotStore {
-  /** After the last write, and before the member leaves: others have copies of all that is kept here. */
+  /** Replicates all local snapshots to other members. Call it after the last write, before leaving. */
   handOver(signal?: AbortSignal): Promise<void>
   /**
-   * Whether that member has a snapshot of the unit that was not discarded; false where it does not answer. With `after`, one that goes on from that:
-   * only its holders are asked, and only where it is of an earlier cluster.
+   * Whether the member has a snapshot of the unit that is not discarded. False if it does not answer. With
+   * `after`, the snapshot must continue from that one, which must come from an earlier cluster.
    */
   isKeptAt(unit: string, member: Member, after?: SnapshotPlace): Promise<boolean>
   facts(): Explained<SnapshotFacts>
-  /** `snapshotsElsewhere`: kept by others only, since this disk did not take them. `snapshotsUncopied`: kept on this disk only. */
+  /** `snapshotsElsewhere` were saved only on other members, and `snapshotsUncopied` only on this disk. */
   counters(): Readonly<Record<string, number>>
 }
 
 export interface CopiedOptions {
   readonly disk: OwnShelf
-  /** Of the same `dataDir`. */
+  /** The key-value store in the same `dataDir`. */
   readonly storage: Storage
-  /** Says which members are enough to go on without the others. */
+  /** Defines the quorum. */
   readonly downing: DowningStrategy
-  /** Whether a unit goes on from an older snapshot where those are away that have the last one. */
+  /** The option `acceptOlderSnapshots`. */
   readonly acceptOlder: boolean
   readonly copies?: number
   /** Undefined: leases never apply. */
   readonly authority?: Authority | undefined
 }
 
-/**
- * The snapshots of a node with a `dataDir`: on its disk, and on those of `copies` other members. From now on it keeps those of others, too. Nothing
- * is made before the first one.
- */
+/** Creates the store, and starts accepting replicas from other members. Files are created on first use. */
 export function copiedSnapshots(
   runtime: ServiceRuntime,
   directory: HandedDirectory,
@@ -117,7 +115,7 @@ export function copiedSnapshots(
   }
 }
 
-/** For a node that keeps none on a disk of its own. */
+/** Lets a node without local snapshots take part in the quorum of the index. */
 export function witnessSnapshots(
   runtime: ServiceRuntime,
   directory: HandedDirectory,

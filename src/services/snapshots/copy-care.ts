@@ -1,6 +1,6 @@
 /**
- * Copies as members come and go. A snapshot is written once, and may stand for a unit for years: whoever has it on its disk looks each time whether enough
- * others still do, and gives it to those that lack it. A member that leaves does so before it goes.
+ * Restores the number of replicas after membership changes. A unit may never save again, so a holder of its
+ * latest snapshot copies that to members that lack it. A leaving member does so before it exits.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../core/model/model.js'
@@ -12,7 +12,7 @@ import { newestFirst } from './order.js'
 import type { PeerShelves } from './peer-shelves.js'
 import type { OwnShelf, SnapshotMark } from './shelf.js'
 
-/** Each can take copies away, or bring somebody who has room for them. */
+/** Events that can remove a replica, or add a member that can hold one. */
 const MOVES = [
   'memberUp',
   'memberLeft',
@@ -23,10 +23,10 @@ const MOVES = [
   'rejoined',
 ] as const
 
-/** What another member has of some units, in their order. */
+/** A member's newest snapshot of each queried unit, in the order of the query. */
 interface Known {
   readonly member: Member
-  /** It looks after its copies, as members of earlier releases do not. */
+  /** False for a member of an earlier release that does not repair replicas. */
   readonly cares: boolean
   readonly newest: readonly (SnapshotMark | undefined)[]
 }
@@ -46,12 +46,12 @@ export class CopyCare {
   readonly #parts: CareParts
   #timer: { cancel(): void } | undefined
   #dueMs = 0
-  /** When the last round for a newcomer began; infinite while it lasts. */
+  /** When the last immediate round began. Infinity while it runs. */
   #hurriedMs = Number.NEGATIVE_INFINITY
-  /** Rounds, one after another, in which somebody did not take what it lacks. */
+  /** The number of consecutive failed rounds. */
   #failures = 0
   #round: Promise<unknown> = Promise.resolve()
-  /** A snapshot has got too few copies since the last round began. */
+  /** A save was under-replicated since the last round began. */
   #isShort = false
   #isOver = false
 
@@ -62,7 +62,10 @@ export class CopyCare {
     cluster.on('memberUp', () => this.#lookAtOnce())
   }
 
-  /** Whoever replaces machines takes the next one away as soon as this one is up. Of many that come together the rest wait for the round that follows. */
+  /**
+   * Repairs at once when a member comes up, because a rolling replacement then stops the next machine.
+   * Further members within `careApartMs` wait for the regular round.
+   */
   #lookAtOnce(): void {
     const nowMs = this.#parts.runtime.clock.nowMs()
     if (this.#isOver || nowMs < this.#hurriedMs + SNAPSHOT_LIMITS.careApartMs) return
@@ -72,9 +75,9 @@ export class CopyCare {
     })
   }
 
-  /** Somebody did not take a snapshot. It may be the last one of its unit, and no member may come or go after it. */
+  /** Schedules a repair after an under-replicated save. No other event may ever trigger one. */
   refused(): void {
-    // After a round that has failed the next one is due already, and later each time.
+    // After a failed round, a retry with back-off is already scheduled.
     if (!this.#isShort && this.#failures === 0) this.#lookSoon(SNAPSHOT_LIMITS.careAgainMs)
     this.#isShort = true
   }
@@ -92,14 +95,14 @@ export class CopyCare {
     this.unreplicated.clear()
   }
 
-  /** What is under way is finished, and no more begun. */
+  /** Waits for the current round, and starts no other. */
   async close(): Promise<void> {
     this.#isOver = true
     this.#timer?.cancel()
     await this.#round
   }
 
-  /** Whatever is to be done later waits for this, too. */
+  /** Schedules a round, unless an earlier one is already scheduled. */
   #lookSoon(delayMs: number): void {
     const { clock } = this.#parts.runtime
     const atMs = clock.nowMs() + delayMs
@@ -112,14 +115,14 @@ export class CopyCare {
     })
   }
 
-  /** One that takes nothing, as with a full disk, is asked less and less often. */
+  /** Retries with exponential back-off, because a failure such as a full disk may last long. */
   #lookAgain(): void {
     const { careAgainMs, careAgainMaxMs } = SNAPSHOT_LIMITS
     this.#lookSoon(Math.min(careAgainMaxMs, careAgainMs * 2 ** Math.min(this.#failures, 16)))
     this.#failures += 1
   }
 
-  /** Resolves with false where somebody who is there did not take what it lacks. */
+  /** Runs one round after the previous one. Resolves with false if it needs a retry. */
   #look(isLeaving: boolean): Promise<boolean> {
     const round = this.#round.then(async () => {
       this.#isShort = false
@@ -157,7 +160,7 @@ export class CopyCare {
       const known = await Promise.all(places.map((member) => this.#ask(member, some)))
       const there = known.filter((one) => one !== undefined)
       const silent = known.length - there.length + absent
-      // Whoever leaves needs to know no more than that enough others have it.
+      // A leaver needs only enough replicas, not an answer from every member.
       isWell &&= isLeaving || silent === 0
       const restored = some.map((unit, i) => this.#restore(unit, { there, silent }, i, isLeaving))
       const areWell = await Promise.all(restored)
@@ -167,7 +170,10 @@ export class CopyCare {
     return isWell
   }
 
-  /** Those that everybody is to be asked about. Else each member that comes would have all who keep a copy open a lane to all others. */
+  /**
+   * Selects the units for which all members must be queried. An optimisation for large clusters: otherwise
+   * each join would make every holder open a lane to every member.
+   */
   async #inDoubt(units: readonly string[], isLeaving: boolean): Promise<readonly string[]> {
     const { careUnits } = SNAPSHOT_LIMITS
     const doubted: string[] = []
@@ -179,7 +185,7 @@ export class CopyCare {
     return doubted
   }
 
-  /** Those who are noted to have it show that this member has nothing to do, whatever the rest would say. */
+  /** True if the indexed holders alone show that this node has nothing to repair. */
   async #isWellByItsHolders(unit: string, isLeaving: boolean): Promise<boolean> {
     const { disk, peers, holders, runtime, copies } = this.#parts
     const [mark] = (await disk.look(unit)).snapshots
@@ -215,7 +221,7 @@ export class CopyCare {
     const [mark] = (await disk.look(unit)).snapshots
     if (mark === undefined) return true
     const compared = there.map((one) => compare(one, at, mark))
-    // Whoever has a newer one sees to that.
+    // The holder of the newer snapshot is responsible.
     if (compared.some(({ order }) => order < 0)) return true
     const holders = compared.filter(({ order }) => order === 0)
     const { self } = runtime.cluster.state
@@ -235,7 +241,10 @@ export class CopyCare {
     return isNoted && given.length === missing
   }
 
-  /** Who has taken it now; undefined where it is not to be had any more, or may not be the last one; `later` where too few answer to tell. */
+  /**
+   * Copies the snapshot, and returns the members that accepted it. Returns undefined if it is gone or may be
+   * outdated, and `later` if too few members answer to decide that.
+   */
   async #give(
     unit: string,
     mark: SnapshotMark,
@@ -246,17 +255,18 @@ export class CopyCare {
     },
   ): Promise<readonly Member[] | undefined | 'later'> {
     const { disk, copied, peers, runtime } = this.#parts
-    // Only its writer knows without a quorum who the holders are.
+    // Only the writer knows the current holders without a quorum.
     const isOwn = mark.owner.uid === runtime.cluster.self.uid
     const record = await (isOwn ? copied.look(unit) : copied.lookAsOwner(unit))
     if (record === undefined) return 'later'
-    // What others know to be discarded is not brought back.
+    // Do not resurrect a discarded snapshot.
     const [newest] = record.snapshots
     if (newest === undefined || newestFirst(newest, mark) !== 0) return undefined
     const bytes = await disk.read(unit, mark)
     if (bytes === undefined) return undefined
     const byUid = new Map(to.lacking.map((one) => [one.member.uid, one]))
-    // What a holder has passes for the last snapshot. So one that has lost its disk gets none that may be older.
+    // Safety: readers trust an indexed holder to have the latest snapshot. So a holder that has lost its disk
+    // must not get one that may be older.
     const barred = record.missing?.at ?? []
     const candidates = to.lacking.map(({ member }) => member).filter(({ nodeId }) => !barred.includes(nodeId))
     const given: Member[] = []
@@ -267,7 +277,7 @@ export class CopyCare {
     return record.missing === undefined ? given : undefined
   }
 
-  /** False: it is to be noted later. What may have been written since by its author is for that to say. */
+  /** Adds holders to the index, unless the writer may have saved since. Returns false if it needs a retry. */
   #note(
     unit: string,
     mark: SnapshotMark,
@@ -288,19 +298,19 @@ export class CopyCare {
       unit,
       mark,
       at.map(({ nodeId }) => nodeId),
-      // One of an earlier release may only have been silent.
+      // For an earlier release, silence looks like an empty disk.
       lacking.filter(({ cares }) => cares).map(({ member }) => member.nodeId),
     )
   }
 }
 
-/** `order`: below 0 where that member has a newer one than `mark`, above where it has an older one or none. */
+/** `order` is negative if the member has a newer snapshot than `mark`, and positive for older or none. */
 function compare(one: Known, at: number, mark: SnapshotMark): Known & { readonly order: number } {
   const theirs = one.newest[at]
   return { ...one, order: theirs === undefined ? 1 : newestFirst(theirs, mark) }
 }
 
-/** Whoever has written it looks after it while it has it and is there; else the one of the lowest uid that does so at all. */
+/** The writer repairs a snapshot while it holds it. Otherwise the capable holder with the lowest uid does. */
 function isOnDuty({ uid }: Member, { owner }: SnapshotMark, holders: readonly Known[]): boolean {
   if (owner.uid === uid) return true
   const others = holders.filter(({ cares }) => cares).map(({ member }) => member.uid)

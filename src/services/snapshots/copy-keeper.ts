@@ -1,4 +1,4 @@
-/** What a member answers to others about the snapshots on its disk. What it cannot read is refused, and changes nothing. */
+/** The replication protocol, and its server side. A malformed request is rejected and changes nothing. */
 
 import type { Membership } from '../../cluster/membership.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
@@ -24,13 +24,13 @@ import { type AffiliationOf, strangersIn } from './strangers.js'
 
 type StreamHandler = Parameters<Membership['handleStream']>[1]
 
-/** Requests, as JSON; and two streams of snapshots as they are in their files, with their checksums. */
+/** Requests are JSON. Streams carry snapshots in their file format, including the checksums. */
 export const WIRE_TOPICS = {
   ask: 'skein:snapshots',
-  /** The questions `look` and `holders`, to a member that keeps no snapshots. */
+  /** The requests `look` and `holders`, for a member that stores no snapshots. */
   witness: 'skein:snapshots:witness',
   keep: 'skein:snapshots:keep',
-  /** The same for a copy of what is kept already. */
+  /** Like `keep`, for a repair. It is accepted even after a later claim. */
   copy: 'skein:snapshots:copy',
   read: 'skein:snapshots:read',
 }
@@ -38,9 +38,9 @@ export const WIRE_TOPICS = {
 /** `stamp` names the voters that the sender counts. A member that knows later ones answers false (A4). */
 export type Question =
   | { readonly type: 'look'; readonly unit: string; readonly stamp?: Stamp | undefined }
-  /** Answered with the newest snapshot of each, or null. */
+  /** The reply lists the newest snapshot of each unit, or null. */
   | { readonly type: 'newest'; readonly units: readonly string[] }
-  /** Answered with true once this record of the directory is on disk. */
+  /** The reply is true once this index entry is on disk. */
   | {
       readonly type: 'holders'
       readonly unit: string
@@ -49,17 +49,17 @@ export type Question =
     }
   | { readonly type: 'claim' | 'discard'; readonly unit: string; readonly claim: ClaimMark }
 
-/** What a member says of a unit beside what is on its disk. Those of 9bb8f11 say none of it. */
+/** What a member reports about a unit besides its snapshots. Members of 0.1.0 send none of these fields. */
 export interface Testimony {
-  /** Its record of the holders. */
+  /** Its index entry. */
   readonly holders?: unknown
-  /** The last holders that an owner in this cluster has noted. */
+  /** The latest index entry written by an owner in this cluster. */
   readonly ownHolders?: unknown
   /** The nodeIds that its disk had before. */
   readonly formerly?: unknown
-  /** Where it has just founded this cluster: the nodeIds of the last one, who may be about to come, and know more. */
+  /** From a founder: the nodeIds of the previous cluster that may be about to return with newer state. */
   readonly awaits?: unknown
-  /** Owners of the snapshots on its disk that were never in this cluster. */
+  /** The owners of its snapshots that were never members of this cluster. */
   readonly strangers?: unknown
   /** The members with disks that continued when it last left a cluster (S1). */
   readonly successors?: unknown
@@ -70,7 +70,7 @@ export interface ReadQuestion {
   readonly mark: SnapshotMark
 }
 
-/** To `keep` and `discard`. */
+/** The reply to `keep` and `discard`. If `later` is set, that claim has fenced the writer. */
 export interface Verdict {
   readonly later?: ClaimMark | undefined
 }
@@ -160,7 +160,7 @@ export function keepCopies(cluster: Membership, parts: KeeperParts): void {
   })
 }
 
-/** A member that keeps no snapshots counts towards the quorum all the same, and so has to know who has them. */
+/** Serves the index on a member that stores no snapshots, but still counts towards the quorum. */
 export function witnessCopies(cluster: Membership, holders: Holders, authority?: Authority): void {
   cluster.handle(WIRE_TOPICS.witness, (bytes, { from }) => {
     const { type, unit, record, stamp } = (decodeRequest(bytes) ?? {}) as Readonly<Record<string, unknown>>
@@ -171,7 +171,10 @@ export function witnessCopies(cluster: Membership, holders: Holders, authority?:
   })
 }
 
-/** A member whose disk fails is a witness still, where it can say who has the last snapshot: else that may be on this disk. */
+/**
+ * A member with a failed disk still answers if it has an index entry. Without one it must fail, because the
+ * latest snapshot may be on that disk.
+ */
 function nothingFromDisk(error: unknown): undefined {
   if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_STORAGE') throw error
 }

@@ -1,4 +1,4 @@
-/** Which members have the copies of a unit. Pure. */
+/** Chooses the members that hold a unit's replicas, by rendezvous hashing across hosts and zones. */
 import type { Member } from '../../core/model/model.js'
 import { machineOf } from '../../core/model/site.js'
 import { hashText } from '../../messaging/routing/hash.js'
@@ -6,8 +6,12 @@ import { hashText } from '../../messaging/routing/hash.js'
 type Sited = Pick<Member, 'address' | 'host' | 'zone'>
 
 /**
- * Who is to have a copy of a unit, the first ones first. One machine is lost with all that runs on it: so those come first that are on others than `taken`, one
- * of each, then the rest of those, and last whoever is beside one of `taken`. So is a zone: in each of the three, one of each further zone goes ahead.
+ * Sorts the candidates by preference, given the holders in `taken`:
+ * - one member of each host that has no replica;
+ * - the other members of those hosts;
+ * - members that share a host with a holder.
+ *
+ * Within each group, one member of each new zone comes first.
  */
 export function inOrder<T extends Sited & Pick<Member, 'nodeId'>>(
   unit: string,
@@ -29,7 +33,7 @@ export function inOrder<T extends Sited & Pick<Member, 'nodeId'>>(
   return [elsewhere, rest, beside].flatMap((group) => furtherZonesFirst(group, zones))
 }
 
-/** Adds those that it finds to `zones`. */
+/** Also adds the new zones to `zones`. */
 function furtherZonesFirst<T extends Sited>(members: readonly T[], zones: Set<string>): T[] {
   const [ahead, others]: [T[], T[]] = [[], []]
   for (const member of members) {
@@ -42,7 +46,7 @@ function furtherZonesFirst<T extends Sited>(members: readonly T[], zones: Set<st
   return [...ahead, ...others]
 }
 
-/** How many more are to have it, of `all` that can, so that `wanted` have it, and not all on one host or in one zone. */
+/** The replicas still needed to cover `wanted` members, hosts and zones, as far as `all` has that many. */
 export function copiesMissing(taken: readonly Sited[], all: readonly Sited[], wanted: number): number {
   const hosts = (members: readonly Sited[]) => new Set(members.map(machineOf)).size
   const few = Math.min(wanted, all.length) - taken.length

@@ -1,6 +1,6 @@
 /**
- * Snapshots as files that are never changed: written under another name, synced, renamed, and the name synced. A claim is a file, too. One
- * process has the folder, and the calls for one unit come one after the other.
+ * Stores claims and snapshots as immutable files, each written atomically and synced. One process locks the
+ * folder, and the operations on one unit run in sequence.
  */
 import { open, readdir, readFile, rename, rm, stat, unlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -24,7 +24,7 @@ import {
   snapshotFile,
 } from './unit-files.js'
 
-/** That of a node. */
+/** The backend in a node's `dataDir`. */
 export function shelfIn(dataDir: string, onFault: OnFault): OwnShelf {
   return new DiskShelf(join(dataDir, 'snapshots'), onFault)
 }
@@ -34,11 +34,11 @@ export class DiskShelf implements OwnShelf {
   readonly #onFault: OnFault
   readonly #writes: WriteWatch
   readonly #turns = new Turns()
-  /** From the first call on. */
+  /** Taken on first use. */
   #lock: Promise<FolderLock> | undefined
-  /** By their folders. */
+  /** Unit names by folder name. */
   readonly #units = new Map<string, string>()
-  /** What files begin with, by their paths. Each call of the file system waits for a thread: on a busy machine that is most of what a hand-over takes. */
+  /** Caches file headers by path. On a busy machine, waiting for the thread pool dominates a handover. */
   readonly #marks = new Map<string, SnapshotMark>()
   #isClosed = false
 
@@ -56,7 +56,7 @@ export class DiskShelf implements OwnShelf {
     try {
       return await this.#look(unit)
     } catch (error) {
-      // A disk that was full before its first snapshot takes no lock. That it has nothing of a unit can be told without one.
+      // A full disk may prevent taking the lock. The absence of a unit's folder can be checked without it.
       const isRefused = isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE' && !isInUse(error)
       if (isRefused && (await isAbsent(join(this.#folder, folderOf(unit))))) return mergeRecords([])
       throw error
@@ -87,7 +87,9 @@ export class DiskShelf implements OwnShelf {
     })
   }
 
-  /** Where nothing was ever kept nothing is made. What fails does so again for whoever needs it. */
+  /**
+   * Takes the lock early if the folder exists. A failure is ignored, because the next operation repeats it.
+   */
   prepare(): Promise<void> {
     const openIfThere = () => stat(this.#folder).then(() => this.#open())
     return this.#turns.take('', openIfThere).catch(() => {})
@@ -122,7 +124,7 @@ export class DiskShelf implements OwnShelf {
       const names = await namesIn(folder)
       const standing = await this.#standing(folder, names)
       if (standing !== undefined && isRefused(standing)) return standing
-      // One that was written elsewhere brings its claim along.
+      // A replica implies its writer's claim.
       if (standing === undefined || forbids(mark, standing))
         await this.#writeClaim(folder, names, mark, standing)
       const { fence, version, owner } = mark
@@ -130,7 +132,7 @@ export class DiskShelf implements OwnShelf {
       const header = await snapshotHeader(unit, mark, bytes)
       await this.#writes.over(() => writeDurably(join(folder, name), [header, bytes]))
       this.#note(join(folder, name), mark)
-      // What a crash, or a disk, leaves behind goes with the next one.
+      // If a deletion fails or is interrupted, the next save repeats it.
       for (const old of oldOnes([...names.filter((other) => other !== name), name]))
         await this.#remove(join(folder, old)).catch(() => {})
       return undefined
@@ -162,7 +164,7 @@ export class DiskShelf implements OwnShelf {
     })
   }
 
-  /** What is under way is finished. */
+  /** Waits for running operations. */
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#turns.settled()
@@ -177,7 +179,7 @@ export class DiskShelf implements OwnShelf {
     try {
       await this.#lock
     } catch (error) {
-      // Whoever has it may be gone by the next call.
+      // Retry on the next call, when the other process may have exited.
       this.#lock = undefined
       throw error
     }
@@ -209,7 +211,7 @@ export class DiskShelf implements OwnShelf {
     }
   }
 
-  /** The last claim. Where its file is damaged its name still tells whom it forbids to write. */
+  /** The latest claim. If its file is damaged, the file name still fences earlier owners. */
   async #standing(folder: string, names: readonly string[]): Promise<ClaimMark | undefined> {
     const claims = names.flatMap((name) => {
       const claim = parseClaimFile(name)
@@ -256,7 +258,7 @@ export class DiskShelf implements OwnShelf {
     }
   }
 
-  /** By the first snapshot whose beginning can be read. */
+  /** Reads the unit's name from the first intact snapshot header. */
   async #unitIn(folder: string): Promise<string | undefined> {
     const path = join(this.#folder, folder)
     for (const name of (await readdir(path).catch(() => [])).filter(parseSnapshotFile)) {
@@ -313,7 +315,7 @@ export class DiskShelf implements OwnShelf {
   }
 }
 
-/** Removes what is left of a unit that was discarded before then. */
+/** Deletes a unit's folder if it contains only a claim that is older than `oldestMs`. */
 async function forgetDone(folder: string, oldestMs: number): Promise<void> {
   const names = await readdir(folder).catch(() => [])
   const [claim, ...others] = names
@@ -326,7 +328,7 @@ function placeOf(name: string): SnapshotPlace | undefined {
   return parsed && { fence: parsed.fence, version: parsed.version, owner: { nodeId: '', uid: parsed.uid } }
 }
 
-/** None where there is no such folder. */
+/** Returns an empty list if the folder does not exist. */
 async function namesIn(folder: string): Promise<readonly string[]> {
   return (await orMissing(readdir(folder))) ?? []
 }
@@ -347,7 +349,7 @@ async function orMissing<T>(reading: Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** What need not be kept once the new one is on disk. */
+/** The files to delete after a save: obsolete snapshots and unfinished writes. */
 function oldOnes(names: readonly string[]): readonly string[] {
   const marks = names.flatMap((name) => {
     const place = placeOf(name)

@@ -1,3 +1,4 @@
+// The public snapshot store for a local folder.
 import { resolve } from 'node:path'
 import { spellingOf } from '../../options/spelling.js'
 import type { OnFault } from '../storage/faults.js'
@@ -6,20 +7,23 @@ import { type OnConflict, ShelfStore } from './shelf-store.js'
 import type { SnapshotStore } from './snapshot-store.js'
 
 export interface SnapshotStoreOptions {
-  /** Two owners have written side by side: what is gone on with, and what is kept for inspection. */
+  /** Called if two owners have saved concurrently, with the winning snapshot and the retained loser. */
   readonly onConflict?: OnConflict | undefined
 }
 
 export interface DiskSnapshotsOptions extends SnapshotStoreOptions {
-  /** Called for each damaged file: the snapshot before it is used. Also when the folder cannot be written, once until that works again. */
+  /**
+   * Called for each damaged file, after which the previous snapshot is used. Also called once for each series
+   * of failed writes.
+   */
   readonly onFault?: OnFault | undefined
 }
 
 const spelling = spellingOf<DiskSnapshotsOptions>({ onFault: true, onConflict: true })
 
 /**
- * Snapshots in files of this machine, one for each. A snapshot is kept once it is on disk. One process at a time has the folder, which is made
- * where it is missing.
+ * Stores each snapshot in a local file. A save resolves once the file is synced. The folder is created if
+ * needed, and only one process can use it at a time.
  */
 export function diskSnapshots(folder: string, options: DiskSnapshotsOptions = {}): SnapshotStore {
   spelling(options)

@@ -1,17 +1,20 @@
-/** Holders are known by their nodeIds, and it is their disks that have the snapshots. A node with port 0, or with a new address, has another nodeId at each start. */
+/**
+ * Remembers the nodeIds under which this disk was used. The index names holders by nodeId, but a node with
+ * port 0 or a new address gets a new nodeId on each start.
+ */
 import type { StoragePart } from '../storage/storage.js'
 import { parseJson } from './check-marks.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 
 const KEY = 'names'
 
-/** Notes the present nodeId on this disk. Resolves with those before it: the last ones, and all that are `named` as holders. Never rejects. */
+/** Records the current nodeId. Returns the recent former ones, and any in `named`. Never rejects. */
 export async function formerNames(
   part: StoragePart,
   nodeId: string,
   named: ReadonlySet<string>,
 ): Promise<readonly string[]> {
-  // Of a disk that fails its store tells.
+  // The storage reports its own faults.
   const stored = await part.get(KEY).catch(() => undefined)
   const before = readNames(stored && parseJson(stored))
   const former = before.filter(

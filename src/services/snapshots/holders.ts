@@ -1,6 +1,7 @@
 /**
- * Which members have the last snapshot of each unit. The whole cluster knows it by its directory, so that nobody takes an older one for the last while those are
- * away that have it. It changes with who they are, not with each snapshot: from the one that it names on, each goes to all of them.
+ * The index of the members that hold each unit's latest snapshot. It is stored in the directory, so that no
+ * node restores an older snapshot while the holders are away. An entry changes with the owner or the holders,
+ * not with each save: every later snapshot goes to the same members.
  */
 import { HOLDERS_PREFIX } from '../authority/quorum-index.js'
 import type { Directory, DirectoryRecord, HandedDirectory } from '../directory/directory.js'
@@ -11,11 +12,11 @@ import { compareClaims, newestFirst } from './order.js'
 import type { SnapshotPlace } from './shelf.js'
 import type { AffiliationOf } from './strangers.js'
 
-/** Of the records that say so, by the name of the unit. */
+/** The prefix of the index's directory keys. The unit's name follows. */
 export const KEPT = HOLDERS_PREFIX
 
 export interface Holding extends SnapshotPlace {
-  /** Their nodeIds. */
+  /** The nodeIds of the holders. */
   readonly at: readonly string[]
 }
 
@@ -23,7 +24,7 @@ export class Holders {
   readonly #directory: HandedDirectory
   readonly #affiliationOf: AffiliationOf
   readonly #onFailure: (error: unknown) => void
-  /** Of each unit the last note of an owner in this cluster: one that a disk brings from another cluster may take its place in the directory. */
+  /** Each unit's latest entry from this cluster. One from another cluster may replace it in the directory. */
   readonly #own = new Map<string, Holding>()
 
   constructor(directory: HandedDirectory, affiliationOf: AffiliationOf, onFailure: (error: unknown) => void) {
@@ -39,7 +40,7 @@ export class Holders {
     })
   }
 
-  /** This node has heard what was noted before it came. */
+  /** True once this node has received the entries written before it joined. */
   get areHandedOver(): boolean {
     return this.#directory.isCompared
   }
@@ -48,62 +49,62 @@ export class Holders {
     return holdingIn(this.#directory.get(KEPT + unit))
   }
 
-  /** What was read from disk has not been told as a change. To be called when an incarnation of this node knows its cluster. */
+  /** Scans the entries loaded from disk, which emit no change. Call it once this node is up. */
   rememberOwn(): void {
     for (const [unit, holding] of holdingsIn(this.#directory))
       if (this.#isOwn(holding)) this.#own.set(unit, holding)
   }
 
-  /** The next incarnation of this node may come into another cluster. */
+  /** Call it on a rejoin, because the next incarnation may join another cluster. */
   forgetOwn(): void {
     this.#own.clear()
   }
 
-  /** The last that an owner in this cluster has noted, as far as this node has heard. */
+  /** The latest known entry written by an owner in this cluster. */
   own(unit: string): Holding | undefined {
     const [noted, last] = [this.of(unit), this.#own.get(unit)]
     if (noted !== undefined && this.#isOwn(noted)) return noted
-    // Its owner may have been removed so long ago that it is forgotten.
+    // Also accept an owner whose tombstone has expired.
     return last !== undefined && this.#affiliationOf(last.owner.uid) !== 'stranger' ? last : undefined
   }
 
-  /** What a new owner has to find. `owns`: what members have told as their `own`; it goes before the note of another cluster. */
+  /** The entry that a new owner must satisfy. The members' `own` entries win over another cluster's. */
   awaited(unit: string, owns: readonly unknown[]): Holding | undefined {
     const noted = this.of(unit)
     if (noted === undefined || this.#affiliationOf(noted.owner.uid) !== 'stranger') return noted
     return owns.filter(isHolding).sort(newestFirst)[0] ?? noted
   }
 
-  /** This snapshot is at these, and the next ones will be. For whoever has written it. */
+  /** Records that the members `at` hold this snapshot and its successors. */
   note(unit: string, place: SnapshotPlace, at: readonly string[]): void {
     if (!this.says(unit, place, at) && this.after(unit, place) === undefined)
       this.#put(unit, place, listOf(at))
   }
 
-  /** Whether that is noted already. */
+  /** True if the index already has this claim and these holders. */
   says(unit: string, place: SnapshotPlace, at: readonly string[]): boolean {
     const noted = this.of(unit)
     return noted !== undefined && compareClaims(place, noted) === 0 && noted.at.join() === listOf(at).join()
   }
 
-  /** What a later owner than this one has noted. */
+  /** The entry of a later owner, if there is one. */
   after(unit: string, place: SnapshotPlace): Holding | undefined {
     const noted = this.of(unit)
     return noted !== undefined && compareClaims(noted, place) > 0 ? noted : undefined
   }
 
-  /** Who is known to have had any unit, or a snapshot of one. */
+  /** The nodeIds of the recorded owners and holders of all units. */
   everybody(): ReadonlySet<string> {
     const owners = this.#directory.list(UNIT).map(({ author }) => author)
     return new Set([...owners, ...[...holdingsIn(this.#directory).values()].flatMap(({ at }) => at)])
   }
 
-  /** Differs whenever the note does. */
+  /** Changes whenever the entry changes. */
   versionOf(unit: string): number | undefined {
     return this.#directory.get(KEPT + unit)?.version
   }
 
-  /** For another member to `learn`. */
+  /** Encodes the entry for `learn` on another member. */
   record(unit: string): unknown {
     return this.#directory.handOut(KEPT + unit)
   }
@@ -117,15 +118,15 @@ export class Holders {
   }
 
   /**
-   * So are these, who were given it since; nobody writes a later one meanwhile. `lacked` it before that, whatever is noted of them: a nodeId may come back with
-   * an empty disk. False: it is to be said again later.
+   * Adds holders after a repair. Removes those that `lacked` the snapshot, because a nodeId may return with
+   * an empty disk. No later snapshot may be written meanwhile. Returns false if it needs a retry.
    */
   add(unit: string, place: SnapshotPlace, at: readonly string[], lacked: readonly string[] = []): boolean {
     const before = this.of(unit)
     if (before === undefined || compareClaims(place, before) !== 0) return true
-    // Whoever has just come may know of nothing but what was true when it went.
+    // Before the initial sync, the local entry may be stale.
     if (!this.#directory.isWhole) return false
-    // The last ones are those that are there.
+    // If the list is too long, keep the current holders.
     const others = before.at.filter((nodeId) => !at.includes(nodeId) && !lacked.includes(nodeId))
     this.note(unit, place, [...others, ...at].slice(-SNAPSHOT_LIMITS.holdersMax))
     return true
@@ -144,7 +145,7 @@ export class Holders {
     this.#change(() => this.#directory.put(KEPT + unit, { fence, version, nodeId, uid, at }, fence))
   }
 
-  /** A directory that is full knows less, and keeps nobody from going on. */
+  /** Liveness: a full directory is reported, but does not fail the save. */
   #change(change: () => void): void {
     try {
       change()
@@ -167,7 +168,7 @@ export function holdingsIn(directory: Directory): ReadonlyMap<string, Holding> {
   return holdings
 }
 
-/** Others may have written it. */
+/** Validates the record, which any member may have written. */
 function holdingIn(record: DirectoryRecord | undefined): Holding | undefined {
   const { fence, version, nodeId, uid, at } = (record?.value ?? {}) as Readonly<Record<string, unknown>>
   const holding = { fence, version, owner: { nodeId, uid }, at }
@@ -180,7 +181,7 @@ function isHolding(value: unknown): value is Holding {
   return Array.isArray(at) && at.every((one) => typeof one === 'string')
 }
 
-/** Whether the last snapshot is among those that were found: `found` has the newest of each member that has answered. */
+/** Whether the latest snapshot was found. `found` has the newest snapshot of each member that answered. */
 export function isLastFound(
   holding: Holding | undefined,
   found: Iterable<readonly [nodeId: string, newest: SnapshotPlace | undefined]>,
@@ -188,7 +189,7 @@ export function isLastFound(
   if (holding === undefined) return true
   for (const [nodeId, newest] of found) {
     if (newest === undefined) continue
-    // A later owner has written since, and of that nothing is known.
+    // A later owner has saved, so the entry is outdated.
     if (compareClaims(newest, holding) > 0) return true
     if (holding.at.includes(nodeId) && newestFirst(newest, holding) <= 0) return true
   }

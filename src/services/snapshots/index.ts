@@ -1,5 +1,5 @@
 /**
- * `skein/snapshots`: where units keep their state.
+ * `skein/snapshots`: stores for the persistent state of units.
  * @module skein/snapshots
  */
 import '../../platform/node-version.js'

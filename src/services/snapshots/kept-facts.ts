@@ -1,4 +1,4 @@
-/** Where the state of units stands, as one node sees it: for `explain()`. Pure. */
+/** Summarises the health of this node's snapshots for `explain()`. */
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import type { Directory } from '../directory/directory.js'
 import { holdingsIn } from './holders.js'

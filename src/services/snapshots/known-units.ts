@@ -1,6 +1,7 @@
+// Bounds the per-unit caches, because an application can create new units without limit.
 import { SNAPSHOT_LIMITS } from './limits.js'
 
-/** Of what a process remembers of units: there may be new ones for ever. */
+/** Evicts the oldest entry if the map exceeds `unitsKnownMax`. */
 export function forgetFirst(units: Map<string, unknown>): void {
   const [first] = units.keys()
   if (first !== undefined && units.size > SNAPSHOT_LIMITS.unitsKnownMax) units.delete(first)

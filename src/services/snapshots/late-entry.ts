@@ -1,6 +1,6 @@
 /**
- * A node that had to wait for its cluster may not be the only one. The only seed founds at once when it is back without its disk, and whoever has the
- * state of a unit may come in a moment after the node that is given the unit.
+ * Detects that this node had to wait to join, so that others may be just behind it. A sole seed that has lost
+ * its disk forms a cluster at once, and a unit's holder may then join just after its new owner.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { AwakeTime } from '../../time/awake-time.js'
@@ -17,7 +17,7 @@ export class LateEntry {
       cluster.on(type, () => {
         this.#outsideSinceMs ??= clock.nowMs()
       })
-    // A founder that has waited has heard who else does.
+    // A founder already knows which other nodes are waiting.
     cluster.on('clusterFounded', () => {
       this.#outsideSinceMs = undefined
     })

@@ -1,6 +1,6 @@
 /**
- * Snapshots as objects of a shared store. One small object of each unit says who has it and what there is of it, and changes only by comparison with what
- * was read: a snapshot counts from the moment at which that names it.
+ * Stores snapshots in a shared object store. Each unit has a small record with its claim and its snapshots,
+ * which changes only by compare-and-swap. A snapshot is committed when the record lists it.
  */
 
 import { SkeinError } from '../../errors.js'
@@ -20,9 +20,9 @@ type Edit = (record: UnitRecord) => UnitRecord | ClaimMark
 
 interface Found {
   readonly record: UnitRecord
-  /** Undefined where there is no record, or this client may not know of any. */
+  /** Undefined if the record is missing, or access was denied. */
   readonly etag?: string
-  /** Why it may not. */
+  /** The error that denied access. */
   readonly refusal?: unknown
 }
 
@@ -37,7 +37,7 @@ export class ObjectShelf implements Shelf {
   readonly #store: ObjectStore
   readonly #prefix: string
   readonly #unused = new UnusedObjects((unit, place) => this.#key(unit, place))
-  /** The last claim to each unit that this process has seen. No later one is ever undone by a store that has forgotten it. */
+  /** The latest claim seen for each unit. It keeps fencing earlier owners if the store loses it. */
   readonly #seen = new Map<string, ClaimMark>()
 
   constructor(store: ObjectStore, prefix: string) {
@@ -52,7 +52,7 @@ export class ObjectShelf implements Shelf {
   async claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
     const standing = await this.#edit(unit, (record) => {
       if (record.claim !== undefined && record.claim.fence >= claim.fence) return record.claim
-      // Its owner may have ended between writing the next one and naming it.
+      // The previous owner may have crashed between uploading its next snapshot and committing it.
       const version = 1 + Math.max(0, ...record.snapshots.map((mark) => mark.version))
       if (record.claim !== undefined) this.#unused.touch(unit, [{ ...record.claim, version }])
       return { ...record, claim }
@@ -73,7 +73,7 @@ export class ObjectShelf implements Shelf {
     return this.#edit(unit, (record) => {
       const refusal = forbids(record.claim, mark)
       if (refusal !== undefined) return refusal
-      // There already where the store has done what it had not answered yet, and is asked again.
+      // The record may already list it, if a write succeeded but its reply was lost.
       const others = record.snapshots.filter((other) => newestFirst(other, mark) !== 0)
       const all = [mark, ...others].sort(newestFirst)
       const old = superfluous(all)
@@ -87,7 +87,7 @@ export class ObjectShelf implements Shelf {
     if (object !== undefined)
       return readSnapshot(Buffer.from(object.bytes.buffer, object.bytes.byteOffset, object.bytes.length))
     if (!isToClaim) return undefined
-    // Its owner deletes none that is still named, and may have written later ones since it was looked for.
+    // The owner may have replaced it since the lookup. If it is still the latest, it was lost.
     const [last] = (await this.look(unit)).snapshots
     if (last !== undefined && newestFirst(last, mark) === 0) throw lastIsGone(key, this.#recordKey(unit))
     return undefined
@@ -97,10 +97,10 @@ export class ObjectShelf implements Shelf {
     return this.#edit(unit, (record) => forbids(record.claim, claim) ?? { ...record, snapshots: [] })
   }
 
-  /** The store is its owner's to close. */
+  /** The application owns the client, and closes it. */
   async close(): Promise<void> {}
 
-  /** Until nobody has changed it meanwhile. An edit that gives a claim changes nothing: that claim forbids it. */
+  /** A compare-and-swap loop. If `edit` returns a claim, the caller is fenced, and nothing is written. */
   async #edit(unit: string, edit: Edit): Promise<ClaimMark | undefined> {
     const remove = (key: string) => this.#store.delete(key)
     for (let attempt = 0; attempt < SNAPSHOT_LIMITS.editAttemptsMax; attempt += 1) {
@@ -144,7 +144,7 @@ export class ObjectShelf implements Shelf {
     return { record: { ...record, claim: this.#see(unit, record.claim) }, etag: found.etag }
   }
 
-  /** The later one of this claim and those seen before: a replica that has taken over may not have heard of the last. */
+  /** Returns the latest claim seen so far. After a failover, the store may return an older one. */
   #see(unit: string, claim: ClaimMark | undefined): ClaimMark | undefined {
     const seen = this.#seen.get(unit)
     if (claim === undefined || (seen !== undefined && compareClaims(seen, claim) > 0)) return seen
@@ -175,8 +175,8 @@ export class ObjectShelf implements Shelf {
 }
 
 /**
- * Who may not list a bucket of S3 is not told that an object is missing, but refused with 403. Whether there is one shows when it is to be written
- * where there is none.
+ * Without s3:ListBucket, S3 answers `AccessDenied` for a missing object. A conditional create then shows
+ * whether the object exists. Other 403 codes, such as `InvalidAccessKeyId`, never mean a missing object.
  */
 function refusalOf(error: unknown): { readonly refusal: unknown } {
   const { $metadata, name } = (error ?? {}) as { $metadata?: { httpStatusCode?: unknown }; name?: unknown }

@@ -1,3 +1,4 @@
+// The public snapshot store for S3 and similar object stores.
 import { text } from '../../options/checks.js'
 import { spellingOf } from '../../options/spelling.js'
 import type { SnapshotStoreOptions } from './disk-snapshots.js'
@@ -8,13 +9,15 @@ import { ShelfStore } from './shelf-store.js'
 import type { SnapshotStore } from './snapshot-store.js'
 
 export interface ObjectSnapshotsOptions extends SnapshotStoreOptions {
-  /** What the keys of all objects begin with: that of one cluster. Default `skein/`. */
+  /** The prefix of all keys. Give each cluster its own. Default: `skein/`. */
   readonly prefix?: string | undefined
 }
 
 const spelling = spellingOf<ObjectSnapshotsOptions>({ prefix: true, onConflict: true })
 
-/** Snapshots in a store of objects that all nodes reach, as S3. A snapshot is kept as safely as the store keeps an object. */
+/**
+ * Stores snapshots in an object store that all nodes share, such as S3. They are as durable as its objects.
+ */
 export function objectSnapshots(store: ObjectStore, options: ObjectSnapshotsOptions = {}): SnapshotStore {
   spelling(options)
   const { prefix = 'skein/', onConflict = () => {} } = options

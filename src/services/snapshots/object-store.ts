@@ -1,6 +1,6 @@
 /**
- * What `objectSnapshots` needs of a store of objects. S3 and what speaks like it have all of it: GetObject, PutObject with `If-Match` and
- * `If-None-Match`, DeleteObject.
+ * The interface that `objectSnapshots` needs. In S3 these are GetObject, PutObject with `If-Match` and
+ * `If-None-Match`, and DeleteObject. Each method gets a signal that aborts when the request has timed out.
  */
 export interface StoredObject {
   readonly bytes: Uint8Array
@@ -9,14 +9,14 @@ export interface StoredObject {
 }
 
 export interface ObjectStore {
-  /** Undefined where there is no such object. */
+  /** Resolves with undefined if the object does not exist. */
   get(key: string): Promise<StoredObject | undefined>
   /**
-   * Writes the whole object, or nothing. With `ifMatch` only over the object of this etag, with `ifNoneMatch` only where there is none.
-   * False: the condition did not hold.
+   * Writes atomically. `ifMatch` requires an object with that etag, and `ifNoneMatch` requires that none
+   * exists. Resolves with false if the condition fails.
    */
   put(key: string, bytes: Uint8Array, condition: PutCondition): Promise<boolean>
-  /** Also of what is not there. */
+  /** Also succeeds if the object does not exist. */
   delete(key: string): Promise<void>
 }
 

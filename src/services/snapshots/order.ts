@@ -1,27 +1,27 @@
-/** Which claim and which snapshot is the later one, which ones were written side by side, and what is kept. Pure. */
+/** Pure rules for the order of claims and snapshots, for conflicts and for retention. */
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type { ClaimMark, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 
 type Claimed = Pick<ClaimMark, 'fence' | 'owner'>
 
-/** Above 0 when `a` is the later one. */
+/** Positive if `a` is the later claim. */
 export function compareClaims(a: Claimed, b: Claimed): number {
   if (a.fence !== b.fence) return a.fence - b.fence
   if (a.owner.uid === b.owner.uid) return 0
   return a.owner.uid > b.owner.uid ? 1 : -1
 }
 
-/** For sorting: the newest first. */
+/** A comparator for sorting. */
 export function newestFirst(a: SnapshotPlace, b: SnapshotPlace): number {
   return compareClaims(b, a) || b.version - a.version
 }
 
-/** The later claim, if `claim` may no longer write. */
+/** Returns `standing` if it fences `claim`. */
 export function forbids(standing: ClaimMark | undefined, claim: ClaimMark): ClaimMark | undefined {
   return standing !== undefined && compareClaims(standing, claim) > 0 ? standing : undefined
 }
 
-/** Of all that several places know, without what was discarded. */
+/** Merges the records of several replicas, and omits discarded snapshots. */
 export function mergeRecords(records: readonly UnitRecord[]): UnitRecord {
   const claims = records.flatMap(({ claim }) => claim ?? [])
   const marks = records.flatMap(({ snapshots }) => snapshots)
@@ -30,7 +30,7 @@ export function mergeRecords(records: readonly UnitRecord[]): UnitRecord {
   const snapshots = new Map<string, SnapshotMark>()
   for (const mark of marks) {
     const key = `${mark.fence} ${mark.owner.uid} ${mark.version}`
-    // A member of the first release tells of the same one without its origins.
+    // Members of 0.1.0 report the same snapshot without its origins.
     if (!isDiscarded(mark, discarded) && snapshots.get(key)?.origins === undefined) snapshots.set(key, mark)
   }
   return { claim: claim && { ...claim, discarded }, snapshots: [...snapshots.values()].sort(newestFirst) }
@@ -45,8 +45,8 @@ export function isDiscarded(mark: SnapshotPlace, last: SnapshotPlace | undefined
 }
 
 /**
- * The last snapshot of each earlier owner who went on writing after the newest one's claim. The newest stands: its owner was the one that the
- * cluster had agreed on last. A conflict is over with the next snapshot, whose claim was made above all of them.
+ * Returns the last snapshot of each owner that saved concurrently with the winner, which is first in the
+ * list. The conflict ends when the next owner saves, because its claim covers all these versions.
  */
 export function conflictsOf(snapshots: readonly SnapshotMark[]): readonly SnapshotMark[] {
   const [newest, ...others] = snapshots
@@ -55,14 +55,14 @@ export function conflictsOf(snapshots: readonly SnapshotMark[]): readonly Snapsh
   for (const mark of others) {
     const lineage = `${mark.fence} ${mark.owner.uid}`
     const order = compareClaims(mark, newest)
-    // One with a later claim stands behind it only where it is of another cluster.
+    // A later claim ranks behind the winner only if it comes from another cluster.
     const isBeside = order > 0 || (order < 0 && mark.version > newest.from)
     if (isBeside && !lost.has(lineage)) lost.set(lineage, mark)
   }
   return [...lost.values()]
 }
 
-/** What need not be kept any more. */
+/** The snapshots that the retention rules allow to be deleted. */
 export function superfluous(snapshots: readonly SnapshotMark[]): readonly SnapshotMark[] {
   const { newestKept, formerOwnersKept } = SNAPSHOT_LIMITS
   const owners = new Set<string>()

@@ -1,4 +1,4 @@
-/** The snapshots of other members, as this one reaches them. As a rule, whoever fails to answer is gone on without. */
+/** The client side of the replication protocol. Most methods skip a member that does not answer. */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
@@ -33,7 +33,7 @@ export class PeerShelves {
   readonly #clock: ServiceRuntime['clock']
   /** Incarnations without a `dataDir`. */
   readonly #without = new Set<string>()
-  /** What is under way, and to whom. */
+  /** The pending requests, with their targets. */
   readonly #calls = new Map<AbortController, Uid>()
 
   constructor({ cluster, clock }: ServiceRuntime) {
@@ -43,13 +43,13 @@ export class PeerShelves {
     cluster.on('memberRemoved', ({ member }) => void this.#without.delete(member.uid))
   }
 
-  /** Members that can be reached, this one left out. */
+  /** The other reachable members. */
   get witnesses(): Member[] {
     const { members, self } = this.#cluster.state
     return members.filter(({ uid, reachability }) => uid !== self.uid && reachability === 'reachable')
   }
 
-  /** Those of them that keep snapshots. */
+  /** The other reachable members that may store snapshots. */
   get others(): Member[] {
     return this.witnesses.filter(({ uid }) => !this.#without.has(uid))
   }
@@ -70,7 +70,7 @@ export class PeerShelves {
     )
   }
 
-  /** What those say who answer in time. */
+  /** Asks all of `others`, and returns the replies that arrive in time. */
   async askAll(question: Question): Promise<readonly Answer[]> {
     const answers = this.others.map(async (member) => ({
       member,
@@ -79,7 +79,7 @@ export class PeerShelves {
     return (await Promise.all(answers)).filter(({ answer }) => answer !== undefined)
   }
 
-  /** The same for `look`, of all witnesses. */
+  /** Sends `look` to all witnesses, and returns the replies that arrive in time. */
   async hearAll(unit: string, stamp?: Stamp): Promise<readonly Answer[]> {
     const answers = this.witnesses.map(async (member) => ({
       member,
@@ -90,7 +90,7 @@ export class PeerShelves {
     return (await Promise.all(answers)).filter(({ answer }) => answer !== undefined)
   }
 
-  /** What a member has of each unit; `unknown` where it cannot say so much at once, undefined where it says nothing. */
+  /** A member's newest snapshot of each unit. `unknown` if it rejects the request, undefined if silent. */
   async newestAt(
     { uid }: Member,
     units: readonly string[],
@@ -105,7 +105,7 @@ export class PeerShelves {
     }
   }
 
-  /** True when that member knows it now. Those of 9bb8f11 do not know the question, and hear of it through the directory. */
+  /** Sends an index entry, and returns true once it is stored. Members of 0.1.0 get it from the directory. */
   async tellHolders({ uid }: Member, unit: string, record: unknown, stamp?: Stamp): Promise<boolean> {
     try {
       return (await this.#askWitness(uid, { type: 'holders', unit, record, stamp })) === true
@@ -114,12 +114,15 @@ export class PeerShelves {
     }
   }
 
-  /** What one member has. */
+  /** Reads one member's record. */
   async lookAt({ uid }: Member, unit: string): Promise<UnitRecord | undefined> {
     return readRecord(await this.#tryAsking(uid, { type: 'look', unit }))
   }
 
-  /** The same, where a slow or silent member must not pass for an empty disk: it is asked again for `forMs`, unless it is missed and not up, or this node goes. */
+  /**
+   * Like `lookAt`, but retries for `forMs`, so that a slow member is not mistaken for an empty disk. Stops
+   * early if the member is removed, or is unreachable and not up, or if this node leaves.
+   */
   async insistAt({ uid }: Member, unit: string, forMs: number): Promise<UnitRecord | undefined> {
     const cluster = this.#cluster
     const asker = cluster.self.uid
@@ -141,7 +144,7 @@ export class PeerShelves {
     return undefined
   }
 
-  /** `refused`: that member is there, and has no disk that would do it. */
+  /** `refused` means that the member answered, but has no working disk. */
   async outcomeAt({ uid }: Member, question: Question): Promise<'answered' | 'refused' | 'silent'> {
     if (!this.#isReachable(uid)) return 'silent'
     try {
@@ -152,7 +155,9 @@ export class PeerShelves {
     }
   }
 
-  /** Gives it to a member to keep, or, with `copy`, one that an earlier owner has kept. Undefined where that cannot take it. */
+  /**
+   * Sends a new snapshot (`keep`) or a repair (`copy`). Returns undefined if the member does not store it.
+   */
   async give(
     { uid }: Member,
     topic: 'keep' | 'copy',
@@ -164,7 +169,7 @@ export class PeerShelves {
       : (decodeReply(answer) as Verdict | undefined)
   }
 
-  /** True when that member has it now. `cares`: it takes copies of what an earlier owner has kept. */
+  /** Sends a repair, and returns true if the member has stored it. */
   async copyTo(
     { member, cares }: { readonly member: Member; readonly cares: boolean },
     unit: string,
@@ -176,7 +181,7 @@ export class PeerShelves {
     return verdict !== undefined && verdict.later === undefined
   }
 
-  /** Undefined where it has none that is whole; `failed` where it may have one. */
+  /** Returns undefined if the member has no intact copy, and `failed` if that is unknown. */
   async readAt(
     { uid }: Member,
     unit: string,
@@ -235,7 +240,7 @@ export class PeerShelves {
     try {
       const { signal } = control
       const stream = this.#cluster.stream({ uid }, topic, source(), { signal })
-      // The answer tells of a failure, too.
+      // Reading the reply reports the same failure.
       stream.sent.catch(() => {})
       return await collect(stream, SNAPSHOT_LIMITS.incomingBytesMax)
     } catch (error) {
@@ -251,7 +256,7 @@ export class PeerShelves {
     return this.#cluster.state.members.some((one) => one.uid === uid && one.reachability === 'reachable')
   }
 
-  /** A unit that waits for its copy answers nobody. */
+  /** Liveness: aborts requests to unreachable members, because a unit blocks while its save is pending. */
   #giveUpMissed(): void {
     for (const [control, uid] of this.#calls) if (!this.#isReachable(uid)) control.abort()
   }
@@ -267,7 +272,7 @@ function isRefusal(error: unknown, ...codes: readonly SkeinError['code'][]): boo
   return codes.includes(error.code)
 }
 
-/** Whoever gave up on a crowd that is still answering would ask it again, and never be done. */
+/** The timeout grows with the cluster. Otherwise a large one would time out and retry forever. */
 function patienceAmong(members: number): number {
   const { answerTimeoutMs, answerEachMs, answerTimeoutMaxMs, fewMembers } = SNAPSHOT_LIMITS
   return Math.min(answerTimeoutMaxMs, answerTimeoutMs + answerEachMs * Math.max(0, members - 1 - fewMembers))

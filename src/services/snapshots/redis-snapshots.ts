@@ -1,3 +1,4 @@
+// The public snapshot store for Redis. It implements `ObjectStore` with hashes and a Lua script.
 import { randomUUID } from 'node:crypto'
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -5,7 +6,7 @@ import { type ObjectSnapshotsOptions, objectSnapshots } from './object-snapshots
 import type { ObjectStore } from './object-store.js'
 import type { SnapshotStore } from './snapshot-store.js'
 
-/** What is needed of a client of the package `redis`, version 5 or later: a connected one fits as it is. */
+/** A connected client of the package `redis`, version 5 or later. */
 export interface RedisClient {
   sendCommand(
     words: readonly (string | Buffer)[],
@@ -15,10 +16,10 @@ export interface RedisClient {
 
 export type RedisSnapshotsOptions = ObjectSnapshotsOptions
 
-/** The type of a text in the protocol of Redis, so that answers come as bytes. */
+/** The RESP type of a bulk string. Mapping it to Buffer keeps replies binary. */
 const BLOB = 36
 
-/** Compares and writes in one step: nothing else runs in Redis meanwhile. */
+/** A compare-and-swap. Redis runs scripts atomically. */
 const PUT = `
 local etag = redis.call('HGET', KEYS[1], 'etag')
 if ARGV[1] == 'match' and etag ~= ARGV[2] then return 0 end
@@ -27,11 +28,14 @@ redis.call('HSET', KEYS[1], 'etag', ARGV[3], 'bytes', ARGV[4])
 return 1`
 
 /**
- * Snapshots in Redis, 512 MB each at most. They are as safe as it is: with `appendfsync always` a snapshot is on its disk, with the default the last second
- * may be lost, and with a replica that takes over also what had not reached it, claims included. It must not evict: `maxmemory-policy noeviction`.
+ * Stores snapshots of up to 512 MB in Redis, through a client of `redis` or `ioredis`. Redis must not evict
+ * keys: set `maxmemory-policy noeviction`.
+ *
+ * Durability is that of the server. With `appendfsync always`, a saved snapshot is on its disk. With
+ * `everysec`, a crash can lose the last second. A failover loses unreplicated snapshots and claims.
  */
 export function redisSnapshots(client: RedisClient, options: RedisSnapshotsOptions = {}): SnapshotStore {
-  // Those of a cluster and of sentinels take the words as their third and second argument.
+  // The cluster and sentinel clients of `redis` take the command as their third and second argument.
   if (client?.sendCommand?.length > 2)
     throw new InvalidOptionError(
       'client',
@@ -50,8 +54,8 @@ export function redisSnapshots(client: RedisClient, options: RedisSnapshotsOptio
 }
 
 /**
- * Where any key may be evicted, who has a unit is forgotten one day, and its earlier owner can write again. Looked at with each claim, since it is changed while
- * Redis runs. Where this client may not ask, it is believed.
+ * Safety: if Redis evicted a claim, an earlier owner could write again. The policy can change at run time, so
+ * each claim checks it. The check is skipped if the client may not run INFO.
  */
 async function refuseEviction(client: RedisClient): Promise<void> {
   const answer = await client.sendCommand(['INFO', 'memory']).catch(() => '')

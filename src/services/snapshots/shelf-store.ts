@@ -1,4 +1,4 @@
-/** A `SnapshotStore` over any shelf: who gets a unit, where they go on, and when they must stop. */
+/** Implements `SnapshotStore` on any backend: claims a unit, restores its state, and fences former owners. */
 import type { ShellEvent } from '../../cluster/events/events.js'
 import { isUid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
@@ -13,7 +13,7 @@ import { Turns } from './turns.js'
 
 export type OnConflict = (conflict: Extract<ShellEvent, { readonly type: 'snapshotConflict' }>) => void
 
-/** What was found of a unit is not its last snapshot. True: whoever claims it goes on with that. */
+/** Called if the latest snapshot is unavailable. Returns true to continue from `found`. */
 export type OnMissing = (unit: string, found: SnapshotMark | undefined, missing: Missing) => boolean
 
 const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
@@ -24,9 +24,9 @@ export class ShelfStore implements SnapshotStore {
   readonly #shelf: Shelf
   readonly #onConflict: OnConflict
   readonly #onMissing: OnMissing
-  /** Two claims of one owner at once would each be taken for the other. */
+  /** Serialises claims, because two concurrent ones of the same owner would be indistinguishable. */
   readonly #claims = new Turns()
-  /** Who has claimed each unit here last. */
+  /** The uid that last claimed each unit through this store. */
   readonly #owners = new Map<string, string>()
 
   constructor(shelf: Shelf, onConflict: OnConflict, onMissing: OnMissing = () => false) {
@@ -45,10 +45,10 @@ export class ShelfStore implements SnapshotStore {
   async #claim(unit: string, owner: SnapshotOwner, fence: number): Promise<SnapshotClaim> {
     for (let attempt = 0; attempt < SNAPSHOT_LIMITS.claimAttemptsMax; attempt += 1) {
       const record = await this.#shelf.look(unit, true)
-      // Uids rise within one cluster only: whoever is given the unit in the next one may have a lower one, by a clock that was set back.
+      // Uids rise only within a cluster. After a clock was set back, a legitimate owner may have a lower one.
       const mayBeReplaced = this.#owners.get(unit) === owner.uid && this.#shelf.knowsMembers !== true
       if (fence === 0 || mayBeReplaced) refuseEarlier(unit, owner, record.claim)
-      // Its last owner may live, and is not to be fenced for nothing.
+      // Check before claiming, so that a running owner is not fenced in vain.
       if (!this.#goesOnWith(unit, record)) throw olderOnly(unit, record)
       const isOwn = record.claim?.fence === fence && record.claim.owner.uid === owner.uid
       const { nodeId, uid } = owner
@@ -82,7 +82,9 @@ export class ShelfStore implements SnapshotStore {
     return missing === undefined || this.#onMissing(unit, snapshots[0], missing)
   }
 
-  /** Looked at again: what the owner before had under way when it was fenced is there now, or never will be. */
+  /**
+   * Restores the state. It reads the record again, because the previous owner could write until the claim.
+   */
   async #begin(unit: string, claim: ClaimMark): Promise<SnapshotClaim> {
     const record = await this.#shelf.look(unit, true)
     if (!this.#goesOnWith(unit, record)) throw olderOnly(unit, record)
@@ -97,7 +99,7 @@ export class ShelfStore implements SnapshotStore {
         this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
       const damaged = i === 0 ? undefined : snapshots[0]?.version
       const held = new ShelfClaim(this.#shelf, unit, current, snapshotOf(unit, mark, bytes), damaged, mark)
-      // From now on the fences say it as well: it is not known for ever who was a member.
+      // Save the winner under the new, highest token. Its rank depended on membership, which is forgotten.
       if (snapshots.slice(i).some((other) => compareClaims(other, mark) > 0)) await held.save(bytes)
       return held
     }
@@ -121,7 +123,7 @@ class ShelfClaim implements SnapshotClaim {
     claim: ClaimMark,
     snapshot: Snapshot | undefined,
     damaged: number | undefined,
-    /** The mark of `snapshot`. */
+    /** The metadata of `snapshot`. */
     private readonly restored?: SnapshotMark,
   ) {
     this.#shelf = shelf
@@ -140,7 +142,7 @@ class ShelfClaim implements SnapshotClaim {
   save(bytes: Uint8Array): Promise<number> {
     return this.#alone(async () => {
       checkLength(bytes.length, 'bytes.length')
-      // Of one that fails something may be left: its version is not given again.
+      // Never reuse a version, because a failed save may have left data behind.
       this.#version += 1
       const mark: SnapshotMark = {
         ...this.#claim,

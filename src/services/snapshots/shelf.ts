@@ -1,6 +1,7 @@
 /**
- * What keeps snapshots for a store: a disk, a bucket, several disks. It knows who may write, and leaves it to the store what is made of that.
- * Claims and snapshots are in one order everywhere: that of their fences, then, where two sides of a cut gave the same one, of their owners' uids.
+ * The interface of snapshot backends: a disk, a bucket, or replicated disks. A backend stores data and
+ * enforces claims. Claims are ordered by fencing token, and then by the owner's uid, because two sides of a
+ * partition can issue the same token.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { SnapshotOwner } from './snapshot-store.js'
@@ -8,26 +9,26 @@ import type { SnapshotOwner } from './snapshot-store.js'
 export interface ClaimMark {
   readonly fence: number
   readonly owner: SnapshotOwner
-  /** The highest version there was when it was made: what an earlier owner has written above it was written side by side. */
+  /** The highest version at the time of the claim. A higher one by an earlier owner is a conflict. */
   readonly from: number
   /**
-   * The last snapshot that was discarded. Neither it nor an earlier one counts, and whoever claims the unit next hands this on: a disk that was
-   * away at the time still has them.
+   * A tombstone for this snapshot and all earlier ones. Each claim passes it on, because a disk that missed
+   * the discard still has them.
    */
   readonly discarded?: SnapshotPlace | undefined
 }
 
-/** Where a snapshot stands among those of its unit. */
+/** Identifies a snapshot, and orders it among those of its unit. */
 export interface SnapshotPlace {
   readonly fence: number
   readonly owner: SnapshotOwner
   readonly version: number
 }
 
-/** A snapshot of one cluster from which an owner in another one has gone on. */
+/** A snapshot from which an owner in another cluster has continued. */
 export interface Origin {
   readonly fence: number
-  /** Of its owner. */
+  /** The owner's uid. */
   readonly uid: Uid
   readonly version: number
 }
@@ -45,59 +46,59 @@ export interface Fork {
   readonly version: number
 }
 
-/** A snapshot without its bytes. */
+/** The metadata of a snapshot. */
 export interface SnapshotMark extends ClaimMark {
   readonly version: number
   readonly savedAtMs: number
-  /** Where its history has left earlier clusters, the last one first. Members of the first release neither note this nor hand it on. */
+  /** The snapshots of earlier clusters that it descends from, newest first. 0.1.0 drops this field. */
   readonly origins?: readonly Origin[] | undefined
   /** Absent if it was saved without a lease. */
   readonly branch?: Branch | undefined
 }
 
 export interface UnitRecord {
-  /** The last one. */
+  /** The latest claim. */
   readonly claim: ClaimMark | undefined
-  /** The newest first; those of another cluster may stand behind older ones of the running one. */
+  /** Newest first, except that those of another cluster may rank behind older ones of this cluster. */
   readonly snapshots: readonly SnapshotMark[]
-  /** There is a later one, and none of those that have it has answered. */
+  /** Set if a later snapshot exists, and none of its holders has answered. */
   readonly missing?: Missing | undefined
 }
 
-/** The last snapshot that these are known to have had, by their nodeIds; there may be later ones. */
+/** The nodes `at` hold this snapshot or a later one. */
 export interface Missing extends SnapshotPlace {
   readonly at: readonly string[]
 }
 
-/** Each rejects with `ERR_SKEIN_STORAGE` when it cannot tell, or keep, what it was asked for. */
+/** Methods reject with `ERR_SKEIN_STORAGE` if a read or write fails. */
 export interface Shelf {
-  /** It takes claims from present members only, and the cluster has one incarnation of each node. */
+  /** True if only current members can claim, so that no replaced incarnation can. */
   readonly knowsMembers?: boolean
-  /** Those of the snapshots that go on from this one. */
+  /** The origins of the snapshots that continue from this one. */
   originsAfter?(mark: SnapshotMark): readonly Origin[] | undefined
   /** The branch of a snapshot that is saved now, and continues from this one. */
   branchAfter?(mark: SnapshotMark | undefined): Branch | undefined
-  /** `isToClaim`: somebody goes on from what is found, so nothing may be overlooked. */
+  /** Reads a unit's record. With `isToClaim` the result is restored from, so it must be complete. */
   look(unit: string, isToClaim?: boolean): Promise<UnitRecord>
-  /** Stands from now on if its fence is above that of the last one. Resolves with the one that stands. */
+  /** Stores the claim if its fencing token is the highest. Resolves with the claim now in force. */
   claim(unit: string, claim: ClaimMark): Promise<ClaimMark>
-  /** Resolves with undefined once it is kept, or with the later claim that forbids it. */
+  /** Saves a snapshot. Resolves with undefined, or with the later claim that has fenced the writer. */
   keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined>
-  /** Undefined where it is gone or damaged. `isToClaim`: may reject instead, where an older one must not be gone on with. */
+  /** Returns undefined if it is missing or damaged. With `isToClaim`, may reject to prevent a fallback. */
   read(unit: string, mark: SnapshotMark, isToClaim?: boolean): Promise<Uint8Array | undefined>
-  /** Forgets all snapshots, not the claim, nor what that says is discarded. Resolves like `keep`. */
+  /** Deletes all snapshots, but retains the claim and its tombstone. Resolves like `keep`. */
   discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined>
   close(): Promise<void>
 }
 
-/** That of a member, which also has copies for others. */
+/** A member's own disk, which also holds replicas for other members. */
 export interface OwnShelf extends Shelf {
-  /** Why it takes no writes; undefined while it does. */
+  /** Why the last write failed, if it did. */
   readonly fault: string | undefined
-  /** Does now what the first claim would wait for. Never rejects. */
+  /** Initialises early, to speed up the first claim. Never rejects. */
   prepare?(): Promise<void>
-  /** Of which there is a snapshot here. */
+  /** The units that have a snapshot here. */
   units(): Promise<readonly string[]>
-  /** A copy of what its owner has kept, whoever has claimed the unit since: of what was kept last there must be enough. */
+  /** Stores a replica of an existing snapshot, even if the unit has a later claim. */
   add(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<void>
 }

@@ -1,6 +1,6 @@
 /**
- * One snapshot in one file, never changed: `SKEINSN1`, the checksum and the length of the facts, the facts as JSON, the bytes. The facts have the length
- * and the checksum of the bytes, so that a file that is cut short, longer, or different in a single bit is none.
+ * The format of a snapshot file: `SKEINSN1`, the CRC-32 and length of the header, the header as JSON, and the
+ * payload. The header has the payload's length and CRC-32, which detect truncation and corruption.
  */
 
 import { setImmediate } from 'node:timers/promises'
@@ -22,7 +22,7 @@ export interface SnapshotFacts extends SnapshotMark {
 
 const HEADER_KEYS = jsonKeys<SnapshotFacts>({ ...MARK_FIELDS, unit: 'unit', length: 'length', sum: 'sum' })
 
-/** What stands before `bytes`. */
+/** Encodes everything that precedes the payload. */
 export async function snapshotHeader(
   unit: string,
   mark: SnapshotMark,
@@ -38,7 +38,7 @@ export async function snapshotHeader(
   return Buffer.concat([MAGIC, lead, facts])
 }
 
-/** From the beginning of a file. Undefined where it is damaged. */
+/** Parses the start of a file. Returns undefined if it is damaged. */
 export function readHeader(start: Buffer): { facts: SnapshotFacts; bytesAt: number } | undefined {
   if (start.length < FACTS_AT || !start.subarray(0, MAGIC.length).equals(MAGIC)) return undefined
   const bytesAt = FACTS_AT + start.readUInt32LE(MAGIC.length + 4)
@@ -49,7 +49,7 @@ export function readHeader(start: Buffer): { facts: SnapshotFacts; bytesAt: numb
   return isMark(facts) ? { facts: facts as SnapshotFacts, bytesAt } : undefined
 }
 
-/** The bytes of a whole file. Undefined where it is damaged. */
+/** Returns the payload, or undefined if the file is damaged. */
 export async function readSnapshot(file: Buffer): Promise<Uint8Array | undefined> {
   const header = readHeader(file)
   if (header === undefined) return undefined
@@ -58,7 +58,7 @@ export async function readSnapshot(file: Buffer): Promise<Uint8Array | undefined
   return bytes.length === length && (await sumOf(bytes)) === sum ? bytes : undefined
 }
 
-/** Of 100 MB it takes 100 ms: the loop goes on meanwhile. */
+/** Yields to the event loop between slices, because 100 MB take about 100 ms. */
 async function sumOf(bytes: Uint8Array): Promise<number> {
   let sum = 0
   for (let at = 0; at < bytes.length; at += SLICE_BYTES) {

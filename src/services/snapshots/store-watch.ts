@@ -1,14 +1,17 @@
-/** A store that takes no state, or has damaged some, is told of. Units go on meanwhile, so nobody would notice before their node is lost. */
+/**
+ * Reports failed saves and damaged snapshots of a user-supplied store. Units keep running after a failed
+ * save, so the fault would otherwise go unnoticed until a node is lost.
+ */
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import { isSkeinError } from '../../errors.js'
 import { type OnFault, reasonOf } from '../storage/faults.js'
 import type { SnapshotClaim, SnapshotStore } from './snapshot-store.js'
 
-/** In place of a path: the option by which the store was given. */
+/** Faults name the option instead of a file. */
 const PATH = 'snapshots'
 
 export class StoreWatch {
-  /** What units are to use. */
+  /** The wrapped store, for use by units. */
   readonly watched: SnapshotStore
   readonly #onFault: OnFault
   #failed = 0
@@ -25,7 +28,7 @@ export class StoreWatch {
     }
   }
 
-  /** It writes no more here. */
+  /** Clears the failure of a unit that has stopped on this node. */
   forget(unit: string): void {
     this.#failing.delete(unit)
   }
@@ -57,7 +60,7 @@ export class StoreWatch {
     }
   }
 
-  /** Told once, and again only after all units have been written since. */
+  /** Reports the first failure, and no other until all failing units have saved again. */
   async #write(unit: string, write: Promise<number>): Promise<number> {
     try {
       const version = await write

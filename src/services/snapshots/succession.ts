@@ -1,6 +1,7 @@
 /**
- * Where the downing strategy has no quorum, an owner that reaches nobody keeps its snapshots alone. So the next owner has to hear that one itself, and to
- * know who it is: each begins only when the oldest member has its claim. That one gives the units away, and so can be reached as a rule.
+ * Guards a takeover if the downing strategy has no quorum. An isolated owner then saves without replicas, so
+ * the next owner must query it directly. To make the last owner known, each owner registers its claim with
+ * the oldest member before it starts. That member assigns the units, so it is normally reachable.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../core/model/model.js'
@@ -22,18 +23,20 @@ export interface SuccessionParts {
 
 export class Succession {
   readonly #parts: SuccessionParts
-  /** The last claim of each unit that was made here. */
+  /** This node's latest claim of each unit. */
   readonly #begun = new Map<string, { readonly uid: string; readonly fence: number }>()
 
   constructor(parts: SuccessionParts) {
     this.#parts = parts
   }
 
-  /** For whoever was given the unit with `fence`. Rejects with `ERR_SKEIN_STORAGE`, and like `claim`. */
+  /**
+   * Runs `claim` for a unit assigned with `fence`. Rejects with `ERR_SKEIN_STORAGE` if a member is silent.
+   */
   async follow(unit: string, fence: number, claim: () => Promise<SnapshotClaim>): Promise<SnapshotClaim> {
     const { uid } = this.#parts.cluster.self
     const last = this.#begun.get(unit)
-    // No fence lies between them, and so no other owner: to start a unit again needs nobody else.
+    // Consecutive tokens rule out another owner in between, so a local restart needs no other member.
     const isAgain = last?.uid === uid && fence >= last.fence && fence <= last.fence + 1
     if (!isAgain) await this.#hearLastOwner(unit)
     const claimed = await claim()
@@ -46,20 +49,20 @@ export class Succession {
   async #hearLastOwner(unit: string): Promise<void> {
     const { cluster, disk, peers, witnesses } = this.#parts
     const answers = await witnesses.hear(unit)
-    // Of a disk that fails the claim itself tells.
+    // The claim itself reports a failed disk.
     const own = await disk.look(unit).catch(() => undefined)
     const records = [own, ...answers.map(({ answer }) => readRecord(answer))]
     const last = mergeRecords(records.filter((record) => record !== undefined)).claim?.owner
     const owner = cluster.state.members.find(({ uid, status }) => uid === last?.uid && status !== 'down')
     const heard = new Set([cluster.self.uid, ...answers.map(({ member }) => member.uid)])
     if (owner !== undefined && !heard.has(owner.uid)) throw unheard(unit, owner)
-    // The next incarnation of that owner has its disk, and nobody has said that this is lost.
+    // The owner's next incarnation presumably has its disk.
     const restarted = cluster.state.members.find(
       ({ nodeId, status }) => nodeId === last?.nodeId && status !== 'down',
     )
     for (const member of [restarted, this.#oldest()]) {
       if (member === undefined || heard.has(member.uid)) continue
-      // A disk that fails there must not keep all others from running anything.
+      // Liveness: a failed disk on that member must not block all units.
       if ((await peers.outcomeAt(member, { type: 'look', unit })) !== 'refused') throw unheard(unit, member)
     }
   }
@@ -67,7 +70,7 @@ export class Succession {
   async #showClaim(unit: string): Promise<void> {
     const { cluster, disk, peers } = this.#parts
     const oldest = this.#oldest()
-    // Whose own disk fails keeps nothing alone.
+    // With a failed disk, this node cannot hold the only copy.
     const claim = (await disk.look(unit).catch(() => undefined))?.claim
     if (oldest === undefined || oldest.uid === cluster.self.uid || claim === undefined) return
     if ((await peers.outcomeAt(oldest, { type: 'claim', unit, claim })) === 'silent')

@@ -1,6 +1,6 @@
-/** One task at a time for each unit, in the order in which they were asked for. */
+/** Runs the tasks of each unit one at a time, in order. */
 export class Turns {
-  /** The last task for each unit that has any under way. */
+  /** The tail of each non-empty queue. */
   readonly #last = new Map<string, Promise<unknown>>()
 
   async take<T>(unit: string, task: () => Promise<T>): Promise<T> {
@@ -17,7 +17,7 @@ export class Turns {
     }
   }
 
-  /** What is under way has ended, well or not. */
+  /** Resolves when all queued tasks have settled. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#last.values())
   }

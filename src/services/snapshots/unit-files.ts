@@ -1,8 +1,8 @@
-/** How the files of a unit are called. Names say what is later than what, so that a damaged file still does. */
+/** The names of a unit's files. They encode the order, so that it survives damage to the content. */
 import { createHash } from 'node:crypto'
 import type { Uid } from '../../core/model/address.js'
 
-/** Readable as far as file systems agree on characters, and one unit's alone. */
+/** A readable, portable prefix, and a hash that makes the name unique. */
 export function folderOf(unit: string): string {
   const readable = unit.replaceAll(/[^A-Za-z0-9_-]/g, '_').slice(0, 60)
   return `${readable}.${createHash('sha256').update(unit).digest('hex').slice(0, 24)}`
@@ -30,7 +30,7 @@ export function snapshotFile({ fence, uid, version }: SnapshotName): string {
   return `${fence}.${uid}.${version}.snapshot`
 }
 
-/** Of a damaged claim, too: its name still fences whoever came before. */
+/** Also accepts a damaged claim, whose name still fences earlier owners. */
 export function parseClaimFile(name: string): ClaimName | undefined {
   const [, fence, uid] = CLAIM.exec(name) ?? []
   return uid === undefined ? undefined : { fence: Number(fence), uid }

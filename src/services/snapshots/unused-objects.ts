@@ -1,15 +1,15 @@
 /**
- * Snapshots in a shared store that nothing names any more. The record of a unit lists them until they are known to be deleted: a write may have been done
- * of which no answer came, and whoever is to delete may end before it has.
+ * Garbage collection in a shared store. A unit's record lists unreferenced objects until their deletion is
+ * confirmed, because a reply can be lost, or a process can crash before it deletes them.
  */
 import { forgetFirst } from './known-units.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type { SnapshotPlace } from './shelf.js'
 
 interface Known {
-  /** By their keys: all that there may be. */
+  /** The objects that may exist, by key. */
   readonly touched: ReadonlyMap<string, SnapshotPlace>
-  /** The record may list them still. */
+  /** Deleted keys that the record may still list. */
   readonly deleted: ReadonlySet<string>
 }
 
@@ -23,7 +23,7 @@ export class UnusedObjects {
     this.#keyOf = keyOf
   }
 
-  /** There may be objects at these places. */
+  /** Records that these objects may exist. */
   touch(unit: string, places: readonly SnapshotPlace[]): void {
     const { touched, deleted } = this.#units.get(unit) ?? NOTHING
     const added = places.map((place) => [this.#keyOf(unit, place), place] as const)
@@ -32,14 +32,14 @@ export class UnusedObjects {
     forgetFirst(this.#units)
   }
 
-  /** What of them is to be deleted when only `named` are to stay. */
+  /** The objects to delete if only `named` remain referenced. */
   of(unit: string, named: readonly SnapshotPlace[]): readonly SnapshotPlace[] {
     const stays = new Set(named.map((place) => this.#keyOf(unit, place)))
     const { touched } = this.#units.get(unit) ?? NOTHING
     return [...touched].filter(([key]) => !stays.has(key)).map(([, place]) => place)
   }
 
-  /** The record that stands lists `places`, or has never named them. */
+  /** Deletes objects. The current record must not reference them. */
   async clear(
     unit: string,
     places: readonly SnapshotPlace[],

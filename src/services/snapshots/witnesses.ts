@@ -1,6 +1,7 @@
 /**
- * Who has the last snapshot of a unit must be known on whichever side of a cut goes on. So a snapshot that goes to others than the one before counts when enough
- * members know that, and whoever claims a unit hears enough of them: by the downing strategy any two such sets have a member in common.
+ * Writes and reads the holder index with a quorum. Safety: the surviving side of a partition must know where
+ * each unit's latest snapshot is. So a save that changes the holders completes only when a quorum has the new
+ * entry, and a claim reads from a quorum. Any two quorums intersect.
  */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
@@ -20,10 +21,10 @@ import { SNAPSHOT_LIMITS } from './limits.js'
 import type { Answer, PeerShelves } from './peer-shelves.js'
 import type { SnapshotPlace } from './shelf.js'
 
-/** How often it is looked whether enough have been told, before all have answered. */
+/** How often a write checks for a quorum before all replies have arrived. */
 const LOOKS_MAX = 16
 
-/** Later on a unit of which nothing is known is taken for a new one, and is not held up by each node that returns. */
+/** In an older cluster, a unit without an entry counts as new, and returning nodes no longer delay it. */
 const YOUNG_MS = 60_000
 
 export interface WitnessParts {
@@ -44,20 +45,20 @@ export class Witnesses {
   readonly #authority: Authority | undefined
   readonly #acceptOlder: boolean
   readonly #isEnough: DowningStrategy['isEnough']
-  /** Of each unit the record of its holders that enough members have, by its version. */
+  /** For each unit, the version of its entry that a quorum has. */
   readonly #known = new Map<string, number | undefined>()
-  /** Who has it on disk. Else each member that comes or goes would cost a request to everybody for each unit. */
+  /** The members that have stored each entry. This avoids resending it after every membership change. */
   readonly #told = new Map<string, { readonly version: number | undefined; readonly uids: readonly Uid[] }>()
-  /** Since this node has come up in a cluster that it has founded, and for which it waits for somebody. Nobody can come in while it stands still. */
+  /** How long this founder has waited for former members. Process pauses do not count. */
   readonly #founded: AwakeTime
-  /** The incarnation of this node that has founded one. */
+  /** This node's uid when it formed a cluster. */
   #founder: Uid | undefined
-  /** Since each of the awaited has first come into it. */
+  /** The time since each awaited node first joined. */
   readonly #came = new Map<string, AwakeTime>()
   readonly #entry: LateEntry
   #foundedAtMs = 0
   #awaited: readonly string[] = []
-  /** Those of them that were heard in the moment of founding. */
+  /** The awaited nodes that answered during formation. */
   #returning: ReadonlySet<string> = new Set()
   #formerly: Promise<readonly string[]> | undefined
   #isClosed = false
@@ -71,7 +72,7 @@ export class Witnesses {
     this.#downing = downing
     this.#founded = new AwakeTime(runtime.clock)
     this.#entry = new LateEntry(runtime)
-    // Nobody goes on after a cut there, and anybody may be the first to begin again.
+    // With `downAll` no side survives, and any node may restart first, so all members are required.
     this.#isEnough = downing.name === 'downAll' ? () => false : downing.isEnough?.bind(downing)
     runtime.cluster.once('listening', () => {
       this.#formerly = formerNames(
@@ -83,16 +84,16 @@ export class Witnesses {
     runtime.cluster.on('clusterFounded', ({ returning = [] }) => {
       this.#founder = runtime.cluster.self.uid
       this.#stopWaiting()
-      // A founder that has lost its disk knows of no holders.
+      // A founder that has lost its disk has no index to take names from.
       this.#awaited = returning
       this.#returning = new Set(returning)
       this.#beginWaiting()
     })
-    // A founder may wait long for `minMembers`, and the others may find it only through those that come last.
+    // Restart the wait: `minMembers` may have delayed the founder, and others may find it only now.
     runtime.cluster.on('memberUp', ({ member }) => {
       if (member.uid === this.#founder) this.#beginWaiting()
     })
-    // After a standstill it lets nobody in until it is confirmed, and others have to find it again.
+    // After a process pause, the founder admits no node until it is confirmed. So restart the wait then.
     let wasWaiting = false
     runtime.cluster.on('selfFenced', () => {
       const waitsLonger = this.#awaited.some((nodeId) => this.#isOnItsWay(nodeId))
@@ -103,7 +104,7 @@ export class Witnesses {
     })
     for (const type of ['memberJoined', 'memberUp'] as const)
       runtime.cluster.on(type, ({ member }) => this.#noteComing(member.nodeId))
-    // Those who know may be too few among the members from now on. One that is marked as down while it exits counts again.
+    // After these events, the members that have an entry may no longer be a quorum.
     for (const type of ['memberUp', 'memberExited', 'memberDowned', 'memberRemoved'] as const)
       runtime.cluster.on(type, () => this.#known.clear())
     runtime.cluster.on('closed', () => {
@@ -112,12 +113,12 @@ export class Witnesses {
     })
   }
 
-  /** False where those that can be reached are enough. */
+  /** False if the strategy has no quorum, so that the reachable members suffice. */
   get haveQuorum(): boolean {
     return this.#isEnough !== undefined
   }
 
-  /** As long as the strategy takes to end a cut one way or the other. */
+  /** Long enough for the downing strategy to resolve a partition. */
   get patienceMs(): number {
     return this.#downing.stableAfterMs + SNAPSHOT_LIMITS.witnessesMs
   }
@@ -125,7 +126,7 @@ export class Witnesses {
   async testimony(unit: string): Promise<Testimony> {
     const formerly = await this.#formerly
     const { uid, status } = this.#runtime.cluster.self
-    // Others may be up, and ask, before the founder has heard that it is.
+    // Other members may be up, and ask, before the founder sees itself as up.
     const isForming = uid === this.#founder && status === 'joining'
     const isNew =
       isForming || this.#founded.elapsedMs < SNAPSHOT_LIMITS.foundedMs || this.#hasHolderCome(unit)
@@ -159,16 +160,21 @@ export class Witnesses {
     this.#came.set(nodeId, time)
   }
 
-  /** A holder that comes late ends the wait of a unit that nobody has kept here yet. It may have gone before the others did, who may be just behind it. */
+  /**
+   * True if a holder from an earlier cluster has just joined. It may have stopped before the other holders,
+   * which may be about to join with newer state.
+   */
   #hasHolderCome(unit: string): boolean {
-    // Where this node went before the first snapshot, any of them may be one.
+    // If this node stopped before the first snapshot, any awaited node may be a holder.
     const isYoung = this.#runtime.clock.nowMs() < this.#foundedAtMs + YOUNG_MS
     const { owner, at = isYoung ? [...this.#came.keys()] : [] } = this.#holders.of(unit) ?? {}
     const hasJustCome = (nodeId: string) => Number.isFinite(this.#came.get(nodeId)?.elapsedMs)
     return at.some(hasJustCome) && !this.#runtime.cluster.state.members.some(({ uid }) => uid === owner?.uid)
   }
 
-  /** Those that have come back may fall silent before they are in, or have said all that they know: they are waited for until they can have been removed. */
+  /**
+   * The nodes that are known to have returned. If they fall silent, wait until they can have been removed.
+   */
   #overdue(): readonly string[] | undefined {
     if (this.#founded.elapsedMs >= this.patienceMs) return undefined
     const { cluster } = this.#runtime
@@ -182,7 +188,7 @@ export class Witnesses {
     return isFounder && this.#returning.has(nodeId) && !this.#came.has(nodeId)
   }
 
-  /** What others have of a unit, once enough have answered. Rejects with `ERR_SKEIN_STORAGE`. */
+  /** Reads a unit's records, and retries until a quorum answers. Rejects with `ERR_SKEIN_STORAGE`. */
   async hear(unit: string): Promise<readonly Answer[]> {
     let answers: readonly Answer[] = []
     await this.#until(`unit ${unit} was not claimed`, async () => {
@@ -195,12 +201,12 @@ export class Witnesses {
     return answers
   }
 
-  /** The same without waiting: undefined where too few answer. */
+  /** One attempt of `hear`. Returns undefined if too few members answer. */
   async hearOnce(unit: string): Promise<readonly Answer[] | undefined> {
     const asked = new Set(this.#peers.witnesses.map(({ uid }) => uid))
     const quorum = this.#authority?.indexQuorum()
     let answers = await this.#peers.hearAll(unit, quorum?.stamp)
-    // Whoever has come meanwhile may be the only one left that knows.
+    // A member that has joined meanwhile may be the only remaining one with the entry.
     if (this.#peers.witnesses.some(({ uid }) => !asked.has(uid)))
       answers = await this.#peers.hearAll(unit, quorum?.stamp)
     if (answers.some(({ answer }) => answer === false)) return undefined
@@ -231,7 +237,7 @@ export class Witnesses {
     return record !== undefined && this.#runtime.affiliationOf?.(record.history.startedBy) !== 'member'
   }
 
-  /** Newcomers may be a quorum by themselves, as the lower of two is, and have witnessed nothing that was kept before they came. */
+  /** True if an older member must still answer. New members can form a quorum without knowing any entry. */
   #lacksElder(answers: readonly Answer[]): boolean {
     if (!this.haveQuorum || this.#holders.areHandedOver) return false
     const { members, self } = this.#runtime.cluster.state
@@ -239,12 +245,12 @@ export class Witnesses {
     return members.some(isElder) && !answers.some(({ member }) => isElder(member))
   }
 
-  /** Resolves when enough members know that this snapshot is at these; at once where the one before was. Rejects with `ERR_SKEIN_STORAGE`. */
+  /** Resolves when a quorum knows the holders, at once if unchanged. Rejects with `ERR_SKEIN_STORAGE`. */
   async tell(unit: string, place: SnapshotPlace, at: readonly string[]): Promise<void> {
     const holders = this.#holders
     if (holders.says(unit, place, at) && this.#known.get(unit) === holders.versionOf(unit)) return
     await this.#until(`snapshot ${place.version} of unit ${unit} does not count as kept`, async () => {
-      // What cannot count is nothing for the next owner to wait for.
+      // Write no entry without a reachable quorum: the next owner would wait for an unacknowledged save.
       const quorum = this.#authority?.indexQuorum()
       if (
         !this.#areEnough(
@@ -265,7 +271,7 @@ export class Witnesses {
     forgetFirst(this.#known)
   }
 
-  /** Where the strategy has no quorum, all that can be reached are waited for. */
+  /** Sends the entry, and waits for a quorum. If the strategy has none, waits for all reachable members. */
   #spread(unit: string, quorum: IndexQuorum | undefined): Promise<boolean> {
     const record = this.#holders.record(unit)
     const { witnesses } = this.#peers
@@ -282,7 +288,7 @@ export class Witnesses {
         .filter(({ uid }) => !knowing.has(uid))
         .map(async (member) => {
           if (await this.#peers.tellHolders(member, unit, record, quorum?.stamp)) told.push(member.uid)
-          // Each look goes through all members: of a crowd's answers not each one is worth it.
+          // Optimisation: a check scans all members, so a large cluster does not run one for each reply.
           const isDue = told.length % Math.ceil(witnesses.length / LOOKS_MAX) === 0
           isKnown ||= isDue && this.#isEnough !== undefined && this.#areEnough(told, quorum)
           if (isKnown) resolve(true)
@@ -291,7 +297,7 @@ export class Witnesses {
     })
   }
 
-  /** These with this node. */
+  /** Whether these members and this node are a quorum. */
   #areEnough(uids: readonly Uid[], quorum: IndexQuorum | undefined): boolean {
     const { members, self } = this.#runtime.cluster.state
     const reached = new Set([self.uid, ...uids])
@@ -325,7 +331,7 @@ export class Witnesses {
   }
 }
 
-/** The nodeIds under which the disk of whoever has answered may be known. */
+/** The current and former nodeIds of the member that answered. */
 export function namesOf(one: Answer): readonly string[] {
   return [one.member.nodeId, ...readNames(testimonyOf(one).formerly)]
 }
