@@ -172,7 +172,7 @@ export type { Election, Lock, LockOptions, Tenure } from './services/locks/lock.
 export type { SessionOptions } from './services/sessions/options.js'
 export type { SessionLoss } from './services/sessions/outgoing-io.js'
 export type { Undelivered } from './services/sessions/ports.js'
-export type { ResumeAfter } from './services/sessions/reception.js'
+export type { ResumeAfter } from './services/sessions/receiver.js'
 export type { Session } from './services/sessions/session.js'
 export type { SessionTarget } from './services/sessions/sessions.js'
 export type { Offer, RegisterOptions, ServiceRegistry } from './services/topics/registry.js'

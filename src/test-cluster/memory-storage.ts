@@ -5,7 +5,7 @@
 import type { LastMembersKeeper } from '../cluster/founding/last-members.js'
 import type { LastMember } from '../core/model/settings.js'
 import { SkeinError } from '../errors.js'
-import type { ObjectStore, StoredObject } from '../services/snapshots/object-store.js'
+import type { ObjectStore, StoredObject } from '../services/snapshots/object/object-store.js'
 import type { Storage, StoragePart } from '../services/storage/storage.js'
 
 export interface Writer {

@@ -7,12 +7,12 @@
  */
 import type { Uid } from '../../core/model/address.js'
 import type { DirectoryRecord } from './directory.js'
-import { Edges } from './edges.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 import { NEIGHBOURS_MAX, neighboursOf } from './neighbours.js'
 import { type Entry, entryOf } from './record.js'
 import { RecordMap } from './record-map.js'
 import type { Carried, DirectoryMessage, ReplicaEffect, ReplicaInput } from './replica-io.js'
+import { Edges } from './sync-schedule.js'
 
 export interface ReplicaSettings {
   readonly self: Uid

@@ -7,7 +7,7 @@ import { type Ack, ackFrame, type Frame, shortFrame, welcomeFrame } from './fram
 import { Incoming } from './incoming.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { SessionPorts } from './ports.js'
-import { type ReceptionPorts, type ResumeAfter, SessionReceiver } from './reception.js'
+import { type ReceptionPorts, type ResumeAfter, SessionReceiver } from './receiver.js'
 
 interface Timers {
   set(deadline: Deadline, atMs: number): void

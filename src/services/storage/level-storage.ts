@@ -3,11 +3,11 @@ import { join } from 'node:path'
 import { SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { openValue, sealValue } from './checksummed-value.js'
 import type { Database, Operation } from './database.js'
 import { type OnFault, reasonOf, storageError, WriteWatch } from './faults.js'
 import { STORAGE_LIMITS } from './limits.js'
 import { RegisterFile } from './register-file.js'
-import { openValue, sealValue } from './sealed-value.js'
 import type { Change, Register, Storage, StoragePart } from './storage.js'
 
 interface Write {

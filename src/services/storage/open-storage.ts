@@ -15,7 +15,7 @@ export async function openStorage(dataDir: string, onFault: OnFault): Promise<St
   })
   const lock = await lockFolder(folder)
   try {
-    const [{ ClassicLevel }, { rescue }] = await Promise.all([loadLevel(), import('./rescue.js')])
+    const [{ ClassicLevel }, { rescue }] = await Promise.all([loadLevel(), import('./recovery.js')])
     const openLevel = async (path: string): Promise<Level> => {
       const level = new ClassicLevel<string, Uint8Array>(path, {
         keyEncoding: 'utf8',

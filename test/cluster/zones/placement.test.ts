@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type Cluster, keepMajority, manual, text } from '../../../src/index.js'
-import { copiesMissing, inOrder } from '../../../src/services/snapshots/copy-order.js'
+import { copiesMissing, inOrder } from '../../../src/services/snapshots/replication/placement.js'
 import type { Candidate } from '../../../src/services/units/allocation/placement.js'
 import { Shares } from '../../../src/services/units/allocation/shard-allocation.js'
 import { type TestCluster, testCluster } from '../../../src/subpaths/testing.js'

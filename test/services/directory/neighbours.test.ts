@@ -1,8 +1,8 @@
 /** Who is a neighbour, and when each is asked. */
 import { expect, it } from 'vitest'
 import { ringPosition } from '../../../src/core/model/hash.js'
-import { Edges } from '../../../src/services/directory/edges.js'
 import { neighboursOf } from '../../../src/services/directory/neighbours.js'
+import { Edges } from '../../../src/services/directory/sync-schedule.js'
 import { uidOf } from './staged-node.js'
 
 it.each([9, 10, 40])(

@@ -1,7 +1,7 @@
 /** Which snapshot continues when two histories have saved one unit (A8). */
 import { expect, test } from 'vitest'
-import { branchAfter, losingSnapshots } from '../../../src/services/snapshots/branches.js'
-import type { SnapshotMark } from '../../../src/services/snapshots/shelf.js'
+import type { SnapshotMark } from '../../../src/services/snapshots/model/backend.js'
+import { branchAfter, losingSnapshots } from '../../../src/services/snapshots/model/branches.js'
 
 function saved(history: string, fence: number, from?: SnapshotMark): SnapshotMark {
   const [owner, version] = [{ nodeId: history, uid: history }, from?.version ?? 0]

@@ -1,7 +1,7 @@
 import { cp, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { diskSnapshots } from '../../../src/services/snapshots/disk-snapshots.js'
+import { diskSnapshots } from '../../../src/services/snapshots/disk/disk-snapshots.js'
 import { makeFolder } from '../storage/folder.js'
 import { bytes, owner, textOf } from './store-contract.js'
 

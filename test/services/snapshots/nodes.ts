@@ -7,9 +7,9 @@ import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
 import { formatAddress } from '../../../src/core/model/address.js'
 import { joinCluster } from '../../../src/node/join-cluster.js'
 import type { SkeinNode } from '../../../src/node/skein-node.js'
-import { readSnapshot } from '../../../src/services/snapshots/snapshot-file.js'
+import { folderOf, parseSnapshotFile } from '../../../src/services/snapshots/format/file-names.js'
+import { readSnapshot } from '../../../src/services/snapshots/format/snapshot-file.js'
 import type { SnapshotOwner, SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
-import { folderOf, parseSnapshotFile } from '../../../src/services/snapshots/unit-files.js'
 import { textOf } from './store-contract.js'
 
 export type KeepingNode = SkeinNode & { readonly snapshots: SnapshotStore }

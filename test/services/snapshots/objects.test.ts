@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { objectSnapshots } from '../../../src/services/snapshots/object-snapshots.js'
-import type { ObjectStore } from '../../../src/services/snapshots/object-store.js'
+import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
+import type { ObjectStore } from '../../../src/services/snapshots/object/object-store.js'
 import { makeObjects } from './objects.js'
 import { bytes, owner, storeContract, textOf } from './store-contract.js'
 

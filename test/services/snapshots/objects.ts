@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import type { ObjectStore } from '../../../src/services/snapshots/object-store.js'
+import type { ObjectStore } from '../../../src/services/snapshots/object/object-store.js'
 
 /** Checks conditions as S3 does, and lets others in between any two calls. */
 export function makeObjects(objects = new Map<string, { bytes: Uint8Array; etag: string }>()): ObjectStore {

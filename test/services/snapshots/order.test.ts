@@ -1,9 +1,9 @@
 /** What is kept, who has the last one, and how many copies are missing: decided without disks or members. */
 import { expect, test } from 'vitest'
-import { copiesMissing, inOrder } from '../../../src/services/snapshots/copy-order.js'
-import { type Holding, isLastFound } from '../../../src/services/snapshots/holders.js'
-import { superfluous } from '../../../src/services/snapshots/order.js'
-import type { SnapshotMark } from '../../../src/services/snapshots/shelf.js'
+import type { SnapshotMark } from '../../../src/services/snapshots/model/backend.js'
+import { superfluous } from '../../../src/services/snapshots/model/order.js'
+import { type Holding, isLastFound } from '../../../src/services/snapshots/replication/holder-index.js'
+import { copiesMissing, inOrder } from '../../../src/services/snapshots/replication/placement.js'
 import { owner } from './store-contract.js'
 
 const mark = (fence: number, version: number): SnapshotMark => ({

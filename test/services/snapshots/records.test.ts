@@ -2,20 +2,24 @@
 import { crc32 } from 'node:zlib'
 import { describe, expect, test, vi } from 'vitest'
 import type { Affiliation } from '../../../src/core/model/model.js'
-import { readRecord } from '../../../src/services/snapshots/check-marks.js'
-import { json } from '../../../src/services/snapshots/copy-keeper.js'
-import { copiesMissing, inOrder } from '../../../src/services/snapshots/copy-order.js'
-import { formerNames } from '../../../src/services/snapshots/former-names.js'
-import { Holders } from '../../../src/services/snapshots/holders.js'
-import { keptFacts } from '../../../src/services/snapshots/kept-facts.js'
+import { claimFile, folderOf, parseClaimFile } from '../../../src/services/snapshots/format/file-names.js'
+import { readRecord } from '../../../src/services/snapshots/format/metadata.js'
+import {
+  readHeader,
+  readSnapshot,
+  snapshotHeader,
+} from '../../../src/services/snapshots/format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
-import { mergeRecords } from '../../../src/services/snapshots/order.js'
-import { readHeader, readSnapshot, snapshotHeader } from '../../../src/services/snapshots/snapshot-file.js'
-import { Turns } from '../../../src/services/snapshots/turns.js'
-import { claimFile, folderOf, parseClaimFile } from '../../../src/services/snapshots/unit-files.js'
+import { mergeRecords } from '../../../src/services/snapshots/model/order.js'
+import { formerNames } from '../../../src/services/snapshots/replication/former-node-ids.js'
+import { keptFacts } from '../../../src/services/snapshots/replication/health.js'
+import { Holders } from '../../../src/services/snapshots/replication/holder-index.js'
+import { copiesMissing, inOrder } from '../../../src/services/snapshots/replication/placement.js'
+import { json } from '../../../src/services/snapshots/replication/replica-server.js'
+import { Turns } from '../../../src/services/snapshots/unit-queue.js'
 import type { StoragePart } from '../../../src/services/storage/storage.js'
 import { gate, lower, MapDirectory, outcome, uidOf } from '../units/scripted-node.js'
-import { BYTES, markOf, ownerOf } from './shelves.js'
+import { BYTES, markOf, ownerOf } from './backends.js'
 
 const MARK = markOf('a')
 

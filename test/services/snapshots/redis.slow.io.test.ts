@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { createClient, createCluster, createSentinel } from 'redis'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
-import { redisSnapshots } from '../../../src/services/snapshots/redis-snapshots.js'
+import { redisSnapshots } from '../../../src/services/snapshots/object/redis-snapshots.js'
 import { storeContract } from './store-contract.js'
 
 const isMissing = spawnSync('redis-server', ['--version']).error !== undefined

@@ -2,10 +2,13 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Member, MemberStatus } from '../../../src/core/model/model.js'
-import { type CopiedParts, CopiedShelf } from '../../../src/services/snapshots/copied-shelf.js'
-import { inOrder } from '../../../src/services/snapshots/copy-order.js'
-import { DiskShelf } from '../../../src/services/snapshots/disk-shelf.js'
-import { PeerShelves } from '../../../src/services/snapshots/peer-shelves.js'
+import { DiskShelf } from '../../../src/services/snapshots/disk/disk-backend.js'
+import { inOrder } from '../../../src/services/snapshots/replication/placement.js'
+import { PeerShelves } from '../../../src/services/snapshots/replication/replica-client.js'
+import {
+  type CopiedParts,
+  CopiedShelf,
+} from '../../../src/services/snapshots/replication/replicated-backend.js'
 import { makeFolder } from '../storage/folder.js'
 import { bytes, owner } from './store-contract.js'
 

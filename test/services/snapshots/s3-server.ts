@@ -8,7 +8,7 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { onTestFinished } from 'vitest'
-import type { ObjectStore } from '../../../src/services/snapshots/object-store.js'
+import type { ObjectStore } from '../../../src/services/snapshots/object/object-store.js'
 
 export interface S3 {
   readonly objects: Map<string, { readonly bytes: Buffer; readonly etag: string }>

@@ -1,6 +1,6 @@
 /** Over HTTP, as S3 answers: also where it refuses, is asked twice, or its answer is lost. */
 import { expect, test } from 'vitest'
-import { objectSnapshots } from '../../../src/services/snapshots/object-snapshots.js'
+import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
 import { type S3, startS3 } from './s3-server.js'
 import { bytes, owner, storeContract, textOf } from './store-contract.js'
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, vi } from 'vitest'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
-import { objectSnapshots } from '../../../src/services/snapshots/object-snapshots.js'
+import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
 import { storeOver } from './s3-server.js'
 import { storeContract } from './store-contract.js'
 

@@ -1,11 +1,11 @@
 /** What a shelf refuses changes nothing. */
 import { expect, onTestFinished, test } from 'vitest'
-import { shelfIn } from '../../../src/services/snapshots/disk-shelf.js'
-import { ObjectShelf } from '../../../src/services/snapshots/object-shelf.js'
-import type { StoredObject } from '../../../src/services/snapshots/object-store.js'
-import type { Shelf } from '../../../src/services/snapshots/shelf.js'
+import { shelfIn } from '../../../src/services/snapshots/disk/disk-backend.js'
+import type { Shelf } from '../../../src/services/snapshots/model/backend.js'
+import { ObjectShelf } from '../../../src/services/snapshots/object/object-backend.js'
+import type { StoredObject } from '../../../src/services/snapshots/object/object-store.js'
 import { makeFolder } from '../storage/folder.js'
-import { BYTES, linked, markOf } from './shelves.js'
+import { BYTES, linked, markOf } from './backends.js'
 
 function inObjects(): Shelf {
   const objects = new Map<string, StoredObject>()

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, type LookupFunction } from 'node:net'
 import { expect, test } from 'vitest'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
-import { objectSnapshots } from '../../../src/services/snapshots/object-snapshots.js'
+import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
 
 test('a store that is reached at none of its addresses is told with the reasons', async () => {
   const [port] = await freePorts(1)

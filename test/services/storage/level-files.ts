@@ -1,6 +1,7 @@
 /** Small files as LevelDB writes them, made by hand. */
+
+import { sealValue } from '../../../src/services/storage/checksummed-value.js'
 import { maskedSum } from '../../../src/services/storage/level-log.js'
-import { sealValue } from '../../../src/services/storage/sealed-value.js'
 
 type Bytes = Iterable<number>
 

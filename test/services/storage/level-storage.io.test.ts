@@ -2,11 +2,11 @@
 import { setImmediate } from 'node:timers/promises'
 import { ClassicLevel } from 'classic-level'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { openValue, sealValue } from '../../../src/services/storage/checksummed-value.js'
 import { Database, type Level } from '../../../src/services/storage/database.js'
 import { FaultFeed, type StorageFault, WriteWatch } from '../../../src/services/storage/faults.js'
 import { LevelStorage } from '../../../src/services/storage/level-storage.js'
 import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
-import { openValue, sealValue } from '../../../src/services/storage/sealed-value.js'
 import { makeFolder } from './folder.js'
 
 const cause = new Error('wrapped', { cause: new Error('no room') })

@@ -4,7 +4,7 @@ import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import { TOOLS_LIMITS } from '../../../src/services/topics/limits.js'
 import { MemberEntries } from '../../../src/services/topics/member-entries.js'
 import { memberOf, throwing, uidOf } from '../directory/staged-node.js'
-import { stagedTools } from './staged-tools.js'
+import { stagedTools } from './staged-services.js'
 
 const { entriesMax, entriesBytesMax } = TOOLS_LIMITS
 const TOO_MUCH = expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' })

@@ -1,7 +1,7 @@
 /** The registry of one node: what it finds, and when it tells. */
 import { expect, it, vi } from 'vitest'
 import { memberOf } from '../directory/staged-node.js'
-import { stagedTools } from './staged-tools.js'
+import { stagedTools } from './staged-services.js'
 
 function staged() {
   const node = stagedTools('services/')

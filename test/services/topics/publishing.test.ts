@@ -6,7 +6,7 @@ import { PUBLISHED_TOPIC } from '../../../src/messaging/dispatch/topics.js'
 import { framed } from '../../../src/services/topics/framed.js'
 import { type TopicAudience, topicHead } from '../../../src/services/topics/topic-frame.js'
 import { memberOf, throwing } from '../directory/staged-node.js'
-import { stagedTools } from './staged-tools.js'
+import { stagedTools } from './staged-services.js'
 
 const BYTES = Uint8Array.of(1, 2)
 const FULL = new SkeinError('ERR_SKEIN_OUTBOX_FULL', 'full')

@@ -5,15 +5,20 @@
 import { SkeinError } from '../../../errors.js'
 import { decodeState } from '../../../services/authority/codec.js'
 import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
+import type {
+  ClaimMark,
+  OwnShelf,
+  SnapshotMark,
+  UnitRecord,
+} from '../../../services/snapshots/model/backend.js'
 import {
   forbids,
   isDiscarded,
   mergeRecords,
   newestFirst,
   superfluous,
-} from '../../../services/snapshots/order.js'
-import type { ClaimMark, OwnShelf, SnapshotMark, UnitRecord } from '../../../services/snapshots/shelf.js'
-import { Turns } from '../../../services/snapshots/turns.js'
+} from '../../../services/snapshots/model/order.js'
+import { Turns } from '../../../services/snapshots/unit-queue.js'
 import type { Register, Storage, StoragePart } from '../../../services/storage/storage.js'
 
 interface Stored {

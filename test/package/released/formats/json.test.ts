@@ -18,15 +18,19 @@ import { RecordStore } from '../../../../src/services/directory/record-store.js'
 import { encode, readNotice, readReport } from '../../../../src/services/locks/words.js'
 import { decodeRecord, encodeRecord } from '../../../../src/services/sessions/store.js'
 import {
+  readHeader,
+  readSnapshot,
+  snapshotHeader,
+} from '../../../../src/services/snapshots/format/snapshot-file.js'
+import { STORED_RECORD_KEYS } from '../../../../src/services/snapshots/object/object-backend.js'
+import { formerNames } from '../../../../src/services/snapshots/replication/former-node-ids.js'
+import { holdingsIn } from '../../../../src/services/snapshots/replication/holder-index.js'
+import {
   decodeReply,
   decodeRequest,
   encodeReply,
   encodeRequest,
-} from '../../../../src/services/snapshots/copy-keeper.js'
-import { formerNames } from '../../../../src/services/snapshots/former-names.js'
-import { holdingsIn } from '../../../../src/services/snapshots/holders.js'
-import { STORED_RECORD_KEYS } from '../../../../src/services/snapshots/object-shelf.js'
-import { readHeader, readSnapshot, snapshotHeader } from '../../../../src/services/snapshots/snapshot-file.js'
+} from '../../../../src/services/snapshots/replication/replica-server.js'
 import type { Change, StoragePart } from '../../../../src/services/storage/storage.js'
 import { fenceIn, ownerOf } from '../../../../src/services/units/delivery/locate.js'
 import { decodeWork, encodeWork, readTerm, TERM_KEYS } from '../../../../src/services/units/io/codec.js'

@@ -1,0 +1,362 @@
+/**
+ * Stores claims and snapshots as immutable files, each written atomically and synced. One process locks the
+ * folder, and the operations on one unit run in sequence.
+ */
+import { open, readdir, readFile, rename, rm, stat, unlink } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { isSkeinError, SkeinError } from '../../../errors.js'
+import { makeFolder, syncFolder, UNFINISHED, writeDurably } from '../../storage/durable-file.js'
+import { type OnFault, storageError, WriteWatch } from '../../storage/faults.js'
+import { type FolderLock, isInUse, lockFolder } from '../../storage/folder-lock.js'
+import { forgetFirst } from '../cache-limit.js'
+import {
+  claimFile,
+  DAMAGED,
+  folderOf,
+  parseClaimFile,
+  parseSnapshotFile,
+  snapshotFile,
+} from '../format/file-names.js'
+import { bareMark } from '../format/metadata.js'
+import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { ClaimMark, OwnShelf, SnapshotMark, SnapshotPlace, UnitRecord } from '../model/backend.js'
+import { forbids, isDiscarded, lastDiscarded, mergeRecords, superfluous } from '../model/order.js'
+import { Turns } from '../unit-queue.js'
+
+/** The backend in a node's `dataDir`. */
+export function shelfIn(dataDir: string, onFault: OnFault): OwnShelf {
+  return new DiskShelf(join(dataDir, 'snapshots'), onFault)
+}
+
+export class DiskShelf implements OwnShelf {
+  readonly #folder: string
+  readonly #onFault: OnFault
+  readonly #writes: WriteWatch
+  readonly #turns = new Turns()
+  /** Taken on first use. */
+  #lock: Promise<FolderLock> | undefined
+  /** Unit names by folder name. */
+  readonly #units = new Map<string, string>()
+  /** Caches file headers by path. On a busy machine, waiting for the thread pool dominates a handover. */
+  readonly #marks = new Map<string, SnapshotMark>()
+  #isClosed = false
+
+  constructor(folder: string, onFault: OnFault) {
+    this.#folder = folder
+    this.#onFault = onFault
+    this.#writes = new WriteWatch(folder, onFault)
+  }
+
+  get fault(): string | undefined {
+    return this.#writes.reason
+  }
+
+  async look(unit: string): Promise<UnitRecord> {
+    try {
+      return await this.#look(unit)
+    } catch (error) {
+      // A full disk may prevent taking the lock. The absence of a unit's folder can be checked without it.
+      const isRefused = isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE' && !isInUse(error)
+      if (isRefused && (await isAbsent(join(this.#folder, folderOf(unit))))) return mergeRecords([])
+      throw error
+    }
+  }
+
+  #look(unit: string): Promise<UnitRecord> {
+    return this.#inTurn(unit, 'cannot be read', async (folder) => {
+      const names = await namesIn(folder)
+      const snapshots: SnapshotMark[] = []
+      for (const name of names) {
+        if (parseSnapshotFile(name) === undefined) continue
+        const path = join(folder, name)
+        const mark = this.#marks.get(path) ?? (await this.#mark(path, unit))
+        if (mark !== undefined) snapshots.push(mark)
+      }
+      return mergeRecords([{ claim: await this.#standing(folder, names), snapshots }])
+    })
+  }
+
+  claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
+    return this.#inTurn(unit, 'took no claim', async (folder) => {
+      const names = await namesIn(folder)
+      const standing = await this.#standing(folder, names)
+      if (standing !== undefined && standing.fence >= claim.fence) return standing
+      await this.#writeClaim(folder, names, claim, standing)
+      return claim
+    })
+  }
+
+  /**
+   * Takes the lock early if the folder exists. A failure is ignored, because the next operation repeats it.
+   */
+  prepare(): Promise<void> {
+    const openIfThere = () => stat(this.#folder).then(() => this.#open())
+    return this.#turns.take('', openIfThere).catch(() => {})
+  }
+
+  async units(): Promise<readonly string[]> {
+    const units: string[] = []
+    for (const folder of await namesIn(this.#folder)) {
+      const unit = this.#units.get(folder) ?? (await this.#unitIn(folder))
+      if (unit === undefined) continue
+      this.#units.set(folder, unit)
+      units.push(unit)
+    }
+    return units
+  }
+
+  async add(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<void> {
+    await this.#keep(unit, mark, bytes, (standing) => isDiscarded(mark, standing.discarded))
+  }
+
+  keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined> {
+    return this.#keep(unit, mark, bytes, (standing) => forbids(standing, mark) !== undefined)
+  }
+
+  #keep(
+    unit: string,
+    mark: SnapshotMark,
+    bytes: Uint8Array,
+    isRefused: (standing: ClaimMark) => boolean,
+  ): Promise<ClaimMark | undefined> {
+    return this.#inTurn(unit, 'took no snapshot', async (folder) => {
+      const names = await namesIn(folder)
+      const standing = await this.#standing(folder, names)
+      if (standing !== undefined && isRefused(standing)) return standing
+      // A replica implies its writer's claim.
+      if (standing === undefined || forbids(mark, standing))
+        await this.#writeClaim(folder, names, mark, standing)
+      const { fence, version, owner } = mark
+      const name = snapshotFile({ fence, version, uid: owner.uid })
+      const header = await snapshotHeader(unit, mark, bytes)
+      await this.#writes.over(() => writeDurably(join(folder, name), [header, bytes]))
+      this.#note(join(folder, name), mark)
+      // If a deletion fails or is interrupted, the next save repeats it.
+      for (const old of oldOnes([...names.filter((other) => other !== name), name]))
+        await this.#remove(join(folder, old)).catch(() => {})
+      return undefined
+    })
+  }
+
+  read(unit: string, { fence, version, owner }: SnapshotMark): Promise<Uint8Array | undefined> {
+    return this.#inTurn(unit, 'cannot be read', async (folder) => {
+      const path = join(folder, snapshotFile({ fence, version, uid: owner.uid }))
+      const file = await orMissing(readFile(path))
+      if (file === undefined) return undefined
+      const bytes = await readSnapshot(file)
+      if (bytes === undefined) await this.#setAside(path)
+      return bytes
+    })
+  }
+
+  discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined> {
+    return this.#inTurn(unit, 'could not be cleared', async (folder) => {
+      const names = await namesIn(folder)
+      const standing = await this.#standing(folder, names)
+      const later = forbids(standing, claim)
+      if (later !== undefined) return later
+      await this.#writeClaim(folder, names, claim, standing)
+      for (const name of await namesIn(folder))
+        if (parseClaimFile(name) === undefined) await this.#remove(join(folder, name))
+      await syncFolder(folder)
+      return undefined
+    })
+  }
+
+  /** Waits for running operations. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#turns.settled()
+    const lock = await this.#lock?.catch(() => undefined)
+    await lock?.release()
+  }
+
+  async #open(): Promise<void> {
+    if (this.#isClosed)
+      throw new SkeinError('ERR_SKEIN_CLOSED', `${this.#folder} is closed; nothing was changed`)
+    this.#lock ??= this.#writes.over(() => this.#begin())
+    try {
+      await this.#lock
+    } catch (error) {
+      // Retry on the next call, when the other process may have exited.
+      this.#lock = undefined
+      throw error
+    }
+  }
+
+  async #begin(): Promise<FolderLock> {
+    await makeFolder(this.#folder)
+    const lock = await lockFolder(this.#folder)
+    const oldestMs = Date.now() - SNAPSHOT_LIMITS.doneKeptMs
+    try {
+      const names = await readdir(this.#folder)
+      await Promise.all(names.map((name) => forgetDone(join(this.#folder, name), oldestMs)))
+    } catch (error) {
+      await lock.release()
+      throw error
+    }
+    return lock
+  }
+
+  async #inTurn<T>(unit: string, failed: string, task: (folder: string) => Promise<T>): Promise<T> {
+    const folder = join(this.#folder, folderOf(unit))
+    try {
+      return await this.#turns.take(unit, async () => {
+        await this.#open()
+        return task(folder)
+      })
+    } catch (error) {
+      throw storageError(`${folder} ${failed}; what it had before is kept`, error)
+    }
+  }
+
+  /** The latest claim. If its file is damaged, the file name still fences earlier owners. */
+  async #standing(folder: string, names: readonly string[]): Promise<ClaimMark | undefined> {
+    const claims = names.flatMap((name) => {
+      const claim = parseClaimFile(name)
+      return claim === undefined
+        ? []
+        : [{ name, fence: claim.fence, from: 0, owner: { nodeId: '', uid: claim.uid } }]
+    })
+    const [last] = claims.sort((a, b) => (forbids(a, b) === undefined ? 1 : -1))
+    if (last === undefined) return undefined
+    const { name, ...bare } = last
+    if (name.endsWith(DAMAGED)) return bare
+    const path = join(folder, name)
+    const mark = this.#marks.get(path) ?? readHeader(await readFile(path))?.facts
+    if (mark !== undefined) {
+      const { owner, from, discarded } = this.#note(path, mark)
+      return { ...bare, owner, from, discarded }
+    }
+    await this.#setAside(path)
+    return bare
+  }
+
+  async #writeClaim(
+    folder: string,
+    names: readonly string[],
+    claim: ClaimMark,
+    standing: ClaimMark | undefined,
+  ): Promise<void> {
+    const { fence, owner, from } = claim
+    const discarded = lastDiscarded([claim, standing])
+    const name = claimFile({ fence, uid: owner.uid })
+    const nothing = new Uint8Array()
+    const mark = { fence, owner, from, discarded, version: 0, savedAtMs: Date.now() }
+    const header = await snapshotHeader(basename(folder), mark, nothing)
+    await this.#writes.over(async () => {
+      await makeFolder(folder)
+      await writeDurably(join(folder, name), [header])
+    })
+    this.#note(join(folder, name), mark)
+    for (const old of names) {
+      const place = placeOf(old)
+      const isOver =
+        parseClaimFile(old) !== undefined || (place !== undefined && isDiscarded(place, discarded))
+      if (old !== name && isOver) await this.#remove(join(folder, old))
+    }
+  }
+
+  /** Reads the unit's name from the first intact snapshot header. */
+  async #unitIn(folder: string): Promise<string | undefined> {
+    const path = join(this.#folder, folder)
+    for (const name of (await readdir(path).catch(() => [])).filter(parseSnapshotFile)) {
+      const file = await orMissing(open(join(path, name), 'r'))
+      if (file === undefined) continue
+      try {
+        const start = Buffer.alloc(SNAPSHOT_LIMITS.headerBytesMax)
+        const { bytesRead } = await file.read(start, 0, start.length, 0)
+        const unit = readHeader(start.subarray(0, bytesRead))?.facts.unit
+        if (unit !== undefined && folderOf(unit) === folder) return unit
+      } finally {
+        await file.close()
+      }
+    }
+    return undefined
+  }
+
+  async #mark(path: string, unit: string): Promise<SnapshotMark | undefined> {
+    const file = await open(path, 'r')
+    let header: ReturnType<typeof readHeader>
+    try {
+      const start = Buffer.alloc(SNAPSHOT_LIMITS.headerBytesMax)
+      const { bytesRead } = await file.read(start, 0, start.length, 0)
+      header = readHeader(start.subarray(0, bytesRead))
+      const size = (await file.stat()).size
+      if (header !== undefined && size !== header.bytesAt + header.facts.length) header = undefined
+    } finally {
+      await file.close()
+    }
+    if (header?.facts.unit !== unit) {
+      await this.#setAside(path)
+      return undefined
+    }
+    return this.#note(path, header.facts)
+  }
+
+  #note(path: string, facts: SnapshotMark): SnapshotMark {
+    const mark = bareMark(facts)
+    this.#marks.set(path, mark)
+    forgetFirst(this.#marks)
+    return mark
+  }
+
+  #remove(path: string): Promise<void> {
+    this.#marks.delete(path)
+    return unlink(path)
+  }
+
+  async #setAside(path: string): Promise<void> {
+    const setAside = path + DAMAGED
+    this.#marks.delete(path)
+    await rename(path, setAside)
+    this.#onFault({ path, fault: 'it is damaged, and not used', setAside })
+  }
+}
+
+/** Deletes a unit's folder if it contains only a claim that is older than `oldestMs`. */
+async function forgetDone(folder: string, oldestMs: number): Promise<void> {
+  const names = await readdir(folder).catch(() => [])
+  const [claim, ...others] = names
+  if (claim === undefined || others.length > 0 || parseClaimFile(claim) === undefined) return
+  if ((await stat(join(folder, claim))).mtimeMs < oldestMs) await rm(folder, { recursive: true })
+}
+
+function placeOf(name: string): SnapshotPlace | undefined {
+  const parsed = parseSnapshotFile(name)
+  return parsed && { fence: parsed.fence, version: parsed.version, owner: { nodeId: '', uid: parsed.uid } }
+}
+
+/** Returns an empty list if the folder does not exist. */
+async function namesIn(folder: string): Promise<readonly string[]> {
+  return (await orMissing(readdir(folder))) ?? []
+}
+
+function isAbsent(path: string): Promise<boolean> {
+  return orMissing(stat(path)).then(
+    (found) => found === undefined,
+    () => false,
+  )
+}
+
+async function orMissing<T>(reading: Promise<T>): Promise<T | undefined> {
+  try {
+    return await reading
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+    throw error
+  }
+}
+
+/** The files to delete after a save: obsolete snapshots and unfinished writes. */
+function oldOnes(names: readonly string[]): readonly string[] {
+  const marks = names.flatMap((name) => {
+    const place = placeOf(name)
+    return place === undefined ? [] : [{ ...place, from: 0, savedAtMs: 0, name }]
+  })
+  const old = new Set(superfluous(marks))
+  const isOver = (name: string) =>
+    name.endsWith(UNFINISHED) || marks.some((m) => m.name === name && old.has(m))
+  return names.filter(isOver)
+}

@@ -1,0 +1,32 @@
+// The public snapshot store for a local folder.
+import { resolve } from 'node:path'
+import { spellingOf } from '../../../options/spelling.js'
+import type { OnFault } from '../../storage/faults.js'
+import { type OnConflict, ShelfStore } from '../fenced-store.js'
+import type { SnapshotStore } from '../snapshot-store.js'
+import { DiskShelf } from './disk-backend.js'
+
+export interface SnapshotStoreOptions {
+  /** Called if two owners have saved concurrently, with the winning snapshot and the retained loser. */
+  readonly onConflict?: OnConflict | undefined
+}
+
+export interface DiskSnapshotsOptions extends SnapshotStoreOptions {
+  /**
+   * Called for each damaged file, after which the previous snapshot is used. Also called once for each series
+   * of failed writes.
+   */
+  readonly onFault?: OnFault | undefined
+}
+
+const spelling = spellingOf<DiskSnapshotsOptions>({ onFault: true, onConflict: true })
+
+/**
+ * Stores each snapshot in a local file. A save resolves once the file is synced. The folder is created if
+ * needed, and only one process can use it at a time.
+ */
+export function diskSnapshots(folder: string, options: DiskSnapshotsOptions = {}): SnapshotStore {
+  spelling(options)
+  const { onFault = () => {}, onConflict = () => {} } = options
+  return new ShelfStore(new DiskShelf(resolve(folder), onFault), onConflict)
+}

@@ -1,0 +1,220 @@
+/** Implements `SnapshotStore` on any backend: claims a unit, restores its state, and fences former owners. */
+import type { ShellEvent } from '../../cluster/events/events.js'
+import { isUid } from '../../core/model/address.js'
+import { SkeinError } from '../../errors.js'
+import { integer, text } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import { forgetFirst } from './cache-limit.js'
+import { SNAPSHOT_LIMITS } from './limits.js'
+import type { ClaimMark, Missing, Origin, Shelf, SnapshotMark, UnitRecord } from './model/backend.js'
+import { compareClaims, conflictsOf } from './model/order.js'
+import type { Snapshot, SnapshotClaim, SnapshotOwner, SnapshotStore } from './snapshot-store.js'
+import { Turns } from './unit-queue.js'
+
+export type OnConflict = (conflict: Extract<ShellEvent, { readonly type: 'snapshotConflict' }>) => void
+
+/** Called if the latest snapshot is unavailable. Returns true to continue from `found`. */
+export type OnMissing = (unit: string, found: SnapshotMark | undefined, missing: Missing) => boolean
+
+const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
+const checkFence = integer(0, Number.MAX_SAFE_INTEGER)
+const checkLength = integer(0, SNAPSHOT_LIMITS.snapshotBytesMax)
+
+export class ShelfStore implements SnapshotStore {
+  readonly #shelf: Shelf
+  readonly #onConflict: OnConflict
+  readonly #onMissing: OnMissing
+  /** Serialises claims, because two concurrent ones of the same owner would be indistinguishable. */
+  readonly #claims = new Turns()
+  /** The uid that last claimed each unit through this store. */
+  readonly #owners = new Map<string, string>()
+
+  constructor(shelf: Shelf, onConflict: OnConflict, onMissing: OnMissing = () => false) {
+    this.#shelf = shelf
+    this.#onConflict = onConflict
+    this.#onMissing = onMissing
+  }
+
+  async claim(unit: string, owner: SnapshotOwner, fence = 0): Promise<SnapshotClaim> {
+    checkUnit(unit, 'unit')
+    if (!isUid(owner.uid)) throw new InvalidOptionError('owner.uid', owner.uid, 'the uid of a node')
+    checkFence(fence, 'fence')
+    return this.#claims.take(unit, () => this.#claim(unit, owner, fence))
+  }
+
+  async #claim(unit: string, owner: SnapshotOwner, fence: number): Promise<SnapshotClaim> {
+    for (let attempt = 0; attempt < SNAPSHOT_LIMITS.claimAttemptsMax; attempt += 1) {
+      const record = await this.#shelf.look(unit, true)
+      // Uids rise only within a cluster. After a clock was set back, a legitimate owner may have a lower one.
+      const mayBeReplaced = this.#owners.get(unit) === owner.uid && this.#shelf.knowsMembers !== true
+      if (fence === 0 || mayBeReplaced) refuseEarlier(unit, owner, record.claim)
+      // Check before claiming, so that a running owner is not fenced in vain.
+      if (!this.#goesOnWith(unit, record)) throw olderOnly(unit, record)
+      const isOwn = record.claim?.fence === fence && record.claim.owner.uid === owner.uid
+      const { nodeId, uid } = owner
+      const claim = {
+        fence: isOwn ? fence : Math.max(fence, nextFence(record)),
+        owner: { nodeId, uid },
+        ...historyOf(record),
+      }
+      const standing = await this.#shelf.claim(unit, claim)
+      if (compareClaims(standing, claim) === 0) return this.#begin(unit, claim)
+    }
+    const why = 'others claim it all the time; it is theirs'
+    throw new SkeinError('ERR_SKEIN_FENCED', `unit ${unit} was not claimed: ${why}`, { retryable: true })
+  }
+
+  async history(unit: string): Promise<readonly Snapshot[]> {
+    const { snapshots } = await this.#shelf.look(checkUnit(unit, 'unit'))
+    const found: Snapshot[] = []
+    for (const mark of snapshots) {
+      const bytes = await this.#shelf.read(unit, mark)
+      if (bytes !== undefined) found.push(snapshotOf(unit, mark, bytes))
+    }
+    return found
+  }
+
+  close(): Promise<void> {
+    return this.#shelf.close()
+  }
+
+  #goesOnWith(unit: string, { missing, snapshots }: UnitRecord): boolean {
+    return missing === undefined || this.#onMissing(unit, snapshots[0], missing)
+  }
+
+  /**
+   * Restores the state. It reads the record again, because the previous owner could write until the claim.
+   */
+  async #begin(unit: string, claim: ClaimMark): Promise<SnapshotClaim> {
+    const record = await this.#shelf.look(unit, true)
+    if (!this.#goesOnWith(unit, record)) throw olderOnly(unit, record)
+    this.#owners.set(unit, claim.owner.uid)
+    forgetFirst(this.#owners)
+    const { snapshots } = record
+    const current = { ...claim, ...historyOf(record) }
+    for (const [i, mark] of snapshots.entries()) {
+      const bytes = await this.#shelf.read(unit, mark, true)
+      if (bytes === undefined) continue
+      for (const other of conflictsOf(snapshots.slice(i)))
+        this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
+      const damaged = i === 0 ? undefined : snapshots[0]?.version
+      const held = new ShelfClaim(this.#shelf, unit, current, snapshotOf(unit, mark, bytes), damaged, mark)
+      // Save the winner under the new, highest token. Its rank depended on membership, which is forgotten.
+      if (snapshots.slice(i).some((other) => compareClaims(other, mark) > 0)) await held.save(bytes)
+      return held
+    }
+    return new ShelfClaim(this.#shelf, unit, current, undefined, snapshots[0]?.version)
+  }
+}
+
+class ShelfClaim implements SnapshotClaim {
+  readonly snapshot: Snapshot | undefined
+  readonly damaged: number | undefined
+  readonly #shelf: Shelf
+  readonly #unit: string
+  readonly #origins: readonly Origin[] | undefined
+  #claim: ClaimMark
+  #version: number
+  #isBusy = false
+
+  constructor(
+    shelf: Shelf,
+    unit: string,
+    claim: ClaimMark,
+    snapshot: Snapshot | undefined,
+    damaged: number | undefined,
+    /** The metadata of `snapshot`. */
+    private readonly restored?: SnapshotMark,
+  ) {
+    this.#shelf = shelf
+    this.#unit = unit
+    this.#origins = restored && shelf.originsAfter?.(restored)
+    this.#claim = claim
+    this.snapshot = snapshot
+    this.damaged = damaged
+    this.#version = snapshot?.version ?? 0
+  }
+
+  get fence(): number {
+    return this.#claim.fence
+  }
+
+  save(bytes: Uint8Array): Promise<number> {
+    return this.#alone(async () => {
+      checkLength(bytes.length, 'bytes.length')
+      // Never reuse a version, because a failed save may have left data behind.
+      this.#version += 1
+      const mark: SnapshotMark = {
+        ...this.#claim,
+        version: this.#version,
+        savedAtMs: Date.now(),
+        origins: this.#origins,
+        branch: this.#shelf.branchAfter?.(this.restored),
+      }
+      this.#refuseIf(await this.#shelf.keep(this.#unit, mark, bytes))
+      return mark.version
+    })
+  }
+
+  discard(): Promise<void> {
+    return this.#alone(async () => {
+      const { fence, owner } = this.#claim
+      const claim = { ...this.#claim, discarded: { fence, owner, version: this.#version } }
+      this.#refuseIf(await this.#shelf.discard(this.#unit, claim))
+      this.#claim = claim
+    })
+  }
+
+  async #alone<T>(task: () => Promise<T>): Promise<T> {
+    if (this.#isBusy)
+      throw new InvalidOptionError('save', this.#unit, 'one call at a time: await the one before')
+    this.#isBusy = true
+    try {
+      return await task()
+    } finally {
+      this.#isBusy = false
+    }
+  }
+
+  #refuseIf(later: ClaimMark | undefined): void {
+    if (later !== undefined) throw fenced(this.#unit, later)
+  }
+}
+
+function refuseEarlier(unit: string, owner: SnapshotOwner, standing: ClaimMark | undefined): void {
+  if (standing?.owner.nodeId === owner.nodeId && standing.owner.uid > owner.uid) throw fenced(unit, standing)
+}
+
+function olderOnly(unit: string, { missing, snapshots: [found] }: UnitRecord): SkeinError {
+  const last = `snapshot ${missing?.version} or a later one, on ${missing?.at.join(' and ')}`
+  const here = found === undefined ? 'nothing of it' : `only snapshot ${found.version}`
+  return new SkeinError(
+    'ERR_SKEIN_STORAGE',
+    `the last state of unit ${unit} is ${last}; those who answer have ${here}. It waits for them. If they are lost, allow the older state with acceptOlderSnapshots`,
+    { retryable: true },
+  )
+}
+
+function fenced(unit: string, { fence, owner }: ClaimMark): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_FENCED',
+    `unit ${unit} belongs to ${owner.nodeId} (${owner.uid}) since its incarnation ${fence}: nothing was written, and it must stop here`,
+  )
+}
+
+function nextFence({ claim, snapshots, missing }: UnitRecord): number {
+  return 1 + Math.max(claim?.fence ?? 0, missing?.fence ?? 0, ...snapshots.map(({ fence }) => fence))
+}
+
+function historyOf({ claim, snapshots }: UnitRecord): Pick<ClaimMark, 'from' | 'discarded'> {
+  return { from: Math.max(0, ...snapshots.map(({ version }) => version)), discarded: claim?.discarded }
+}
+
+function snapshotOf(unit: string, mark: SnapshotMark, bytes: Uint8Array): Snapshot {
+  const { fence, version, owner, savedAtMs } = mark
+  return { unit, fence, version, owner, savedAtMs, bytes }
+}
+
+function ofEvent({ fence, version }: SnapshotMark): Pick<SnapshotMark, 'fence' | 'version'> {
+  return { fence, version }
+}

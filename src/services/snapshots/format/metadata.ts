@@ -1,0 +1,117 @@
+/** The JSON keys and validators of claim and snapshot metadata, for the wire, files and shared stores. */
+
+import { isUid } from '../../../core/model/address.js'
+import { jsonKeys } from '../../../wire/json-keys.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type {
+  Branch,
+  ClaimMark,
+  Fork,
+  Missing,
+  Origin,
+  SnapshotMark,
+  SnapshotPlace,
+  UnitRecord,
+} from '../model/backend.js'
+import type { SnapshotOwner } from '../snapshot-store.js'
+
+const OWNER_KEYS = jsonKeys<SnapshotOwner>({ nodeId: 'nodeId', uid: 'uid' })
+const ORIGIN_KEYS = jsonKeys<Origin>({ fence: 'fence', uid: 'uid', version: 'version' })
+const FORK_KEYS = jsonKeys<Fork>({ history: 'history', fence: 'fence', version: 'version' })
+const BRANCH_KEYS = jsonKeys<Branch>({ history: 'history', forks: ['forks', FORK_KEYS] })
+/** Full metadata can be passed as a position. */
+export const PLACE_KEYS = jsonKeys<SnapshotPlace | Missing | Pick<SnapshotMark, 'from' | 'savedAtMs'>>({
+  fence: 'fence',
+  owner: ['owner', OWNER_KEYS],
+  version: 'version',
+  at: 'at',
+  from: 'from',
+  savedAtMs: 'savedAtMs',
+})
+/** The JSON keys of claim and snapshot metadata, for tables of types that extend them. */
+export const MARK_FIELDS = {
+  fence: 'fence',
+  owner: ['owner', OWNER_KEYS],
+  from: 'from',
+  discarded: ['discarded', PLACE_KEYS],
+  version: 'version',
+  savedAtMs: 'savedAtMs',
+  origins: ['origins', ORIGIN_KEYS],
+  branch: ['branch', BRANCH_KEYS],
+} as const
+export const MARK_KEYS = jsonKeys<ClaimMark | SnapshotMark>(MARK_FIELDS)
+/** The JSON keys of a `UnitRecord`. */
+export const RECORD_FIELDS = {
+  claim: ['claim', MARK_KEYS],
+  snapshots: ['snapshots', MARK_KEYS],
+  missing: ['missing', PLACE_KEYS],
+} as const
+
+const isCount = (value: unknown, min: number) => Number.isSafeInteger(value) && (value as number) >= min
+
+export function isClaim(value: unknown): value is ClaimMark {
+  const { from, discarded } = (value ?? {}) as Partial<ClaimMark>
+  return isOwned(value) && isCount(from, 0) && (discarded === undefined || isPlace(discarded))
+}
+
+export function isPlace(value: unknown): value is SnapshotPlace {
+  return isOwned(value) && isCount((value as SnapshotPlace).version, 0)
+}
+
+function isOwned(value: unknown): boolean {
+  const { fence, owner } = (value ?? {}) as Partial<ClaimMark>
+  return isCount(fence, 1) && typeof owner?.nodeId === 'string' && isUid(owner.uid)
+}
+
+/** Allows version 0, which claim files use. */
+export function isMark(value: unknown): value is SnapshotMark {
+  const { version, savedAtMs, origins = [], branch } = (value ?? {}) as Partial<SnapshotMark>
+  return (
+    isClaim(value) && isCount(version, 0) && isCount(savedAtMs, 0) && areOrigins(origins) && isBranch(branch)
+  )
+}
+
+function isBranch(branch: Partial<Branch> | null | undefined): boolean {
+  if (branch === undefined) return true
+  const isFork = (fork: Partial<Fork> | null) =>
+    typeof fork?.history === 'string' && isCount(fork.fence, 1) && isCount(fork.version, 0)
+  return typeof branch?.history === 'string' && Array.isArray(branch.forks) && branch.forks.every(isFork)
+}
+
+function areOrigins(value: unknown): boolean {
+  const isOrigin = (one: Partial<Origin> | null) =>
+    isCount(one?.fence, 1) && isUid(one?.uid) && isCount(one?.version, 0)
+  return Array.isArray(value) && value.length <= SNAPSHOT_LIMITS.originsMax && value.every(isOrigin)
+}
+
+/** Copies only the metadata fields. */
+export function bareMark(mark: SnapshotMark): SnapshotMark {
+  const { fence, owner, from, discarded, version, savedAtMs, origins, branch } = mark
+  return {
+    fence,
+    owner: { nodeId: owner.nodeId, uid: owner.uid },
+    from,
+    discarded,
+    version,
+    savedAtMs,
+    origins,
+    branch,
+  }
+}
+
+/** Returns undefined for a malformed record. */
+export function readRecord(value: unknown): UnitRecord | undefined {
+  const { claim, snapshots } = (value ?? {}) as Partial<UnitRecord>
+  const isWhole =
+    Array.isArray(snapshots) && snapshots.every(isMark) && (claim === undefined || isClaim(claim))
+  return isWhole ? { claim, snapshots } : undefined
+}
+
+/** Returns undefined for invalid JSON. */
+export function parseJson(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
+  } catch {
+    return undefined
+  }
+}

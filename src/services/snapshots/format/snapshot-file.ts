@@ -1,0 +1,69 @@
+/**
+ * The format of a snapshot file: `SKEINSN1`, the CRC-32 and length of the header, the header as JSON, and the
+ * payload. The header has the payload's length and CRC-32, which detect truncation and corruption.
+ */
+
+import { setImmediate } from 'node:timers/promises'
+import zlib from 'node:zlib'
+import { jsonKeys } from '../../../wire/json-keys.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { SnapshotMark } from '../model/backend.js'
+import { bareMark, isMark, MARK_FIELDS, parseJson } from './metadata.js'
+
+const MAGIC = Buffer.from('SKEINSN1')
+const FACTS_AT = MAGIC.length + 8
+const SLICE_BYTES = 4 * 1024 * 1024
+
+export interface SnapshotFacts extends SnapshotMark {
+  readonly unit: string
+  readonly length: number
+  readonly sum: number
+}
+
+const HEADER_KEYS = jsonKeys<SnapshotFacts>({ ...MARK_FIELDS, unit: 'unit', length: 'length', sum: 'sum' })
+
+/** Encodes everything that precedes the payload. */
+export async function snapshotHeader(
+  unit: string,
+  mark: SnapshotMark,
+  bytes: Uint8Array,
+): Promise<Uint8Array> {
+  const about = { unit, ...bareMark(mark) }
+  const facts = Buffer.from(
+    JSON.stringify(HEADER_KEYS.write({ ...about, length: bytes.length, sum: await sumOf(bytes) })),
+  )
+  const lead = Buffer.alloc(8)
+  lead.writeUInt32LE(zlib.crc32(facts), 0)
+  lead.writeUInt32LE(facts.length, 4)
+  return Buffer.concat([MAGIC, lead, facts])
+}
+
+/** Parses the start of a file. Returns undefined if it is damaged. */
+export function readHeader(start: Buffer): { facts: SnapshotFacts; bytesAt: number } | undefined {
+  if (start.length < FACTS_AT || !start.subarray(0, MAGIC.length).equals(MAGIC)) return undefined
+  const bytesAt = FACTS_AT + start.readUInt32LE(MAGIC.length + 4)
+  if (bytesAt > Math.min(start.length, SNAPSHOT_LIMITS.headerBytesMax)) return undefined
+  const json = start.subarray(FACTS_AT, bytesAt)
+  if (zlib.crc32(json) !== start.readUInt32LE(MAGIC.length)) return undefined
+  const facts = HEADER_KEYS.read(parseJson(json))
+  return isMark(facts) ? { facts: facts as SnapshotFacts, bytesAt } : undefined
+}
+
+/** Returns the payload, or undefined if the file is damaged. */
+export async function readSnapshot(file: Buffer): Promise<Uint8Array | undefined> {
+  const header = readHeader(file)
+  if (header === undefined) return undefined
+  const { length, sum } = header.facts
+  const bytes = new Uint8Array(file.buffer, file.byteOffset + header.bytesAt, file.length - header.bytesAt)
+  return bytes.length === length && (await sumOf(bytes)) === sum ? bytes : undefined
+}
+
+/** Yields to the event loop between slices, because 100 MB take about 100 ms. */
+async function sumOf(bytes: Uint8Array): Promise<number> {
+  let sum = 0
+  for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
+    if (at > 0) await setImmediate()
+    sum = zlib.crc32(bytes.subarray(at, at + SLICE_BYTES), sum)
+  }
+  return sum
+}

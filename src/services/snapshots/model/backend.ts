@@ -1,0 +1,104 @@
+/**
+ * The interface of snapshot backends: a disk, a bucket, or replicated disks. A backend stores data and
+ * enforces claims. Claims are ordered by fencing token, and then by the owner's uid, because two sides of a
+ * partition can issue the same token.
+ */
+import type { Uid } from '../../../core/model/address.js'
+import type { SnapshotOwner } from '../snapshot-store.js'
+
+export interface ClaimMark {
+  readonly fence: number
+  readonly owner: SnapshotOwner
+  /** The highest version at the time of the claim. A higher one by an earlier owner is a conflict. */
+  readonly from: number
+  /**
+   * A tombstone for this snapshot and all earlier ones. Each claim passes it on, because a disk that missed
+   * the discard still has them.
+   */
+  readonly discarded?: SnapshotPlace | undefined
+}
+
+/** Identifies a snapshot, and orders it among those of its unit. */
+export interface SnapshotPlace {
+  readonly fence: number
+  readonly owner: SnapshotOwner
+  readonly version: number
+}
+
+/** A snapshot from which an owner in another cluster has continued. */
+export interface Origin {
+  readonly fence: number
+  /** The owner's uid. */
+  readonly uid: Uid
+  readonly version: number
+}
+
+/** The history in which a snapshot was saved (A8). */
+export interface Branch {
+  readonly history: string
+  /** The last snapshots of earlier histories that it continues from, newest first. */
+  readonly forks: readonly Fork[]
+}
+
+export interface Fork {
+  readonly history: string
+  readonly fence: number
+  readonly version: number
+}
+
+/** The metadata of a snapshot. */
+export interface SnapshotMark extends ClaimMark {
+  readonly version: number
+  readonly savedAtMs: number
+  /** The snapshots of earlier clusters that it descends from, newest first. 0.1.0 drops this field. */
+  readonly origins?: readonly Origin[] | undefined
+  /** Absent if it was saved without a lease. */
+  readonly branch?: Branch | undefined
+}
+
+export interface UnitRecord {
+  /** The latest claim. */
+  readonly claim: ClaimMark | undefined
+  /** Newest first, except that those of another cluster may rank behind older ones of this cluster. */
+  readonly snapshots: readonly SnapshotMark[]
+  /** Set if a later snapshot exists, and none of its holders has answered. */
+  readonly missing?: Missing | undefined
+}
+
+/** The nodes `at` hold this snapshot or a later one. */
+export interface Missing extends SnapshotPlace {
+  readonly at: readonly string[]
+}
+
+/** Methods reject with `ERR_SKEIN_STORAGE` if a read or write fails. */
+export interface Shelf {
+  /** True if only current members can claim, so that no replaced incarnation can. */
+  readonly knowsMembers?: boolean
+  /** The origins of the snapshots that continue from this one. */
+  originsAfter?(mark: SnapshotMark): readonly Origin[] | undefined
+  /** The branch of a snapshot that is saved now, and continues from this one. */
+  branchAfter?(mark: SnapshotMark | undefined): Branch | undefined
+  /** Reads a unit's record. With `isToClaim` the result is restored from, so it must be complete. */
+  look(unit: string, isToClaim?: boolean): Promise<UnitRecord>
+  /** Stores the claim if its fencing token is the highest. Resolves with the claim now in force. */
+  claim(unit: string, claim: ClaimMark): Promise<ClaimMark>
+  /** Saves a snapshot. Resolves with undefined, or with the later claim that has fenced the writer. */
+  keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined>
+  /** Returns undefined if it is missing or damaged. With `isToClaim`, may reject to prevent a fallback. */
+  read(unit: string, mark: SnapshotMark, isToClaim?: boolean): Promise<Uint8Array | undefined>
+  /** Deletes all snapshots, but retains the claim and its tombstone. Resolves like `keep`. */
+  discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined>
+  close(): Promise<void>
+}
+
+/** A member's own disk, which also holds replicas for other members. */
+export interface OwnShelf extends Shelf {
+  /** Why the last write failed, if it did. */
+  readonly fault: string | undefined
+  /** Initialises early, to speed up the first claim. Never rejects. */
+  prepare?(): Promise<void>
+  /** The units that have a snapshot here. */
+  units(): Promise<readonly string[]>
+  /** Stores a replica of an existing snapshot, even if the unit has a later claim. */
+  add(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<void>
+}

@@ -1,0 +1,211 @@
+/**
+ * Stores snapshots in a shared object store. Each unit has a small record with its claim and its snapshots,
+ * which changes only by compare-and-swap. A snapshot is committed when the record lists it.
+ */
+
+import { SkeinError } from '../../../errors.js'
+import { jsonKeys } from '../../../wire/json-keys.js'
+import { storageError } from '../../storage/faults.js'
+import { forgetFirst } from '../cache-limit.js'
+import { folderOf, snapshotFile } from '../format/file-names.js'
+import { isPlace, MARK_KEYS, parseJson, RECORD_FIELDS, readRecord } from '../format/metadata.js'
+import { readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { ClaimMark, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from '../model/backend.js'
+import { compareClaims, forbids, newestFirst, superfluous } from '../model/order.js'
+import type { ObjectStore } from './object-store.js'
+import { UnusedObjects } from './unused-objects.js'
+
+type Edit = (record: UnitRecord) => UnitRecord | ClaimMark
+
+interface Found {
+  readonly record: UnitRecord
+  /** Undefined if the record is missing, or access was denied. */
+  readonly etag?: string
+  /** The error that denied access. */
+  readonly refusal?: unknown
+}
+
+/** The content of `unit.json`. */
+interface StoredRecord extends UnitRecord {
+  readonly unused: readonly SnapshotPlace[]
+}
+
+export const STORED_RECORD_KEYS = jsonKeys<StoredRecord>({ ...RECORD_FIELDS, unused: ['unused', MARK_KEYS] })
+
+export class ObjectShelf implements Shelf {
+  readonly #store: ObjectStore
+  readonly #prefix: string
+  readonly #unused = new UnusedObjects((unit, place) => this.#key(unit, place))
+  /** The latest claim seen for each unit. It keeps fencing earlier owners if the store loses it. */
+  readonly #seen = new Map<string, ClaimMark>()
+
+  constructor(store: ObjectStore, prefix: string) {
+    this.#store = store
+    this.#prefix = prefix
+  }
+
+  async look(unit: string): Promise<UnitRecord> {
+    return (await this.#read(unit)).record
+  }
+
+  async claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
+    const standing = await this.#edit(unit, (record) => {
+      if (record.claim !== undefined && record.claim.fence >= claim.fence) return record.claim
+      // The previous owner may have crashed between uploading its next snapshot and committing it.
+      const version = 1 + Math.max(0, ...record.snapshots.map((mark) => mark.version))
+      if (record.claim !== undefined) this.#unused.touch(unit, [{ ...record.claim, version }])
+      return { ...record, claim }
+    })
+    return standing ?? claim
+  }
+
+  async keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined> {
+    const key = this.#key(unit, mark)
+    const whole = Buffer.concat([await snapshotHeader(unit, mark, bytes), bytes])
+    this.#unused.touch(unit, [mark])
+    if (!(await this.#tell(() => this.#store.put(key, whole, {}))))
+      throw new SkeinError(
+        'ERR_SKEIN_STORAGE',
+        `the store did not take ${key}, though no condition was set; what it had before is kept`,
+        { retryable: true },
+      )
+    return this.#edit(unit, (record) => {
+      const refusal = forbids(record.claim, mark)
+      if (refusal !== undefined) return refusal
+      // The record may already list it, if a write succeeded but its reply was lost.
+      const others = record.snapshots.filter((other) => newestFirst(other, mark) !== 0)
+      const all = [mark, ...others].sort(newestFirst)
+      const old = superfluous(all)
+      return { ...record, snapshots: all.filter((other) => !old.includes(other)) }
+    })
+  }
+
+  async read(unit: string, mark: SnapshotMark, isToClaim = false): Promise<Uint8Array | undefined> {
+    const key = this.#key(unit, mark)
+    const object = await this.#tell(() => this.#store.get(key))
+    if (object !== undefined)
+      return readSnapshot(Buffer.from(object.bytes.buffer, object.bytes.byteOffset, object.bytes.length))
+    if (!isToClaim) return undefined
+    // The owner may have replaced it since the lookup. If it is still the latest, it was lost.
+    const [last] = (await this.look(unit)).snapshots
+    if (last !== undefined && newestFirst(last, mark) === 0) throw lastIsGone(key, this.#recordKey(unit))
+    return undefined
+  }
+
+  discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined> {
+    return this.#edit(unit, (record) => forbids(record.claim, claim) ?? { ...record, snapshots: [] })
+  }
+
+  /** The application owns the client, and closes it. */
+  async close(): Promise<void> {}
+
+  /** A compare-and-swap loop. If `edit` returns a claim, the caller is fenced, and nothing is written. */
+  async #edit(unit: string, edit: Edit): Promise<ClaimMark | undefined> {
+    const remove = (key: string) => this.#store.delete(key)
+    for (let attempt = 0; attempt < SNAPSHOT_LIMITS.editAttemptsMax; attempt += 1) {
+      const { record, etag, refusal } = await this.#read(unit)
+      const edited = edit(record)
+      if ('fence' in edited) {
+        await this.#unused.clear(unit, this.#unused.of(unit, record.snapshots), remove)
+        return edited
+      }
+      const unused = this.#unused.of(unit, edited.snapshots)
+      const condition = etag === undefined ? { ifNoneMatch: '*' as const } : { ifMatch: etag }
+      const json = Buffer.from(JSON.stringify(STORED_RECORD_KEYS.write({ ...edited, unused })))
+      if (await this.#tell(() => this.#store.put(this.#recordKey(unit), json, condition))) {
+        this.#see(unit, edited.claim)
+        await this.#unused.clear(unit, unused, remove)
+        return undefined
+      }
+      if (refusal !== undefined) throw mayNotRead(this.#recordKey(unit), refusal)
+    }
+    const why = 'others change it all the time; nothing was changed'
+    throw new SkeinError('ERR_SKEIN_STORAGE', `${this.#recordKey(unit)}: ${why}`, { retryable: true })
+  }
+
+  async #read(unit: string): Promise<Found> {
+    const key = this.#recordKey(unit)
+    const found = await this.#tell(() => this.#store.get(key).catch(refusalOf))
+    if (found === undefined || 'refusal' in found) {
+      if (this.#seen.has(unit)) throw found === undefined ? isGone(key) : mayNotRead(key, found.refusal)
+      return { record: { claim: undefined, snapshots: [] }, ...found }
+    }
+    const plain = STORED_RECORD_KEYS.read(parseJson(found.bytes))
+    const record = readRecord(plain)
+    if (record === undefined)
+      throw new SkeinError(
+        'ERR_SKEIN_STORAGE',
+        `${key} is damaged, or not skein's; it was not touched. Restore an earlier version of it, or delete it to begin anew`,
+      )
+    const { unused } = plain as Partial<StoredRecord>
+    const listed = Array.isArray(unused) ? unused.filter(isPlace) : []
+    this.#unused.touch(unit, [...listed, ...record.snapshots])
+    return { record: { ...record, claim: this.#see(unit, record.claim) }, etag: found.etag }
+  }
+
+  /** Returns the latest claim seen so far. After a failover, the store may return an older one. */
+  #see(unit: string, claim: ClaimMark | undefined): ClaimMark | undefined {
+    const seen = this.#seen.get(unit)
+    if (claim === undefined || (seen !== undefined && compareClaims(seen, claim) > 0)) return seen
+    this.#seen.delete(unit)
+    this.#seen.set(unit, claim)
+    forgetFirst(this.#seen)
+    return claim
+  }
+
+  #recordKey(unit: string): string {
+    return `${this.#prefix}${folderOf(unit)}/unit.json`
+  }
+
+  #key(unit: string, { fence, version, owner }: SnapshotPlace): string {
+    return `${this.#prefix}${folderOf(unit)}/${snapshotFile({ fence, version, uid: owner.uid })}`
+  }
+
+  async #tell<T>(task: () => Promise<T>): Promise<T> {
+    try {
+      return await task()
+    } catch (error) {
+      throw storageError(
+        `the store of ${this.#prefix}* does not do as it is asked; what it had before is kept`,
+        error,
+      )
+    }
+  }
+}
+
+/**
+ * Without s3:ListBucket, S3 answers `AccessDenied` for a missing object. A conditional create then shows
+ * whether the object exists. Other 403 codes, such as `InvalidAccessKeyId`, never mean a missing object.
+ */
+function refusalOf(error: unknown): { readonly refusal: unknown } {
+  const { $metadata, name } = (error ?? {}) as { $metadata?: { httpStatusCode?: unknown }; name?: unknown }
+  if ($metadata?.httpStatusCode === 403 || name === 'AccessDenied') return { refusal: error }
+  throw error
+}
+
+function mayNotRead(key: string, cause: unknown): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_STORAGE',
+    `${key} is refused to this node, or is gone; nothing was changed. Allow it s3:GetObject`,
+    { cause, retryable: true },
+  )
+}
+
+const NO_EVICTION =
+  'What deletes or evicts by itself keeps no snapshots: Redis needs maxmemory-policy noeviction'
+
+function lastIsGone(key: string, recordKey: string): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_STORAGE',
+    `${key} is gone, and was the last state of its unit; nobody goes on from an older one. ${NO_EVICTION}. Bring it back from a backup, or delete ${recordKey} and restart all nodes to begin the unit anew`,
+  )
+}
+
+function isGone(key: string): SkeinError {
+  const what = `${key} was there and is gone, and with it who has the unit; nothing was changed`
+  return new SkeinError(
+    'ERR_SKEIN_STORAGE',
+    `${what}. ${NO_EVICTION}. Bring it back from a backup, or restart all nodes to begin the unit anew`,
+  )
+}

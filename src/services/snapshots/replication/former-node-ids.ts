@@ -1,0 +1,30 @@
+/**
+ * Remembers the nodeIds under which this disk was used. The index names holders by nodeId, but a node with
+ * port 0 or a new address gets a new nodeId on each start.
+ */
+import type { StoragePart } from '../../storage/storage.js'
+import { parseJson } from '../format/metadata.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+
+const KEY = 'names'
+
+/** Records the current nodeId. Returns the recent former ones, and any in `named`. Never rejects. */
+export async function formerNames(
+  part: StoragePart,
+  nodeId: string,
+  named: ReadonlySet<string>,
+): Promise<readonly string[]> {
+  // The storage reports its own faults.
+  const stored = await part.get(KEY).catch(() => undefined)
+  const before = readNames(stored && parseJson(stored))
+  const former = before.filter(
+    (name, i) => name !== nodeId && (i < SNAPSHOT_LIMITS.formerNames || named.has(name)),
+  )
+  const value = Buffer.from(JSON.stringify([nodeId, ...former]))
+  if (before[0] !== nodeId) await part.write([{ key: KEY, value }]).catch(() => {})
+  return former
+}
+
+export function readNames(value: unknown): readonly string[] {
+  return Array.isArray(value) ? value.filter((name) => typeof name === 'string') : []
+}

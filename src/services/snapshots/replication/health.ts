@@ -1,0 +1,32 @@
+/** Summarises the health of this node's snapshots for `explain()`. */
+import type { Explained, SnapshotFacts } from '../../../cluster/diagnostics/explanation.js'
+import type { Directory } from '../../directory/directory.js'
+import { holdingsIn } from './holder-index.js'
+
+const NAMES_MAX = 5
+
+export function keptFacts(
+  directory: Directory,
+  nodeId: string,
+  fault: string | undefined,
+): Explained<SnapshotFacts> {
+  const holdings = [...holdingsIn(directory)]
+  const elsewhere = holdings.filter(([, { owner, at }]) => owner.nodeId === nodeId && !at.includes(nodeId))
+  const uncopied = holdings.filter(([, { at }]) => at.length === 1 && at[0] === nodeId)
+  const sentences = [
+    fault === undefined
+      ? 'the disk of this node takes snapshots'
+      : `the disk of this node takes none: ${fault}`,
+    ...(elsewhere.length === 0 ? [] : [`others have the state of ${namesOf(elsewhere)} instead`]),
+    ...(uncopied.length === 0
+      ? []
+      : [`no other member has a copy of ${namesOf(uncopied)}: one more with a dataDir would`]),
+  ]
+  return { fault, elsewhere: elsewhere.length, uncopied: uncopied.length, why: sentences.join('; ') }
+}
+
+function namesOf(holdings: readonly (readonly [unit: string, unknown])[]): string {
+  const names = holdings.slice(0, NAMES_MAX).map(([unit]) => unit)
+  const others = holdings.length - names.length
+  return names.join(', ') + (others === 0 ? '' : ` and ${others} more`)
+}

@@ -1,0 +1,197 @@
+/**
+ * The index of the members that hold each unit's latest snapshot. It is stored in the directory, so that no
+ * node restores an older snapshot while the holders are away. An entry changes with the owner or the holders,
+ * not with each save: every later snapshot goes to the same members.
+ */
+import { HOLDERS_PREFIX } from '../../authority/quorum-index.js'
+import type { Directory, DirectoryRecord, HandedDirectory } from '../../directory/directory.js'
+import { UNIT } from '../../directory/known-node.js'
+import { isPlace } from '../format/metadata.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { SnapshotPlace } from '../model/backend.js'
+import type { AffiliationOf } from '../model/foreign-snapshots.js'
+import { compareClaims, newestFirst } from '../model/order.js'
+
+/** The prefix of the index's directory keys. The unit's name follows. */
+export const KEPT = HOLDERS_PREFIX
+
+export interface Holding extends SnapshotPlace {
+  /** The nodeIds of the holders. */
+  readonly at: readonly string[]
+}
+
+export class Holders {
+  readonly #directory: HandedDirectory
+  readonly #affiliationOf: AffiliationOf
+  readonly #onFailure: (error: unknown) => void
+  /** Each unit's latest entry from this cluster. One from another cluster may replace it in the directory. */
+  readonly #own = new Map<string, Holding>()
+
+  constructor(directory: HandedDirectory, affiliationOf: AffiliationOf, onFailure: (error: unknown) => void) {
+    this.#directory = directory
+    this.#affiliationOf = affiliationOf
+    this.#onFailure = onFailure
+    directory.onChange((record) => {
+      if (!record.key.startsWith(KEPT)) return
+      const unit = record.key.slice(KEPT.length)
+      const holding = holdingIn(record)
+      if (holding === undefined) this.#own.delete(unit)
+      else if (this.#isOwn(holding)) this.#own.set(unit, holding)
+    })
+  }
+
+  /** True once this node has received the entries written before it joined. */
+  get areHandedOver(): boolean {
+    return this.#directory.isCompared
+  }
+
+  of(unit: string): Holding | undefined {
+    return holdingIn(this.#directory.get(KEPT + unit))
+  }
+
+  /** Scans the entries loaded from disk, which emit no change. Call it once this node is up. */
+  rememberOwn(): void {
+    for (const [unit, holding] of holdingsIn(this.#directory))
+      if (this.#isOwn(holding)) this.#own.set(unit, holding)
+  }
+
+  /** Call it on a rejoin, because the next incarnation may join another cluster. */
+  forgetOwn(): void {
+    this.#own.clear()
+  }
+
+  /** The latest known entry written by an owner in this cluster. */
+  own(unit: string): Holding | undefined {
+    const [noted, last] = [this.of(unit), this.#own.get(unit)]
+    if (noted !== undefined && this.#isOwn(noted)) return noted
+    // Also accept an owner whose tombstone has expired.
+    return last !== undefined && this.#affiliationOf(last.owner.uid) !== 'stranger' ? last : undefined
+  }
+
+  /** The entry that a new owner must satisfy. The members' `own` entries win over another cluster's. */
+  awaited(unit: string, owns: readonly unknown[]): Holding | undefined {
+    const noted = this.of(unit)
+    if (noted === undefined || this.#affiliationOf(noted.owner.uid) !== 'stranger') return noted
+    return owns.filter(isHolding).sort(newestFirst)[0] ?? noted
+  }
+
+  /** Records that the members `at` hold this snapshot and its successors. */
+  note(unit: string, place: SnapshotPlace, at: readonly string[]): void {
+    if (!this.says(unit, place, at) && this.after(unit, place) === undefined)
+      this.#put(unit, place, listOf(at))
+  }
+
+  /** True if the index already has this claim and these holders. */
+  says(unit: string, place: SnapshotPlace, at: readonly string[]): boolean {
+    const noted = this.of(unit)
+    return noted !== undefined && compareClaims(place, noted) === 0 && noted.at.join() === listOf(at).join()
+  }
+
+  /** The entry of a later owner, if there is one. */
+  after(unit: string, place: SnapshotPlace): Holding | undefined {
+    const noted = this.of(unit)
+    return noted !== undefined && compareClaims(noted, place) > 0 ? noted : undefined
+  }
+
+  /** The nodeIds of the recorded owners and holders of all units. */
+  everybody(): ReadonlySet<string> {
+    const owners = this.#directory.list(UNIT).map(({ author }) => author)
+    return new Set([...owners, ...[...holdingsIn(this.#directory).values()].flatMap(({ at }) => at)])
+  }
+
+  /** Changes whenever the entry changes. */
+  versionOf(unit: string): number | undefined {
+    return this.#directory.get(KEPT + unit)?.version
+  }
+
+  /** Encodes the entry for `learn` on another member. */
+  record(unit: string): unknown {
+    return this.#directory.handOut(KEPT + unit)
+  }
+
+  learn(from: string, unit: string, record: unknown): boolean {
+    return this.#directory.takeIn(from, KEPT + unit, record)
+  }
+
+  stored(): Promise<void> {
+    return this.#directory.stored()
+  }
+
+  /**
+   * Adds holders after a repair. Removes those that `lacked` the snapshot, because a nodeId may return with
+   * an empty disk. No later snapshot may be written meanwhile. Returns false if it needs a retry.
+   */
+  add(unit: string, place: SnapshotPlace, at: readonly string[], lacked: readonly string[] = []): boolean {
+    const before = this.of(unit)
+    if (before === undefined || compareClaims(place, before) !== 0) return true
+    // Before the initial sync, the local entry may be stale.
+    if (!this.#directory.isWhole) return false
+    // If the list is too long, keep the current holders.
+    const others = before.at.filter((nodeId) => !at.includes(nodeId) && !lacked.includes(nodeId))
+    this.note(unit, place, [...others, ...at].slice(-SNAPSHOT_LIMITS.holdersMax))
+    return true
+  }
+
+  forget(unit: string): void {
+    this.#change(() => this.#directory.remove(KEPT + unit))
+  }
+
+  #isOwn({ owner }: Holding): boolean {
+    return this.#affiliationOf(owner.uid) === 'member'
+  }
+
+  #put(unit: string, { fence, version, owner }: SnapshotPlace, at: readonly string[]): void {
+    const { nodeId, uid } = owner
+    this.#change(() => this.#directory.put(KEPT + unit, { fence, version, nodeId, uid, at }, fence))
+  }
+
+  /** Liveness: a full directory is reported, but does not fail the save. */
+  #change(change: () => void): void {
+    try {
+      change()
+    } catch (error) {
+      this.#onFailure(error)
+    }
+  }
+}
+
+function listOf(nodeIds: readonly string[]): readonly string[] {
+  return [...new Set(nodeIds)].sort().slice(0, SNAPSHOT_LIMITS.holdersMax)
+}
+
+export function holdingsIn(directory: Directory): ReadonlyMap<string, Holding> {
+  const holdings = new Map<string, Holding>()
+  for (const record of directory.list(KEPT)) {
+    const holding = holdingIn(record)
+    if (holding !== undefined) holdings.set(record.key.slice(KEPT.length), holding)
+  }
+  return holdings
+}
+
+/** Validates the record, which any member may have written. */
+function holdingIn(record: DirectoryRecord | undefined): Holding | undefined {
+  const { fence, version, nodeId, uid, at } = (record?.value ?? {}) as Readonly<Record<string, unknown>>
+  const holding = { fence, version, owner: { nodeId, uid }, at }
+  return isHolding(holding) ? holding : undefined
+}
+
+function isHolding(value: unknown): value is Holding {
+  if (!isPlace(value)) return false
+  const { at } = value as Partial<Holding>
+  return Array.isArray(at) && at.every((one) => typeof one === 'string')
+}
+
+/** Whether the latest snapshot was found. `found` has the newest snapshot of each member that answered. */
+export function isLastFound(
+  holding: Holding | undefined,
+  found: Iterable<readonly [nodeId: string, newest: SnapshotPlace | undefined]>,
+): boolean {
+  if (holding === undefined) return true
+  for (const [nodeId, newest] of found) {
+    if (newest === undefined) continue
+    // A later owner has saved, so the entry is outdated.
+    if (compareClaims(newest, holding) > 0) return true
+    if (holding.at.includes(nodeId) && newestFirst(newest, holding) <= 0) return true
+  }
+  return false
+}

@@ -1,0 +1,60 @@
+/** Chooses the members that hold a unit's replicas, by rendezvous hashing across hosts and zones. */
+import type { Member } from '../../../core/model/model.js'
+import { machineOf } from '../../../core/model/site.js'
+import { hashText } from '../../../messaging/routing/hash.js'
+
+type Sited = Pick<Member, 'address' | 'host' | 'zone'>
+
+/**
+ * Sorts the candidates by preference, given the holders in `taken`:
+ * - one member of each host that has no replica;
+ * - the other members of those hosts;
+ * - members that share a host with a holder.
+ *
+ * Within each group, one member of each new zone comes first.
+ */
+export function inOrder<T extends Sited & Pick<Member, 'nodeId'>>(
+  unit: string,
+  candidates: readonly T[],
+  taken: readonly Sited[],
+): T[] {
+  const weight = ({ nodeId }: T) => hashText(`${unit}\n${nodeId}`, 0)
+  const hosts = new Set(taken.map(machineOf))
+  const chosen = new Set<string>()
+  const [elsewhere, rest, beside]: [T[], T[], T[]] = [[], [], []]
+  for (const candidate of [...candidates].sort((a, b) => weight(b) - weight(a))) {
+    const host = machineOf(candidate)
+    if (hosts.has(host)) beside.push(candidate)
+    else if (chosen.has(host)) rest.push(candidate)
+    else elsewhere.push(candidate)
+    chosen.add(host)
+  }
+  const zones = zonesIn(taken)
+  return [elsewhere, rest, beside].flatMap((group) => furtherZonesFirst(group, zones))
+}
+
+/** Also adds the new zones to `zones`. */
+function furtherZonesFirst<T extends Sited>(members: readonly T[], zones: Set<string>): T[] {
+  const [ahead, others]: [T[], T[]] = [[], []]
+  for (const member of members) {
+    if (member.zone === undefined || zones.has(member.zone)) others.push(member)
+    else {
+      ahead.push(member)
+      zones.add(member.zone)
+    }
+  }
+  return [...ahead, ...others]
+}
+
+/** The replicas still needed to cover `wanted` members, hosts and zones, as far as `all` has that many. */
+export function copiesMissing(taken: readonly Sited[], all: readonly Sited[], wanted: number): number {
+  const hosts = (members: readonly Sited[]) => new Set(members.map(machineOf)).size
+  const few = Math.min(wanted, all.length) - taken.length
+  const together = Math.min(wanted, hosts(all)) - hosts(taken)
+  const near = Math.min(wanted, zonesIn(all).size) - zonesIn(taken).size
+  return Math.max(0, few, together, near)
+}
+
+function zonesIn(members: readonly Sited[]): Set<string> {
+  return new Set(members.flatMap(({ zone }) => zone ?? []))
+}

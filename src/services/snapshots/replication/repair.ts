@@ -1,0 +1,318 @@
+/**
+ * Restores the number of replicas after membership changes. A unit may never save again, so a holder of its
+ * latest snapshot copies that to members that lack it. A leaving member does so before it exits.
+ */
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import type { Member } from '../../../core/model/model.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { OwnShelf, SnapshotMark } from '../model/backend.js'
+import { newestFirst } from '../model/order.js'
+import { type Holders, isLastFound } from './holder-index.js'
+import { copiesMissing, inOrder } from './placement.js'
+import type { PeerShelves } from './replica-client.js'
+import type { CopiedShelf } from './replicated-backend.js'
+
+/** Events that can remove a replica, or add a member that can hold one. */
+const MOVES = [
+  'memberUp',
+  'memberLeft',
+  'memberDowned',
+  'memberRemoved',
+  'reachable',
+  'recovered',
+  'rejoined',
+] as const
+
+/** A member's newest snapshot of each queried unit, in the order of the query. */
+interface Known {
+  readonly member: Member
+  /** False for a member of an earlier release that does not repair replicas. */
+  readonly cares: boolean
+  readonly newest: readonly (SnapshotMark | undefined)[]
+}
+
+export interface CareParts {
+  readonly disk: OwnShelf
+  readonly copied: CopiedShelf
+  readonly peers: PeerShelves
+  readonly holders: Holders
+  readonly runtime: ServiceRuntime
+  readonly copies: number
+}
+
+export class CopyCare {
+  /** During the handover: the units on this disk that are not known to have enough other copies. */
+  unreplicated = new Set<string>()
+  readonly #parts: CareParts
+  #timer: { cancel(): void } | undefined
+  #dueMs = 0
+  /** When the last immediate round began. Infinity while it runs. */
+  #hurriedMs = Number.NEGATIVE_INFINITY
+  /** The number of consecutive failed rounds. */
+  #failures = 0
+  #round: Promise<unknown> = Promise.resolve()
+  /** A save was under-replicated since the last round began. */
+  #isShort = false
+  #isOver = false
+
+  constructor(parts: CareParts) {
+    this.#parts = parts
+    const { cluster } = parts.runtime
+    for (const type of MOVES) cluster.on(type, () => this.#lookSoon(SNAPSHOT_LIMITS.careAfterMs))
+    cluster.on('memberUp', () => this.#lookAtOnce())
+  }
+
+  /**
+   * Repairs at once when a member comes up, because a rolling replacement then stops the next machine.
+   * Further members within `careApartMs` wait for the regular round.
+   */
+  #lookAtOnce(): void {
+    const nowMs = this.#parts.runtime.clock.nowMs()
+    if (this.#isOver || nowMs < this.#hurriedMs + SNAPSHOT_LIMITS.careApartMs) return
+    this.#hurriedMs = Number.POSITIVE_INFINITY
+    void this.#look(false).then(() => {
+      this.#hurriedMs = nowMs
+    })
+  }
+
+  /** Schedules a repair after an under-replicated save. No other event may ever trigger one. */
+  refused(): void {
+    // After a failed round, a retry with back-off is already scheduled.
+    if (!this.#isShort && this.#failures === 0) this.#lookSoon(SNAPSHOT_LIMITS.careAgainMs)
+    this.#isShort = true
+  }
+
+  /** Resolves when other members have enough copies without this one, or when `signal` aborts. */
+  async handOver(signal?: AbortSignal): Promise<void> {
+    const { runtime, disk } = this.#parts
+    this.unreplicated = new Set(await disk.units().catch(() => []))
+    while (!(await this.#look(true))) {
+      if (this.#isOver || signal?.aborted) return
+      await new Promise<void>(
+        (resolve) => void runtime.clock.schedule(SNAPSHOT_LIMITS.handOverAgainMs, resolve),
+      )
+    }
+    this.unreplicated.clear()
+  }
+
+  /** Waits for the current round, and starts no other. */
+  async close(): Promise<void> {
+    this.#isOver = true
+    this.#timer?.cancel()
+    await this.#round
+  }
+
+  /** Schedules a round, unless an earlier one is already scheduled. */
+  #lookSoon(delayMs: number): void {
+    const { clock } = this.#parts.runtime
+    const atMs = clock.nowMs() + delayMs
+    if (this.#isOver || (this.#timer !== undefined && this.#dueMs <= atMs)) return
+    this.#timer?.cancel()
+    this.#dueMs = atMs
+    this.#timer = clock.schedule(delayMs, () => {
+      this.#timer = undefined
+      void this.#look(false)
+    })
+  }
+
+  /** Retries with exponential back-off, because a failure such as a full disk may last long. */
+  #lookAgain(): void {
+    const { careAgainMs, careAgainMaxMs } = SNAPSHOT_LIMITS
+    this.#lookSoon(Math.min(careAgainMaxMs, careAgainMs * 2 ** Math.min(this.#failures, 16)))
+    this.#failures += 1
+  }
+
+  /** Runs one round after the previous one. Resolves with false if it needs a retry. */
+  #look(isLeaving: boolean): Promise<boolean> {
+    const round = this.#round.then(async () => {
+      this.#isShort = false
+      try {
+        const isWell = await this.#lookAtAll(isLeaving)
+        if (isWell) this.#failures = 0
+        else if (!isLeaving) this.#lookAgain()
+        return isWell
+      } catch (err) {
+        if (this.#isOver) return true
+        const { logger } = this.#parts.runtime
+        logger.warn({ err }, 'copies of snapshots could not be looked after; it is tried again')
+        if (!isLeaving) this.#lookAgain()
+        return false
+      }
+    })
+    this.#round = round
+    return round
+  }
+
+  async #lookAtAll(isLeaving: boolean): Promise<boolean> {
+    const { disk, peers } = this.#parts
+    // Leavers do not count as copies while any member stays, even if that one is stalled or unreachable.
+    const absent = isLeaving ? peers.absent.length : 0
+    const places = peers.places.filter(
+      ({ status }) => absent === 0 || (status !== 'leaving' && status !== 'exiting'),
+    )
+    if (places.length + absent === 0) return true
+    const { careUnits, fewMembers } = SNAPSHOT_LIMITS
+    const kept = await disk.units()
+    const units = places.length > fewMembers ? await this.#inDoubt(kept, isLeaving) : kept
+    let isWell = true
+    for (let at = 0; at < units.length && !this.#isOver; at += careUnits) {
+      const some = units.slice(at, at + careUnits)
+      const known = await Promise.all(places.map((member) => this.#ask(member, some)))
+      const there = known.filter((one) => one !== undefined)
+      const silent = known.length - there.length + absent
+      // A leaver needs only enough replicas, not an answer from every member.
+      isWell &&= isLeaving || silent === 0
+      const restored = some.map((unit, i) => this.#restore(unit, { there, silent }, i, isLeaving))
+      const areWell = await Promise.all(restored)
+      isWell &&= !areWell.includes(false)
+      if (isLeaving) for (const unit of some.filter((_, i) => areWell[i])) this.unreplicated.delete(unit)
+    }
+    return isWell
+  }
+
+  /**
+   * Selects the units for which all members must be queried. An optimisation for large clusters: otherwise
+   * each join would make every holder open a lane to every member.
+   */
+  async #inDoubt(units: readonly string[], isLeaving: boolean): Promise<readonly string[]> {
+    const { careUnits } = SNAPSHOT_LIMITS
+    const doubted: string[] = []
+    for (let at = 0; at < units.length && !this.#isOver; at += careUnits) {
+      const some = units.slice(at, at + careUnits)
+      const areWell = await Promise.all(some.map((unit) => this.#isWellByItsHolders(unit, isLeaving)))
+      doubted.push(...some.filter((_, i) => !areWell[i]))
+    }
+    return doubted
+  }
+
+  /** True if the indexed holders alone show that this node has nothing to repair. */
+  async #isWellByItsHolders(unit: string, isLeaving: boolean): Promise<boolean> {
+    const { disk, peers, holders, runtime, copies } = this.#parts
+    const [mark] = (await disk.look(unit)).snapshots
+    if (mark === undefined) return true
+    const { at = [] } = holders.of(unit) ?? {}
+    const noted = peers.places.filter(({ nodeId }) => at.includes(nodeId))
+    const known = await Promise.all(noted.map((member) => this.#ask(member, [unit])))
+    const compared = known.flatMap((one) => (one === undefined ? [] : compare(one, 0, mark)))
+    if (compared.some(({ order }) => order < 0)) return true
+    const having = compared.filter(({ order }) => order === 0)
+    const { self } = runtime.cluster.state
+    if (!isLeaving && !isOnDuty(self, mark, having)) return true
+    if (having.length < noted.length || !(isLeaving || at.includes(self.nodeId))) return false
+    const own = isLeaving ? [] : [self]
+    return copiesMissing([...noted, ...own], [...peers.places, ...own], copies + 1) === 0
+  }
+
+  async #ask(member: Member, units: readonly string[]): Promise<Known | undefined> {
+    const { peers } = this.#parts
+    const newest = await peers.newestAt(member, units)
+    if (newest !== 'unknown') return newest && { member, cares: true, newest }
+    const records = await Promise.all(units.map((unit) => peers.lookAt(member, unit)))
+    return { member, cares: false, newest: records.map((record) => record?.snapshots[0]) }
+  }
+
+  async #restore(
+    unit: string,
+    { there, silent }: { readonly there: readonly Known[]; readonly silent: number },
+    at: number,
+    isLeaving: boolean,
+  ): Promise<boolean> {
+    const { disk, runtime, copies } = this.#parts
+    const [mark] = (await disk.look(unit)).snapshots
+    if (mark === undefined) return true
+    const compared = there.map((one) => compare(one, at, mark))
+    // The holder of the newer snapshot is responsible.
+    if (compared.some(({ order }) => order < 0)) return true
+    const holders = compared.filter(({ order }) => order === 0)
+    const { self } = runtime.cluster.state
+    if (!isLeaving && !isOnDuty(self, mark, holders)) return true
+    const taken = [...holders.map(({ member }) => member), ...(isLeaving ? [] : [self])]
+    const lacking = compared.filter(({ order }) => order > 0)
+    const all = [...lacking.map(({ member }) => member), ...taken]
+    const missing = copiesMissing(taken, all, copies + 1)
+    const given = missing === 0 ? [] : await this.#give(unit, mark, { missing, lacking, taken })
+    if (given === undefined) return true
+    if (given === 'later') {
+      this.#lookSoon(SNAPSHOT_LIMITS.careAfterMs)
+      return !isLeaving
+    }
+    const isNoted = this.#note(unit, mark, [...taken, ...given], { holders, lacking })
+    if (isLeaving) return isNoted && taken.length + given.length >= Math.min(copies, there.length + silent)
+    return isNoted && given.length === missing
+  }
+
+  /**
+   * Copies the snapshot, and returns the members that accepted it. Returns undefined if it is gone or may be
+   * outdated, and `later` if too few members answer to decide that.
+   */
+  async #give(
+    unit: string,
+    mark: SnapshotMark,
+    to: {
+      readonly missing: number
+      readonly lacking: readonly Known[]
+      readonly taken: readonly Member[]
+    },
+  ): Promise<readonly Member[] | undefined | 'later'> {
+    const { disk, copied, peers, runtime } = this.#parts
+    // Only the writer knows the current holders without a quorum.
+    const isOwn = mark.owner.uid === runtime.cluster.self.uid
+    const record = await (isOwn ? copied.look(unit) : copied.lookAsOwner(unit))
+    if (record === undefined) return 'later'
+    // Do not resurrect a discarded snapshot.
+    const [newest] = record.snapshots
+    if (newest === undefined || newestFirst(newest, mark) !== 0) return undefined
+    const bytes = await disk.read(unit, mark)
+    if (bytes === undefined) return undefined
+    const byUid = new Map(to.lacking.map((one) => [one.member.uid, one]))
+    // Safety: readers trust an indexed holder to have the latest snapshot. So a holder that has lost its disk
+    // must not get one that may be older.
+    const barred = record.missing?.at ?? []
+    const candidates = to.lacking.map(({ member }) => member).filter(({ nodeId }) => !barred.includes(nodeId))
+    const given: Member[] = []
+    for (const member of inOrder(unit, candidates, to.taken)) {
+      if (given.length === to.missing) break
+      if (await peers.copyTo(byUid.get(member.uid)!, unit, mark, bytes)) given.push(member)
+    }
+    return record.missing === undefined ? given : undefined
+  }
+
+  /** Adds holders to the index, unless the writer may have saved since. Returns false if it needs a retry. */
+  #note(
+    unit: string,
+    mark: SnapshotMark,
+    at: readonly Member[],
+    { holders, lacking }: { readonly holders: readonly Known[]; readonly lacking: readonly Known[] },
+  ): boolean {
+    const { copied, runtime, holders: known } = this.#parts
+    const { self, members } = runtime.cluster.state
+    const { uid } = mark.owner
+    const begun = copied.begun(unit)
+    const isLast =
+      uid === self.uid
+        ? begun === undefined || newestFirst(begun, mark) === 0
+        : !members.some((member) => member.uid === uid)
+    const found = new Map([self, ...holders.map(({ member }) => member)].map(({ nodeId }) => [nodeId, mark]))
+    if (!isLast || !isLastFound(known.of(unit), found)) return true
+    return known.add(
+      unit,
+      mark,
+      at.map(({ nodeId }) => nodeId),
+      // For an earlier release, silence looks like an empty disk.
+      lacking.filter(({ cares }) => cares).map(({ member }) => member.nodeId),
+    )
+  }
+}
+
+/** `order` is negative if the member has a newer snapshot than `mark`, and positive for older or none. */
+function compare(one: Known, at: number, mark: SnapshotMark): Known & { readonly order: number } {
+  const theirs = one.newest[at]
+  return { ...one, order: theirs === undefined ? 1 : newestFirst(theirs, mark) }
+}
+
+/** The writer repairs a snapshot while it holds it. Otherwise the capable holder with the lowest uid does. */
+function isOnDuty({ uid }: Member, { owner }: SnapshotMark, holders: readonly Known[]): boolean {
+  if (owner.uid === uid) return true
+  const others = holders.filter(({ cares }) => cares).map(({ member }) => member.uid)
+  return !others.includes(owner.uid) && !others.some((other) => other < uid)
+}

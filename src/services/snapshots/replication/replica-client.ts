@@ -1,0 +1,283 @@
+/** The client side of the replication protocol. Most methods skip a member that does not answer. */
+
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import type { Uid } from '../../../core/model/address.js'
+import type { Member, MemberStatus } from '../../../core/model/model.js'
+import { isSkeinError, type SkeinError } from '../../../errors.js'
+import type { Stamp } from '../../authority/protocol/record.js'
+import { isMark, readRecord } from '../format/metadata.js'
+import { readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { SnapshotMark, UnitRecord } from '../model/backend.js'
+import {
+  collect,
+  decodeReply,
+  encodeRequest,
+  type Question,
+  type ReadQuestion,
+  type Verdict,
+  WIRE_TOPICS,
+} from './replica-server.js'
+
+const GOES: ReadonlySet<MemberStatus> = new Set(['leaving', 'exiting', 'down', 'removed'])
+
+const MISSES = ['unreachable', 'stalled'] as const
+
+export interface Answer {
+  readonly member: Member
+  readonly answer: unknown
+}
+
+export class PeerShelves {
+  readonly #cluster: ServiceRuntime['cluster']
+  readonly #clock: ServiceRuntime['clock']
+  /** Incarnations without a `dataDir`. */
+  readonly #without = new Set<string>()
+  /** The pending requests, with their targets. */
+  readonly #calls = new Map<AbortController, Uid>()
+
+  constructor({ cluster, clock }: ServiceRuntime) {
+    this.#clock = clock
+    this.#cluster = cluster
+    for (const type of MISSES) cluster.on(type, () => this.#giveUpMissed())
+    cluster.on('memberRemoved', ({ member }) => void this.#without.delete(member.uid))
+  }
+
+  /** The other reachable members. */
+  get witnesses(): Member[] {
+    const { members, self } = this.#cluster.state
+    return members.filter(({ uid, reachability }) => uid !== self.uid && reachability === 'reachable')
+  }
+
+  /** The other reachable members that may store snapshots. */
+  get others(): Member[] {
+    return this.witnesses.filter(({ uid }) => !this.#without.has(uid))
+  }
+
+  /** Where copies can go: the members that stay. If all leave together, they keep copies for each other. */
+  get places(): Member[] {
+    const { others } = this
+    const staying = others.filter(({ status }) => !GOES.has(status))
+    if (staying.length > 0 || !GOES.has(this.#cluster.state.self.status)) return staying
+    return others.filter(({ status }) => status !== 'down')
+  }
+
+  /** Members that stay and may have a disk, but are stalled or unreachable. */
+  get absent(): Member[] {
+    return this.#cluster.state.members.filter(
+      ({ uid, status, reachability }) =>
+        status === 'up' && reachability !== 'reachable' && !this.#without.has(uid),
+    )
+  }
+
+  /** Asks all of `others`, and returns the replies that arrive in time. */
+  async askAll(question: Question): Promise<readonly Answer[]> {
+    const answers = this.others.map(async (member) => ({
+      member,
+      answer: await this.#tryAsking(member.uid, question),
+    }))
+    return (await Promise.all(answers)).filter(({ answer }) => answer !== undefined)
+  }
+
+  /** Sends `look` to all witnesses, and returns the replies that arrive in time. */
+  async hearAll(unit: string, stamp?: Stamp): Promise<readonly Answer[]> {
+    const answers = this.witnesses.map(async (member) => ({
+      member,
+      answer: await this.#askWitness(member.uid, { type: 'look', unit, stamp }).catch((error) =>
+        isRefusal(error, 'ERR_SKEIN_NO_HANDLER') ? {} : undefined,
+      ),
+    }))
+    return (await Promise.all(answers)).filter(({ answer }) => answer !== undefined)
+  }
+
+  /** A member's newest snapshot of each unit. `unknown` if it rejects the request, undefined if silent. */
+  async newestAt(
+    { uid }: Member,
+    units: readonly string[],
+  ): Promise<readonly (SnapshotMark | undefined)[] | 'unknown' | undefined> {
+    try {
+      const answer = await this.#ask(uid, { type: 'newest', units })
+      if (!Array.isArray(answer) || answer.length !== units.length) return 'unknown'
+      return answer.map((mark) => (isMark(mark) ? mark : undefined))
+    } catch (error) {
+      this.#noteFailure(uid, error)
+      return isSkeinError(error) && error.code === 'ERR_SKEIN_REMOTE_ERROR' ? 'unknown' : undefined
+    }
+  }
+
+  /** Sends an index entry, and returns true once it is stored. Members of 0.1.0 get it from the directory. */
+  async tellHolders({ uid }: Member, unit: string, record: unknown, stamp?: Stamp): Promise<boolean> {
+    try {
+      return (await this.#askWitness(uid, { type: 'holders', unit, record, stamp })) === true
+    } catch (error) {
+      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER') && stamp === undefined
+    }
+  }
+
+  /** Reads one member's record. */
+  async lookAt({ uid }: Member, unit: string): Promise<UnitRecord | undefined> {
+    return readRecord(await this.#tryAsking(uid, { type: 'look', unit }))
+  }
+
+  /**
+   * Like `lookAt`, but retries for `forMs`, so that a slow member is not mistaken for an empty disk. Stops
+   * early if the member is removed, or is unreachable and not up, or if this node leaves.
+   */
+  async insistAt({ uid }: Member, unit: string, forMs: number): Promise<UnitRecord | undefined> {
+    const cluster = this.#cluster
+    const asker = cluster.self.uid
+    const endMs = this.#clock.nowMs() + forMs
+    const stays = () => cluster.self.uid === asker && !GOES.has(cluster.self.status)
+    const mayAnswer = ({ status, reachability }: Member) => status === 'up' || reachability !== 'unreachable'
+    const isThere = () => cluster.state.members.some((member) => member.uid === uid && mayAnswer(member))
+    do {
+      try {
+        return readRecord(await this.#ask(uid, { type: 'look', unit }))
+      } catch (error) {
+        this.#noteFailure(uid, error)
+        if (isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER', 'ERR_SKEIN_CLOSED')) break
+      }
+      await new Promise<void>(
+        (resolve) => void this.#clock.schedule(SNAPSHOT_LIMITS.witnessesAgainMs, resolve),
+      )
+    } while (this.#clock.nowMs() < endMs && stays() && isThere())
+    return undefined
+  }
+
+  /** `refused` means that the member answered, but has no working disk. */
+  async outcomeAt({ uid }: Member, question: Question): Promise<'answered' | 'refused' | 'silent'> {
+    if (!this.#isReachable(uid)) return 'silent'
+    try {
+      await this.#ask(uid, question)
+      return 'answered'
+    } catch (error) {
+      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER') ? 'refused' : 'silent'
+    }
+  }
+
+  /**
+   * Sends a new snapshot (`keep`) or a repair (`copy`). Returns undefined if the member does not store it.
+   */
+  async give(
+    { uid }: Member,
+    topic: 'keep' | 'copy',
+    parts: readonly [header: Uint8Array, bytes: Uint8Array],
+  ): Promise<Verdict | undefined> {
+    const answer = await this.#exchange(uid, WIRE_TOPICS[topic], parts, timeoutFor(parts[1].length))
+    return answer === 'failed' || answer.length === 0
+      ? undefined
+      : (decodeReply(answer) as Verdict | undefined)
+  }
+
+  /** Sends a repair, and returns true if the member has stored it. */
+  async copyTo(
+    { member, cares }: { readonly member: Member; readonly cares: boolean },
+    unit: string,
+    mark: SnapshotMark,
+    bytes: Uint8Array,
+  ): Promise<boolean> {
+    const header = await snapshotHeader(unit, mark, bytes)
+    const verdict = await this.give(member, cares ? 'copy' : 'keep', [header, bytes])
+    return verdict !== undefined && verdict.later === undefined
+  }
+
+  /** Returns undefined if the member has no intact copy, and `failed` if that is unknown. */
+  async readAt(
+    { uid }: Member,
+    unit: string,
+    mark: SnapshotMark,
+  ): Promise<Uint8Array | undefined | 'failed'> {
+    const question: ReadQuestion = { unit, mark }
+    const timeoutMs = timeoutFor(SNAPSHOT_LIMITS.snapshotBytesMax)
+    const file = await this.#exchange(uid, WIRE_TOPICS.read, [encodeRequest(question)], timeoutMs)
+    return file === 'failed' ? file : readSnapshot(file)
+  }
+
+  async #tryAsking(uid: Uid, question: Question): Promise<unknown> {
+    try {
+      return await this.#ask(uid, question)
+    } catch (error) {
+      this.#noteFailure(uid, error)
+      return undefined
+    }
+  }
+
+  async #askWitness(uid: Uid, question: Question): Promise<unknown> {
+    try {
+      if (!this.#without.has(uid)) return await this.#ask(uid, question)
+    } catch (error) {
+      this.#noteFailure(uid, error)
+      if (!this.#without.has(uid)) throw error
+    }
+    return this.#ask(uid, question, WIRE_TOPICS.witness)
+  }
+
+  async #ask(uid: Uid, question: Question, topic = WIRE_TOPICS.ask): Promise<unknown> {
+    const control = new AbortController()
+    const options = { timeoutMs: patienceAmong(this.#cluster.state.members.length), signal: control.signal }
+    this.#calls.set(control, uid)
+    try {
+      return decodeReply(await this.#cluster.request({ uid }, topic, encodeRequest(question), options))
+    } finally {
+      this.#calls.delete(control)
+    }
+  }
+
+  async #exchange(
+    uid: Uid,
+    topic: string,
+    parts: readonly Uint8Array[],
+    timeoutMs: number,
+  ): Promise<Buffer | 'failed'> {
+    async function* source(): AsyncGenerator<Uint8Array> {
+      yield* parts
+    }
+    if (this.#without.has(uid)) return Buffer.alloc(0)
+    if (!this.#isReachable(uid)) return 'failed'
+    const control = new AbortController()
+    this.#calls.set(control, uid)
+    const timer = this.#clock.schedule(timeoutMs, () => control.abort())
+    try {
+      const { signal } = control
+      const stream = this.#cluster.stream({ uid }, topic, source(), { signal })
+      // Reading the reply reports the same failure.
+      stream.sent.catch(() => {})
+      return await collect(stream, SNAPSHOT_LIMITS.incomingBytesMax)
+    } catch (error) {
+      this.#noteFailure(uid, error)
+      return this.#without.has(uid) ? Buffer.alloc(0) : 'failed'
+    } finally {
+      timer.cancel()
+      this.#calls.delete(control)
+    }
+  }
+
+  #isReachable(uid: Uid): boolean {
+    return this.#cluster.state.members.some((one) => one.uid === uid && one.reachability === 'reachable')
+  }
+
+  /** Liveness: aborts requests to unreachable members, because a unit blocks while its save is pending. */
+  #giveUpMissed(): void {
+    for (const [control, uid] of this.#calls) if (!this.#isReachable(uid)) control.abort()
+  }
+
+  #noteFailure(uid: string, error: unknown): void {
+    if (!isSkeinError(error)) throw error
+    if (error.code === 'ERR_SKEIN_NO_HANDLER') this.#without.add(uid)
+  }
+}
+
+function isRefusal(error: unknown, ...codes: readonly SkeinError['code'][]): boolean {
+  if (!isSkeinError(error)) throw error
+  return codes.includes(error.code)
+}
+
+/** The timeout grows with the cluster. Otherwise a large one would time out and retry forever. */
+function patienceAmong(members: number): number {
+  const { answerTimeoutMs, answerEachMs, answerTimeoutMaxMs, fewMembers } = SNAPSHOT_LIMITS
+  return Math.min(answerTimeoutMaxMs, answerTimeoutMs + answerEachMs * Math.max(0, members - 1 - fewMembers))
+}
+
+function timeoutFor(bytes: number): number {
+  return SNAPSHOT_LIMITS.copyTimeoutMs + Math.ceil(bytes / SNAPSHOT_LIMITS.copyBytesPerMs)
+}

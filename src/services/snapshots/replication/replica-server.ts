@@ -1,0 +1,231 @@
+/** The replication protocol, and its server side. A malformed request is rejected and changes nothing. */
+
+import type { Membership } from '../../../cluster/membership.js'
+import { isSkeinError, SkeinError } from '../../../errors.js'
+import { text } from '../../../options/checks.js'
+import { type JsonKeys, jsonKeys } from '../../../wire/json-keys.js'
+import type { Authority } from '../../authority/authority.js'
+import type { Stamp } from '../../authority/protocol/record.js'
+import {
+  bareMark,
+  isClaim,
+  isMark,
+  MARK_FIELDS,
+  MARK_KEYS,
+  PLACE_KEYS,
+  parseJson,
+  RECORD_FIELDS,
+} from '../format/metadata.js'
+import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { ClaimMark, OwnShelf, Shelf, SnapshotMark, UnitRecord } from '../model/backend.js'
+import { type AffiliationOf, strangersIn } from '../model/foreign-snapshots.js'
+import type { Holders } from './holder-index.js'
+
+type StreamHandler = Parameters<Membership['handleStream']>[1]
+
+/** Requests are JSON. Streams carry snapshots in their file format, including the checksums. */
+export const WIRE_TOPICS = {
+  ask: 'skein:snapshots',
+  /** The requests `look` and `holders`, for a member that stores no snapshots. */
+  witness: 'skein:snapshots:witness',
+  keep: 'skein:snapshots:keep',
+  /** Like `keep`, for a repair. It is accepted even after a later claim. */
+  copy: 'skein:snapshots:copy',
+  read: 'skein:snapshots:read',
+}
+
+/** `stamp` names the voters that the sender counts. A member that knows later ones answers false (A4). */
+export type Question =
+  | { readonly type: 'look'; readonly unit: string; readonly stamp?: Stamp | undefined }
+  /** The reply lists the newest snapshot of each unit, or null. */
+  | { readonly type: 'newest'; readonly units: readonly string[] }
+  /** The reply is true once this index entry is on disk. */
+  | {
+      readonly type: 'holders'
+      readonly unit: string
+      readonly record: unknown
+      readonly stamp?: Stamp | undefined
+    }
+  | { readonly type: 'claim' | 'discard'; readonly unit: string; readonly claim: ClaimMark }
+
+/** What a member reports about a unit besides its snapshots. Members of 0.1.0 send none of these fields. */
+export interface Testimony {
+  /** Its index entry. */
+  readonly holders?: unknown
+  /** The latest index entry written by an owner in this cluster. */
+  readonly ownHolders?: unknown
+  /** The nodeIds that its disk had before. */
+  readonly formerly?: unknown
+  /** From a founder: the nodeIds of the previous cluster that may be about to return with newer state. */
+  readonly awaits?: unknown
+  /** The owners of its snapshots that were never members of this cluster. */
+  readonly strangers?: unknown
+  /** The members with disks that continued when it last left a cluster (S1). */
+  readonly successors?: unknown
+}
+
+export interface ReadQuestion {
+  readonly unit: string
+  readonly mark: SnapshotMark
+}
+
+/** The reply to `keep` and `discard`. If `later` is set, that claim has fenced the writer. */
+export interface Verdict {
+  readonly later?: ClaimMark | undefined
+}
+
+const REQUEST_KEYS = jsonKeys<Question | ReadQuestion>({
+  type: 'type',
+  unit: 'unit',
+  units: 'units',
+  record: 'record',
+  stamp: 'stamp',
+  claim: ['claim', MARK_KEYS],
+  mark: ['mark', MARK_KEYS],
+})
+const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<SnapshotMark | UnitRecord | Testimony | Verdict>({
+  ...MARK_FIELDS,
+  ...RECORD_FIELDS,
+  holders: 'holders',
+  ownHolders: ['ownHolders', PLACE_KEYS],
+  formerly: 'formerly',
+  awaits: 'awaits',
+  strangers: 'strangers',
+  successors: 'successors',
+  later: ['later', MARK_KEYS],
+})
+
+export const encodeRequest = (request: Question | ReadQuestion) => json(REQUEST_KEYS.write(request))
+export const decodeRequest = (bytes: Uint8Array) => REQUEST_KEYS.read(parseJson(bytes))
+export const encodeReply = (reply: unknown) => json(REPLY_KEYS.write(reply))
+export const decodeReply = (bytes: Uint8Array) => REPLY_KEYS.read(parseJson(bytes))
+
+const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
+
+interface KeeperParts {
+  readonly shelf: OwnShelf
+  readonly holders: Holders
+  readonly authority?: Authority | undefined
+  readonly affiliationOf: AffiliationOf
+  testimony(unit: string): Promise<Testimony>
+}
+
+export function keepCopies(cluster: Membership, parts: KeeperParts): void {
+  const { shelf } = parts
+  let incomingBytes = 0
+  cluster.handle(WIRE_TOPICS.ask, async (bytes, { from }) =>
+    encodeReply(await answer(parts, from.uid, decodeRequest(bytes))),
+  )
+  const taking = (keep: (file: Buffer) => Promise<Verdict>): StreamHandler =>
+    async function* (incoming) {
+      let ownBytes = 0
+      try {
+        const chunks: Uint8Array[] = []
+        for await (const chunk of incoming) {
+          ownBytes += chunk.length
+          incomingBytes += chunk.length
+          if (incomingBytes > SNAPSHOT_LIMITS.incomingBytesMax)
+            throw new Error('too many snapshots are on their way here')
+          chunks.push(chunk)
+        }
+        yield encodeReply(await keep(Buffer.concat(chunks)))
+      } finally {
+        incomingBytes -= ownBytes
+      }
+    }
+  cluster.handleStream(
+    WIRE_TOPICS.keep,
+    taking(async (file) => {
+      const { unit, mark, bytes } = await read(file)
+      return { later: await shelf.keep(unit, mark, bytes) }
+    }),
+  )
+  cluster.handleStream(
+    WIRE_TOPICS.copy,
+    taking(async (file) => {
+      const { unit, mark, bytes } = await read(file)
+      await shelf.add(unit, mark, bytes)
+      return {}
+    }),
+  )
+  cluster.handleStream(WIRE_TOPICS.read, async function* (incoming) {
+    const { unit, mark } = (decodeRequest(await collect(incoming, SNAPSHOT_LIMITS.headerBytesMax)) ??
+      {}) as Partial<ReadQuestion>
+    if (!isMark(mark)) throw new Error('no question about a snapshot')
+    const bytes = await shelf.read(checkUnit(unit, 'unit'), mark)
+    if (bytes === undefined) return
+    yield await snapshotHeader(checkUnit(unit, 'unit'), mark, bytes)
+    yield bytes
+  })
+}
+
+/** Serves the index on a member that stores no snapshots, but still counts towards the quorum. */
+export function witnessCopies(cluster: Membership, holders: Holders, authority?: Authority): void {
+  cluster.handle(WIRE_TOPICS.witness, (bytes, { from }) => {
+    const { type, unit, record, stamp } = (decodeRequest(bytes) ?? {}) as Readonly<Record<string, unknown>>
+    const name = checkUnit(unit, 'unit')
+    if (authority?.isOutdated(stamp) === true) return encodeReply(false)
+    if (type === 'holders') return encodeReply(holders.learn(from.uid, name, record))
+    return encodeReply({ holders: holders.record(name), ownHolders: holders.own(name) } satisfies Testimony)
+  })
+}
+
+/**
+ * A member with a failed disk still answers if it has an index entry. Without one it must fail, because the
+ * latest snapshot may be on that disk.
+ */
+function nothingFromDisk(error: unknown): undefined {
+  if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_STORAGE') throw error
+}
+
+async function answer(
+  { shelf, holders, testimony, affiliationOf, authority }: KeeperParts,
+  from: string,
+  question: unknown,
+): Promise<unknown> {
+  const { type, unit, units, claim, record, stamp } = (question ?? {}) as Readonly<Record<string, unknown>>
+  if (type === 'newest') return newest(shelf, units)
+  const name = checkUnit(unit, 'unit')
+  if (authority?.isOutdated(stamp) === true) return false
+  if (type === 'look') {
+    const found = await shelf.look(name).catch(holders.of(name) && nothingFromDisk)
+    const strangers = strangersIn(found, affiliationOf)
+    return { ...found, ...(await testimony(name)), ...(strangers.length > 0 && { strangers }) }
+  }
+  if (type === 'holders') return holders.learn(from, name, record) && holders.stored().then(() => true)
+  if (!isClaim(claim)) throw new Error('no question about a unit')
+  if (type === 'claim') return shelf.claim(name, claim)
+  if (type === 'discard') return { later: await shelf.discard(name, claim) } satisfies Verdict
+  throw new Error('no question about a unit')
+}
+
+async function newest(shelf: Shelf, units: unknown): Promise<readonly (SnapshotMark | null)[]> {
+  if (!Array.isArray(units) || units.length > SNAPSHOT_LIMITS.careUnits)
+    throw new Error('no question about units')
+  const records = units.map(async (unit) => shelf.look(checkUnit(unit, 'units')))
+  return (await Promise.all(records)).map(({ snapshots }) => snapshots[0] ?? null)
+}
+
+async function read(file: Buffer) {
+  const bytes = await readSnapshot(file)
+  const facts = readHeader(file)?.facts
+  if (bytes === undefined || facts === undefined) throw new Error('the snapshot arrived damaged')
+  return { unit: checkUnit(facts.unit, 'unit'), mark: bareMark(facts), bytes }
+}
+
+export async function collect(incoming: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Buffer> {
+  const chunks: Uint8Array[] = []
+  let length = 0
+  for await (const chunk of incoming) {
+    length += chunk.length
+    if (length > bytesMax)
+      throw new SkeinError('ERR_SKEIN_REMOTE_ERROR', `more than ${bytesMax} bytes came; they were not used`)
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks)
+}
+
+export function json(value: unknown): Uint8Array {
+  return Buffer.from(JSON.stringify(value))
+}

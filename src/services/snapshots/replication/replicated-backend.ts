@@ -1,0 +1,284 @@
+/**
+ * A backend that writes each snapshot to the local disk and to `copies` reachable members, chosen by the
+ * unit's name. If the local disk fails, one more member gets a copy. A claim queries all members. If both
+ * sides of a partition have saved, their versions reveal the conflict afterwards.
+ */
+
+import type { Member } from '../../../core/model/model.js'
+import { isSkeinError, SkeinError } from '../../../errors.js'
+import { forgetFirst } from '../cache-limit.js'
+import { isClaim, readRecord } from '../format/metadata.js'
+import { snapshotHeader } from '../format/snapshot-file.js'
+import type {
+  Branch,
+  ClaimMark,
+  Origin,
+  Shelf,
+  SnapshotMark,
+  SnapshotPlace,
+  UnitRecord,
+} from '../model/backend.js'
+import { branchAfter, losingSnapshots } from '../model/branches.js'
+import {
+  type AffiliationOf,
+  beganWithout,
+  originsAfter,
+  ownFirst,
+  strangersIn,
+} from '../model/foreign-snapshots.js'
+import { compareClaims, isDiscarded, mergeRecords, newestFirst } from '../model/order.js'
+import { type Holders, isLastFound } from './holder-index.js'
+import { inOrder } from './placement.js'
+import type { Answer, PeerShelves } from './replica-client.js'
+import type { Verdict } from './replica-server.js'
+import { namesOf, testimonyOf, type Witnesses } from './witnesses.js'
+
+export interface CopiedParts {
+  readonly local: Shelf
+  readonly peers: PeerShelves
+  readonly holders: Holders
+  readonly witnesses: Witnesses
+  /** The number of replicas on other members. */
+  readonly copies: number
+  readonly affiliationOf: AffiliationOf
+  self(): Member
+  /** The history of this node's lease. */
+  history?(): string | undefined
+  /** Called when a snapshot is under-replicated because a member did not accept it. */
+  refused?(): void
+}
+
+/** Counts the snapshots that were saved in a degraded way. */
+export interface CopyCounts {
+  /** Saved only on other members, because the local disk failed. */
+  readonly elsewhere: number
+  /** Saved only on the local disk. */
+  readonly uncopied: number
+}
+
+export class CopiedShelf implements Shelf {
+  readonly knowsMembers = true
+  readonly #parts: CopiedParts
+  /** The latest snapshot of each unit that this node has started to write. */
+  readonly #begun = new Map<string, SnapshotPlace>()
+  /** The members that answered the lookup. If one is silent during the read, it may still have the data. */
+  readonly #foundAmong = new WeakMap<SnapshotMark, readonly Member[]>()
+  #counts: CopyCounts = { elsewhere: 0, uncopied: 0 }
+
+  constructor(parts: CopiedParts) {
+    this.#parts = parts
+  }
+
+  get counts(): CopyCounts {
+    return this.#counts
+  }
+
+  /** The latest snapshot that this node has written or is writing. */
+  begun(unit: string): SnapshotPlace | undefined {
+    return this.#begun.get(unit)
+  }
+
+  originsAfter(mark: SnapshotMark): readonly Origin[] | undefined {
+    return originsAfter(mark, this.#parts.affiliationOf)
+  }
+
+  branchAfter(mark: SnapshotMark | undefined): Branch | undefined {
+    const history = this.#parts.history?.()
+    return history === undefined ? undefined : branchAfter(mark, history)
+  }
+
+  async look(unit: string, isToClaim = false): Promise<UnitRecord> {
+    const { peers, witnesses } = this.#parts
+    return this.#recordOf(
+      unit,
+      await (isToClaim ? witnesses.hear(unit) : peers.askAll({ type: 'look', unit })),
+    )
+  }
+
+  /** The record that a new owner would find, or undefined if too few members answer. */
+  async lookAsOwner(unit: string): Promise<UnitRecord | undefined> {
+    const answers = await this.#parts.witnesses.hearOnce(unit)
+    return answers && this.#recordOf(unit, answers)
+  }
+
+  async isKeptAt(unit: string, member: Member, after?: SnapshotPlace): Promise<boolean> {
+    const { local, peers, witnesses, self } = this.#parts
+    if (member.uid === self().uid || (after !== undefined && !this.#mayHaveGoneOn(unit, member, after)))
+      return false
+    const theirs = await peers.insistAt(member, unit, witnesses.patienceMs)
+    if (theirs === undefined || theirs.snapshots.length === 0) return false
+    // This node's claim records any discard that the member has missed.
+    const own = await local.look(unit).catch(() => undefined)
+    const isTheirs = (mark: SnapshotMark) => theirs.snapshots.some((one) => newestFirst(one, mark) === 0)
+    const newest = own && mergeRecords([own, theirs]).snapshots.find(isTheirs)
+    return newest !== undefined && (after === undefined || goesOnFrom(newest, after))
+  }
+
+  /**
+   * Whether the member can have a snapshot that continues from this one. Within one cluster, a claim always
+   * finds the latest. But the previous cluster may have shrunk to holders that were absent at formation.
+   */
+  #mayHaveGoneOn(unit: string, { nodeId }: Member, { owner }: SnapshotPlace): boolean {
+    const { holders, affiliationOf } = this.#parts
+    const wasHolder = nodeId === owner.nodeId || holders.of(unit)?.at.includes(nodeId) === true
+    return wasHolder && affiliationOf(owner.uid) === 'stranger'
+  }
+
+  async #recordOf(unit: string, answers: readonly Answer[]): Promise<UnitRecord> {
+    const { local, holders, witnesses, self, affiliationOf } = this.#parts
+    const own = await orRefusal(local.look(unit))
+    const records = answers.flatMap((one) => {
+      const record = readRecord(one.answer)
+      return record === undefined
+        ? []
+        : [{ names: namesOf(one), record, strangers: testimonyOf(one).strangers }]
+    })
+    const names = namesOf({ member: self(), answer: await witnesses.testimony(unit) })
+    if (!(own instanceof SkeinError))
+      records.push({ names, record: own, strangers: strangersIn(own, affiliationOf) })
+    const { claim, snapshots } = mergeRecords(records.map(({ record }) => record))
+    const losers = losingSnapshots(snapshots, this.#parts.history?.())
+    const ranked = losers && [...snapshots.filter((mark) => !losers.includes(mark)), ...losers]
+    const merged = { claim, snapshots: ranked ?? ownFirst(snapshots, records, affiliationOf) }
+    const members = answers.map(({ member }) => member)
+    for (const mark of merged.snapshots) this.#foundAmong.set(mark, members)
+    const owns = [holders.own(unit), ...answers.map((one) => testimonyOf(one).ownHolders)]
+    const holding = holders.awaited(unit, owns)
+    // Safety: without an index entry, the latest snapshot may be on the unreadable local disk.
+    if (own instanceof SkeinError && holding === undefined) throw own
+    if (holding !== undefined && losers?.some((mark) => compareClaims(mark, holding) === 0)) return merged
+    // A demoted snapshot of another cluster is no evidence of a later owner.
+    const [first] = merged.snapshots
+    const isOwnHolding =
+      holding !== undefined && (owns.includes(holding) || affiliationOf(holding.owner.uid) === 'member')
+    const whole = (mark: SnapshotMark) => snapshots.find((one) => newestFirst(one, mark) === 0) ?? mark
+    const counts = (mark: SnapshotMark) =>
+      !isOwnHolding ||
+      (compareClaims(mark, first ?? mark) <= 0 && !beganWithout(whole(mark), holding, affiliationOf))
+    const found = records.flatMap(({ names, record }) =>
+      names.map((name) => [name, record.snapshots.find(counts)] as const),
+    )
+    const isOver = holding !== undefined && isDiscarded(holding, merged.claim?.discarded)
+    return isOver || isLastFound(holding, found) ? merged : { ...merged, missing: holding }
+  }
+
+  async claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
+    const { local, peers } = this.#parts
+    const [standing, answers] = await Promise.all([
+      orRefusal(local.claim(unit, claim)),
+      peers.askAll({ type: 'claim', unit, claim }),
+    ])
+    if (!(standing instanceof SkeinError) && compareClaims(standing, claim) !== 0) return standing
+    const claims = answers.map(({ answer }) => answer).filter(isClaim)
+    if (standing instanceof SkeinError && claims.length === 0) throw standing
+    return claims.reduce(later, claim)
+  }
+
+  async keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined> {
+    const { local, peers, holders, witnesses, copies, self } = this.#parts
+    this.#begun.delete(unit)
+    this.#begun.set(unit, mark)
+    forgetFirst(this.#begun)
+    const candidates = inOrder(unit, peers.places, [self()])
+    const wanted = Math.min(copies, candidates.length)
+    const header = await snapshotHeader(unit, mark, bytes)
+    const copy = async (): Promise<Kept | undefined> => {
+      // If a member fails, try the next candidate.
+      for (let to = candidates.shift(); to !== undefined; to = candidates.shift()) {
+        const verdict = await peers.give(to, 'keep', [header, bytes])
+        if (verdict !== undefined) return { nodeId: to.nodeId, later: verdict.later }
+      }
+      return undefined
+    }
+    const [standing, ...given] = await Promise.all([
+      orRefusal(local.keep(unit, mark, bytes)),
+      ...Array.from({ length: copies }, copy),
+    ])
+    const isRefused = standing instanceof SkeinError
+    if (standing !== undefined && !isRefused) return standing
+    if (isRefused) given.push(await copy())
+    const kept = given.filter((one) => one !== undefined)
+    const forbidding = kept.map((one) => one.later).filter(isClaim)
+    if (forbidding.length > 0) {
+      const last = forbidding.reduce(later)
+      await orRefusal(local.claim(unit, last))
+      return last
+    }
+    const others = kept.map(({ nodeId }) => nodeId)
+    if (isRefused && others.length === 0) throw standing
+    await witnesses.tell(unit, mark, isRefused ? others : [self().nodeId, ...others])
+    const next = holders.after(unit, mark)
+    if (next !== undefined) return { fence: next.fence, owner: next.owner, from: 0 }
+    this.#count(isRefused, others.length)
+    if (others.length < wanted) this.#parts.refused?.()
+    return undefined
+  }
+
+  async read(unit: string, mark: SnapshotMark): Promise<Uint8Array | undefined> {
+    const { local, peers, holders } = this.#parts
+    const own = await orRefusal(local.read(unit, mark))
+    if (own !== undefined && !(own instanceof SkeinError)) return own
+    const { at = [] } = holders.of(unit) ?? {}
+    const isHolder = ({ nodeId }: Member) => at.includes(nodeId)
+    const silent: string[] = []
+    const members = this.#foundAmong.get(mark) ?? peers.others
+    for (const member of members.toSorted((a, b) => Number(isHolder(b)) - Number(isHolder(a)))) {
+      const bytes = await peers.readAt(member, unit, mark)
+      if (bytes === 'failed') silent.push(member.nodeId)
+      else if (bytes !== undefined) return bytes
+    }
+    if (own instanceof SkeinError) throw own
+    if (silent.length > 0)
+      throw new SkeinError(
+        'ERR_SKEIN_STORAGE',
+        `${silent.join()} did not give the last snapshot of ${unit}, and may have it; it is asked again`,
+        { retryable: true },
+      )
+    return undefined
+  }
+
+  async discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined> {
+    const { local, peers, holders } = this.#parts
+    const standing = await local.discard(unit, claim)
+    if (standing !== undefined) return standing
+    const answers = await peers.askAll({ type: 'discard', unit, claim })
+    const forbidding = answers.map(({ answer }) => (answer as Verdict | undefined)?.later).find(isClaim)
+    this.#begun.delete(unit)
+    if (forbidding === undefined) holders.forget(unit)
+    return forbidding
+  }
+
+  close(): Promise<void> {
+    return this.#parts.local.close()
+  }
+
+  #count(isRefused: boolean, others: number): void {
+    const { elsewhere, uncopied } = this.#counts
+    if (isRefused) this.#counts = { elsewhere: elsewhere + 1, uncopied }
+    else if (others === 0) this.#counts = { elsewhere, uncopied: uncopied + 1 }
+  }
+}
+
+interface Kept extends Verdict {
+  readonly nodeId: string
+}
+
+/** A higher fencing token is not enough: an owner in another cluster may have started from older state. */
+function goesOnFrom(mark: SnapshotMark, earlier: SnapshotPlace): boolean {
+  const order = compareClaims(mark, earlier)
+  return order === 0 ? mark.version > earlier.version : order > 0 && mark.from >= earlier.version
+}
+
+function later(a: ClaimMark, b: ClaimMark): ClaimMark {
+  return compareClaims(a, b) >= 0 ? a : b
+}
+
+/** Returns a storage error instead of throwing it, so that other members can stand in for a failed disk. */
+async function orRefusal<T>(task: Promise<T>): Promise<T | SkeinError> {
+  try {
+    return await task
+  } catch (error) {
+    if (isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE') return error
+    throw error
+  }
+}

@@ -1,0 +1,145 @@
+// Assembles the replicated snapshot store of a node that has a `dataDir`.
+import type { Explained, SnapshotFacts } from '../../../cluster/diagnostics/explanation.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import type { DowningStrategy } from '../../../core/downing/strategy.js'
+import type { Member } from '../../../core/model/model.js'
+import type { Authority } from '../../authority/authority.js'
+import type { HandedDirectory } from '../../directory/directory.js'
+import type { Storage } from '../../storage/storage.js'
+import { type OnMissing, ShelfStore } from '../fenced-store.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { OwnShelf, SnapshotMark, SnapshotPlace } from '../model/backend.js'
+import type { AffiliationOf } from '../model/foreign-snapshots.js'
+import type { SnapshotStore } from '../snapshot-store.js'
+import { keptFacts } from './health.js'
+import { Holders } from './holder-index.js'
+import { CopyCare } from './repair.js'
+import { PeerShelves } from './replica-client.js'
+import { keepCopies, witnessCopies } from './replica-server.js'
+import { CopiedShelf } from './replicated-backend.js'
+import { Succession } from './takeover-guard.js'
+import { Witnesses } from './witnesses.js'
+
+/** A snapshot store on the members' disks. */
+export interface LeavingStore extends SnapshotStore {
+  /** Replicates all local snapshots to other members. Call it after the last write, before leaving. */
+  handOver(signal?: AbortSignal): Promise<void>
+  /**
+   * Whether the member has a snapshot of the unit that is not discarded. False if it does not answer. With
+   * `after`, the snapshot must continue from that one, which must come from an earlier cluster.
+   */
+  isKeptAt(unit: string, member: Member, after?: SnapshotPlace): Promise<boolean>
+  facts(): Explained<SnapshotFacts>
+  /** `snapshotsElsewhere` were saved only on other members, and `snapshotsUncopied` only on this disk. */
+  counters(): Readonly<Record<string, number>>
+}
+
+export interface CopiedOptions {
+  readonly disk: OwnShelf
+  /** The key-value store in the same `dataDir`. */
+  readonly storage: Storage
+  /** Defines the quorum. */
+  readonly downing: DowningStrategy
+  /** The option `acceptOlderSnapshots`. */
+  readonly acceptOlder: boolean
+  readonly copies?: number
+  /** Undefined: leases never apply. */
+  readonly authority?: Authority | undefined
+}
+
+/** Creates the store, and starts accepting replicas from other members. Files are created on first use. */
+export function copiedSnapshots(
+  runtime: ServiceRuntime,
+  directory: HandedDirectory,
+  { disk, storage, downing, acceptOlder, authority, copies = SNAPSHOT_LIMITS.copies }: CopiedOptions,
+): LeavingStore {
+  const { cluster, publish } = runtime
+  cluster.once('listening', () => void disk.prepare?.())
+  const peers = new PeerShelves(runtime)
+  const holders = holdersIn(runtime, directory)
+  const witnesses = new Witnesses({ runtime, peers, holders, downing, storage, authority, acceptOlder })
+  const affiliationOf = affiliationsIn(runtime)
+  const succession = witnesses.haveQuorum ? undefined : new Succession({ cluster, disk, peers, witnesses })
+  keepCopies(cluster, {
+    shelf: disk,
+    holders,
+    authority,
+    affiliationOf,
+    testimony: (unit) => witnesses.testimony(unit),
+  })
+  const copied = new CopiedShelf({
+    local: disk,
+    peers,
+    holders,
+    witnesses,
+    copies,
+    affiliationOf,
+    self: () => cluster.self,
+    history: () => authority?.history,
+    refused: () => care.refused(),
+  })
+  const care: CopyCare = new CopyCare({ disk, copied, peers, holders, runtime, copies })
+  runtime.shutdown?.add('replicateState', (signal) => care.handOver(signal))
+  runtime.shutdown?.reportRisks(() => care.unreplicated)
+  const onMissing: OnMissing = (unit, found, { fence, version, at }) => {
+    const last = { fence, version }
+    publish({
+      type: 'snapshotMissing',
+      unit,
+      last,
+      at,
+      found: found && placeOf(found),
+      isAccepted: acceptOlder,
+    })
+    return acceptOlder
+  }
+  const store = new ShelfStore(copied, publish, onMissing)
+  return {
+    claim: (unit, owner, fence = 0) => {
+      const claim = () => store.claim(unit, owner, fence)
+      return fence > 0 && succession !== undefined ? succession.follow(unit, fence, claim) : claim()
+    },
+    history: (unit) => store.history(unit),
+    holders: (unit) => holders.of(unit)?.at,
+    isKeptAt: (unit, member, after) => copied.isKeptAt(unit, member, after),
+    handOver: (signal) => care.handOver(signal),
+    facts: () => keptFacts(directory, cluster.self.nodeId, disk.fault),
+    counters: () => {
+      const { elsewhere, uncopied } = copied.counts
+      return { snapshotsElsewhere: elsewhere, snapshotsUncopied: uncopied }
+    },
+    close: async () => {
+      await care.close()
+      await store.close()
+    },
+  }
+}
+
+/** Lets a node without local snapshots take part in the quorum of the index. */
+export function witnessSnapshots(
+  runtime: ServiceRuntime,
+  directory: HandedDirectory,
+  authority?: Authority,
+): void {
+  witnessCopies(runtime.cluster, holdersIn(runtime, directory), authority)
+}
+
+function affiliationsIn(runtime: ServiceRuntime): AffiliationOf {
+  return (uid) => runtime.affiliationOf?.(uid) ?? 'forgotten'
+}
+
+function holdersIn(runtime: ServiceRuntime, directory: HandedDirectory): Holders {
+  const { cluster, logger } = runtime
+  const holders = new Holders(directory, affiliationsIn(runtime), (err) =>
+    logger.warn({ err }, 'the directory does not take who has copies of a unit'),
+  )
+  cluster.on('memberUp', ({ member }) => {
+    if (member.uid === cluster.self.uid) holders.rememberOwn()
+  })
+  cluster.on('rejoining', () => holders.forgetOwn())
+  return holders
+}
+
+function placeOf({ fence, version }: SnapshotMark): { readonly fence: number; readonly version: number } {
+  return { fence, version }
+}

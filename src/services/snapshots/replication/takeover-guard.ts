@@ -1,0 +1,95 @@
+/**
+ * Guards a takeover if the downing strategy has no quorum. An isolated owner then saves without replicas, so
+ * the next owner must query it directly. To make the last owner known, each owner registers its claim with
+ * the oldest member before it starts. That member assigns the units, so it is normally reachable.
+ */
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import type { Member } from '../../../core/model/model.js'
+import { SkeinError } from '../../../errors.js'
+import { forgetFirst } from '../cache-limit.js'
+import { readRecord } from '../format/metadata.js'
+import type { Shelf } from '../model/backend.js'
+import { mergeRecords } from '../model/order.js'
+import type { SnapshotClaim } from '../snapshot-store.js'
+import type { PeerShelves } from './replica-client.js'
+import type { Witnesses } from './witnesses.js'
+
+export interface SuccessionParts {
+  readonly cluster: ServiceRuntime['cluster']
+  readonly disk: Shelf
+  readonly peers: PeerShelves
+  readonly witnesses: Witnesses
+}
+
+export class Succession {
+  readonly #parts: SuccessionParts
+  /** This node's latest claim of each unit. */
+  readonly #begun = new Map<string, { readonly uid: string; readonly fence: number }>()
+
+  constructor(parts: SuccessionParts) {
+    this.#parts = parts
+  }
+
+  /**
+   * Runs `claim` for a unit assigned with `fence`. Rejects with `ERR_SKEIN_STORAGE` if a member is silent.
+   */
+  async follow(unit: string, fence: number, claim: () => Promise<SnapshotClaim>): Promise<SnapshotClaim> {
+    const { uid } = this.#parts.cluster.self
+    const last = this.#begun.get(unit)
+    // Consecutive tokens rule out another owner in between, so a local restart needs no other member.
+    const isAgain = last?.uid === uid && fence >= last.fence && fence <= last.fence + 1
+    if (!isAgain) await this.#hearLastOwner(unit)
+    const claimed = await claim()
+    if (!isAgain) await this.#showClaim(unit)
+    this.#begun.set(unit, { uid, fence: claimed.fence })
+    forgetFirst(this.#begun)
+    return claimed
+  }
+
+  async #hearLastOwner(unit: string): Promise<void> {
+    const { cluster, disk, peers, witnesses } = this.#parts
+    const answers = await witnesses.hear(unit)
+    // The claim itself reports a failed disk.
+    const own = await disk.look(unit).catch(() => undefined)
+    const records = [own, ...answers.map(({ answer }) => readRecord(answer))]
+    const last = mergeRecords(records.filter((record) => record !== undefined)).claim?.owner
+    const owner = cluster.state.members.find(({ uid, status }) => uid === last?.uid && status !== 'down')
+    const heard = new Set([cluster.self.uid, ...answers.map(({ member }) => member.uid)])
+    if (owner !== undefined && !heard.has(owner.uid)) throw unheard(unit, owner)
+    // The owner's next incarnation presumably has its disk.
+    const restarted = cluster.state.members.find(
+      ({ nodeId, status }) => nodeId === last?.nodeId && status !== 'down',
+    )
+    for (const member of [restarted, this.#oldest()]) {
+      if (member === undefined || heard.has(member.uid)) continue
+      // Liveness: a failed disk on that member must not block all units.
+      if ((await peers.outcomeAt(member, { type: 'look', unit })) !== 'refused') throw unheard(unit, member)
+    }
+  }
+
+  async #showClaim(unit: string): Promise<void> {
+    const { cluster, disk, peers } = this.#parts
+    const oldest = this.#oldest()
+    // With a failed disk, this node cannot hold the only copy.
+    const claim = (await disk.look(unit).catch(() => undefined))?.claim
+    if (oldest === undefined || oldest.uid === cluster.self.uid || claim === undefined) return
+    if ((await peers.outcomeAt(oldest, { type: 'claim', unit, claim })) === 'silent')
+      throw unheard(unit, oldest)
+  }
+
+  #oldest(): Member | undefined {
+    let oldest: Member | undefined
+    for (const member of this.#parts.cluster.state.members)
+      if (member.status === 'up' && (oldest === undefined || member.upNumber < oldest.upNumber))
+        oldest = member
+    return oldest
+  }
+}
+
+function unheard(unit: string, { nodeId }: Member): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_STORAGE',
+    `unit ${unit} was not claimed: ${nodeId} does not answer, and may be the only one that knows of its last state. It is tried again; if ${nodeId} is lost, down it`,
+    { retryable: true },
+  )
+}

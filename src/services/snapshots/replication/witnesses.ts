@@ -1,0 +1,341 @@
+/**
+ * Writes and reads the holder index with a quorum. Safety: the surviving side of a partition must know where
+ * each unit's latest snapshot is. So a save that changes the holders completes only when a quorum has the new
+ * entry, and a claim reads from a quorum. Any two quorums intersect.
+ */
+
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import type { DowningStrategy } from '../../../core/downing/strategy.js'
+import { compareAddress, type Uid } from '../../../core/model/address.js'
+import type { Member } from '../../../core/model/model.js'
+import { SkeinError } from '../../../errors.js'
+import { AwakeTime } from '../../../time/awake-time.js'
+import type { Authority, IndexQuorum } from '../../authority/authority.js'
+import type { Storage } from '../../storage/storage.js'
+import { forgetFirst } from '../cache-limit.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { SnapshotPlace } from '../model/backend.js'
+import { formerNames, readNames } from './former-node-ids.js'
+import type { Holders } from './holder-index.js'
+import { LateEntry } from './late-join.js'
+import type { Answer, PeerShelves } from './replica-client.js'
+import type { Testimony } from './replica-server.js'
+
+/** How often a write checks for a quorum before all replies have arrived. */
+const LOOKS_MAX = 16
+
+/** In an older cluster, a unit without an entry counts as new, and returning nodes no longer delay it. */
+const YOUNG_MS = 60_000
+
+export interface WitnessParts {
+  readonly runtime: ServiceRuntime
+  readonly peers: PeerShelves
+  readonly holders: Holders
+  readonly downing: DowningStrategy
+  readonly storage: Storage
+  readonly authority?: Authority | undefined
+  readonly acceptOlder?: boolean
+}
+
+export class Witnesses {
+  readonly #runtime: ServiceRuntime
+  readonly #peers: PeerShelves
+  readonly #holders: Holders
+  readonly #downing: DowningStrategy
+  readonly #authority: Authority | undefined
+  readonly #acceptOlder: boolean
+  readonly #isEnough: DowningStrategy['isEnough']
+  /** For each unit, the version of its entry that a quorum has. */
+  readonly #known = new Map<string, number | undefined>()
+  /** The members that have stored each entry. This avoids resending it after every membership change. */
+  readonly #told = new Map<string, { readonly version: number | undefined; readonly uids: readonly Uid[] }>()
+  /** How long this founder has waited for former members. Process pauses do not count. */
+  readonly #founded: AwakeTime
+  /** This node's uid when it formed a cluster. */
+  #founder: Uid | undefined
+  /** The time since each awaited node first joined. */
+  readonly #came = new Map<string, AwakeTime>()
+  readonly #entry: LateEntry
+  #foundedAtMs = 0
+  #awaited: readonly string[] = []
+  /** The awaited nodes that answered during formation. */
+  #returning: ReadonlySet<string> = new Set()
+  #formerly: Promise<readonly string[]> | undefined
+  #isClosed = false
+
+  constructor({ runtime, peers, holders, downing, storage, authority, acceptOlder = false }: WitnessParts) {
+    this.#authority = authority
+    this.#acceptOlder = acceptOlder
+    this.#runtime = runtime
+    this.#peers = peers
+    this.#holders = holders
+    this.#downing = downing
+    this.#founded = new AwakeTime(runtime.clock)
+    this.#entry = new LateEntry(runtime)
+    // With `downAll` no side survives, and any node may restart first, so all members are required.
+    this.#isEnough = downing.name === 'downAll' ? () => false : downing.isEnough?.bind(downing)
+    runtime.cluster.once('listening', () => {
+      this.#formerly = formerNames(
+        storage.part('snapshots'),
+        runtime.cluster.self.nodeId,
+        holders.everybody(),
+      )
+    })
+    runtime.cluster.on('clusterFounded', ({ returning = [] }) => {
+      this.#founder = runtime.cluster.self.uid
+      this.#stopWaiting()
+      // A founder that has lost its disk has no index to take names from.
+      this.#awaited = returning
+      this.#returning = new Set(returning)
+      this.#beginWaiting()
+    })
+    // Restart the wait: `minMembers` may have delayed the founder, and others may find it only now.
+    runtime.cluster.on('memberUp', ({ member }) => {
+      if (member.uid === this.#founder) this.#beginWaiting()
+    })
+    // After a process pause, the founder admits no node until it is confirmed. So restart the wait then.
+    let wasWaiting = false
+    runtime.cluster.on('selfFenced', () => {
+      const waitsLonger = this.#awaited.some((nodeId) => this.#isOnItsWay(nodeId))
+      wasWaiting = this.#founded.elapsedMs <= (waitsLonger ? this.patienceMs : SNAPSHOT_LIMITS.foundedMs)
+    })
+    runtime.cluster.on('selfConfirmed', () => {
+      if (wasWaiting) this.#beginWaiting()
+    })
+    for (const type of ['memberJoined', 'memberUp'] as const)
+      runtime.cluster.on(type, ({ member }) => this.#noteComing(member.nodeId))
+    // After these events, the members that have an entry may no longer be a quorum.
+    for (const type of ['memberUp', 'memberExited', 'memberDowned', 'memberRemoved'] as const)
+      runtime.cluster.on(type, () => this.#known.clear())
+    runtime.cluster.on('closed', () => {
+      this.#isClosed = true
+      this.#stopWaiting()
+    })
+  }
+
+  /** False if the strategy has no quorum, so that the reachable members suffice. */
+  get haveQuorum(): boolean {
+    return this.#isEnough !== undefined
+  }
+
+  /** Long enough for the downing strategy to resolve a partition. */
+  get patienceMs(): number {
+    return this.#downing.stableAfterMs + SNAPSHOT_LIMITS.witnessesMs
+  }
+
+  async testimony(unit: string): Promise<Testimony> {
+    const formerly = await this.#formerly
+    const { uid, status } = this.#runtime.cluster.self
+    // Other members may be up, and ask, before the founder sees itself as up.
+    const isForming = uid === this.#founder && status === 'joining'
+    const isNew =
+      isForming || this.#founded.elapsedMs < SNAPSHOT_LIMITS.foundedMs || this.#hasHolderCome(unit)
+    const awaits = isNew ? this.#awaited : this.#overdue()
+    return {
+      holders: this.#holders.record(unit),
+      ownHolders: this.#holders.own(unit),
+      formerly,
+      awaits,
+      successors: this.#authority?.staleStart?.successors,
+    }
+  }
+
+  #beginWaiting(): void {
+    this.#foundedAtMs = this.#runtime.clock.nowMs()
+    this.#awaited = [...new Set([...this.#holders.everybody(), ...this.#awaited])]
+    if (this.#awaited.length > 0) this.#founded.start(Math.max(SNAPSHOT_LIMITS.foundedMs, this.patienceMs))
+  }
+
+  #stopWaiting(): void {
+    for (const time of [this.#founded, ...this.#came.values()]) time.stop()
+    this.#came.clear()
+  }
+
+  #noteComing(nodeId: string): void {
+    const { cluster, clock } = this.#runtime
+    if (!this.#awaited.includes(nodeId) || this.#came.has(nodeId) || cluster.self.uid !== this.#founder)
+      return
+    const time = new AwakeTime(clock)
+    time.start(SNAPSHOT_LIMITS.foundedMs)
+    this.#came.set(nodeId, time)
+  }
+
+  /**
+   * True if a holder from an earlier cluster has just joined. It may have stopped before the other holders,
+   * which may be about to join with newer state.
+   */
+  #hasHolderCome(unit: string): boolean {
+    // If this node stopped before the first snapshot, any awaited node may be a holder.
+    const isYoung = this.#runtime.clock.nowMs() < this.#foundedAtMs + YOUNG_MS
+    const { owner, at = isYoung ? [...this.#came.keys()] : [] } = this.#holders.of(unit) ?? {}
+    const hasJustCome = (nodeId: string) => Number.isFinite(this.#came.get(nodeId)?.elapsedMs)
+    return at.some(hasJustCome) && !this.#runtime.cluster.state.members.some(({ uid }) => uid === owner?.uid)
+  }
+
+  /**
+   * The nodes that are known to have returned. If they fall silent, wait until they can have been removed.
+   */
+  #overdue(): readonly string[] | undefined {
+    if (this.#founded.elapsedMs >= this.patienceMs) return undefined
+    const { cluster } = this.#runtime
+    const here = new Set(cluster.state.members.map(({ nodeId }) => nodeId))
+    const overdue = this.#awaited.filter((nodeId) => here.has(nodeId) || this.#isOnItsWay(nodeId))
+    return overdue.length > 0 ? overdue : undefined
+  }
+
+  #isOnItsWay(nodeId: string): boolean {
+    const isFounder = this.#runtime.cluster.self.uid === this.#founder
+    return isFounder && this.#returning.has(nodeId) && !this.#came.has(nodeId)
+  }
+
+  /** Reads a unit's records, and retries until a quorum answers. Rejects with `ERR_SKEIN_STORAGE`. */
+  async hear(unit: string): Promise<readonly Answer[]> {
+    let answers: readonly Answer[] = []
+    await this.#until(`unit ${unit} was not claimed`, async () => {
+      const heard = await this.hearOnce(unit)
+      answers = heard ?? []
+      const isTooEarly =
+        !this.#isIndexComplete && this.#entry.mayOthersFollow && this.#holders.of(unit) === undefined
+      return heard !== undefined && !isTooEarly
+    })
+    return answers
+  }
+
+  /** One attempt of `hear`. Returns undefined if too few members answer. */
+  async hearOnce(unit: string): Promise<readonly Answer[] | undefined> {
+    const asked = new Set(this.#peers.witnesses.map(({ uid }) => uid))
+    const quorum = this.#authority?.indexQuorum()
+    let answers = await this.#peers.hearAll(unit, quorum?.stamp)
+    // A member that has joined meanwhile may be the only remaining one with the entry.
+    if (this.#peers.witnesses.some(({ uid }) => !asked.has(uid)))
+      answers = await this.#peers.hearAll(unit, quorum?.stamp)
+    if (answers.some(({ answer }) => answer === false)) return undefined
+    const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.testimony(unit) }]
+    for (const one of answers) this.#holders.learn(one.member.uid, unit, testimonyOf(one).holders)
+    const heard = new Set(all.flatMap(namesOf))
+    if (
+      !this.#areEnough(
+        all.map(({ member }) => member.uid),
+        quorum,
+      )
+    )
+      return undefined
+    if (this.#isIndexComplete) return answers
+    const successors = all.map((one) => testimonyOf(one).successors)
+    if (!this.#acceptOlder && this.#authority?.staleStart?.allowsRestore(successors, heard) === false)
+      return undefined
+    const awaited = all.flatMap((one) => readNames(testimonyOf(one).awaits))
+    return awaited.every((nodeId) => heard.has(nodeId)) && !this.#lacksElder(answers) ? answers : undefined
+  }
+
+  /**
+   * True if this cluster continues the history of an earlier one. A quorum of voters then knows every
+   * snapshot (A4), so the waits for returning members are unnecessary.
+   */
+  get #isIndexComplete(): boolean {
+    const record = this.#authority?.indexQuorum() && this.#authority.record
+    return record !== undefined && this.#runtime.affiliationOf?.(record.history.startedBy) !== 'member'
+  }
+
+  /** True if an older member must still answer. New members can form a quorum without knowing any entry. */
+  #lacksElder(answers: readonly Answer[]): boolean {
+    if (!this.haveQuorum || this.#holders.areHandedOver) return false
+    const { members, self } = this.#runtime.cluster.state
+    const isElder = ({ upNumber }: Member) => upNumber > 0 && upNumber < self.upNumber
+    return members.some(isElder) && !answers.some(({ member }) => isElder(member))
+  }
+
+  /** Resolves when a quorum knows the holders, at once if unchanged. Rejects with `ERR_SKEIN_STORAGE`. */
+  async tell(unit: string, place: SnapshotPlace, at: readonly string[]): Promise<void> {
+    const holders = this.#holders
+    if (holders.says(unit, place, at) && this.#known.get(unit) === holders.versionOf(unit)) return
+    await this.#until(`snapshot ${place.version} of unit ${unit} does not count as kept`, async () => {
+      // Write no entry without a reachable quorum: the next owner would wait for an unacknowledged save.
+      const quorum = this.#authority?.indexQuorum()
+      if (
+        !this.#areEnough(
+          this.#peers.witnesses.map(({ uid }) => uid),
+          quorum,
+        )
+      )
+        return false
+      holders.note(unit, place, at)
+      const version = holders.versionOf(unit)
+      const [isKnown] = await Promise.all([
+        version === undefined || this.#spread(unit, quorum),
+        holders.stored(),
+      ])
+      if (isKnown) this.#known.set(unit, version)
+      return isKnown
+    })
+    forgetFirst(this.#known)
+  }
+
+  /** Sends the entry, and waits for a quorum. If the strategy has none, waits for all reachable members. */
+  #spread(unit: string, quorum: IndexQuorum | undefined): Promise<boolean> {
+    const record = this.#holders.record(unit)
+    const { witnesses } = this.#peers
+    const version = this.#holders.versionOf(unit)
+    const before = this.#told.get(unit)
+    const knowing = new Set(before?.version === version ? before?.uids : [])
+    const told = witnesses.flatMap(({ uid }) => (knowing.has(uid) ? uid : []))
+    this.#told.set(unit, { version, uids: told })
+    forgetFirst(this.#told)
+    let isKnown = told.length > 0 && this.#isEnough !== undefined && this.#areEnough(told, quorum)
+    return new Promise((resolve, reject) => {
+      if (isKnown) resolve(true)
+      const all = witnesses
+        .filter(({ uid }) => !knowing.has(uid))
+        .map(async (member) => {
+          if (await this.#peers.tellHolders(member, unit, record, quorum?.stamp)) told.push(member.uid)
+          // Optimisation: a check scans all members, so a large cluster does not run one for each reply.
+          const isDue = told.length % Math.ceil(witnesses.length / LOOKS_MAX) === 0
+          isKnown ||= isDue && this.#isEnough !== undefined && this.#areEnough(told, quorum)
+          if (isKnown) resolve(true)
+        })
+      Promise.all(all).then(() => resolve(this.#areEnough(told, quorum)), reject)
+    })
+  }
+
+  /** Whether these members and this node are a quorum. */
+  #areEnough(uids: readonly Uid[], quorum: IndexQuorum | undefined): boolean {
+    const { members, self } = this.#runtime.cluster.state
+    const reached = new Set([self.uid, ...uids])
+    if (quorum !== undefined) return quorum.isMetBy(reached)
+    const counted = members
+      .filter(({ upNumber, status }) => upNumber > 0 && status !== 'exiting')
+      .sort((a, b) => compareAddress(a.address, b.address))
+      .map((member) => ({ ...member, reachable: reached.has(member.uid) }))
+    return counted.every(({ reachable }) => reachable) || (this.#isEnough?.(counted, reached) ?? true)
+  }
+
+  async #until(failed: string, isDone: () => Promise<boolean>): Promise<void> {
+    const { clock, cluster } = this.#runtime
+    const { witnessesAgainMs } = SNAPSHOT_LIMITS
+    const { uid } = cluster.self
+    const endMs = clock.nowMs() + this.patienceMs
+    const isMember = () => !this.#isClosed && cluster.self.uid === uid && cluster.self.status !== 'down'
+    while (isMember() && clock.nowMs() < endMs) {
+      if ((await isDone()) && isMember()) return
+      await new Promise<void>((resolve) => void clock.schedule(witnessesAgainMs, resolve))
+    }
+    const why = isMember()
+      ? (this.#authority?.waitText ??
+        `too few members answer for ${this.#downing.name}, and the others may go on without this node`)
+      : 'this node is no member any more'
+    throw new SkeinError(
+      'ERR_SKEIN_STORAGE',
+      `${failed}: ${why}. What was kept before still is; try again when the cluster is whole`,
+      { retryable: true },
+    )
+  }
+}
+
+/** The current and former nodeIds of the member that answered. */
+export function namesOf(one: Answer): readonly string[] {
+  return [one.member.nodeId, ...readNames(testimonyOf(one).formerly)]
+}
+
+export function testimonyOf({ answer }: Answer): Testimony {
+  return answer ?? {}
+}

@@ -1,0 +1,176 @@
+/** Members that keep snapshots in memory, reach each other at once, and fail as the test says. */
+
+import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
+import { SkeinError } from '../../../src/errors.js'
+import type {
+  ClaimMark,
+  OwnShelf,
+  SnapshotMark,
+  UnitRecord,
+} from '../../../src/services/snapshots/model/backend.js'
+import { forbids, mergeRecords, newestFirst } from '../../../src/services/snapshots/model/order.js'
+import { collect } from '../../../src/services/snapshots/replication/replica-server.js'
+import {
+  type CopiedOptions,
+  copiedSnapshots,
+  type LeavingStore,
+} from '../../../src/services/snapshots/replication/replicated-snapshots.js'
+import type { Storage } from '../../../src/services/storage/storage.js'
+import { type CallOptions, failure, ScriptedNode, uidOf } from '../units/scripted-node.js'
+
+export const BYTES = Uint8Array.of(7)
+export const STORAGE = { code: 'ERR_SKEIN_STORAGE', retryable: true }
+export const ownerOf = (nodeId: string) => ({ nodeId, uid: uidOf(nodeId) })
+export const markOf = (nodeId: string, fence = 1, version = 1): SnapshotMark => ({
+  owner: ownerOf(nodeId),
+  fence,
+  version,
+  from: 0,
+  savedAtMs: 5,
+})
+
+export class MemoryShelf implements OwnShelf {
+  fault: string | undefined
+  readonly records = new Map<string, UnitRecord>()
+
+  async look(unit: string): Promise<UnitRecord> {
+    if (this.fault !== undefined) throw new SkeinError('ERR_SKEIN_STORAGE', this.fault, { retryable: true })
+    return this.records.get(unit) ?? mergeRecords([])
+  }
+
+  async claim(unit: string, claim: ClaimMark) {
+    return (await this.#merge(unit, claim, [])).claim!
+  }
+
+  async keep(unit: string, mark: SnapshotMark) {
+    const later = forbids((await this.look(unit)).claim, mark)
+    if (later === undefined) await this.add(unit, mark)
+    return later
+  }
+
+  async add(unit: string, mark: SnapshotMark) {
+    await this.#merge(unit, mark, [mark])
+  }
+
+  /** All have the same bytes. */
+  async read(unit: string, mark: SnapshotMark) {
+    return (await this.look(unit)).snapshots.some((one) => newestFirst(one, mark) === 0) ? BYTES : undefined
+  }
+
+  async discard(unit: string, claim: ClaimMark) {
+    const later = forbids((await this.look(unit)).claim, claim)
+    if (later === undefined) await this.claim(unit, claim)
+    return later
+  }
+
+  async units() {
+    return [...this.records.keys()]
+  }
+
+  async prepare() {}
+
+  async close() {}
+
+  async #merge(unit: string, claim: ClaimMark, snapshots: SnapshotMark[]): Promise<UnitRecord> {
+    const record = mergeRecords([await this.look(unit), { claim, snapshots }])
+    this.records.set(unit, record)
+    return record
+  }
+}
+
+type Chunks = AsyncIterable<Uint8Array>
+
+export class LinkedNode extends ScriptedNode {
+  readonly disk = new MemoryShelf()
+  readonly streams = new Map<string, (incoming: Chunks) => Chunks>()
+  /** The types of the questions and streams that came here. */
+  readonly heard: string[] = []
+  readonly signals: AbortSignal[] = []
+  /** What others get instead of its own answer, by that type. */
+  instead: Record<string, Error | Uint8Array | 'silence'> = {}
+  all: readonly LinkedNode[] = []
+  store!: LeavingStore
+
+  handleStream(topic: string, handler: (incoming: Chunks) => Chunks): void {
+    this.streams.set(topic, handler)
+  }
+
+  override request(to: { uid: string }, topic: string, bytes: Uint8Array, options: CallOptions) {
+    return this.#call(to.uid, JSON.parse(`${bytes}`).type, options, (peer) =>
+      peer.hear(this.nodeId, topic, bytes),
+    )
+  }
+
+  stream(to: { uid: string }, topic: string, source: Chunks, options: CallOptions) {
+    const answer = this.#call(to.uid, topic.split(':').at(-1)!, options, async (peer) => {
+      const handler = peer.streams.get(topic)
+      if (handler === undefined) throw failure('ERR_SKEIN_NO_HANDLER')
+      return collect(handler(source), 10_000)
+    })
+    return {
+      sent: answer.then(() => {}),
+      async *[Symbol.asyncIterator]() {
+        yield await answer
+      },
+    }
+  }
+
+  claim(unit = 'job', fence = 0) {
+    return this.store.claim(unit, ownerOf(this.nodeId), fence)
+  }
+
+  /** Its directory says that these have this snapshot of `job`. */
+  believe({ fence, version, owner }: SnapshotMark, at: string): void {
+    this.directory.put('kept/job', { fence, version, ...owner, at: [...at] })
+  }
+
+  async #call(
+    uid: string,
+    type: string,
+    { signal, timeoutMs }: CallOptions,
+    task: (peer: LinkedNode) => Promise<Uint8Array>,
+  ): Promise<Uint8Array> {
+    const peer = this.all.find(({ nodeId }) => uidOf(nodeId) === uid)!
+    peer.heard.push(type)
+    if (signal !== undefined) peer.signals.push(signal)
+    const instead = peer.instead[type]
+    if (instead instanceof Error) throw instead
+    if (instead === 'silence')
+      return new Promise((_resolve, reject) => {
+        signal?.addEventListener('abort', () => reject(failure('ERR_SKEIN_ABORTED')))
+        if (timeoutMs !== undefined)
+          this.clock.schedule(timeoutMs, () => reject(failure('ERR_SKEIN_TIMEOUT')))
+      })
+    return (
+      instead ??
+      task(peer).catch((error) => {
+        throw error.code === 'ERR_SKEIN_NO_HANDLER' ? error : failure('ERR_SKEIN_REMOTE_ERROR')
+      })
+    )
+  }
+}
+
+interface LinkOptions extends Partial<Pick<CopiedOptions, 'copies' | 'acceptOlder'>> {
+  readonly downing?: Partial<DowningStrategy>
+}
+
+/** Unless `downing` says otherwise there is no quorum. */
+export function linked(nodeIds: string, options: LinkOptions = {}) {
+  const all = [...nodeIds].map((nodeId) => new LinkedNode(nodeIds, nodeId))
+  const downing = { name: 'custom', stableAfterMs: 1000, ...options.downing } as DowningStrategy
+  const storage = { part: () => ({ get: async () => {}, write: async () => {} }) } as unknown as Storage
+  for (const node of all) {
+    node.all = all
+    node.store = copiedSnapshots(node.runtime, node.directory, {
+      acceptOlder: false,
+      ...options,
+      disk: node.disk,
+      storage,
+      downing,
+    })
+  }
+  const [a, b, c, d] = all as [LinkedNode, LinkedNode, LinkedNode, LinkedNode]
+  const having = (unit = 'job') =>
+    all.flatMap(({ disk, nodeId }) => (disk.records.get(unit)?.snapshots.length ? [nodeId] : [])).join('')
+  return { a, b, c, d, all, having }
+}

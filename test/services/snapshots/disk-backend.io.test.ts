@@ -1,0 +1,205 @@
+/** The files of a unit: which are made, which go, and what becomes of damaged ones. */
+import { appendFile, cp, mkdir, readdir, rm, symlink, utimes, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { shelfIn } from '../../../src/services/snapshots/disk/disk-backend.js'
+import {
+  claimFile,
+  DAMAGED,
+  folderOf,
+  snapshotFile,
+} from '../../../src/services/snapshots/format/file-names.js'
+import { snapshotHeader } from '../../../src/services/snapshots/format/snapshot-file.js'
+import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
+import type { SnapshotMark } from '../../../src/services/snapshots/model/backend.js'
+import type { StorageFault } from '../../../src/services/storage/faults.js'
+import { makeFolder } from '../storage/folder.js'
+import { lower, uidOf } from '../units/scripted-node.js'
+import { BYTES, markOf, ownerOf, STORAGE } from './backends.js'
+
+const MARK = markOf('a')
+const fileOf = (mark: SnapshotMark) => snapshotFile({ ...mark, ...mark.owner })
+const claimOf = (mark: SnapshotMark) => claimFile({ ...mark, ...mark.owner })
+
+/** With these files of `job`, as an earlier process has left them. */
+async function disk(claims: SnapshotMark[] = [], marks: SnapshotMark[] = []) {
+  const parent = await makeFolder()
+  const root = join(parent, 'snapshots')
+  const path = (name = '') => join(root, folderOf('job'), name)
+  const write = async (name: string, mark: SnapshotMark, unit = 'job') => {
+    await mkdir(path(), { recursive: true })
+    await writeFile(path(name), [await snapshotHeader(unit, mark, BYTES), BYTES])
+  }
+  for (const mark of claims) await write(claimOf(mark), mark)
+  for (const mark of marks) await write(fileOf(mark), mark)
+  const faults: StorageFault[] = []
+  const open = () => {
+    const shelf = shelfIn(parent, (fault) => faults.push(fault))
+    onTestFinished(() => shelf.close())
+    return shelf
+  }
+  return {
+    shelf: open(),
+    open,
+    parent,
+    root,
+    path,
+    write,
+    faults,
+    names: async () => (await readdir(path())).sort(),
+  }
+}
+
+test('the last claim stands against one of the same fence, and a higher one replaces all', async () => {
+  const { shelf, names } = await disk([markOf('a', 9), markOf('a', 10), { ...markOf('b', 10), from: 3 }])
+  expect(await shelf.claim('job', markOf('c', 10))).toEqual({ fence: 10, owner: ownerOf('b'), from: 3 })
+  await shelf.claim('job', markOf('a', 11))
+  expect(await names()).toEqual([claimOf(markOf('a', 11))])
+})
+
+test('a snapshot brings its claim along; a copy of an earlier one is taken, and changes no claim', async () => {
+  const { shelf } = await disk()
+  for (const fence of [2, 3]) {
+    await shelf.keep('job', markOf('b', fence), BYTES)
+    expect(await shelf.keep('job', MARK, BYTES)).toMatchObject({ fence })
+  }
+  await shelf.add('job', MARK, BYTES)
+  expect(await shelf.look('job')).toMatchObject({ claim: { fence: 3 }, snapshots: [{}, {}, MARK] })
+})
+
+test('the origins of a snapshot are there after a restart', async () => {
+  const { shelf, open } = await disk()
+  const mark = { ...markOf('b', 2), origins: [{ fence: 1, uid: MARK.owner.uid, version: 7 }] }
+  await shelf.keep('job', mark, BYTES)
+  await shelf.close()
+  expect((await open().look('job')).snapshots).toEqual([mark])
+})
+
+test('what is discarded goes with the claim that says so, and stays away under the next', async () => {
+  const later = markOf('a', 1, 2)
+  const { shelf, names } = await disk([MARK], [MARK, later])
+  await shelf.claim('job', { ...markOf('b', 2), discarded: MARK })
+  await shelf.claim('job', markOf('c', 3))
+  await shelf.add('job', MARK, BYTES)
+  expect(await names()).toEqual([fileOf(later), claimOf(markOf('c', 3))])
+})
+
+test('a discard leaves the claim alone', async () => {
+  const { shelf, names, write } = await disk([MARK], [MARK, markOf('a', 1, 2)])
+  await write(fileOf(MARK) + DAMAGED, MARK)
+  await shelf.discard('job', { ...MARK, discarded: MARK })
+  expect([await names(), (await shelf.look('job')).claim?.discarded]).toEqual([[claimOf(MARK)], MARK])
+})
+
+test('a snapshot that comes twice costs no other; leftovers go as far as they can', async () => {
+  const second = markOf('a', 1, 2)
+  const { shelf, names, write, path } = await disk([MARK], [MARK, second])
+  await write('y.unfinished', MARK)
+  await mkdir(path('x.unfinished'))
+  await shelf.keep('job', second, BYTES)
+  expect(await names()).toEqual([fileOf(MARK), fileOf(second), claimOf(MARK), 'x.unfinished'])
+})
+
+test.each(['longer', 'foreign', 'empty'])('a file that is %s is set aside, and told of once', async (how) => {
+  const { shelf, path, write, faults } = await disk([], [MARK])
+  const file = path(fileOf(MARK))
+  if (how === 'longer') await appendFile(file, 'x')
+  else if (how === 'foreign') await write(fileOf(MARK), MARK, 'other')
+  else await writeFile(file, '')
+  for (const _ of [1, 2]) expect((await shelf.look('job')).snapshots).toEqual([])
+  expect(faults).toMatchObject([{ path: file, setAside: file + DAMAGED }])
+  expect(await shelf.read('job', MARK)).toBeUndefined()
+})
+
+test.each(['set aside', 'removed', 'one of too many'])(
+  'a file that was %s is looked at anew',
+  async (how) => {
+    const { shelf, path, faults } = await disk([MARK], [MARK])
+    const damage = () => writeFile(path(fileOf(MARK)), 'x')
+    if (how === 'one of too many') lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
+    await shelf.look('job')
+    await damage()
+    if (how === 'set aside') expect(await shelf.read('job', MARK)).toBeUndefined()
+    if (how === 'removed') await shelf.discard('job', MARK)
+    await damage()
+    expect([(await shelf.look('job')).snapshots, faults.length]).toEqual([[], how === 'set aside' ? 2 : 1])
+  },
+)
+
+test('a damaged claim still fences, and is told of once', async () => {
+  const later = markOf('b', 2)
+  const { shelf, path, faults } = await disk([later])
+  await writeFile(path(claimOf(later)), 'x')
+  for (const _ of [1, 2])
+    expect(await shelf.keep('job', MARK, BYTES)).toMatchObject({ fence: 2, owner: { uid: uidOf('b') } })
+  expect(faults).toHaveLength(1)
+})
+
+test('what cannot be read is not taken for missing, and a claim that cannot be written is a fault', async () => {
+  const { shelf, path } = await disk()
+  for (const name of [fileOf(MARK), `${claimOf(MARK)}.unfinished`])
+    await mkdir(path(name), { recursive: true })
+  await expect(shelf.read('job', MARK)).rejects.toMatchObject(STORAGE)
+  expect(shelf.fault).toBeUndefined()
+  await expect(shelf.claim('job', MARK)).rejects.toMatchObject(STORAGE)
+  expect(shelf.fault).toBeDefined()
+})
+
+test('units are found by any whole snapshot in their own folder', async () => {
+  const { shelf, path, root } = await disk([], [MARK, markOf('a', 1, 2)])
+  await writeFile(path(fileOf(MARK)), 'x')
+  await cp(path(), join(root, 'backup'), { recursive: true })
+  await writeFile(join(root, 'file'), '')
+  expect(await shelf.units()).toEqual(['job'])
+  await rm(path(), { recursive: true })
+  expect(await shelf.units()).toEqual([])
+})
+
+test('preparing makes nothing, takes a folder that is there, and never fails', async () => {
+  const { shelf, open, parent, root } = await disk()
+  await shelf.prepare?.()
+  expect([await shelf.units(), await readdir(parent)]).toEqual([[], []])
+  await mkdir(root)
+  await shelf.prepare?.()
+  const second = open()
+  await second.prepare?.()
+  await expect(second.look('job')).rejects.toThrow()
+})
+
+test('a folder that takes not even its lock has nothing of a new unit, and says why', async () => {
+  const { shelf, root, path } = await disk()
+  await mkdir(join(root, 'lock', 'LOCK'), { recursive: true })
+  expect(await shelf.look('job')).toEqual({ claim: undefined, snapshots: [] })
+  expect(shelf.fault).toMatch(/Is a directory/)
+  await expect(shelf.claim('job', MARK)).rejects.toMatchObject(STORAGE)
+  await mkdir(path())
+  await expect(shelf.look('job')).rejects.toMatchObject(STORAGE)
+})
+
+test('a close finishes what is under way, and takes no more', async () => {
+  const { shelf, open } = await disk()
+  await shelf.look('job')
+  const kept = vi.fn()
+  void shelf.keep('job', MARK, BYTES).then(kept)
+  await new Promise(setImmediate)
+  await shelf.close()
+  expect(kept).toHaveBeenCalled()
+  await expect(shelf.look('job')).rejects.toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
+  expect((await open().look('job')).snapshots).toEqual([MARK])
+})
+
+test('an old snapshot without a claim is no unit that is done', async () => {
+  const { shelf, path } = await disk([], [MARK])
+  await utimes(path(fileOf(MARK)), 1, 1)
+  expect(await shelf.read('job', MARK)).toEqual(BYTES)
+})
+
+test('a folder that could not be looked through is not left locked', async () => {
+  const { path, open } = await disk()
+  await mkdir(path(), { recursive: true })
+  await symlink(path('nowhere'), path(claimOf(MARK)))
+  const shelf = open()
+  await expect(shelf.look('job')).rejects.toMatchObject(STORAGE)
+  await rm(path(claimOf(MARK)))
+  expect((await shelf.look('job')).snapshots).toEqual([])
+})

@@ -1,0 +1,249 @@
+/** A store over a shelf, and a shelf over objects, where these fail or others are faster. */
+import { describe, expect, test, vi } from 'vitest'
+import { InvalidOptionError } from '../../../src/options/invalid-option.js'
+import { ShelfStore } from '../../../src/services/snapshots/fenced-store.js'
+import { folderOf } from '../../../src/services/snapshots/format/file-names.js'
+import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
+import { ObjectShelf } from '../../../src/services/snapshots/object/object-backend.js'
+import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
+import type { ObjectStore } from '../../../src/services/snapshots/object/object-store.js'
+import { redisSnapshots } from '../../../src/services/snapshots/object/redis-snapshots.js'
+import { UnusedObjects } from '../../../src/services/snapshots/object/unused-objects.js'
+import { json } from '../../../src/services/snapshots/replication/replica-server.js'
+import { lower, outcome, uidOf } from '../units/scripted-node.js'
+import { BYTES, MemoryShelf, markOf, ownerOf, STORAGE } from './backends.js'
+
+const [A, MARK] = [ownerOf('a'), markOf('a')]
+const boom = new Error('boom')
+
+describe('a store', () => {
+  function stored() {
+    const [shelf, onConflict] = [new MemoryShelf(), vi.fn()]
+    return { shelf, onConflict, store: new ShelfStore(shelf, onConflict) }
+  }
+
+  test('refuses what is no owner, fence, unit or snapshot', async () => {
+    const { store } = stored()
+    const claim = await store.claim('x'.repeat(255), A)
+    const calls = [
+      store.claim('job', { ...A, uid: 'a' }),
+      store.claim('job', A, -1),
+      store.history('x'.repeat(256)),
+      claim.save({ length: 2 ** 30 + 1 } as Uint8Array),
+    ]
+    for (const error of await Promise.all(calls.map(outcome)))
+      expect(error).toBeInstanceOf(InvalidOptionError)
+    expect(await claim.save(Uint8Array.of())).toBe(1)
+  })
+
+  test('gives the same fence again to its owner alone', async () => {
+    const { store } = stored()
+    const claims = await Promise.all([...'aabb'].map((nodeId) => store.claim('job', ownerOf(nodeId), 5)))
+    expect(claims.map(({ fence }) => fence)).toEqual([5, 5, 6, 7])
+  })
+
+  test('gives up where others are always faster', async () => {
+    const { store, shelf } = stored()
+    const claim = vi.spyOn(shelf, 'claim').mockResolvedValue(markOf('f', 9))
+    await expect(store.claim('job', A)).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED', retryable: true })
+    expect(claim).toHaveBeenCalledTimes(16)
+  })
+
+  test('refuses a replaced owner whatever its fence, for as many units as it remembers', async () => {
+    lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
+    const { store, shelf } = stored()
+    await store.claim('job', A)
+    await shelf.claim('job', { ...markOf('a', 2), owner: { ...A, uid: uidOf('f') } })
+    await expect(store.claim('job', A, 5)).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+    await store.claim('other', A)
+    expect((await store.claim('job', A, 5)).fence).toBe(5)
+  })
+
+  test('goes on from the newest that can be read, above all fences, and tells of the conflicts of that', async () => {
+    const { store, shelf, onConflict } = stored()
+    const snapshots = [
+      markOf('d', 7, 9),
+      { ...markOf('c', 3, 4), from: 2 },
+      markOf('c', 3, 3),
+      markOf('b', 2, 6),
+      markOf('b', 2, 5),
+      markOf('a', 2, 3),
+      markOf('a', 1, 2),
+    ]
+    shelf.records.set('job', { claim: undefined, snapshots })
+    vi.spyOn(shelf, 'read').mockImplementation(async (_unit, { fence }) => (fence === 7 ? undefined : BYTES))
+    expect(await store.history('job')).toHaveLength(6)
+    const claim = await store.claim('job', A)
+    expect(claim.snapshot).toEqual({
+      unit: 'job',
+      fence: 3,
+      version: 4,
+      owner: ownerOf('c'),
+      savedAtMs: 5,
+      bytes: BYTES,
+    })
+    expect(onConflict.mock.calls.flat()).toEqual(
+      [6, 3].map((version) => ({
+        type: 'snapshotConflict',
+        unit: 'job',
+        kept: { fence: 3, version: 4 },
+        other: { fence: 2, version },
+      })),
+    )
+    await claim.save(BYTES)
+    expect((await shelf.look('job')).snapshots[0]).toMatchObject({ fence: 8, version: 5, from: 9 })
+  })
+
+  test('gives no version twice, and hands on only a discard that was done', async () => {
+    const { store, shelf } = stored()
+    const keep = vi.spyOn(shelf, 'keep').mockRejectedValueOnce(boom)
+    vi.spyOn(shelf, 'discard').mockRejectedValueOnce(boom)
+    const claim = await store.claim('job', A)
+    for (const method of ['save', 'discard', 'save', 'discard', 'save'] as const)
+      await outcome(claim[method](BYTES))
+    await (await store.claim('job', A)).save(BYTES)
+    expect(keep.mock.calls.map(([, mark]) => [mark.version, mark.discarded?.version])).toEqual([
+      [1, undefined],
+      [2, undefined],
+      [3, 2],
+      [4, 2],
+    ])
+  })
+})
+
+describe('a shelf of objects', () => {
+  const RECORD = `skein/${folderOf('job')}/unit.json`
+  function bucket() {
+    const objects = new Map<string, Uint8Array>()
+    const store = {
+      get: vi.fn<ObjectStore['get']>(async (key) =>
+        objects.has(key) ? { bytes: objects.get(key)!, etag: 'tag' } : undefined,
+      ),
+      put: vi.fn<ObjectStore['put']>(async (key, bytes) => objects.set(key, bytes).has(key)),
+      delete: vi.fn<ObjectStore['delete']>(async (key) => void objects.delete(key)),
+    }
+    return { objects, store, shelf: new ObjectShelf(store, 'skein/') }
+  }
+
+  test.each([
+    [undefined, 'skein/'],
+    ['own/', 'own/'],
+  ])('with the prefix %s writes under %s', async (prefix, used) => {
+    const { store, objects } = bucket()
+    await (await objectSnapshots(store, { prefix }).claim('job', A)).save(BYTES)
+    expect([...objects.keys()]).toEqual(
+      ['unit.json', `1.${A.uid}.1.snapshot`].map((name) => `${used}${folderOf('job')}/${name}`),
+    )
+    expect(store.put.mock.calls.map((call) => call[2])).toEqual([
+      { ifNoneMatch: '*' },
+      {},
+      { ifMatch: 'tag' },
+    ])
+    expect(() => objectSnapshots(store, { prefix: 'x'.repeat(256) })).toThrow(InvalidOptionError)
+  })
+
+  test('gives up where nothing is taken', async () => {
+    const { store, shelf } = bucket()
+    store.put.mockResolvedValue(false)
+    await expect(shelf.claim('job', MARK)).rejects.toMatchObject(STORAGE)
+    await expect(shelf.keep('job', MARK, BYTES)).rejects.toMatchObject(STORAGE)
+    expect(store.put).toHaveBeenCalledTimes(33)
+  })
+
+  test('does not touch a record that is damaged, or cannot be read', async () => {
+    const { store, shelf, objects } = bucket()
+    objects.set(RECORD, BYTES)
+    await expect(shelf.claim('job', MARK)).rejects.toMatchObject({ ...STORAGE, retryable: false })
+    store.get.mockRejectedValue(boom)
+    await expect(shelf.claim('job', MARK)).rejects.toMatchObject({ ...STORAGE, cause: boom })
+    await expect(shelf.read('job', MARK)).rejects.toMatchObject({ ...STORAGE, cause: boom })
+    expect(store.put).not.toHaveBeenCalled()
+  })
+
+  test.each([{ name: 'AccessDenied' }, { $metadata: { httpStatusCode: 403 } }])(
+    'takes %j for no record, unless there is one',
+    async (cause) => {
+      const { store, shelf } = bucket()
+      store.get.mockRejectedValue(cause)
+      store.put.mockResolvedValueOnce(false)
+      await expect(shelf.claim('job', MARK)).rejects.toMatchObject({ ...STORAGE, cause })
+      await shelf.claim('job', MARK)
+      await expect(shelf.look('job')).rejects.toMatchObject({ ...STORAGE, cause })
+    },
+  )
+
+  test.each([MARK, undefined])(
+    'holds on to a claim that the store has forgotten, and deletes what it refuses (%#)',
+    async (claim) => {
+      const { shelf, objects } = bucket()
+      const later = await shelf.claim('job', markOf('b', 2))
+      objects.set(RECORD, json({ claim, snapshots: [], unused: [null] }))
+      expect([
+        await shelf.claim('job', markOf('c', 2)),
+        await shelf.keep('job', MARK, BYTES),
+        objects.size,
+      ]).toEqual([later, later, 1])
+    },
+  )
+
+  test('forgets the unit that it has not seen for longest', async () => {
+    lower(SNAPSHOT_LIMITS, { unitsKnownMax: 2 })
+    const { shelf, objects } = bucket()
+    for (const unit of 'xyxz') await shelf.claim(unit, MARK)
+    objects.clear()
+    await expect(shelf.look('x')).rejects.toMatchObject({ ...STORAGE, retryable: false })
+    expect((await shelf.look('y')).claim).toBeUndefined()
+  })
+
+  test('deletes what the owner before wrote and never named, and all that is discarded', async () => {
+    const { shelf, store, objects } = bucket()
+    await shelf.claim('job', MARK)
+    await shelf.keep('job', MARK, BYTES)
+    store.get.mockRejectedValueOnce(boom)
+    await outcome(shelf.keep('job', markOf('a', 1, 2), BYTES))
+    const next = new ObjectShelf(store, 'skein/')
+    await next.claim('job', markOf('b', 2))
+    expect(objects.size).toBe(2)
+    await next.discard('job', markOf('b', 2))
+    expect([objects.size, await next.read('job', MARK)]).toEqual([1, undefined])
+  })
+
+  test('remembers the last unused objects of the last units, until they are deleted', async () => {
+    lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1, unusedMax: 2 })
+    const unused = new UnusedObjects((_unit, { version }) => `${version}`)
+    const marks = [1, 2, 3].map((version) => markOf('a', 1, version))
+    for (const unit of 'xy') unused.touch(unit, marks)
+    expect([unused.of('x', []), unused.of('y', [])]).toEqual([[], marks.slice(1)])
+    await unused.clear('y', marks, (key) => (key === '2' ? Promise.reject(boom) : Promise.resolve()))
+    for (const _ of [1, 2]) unused.touch('y', [MARK])
+    expect(unused.of('y', [])).toEqual([marks[1]])
+  })
+})
+
+describe('Redis', () => {
+  const redis = (info: string | undefined, found: unknown[] = [null, null]) =>
+    redisSnapshots({
+      sendCommand: async ([word]) =>
+        word === 'INFO' ? (info ?? Promise.reject(boom)) : word === 'HMGET' ? found : 0,
+    })
+  test.each([
+    ['maxmemory:9\r\nmaxmemory_policy:allkeys-lfu', 'evicts'],
+    ['maxmemory:0\r\nmaxmemory_policy:allkeys-lru', 'others change it'],
+    ['maxmemory:9\r\nmaxmemory_policy:volatile-lru', 'others change it'],
+    [undefined, 'others change it'],
+  ])('that says %j and takes nothing: %s', async (info, text) => {
+    await expect(redis(info).claim('job', A)).rejects.toMatchObject({
+      ...STORAGE,
+      message: expect.stringContaining(text),
+    })
+  })
+
+  test('has no half objects, and needs a client that gives bytes', async () => {
+    for (const half of [
+      [null, json(1)],
+      [json(1), null],
+    ])
+      expect(await redis('', half).history('job')).toEqual([])
+    await expect(redis('', ['tag', '{}']).history('job')).rejects.toThrow('version 5')
+  })
+})

@@ -1,0 +1,206 @@
+/** What members ask each other about snapshots, and what is made of each answer. */
+import { describe, expect, test, vi } from 'vitest'
+import type { Member } from '../../../src/core/model/model.js'
+import { InvalidOptionError } from '../../../src/options/invalid-option.js'
+import { snapshotHeader } from '../../../src/services/snapshots/format/snapshot-file.js'
+import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
+import { PeerShelves } from '../../../src/services/snapshots/replication/replica-client.js'
+import { collect, json, WIRE_TOPICS } from '../../../src/services/snapshots/replication/replica-server.js'
+import { witnessSnapshots } from '../../../src/services/snapshots/replication/replicated-snapshots.js'
+import { failure, gate, lower, member, outcome, settled } from '../units/scripted-node.js'
+import { BYTES, type LinkedNode, linked, markOf } from './backends.js'
+
+const [B, MARK] = [member('b'), markOf('a')]
+const LOOK = { type: 'look', unit: 'job' } as const
+
+function pair() {
+  const nodes = linked('abc')
+  return { ...nodes, peers: new PeerShelves(nodes.a.runtime) }
+}
+
+describe('another member', () => {
+  test.each(['leaving', 'exiting', 'down', 'removed'] as const)(
+    'that is %s is asked, and given nothing',
+    (status) => {
+      const { a, peers } = pair()
+      a.change('c', { status })
+      expect([peers.others.length, peers.places]).toEqual([2, [B]])
+    },
+  )
+
+  test.each<[string, (peers: PeerShelves) => Promise<unknown>, unknown]>([
+    ['lookAt', (peers) => peers.lookAt(B, 'job'), undefined],
+    ['newestAt', (peers) => peers.newestAt(B, ['job']), undefined],
+    ['readAt', (peers) => peers.readAt(B, 'job', MARK), undefined],
+    ['copyTo', (peers) => peers.copyTo({ member: B, cares: true }, 'job', MARK, BYTES), false],
+    ['tellHolders', (peers) => peers.tellHolders(B, 'job', {}), true],
+    ['hearAll', async (peers) => (await peers.hearAll('job'))[0], { member: B, answer: {} }],
+  ])('without a disk is found out by %s, and remembered until it is removed', async (_name, ask, result) => {
+    const { a, b, peers } = pair()
+    const boom = new Error('no failure of messaging')
+    b.instead = { look: boom, newest: boom, read: boom, copy: boom, holders: boom }
+    await expect(ask(peers)).rejects.toBe(boom)
+    b.instead = {}
+    b.handlers.clear()
+    b.streams.clear()
+    expect(await ask(peers)).toEqual(result)
+    b.heard.length = 0
+    await Promise.all([peers.askAll(LOOK), peers.hearAll('job')])
+    expect([await peers.readAt(B, 'job', MARK), b.heard]).toEqual([undefined, ['look']])
+    a.emit('memberRemoved', { member: B })
+    expect(peers.others).toHaveLength(2)
+  })
+
+  test.each([
+    ['abcdefghi', 2000],
+    ['abcdefghijkl', 2150],
+  ])('among %s is waited for %i ms', async (nodeIds, waitMs) => {
+    const { a, b } = linked(nodeIds)
+    b.instead = { look: 'silence' }
+    const answers = new PeerShelves(a.runtime).askAll(LOOK)
+    await a.pass(waitMs - 1)
+    expect(await outcome(answers)).toBe('pending')
+    await a.pass(1)
+    expect(await answers).toHaveLength(nodeIds.length - 2)
+  })
+
+  test('that fails is left out, and asked again the next time', async () => {
+    const { b, peers } = pair()
+    b.instead = { look: failure('ERR_SKEIN_REMOTE_ERROR'), holders: failure('ERR_SKEIN_REMOTE_ERROR') }
+    expect([await peers.askAll(LOOK), await peers.hearAll('job')].flat()).toHaveLength(2)
+    expect([await peers.tellHolders(B, 'job', {}), peers.others.length, b.heard.length]).toEqual([true, 2, 3])
+  })
+
+  test.each(['unreachable', 'stalled'] as const)(
+    'that is %s is waited for no more; others are',
+    async (reachability) => {
+      const { a, b, c, peers } = pair()
+      const ask = (to: Member) => Promise.all([peers.lookAt(to, 'job'), peers.readAt(to, 'job', MARK)])
+      await ask(B)
+      expect(a.waitMs).toBeUndefined()
+      for (const node of [b, c]) node.instead = { look: 'silence', read: 'silence' }
+      const asked = [B, member('c')].map(ask)
+      a.change('b', { reachability })
+      a.emit(reachability)
+      expect(await Promise.all(asked.map(outcome))).toEqual([[undefined, 'failed'], 'pending'])
+      expect([await outcome(peers.readAt(B, 'job', MARK)), peers.witnesses.length]).toEqual(['failed', 1])
+      expect(b.signals.map(({ aborted }) => aborted)).toEqual([false, false, true, true])
+    },
+  )
+
+  test('has more time for more bytes', async () => {
+    const { a, b, peers } = pair()
+    b.instead = { keep: 'silence', read: 'silence' }
+    void peers.readAt(B, 'job', MARK)
+    expect(a.waitMs).toBe(224_749)
+    const given = peers.give(B, 'keep', [BYTES, new Uint8Array(10_001)])
+    expect(a.waitMs).toBe(10_003)
+    await a.pass(10_003)
+    expect(await outcome(given)).toBeUndefined()
+  })
+
+  test.each([
+    ['xy', 'unknown'],
+    [[MARK], 'unknown'],
+    [
+      [{}, MARK],
+      [undefined, MARK],
+    ],
+  ])('that names %j as its newest two has said %j', async (answer, read) => {
+    const { b, peers } = pair()
+    b.instead['newest'] = json(answer)
+    expect(await peers.newestAt(B, ['x', 'y'])).toEqual(read)
+  })
+})
+
+describe('a member that is asked', () => {
+  const stream = (
+    node: LinkedNode,
+    topic: 'keep' | 'copy' | 'read',
+    ...chunks: (Uint8Array | Promise<Uint8Array>)[]
+  ) => {
+    async function* source() {
+      yield* chunks
+    }
+    return collect(node.streams.get(WIRE_TOPICS[topic])!(source()), 10_000)
+  }
+
+  test.each([
+    null,
+    { ...LOOK, unit: '' },
+    { ...LOOK, type: 'claim', claim: {} },
+    { ...LOOK, type: 'other', claim: MARK },
+    ...['x', [1], [...'123456789']].map((units) => ({ type: 'newest', units })),
+  ])('refuses %j', async (question) => {
+    const { b } = pair()
+    await expect(b.hear('a', WIRE_TOPICS.ask, json(question))).rejects.toThrow(/unit\b|about units|units.*1/)
+    expect(b.disk.records.size).toBe(0)
+  })
+
+  test('names the newest of up to eight units', async () => {
+    const { b, peers } = pair()
+    for (const version of [1, 2]) await b.disk.add('1', markOf('a', 1, version))
+    expect(await peers.newestAt(B, [...'12345678'])).toEqual([markOf('a', 1, 2), ...Array(7)])
+  })
+
+  test('is no witness once its disk is closed', async () => {
+    const { b, peers } = pair()
+    vi.spyOn(b.disk, 'look').mockRejectedValue(failure('ERR_SKEIN_CLOSED'))
+    expect(await peers.hearAll('job')).toHaveLength(1)
+  })
+
+  test.each([true, false])(
+    'takes only a record of the holders, and hands it on (has a disk: %s)',
+    async (hasDisk) => {
+      const { b, peers } = pair()
+      if (!hasDisk) {
+        b.handlers.clear()
+        witnessSnapshots(b.runtime, b.directory)
+      }
+      const holders = { key: 'kept/job', version: 1 }
+      expect([await peers.tellHolders(B, 'job', {}), await peers.tellHolders(B, 'job', holders)]).toEqual([
+        false,
+        true,
+      ])
+      expect((await peers.hearAll('job'))[0]?.answer).toMatchObject({ holders })
+    },
+  )
+
+  test.each(['keep', 'copy'] as const)(
+    'to %s takes all facts, and nothing that is damaged',
+    async (topic) => {
+      const { b } = pair()
+      const mark = { ...markOf('b', 4, 3), from: 2, discarded: MARK }
+      const header = await snapshotHeader('job', mark, BYTES)
+      await expect(stream(b, topic, header, Uint8Array.of(8))).rejects.toThrow('damaged')
+      await expect(stream(b, topic, await snapshotHeader('', mark, BYTES), BYTES)).rejects.toThrow(
+        InvalidOptionError,
+      )
+      await stream(b, topic, header, BYTES)
+      expect((await b.disk.look('job')).snapshots).toEqual([mark])
+    },
+  )
+
+  test('has room for so many bytes of all streams together, again and again', async () => {
+    const { b } = pair()
+    const header = await snapshotHeader('job', MARK, BYTES)
+    lower(SNAPSHOT_LIMITS, { incomingBytesMax: header.length + 1 })
+    for (const _ of [1, 2]) {
+      const rest = gate<Uint8Array>()
+      const first = stream(b, 'keep', header, rest.passed)
+      await settled()
+      await expect(stream(b, 'copy', BYTES, BYTES)).rejects.toThrow('too many')
+      rest.open(BYTES)
+      await first
+    }
+  })
+
+  test('reads no more of a question than a header takes', async () => {
+    const { b } = pair()
+    await expect(stream(b, 'read', new Uint8Array(4096))).rejects.toThrow('no question')
+    await expect(stream(b, 'read', new Uint8Array(4096), BYTES)).rejects.toMatchObject({
+      code: 'ERR_SKEIN_REMOTE_ERROR',
+    })
+    expect(await stream(b, 'read', json({ unit: 'job', mark: MARK }))).toHaveLength(0)
+  })
+})

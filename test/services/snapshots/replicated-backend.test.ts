@@ -1,0 +1,382 @@
+/** Claims, saves and discards where this disk or other members fail, or know better. */
+import { describe, expect, test, vi } from 'vitest'
+import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
+import type { Member } from '../../../src/core/model/model.js'
+import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
+import { json } from '../../../src/services/snapshots/replication/replica-server.js'
+import { failure, gate, lower, outcome, uidOf } from '../units/scripted-node.js'
+import { BYTES, type LinkedNode, linked, markOf, STORAGE } from './backends.js'
+
+const LATE = failure('ERR_SKEIN_TIMEOUT')
+const fencedBy = (nodeId: string) => ({
+  code: 'ERR_SKEIN_FENCED',
+  message: expect.stringContaining(`belongs to ${nodeId} `),
+})
+const most: Partial<DowningStrategy> = {
+  isEnough: (members) => 2 * members.filter(({ reachable }) => reachable).length > members.length,
+}
+const told = (node: LinkedNode) => node.heard.filter((type) => type === 'holders').length
+
+describe('a claim', () => {
+  test.each([0, 1, 2])('is made again above one that member %i took meanwhile', async (at) => {
+    const { a, all } = linked('abc')
+    const { disk } = all[at]!
+    vi.spyOn(disk, 'claim').mockImplementationOnce(() => disk.claim('job', markOf('f', 7)))
+    expect((await a.claim()).fence).toBe(8)
+  })
+
+  test('that its own disk does not take needs another one', async () => {
+    const { a, b } = linked('ab')
+    const full = failure('ERR_SKEIN_STORAGE')
+    vi.spyOn(a.disk, 'claim').mockRejectedValue(full).mockRejectedValueOnce(LATE)
+    await expect(a.claim()).rejects.toBe(LATE)
+    await a.claim()
+    b.instead['claim'] = json({})
+    await expect(a.claim()).rejects.toBe(full)
+  })
+
+  test('goes on without its own disk only where it is known who has the last state', async () => {
+    const { a, b } = linked('ab')
+    a.disk.fault = 'broken'
+    await b.disk.add('job', markOf('b'))
+    await expect(a.claim()).rejects.toThrow('broken')
+    b.believe(markOf('b'), 'b')
+    expect((await a.claim()).snapshot?.bytes).toEqual(BYTES)
+    vi.spyOn(b.disk, 'read').mockResolvedValue(undefined)
+    await expect(a.claim()).rejects.toThrow('broken')
+  })
+
+  test.each([false, true])(
+    'tells of a state that is missing (older ones accepted: %s)',
+    async (acceptOlder) => {
+      const { a } = linked('a', { acceptOlder })
+      await a.disk.add('job', markOf('a', 1, 2))
+      a.believe(markOf('f', 7, 9), 'ef')
+      expect(await outcome(a.claim())).toMatchObject(acceptOlder ? { fence: 8 } : STORAGE)
+      expect(a.events[0]).toEqual({
+        type: 'snapshotMissing',
+        unit: 'job',
+        last: { fence: 7, version: 9 },
+        found: { fence: 1, version: 2 },
+        at: ['e', 'f'],
+        isAccepted: acceptOlder,
+      })
+      expect((await a.disk.look('job')).claim?.fence).toBe(acceptOlder ? 8 : 1)
+    },
+  )
+
+  test('misses what is noted while it is made', async () => {
+    const { a, b } = linked('ab')
+    vi.spyOn(b.disk, 'claim').mockImplementation(async (_unit, claim) => {
+      b.believe(markOf('f'), 'f')
+      return claim
+    })
+    await expect(a.claim()).rejects.toThrow('nothing of it')
+  })
+
+  test('does not miss what was discarded', async () => {
+    const { a } = linked('a')
+    a.believe(markOf('f'), 'f')
+    await a.disk.claim('job', { ...markOf('f'), discarded: markOf('f') })
+    expect((await a.claim()).snapshot).toBeUndefined()
+  })
+
+  test('reads from holders first, and from others where those fail', async () => {
+    const { a, b, c } = linked('abc')
+    for (const { disk } of [b, c]) await disk.add('job', markOf('c'))
+    a.believe(markOf('c'), 'c')
+    await a.claim()
+    expect(b.heard).not.toContain('read')
+    c.instead['read'] = LATE
+    expect((await a.claim()).snapshot?.version).toBe(1)
+  })
+
+  test('does not begin anew where the holder is missed just before the reading', async () => {
+    const { a, b } = linked('ab')
+    await b.disk.add('job', markOf('b'))
+    vi.spyOn(a.disk, 'read').mockImplementation(
+      async () => void a.change('b', { reachability: 'unreachable' }),
+    )
+    await expect(a.claim()).rejects.toMatchObject(STORAGE)
+  })
+
+  test('of a member is believed against a higher uid of its name', async () => {
+    const { a } = linked('a')
+    await a.claim()
+    await a.disk.claim('job', { ...markOf('a', 2), owner: { nodeId: 'a', uid: uidOf('f') } })
+    expect((await a.claim('job', 5)).fence).toBe(5)
+  })
+})
+
+describe('a write', () => {
+  test.each([
+    ['save', 0],
+    ['save', 1],
+    ['discard', 0],
+    ['discard', 1],
+  ] as const)('by %s is refused for a later claim on disk %i, and holders stay', async (method, at) => {
+    const { a, all } = linked('ab')
+    const claim = await a.claim()
+    await claim.save(BYTES)
+    await all[at]?.disk.claim('job', markOf('f', 7))
+    await expect(claim[method](BYTES)).rejects.toMatchObject(fencedBy('f'))
+    expect(a.store.holders?.('job')).toEqual(['a', 'b'])
+  })
+
+  test.each([
+    [7, 'f'],
+    [9, 'e'],
+  ])('is refused by the latest claim of %i and 8', async (fence, latest) => {
+    const { a, b, c } = linked('abc')
+    const claim = await a.claim()
+    await Promise.all([b.disk.claim('job', markOf('e', fence)), c.disk.claim('job', markOf('f', 8))])
+    a.disk.fault = 'full'
+    await expect(claim.save(BYTES)).rejects.toMatchObject(fencedBy(latest))
+  })
+
+  test('is refused where only the directory knows a later owner', async () => {
+    const { a } = linked('a')
+    const claim = await a.claim()
+    a.believe(markOf('f', 7), 'f')
+    await expect(claim.save(BYTES)).rejects.toMatchObject(fencedBy('f'))
+    expect(a.store.counters()).toEqual({ snapshotsElsewhere: 0, snapshotsUncopied: 0 })
+  })
+
+  test('is counted each time that it is elsewhere, or has no copy', async () => {
+    const { a, b } = linked('ab')
+    const claim = await a.claim()
+    for (const full of [undefined, a, b, a, b, a]) {
+      for (const node of [a, b]) node.disk.fault = node === full ? 'full' : undefined
+      await claim.save(BYTES)
+    }
+    expect(a.store.counters()).toEqual({ snapshotsElsewhere: 3, snapshotsUncopied: 2 })
+    expect(a.store.facts()).toMatchObject({ fault: 'full', elsewhere: 1, uncopied: 0 })
+  })
+
+  test('counts, with a warning, where the directory is full', async () => {
+    const { a } = linked('ab', { downing: most })
+    a.directory.isFull = true
+    expect([await outcome((await a.claim()).save(BYTES)), a.warnings.length]).toEqual([1, 1])
+  })
+})
+
+describe('witnesses', () => {
+  test('are told when the holders or their record change, or were forgotten, and not otherwise', async () => {
+    lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
+    const { a, b } = linked('ab')
+    const claim = await a.claim()
+    const save = () => claim.save(BYTES).then(() => told(b))
+    expect([await save(), await save()]).toEqual([1, 1])
+    a.believe(markOf('a'), 'ab')
+    expect(await save()).toBe(2)
+    b.disk.fault = 'full'
+    expect(await save()).toBe(3)
+    await (await a.claim('other')).save(BYTES)
+    expect(await save()).toBe(5)
+  })
+
+  test.each([0, 1])('count once member %i has the record on its disk', async (at) => {
+    const { a, all } = linked('ab')
+    const stored = gate()
+    all[at]!.directory.stored = () => stored.passed
+    const saved = (await a.claim()).save(BYTES)
+    expect(await outcome(saved)).toBe('pending')
+    stored.open()
+    expect(await saved).toBe(1)
+  })
+
+  test.each([
+    [most, 1],
+    [{}, 'pending'],
+  ])('that are silent are waited for only where there is no quorum (%#)', async (downing, result) => {
+    const { a, c } = linked('abc', { downing })
+    c.instead['holders'] = 'silence'
+    const saved = (await a.claim()).save(BYTES)
+    expect(await outcome(saved)).toBe(result)
+    await a.pass(2000)
+    expect(await outcome(saved)).toBe(1)
+  })
+
+  test('that know it are not told again when members change, and those that do not are', async () => {
+    const { a, c, all } = linked('abcde', { downing: most, copies: 0 })
+    c.instead['holders'] = LATE
+    const claim = await a.claim()
+    await claim.save(BYTES)
+    c.instead = {}
+    for (const _ of [1, 2]) {
+      a.emit('memberUp', { member: c.self })
+      await claim.save(BYTES)
+      expect(all.map(told)).toEqual([0, 1, 2, 1, 1])
+    }
+  })
+
+  test('that have known it and are gone do not stand for those that are left', async () => {
+    const { a, b, c, d, all } = linked('abcde', { downing: most, copies: 0 })
+    for (const node of all.slice(3)) node.instead['holders'] = LATE
+    const claim = await a.claim()
+    await claim.save(BYTES)
+    a.members = a.members.filter(({ nodeId }) => nodeId !== b.nodeId && nodeId !== c.nodeId)
+    a.emit('memberRemoved', { member: c.self })
+    const saved = claim.save(BYTES)
+    expect(await outcome(saved)).toBe('pending')
+    d.instead = {}
+    await a.pass(200)
+    expect(await saved).toBe(2)
+  })
+
+  test.each([LATE, json(false)])(
+    'that do not take the record are asked until the time is up, for the next save too (%#)',
+    async (answer) => {
+      const { a, b } = linked('ab', { downing: most })
+      b.instead['holders'] = answer
+      const claim = await a.claim()
+      const saved = claim.save(BYTES).catch((error) => error)
+      await a.pass(11_000)
+      expect([await outcome(saved), told(b)]).toMatchObject([
+        { ...STORAGE, message: expect.stringContaining('too few') },
+        55,
+      ])
+      expect(await outcome(claim.save(BYTES))).toBe('pending')
+    },
+  )
+
+  test('that are too few leave nothing noted, and are not needed for the history', async () => {
+    const { a } = linked('ab', { downing: most })
+    const claim = await a.claim()
+    a.change('b', { reachability: 'unreachable' })
+    expect([await outcome(claim.save(BYTES)), a.store.holders?.('job')]).toEqual(['pending', undefined])
+    expect(await outcome(a.store.history('job'))).toHaveLength(1)
+  })
+
+  test.each<[Partial<Member>, boolean]>([
+    [{}, true],
+    [{ status: 'leaving' }, true],
+    [{ status: 'exiting' }, false],
+    [{ upNumber: 0 }, false],
+  ])('under downAll are all needed, with %j: %s', async (changes, waits) => {
+    const { a, c } = linked('abc', { downing: { ...most, name: 'downAll' } })
+    c.instead['look'] = LATE
+    a.change('c', changes)
+    expect((await outcome(a.claim())) === 'pending').toBe(waits)
+  })
+
+  test('are shown to the strategy in the order of their addresses', async () => {
+    const { a, b } = linked('ab', { downing: { isEnough: ([first]) => first?.reachable === true } })
+    a.members.reverse()
+    b.instead['look'] = LATE
+    expect(await outcome(a.claim())).toMatchObject({ fence: 1 })
+  })
+
+  test.each(['closed', 'down', 'another'])('count for nothing once this node is %s', async (what) => {
+    const { a } = linked('a')
+    a.directory.stored = async () => {
+      if (what === 'closed') a.emit('closed')
+      else a.change('a', what === 'down' ? { status: 'down' } : { uid: uidOf('e') })
+    }
+    const saved = (await a.claim()).save(BYTES).catch((error) => error)
+    await a.pass(200)
+    expect(await outcome(saved)).toMatchObject({ ...STORAGE, message: expect.stringContaining('no member') })
+  })
+
+  test.each(['returning', 'holder', 'owner'])(
+    'of a new cluster wait a while for a %s of the last one',
+    async (who) => {
+      const { a, b } = linked('ab')
+      await a.pass(9000)
+      if (who === 'holder') a.believe(markOf('f'), 'af')
+      if (who === 'owner') a.directory.takeIn('', 'unit/x', { key: 'unit/x', version: 1, author: 'f' })
+      a.emit('clusterFounded', who === 'returning' ? { returning: ['f'] } : {})
+      // One that was heard lives, and has as long as a cut takes to end.
+      if (who === 'returning') await a.pass(6000)
+      const claim = a.claim('other')
+      await a.pass(4999)
+      expect([await outcome(claim), await outcome(b.claim('other'))]).toEqual(['pending', 'pending'])
+      await a.pass(1)
+      expect(await outcome(claim)).toMatchObject({ fence: 1 })
+    },
+  )
+
+  test('of a node that had to wait for its cluster wait for others, where no state is known', async () => {
+    const { a } = linked('ab')
+    await (await a.claim()).save(BYTES)
+    for (const [unit, outsideMs, isLate] of [
+      ['x', 3000, true],
+      ['y', 2999, false],
+      ['z', 9000, true],
+    ] as const) {
+      a.emit('rejoining', {})
+      await a.pass(outsideMs)
+      a.emit('memberUp', { member: a.self })
+      const claim = a.claim(unit)
+      expect(await outcome(a.claim())).toHaveProperty('fence')
+      await a.pass(2999)
+      expect((await outcome(claim)) === 'pending').toBe(isLate)
+      await a.pass(1)
+      expect(await outcome(claim)).toMatchObject({ fence: 1 })
+    }
+  })
+
+  test('of a founder do not bring the longer wait into its next cluster', async () => {
+    const { a } = linked('a')
+    a.emit('clusterFounded', { returning: ['f'] })
+    await a.pass(5000)
+    a.change('a', { uid: uidOf('e') })
+    expect(await outcome(a.claim())).toMatchObject({ fence: 1 })
+  })
+
+  test('of a new cluster wait from when its founder is up, however long that takes', async () => {
+    const { a, b } = linked('ab')
+    a.change('a', { status: 'joining' })
+    a.emit('clusterFounded', { returning: ['f'] })
+    await a.pass(60_000)
+    expect(await outcome(b.claim('early'))).toBe('pending')
+    a.change('a', { status: 'up' })
+    a.emit('memberUp', { member: a.self })
+    await a.pass(6000)
+    const claim = a.claim()
+    await a.pass(4999)
+    expect(await outcome(claim)).toBe('pending')
+    await a.pass(1)
+    expect(await outcome(claim)).toMatchObject({ fence: 1 })
+  })
+
+  test('of a new cluster wait once more when a holder comes late, for its units alone', async () => {
+    const { a, b } = linked('ab')
+    await b.disk.add('job', markOf('f'))
+    a.believe(markOf('f'), 'bf')
+    a.emit('clusterFounded', {})
+    await a.pass(60_000)
+    a.emit('memberJoined', { member: b.self })
+    const claim = a.claim()
+    expect(await outcome(a.claim('other'))).toMatchObject({ fence: 1 })
+    await a.pass(4999)
+    a.emit('memberJoined', { member: b.self })
+    expect(await outcome(claim)).toBe('pending')
+    await a.pass(1)
+    expect(await outcome(claim)).toMatchObject({ fence: 2 })
+  })
+
+  test('of a new cluster do not wait again for a unit that has been kept there', async () => {
+    const { a, b } = linked('ab')
+    a.emit('clusterFounded', { returning: [...'bf'] })
+    await a.pass(60_000)
+    await (await a.claim()).save(BYTES)
+    a.emit('memberJoined', { member: b.self })
+    expect(await outcome(b.claim())).toMatchObject({ fence: 2 })
+  })
+
+  test('of a new cluster do not wait for those that are there, under whatever name', async () => {
+    const { a, b } = linked('ab')
+    b.instead['look'] = json({ formerly: ['f'] })
+    a.emit('clusterFounded', { returning: [...'abf'] })
+    expect(await outcome(a.claim())).toMatchObject({ fence: 1 })
+  })
+})
+
+test('a disk is prepared when its node first listens', () => {
+  const { a } = linked('a')
+  const prepare = vi.spyOn(a.disk, 'prepare')
+  a.emit('listening')
+  a.emit('listening')
+  expect(prepare).toHaveBeenCalledOnce()
+})

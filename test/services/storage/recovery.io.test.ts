@@ -1,0 +1,135 @@
+/** Which files make a store damaged, and what is gone on with. */
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test, vi } from 'vitest'
+import { sealValue } from '../../../src/services/storage/checksummed-value.js'
+import type { Level, Operation } from '../../../src/services/storage/database.js'
+import type { StorageFault } from '../../../src/services/storage/faults.js'
+import { openStorage } from '../../../src/services/storage/open-storage.js'
+import { rescue } from '../../../src/services/storage/recovery.js'
+import { makeFolder } from './folder.js'
+import { changedAt, loggedBatch, logRecord, tableEntry, tableOf } from './level-files.js'
+import { watchFiles } from './watched-files.js'
+
+type Files = Record<string, Buffer | string | undefined>
+
+const written = (key: string, number: number, kind = 1) =>
+  tableEntry([...Buffer.from(key), kind, number, ...Buffer.alloc(6)], sealValue(key, Uint8Array.of(number)))
+const LIST = logRecord([2, 3, 3, 9, 4, 1, 7, 0, 2, 0, 0, 0])
+/** The list counts on table 2 and log 3, and not on table 4. */
+const WHOLE: Files = {
+  CURRENT: 'MANIFEST-1\n',
+  'MANIFEST-1': LIST,
+  '2.ldb': tableOf([written('a', 1)]),
+  '3.log': logRecord(loggedBatch(2, 'b')),
+  '4.sst': tableOf([written('c', 3)]),
+}
+
+async function storeOf(files: Files) {
+  const folder = await makeFolder()
+  const path = join(folder, 'store')
+  await mkdir(path)
+  for (const [name, bytes] of Object.entries(files))
+    if (bytes !== undefined) await writeFile(join(path, name), bytes)
+  const level = { batch: vi.fn(async (_operations: Operation[], _options: object) => {}), close: vi.fn() }
+  const faults: StorageFault[] = []
+  const open = async (at: string) => {
+    await mkdir(at)
+    return level as unknown as Level
+  }
+  const run = () => rescue(path, open, (fault) => faults.push(fault))
+  const kept = () =>
+    level.batch.mock.calls[0]![0].map((put) => `${put.key}${put.type === 'put' && put.value.at(-1)}`).sort()
+  return { folder, path, level, faults, run, kept }
+}
+
+test.each<Files>([
+  WHOLE,
+  { LOCK: '' },
+  { CURRENT: 'MANIFEST-1\n', 'MANIFEST-1': logRecord([2, 0, 3, 2, 4, 0]) },
+])('a store that is whole, or was only begun, is left alone (%#)', async (files) => {
+  const { run, faults, folder } = await storeOf(files)
+  await run()
+  expect([faults, await readdir(folder)]).toEqual([[], ['store']])
+})
+
+test.each<[string, Files, string[]]>([
+  ['CURRENT is damaged', { CURRENT: '' }, []],
+  ['CURRENT is damaged', { '3.log': WHOLE['3.log'] }, ['b2']],
+  ['CURRENT is damaged', { ...WHOLE, 'MANIFEST-1': undefined }, ['a1', 'b2', 'c3']],
+  ['MANIFEST-1 is damaged', { ...WHOLE, 'MANIFEST-1': logRecord([2, 3]) }, ['a1', 'b2', 'c3']],
+  [
+    'MANIFEST-1 is damaged',
+    { ...WHOLE, 'MANIFEST-1': Buffer.concat([LIST, changedAt(LIST, 0)]) },
+    ['a1', 'b2', 'c3'],
+  ],
+  ['file 2 is missing', { ...WHOLE, '2.ldb': undefined }, ['b2', 'c3']],
+  ['file 3 is missing', { ...WHOLE, '3.log': undefined }, ['a1', 'c3']],
+  ['2.ldb is damaged', { ...WHOLE, '2.ldb': '' }, ['b2']],
+  ['5.log is damaged', { ...WHOLE, '5.log': logRecord([1]) }, ['a1', 'b2']],
+])('where %s it is set aside, and what counts is kept (%#)', async (why, files, entries) => {
+  const { run, faults, path, kept, level } = await storeOf(files)
+  const names = await readdir(path)
+  const { steps } = await watchFiles()
+  await run()
+  expect([kept(), faults]).toMatchObject([
+    entries,
+    [{ path, fault: expect.stringContaining(`${why}; ${entries.length} entries`) }],
+  ])
+  expect([await readdir(faults[0]!.setAside!), await readdir(path)]).toEqual([names, []])
+  expect([level.batch.mock.calls[0]![1], steps]).toEqual([{ sync: true }, ['sync']])
+})
+
+test('the last write to a key counts, in whichever file, if it left a sound value', async () => {
+  const { run, kept } = await storeOf({
+    '1.log': logRecord(loggedBatch(5, 'a', 'b', '-c', 'd')),
+    '2.ldb': tableOf([
+      written('a', 4),
+      written('b', 7),
+      written('c', 1),
+      written('d', 9, 0),
+      written('e', 0),
+    ]),
+    '3.log': logRecord(changedAt(loggedBatch(10, 'f'), -1)),
+  })
+  await run()
+  expect(kept()).toEqual(['a5', 'b7', 'e0'])
+})
+
+test('a rescue that cannot be written closes what it opened, and moves nothing', async () => {
+  const { run, level, path } = await storeOf({ CURRENT: '' })
+  level.batch.mockRejectedValue(new Error('full'))
+  await expect(run()).rejects.toThrow('full')
+  expect([level.close.mock.calls.length, await readdir(path)]).toEqual([1, ['CURRENT']])
+})
+
+test.each([
+  ['data', 'cannot be made'],
+  ['data/lock', 'cannot be used'],
+  ['data/lock/held-by/file', 'cannot be written to'],
+  ['data/store', 'cannot be opened; nothing was changed: ENOTDIR'],
+])('with a file at %s the folder %s, and is free afterwards', async (name, why) => {
+  const folder = await makeFolder()
+  const file = join(folder, name)
+  await mkdir(join(file, '..'), { recursive: true })
+  await writeFile(file, '')
+  const open = () => openStorage(join(folder, 'data'), () => {})
+  await expect(open()).rejects.toMatchObject({
+    code: 'ERR_SKEIN_STORAGE',
+    message: expect.stringContaining(why),
+  })
+  await rm(file.replace(/.file$/, ''), { recursive: true })
+  await (await open()).close()
+})
+
+test('a folder whose holder has left no name is in use all the same', async () => {
+  const folder = await makeFolder()
+  const storage = await openStorage(folder, () => {})
+  await rm(join(folder, 'lock', 'held-by'))
+  const second = openStorage(folder, () => {}).finally(() => storage.close())
+  await expect(second).rejects.toMatchObject({
+    retryable: true,
+    cause: expect.any(Error),
+    message: expect.stringContaining('left no name'),
+  })
+})

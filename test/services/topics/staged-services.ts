@@ -1,0 +1,18 @@
+/** The tools of one node over a real directory, into which the test writes what the others say. */
+import type { JsonValue } from '../../../src/services/directory/directory.js'
+import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
+import { Tools } from '../../../src/services/topics/lazy-services.js'
+import { memberOf, stagedNode } from '../directory/staged-node.js'
+
+export function stagedTools(prefix: string, random?: () => number) {
+  const node = stagedNode(random)
+  const { runtime, cluster } = node
+  const directory = new LiveDirectory(runtime, cluster.self, undefined)
+  const says = (number: number, entries: Record<string, JsonValue>, uid = memberOf(number).uid) =>
+    directory.put(`${prefix}n${number}`, { uid, entries: Object.entries(entries) })
+  const close = async () => {
+    cluster.emit('closed')
+    await cluster.closed
+  }
+  return { ...node, directory, says, close, tools: new Tools(runtime, directory) }
+}
