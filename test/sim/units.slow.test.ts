@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
-import { runPlan } from '../../src/lab/sim/run-plan.js'
+import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 import { CLI } from '../cli/process.js'
 
 const SEEDS = 60
@@ -35,4 +35,25 @@ it('a partitioned owner with a busy event loop stops before its successor starts
   const settings = { stableAfterMs: 10_000, shards: 6 }
   const plan = readPlan(JSON.stringify({ seed: 1, nodes: 3, settings, faults, faultsMs: 70_000 }))
   expect((await runPlan(plan)).violation).toBeUndefined()
+})
+
+const SEEDS_PARTITIONED = { kind: 'cut', atMs: 10_000, forMs: 50_000, nodes: [1, 2] }
+const MAJORITY_DIES = { kind: 'crash', atMs: 10_000, nodes: [1, 2, 3] }
+
+it.each([
+  ['a partition outlasts the default foundAloneAfterMs', SEEDS_PARTITIONED, {}, []],
+  ['it outlasts an explicit one', SEEDS_PARTITIONED, { explicitFoundAlone: true }, ['timeout']],
+  ['most seeds restart behind it without disks', SEEDS_PARTITIONED, { dataDir: 'lost' }, ['firstStart']],
+  ['they do so with an arbiter', SEEDS_PARTITIONED, { dataDir: 'lost', arbiter: true }, []],
+  ['a durable majority dies', MAJORITY_DIES, {}, ['override']],
+  ['a volatile majority dies', MAJORITY_DIES, { dataDir: 'lost', rejoin: true }, ['lostVoters']],
+])('starts only the expected histories when %s', async (_, fault, more, expected) => {
+  const settings = { shards: 1, foundAloneAfterMs: 20_000, ...more }
+  const run = new Run(
+    readPlan(JSON.stringify({ seed: 1, nodes: 5, settings, faults: [fault], faultsMs: 60_000 })),
+  )
+  await run.go()
+  const votes = [...run.processes!.byUid.values()].flatMap(({ disk }) => disk.votes)
+  const reasons = new Map(votes.map(({ record: { history } }) => [history.id, history.reason]))
+  expect([...reasons.values()]).toEqual(['firstStart', ...expected])
 })

@@ -63,10 +63,17 @@ export class KeptStateGoesOn implements ServiceRule {
    * Whether the snapshot is from another branch than the awaited one. A higher token does not make it newer.
    */
   private isForked(snapshot: Uint8Array, unit: string, fence: number, node: SimNode): boolean {
-    const awaited = this.runs.get(unit)?.find((run) => run.fence === fence)
-    if (awaited === undefined || !this.oneCluster.haveOneFounder(awaited.node, node)) return false
-    const steps = stepsIn(snapshot, this.processes.runs)
-    return !steps.has(awaited) && [...steps.keys()].some((run) => this.haveForked(awaited, run))
+    const awaited = this.processes.runs.find((run) => run.unit === unit && run.fence === fence)
+    const runs = [...stepsIn(snapshot, this.processes.runs).keys()]
+    if (awaited === undefined || runs.includes(awaited)) return false
+    if (awaited.history !== undefined)
+      return (
+        awaited.history === this.processes.byUid.get(node.uid)?.authority.history &&
+        runs.at(-1)?.history !== awaited.history
+      )
+    return (
+      this.oneCluster.haveOneFounder(awaited.node, node) && runs.some((run) => this.haveForked(awaited, run))
+    )
   }
 
   private expectRestored(earlier: UnitRun, later: UnitRun): void {

@@ -33,7 +33,9 @@ export class QuorumMakesProgress implements ServiceRule {
   }
 
   tick(): void {
-    const { sim, running } = this.processes
+    const { sim, running, byUid } = this.processes
+    // A unit cannot start while a full disk refuses its claim. Leases do not depend on free space.
+    if (sim.running.some(({ uid }) => byUid.get(uid)?.isDiskFull)) this.changedMs = sim.nowMs
     this.refresh()
     for (const run of running) if (run.isActive) this.activeMs.set(`${run.unit} ${run.history}`, sim.nowMs)
     for (const [node, sinceMs] of this.quorumSinceMs) this.expectWork(node, Math.max(sinceMs, this.changedMs))
@@ -85,8 +87,7 @@ export class QuorumMakesProgress implements ServiceRule {
     for (const node of awake) {
       if (next.has(node) || node.state.self.status !== 'up') continue
       const members = this.sideOf(node, awake).flatMap(({ uid }) => byUid.get(uid) ?? [])
-      if (members.some(({ isDiskFull }) => isDiskFull) || !isQuorumOfHeldRecords(this.processes, members))
-        continue
+      if (!isQuorumOfHeldRecords(this.processes, members)) continue
       for (const { member } of members)
         next.set(member.node, this.quorumSinceMs.get(member.node) ?? sim.nowMs)
     }
