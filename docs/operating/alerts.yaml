@@ -1,6 +1,6 @@
-# Alerts on the metrics of skein/prometheus, for `rule_files` of Prometheus. What each one means at length: monitoring.md.
-# Times fit the default `stableAfterMs` of 20 s; with a longer one let the first three wait longer too.
-# A node counts once, however many jobs scrape it.
+# Prometheus alerting rules for the metrics of skein/prometheus. Add this file to `rule_files`; see monitoring.md.
+# The durations suit the default `stableAfterMs` of 20 s. If you raise it, raise those of the first four alerts too.
+# The expressions count each node once, even if several jobs scrape it.
 groups:
   - name: skein
     rules:
@@ -12,8 +12,9 @@ groups:
         annotations:
           summary: 'Cluster {{ $labels.skein_cluster }} has {{ $value }} leaders'
           runbook: >-
-            Its members do not all see each other, and each side may do what only one should. Compare `skein members` on the leaders.
-            If the network is cut, mend it: two clusters that hear each other become one by themselves, unless SkeinOtherCluster says why not.
+            The cluster is partitioned or has split. Compare `skein members` on the leaders, and repair the
+            network. Two clusters merge automatically once they can connect; if they do not, see
+            SkeinOtherCluster.
 
       - alert: SkeinOtherCluster
         expr: max by (skein_cluster) (skein_other_clusters) > 0
@@ -23,18 +24,20 @@ groups:
         annotations:
           summary: 'There are {{ $value }} other clusters that are named {{ $labels.skein_cluster }}'
           runbook: >-
-            They hear each other and have not become one. `skein explain` says why: their members are configured differently, one was founded by an older release, or
-            `onOtherCluster` is `tell`. Put that right and restart the members of the smaller one; or give one of the two another name.
+            The clusters can connect but have not merged. `skein explain` gives the reason: their
+            configurations differ, one was formed by an earlier release, or `onOtherCluster` is `tell`. Fix
+            the cause and restart the smaller cluster, or rename one of them.
 
       - alert: SkeinMemberUnreachable
         expr: max by (skein_cluster) (skein_unreachable_duration_seconds) > 60
         labels:
           severity: critical
         annotations:
-          summary: 'A member of {{ $labels.skein_cluster }} has been unreachable for {{ $value | humanizeDuration }}, and nobody has decided on it'
+          summary: 'A member of {{ $labels.skein_cluster }} has been unreachable for {{ $value | humanizeDuration }} without being downed'
           runbook: >-
-            Until then nobody can join or leave. `skein explain` names the member, who cannot reach it, and what downing waits for. If its process
-            is gone for good, `skein down <node>`; if it lives, mend the network and it comes back by itself.
+            Joins and leaves cannot complete meanwhile. `skein explain` shows the member, its observers and
+            what downing waits for. If the process is gone, run `skein down <node>`. If it is running, repair
+            the network and it recovers automatically.
 
       - alert: SkeinQuorumMissing
         expr: max by (skein_cluster, reason) (skein_authority_waiting) > 0
@@ -55,9 +58,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The members of {{ $labels.skein_cluster }} have not agreed for {{ $value | humanizeDuration }}'
+          summary: 'The members of {{ $labels.skein_cluster }} have not converged for {{ $value | humanizeDuration }}'
           runbook: >-
-            Joins and departures wait meanwhile. `skein explain` on the leader says who stands in the way, and why: unreachable, stalled, or not heard of.
+            Joins and leaves cannot complete meanwhile. Run `skein explain` on the leader to see which members
+            block convergence, and why.
 
       - alert: SkeinNodeNotReady
         expr: min by (skein_cluster, skein_node) (skein_ready) == 0
@@ -65,10 +69,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The process of {{ $labels.skein_node }} runs, and is no working member of {{ $labels.skein_cluster }}'
+          summary: '{{ $labels.skein_node }} is running but is not a ready member of {{ $labels.skein_cluster }}'
           runbook: >-
-            It has not joined yet, was downed or quarantined, has left, or is held back after a long pause; `/health/ready` of its management server says which. After
-            `rejoining` it comes back once it reaches its cluster. One that has closed never does: restart the process, and join with `rejoin: true` in future.
+            The node has not joined, was removed, has left, or is fenced after a pause. `/health/ready` gives
+            the reason. A rejoining node recovers once it reaches its cluster. A closed node needs a restart;
+            consider `rejoin: true`.
 
       # The range bridges restarts, between which Kubernetes waits up to five minutes. `for` is longer, so that one scrape is not enough.
       - alert: SkeinNodeNeverJoins
@@ -77,40 +82,41 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.skein_node }} has looked for cluster {{ $labels.skein_cluster }} for eight minutes'
+          summary: '{{ $labels.skein_node }} has been unable to join {{ $labels.skein_cluster }} for eight minutes'
           runbook: >-
-            Restarting it does not help. `/health/ready` of its management server and its log say what it waits for: seeds that are silent or refuse it, a
-            discovery that fails, or fewer contact points than are required.
+            A restart does not help. Check `/health/ready` and the log for the cause: seeds that do not answer
+            or refuse the node, a failing discovery, or too few contact points.
 
       - alert: SkeinMemberStalled
         expr: max by (skein_cluster) (max_over_time(skein_stalled_duration_seconds[2m])) > 5
         labels:
           severity: warning
         annotations:
-          summary: 'The JavaScript loop of a member of {{ $labels.skein_cluster }} has stood still for {{ $value | humanizeDuration }}'
+          summary: 'The event loop of a member of {{ $labels.skein_cluster }} was blocked for {{ $value | humanizeDuration }}'
           runbook: >-
-            Its process lives and answered nobody meanwhile. After `maxLoopStallMs`, 30 s, it counts as unreachable. The line `stalled` in the log of any member names it; look
-            there for synchronous work, garbage collection at the limit of the heap, or a processor quota that is used up.
+            The process is alive but handles no messages. After `maxLoopStallMs` (30 s by default) it counts
+            as unreachable. The `stalled` event in the log of any other member names it. Look for synchronous
+            work, garbage collection near the heap limit, or CPU throttling.
 
       - alert: SkeinMembersDowned
         expr: max by (skein_cluster) (increase(skein_downing_decisions_total{decision!="downNothing"}[10m])) > 0
         labels:
           severity: warning
         annotations:
-          summary: 'The downing strategy of {{ $labels.skein_cluster }} has ended memberships'
+          summary: 'The downing strategy of {{ $labels.skein_cluster }} has downed members'
           runbook: >-
-            The line `downingDecision` in the log of the node that decided says whom, and what was counted. See that their processes have been restarted: they
-            come back as new incarnations.
+            The `downingDecision` event in the log of the deciding node lists the members and the evidence.
+            Check that they have restarted or rejoined.
 
       - alert: SkeinFalseSuspicions
         expr: max by (skein_cluster) (increase(skein_detection_mistakes_total[1h])) > 3
         labels:
           severity: warning
         annotations:
-          summary: 'Members of {{ $labels.skein_cluster }} were reported unreachable and came back, {{ $value | humanize }} times in an hour'
+          summary: 'Members of {{ $labels.skein_cluster }} were reported unreachable and recovered {{ $value | humanize }} times in an hour'
           runbook: >-
-            The network fails now and then, or processes stand still for longer than heartbeats forgive. `skein explain` shows whose beats are late;
-            more patience is bought with a longer `detection.detectWithinMs`.
+            The failure detector reports false positives, because of packet loss or process pauses. `skein
+            explain` shows the heartbeat delays. To tolerate them, raise `detection.detectWithinMs`.
 
       - alert: SkeinMessagesLost
         expr: max by (skein_cluster, skein_node, reason) (rate(skein_dead_letters_total{reason!~"left|closed"}[3m])) > 0
@@ -120,5 +126,7 @@ groups:
         annotations:
           summary: '{{ $labels.skein_node }} has lost messages for five minutes: {{ $labels.reason }}'
           runbook: >-
-            noHandler: a topic that nobody registered. unreachable, quarantined, peerReset: the other end is gone, see the alerts on members. outboxFull, refused: more
-            is sent than taken, so wait for `drain()`. unhandled, expired, replaced: a session gave them up, see docs/guides/sessions.md. The events `deadLetter` in the log have peer and topic.
+            The `deadLetter` events in the log name the peer and topic. For noHandler, register a handler for
+            the topic. For unreachable, quarantined or peerReset, check the peer. For outboxFull or refused,
+            the sender is too fast and should await `drain()`. The reasons unhandled, expired and replaced
+            mean that a reliable session abandoned the message.

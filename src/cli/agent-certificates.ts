@@ -1,4 +1,4 @@
-/** The certificates of an agent, from before it starts until it ends. */
+/** Loads an agent's certificates at startup, and reloads them when their files change or on SIGHUP. */
 import type { JoinOptions } from '../node/join-cluster.js'
 import { CertificateFiles, type CertificateSources } from '../node/settings/certificate-files.js'
 import type { Cluster } from '../node/skein-node.js'
@@ -11,7 +11,7 @@ const LOOK_INTERVAL_MS = 1000
 
 type Owner = RenewalParts['of']
 
-/** Where those of the node are, and those that its management server has for itself. */
+/** The certificate sources of the node and, if it has its own, of the management server. */
 export type AgentSources = Readonly<Partial<Record<Owner, CertificateSources | undefined>>>
 
 export class AgentCertificates {
@@ -37,7 +37,9 @@ export class AgentCertificates {
     }
   }
 
-  /** Without certificates SIGHUP keeps its meaning, and ends the process. */
+  /**
+   * Starts reloading. Without certificates it installs no handler, so SIGHUP still terminates the process.
+   */
   renewFor(node: Cluster, tell: (line: Line) => void): void {
     if (this.#first.size === 0) return
     const renewals = [...this.#first].map(([of, { files, tls }]) => {
@@ -46,7 +48,7 @@ export class AgentCertificates {
     })
     let isAsked = false
     let isLooking = false
-    // One look at a time, or what was read earlier could be taken later.
+    // Polls must not overlap, or older contents could be applied after newer ones.
     const look = async () => {
       if (isLooking) return
       isLooking = true

@@ -1,4 +1,4 @@
-/** `skein agent`: the words of the command line, turned into the options of one node. */
+/** `skein agent`: defines the flags and converts them to the options of one node. */
 import { Command, Option } from 'commander'
 import { settingsFromEnv } from '../node/settings/from-env.js'
 import { joinOptions, type NodeSettings, parsePair, settingsFault } from '../node/settings/settings.js'
@@ -23,51 +23,50 @@ export interface AgentFlags extends NodeSettings {
 
 export function agentCommand(): Command {
   const command = new Command('agent')
-    .description('run one node until it is told to leave')
+    .description('run a standalone node until it is told to leave')
     .requiredOption('--cluster <name>', 'name of the cluster')
-    .requiredOption('--listen <host:port>', 'where to listen')
-    .option('--advertise <host:port>', 'the address others dial (default: --listen)')
+    .requiredOption('--listen <host:port>', 'address to listen on')
+    .option('--advertise <host:port>', 'address that other nodes connect to (default: --listen)')
     .option(
       '--seeds <list>',
-      'addresses to ask for admission, comma-separated (default: found a cluster alone)',
+      'addresses of nodes to join, comma-separated (default: form a new cluster)',
       list,
     )
     .option('--node-id <name>', 'durable name of this node (default: the advertised address)')
     .option('--roles <list>', 'roles, comma-separated', list)
-    .option('--zone <name>', 'its rack, room or availability zone')
-    .option(
-      '--host <name>',
-      'the name of its machine; no address (default: nodes at one advertised host share one)',
-    )
-    .option('--data-center <name>', 'its data centre; seeds are nodes of the same one')
+    .option('--zone <name>', 'rack, room or availability zone of this node')
+    .option('--host <name>', 'name of the machine, not an address (default: the advertised host)')
+    .option('--data-center <name>', 'data centre of this node; seeds must be in the same one')
     .option(
       '--data-center-contacts <list>',
       'addresses of nodes in other data centres, comma-separated',
       list,
     )
-    .option('--metadata <key=value>', 'what this node tells of itself; may be repeated', pair)
-    .option('--min-members <n>', 'the first members come up together, once they are so many', whole)
+    .option('--metadata <key=value>', 'metadata to publish to other members; repeatable', pair)
+    .option('--min-members <n>', 'wait for this many members before any of them becomes up', whole)
     .option(
       '--secret-file <path>',
-      'a file with the secret that every node must know (default: everybody is let in)',
+      'file with the shared cluster secret (default: any node may join)',
       clusterSecretsIn,
     )
   return addReturnFlags(addManagementFlags(addDowningFlags(addTlsFlags(addEnvFlag(command)))))
     .addOption(
-      new Option('--transport <kind>', 'how to talk').choices(['auto', 'native', 'net']).default('auto'),
+      new Option('--transport <kind>', 'transport implementation')
+        .choices(['auto', 'native', 'net'])
+        .default('auto'),
     )
-    .option('--no-unix-sockets', 'keep messages to nodes on this host on TCP')
-    .option('--control <path>', "where its control socket is to be (default: where 'skein members' looks)")
-    .option('--no-control', 'without a control socket')
-    .option('--json', 'one JSON object a line instead of sentences', false)
+    .option('--no-unix-sockets', 'use TCP even between nodes on the same host')
+    .option('--control <path>', "path of the control socket (default: where 'skein members' looks)")
+    .option('--no-control', 'do not open a control socket')
+    .option('--json', 'print one JSON object per line', false)
     .addHelpText(
       'after',
       `
 SIGTERM or SIGINT leaves the cluster gracefully; a second one exits at once.${exitHelp({
         done: 'left',
         failed: 'could not start, join or leave',
-        notBegun: 'wrong usage',
-        removed: 'the cluster removed this node, which has --no-rejoin (restart it to come back)',
+        notBegun: 'usage error',
+        removed: 'removed from the cluster with --no-rejoin (restart the agent to rejoin)',
       })}`,
     )
     .action(async () => {
@@ -99,32 +98,32 @@ export function flagsOf(command: Command, env = process.env): AgentFlags {
   return { ...flags, ...settingsFromEnv(env, Object.fromEntries(explicit)) }
 }
 
-/** How it finds its cluster, the first time and again. */
+/** Adds the flags that control joining and rejoining. */
 function addReturnFlags(command: Command): Command {
   return command
-    .option('--join-timeout-ms <ms>', 'time to become a member', whole)
+    .option('--join-timeout-ms <ms>', 'timeout for joining the cluster', whole)
     .option(
       '--found-alone-after-ms <ms>',
-      'how long a node that may found a cluster waits for silent others before it does without them; 0: for ever',
+      'how long to wait for unresponsive nodes before forming a cluster without them; 0 waits forever. Setting a time also lets units and locks resume without a quorum, which can lose saved state',
       whole,
     )
     .addOption(
       new Option(
         '--on-other-cluster <what>',
-        'where two clusters of this name meet, and this one would give way: join the other one, or only tell',
+        'what to do on meeting a higher-ranked cluster of the same name: join it, or only report it (tell)',
       ).choices(['join', 'tell']),
     )
-    .option('--no-rejoin', 'end when the cluster has removed this node, instead of joining it again')
-    .option('--data-dir <path>', 'a folder for all that this node must still know after a restart')
+    .option('--no-rejoin', 'exit after removal from the cluster instead of rejoining')
+    .option('--data-dir <path>', 'directory for state that must survive a restart')
     .addOption(
       new Option(
         '--no-memory',
-        'do not remember the other members; a restarted node looks for them before it founds a cluster',
+        'do not persist the member list, which a restarted node uses to find its cluster',
       ).conflicts('dataDir'),
     )
 }
 
-/** Empty items are kept: the library names them as what they are, a mistake. */
+/** Keeps empty items, so that option validation reports them. */
 function list(value: string): string[] {
   return value.split(',').map((item) => item.trim())
 }

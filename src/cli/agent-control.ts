@@ -1,6 +1,6 @@
 /**
- * The door for a parent process, for tests and the demo: the commands of the control socket through the IPC channel that
- * `child_process.fork` opens, and one fault that nobody else may cause. An agent started any other way has no such door.
+ * Serves control commands over the IPC channel of `child_process.fork`, for tests and the demo. It adds
+ * `block`, a fault injection that is available only to the parent process.
  */
 import { answer, type Controlled } from '../operate/control-socket/commands.js'
 import type { ControlRequest } from '../operate/control-socket/protocol.js'
@@ -14,7 +14,7 @@ export interface BlockCommand {
 /** The longest a parent may block this process. */
 const BLOCK_MS_MAX = 60_000
 
-/** Serves commands until stopped; without an IPC channel it does nothing. A parent that dies takes its agents along. */
+/** Does nothing without an IPC channel. The agent exits if its parent dies. */
 export function serveParent(controlled: Controlled): { stop(): void } {
   if (process.send === undefined) return { stop: () => {} }
   const onMessage = (message: unknown) => {
@@ -38,10 +38,9 @@ export function serveParent(controlled: Controlled): { stop(): void } {
   }
 }
 
-/** The one fault an agent can only do to itself. */
 function block(ms: number): void {
   const untilMs = performance.now() + Math.min(ms, BLOCK_MS_MAX)
   while (performance.now() < untilMs) {
-    // Busy on purpose: this is the fault that the caller wants to see.
+    // Deliberate busy wait.
   }
 }

@@ -1,4 +1,4 @@
-/** What an agent prints: one line for each event, for people or for programs. */
+/** Formats an agent's output: one line per event, as text or JSON. */
 
 import type { ShellEvent } from '../cluster/events/events.js'
 import { eventJson, wallClockMs } from '../cluster/events/json.js'
@@ -18,11 +18,11 @@ export type Line =
       readonly address: string
       readonly transport: string
     }
-  /** `skein members` and its kin cannot reach this agent; it serves all the same. */
+  /** The control socket could not be opened. The agent keeps running. */
   | { readonly type: 'uncontrolled'; readonly message: string }
-  /** What this agent remembers of its cluster could not be read or written; it serves all the same. */
+  /** The saved member list could not be read or written. The agent keeps running. */
   | { readonly type: 'memoryFault'; readonly message: string }
-  /** Connections from now on show this certificate. */
+  /** New connections use this certificate. */
   | {
       readonly type: 'certificateLoaded'
       readonly of: 'node' | 'management'
@@ -32,24 +32,22 @@ export type Line =
     }
   /** Changed certificate files were rejected. The agent keeps the old certificates. */
   | { readonly type: 'certificateFault'; readonly of: 'node' | 'management'; readonly message: string }
-  /** Something could not be done; `code` is that of a `SkeinError`. */
+  /** An operation failed. `code` is a `SkeinError` code. */
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
-  /** Lines before this one could not be written: the disk was full, or nobody read. */
+  /** Earlier lines could not be written, because the disk was full or the pipe was closed. */
   | { readonly type: 'outputLost'; readonly lines: number }
 
 export { wallClockMs }
 
-/** In UTC, as every line of skein has it. */
+/** Formats the time in UTC. */
 export function timeOfDay(atMs: number): string {
   return new Date(atMs).toISOString().slice(11, 23)
 }
 
-/** The same as everywhere where programs read events. */
 export function jsonLine(line: Line): string {
   return eventJson(line)
 }
 
-/** Time of day in UTC, level, sentence. */
 export function humanLine(line: Line): string {
   return logLine(wallClockMs(), lineText(line))
 }
@@ -70,7 +68,7 @@ function lineText(line: Line): EventText {
   if (line.type === 'uncontrolled' || line.type === 'memoryFault')
     return { level: 'warn', text: line.message }
   if (line.type === 'certificateLoaded') {
-    const text = `${OWNERS[line.of]} shows ${line.subject}: serial ${line.serial}, valid until ${line.validUntil}`
+    const text = `${OWNERS[line.of]} loaded the certificate for ${line.subject}: serial ${line.serial}, valid until ${line.validUntil}`
     return { level: 'info', text }
   }
   if (line.type === 'certificateFault') return { level: 'warn', text: `${OWNERS[line.of]}: ${line.message}` }

@@ -1,6 +1,6 @@
 /**
- * Where `skein agent` remembers the last members of its cluster without being asked: in the state folder of its user, in a file for each
- * node. A node that takes any free port is another one each time, and remembers nothing.
+ * Locates the file in which an agent without a data directory persists its member list: one file per node in
+ * the user's state directory. A node on port 0 has no stable identity, so it gets no file.
  */
 import { createHash } from 'node:crypto'
 import { homedir } from 'node:os'
@@ -10,33 +10,32 @@ import { MembersFile } from '../services/storage/members-file.js'
 
 export interface RememberedNode {
   readonly cluster: string
-  /** Undefined where it follows from the address. */
+  /** Undefined if it defaults to the address. */
   readonly nodeId: string | undefined
   readonly listen: string
 }
 
-/** Of a name in the name of a file. What tells two nodes apart is the digest behind it. */
+/** Limits the readable part of the file name. The digest makes the name unique. */
 const LABEL_CHARACTERS_MAX = 32
 const DIGEST_DIGITS = 16
 
-/** Undefined for a node that there is nothing to remember for. Touches nothing; `tell` hears of what cannot be read or written. */
+/** Returns undefined if the node gets no file. Does no I/O; `tell` receives later read and write errors. */
 export function memoryOf(node: RememberedNode, tell: (message: string) => void): MembersFile | undefined {
   const { port = 0 } = parseAddress(node.listen) ?? {}
   if (port === 0) return undefined
   const folder = stateFolder()
   if (folder === undefined) {
-    tell(`there is no home folder to remember the last members of the cluster in; ${WAY_OUT}`)
+    tell(`cannot persist the member list: there is no home directory; ${WAY_OUT}`)
     return undefined
   }
   return new MembersFile(join(folder, fileNameOf(node)), node.cluster, ({ path, fault }) =>
-    tell(`the last members of the cluster are remembered in ${path}: ${fault}; ${WAY_OUT}`),
+    tell(`cannot use the saved member list in ${path}: ${fault}; ${WAY_OUT}`),
   )
 }
 
-const WAY_OUT =
-  'the node serves all the same. $XDG_STATE_HOME is where another folder can be named, and --no-memory does without'
+const WAY_OUT = 'the node keeps running. Set $XDG_STATE_HOME to another directory, or pass --no-memory'
 
-/** By the rules of XDG a relative path counts as none. */
+/** The XDG specification says to ignore a relative path. */
 function stateFolder(): string | undefined {
   const given = process.env['XDG_STATE_HOME'] ?? ''
   if (isAbsolute(given)) return join(given, 'skein')
@@ -44,7 +43,7 @@ function stateFolder(): string | undefined {
   return isAbsolute(home) ? join(home, '.local', 'state', 'skein') : undefined
 }
 
-/** A user without an entry in the list of users has none, and may not even be asked for it. */
+/** `homedir()` throws for a user without a passwd entry. */
 function homeFolder(): string {
   try {
     return homedir()
@@ -53,7 +52,7 @@ function homeFolder(): string {
   }
 }
 
-/** Whatever the names are, it is one name in one folder, and nobody else's. */
+/** Returns a unique file name without path separators, whatever the inputs contain. */
 export function fileNameOf({ cluster, nodeId, listen }: RememberedNode): string {
   const names = [cluster, nodeId ?? listen]
   const digest = createHash('sha256')

@@ -1,5 +1,5 @@
 /**
- * One node as a process: prints what happens, leaves when asked to, and ends with a code that a supervisor can act on.
+ * Runs one node as a process: prints its events, leaves on a signal, and sets an exit code for supervisors.
  */
 import diagnostics from 'node:diagnostics_channel'
 import type { Closed, DiagnosticsMessage } from '../cluster/events/events.js'
@@ -26,10 +26,10 @@ import { Output } from './output.js'
 import { stdoutSink } from './stdout.js'
 
 export interface AgentStyle {
-  /** Whether it remembers the other members without being asked; without a `dataDir`, which does so too. */
+  /** Whether to persist the member list when there is no `dataDir`. */
   readonly memory?: boolean | undefined
   readonly json: boolean
-  /** Where the control socket is to be; false for none. Default: where `skein members` finds it. */
+  /** The control socket's path, or false for none. Default: where `skein members` looks. */
   readonly control?: string | false | undefined
   readonly certificates?: AgentSources | undefined
 }
@@ -96,11 +96,11 @@ function memoryFor(
 
 interface ControlDoor {
   readonly socket?: OpenedControl
-  /** Why there is none though one was wanted. */
+  /** Why the default socket could not be opened. */
   readonly fault?: string
 }
 
-/** A socket that was asked for by its path must be there; without the usual one a node serves all the same. */
+/** A failure is fatal only if the user specified the path. */
 async function openDoor(controlled: Controlled, wish: AgentStyle['control']): Promise<ControlDoor> {
   if (wish === false) return {}
   try {
@@ -111,7 +111,7 @@ async function openDoor(controlled: Controlled, wish: AgentStyle['control']): Pr
   }
 }
 
-/** A full disk or a closed pipe costs lines, never the member. */
+/** A full disk or a closed pipe loses lines, but never stops the node. */
 function printer(style: AgentStyle): (line: Line) => void {
   const text = (line: Line) => `${style.json ? jsonLine(line) : humanLine(line)}\n`
   const sink = stdoutSink(() => output.failed())
@@ -120,8 +120,8 @@ function printer(style: AgentStyle): (line: Line) => void {
 }
 
 /**
- * Through the diagnostics channel, which also carries what happens before the node is a member. `tell` is for what is known earlier: the first
- * line is who this is.
+ * Prints events from the diagnostics channel, which includes those before the join. `tell` buffers other
+ * lines until `started` has been printed, because that must be the first line.
  */
 function printEvents(
   print: (line: Line) => void,
@@ -155,7 +155,7 @@ function printEvents(
   }
 }
 
-/** A departure that takes too long is told and cut short: the process was asked to end. */
+/** If the graceful leave fails, reports the error and closes the node anyway. */
 async function leave(cluster: Membership, print: (line: Line) => void): Promise<void> {
   try {
     await cluster.leave()
@@ -165,24 +165,23 @@ async function leave(cluster: Membership, print: (line: Line) => void): Promise<
   }
 }
 
-/** A close that nobody asked for is a failure. */
+/** A close without a leave counts as a failure. */
 function exitCode({ reason }: Closed): number {
   if (reason === 'left') return EXIT.done
   return reason === 'downed' || reason === 'quarantined' ? EXIT.removed : EXIT.failed
 }
 
-/** A supervisor need not try again. */
+/** A restart cannot fix a usage error. */
 function isUsageError(error: unknown): boolean {
   return isSkeinError(error) && error.code === USAGE_CODE
 }
 
-/** Foreign errors are told by their message: a stack helps nobody who reads a log line. */
 function failureLine(error: unknown): Line {
   const message = error instanceof Error ? error.message : String(error)
   return { type: 'failed', code: isSkeinError(error) ? error.code : 'ERR_UNKNOWN', message }
 }
 
-/** The first signal asks; the second one ends the process. */
+/** The first signal calls `onFirst`. The second exits the process. */
 function hookSignals(onFirst: () => void): () => void {
   let asked = false
   const onSignal = (signal: NodeJS.Signals) => {

@@ -1,19 +1,18 @@
-/** `skein completion <shell>`: what a shell loads to complete commands, flags, and the names of members and agents. */
+/** `skein completion <shell>`: completes commands, flags, and the names of members and agents. */
 import tab from '@bomb.sh/tab/commander'
 import type { Command } from 'commander'
 import { agentsHere, findAgent } from './operate/find-agent.js'
 
-/** Whoever has pressed a key does not wait for an agent that is busy. */
+/** Keeps the shell responsive if the agent is busy. */
 const NAMES_WITHIN_MS = 700
-/** More are no help on a screen. */
 const NAMES_MAX = 200
 
-/** `words`: what is being completed, if anything is. The names must be known before the package asks for them. */
+/** `words` is the command line being completed. Names are fetched first, because handlers are synchronous. */
 export async function addCompletion(program: Command, words: readonly string[]): Promise<void> {
   const completions = tab(program, { completionCommandName: 'completion' })
   program.commands
     .find((command) => command.name() === 'completion')!
-    .description('print what a shell loads to complete commands, flags and names')
+    .description('print a shell completion script')
   if (words.length === 0) return
   const agentOption = completions.commands.get(words[0]!)?.options.get('agent')
   const nodeArgument = completions.commands.get(words[0]!)?.arguments.get('node')
@@ -36,7 +35,7 @@ async function memberNames(words: readonly string[]): Promise<string[]> {
   return (await agent.ask({ cmd: 'state' })).state!.members.map((m) => m.nodeId)
 }
 
-/** Nothing where there is no agent, or several, or a silent one: this is no place for errors. */
+/** Resolves with no names on an error or timeout, because completion must not print errors. */
 async function inTime(names: Promise<string[]>): Promise<string[]> {
   const late = new Promise<string[]>((resolve) => setTimeout(resolve, NAMES_WITHIN_MS, []).unref())
   return Promise.race([names.catch(() => []), late])

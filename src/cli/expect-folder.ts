@@ -2,7 +2,7 @@ import { accessSync, constants } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Command } from 'commander'
 
-/** Before a long run, not after it: ends the command if `file` can have no place. `what` is what would be written. */
+/** Fails early if the directory of `file` is not writable. `what` names the output in the error. */
 export function expectFolder(command: Command, file: string, what: string): void {
   try {
     accessSync(dirname(file), constants.W_OK)

@@ -1,4 +1,4 @@
-/** How a command says what went wrong: on standard error, so that standard output has nothing but results. */
+/** Prints command errors to stderr, so that stdout contains only results. */
 import type { Command } from 'commander'
 import { EXIT } from './exit.js'
 
@@ -7,22 +7,19 @@ export interface Failure {
   readonly message: string
 }
 
-/**
- * A sentence, or `plain`; with `--json` an object in the form in which the management server tells its errors. It is the last line
- * of standard error, which may have remarks for people before it.
- */
+/** Prints the error as the last line of stderr. With `--json`, it uses the management API's error format. */
 export function tellFailure({ code, message }: Failure, plain = `skein: ${message}`): void {
   process.stderr.write(`${wantsJson() ? JSON.stringify({ error: { code, message } }) : plain}\n`)
 }
 
-/** The same for what is measured by people who know their codes. */
+/** Prints the error with its code as a prefix. */
 export function tellCoded(failure: Failure): void {
   tellFailure(failure, `${failure.code}: ${failure.message}`)
 }
 
 export const USAGE_CODE = 'ERR_SKEIN_INVALID_OPTION'
 
-/** Wrong usage is one coded line, and one exit code, in this command and all below it. */
+/** Gives usage errors a uniform format and exit code in this command and its subcommands. */
 export function withUsageErrors(command: Command): Command {
   command
     .configureOutput({
@@ -39,7 +36,7 @@ export function withUsageErrors(command: Command): Command {
   return command
 }
 
-/** Also where the command line could not be read to its end. */
+/** Reads `argv` directly, because parsing may have failed. */
 function wantsJson(): boolean {
   return process.argv.includes('--json')
 }

@@ -1,4 +1,4 @@
-/** The agent as the build has bundled it: module by module it would be slow to start, and so would each `--help`. */
+/** Imports the agent lazily from its bundle, which loads faster than the separate modules. */
 import type * as Agent from './agent.js'
 
 export function importAgent(): Promise<typeof Agent> {

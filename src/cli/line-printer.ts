@@ -1,9 +1,11 @@
-/** Lines to standard output, for commands whose output is their purpose. */
+/** Prints a command's results to stdout. */
 import { EXIT } from './exit.js'
 import { tellFailure } from './failure.js'
 import { stdoutSink } from './stdout.js'
 
-/** Ends the process where a line cannot be written: without a word where its reader has gone, as `head` does. */
+/**
+ * The printer exits the process if a write fails. It does so silently for a closed pipe, as with `| head`.
+ */
 export function linePrinter(): (line: string) => void {
   const end = ({ code = 'ERR_UNKNOWN', message }: NodeJS.ErrnoException) => {
     if (code === 'EPIPE') process.exit(EXIT.SIGPIPE)

@@ -9,7 +9,7 @@ const { programFor } = await import('./program.js')
 const words = process.argv.slice(2)
 const program = await programFor(words)
 await program.parseAsync()
-// A shell waits for this: what an agent has not answered by now is not waited for.
+// Do not keep the shell waiting for an agent that has not answered.
 if (words[0] === 'complete') process.exit()
 
 export {}

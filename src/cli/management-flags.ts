@@ -8,49 +8,56 @@ import { whole } from './whole.js'
 
 export function addManagementFlags(command: Command): Command {
   return command
-    .option('--management <host:port>', 'serve metrics, health and the dashboard there, as 127.0.0.1:7626')
+    .option(
+      '--management <host:port>',
+      'serve metrics, health checks and the dashboard, for example on 127.0.0.1:7626',
+    )
     .option(
       '--management-token-file <path>',
-      'a file with what others must send to change anything there (default: nothing can be changed)',
+      'file with the token that authorizes changes (default: the server is read-only)',
       secretsIn,
     )
     .option(
       '--management-read-token-file <path>',
-      'a file with what others must send to read anything there but health (default: everybody may)',
+      'file with the token required to read anything except health checks (default: no token needed)',
       secretsIn,
     )
     .option(
       '--management-tls [path]',
-      'speak HTTPS there: with the certificates of the node, or with tls.crt and tls.key of a folder',
+      'serve HTTPS with the node certificate, or with tls.crt and tls.key from this directory',
     )
     .option(
       '--management-allowed-hosts <name,...>',
-      'names by which it may be asked, beside addresses and localhost (default: none on loopback, else any)',
+      'accepted Host names besides IP addresses and localhost (default: none on loopback, otherwise any)',
       names,
     )
     .addOption(
       new Option(
         '--discovery <kind:value>',
-        `where other management servers may be, instead of --seeds: ${DISCOVERY_SYNTAX}; may be repeated`,
+        `find the management servers of other nodes, instead of --seeds: ${DISCOVERY_SYNTAX}; repeatable`,
       )
         .argParser(discovery)
         .conflicts('seeds'),
     )
     .option(
       '--required-contact-points <n>',
-      'with --discovery: nodes that must find each other before one founds a cluster; a majority of all',
+      'with --discovery: nodes required to form a new cluster; use a majority of the deployment',
       whole,
     )
-    .option('--probe-interval-ms <ms>', 'with --discovery: how often each of them is asked', whole)
+    .option(
+      '--probe-interval-ms <ms>',
+      'with --discovery: interval between probes of each contact point',
+      whole,
+    )
     .option(
       '--stable-margin-ms <ms>',
-      'with --discovery: how long it must name the same ones before that',
+      'with --discovery: how long its results must be unchanged before a cluster forms',
       whole,
     )
-    .option('--no-new-cluster', 'with --discovery: only join a cluster, never found one')
+    .option('--no-new-cluster', 'with --discovery: only join an existing cluster')
     .option(
       '--allow-plain-contact-points',
-      'with --discovery and --management-tls: also ask those that speak no TLS yet',
+      'with --discovery and --management-tls: also probe nodes that do not use TLS yet',
     )
 }
 

@@ -1,9 +1,9 @@
 /**
- * Lines to an output that may fill up or go away. Neither ends the process: a member must not die of its log. What
- * could not be written is counted, and said as soon as there is room again.
+ * Writes log lines without letting a full disk or closed pipe stop the node. Lost lines are counted, and
+ * reported with the next successful write.
  */
 
-/** Writes at once, or throws an error with `code` `ENOSPC`, `EPIPE` or another of the system's. */
+/** Writes synchronously, or throws a system error such as `ENOSPC` or `EPIPE`. */
 export type Sink = (text: string) => void
 
 export class Output {
@@ -22,7 +22,7 @@ export class Output {
     return this.#lost
   }
 
-  /** Takes one line, its end included. Never throws. */
+  /** `line` must include its newline. Never throws. */
   write(line: string): void {
     try {
       this.#sink(this.#lost > 0 ? this.#lostLine(this.#lost) + line : line)

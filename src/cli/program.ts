@@ -1,4 +1,4 @@
-/** All commands of `skein`. Each lives in a file of its own, which is loaded only where it is wanted: some bring a simulator along. */
+/** Assembles the `skein` program. Commands load lazily, because some import the simulator. */
 import { createRequire } from 'node:module'
 import { Command } from 'commander'
 import { exitTable } from './exit.js'
@@ -25,12 +25,12 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   load: async () => (await import('./load/load-command.js')).loadCommand(),
 }
 
-/** `words` are those after `skein`. They decide which commands are there: the one that they name, or all. */
+/** `words` are the arguments. Loads only the command that they name, or all commands if they name none. */
 export async function programFor(words: readonly string[]): Promise<Command> {
   const program = new Command('skein')
     .description('Cluster membership and low-latency messaging for Node.js')
     .version(version)
-    // Else a command would take the options of its own subcommands.
+    // Otherwise a command would consume the options of its subcommands.
     .enablePositionalOptions()
     .addHelpText('after', exitTable())
   const asksForWords = words[0] === 'complete'

@@ -1,4 +1,4 @@
-/** One line on standard error that is redrawn in place, on a terminal only; it makes room for whatever else is printed. */
+/** A progress line on stderr, redrawn in place. It appears only on a terminal. */
 import { isLive } from './style.js'
 
 const REDRAW_MS = 200
@@ -8,7 +8,7 @@ export class StatusLine {
   private readonly timer: NodeJS.Timeout | undefined
   private isShown = false
 
-  /** `text` is asked at every drawing. */
+  /** `text` is called for each redraw. */
   constructor(private readonly text: () => string) {
     if (isLive(process.stderr)) this.timer = setInterval(() => this.draw(), REDRAW_MS)
   }

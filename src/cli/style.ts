@@ -1,4 +1,4 @@
-/** Colours, where there is a terminal to show them and nobody has declined them. */
+/** ANSI colours and terminal detection. */
 const CODES = { bold: 1, dim: 2, inverse: 7, red: 31, green: 32, yellow: 33, cyan: 36 } as const
 
 export type Paint = (style: keyof typeof CODES, text: string) => string
@@ -7,12 +7,12 @@ export function painter(coloured: boolean): Paint {
   return coloured ? (style, text) => `\x1b[${CODES[style]}m${text}\x1b[0m` : (_style, text) => text
 }
 
-/** A terminal that understands more than lines. */
+/** True for a terminal that supports cursor movement. */
 export function isLive(stream: { readonly isTTY?: boolean }): boolean {
   return stream.isTTY === true && process.env['TERM'] !== 'dumb'
 }
 
-/** `NO_COLOR` declines colours by being there, unless it is empty. */
+/** A non-empty `NO_COLOR` disables colours. */
 export function wantsColours(stream: { readonly isTTY?: boolean }): boolean {
   return isLive(stream) && (process.env['NO_COLOR'] ?? '') === ''
 }
@@ -24,7 +24,6 @@ export function withoutColours(line: string): string {
   return line.replace(SEQUENCE, '')
 }
 
-/** In characters, without what only colours. */
 export function visibleLength(line: string): number {
   return withoutColours(line).length
 }

@@ -1,4 +1,4 @@
-/** Text in columns. */
+/** Formats text in aligned columns. */
 
 /** Colours a cell that has already been padded. */
 export type PaintCell = (text: string, row: number, column: number) => string
@@ -18,7 +18,6 @@ export function tableLines(
   ]
 }
 
-/** Of each column, its heading included. */
 export function columnWidths(
   headings: readonly string[],
   rows: readonly (readonly string[])[],

@@ -4,7 +4,7 @@ import { TLS_FILES, TLS_VARIABLES } from '../node/settings/tls.js'
 
 export function addTlsFlags(command: Command): Command {
   const folder =
-    'speak TLS, with tls.crt, tls.key and ca.crt of this folder; all such files are read again when they change, and at SIGHUP'
+    'enable TLS with tls.crt, tls.key and ca.crt from this directory; TLS files are reloaded on change and on SIGHUP'
   command.addOption(new Option('--tls-dir <path>', folder).env(`${TLS_VARIABLES}DIR`))
   for (const [field, , meaning] of TLS_FILES) {
     const option = new Option(`--tls-${field}-file <path>`, `a file with ${meaning}`)

@@ -19,8 +19,8 @@ afterEach(async () => {
   rmSync(home, { recursive: true, force: true })
 })
 
-describe('the file of an agent', () => {
-  it('is one name in one folder, whatever the names are, and no other node has it', () => {
+describe('the member file of an agent', () => {
+  it('has a unique name without path separators', () => {
     const names = ['..', '../../x', 'a/b', 'a\\b', 'a b', '', '\0', 'é'.repeat(127), 'CON', 'a-b', 'a', 'b']
     const nodes = names.flatMap((cluster) =>
       [...names, undefined].flatMap((nodeId) =>
@@ -33,7 +33,7 @@ describe('the file of an agent', () => {
     expect(nodes.map(fileNameOf)).toEqual(files)
   })
 
-  it('lies where the user keeps such things, and not beside whatever runs', async () => {
+  it('is in the state directory, never in the working directory', async () => {
     const node = { cluster: 'orders', nodeId: 'n1', listen: '127.0.0.1:7355' }
     const told: string[] = []
     const remember = async () => {
@@ -52,10 +52,10 @@ describe('the file of an agent', () => {
     vi.stubEnv('XDG_STATE_HOME', '')
     vi.stubEnv('HOME', '')
     expect(memoryOf(node, (message) => told.push(message))).toBeUndefined()
-    expect(told).toEqual([expect.stringMatching(/no home folder.*serves all the same/)])
+    expect(told).toEqual([expect.stringMatching(/no home directory.*keeps running/)])
   })
 
-  it('is none where any free port is taken: that is another node each time', () => {
+  it('does not exist for port 0', () => {
     expect(memoryOf({ cluster: 'orders', nodeId: 'n1', listen: '127.0.0.1:0' }, expect.fail)).toBeUndefined()
   })
 })
@@ -83,7 +83,7 @@ describe('skein agent', () => {
       )
     }
     await expect.poll(remembers(second), { timeout: 15_000 }).toBe(true)
-    // A newcomer that is not settled yet cannot go on without the only other member.
+    // A joiner that is not yet committed cannot survive the loss of the only other member.
     await other.event('convergenceReached')
     await seed.kill()
     const again = agent('n1', first, [first])
@@ -92,12 +92,12 @@ describe('skein agent', () => {
 
     other.signal('SIGTERM')
     expect(await other.ended).toBe(0)
-    // Now n1 is alone, and founds the cluster again should it be restarted.
+    // n1 is now alone, so it would form a new cluster after a restart.
     await expect.poll(remembers(second), { timeout: 15_000 }).toBe(false)
     expect(remembers(first)()).toBe(true)
   })
 
-  it('serves without its file, and says so once', async () => {
+  it('keeps running if the file is unusable, and warns once', async () => {
     mkdirSync(join(home, 'state'))
     writeFileSync(join(home, 'state/skein'), 'in the way')
     const [first, second, third] = (await freePorts(3)) as [number, number, number]

@@ -16,7 +16,7 @@ function resolved(flags: Partial<AgentFlags>) {
 }
 
 describe('the flags of skein agent', () => {
-  it('say nothing where nothing was said', () => {
+  it('set no options when omitted', () => {
     const { options, origins } = resolved({})
     expect(options.downing.name).toBe('manual')
     for (const path of ['downing', 'roles', 'joinTimeoutMs']) expect(origins.get(path)).toBe('default')
@@ -43,7 +43,7 @@ describe('the flags of skein agent', () => {
     expect(options.seeds).toHaveLength(2)
   })
 
-  it('a quiet time alone means keepMajority', () => {
+  it('--stable-after-ms alone selects keepMajority', () => {
     expect(resolved({ stableAfterMs: 4000 }).options.downing).toMatchObject({
       name: 'keepMajority',
       stableAfterMs: 4000,
@@ -117,7 +117,7 @@ describe('the flags of skein agent', () => {
   })
 })
 
-describe('the words of skein agent', () => {
+describe('argument parsing of skein agent', () => {
   let folder: string
 
   beforeAll(() => {
@@ -128,7 +128,7 @@ describe('the words of skein agent', () => {
 
   afterAll(() => rmSync(folder, { recursive: true }))
 
-  /** What commander makes of them, or the message of its refusal. */
+  /** Returns the parsed result, or the error message. */
   function read(...words: string[]): AgentFlags | string {
     const command = agentCommand()
       .exitOverride()
@@ -142,7 +142,7 @@ describe('the words of skein agent', () => {
     }
   }
 
-  it('start a management server and a bootstrap', () => {
+  it('configures a management server and a bootstrap', () => {
     const found = ['--discovery', 'dns:_management._tcp.orders', '--discovery', 'static:a:7626,b']
     const others = ['--management', '10.0.0.5:7626', '--required-contact-points', '2', '--no-new-cluster']
     const flags = read(...found, ...others, '--management-token-file', join(folder, 'secrets')) as AgentFlags
@@ -156,7 +156,7 @@ describe('the words of skein agent', () => {
     expect(bootstrap!.discovery.name).toBe('dns _management._tcp.orders + static a:7626, b')
   })
 
-  it('give secrets, metadata and the number of first members', () => {
+  it('sets secrets, metadata and minMembers', () => {
     const words = ['--metadata', 'zone=a', '--metadata', 'note=x=y', '--min-members', '3']
     const flags = read(...words, '--secret-file', join(folder, 'secrets')) as AgentFlags
     expect(joinOptions(flags)).toMatchObject({
@@ -174,11 +174,11 @@ describe('the words of skein agent', () => {
     [['--metadata', 'zone'], /expected key=value/],
     [['--secret-file', 'none'], /cannot be read: ENOENT/],
     [['--required-contact-points', 'most'], /whole number/],
-  ])('are refused where they are wrong: %s', (words, message) => {
+  ])('rejects invalid values: %s', (words, message) => {
     expect(read(...words)).toMatch(message)
   })
 
-  it('an empty file is no secret', () => {
+  it('rejects an empty secret file', () => {
     expect(read('--secret-file', join(folder, 'empty'))).toMatch(/nothing in it/)
   })
 
@@ -188,7 +188,7 @@ describe('the words of skein agent', () => {
     [['--discovery', 'dns:orders', '--management', 'a:1'], /--required-contact-points <n>: a majority/],
     [['--probe-interval-ms', '9'], /^--probe-interval-ms goes with --discovery/],
     [['--no-new-cluster'], /^--no-new-cluster goes with --discovery/],
-  ])('belong together: %s', (words, message) => {
+  ])('rejects incomplete combinations: %s', (words, message) => {
     const given = words.map((word) => (word === 'secrets' ? join(folder, word) : word))
     expect(entranceFault(read(...given) as AgentFlags)).toMatch(message)
   })

@@ -18,7 +18,7 @@ afterEach(async () => {
 })
 
 describe('skein agent', () => {
-  it('begins with who it is, then tells events, and leaves on SIGTERM with code 0', async () => {
+  it('prints its identity, then events, and leaves on SIGTERM with code 0', async () => {
     const node = agent('--node-id', 'n1', '--json')
     await node.event('memberUp')
     expect(node.json[0]).toMatchObject({
@@ -39,7 +39,7 @@ describe('skein agent', () => {
     expect(node.stderr).toEqual([])
   })
 
-  it('speaks in sentences without --json', async () => {
+  it('prints text without --json', async () => {
     const node = agent('--node-id', 'n1')
     await node.line(/INFO {2}n1 \(127\.0\.0\.1:\d+\) is up/)
     expect(node.lines[0]).toMatch(
@@ -55,7 +55,7 @@ describe('skein agent', () => {
     await first.event('memberUp')
     const second = agent('--node-id', 'n2', '--json', '--seeds', address as string)
     await second.line(/"memberUp".*"nodeId":"n2"/)
-    // With the other one gone there is nobody to agree that this one may leave.
+    // Without the other member, the leave cannot converge.
     await first.kill()
     await second.event('unreachable')
     second.signal('SIGTERM')
@@ -83,7 +83,7 @@ describe('skein agent', () => {
     expect(mistyped.stderr.join()).toContain('--seeds')
   })
 
-  it('a port in use is a failure with the way out', async () => {
+  it('reports a port in use with the remedy', async () => {
     const first = agent('--json')
     const { address } = await first.event('started')
     const second = agent('--json', '--listen', address as string)
@@ -129,7 +129,7 @@ describe('an agent with a parent', () => {
     return { child, exited, ask, joined }
   }
 
-  it('answers about state, counters and peers, and refuses what it does not know', async () => {
+  it('answers state, counters and peers, and refuses unknown commands', async () => {
     const { exited, ask, joined } = forked()
     await joined()
     expect(await ask({ cmd: 'state' })).toMatchObject({
@@ -155,7 +155,7 @@ describe('an agent with a parent', () => {
     await exited
   })
 
-  it('a node that is downed comes back by itself, and still leaves with code 0', async () => {
+  it('rejoins after it is downed, and still leaves with code 0', async () => {
     const { exited, ask, joined } = forked()
     await joined()
     const uidNow = async () => {

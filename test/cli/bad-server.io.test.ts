@@ -1,4 +1,4 @@
-/** What `--url` may point at besides a management server: each is told apart, in words that help. */
+/** Errors when `--url` does not point at a working management server. */
 import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, it } from 'vitest'
@@ -30,17 +30,17 @@ it.each<[what: string, RequestListener, RegExp]>([
   [
     'a web page',
     (_, to) => to.end('<html>'),
-    /is no management server of skein: it answers with status 200 and no JSON/,
+    /is not a skein management server: it answers with status 200 and no JSON/,
   ],
   [
     'other JSON',
     (_, to) => to.end('{"members":[1,2]}'),
-    /is no management server of skein: its answer has another form/,
+    /is not a skein management server: its response has an unexpected format/,
   ],
   ['a redirect', (_, to) => to.writeHead(302, { location: '/' }).end(), /status 302/],
   ['foreign errors', (_, to) => to.writeHead(404).end('{"error":"no"}'), /it answers with status 404/],
   ['no HTTP', (_, to) => to.socket!.end('220 mail\r\n'), /cannot be reached: Parse Error/],
-  ['a closed connection', (_, to) => to.destroy(), /cannot be reached: it has closed the connection/],
+  ['a closed connection', (_, to) => to.destroy(), /cannot be reached: it closed the connection/],
 ])('%s', async (_, listener, message) => {
   const url = await serve(listener)
   const error = await fault(url)
@@ -48,18 +48,18 @@ it.each<[what: string, RequestListener, RegExp]>([
   expect((error as Error).message).toContain(url)
 })
 
-it('nobody, and no address', async () => {
+it('reports a refused connection and an invalid URL', async () => {
   const url = await serve(() => {})
   await new Promise((closed) => servers.pop()!.close(closed))
   expect(await fault(url)).toMatchObject({
     exit: 2,
-    message: `${url} cannot be reached: nobody listens there`,
+    message: `${url} cannot be reached: connection refused`,
   })
   for (const wrong of ['db3:7626', 'ftp://db3', 'http://me:secret@db3', ''])
     expect(await fault(wrong)).toMatchObject({ exit: 2, code: 'ERR_SKEIN_INVALID_OPTION' })
 })
 
-it('a token is asked for, is sent, and must be one', async () => {
+it('requests, sends and validates the token', async () => {
   const asked: unknown[] = []
   const url = await serve(({ headers }, to) => {
     asked.push(headers.authorization)
@@ -67,11 +67,11 @@ it('a token is asked for, is sent, and must be one', async () => {
   })
   expect(await fault(url)).toMatchObject({
     exit: 1,
-    message: expect.stringMatching(/wants its token for this: give it with --token-file/),
+    message: expect.stringMatching(/requires a token: pass it with --token-file/),
   })
   process.env['SKEIN_TOKEN'] = 'swordfish'
   try {
-    expect(await fault(url)).toMatchObject({ message: expect.stringMatching(/has another token/) })
+    expect(await fault(url)).toMatchObject({ message: expect.stringMatching(/rejected the token/) })
     expect(asked).toEqual([undefined, 'Bearer swordfish'])
     process.env['SKEIN_TOKEN'] = 'two\nlines'
     expect(await fault(url)).toMatchObject({

@@ -31,7 +31,7 @@ const running: SkeinProcess[] = []
 afterEach(() => Promise.all(running.splice(0).map((one) => one.kill())))
 afterAll(() => rmSync(home, { recursive: true }))
 
-/** As the kubelet keeps a Secret: each file is a link through `..data`, and that link is swapped. */
+/** Mimics a mounted Kubernetes Secret: each file is a symlink through `..data`, which is swapped. */
 function mounted(tls: TlsOptions) {
   const folder = mkdtempSync(join(home, 'secret-'))
   let version = 0
@@ -75,7 +75,7 @@ describe('files that change', () => {
     return { ...secret, renewal, seen, look }
   }
 
-  it('are taken once, when they have come to rest', async () => {
+  it('are loaded once, after they stop changing', async () => {
     const { swap, seen, look } = renewing()
     await look(2)
     swap({ ...first, cert: second.cert })
@@ -93,7 +93,7 @@ describe('files that change', () => {
     ['has expired at', () => ours.issue({ hosts: [HOST], days: -1 })],
     [`does not name ${HOST}`, () => ours.issue({ hosts: ['elsewhere.example'] })],
     ['signed by none of the authorities', () => ({ ...second, ca: first.cert })],
-  ])('are left, with one line, where %s', async (words, broken) => {
+  ])('are rejected with one warning if %s', async (words, broken) => {
     const { swap, seen, look, renewal } = renewing()
     swap(broken())
     await look(4)
@@ -105,7 +105,7 @@ describe('files that change', () => {
     expect(seen.used).toEqual([serialOf(second)])
   })
 
-  it('are taken as soon as they are valid', async () => {
+  it('are loaded as soon as they are valid', async () => {
     const { swap, seen, look } = renewing()
     const later = ours.issue({ hosts: [HOST], fromDays: 1, days: 9 })
     swap(later)
@@ -116,7 +116,7 @@ describe('files that change', () => {
     expect(seen.used).toEqual([serialOf(later)])
   })
 
-  it('are missed, once before the end of the old ones and once after it', async () => {
+  it('cause one warning before expiry and one after, if they are not renewed', async () => {
     const { seen, look } = renewing()
     for (const days of [3, 4, 6]) {
       seen.aheadMs = days * DAY_MS
@@ -152,7 +152,7 @@ async function shownAt(address: unknown): Promise<string> {
   return serialNumber
 }
 
-it('a running agent shows what was swapped in, on both its ports, and lives through SIGHUP', async () => {
+it('a running agent serves rotated certificates on both ports, and survives SIGHUP', async () => {
   const { folder, swap } = mounted(first)
   const node = agent(['--management', `${HOST}:0`, '--management-tls'], { SKEIN_TLS_DIR: folder })
   const places = [(await node.event('started'))['address'], (await node.event('managementListening'))['url']]
@@ -168,7 +168,7 @@ it('a running agent shows what was swapped in, on both its ports, and lives thro
 
 const hasOpenssl3 = /^OpenSSL [3-9]/.test(String(spawnSync('openssl', ['version']).stdout))
 
-it.skipIf(!hasOpenssl3)('two agents form a cluster with the authority of the page on security', async () => {
+it.skipIf(!hasOpenssl3)('two agents form a cluster with the CA from the security guide', async () => {
   const page = readFileSync(new URL('../../docs/operating/security.md', import.meta.url), 'utf8')
   const [, script] = /## A private authority.*?```sh\n(.*?)```/s.exec(page)!
   const cwd = mkdtempSync(join(home, 'authority-'))

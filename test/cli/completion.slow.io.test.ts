@@ -1,4 +1,4 @@
-/** What bash makes of `skein completion bash`, with a running agent to take names from. */
+/** Runs the completion script in bash against a live agent. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'

@@ -48,7 +48,7 @@ describe('skein decide', () => {
     ])
   })
 
-  it('takes short situations, and says it in sentences', async () => {
+  it('accepts abbreviated situations, and prints text', async () => {
     const { code, lines } = await decide({ vectors: [GOOD] })
     expect([code, ...lines]).toEqual([0, expect.stringMatching(ANSWER)])
   })
@@ -59,11 +59,11 @@ describe('skein decide', () => {
     [{ ...GOOD, self: 'Z' }, /self is "Z": expected the id of a member: A, B, C/],
     [{ ...GOOD, members: 'A B' }, /members is "A B": expected a list/],
     [{ ...GOOD, members: [{ id: 'A', status: 'Upp' }] }, /members\[0\].status is "Upp": expected one of/],
-    [{ ...GOOD, members: [...GOOD.members, ...GOOD.members] }, /members is "A": expected an id of its own/],
+    [{ ...GOOD, members: [...GOOD.members, ...GOOD.members] }, /members is "A": expected a unique id/],
     [{ ...GOOD, unreachableRecords: [['A']] }, /unreachableRecords\[0\]\[1\] is missing/],
     ['nothing', /is "nothing": expected an object/],
     [{ ...GOOD, id: undefined }, /id is missing/],
-  ])('a wrong situation is told on its line, with its place, and hides no other (%#)', async (bad, what) => {
+  ])('reports an invalid situation with its path, and evaluates the others (%#)', async (bad, what) => {
     const { code, lines } = await decide({ vectors: [bad, GOOD] })
     expect(code).toBe(1)
     expect(lines).toHaveLength(2)
@@ -72,7 +72,7 @@ describe('skein decide', () => {
     expect(lines[1]).toMatch(ANSWER)
   })
 
-  it('a wrong event of a timeline, too', async () => {
+  it('reports an invalid timeline event', async () => {
     const timeline = { ...GOOD, id: 'late', events: [{ t: 0, type: 'MemberUp', ids: ['Q'] }] }
     const { code, lines } = await decide({ vectors: [GOOD], timelines: [timeline] }, '--json')
     expect(code).toBe(1)
@@ -87,13 +87,13 @@ describe('skein decide', () => {
     ['[]', /the file is \[\]: expected an object/],
     ['{}', /neither "vectors" nor "timelines"/],
     ['{"vectors":7}', /vectors is 7: expected a list/],
-  ])('a file that is none ends with one sentence: %s', async (content, what) => {
+  ])('reports an invalid file in one line: %s', async (content, what) => {
     const { code, lines, stderr } = await decide(content)
     expect([code, lines]).toEqual([1, []])
     expect(stderr).toMatch(what)
   })
 
-  it('a missing file as well', async () => {
+  it('reports a missing file', async () => {
     const skein = new SkeinProcess(['decide', '--vectors', join(folder, 'none')])
     expect(await skein.ended).toBe(1)
     expect(skein.stderr.join()).toMatch(/none cannot be used: ENOENT/)

@@ -13,7 +13,7 @@ function member(n: number, reachability: RowStatus = 'reachable'): Member {
   return aMember(n, { reachability })
 }
 
-/** What node `self` says of the others: the reachability of each, in order. */
+/** The state of node `self`, given the reachability of each member. */
 function state(self: number, ...reachabilities: RowStatus[]): ClusterState {
   return aState(
     reachabilities.map((reachability, i) => member(i + 1, reachability)),
@@ -22,7 +22,7 @@ function state(self: number, ...reachabilities: RowStatus[]): ClusterState {
 }
 
 describe('the member table', () => {
-  it('keeps membership and reachability apart, and says how many see it so', () => {
+  it('separates membership from reachability, and counts the observers', () => {
     const rows = memberRows(
       [state(1, 'reachable', 'reachable', 'unreachable'), state(2, 'reachable', 'reachable', 'reachable')],
       [],
@@ -39,7 +39,7 @@ describe('the member table', () => {
     expect(rows[1]?.reachability).toBe('stalled (1 of 1)')
   })
 
-  it('keeps who is gone, with the way it went', () => {
+  it('keeps removed members, with the cause', () => {
     const view: ClusterState = {
       ...state(1, 'reachable'),
       quarantined: [{ ...member(2), reason: 'removedAfterDown' }],
@@ -98,7 +98,7 @@ describe('the timeline', () => {
     expect(text()).toContain('1.234 s  SIGKILL')
   })
 
-  it('tells the events of one agent, and only those about members', () => {
+  it('shows only the membership events of one agent', () => {
     const { report, viewpoint, text } = timeline(false)
     report.event(viewpoint, UP)
     report.event({ name: 'n2' } as DemoAgent, UP)
@@ -150,17 +150,17 @@ describe('the JSON report', () => {
 })
 
 describe('the summary', () => {
-  it('names the failed step, and shows what was missed without failing for it', () => {
+  it('names the failed step, and marks missed targets without failing', () => {
     const failed: Summary = { ok: false, nodes: 5, failedStep: 'pause', error: 'not within 15000 ms' }
     expect(summaryLines(failed).at(-1)).toBe('FAILED in step pause: not within 15000 ms')
     const slow = summaryLines({ ok: true, nodes: 5, formMs: 2001, detectKillMs: 300 })
     expect(slow.find((line) => line.includes('2001 ms'))).toContain('MISSED')
     expect(slow.find((line) => line.includes('300 ms'))).not.toContain('MISSED')
-    expect(slow.at(-1)).toBe('every step came out as it must')
+    expect(slow.at(-1)).toBe('all steps passed')
   })
 })
 
-describe('what was told', () => {
+describe('a recorded event', () => {
   const lines: Stamped<Line>[] = [
     { at: 10, type: 'unreachable', members: [member(1), member(2)] },
     { at: 20, type: 'memberDowned', member: member(2), reason: 'strategy' },

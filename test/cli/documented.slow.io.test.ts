@@ -1,4 +1,4 @@
-/** The page on the command line has what the program has, and nothing else. */
+/** Checks the command line reference against the program. */
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
@@ -7,7 +7,10 @@ import { EXIT } from '../../src/cli/exit.js'
 const PAGE = readFileSync(new URL('../../docs/reference/cli.md', import.meta.url), 'utf8')
 const PROGRAM = new URL('../../dist/cli/program.js', import.meta.url).href
 
-/** In a process of its own, as built: all commands bring a simulator along. What only a shell calls is left out. */
+/**
+ * Runs the build in a child process, because loading all commands imports the simulator. Skips hidden
+ * commands.
+ */
 const LIST = `
 import { programFor } from '${PROGRAM}'
 const named = (command, before) =>

@@ -1,4 +1,4 @@
-/** How commands end: the table of `skein --help`, errors for programs, and outputs that nobody reads or that are full. */
+/** Exit codes, JSON errors, and failures of stdout. */
 import { spawnSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
 import { EXIT } from '../../src/cli/exit.js'
@@ -16,7 +16,7 @@ describe('a command', () => {
     for (const code of Object.values(EXIT)) expect(stdout).toMatch(new RegExp(`^  ${code} +\\w`, 'm'))
   })
 
-  it('ends with 2 where it could not begin, and says why in a form for programs', () => {
+  it('exits with 2 if it cannot start, and reports the error as JSON', () => {
     const { stdout, stderr } = shell(`
       for words in 'nonsense' 'down' 'members --wach' 'members --token-file /dev/null' 'members --agent n7'; do
         skein $words --json; echo $?
@@ -29,7 +29,7 @@ describe('a command', () => {
     expect(codes).toEqual([...Array(4).fill('ERR_SKEIN_INVALID_OPTION'), 'ERR_NO_AGENT'])
   })
 
-  it('says nothing when its reader has gone, and that a disk is full', () => {
+  it('exits silently on a closed pipe, and reports a full disk', () => {
     const { stdout, stderr } = shell(`
       skein simulate --list | true; echo \${PIPESTATUS[0]}
       skein simulate --list > /dev/full; echo $?`)

@@ -1,4 +1,4 @@
-/** Every file that people bring gives the same however it was saved, or a message with the cause and the file. */
+/** Input files parse alike in all common encodings and line endings, or fail with the cause and path. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -114,7 +114,7 @@ it('certificates are the same in every form, also the second of two authorities'
   }
 })
 
-it('a text is the same however its bytes are cut', () => {
+it('decoding does not depend on chunk boundaries', () => {
   const text = 'a ü\n🏔 b\n\nc\n'
   const forms = ['UTF-16 as PowerShell writes it', 'UTF-16 in the other byte order', 'a mark and CRLF']
   fc.assert(
@@ -142,13 +142,13 @@ it.each([
   }
 })
 
-it('a mistake in JSON is told with its line, and a file is bounded', async () => {
+it('a JSON error names its line, and file size is limited', async () => {
   await expect(simulatePlan(saved('{\r\n"seed": 1,\r\n}'))).rejects.toThrow(/not JSON.* in line 3/)
   expect(readTextFile(saved('12345'), 5)).toBe('12345')
   expect(() => readTextFile(saved('123456'), 5)).toThrow('longer than 5 bytes')
 })
 
-describe('a secret file that the first release reads byte for byte', () => {
+describe('a secret file that 0.1.0 reads byte for byte', () => {
   const asReleased = (content: Buffer | string) => content.toString().split(/\r?\n/).filter(Boolean)
   const [secret] = SECRETS as [string]
 
@@ -169,7 +169,7 @@ describe('a secret file that the first release reads byte for byte', () => {
     expect(secretsOf(content).length).toBeLessThanOrEqual(4)
   })
 
-  it('of random bytes is that secret, and no part of it', () => {
+  it('is used whole if it contains random bytes', () => {
     const content = Buffer.from('f1e2d3c4b5a6978801f9eadb0dccbdae9f80f1e2d3c4b5a6', 'hex')
     expect(secretsOf(content)).toEqual(asReleased(content))
   })
@@ -178,7 +178,7 @@ describe('a secret file that the first release reads byte for byte', () => {
     expect(secretsOf(`${secret}\n${' '.repeat(16)}\n`)).toEqual([secret])
   })
 
-  it('says what to do where there is no room for both readings, or a line is no secret', () => {
+  it('gives the remedy for too many secrets or an invalid line', () => {
     const four = [1, 2, 3, 4].map((n) => `${secret}${n} \n`).join('')
     expect(() => secretsOf(four)).toThrow(/brought-\d+.*blanks or a byte order mark.*Take one line out/)
     expect(() => secretsOf(`${secret}\nshort\n`)).toThrow(/brought-\d+.*secret 2 has 5 bytes/)
@@ -216,7 +216,7 @@ describe('situations', () => {
     [{ unreachableRecord: [] }, 'vectors[0].unreachableRecords'],
     [{ settings: { Role: 'db' } }, 'vectors[0].settings.role'],
     [{ members: [{ id: 'A', status: 'up', upnumber: 1 }] }, 'vectors[0].members[0].upNumber'],
-  ])('with a misspelt field are wrong: %j', (slip, meant) => {
+  ])('are rejected for a misspelt field: %j', (slip, meant) => {
     expect(decided({ vectors: [{ ...SITUATION, ...slip }] })).toMatchObject([
       { error: expect.stringContaining(`expected ${meant}`) },
     ])

@@ -23,7 +23,7 @@ function table(view: ClusterState, space: Partial<TableSpace> = {}): string[] {
 }
 
 describe('the member table', () => {
-  it('has status and reachability in two columns, and who leads and is oldest', () => {
+  it('has columns for status and reachability, and marks the leader and the oldest', () => {
     const second = member(1, { nodeId: 'b', address: { host: 'h', port: 2 }, reachability: 'stalled' })
     expect(table(state(member(2, { roles: ['api', 'web'] }), second))).toEqual([
       'orders, seen from n2: 2 members, 1 stalled, converged',
@@ -39,7 +39,7 @@ describe('the member table', () => {
     expect(second).not.toContain('oldest')
   })
 
-  it('leaves out columns that say nothing, and then those that matter least', () => {
+  it('omits empty columns, and then the least important', () => {
     const named = member(1, { nodeId: '10.0.0.1:7001', upNumber: 0, status: 'joining' })
     expect(table(state(named))[1]).toBe('node           status   reachability  age   note')
     const wide = state(member(1, { roles: ['api'] }), member(2))
@@ -52,7 +52,7 @@ describe('the member table', () => {
     }
   })
 
-  it('fits into a page, and then shows those first that there is something to say of', () => {
+  it('fits the page, and prefers unhealthy members', () => {
     const members = Array.from({ length: 100 }, (_, i) => member(i + 1))
     members[49] = member(50, { reachability: 'unreachable' })
     members[98] = member(99, { status: 'leaving' })

@@ -1,4 +1,4 @@
-/** Real agents, and an operator who has nothing but the command line. */
+/** Operates real agents through the command line. */
 import { once } from 'node:events'
 import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
@@ -86,7 +86,7 @@ async function three(...args: string[]): Promise<readonly [SkeinProcess, SkeinPr
 }
 
 describe('an operator', () => {
-  it('sees a member die, learns why nothing goes on, downs it, and lets the others leave', async () => {
+  it('sees a crash, learns what it blocks, downs the member, and makes the others leave', async () => {
     const [first, second, third] = await three()
     await third.kill()
     await until('n3 is unreachable', async () => (await seenFrom('n1')).includes('n3:up:unreachable'))
@@ -139,7 +139,7 @@ describe('an operator', () => {
     const { out, code } = await skein('down', 'n3', '--agent', 'n2')
     expect(code).toBe(0)
     expect(out).toMatch(
-      new RegExp(`^n3 .* is down. Its incarnation ${uid} is removed for ever.*as a new one`),
+      new RegExp(`^n3 .* is down. Its incarnation ${uid} is removed permanently.*as a new incarnation`),
     )
     expect(await third.event('rejoining')).toMatchObject({ reason: 'downed' })
     await until('n3 is back', async () => (await seenFrom('n1')).includes('n3:up:reachable'))
@@ -155,15 +155,15 @@ describe('an operator', () => {
     await skein('down', 'n3', '--agent', 'n1')
     await watching.line(/n3 \(127\.\S+\): removed$/)
     first.signal('SIGTERM')
-    await watching.line(/the agent has ended: left$/)
+    await watching.line(/the agent has stopped: left$/)
     expect(await watching.ended).toBe(0)
     expect(watching.lines.join()).not.toContain('\x1b')
   })
 
-  it('lets a node found a cluster that waits for silent others', async () => {
+  it('forces a node that waits for silent seeds to form a cluster', async () => {
     const [port] = await freePorts(1)
     const listen = ['--listen', `127.0.0.1:${port}`]
-    // Nobody refuses there, and nobody answers.
+    // This address neither refuses nor answers.
     const silent = createServer((socket) => void socket.on('error', () => {})).listen(0, '127.0.0.1')
     await once(silent, 'listening')
     const seeds = `127.0.0.1:${port},127.0.0.1:${(silent.address() as AddressInfo).port}`
@@ -201,11 +201,11 @@ describe('an operator', () => {
     })
   })
 
-  it('lets the survivors of a lost majority go on, and nobody else', async () => {
+  it('forces the survivors of a lost majority to continue', async () => {
     const strategy = ['--downing', 'keepMajority', '--stable-after-ms', '60000']
     const [first, second, third] = await three(...strategy)
     const reachable = await skein('down-unreachable', '--force', '--yes', '--agent', 'n1')
-    expect(reachable).toMatchObject({ code: 0, out: expect.stringMatching(/nobody is unreachable/) })
+    expect(reachable).toMatchObject({ code: 0, out: expect.stringMatching(/no unreachable members/) })
     await Promise.all([second.kill(), third.kill()])
     await until(
       'both are unreachable',
@@ -214,7 +214,7 @@ describe('an operator', () => {
     const forced = await skein('down-unreachable', '--force', '--yes', '--agent', 'n1')
     expect(forced).toMatchObject({
       code: 0,
-      err: expect.stringMatching(/half of the cluster or more.*two clusters, until they meet/),
+      err: expect.stringMatching(/half of the cluster or more.*two clusters until they reconnect/),
       out: '2 of 2 declared down',
     })
     await until('n1 is alone', async () => (await seenFrom('n1')) === 'n1:up:reachable')
@@ -222,7 +222,7 @@ describe('an operator', () => {
     await until('n4 is up', async () => (await seenFrom('n1')) === 'n1:up:reachable n4:up:reachable')
   })
 
-  it('is told whom a departure waits for, and that it goes on', async () => {
+  it('learns what blocks a leave, and that the leave continues', async () => {
     const [, , third] = await three()
     await third.kill()
     await until('n3 is unreachable', async () => (await seenFrom('n1')).includes('n3:up:unreachable'))
@@ -235,22 +235,22 @@ describe('an operator', () => {
   })
 })
 
-describe('which agent', () => {
-  it('there is none: says where it looked, and how to name one', async () => {
+describe('agent lookup', () => {
+  it('names the searched directories and the remedies if no agent runs', async () => {
     const { code, err } = await skein('members')
     expect({ code, err }).toEqual({
       code: 2,
-      err: expect.stringMatching(/no agent of this user runs here \(looked in .*\).*--agent <path>/),
+      err: expect.stringMatching(/no running node found \(looked in .*\).*--url http.*--agent <path>/),
     })
   })
 
-  it('there are two: lists them; either is found by its nodeId, its address and its socket', async () => {
+  it('lists several agents, and finds each by nodeId, address or socket', async () => {
     const [first] = [agent('n1'), agent('n2')]
     const { address, uid } = await first.event('started')
     for (const one of running) await one.event('memberUp')
     const { code, err } = await skein('members')
     expect(code).toBe(2)
-    expect(err).toMatch(/2 agents run here; choose one with --agent/)
+    expect(err).toMatch(/2 agents are running on this machine; choose one with --agent/)
     expect(err).toMatch(/^ {2}n1 +orders +up +pid \d+ +\S+\.sock$/m)
     const path = /\S+\/n1-\S+\.sock/.exec(err)![0]
     for (const name of ['n1', address as string, path]) {
@@ -258,7 +258,7 @@ describe('which agent', () => {
     }
     expect(await skein('members', '--agent', 'n7')).toMatchObject({
       code: 2,
-      err: expect.stringMatching(/no agent that runs here is called "n7".*n2/s),
+      err: expect.stringMatching(/no local agent or socket is called "n7".*n2/s),
     })
   })
 
@@ -271,7 +271,7 @@ describe('which agent', () => {
     const path = join(folder, readdirSync(folder)[0]!)
     expect(await skein('members', '--agent', path)).toMatchObject({
       code: 2,
-      err: expect.stringMatching(/its agent has ended/),
+      err: expect.stringMatching(/the agent has stopped.*--url/),
     })
     expect((await skein('members')).code).toBe(2)
     expect(readdirSync(folder)).toEqual([])
@@ -284,11 +284,11 @@ describe('which agent', () => {
       code: 1,
       err: expect.stringMatching(/has not joined yet/),
     })
-    expect(await skein('leave')).toMatchObject({ code: 0, out: 'n1 has not joined yet, and gives up' })
+    expect(await skein('leave')).toMatchObject({ code: 0, out: 'n1 has not joined yet, and stops trying' })
     expect(await joining.ended).toBe(1)
   })
 
-  it('a name that no member has is answered with those that there are', async () => {
+  it('lists the members if a name is unknown', async () => {
     await agent('n1').event('memberUp')
     for (const command of ['down', 'leave', 'explain']) {
       expect(await skein(command, 'n7')).toMatchObject({
@@ -301,7 +301,7 @@ describe('which agent', () => {
 })
 
 describe('the control socket of an agent', () => {
-  it('is where it is wanted, or not at all', async () => {
+  it('uses the requested path, or can be disabled', async () => {
     const path = join(home, 'control')
     await agent('n1', '--control', path).event('memberUp')
     expect(statSync(path).mode & 0o777).toBe(0o600)
@@ -313,7 +313,7 @@ describe('the control socket of an agent', () => {
     expect(await taken.ended).toBe(1)
   })
 
-  it('is done without where its folder is not safe, and the agent says so', async () => {
+  it('is skipped with a warning if its directory is unsafe', async () => {
     const first = agent('n1')
     await first.event('memberUp')
     const folder = join(home, readdirSync(home)[0]!)
@@ -325,7 +325,7 @@ describe('the control socket of an agent', () => {
   })
 })
 
-it('another cluster of the name is told by `members`, `explain` and a metric', async () => {
+it('another cluster of the same name appears in `members`, `explain` and a metric', async () => {
   const [first, second, management] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
   const tells = ['--on-other-cluster', 'tell']
   const one = agent(

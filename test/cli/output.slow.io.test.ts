@@ -6,7 +6,7 @@ import { Output } from '../../src/cli/output.js'
 import { CLI } from './process.js'
 
 describe('output of an agent', () => {
-  it('counts what a full disk takes, and says so when there is room again', () => {
+  it('counts the lines lost to a full disk, and reports them later', () => {
     const written: string[] = []
     let full = false
     const output = new Output(

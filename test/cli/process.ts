@@ -1,4 +1,4 @@
-/** The built command as a process: its lines, its end, and nothing left running. */
+/** Runs the built command as a child process, and collects its output. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
@@ -11,12 +11,12 @@ import { afterAll } from 'vitest'
 
 export const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 
-/** Where the processes of one test file keep their control sockets and what they remember: they must not meet those of others. */
+/** Isolates the control sockets and member files of each test file. */
 const HOME = mkdtempSync(join(tmpdir(), 'skein-cli-'))
 // The first hook of the file, and therefore the last to run: its processes have ended by then.
 afterAll(() => rmSync(HOME, { recursive: true, force: true }))
 
-/** What a process of a test finds around it; `home` in the place of the folder that all of a test file share. */
+/** The environment of a child process. `home` overrides the test file's directory. */
 export function environment(home: string = HOME): NodeJS.ProcessEnv {
   const { XDG_RUNTIME_DIR: _, ...others } = process.env
   return { ...others, TMPDIR: home, XDG_STATE_HOME: join(home, 'state') }
@@ -27,7 +27,7 @@ export type JsonLine = Readonly<Record<string, unknown>> & { readonly type?: str
 export type Wrap = (command: readonly string[]) => readonly [string, readonly string[]]
 
 export interface Surroundings {
-  /** May run it elsewhere, on another host say. */
+  /** Wraps the command, for example to run it in a network namespace. */
   readonly wrap?: Wrap
   readonly env?: NodeJS.ProcessEnv
 }

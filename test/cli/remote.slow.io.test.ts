@@ -1,4 +1,4 @@
-/** A management server is as good a door as the control socket of the same node. */
+/** The HTTP client behaves like the control socket client. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
@@ -55,7 +55,7 @@ it('answers as the socket does, and refuses with the same codes', async () => {
   }
 })
 
-it('tells of every change, of what happens, and of the end', async () => {
+it('streams state changes, events and the close reason', async () => {
   const types: string[] = []
   const seen: number[] = []
   for await (const { state, happened, closed } of remote.follow()) {
@@ -68,7 +68,7 @@ it('tells of every change, of what happens, and of the end', async () => {
   expect(types).toEqual(expect.arrayContaining(['memberDowned', 'memberRemoved', 'closed']))
 })
 
-it('ends when its reader has waited long enough', async () => {
+it('stops when its signal aborts', async () => {
   for (const door of [remote, local]) {
     const late = AbortSignal.timeout(300)
     const reading = async () => {

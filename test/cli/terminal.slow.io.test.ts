@@ -1,4 +1,4 @@
-/** What only a terminal shows: questions, colours, and a page that is redrawn. */
+/** Prompts, colours and full-screen output on a pseudo-terminal. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -53,12 +53,12 @@ describe.skipIf(process.platform !== 'linux')('on a terminal', () => {
       const command = new OnTerminal('down n1')
       await command.type(answer, '[y/N]')
       expect(await command.ended).toBe(1)
-      expect(command.text).toMatch(/n1 .* is up and reachable.*removed for ever.*nothing changed/s)
+      expect(command.text).toMatch(/n1 .* is up and reachable.*removed permanently.*nothing changed/s)
     }
     expect(agent.lines.join()).not.toContain('memberDowned')
   })
 
-  it('colours are for who has not declined them', async () => {
+  it('NO_COLOR disables colours', async () => {
     const coloured = new OnTerminal('members')
     expect(await coloured.ended).toBe(0)
     expect(coloured.text).toContain('\x1b[1morders\x1b[0m')
@@ -68,7 +68,7 @@ describe.skipIf(process.platform !== 'linux')('on a terminal', () => {
     expect(plain.text).not.toContain('\x1b')
   })
 
-  it('members --watch is a page of its own, and gives the terminal back', async () => {
+  it('members --watch uses the alternate screen, and restores the terminal', async () => {
     const command = new OnTerminal('members --watch')
     await command.type('\x03', 'reachable')
     expect(await command.ended).toBe(0)
@@ -79,17 +79,17 @@ describe.skipIf(process.platform !== 'linux')('on a terminal', () => {
     expect(rest).toMatch(/n1 .*reachable/)
   })
 
-  it('watch takes keys, goes on after Ctrl-Z, and gives the terminal back', async () => {
+  it('watch handles keys, resumes after Ctrl-Z, and restores the terminal', async () => {
     const command = new OnTerminal('watch')
     await command.type('?', '> n1')
-    // Nobody could wake it here, so the system does not let it sleep.
-    await command.type('\x1a', 'fg brings the page back')
+    // The kernel ignores SIGTSTP here, because no shell could resume the process.
+    await command.type('\x1a', 'resume with fg')
     await command.type('q', '\x1b[?1049l\x1b[?1049h')
     expect(await command.ended).toBe(0)
     expect(command.text.split('\x1b[?1049l').at(-1)).toMatch(/n1 .*reachable/)
   })
 
-  it('down goes on after a yes', async () => {
+  it('down proceeds after a yes', async () => {
     const command = new OnTerminal('down n1')
     await command.type('yes\n', '[y/N]')
     expect(await command.ended).toBe(0)

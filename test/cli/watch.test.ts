@@ -1,4 +1,4 @@
-/** The page of `skein watch`, without a terminal: what is known and wanted goes in, lines come out. */
+/** Renders `skein watch` without a terminal. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { membersView } from '../../src/cli/operate/members-view.js'
@@ -56,7 +56,7 @@ const WHY = {
 } as unknown as ClusterExplanation
 
 describe('the page', () => {
-  it('has status and reachability, what blocks, when downing decides, and what has happened', () => {
+  it('shows status, reachability, blockers, the downing countdown and events', () => {
     const event = { atMs: NOW_MS, level: 'warn', text: 'unreachable, and still members: n3' } as const
     expect(page(seen(THREE, { explanation: WHY, events: [event] })).map((line) => line.trimEnd())).toEqual([
       'orders, seen from n1: 3 members, 1 unreachable, converging',
@@ -69,14 +69,14 @@ describe('the page', () => {
       '  n1    127.0.0.1:7001  up      reachable     90 s         leader, oldest',
       '  n2    127.0.0.1:7002  up      reachable     90 s  api',
       '',
-      'what has happened',
+      'recent events',
       '22:14:50.000 WARN  unreachable, and still members: n3',
       ...Array.from({ length: 11 }, () => ''),
       'q quit  ? help  enter details  / filter  s sort: attention  e events',
     ])
   })
 
-  it('does not say what the newer view has settled, and says when the agent is silent', () => {
+  it('hides outdated explanations, and reports an unresponsive agent', () => {
     const calm = page(seen([member(1)], { explanation: WHY, fault: 'the agent does not answer' }))
     expect(calm.slice(0, 4)).toEqual([
       'orders, seen from n1: 1 member, converged',
@@ -86,16 +86,16 @@ describe('the page', () => {
     ])
   })
 
-  it('finds by words, sorts, and tells of the selected member even where it has gone', () => {
+  it('filters, sorts, and reports that the selected member was removed', () => {
     const known = seen(THREE)
     expect(page(known, pressing(known, '/', 'unreach')).join('\n')).toMatch(/> n3 .*\n\n/)
     expect(page(known, pressing(known, '/', 'api n2', 'return')).at(-1)).toMatch(/^"api n2" \(esc: all\)/)
-    expect(page(known, pressing(known, '/', 'n7')).join()).toContain('nobody is like that')
+    expect(page(known, pressing(known, '/', 'n7')).join()).toContain('no matching members')
     expect(page(known, pressing(known, '/', 'n7', 'escape'))[2]).toMatch(/^> n3/)
     expect(page(known, pressing(known, 's'))[2]).toMatch(/^> n1/)
     const chosen = pressing(known, 'down', 'return')
-    expect(page(known, chosen)[2]).toContain('has been asked')
-    expect(page(seen(THREE.slice(1)), chosen)[2]).toBe('it is no member any more')
+    expect(page(known, chosen)[2]).toContain('loading')
+    expect(page(seen(THREE.slice(1)), chosen)[2]).toBe('no longer a member')
   })
 
   it('scrolls back in time', () => {
@@ -130,7 +130,7 @@ describe('the page', () => {
   })
 })
 
-it('an event of a later release is told by its name, and a broken one as well', () => {
+it('an unknown or malformed event is shown by its type', () => {
   const told = (event: object) => toldText({ at: 0, ...event } as never).text
   expect(told({ type: 'shutdownReady' })).toMatch(/acknowledged the shutdown and may leave/)
   expect(told({ type: 'broadcast', from: member(1), name: 'a', bytes: 'AQI=' })).toContain('2 bytes')

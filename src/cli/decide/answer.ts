@@ -1,10 +1,10 @@
-/** What is printed of a decision: names as the file has them, evidence as the node's own event would carry it. */
+/** Converts a downing decision to the output of `skein decide`. */
 import { type Decided, reverse } from '../../core/downing/decide.js'
 import type { Observation, Verdict } from '../../core/downing/strategy.js'
 import type { DowningDecision, DowningEvidence } from '../../core/model/model.js'
 
 export interface Answer {
-  /** Null: nothing is decided. */
+  /** Null if there is no decision. */
   readonly decision: string | null
   /** Member ids, ordered by address. */
   readonly down: readonly string[]
@@ -29,7 +29,7 @@ export function answerOf(decided: Decided, observation: Observation): Answer {
   }
 }
 
-/** Null: nothing is decided. */
+/** Returns null if there is no decision. */
 export function decisionName({ decision, lease }: Verdict): string | null {
   if (decision === 'downNothing') return null
   return `${lease === undefined ? '' : 'AcquireLeaseAnd'}${nameOf(decision)}`

@@ -1,4 +1,4 @@
-/** `skein decide`: what downing strategies would do. Nothing is done. */
+/** `skein decide`: a dry run of the downing strategies. */
 import { Command } from 'commander'
 import { BadText, readTextFile } from '../../options/text-file.js'
 import { EXIT, exitHelp } from '../exit.js'
@@ -25,16 +25,16 @@ const FILE_BYTES_MAX = 64 * 1024 * 1024
 
 export function decideCommand(): Command {
   const command = new Command('decide')
-    .description('say what downing strategies would do, in given situations or now')
-    .option('--vectors <file>', 'situations and timelines, as JSON')
-    .option('--live', 'what each strategy would do about what an agent sees now; nothing is done')
+    .description('show what the downing strategies would decide (dry run)')
+    .option('--vectors <file>', 'JSON file of situations and timelines to evaluate')
+    .option('--live', 'evaluate every strategy on the current view of a running node')
   return addUrlFlags(addAgentFlag(command))
-    .option('--json', 'one JSON object a line instead of sentences', false)
+    .option('--json', 'print one JSON object per line', false)
     .addHelpText(
       'after',
       exitHelp({
-        done: 'all decided, or left out for a reason that is told',
-        failed: 'the file, or a situation in it, is wrong',
+        done: 'all situations were evaluated',
+        failed: 'the file or one of its situations is invalid',
         notBegun: OPERATE_MEANINGS.notBegun,
       }),
     )
@@ -73,9 +73,9 @@ function decideAndPrint(vectors: string, json: boolean): number {
 }
 
 function sentence(line: DecideLine): string {
-  if ('error' in line) return `${line.id}: wrong: ${line.error}`
+  if ('error' in line) return `${line.id}: invalid: ${line.error}`
   const { decision, down, evidence } = line
   const at = evidence['t'] === undefined ? '' : ` at ${evidence['t']} ms`
-  const whom = down.length === 0 ? 'nobody goes down' : `down ${down.join(', ')}`
+  const whom = down.length === 0 ? 'no member is downed' : `down ${down.join(', ')}`
   return `${line.id}${at}: ${decision ?? 'no decision'}: ${whom} (${evidence['why']})`
 }

@@ -1,4 +1,4 @@
-/** Reads a file of situations and decides on each; what is wrong with one does not hide the others. */
+/** Evaluates each situation in a file. An invalid situation does not affect the others. */
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { spellingOf } from '../../options/spelling.js'
 import { BadText, parseJson } from '../../options/text-file.js'
@@ -9,14 +9,15 @@ import { playTimeline } from './timeline.js'
 
 export type DecideLine = { readonly id: string } & (
   | Answer
-  /** Not decided on, and why that is no mistake. */
-  /** The place in the file, and what is wrong there. */
+  /** The path of the invalid value, and what was expected. */
   | { readonly error: string }
 )
 
 type Decider = (source: Readonly<Record<string, unknown>>, path: string) => Iterable<Answer>
 
-/** One line for each moment, and one for each tick of a timeline that downs somebody. Throws `BadText` before the first one. */
+/**
+ * Yields a line per vector, and per timeline tick that downs a member. Throws `BadText` for an invalid file.
+ */
 export function decideFile(content: string): Generator<DecideLine> {
   const { vectors, timelines } = readFile(content)
   return decideEach({ vectors, timelines })

@@ -2,19 +2,19 @@
 import { type DoorFlags, openDoor } from '../operate/door.js'
 import { type Answer, decisionName } from './answer.js'
 
-/** In the form of a situation from a file; its id is the name of the strategy. */
+/** Has the same format as a result for a file. `id` is the strategy's name. */
 export type LiveLine = { readonly id: string } & Answer & {
-    /** This is what the cluster is going to do. */
+    /** True for the configured strategy. */
     readonly inForce: boolean
     readonly settings: Readonly<Record<string, string | number | boolean>>
   }
 
 export interface LiveDecisions {
-  /** What the strategy in force waits for. */
+  /** What the configured strategy is waiting for. */
   readonly now: string
-  /** False when nobody is unreachable: no strategy is asked then. */
+  /** False if no member is unreachable, so that there is nothing to decide. */
   readonly isDue: boolean
-  /** The strategy in force comes first. */
+  /** The configured strategy comes first. */
   readonly lines: readonly LiveLine[]
 }
 

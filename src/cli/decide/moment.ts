@@ -1,4 +1,4 @@
-/** Decides on one moment as the node in it would. */
+/** Evaluates one situation from the viewpoint of its `self` node. */
 
 import { decide } from '../../core/downing/decide.js'
 import type { Observation, ObservedAccusation } from '../../core/downing/strategy.js'
@@ -12,18 +12,19 @@ export function decideMoment(moment: Moment): Answer {
   const observation = observationOf(moment)
   const { self, leader = self } = moment
   if (leader !== self) return nothing(`${self} does not decide: ${leader} leads`)
-  if (!mayDecide(statusOf(moment, self))) return nothing(`${self} does not decide: it is no full member`)
-  if (observation.members.every((m) => m.reachable)) return nothing('nobody is unreachable')
+  if (!mayDecide(statusOf(moment, self))) return nothing(`${self} does not decide: it is not a full member`)
+  if (observation.members.every((m) => m.reachable)) return nothing('no member is unreachable')
   return answerOf(decide(moment.strategy, observation), observation)
 }
 
-/** The word of a current member ends this node's membership at once, whoever leads. */
+/** A quarantine notice from a current member downs this node at once, without the leader. */
 export function decideQuarantine(situation: Situation, { id, incarnation }: QuarantineNotice): Answer {
   const { self, members } = situation
   const by = members.find((m) => m.uid === id && m.incarnation === incarnation)
-  if (by === undefined) return nothing(`${id} is no member as uid ${incarnation}: its quarantine is old`)
+  if (by === undefined)
+    return nothing(`${id} is not a member with uid ${incarnation}, so its quarantine notice is stale`)
   const down = endsByQuarantine(statusOf(situation, self), by.status) ? [self] : []
-  const why = `${id}, a member, refuses ${self} for good`
+  const why = `member ${id} has quarantined ${self}`
   return { decision: 'DownSelfQuarantinedByRemote', down, evidence: { why } }
 }
 
@@ -31,7 +32,7 @@ function statusOf({ members }: Situation, uid: string): MemberStatus | undefined
   return members.find((m) => m.uid === uid)?.status
 }
 
-/** Members are as reachable as a node under `aggregation: 'any'` would hold them. */
+/** Derives reachability as `aggregation: 'any'` would. */
 function observationOf(moment: Moment): Observation {
   const { self, accusations, seenBy, unreachable } = moment
   const down = new Set(moment.members.filter((m) => m.status === 'down').map((m) => m.uid))

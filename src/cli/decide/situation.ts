@@ -1,6 +1,6 @@
 /**
- * Situations to decide on, as a file gives them: moments ("vectors"), each seen from one side of a cut, and timelines of
- * events. Members have short ids; those are also their nodeIds and uids here, so that every answer speaks the file's language.
+ * Parses the input of `skein decide`: vectors, each one node's view of a partition, and the setup of
+ * timelines. A member's short id serves as its nodeId and uid, so results use the names from the file.
  */
 
 import { DOWNING_NAMES, strategyOf } from '../../core/downing/by-name.js'
@@ -12,27 +12,27 @@ import { address, type Check, flag, integer, text } from '../../options/checks.j
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { spellingOf } from '../../options/spelling.js'
 
-/** As the file describes a member; whether it is reachable follows from the rest. */
+/** A member as the file describes it. Its reachability is derived later. */
 export type SituationMember = Omit<ObservedMember, 'reachable'> & {
   readonly incarnation: number
-  /** Of a row of `skein members --json`: its uid there, by which it may be named too. */
+  /** The real uid, if the entry was copied from `skein members --json`. It is accepted as an alias. */
   readonly printedUid: string | undefined
-  /** Its row says so. */
+  /** The entry has `reachability: 'unreachable'`. */
   readonly isUnreachable: boolean
 }
 
 export interface Situation {
   readonly self: Uid
-  /** Undefined: whoever is asked leads its side. */
+  /** If undefined, `self` is taken to be the leader. */
   readonly leader: Uid | undefined
   /** Ordered by address. */
   readonly members: readonly SituationMember[]
-  /** Those of other data centres than that of `self`: no strategy is shown them, nor what is said by or of them. */
+  /** Members of other data centres. Strategies see neither them nor suspicions that involve them. */
   readonly abroad: readonly SituationMember[]
   readonly strategy: DowningStrategy
 }
 
-/** Who told this node that it is quarantined. */
+/** The node that has quarantined `self`. */
 export interface QuarantineNotice {
   readonly id: Uid
   readonly incarnation: number
@@ -41,7 +41,7 @@ export interface QuarantineNotice {
 export interface Moment extends Situation {
   readonly accusations: readonly ObservedAccusation[]
   readonly seenBy: readonly Uid[]
-  /** Unreachable although nobody says so. */
+  /** Members that are unreachable without a reachability record. */
   readonly unreachable: readonly Uid[]
   readonly quarantinedBy: QuarantineNotice | undefined
 }
@@ -52,14 +52,14 @@ const STATUSES: Readonly<Record<string, MemberStatus>> = {
   Joining: 'joining',
   WeaklyUp: 'weaklyUp',
   Up: 'up',
-  // A cluster that is about to be shut down as a whole still counts everybody.
+  // Members still count during a cluster-wide shutdown.
   PreparingForShutdown: 'up',
   ReadyForShutdown: 'up',
   Leaving: 'leaving',
   Exiting: 'exiting',
   Down: 'down',
 }
-/** How the file says that a member has not been up yet. */
+/** The `upNumber` of a member that has never been up. */
 const NEVER_UP = 2 ** 31 - 1
 const PORT = 7355
 const TIMES_MAX_MS = 3_600_000
@@ -100,7 +100,7 @@ const settingsSpelling = spellingOf({
   acquireLeaseDelayForMinorityMs: true,
 })
 
-/** One of `words` however it is written: `WeaklyUp`, `weaklyUp` and `weakly-up` are one. `others` are further names for some of them. */
+/** Parses an enum value, ignoring case and separators. `others` maps aliases to values. */
 export function word<T extends string>(
   words: readonly T[],
   others: Readonly<Record<string, T>> = {},
@@ -132,13 +132,13 @@ export function list<T>(item: Check<T>): Check<readonly T[]> {
   }
 }
 
-/** Absent and null are the same: not given. */
+/** Reads an optional field. Null counts as absent. */
 export function given<T>(source: Fields, key: string, path: string, check: Check<T>): T | undefined {
   const value = source[key]
   return value === undefined || value === null ? undefined : check(value, `${path}.${key}`)
 }
 
-/** `[observer, subject]`, and what it says of it: a quarantined subject is unreachable as well. */
+/** Parses `[observer, subject, status?]`. Both statuses count as unreachable. */
 export function accusation(member: Check<Uid>): Check<ObservedAccusation> {
   return (value, path) => {
     const [observer, subject, said = 'Unreachable'] = list((part) => part)(value, path)
@@ -147,7 +147,7 @@ export function accusation(member: Check<Uid>): Check<ObservedAccusation> {
   }
 }
 
-/** An id that one of `members` has. */
+/** Resolves a reference to one of `members`. */
 export function idOf(members: readonly SituationMember[]): Check<Uid> {
   return (value, path) => {
     const found =
@@ -171,7 +171,7 @@ export function readSituation(source: Fields, path: string): Situation {
   const read = list(member)(source['members'], `${path}.members`)
   const double = read.find((m, i) => read.findIndex((other) => other.uid === m.uid) !== i)
   if (double !== undefined)
-    throw new InvalidOptionError(`${path}.members`, double.uid, 'an id of its own for each member')
+    throw new InvalidOptionError(`${path}.members`, double.uid, 'a unique id for each member')
   const self = idOf(read)(source['self'], `${path}.self`)
   const own = read.find(({ uid }) => uid === self)?.centre
   const members = read
@@ -259,7 +259,7 @@ function strategy(source: Fields, path: string, members: readonly SituationMembe
   })
 }
 
-/** The referee need not be a member, or no longer. */
+/** The referee need not be a current member. */
 function refereeOf(members: readonly SituationMember[], name: string): string {
   const referee = members.find((m) => m.uid === name)
   return formatAddress(referee?.address ?? addressOf(name, {}, ''))

@@ -1,4 +1,4 @@
-/** Plays a timeline of events through the node's own timing, and tells what is decided at its ticks. */
+/** Replays a timeline of events through the real downing timers, and reports the decision at each tick. */
 import { decide, decideDownAll } from '../../core/downing/decide.js'
 import { type Due, StableAfterTimer } from '../../core/downing/stable-after.js'
 import type { Observation, ObservedAccusation } from '../../core/downing/strategy.js'
@@ -36,7 +36,7 @@ const OTHER_EVENTS = [
   'ThisActorSystemQuarantined',
   'tick',
 ]
-/** A node's own events are taken by their names, too. */
+/** Also accepts skein's own event names. */
 const eventWord = word([...Object.keys(STATUS_EVENTS), ...OTHER_EVENTS], {
   unreachable: 'UnreachableMember',
   reachable: 'ReachableMember',
@@ -50,7 +50,7 @@ interface TimelineEvent {
   readonly path: string
 }
 
-/** What the node knows so far. */
+/** The node's view at the current point of the replay. */
 class Played {
   readonly situation: Situation
   readonly timing: StableAfterTimer
@@ -66,7 +66,7 @@ class Played {
     this.leader = situation.leader
   }
 
-  /** The members so far, with the statuses they have by now. */
+  /** The members seen so far, with their current statuses. */
   get now(): Situation {
     const members = this.situation.members.flatMap((m) => {
       const status = this.statuses.get(m.uid)
@@ -116,7 +116,7 @@ class Played {
   }
 }
 
-/** Yields one answer for each tick that downs somebody; `t` of its evidence is the time of the tick. */
+/** Yields an answer for each tick that downs a member. `evidence.t` is the time of the tick. */
 export function* playTimeline(source: Readonly<Record<string, unknown>>, path: string): Generator<Answer> {
   const played = new Played(readSituation(source, path))
   for (const event of list(timelineEvent)(source['events'], `${path}.events`)) {

@@ -1,20 +1,20 @@
-/** Keeps the member table current: asks the agents after what they tell, and shows it only when it has changed. */
+/** Refreshes the demo's member table after events, and shows it when it has changed. */
 import type { Line } from '../agent-lines.js'
 import type { Stamped } from './demo-agent.js'
 import type { DemoFleet } from './fleet.js'
 import { type Departed, memberRows } from './member-table.js'
 import type { Reporter } from './report.js'
 
-/** What several agents tell of one change arrives within this time, and is one redraw. */
+/** Debounces the events that several agents emit for one change. */
 const SETTLE_MS = 60
 
 export class Board {
   readonly #fleet: DemoFleet
   readonly #report: Reporter
-  /** Removed members by uid: states know them only as quarantined, or not at all. */
+  /** Removed members by uid, because cluster states no longer list them. */
   readonly #departed = new Map<string, Departed>()
   #timer: NodeJS.Timeout | undefined
-  /** One question at a time; `#again` when something was told meanwhile. */
+  /** Only one refresh runs at a time. `#again` requests another. */
   #asking = false
   #again = false
   #stopped = false
@@ -27,7 +27,6 @@ export class Board {
     fleet.onLine((_agent, line) => this.#onLine(line))
   }
 
-  /** Nothing is shown any more. */
   stop(): void {
     this.#stopped = true
     clearTimeout(this.#timer)
@@ -57,9 +56,9 @@ export class Board {
     void this.#refresh()
   }
 
-  /** Asks now, and shows what has changed. */
+  /** Queries the agents now, and shows the table if it has changed. */
   async show(): Promise<void> {
-    // Whoever is dying or has not joined yet does not answer; the table is then that of the others.
+    // Agents that are exiting or have not joined do not answer.
     const answers = await Promise.allSettled(this.#fleet.hearing.map((agent) => agent.state()))
     if (this.#stopped) return
     const states = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))

@@ -1,4 +1,4 @@
-/** What every step of the demo works with. */
+/** The state and timeouts that the demo's steps share. */
 import type { DemoFleet } from './fleet.js'
 import type { Reporter, Summary } from './report.js'
 
@@ -11,13 +11,13 @@ export interface DemoContext {
   readonly clusterName: string
   readonly stableAfterMs: number
   readonly quietMs: number
-  /** A port that nobody uses yet. */
+  /** Returns a free port. */
   takePort(): number
-  /** Shows the member table now, where a change would be over before it is shown by itself. */
+  /** Shows the member table now, for a state too brief for the debounced refresh. */
   showTable(): Promise<void>
 }
 
-/** Bounds of waiting. A step that needs longer has failed, whatever the machine is busy with. */
+/** A step fails if it exceeds these timeouts. */
 export const WAIT = {
   formMs: 30_000,
   detectMs: 15_000,

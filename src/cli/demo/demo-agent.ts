@@ -1,4 +1,4 @@
-/** One `skein agent` process as the demo holds it: its lines, its control channel, and its end. */
+/** Wraps one `skein agent` child process: its output, IPC channel and exit. */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
@@ -26,24 +26,24 @@ export interface DemoAgentOptions {
   readonly onLine: (agent: DemoAgent, line: Stamped<Line>) => void
 }
 
-/** The same command a user runs, beside this file's compiled form. */
+/** The compiled entry point of the command line. */
 const CLI = fileURLToPath(new URL('../main.js', import.meta.url))
 const REPLY_TIMEOUT_MS = 5000
-/** Lines kept of what an agent wrote to stderr, for the report of a failure. */
+/** Lines of stderr retained for failure reports. */
 const STDERR_LINES_MAX = 50
 
 export class DemoAgent {
   readonly name: string
   readonly nodeId: string
   readonly port: number
-  /** Everything it told, in order: the evidence that the steps are judged by. */
+  /** All output in order. The steps assert on it. */
   readonly lines: Stamped<Line>[] = []
   readonly stderr: string[] = []
   /** Resolves with the code or the signal once its pipes are read to their end. */
   readonly exited: Promise<number | NodeJS.Signals>
   started: Stamped<Started> | undefined
   exit: number | NodeJS.Signals | undefined
-  /** Stopped or blocked on purpose: it does not answer now. */
+  /** True while the demo has paused or blocked the process. */
   deaf = false
   readonly #child: ChildProcess
   readonly #replies = new Map<number, (reply: ControlReply) => void>()
@@ -55,7 +55,7 @@ export class DemoAgent {
     this.nodeId = nodeId
     this.port = port
     const listen = ['--listen', `127.0.0.1:${port}`, '--node-id', nodeId, '--json', '--no-memory']
-    // Certificates that the shell has for real agents are not for those of a demo.
+    // Do not inherit TLS settings that are meant for real agents.
     const env = Object.fromEntries(
       Object.entries(process.env).filter(([name]) => !name.startsWith(TLS_VARIABLES)),
     )
@@ -90,7 +90,7 @@ export class DemoAgent {
     return this.lines.filter((line) => line.type === type) as unknown as Stamped<Extract<Line, { type: T }>>[]
   }
 
-  /** Asks through the IPC channel. Rejects when the agent refuses, is gone, or takes too long. */
+  /** Sends a command over IPC. Rejects on a refusal, exit or timeout. */
   async request(command: ControlCommand | BlockCommand): Promise<Extract<ControlReply, { ok: true }>> {
     const id = ++this.#requests
     let timer: NodeJS.Timeout | undefined
@@ -123,7 +123,7 @@ export class DemoAgent {
     return counters ?? {}
   }
 
-  /** To this very process, by its handle: a pid that was taken again is never hit. */
+  /** Signals through the child handle, so a reused pid is never hit. */
   signal(signal: NodeJS.Signals): void {
     this.#child.kill(signal)
   }
@@ -140,7 +140,7 @@ export class DemoAgent {
   }
 }
 
-/** Undefined for what is no line of an agent: a warning of Node itself, say. */
+/** Returns undefined for other output, such as a Node.js warning. */
 function parseLine(text: string): Stamped<Line> | undefined {
   try {
     return JSON.parse(text) as Stamped<Line>

@@ -20,24 +20,24 @@ interface DemoFlags {
   readonly json: boolean
 }
 
-/** How long the demo's strategy waits for stability; short, so that a demo stays one. */
+/** Much lower than the default, to keep the demo short. */
 const STABLE_AFTER_MS = 2000
 
-/** Below three there is no majority to survive; above twenty the machine is measured, not the cluster. */
+/** Three is the smallest cluster that survives a failure. More than twenty overload one machine. */
 const NODES = { min: 3, max: 20 } as const
 
 export function demoCommand(): Command {
   return new Command('demo')
-    .description('start real agents on loopback, make them suffer, and show what the others see')
-    .option('--nodes <n>', `how many agents, ${NODES.min} to ${NODES.max}`, nodeCount, 5)
-    .option('--quiet-ms <ms>', 'length of the quiet period, in which nobody may be suspected', whole, 3000)
+    .description('start a local cluster, inject faults, and show how it reacts')
+    .option('--nodes <n>', `number of agents, ${NODES.min} to ${NODES.max}`, nodeCount, 5)
+    .option('--quiet-ms <ms>', 'length of the fault-free period that checks for false positives', whole, 3000)
     .addOption(
       new Option('--transport <kind>', 'transport of the agents')
         .choices(['auto', 'native', 'net'])
         .default('auto'),
     )
-    .option('--json', 'one JSON object a line', false)
-    .addHelpText('after', exitHelp({ done: 'every step came out as it must', failed: 'one did not' }))
+    .option('--json', 'print one JSON object per line', false)
+    .addHelpText('after', exitHelp({ done: 'all steps passed', failed: 'a step failed' }))
     .action(async (flags: DemoFlags) => {
       process.exitCode = await runDemo(flags)
     })
@@ -53,7 +53,7 @@ function nodeCount(value: string): number {
   return nodes
 }
 
-/** Ctrl-C ends the agents first. */
+/** Stops the agents before exiting on a signal. */
 function endOnSignal(fleet: DemoFleet, summary: Summary): () => void {
   const onSignal = (signal: NodeJS.Signals) => {
     summary.error = `interrupted by ${signal}`
@@ -67,7 +67,7 @@ function endOnSignal(fleet: DemoFleet, summary: Summary): () => void {
   }
 }
 
-/** Nobody reads any more, or there is no room: a demo that cannot be seen ends its agents, and itself. */
+/** Returns a writer that stops the agents and exits if the output fails. */
 function demoOutput(fleet: DemoFleet, summary: Summary): (text: string) => void {
   const end = (error: Error) => {
     if (summary.error !== undefined) return
@@ -96,7 +96,7 @@ async function runDemo(flags: DemoFlags): Promise<number> {
   const board = new Board(fleet, report)
   const unhook = endOnSignal(fleet, summary)
   try {
-    // All at once for the cluster, one for the incarnation that comes back, one for the copy.
+    // One port per node, plus one each for the restarted node and the duplicate.
     const ports = await freePorts(flags.nodes + 2)
     const takePort = () => {
       const port = ports.shift()

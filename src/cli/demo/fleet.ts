@@ -1,12 +1,9 @@
-/**
- * All agents of a demo, and waiting for what they tell. Every wait is bounded and names what it waited for, and every
- * process is ended by its pid, however the demo ends.
- */
+/** Starts and stops the demo's agents, and waits for their events. No process outlives the demo. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Line } from '../agent-lines.js'
 import { DemoAgent, type Stamped } from './demo-agent.js'
 
-/** A step did not come out as it must. */
+/** A check in a demo step failed. */
 export class StepFailure extends Error {}
 
 export interface FleetOptions {
@@ -16,17 +13,17 @@ export interface FleetOptions {
 }
 
 const STOP_TIMEOUT_MS = 5000
-/** As a real cluster would list: a few, not all. */
+/** Real deployments also list only a few seeds. */
 const SEEDS_MAX = 3
 
 export class DemoFleet {
   readonly #options: FleetOptions
   readonly #agents: DemoAgent[] = []
-  /** Conditions that somebody waits for. */
+  /** The pending conditions of `until`. */
   readonly #watchers = new Set<() => void>()
   readonly #lineListeners: ((agent: DemoAgent, line: Stamped<Line>) => void)[] = []
   #seeds: readonly string[] = []
-  /** The last resort, when the demo itself ends by an error: synchronous, as an exit handler must be. */
+  /** Kills the agents if the demo crashes. Exit handlers must be synchronous. */
   readonly #onExit = () => {
     for (const agent of this.#agents) if (agent.alive) killNow(agent)
   }
@@ -36,17 +33,16 @@ export class DemoFleet {
     process.on('exit', this.#onExit)
   }
 
-  /** Running, in order of start. */
+  /** The running agents, in start order. */
   get alive(): readonly DemoAgent[] {
     return this.#agents.filter((agent) => agent.alive)
   }
 
-  /** Running, without those that were stopped or blocked on purpose. */
+  /** The running agents that are neither paused nor blocked. */
   get hearing(): readonly DemoAgent[] {
     return this.alive.filter((agent) => !agent.deaf)
   }
 
-  /** Everybody else who runs: the observers of `than`. */
   others(than: DemoAgent): readonly DemoAgent[] {
     return this.alive.filter((agent) => agent !== than)
   }
@@ -58,12 +54,12 @@ export class DemoFleet {
     return agent
   }
 
-  /** Hears every line of every agent, in the order in which they are read. */
+  /** Subscribes to the output of all agents. */
   onLine(listener: (agent: DemoAgent, line: Stamped<Line>) => void): void {
     this.#lineListeners.push(listener)
   }
 
-  /** The first of these founds the cluster. */
+  /** The first seed forms the cluster. */
   useSeeds(ports: readonly number[]): void {
     this.#seeds = ports.slice(0, SEEDS_MAX).map((port) => `127.0.0.1:${port}`)
   }
@@ -83,7 +79,7 @@ export class DemoFleet {
     return agent
   }
 
-  /** Waits until `holds`, tested at every line and at every end of a process. */
+  /** Waits until `holds` returns true. It is evaluated after each output line and process exit. */
   async until(what: string, timeoutMs: number, holds: () => boolean): Promise<void> {
     if (holds()) return
     let timer: NodeJS.Timeout | undefined
@@ -94,7 +90,10 @@ export class DemoFleet {
           if (holds()) resolve()
         }
         this.#watchers.add(watcher)
-        timer = setTimeout(() => reject(new StepFailure(`not within ${timeoutMs} ms: ${what}`)), timeoutMs)
+        timer = setTimeout(
+          () => reject(new StepFailure(`timed out after ${timeoutMs} ms waiting for: ${what}`)),
+          timeoutMs,
+        )
       })
     } finally {
       clearTimeout(timer)

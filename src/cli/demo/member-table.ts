@@ -1,6 +1,6 @@
 /**
- * The member table: one row for each incarnation, membership and reachability in separate columns, because they are
- * separate facts. Reachability is what all agents that can be asked say; membership is the first one's view.
+ * Builds the demo's member table, with one row per incarnation. Reachability combines the views of all
+ * responsive agents; membership is the first agent's view.
  */
 import { formatAddress } from '../../core/model/address.js'
 import type { ClusterState, Member, MemberStatus, RemovalCause } from '../../core/model/model.js'
@@ -11,13 +11,13 @@ export interface MemberRow {
   readonly address: string
   readonly uid: string
   readonly membership: MemberStatus
-  /** `reachable`, or the worst verdict with how many of the others hold it; `-` for who is no member any more. */
+  /** `reachable`, or the worst verdict and how many agents report it. `-` after removal. */
   readonly reachability: string
-  /** What else there is to know: `leader`, `quarantined`, `left`. */
+  /** For example `leader`, `quarantined` or `left`. */
   readonly note: string
 }
 
-/** A member that is gone, as its removal event told. */
+/** The contents of a `memberRemoved` event. */
 export interface Departed {
   readonly member: Member
   readonly cause: RemovalCause
@@ -48,7 +48,7 @@ export function memberRows(states: readonly ClusterState[], departed: readonly D
   return [...rows, ...gone].sort((a, b) => compareText(a.nodeId, b.nodeId) || compareText(a.uid, b.uid))
 }
 
-/** A node is not asked about itself: everybody reaches themselves. */
+/** Ignores the member's own view, in which it is always reachable. */
 function verdict(states: readonly ClusterState[], uid: string): string {
   const others = states.filter((state) => state.self.uid !== uid)
   const said = others.map((state) => state.members.find((m) => m.uid === uid)?.reachability)

@@ -1,10 +1,10 @@
-/** Questions to what the agents have told: who saw what of whom, and when, by the agents' own clocks. */
+/** Queries and assertions on the events that the demo's agents have emitted. */
 import type { Member } from '../../core/model/model.js'
 import type { Line } from '../agent-lines.js'
 import type { DemoAgent, Stamped } from './demo-agent.js'
 import { type DemoFleet, StepFailure } from './fleet.js'
 
-/** Events that accuse somebody, rightly or wrongly. */
+/** Events that indicate a suspicion. */
 export const SUSPICIONS: readonly Line['type'][] = [
   'unreachable',
   'stalled',
@@ -12,7 +12,6 @@ export const SUSPICIONS: readonly Line['type'][] = [
   'downingDecision',
 ]
 
-/** Events by which a member's membership moves. */
 export const MEMBERSHIP_CHANGES: readonly Line['type'][] = [
   'memberJoined',
   'memberWeaklyUp',
@@ -36,7 +35,7 @@ export function isAbout(line: Line, uid: string): boolean {
   return subjects(line).some((member) => member.uid === uid)
 }
 
-/** Events of these types that `agent` told at or after `sinceMs`; about `uid`, if given. */
+/** Returns the agent's events of these types since `sinceMs`, optionally only those about `uid`. */
 export function told(
   agent: DemoAgent,
   types: readonly Line['type'][],
@@ -54,7 +53,7 @@ export interface SeenAt {
   readonly lastMs: number
 }
 
-/** Waits until every observer has told an event of this type about `uid`. */
+/** Waits until every observer has emitted an event of this type about `uid`. */
 export async function seenByAll(
   fleet: DemoFleet,
   observers: readonly DemoAgent[],
@@ -82,7 +81,8 @@ export function mustNotHaveTold(
 ): void {
   for (const agent of agents) {
     const [line] = told(agent, types, sinceMs, uid)
-    if (line !== undefined) throw new StepFailure(`${what}, but ${agent.name} told ${JSON.stringify(line)}`)
+    if (line !== undefined)
+      throw new StepFailure(`${what}, but ${agent.name} reported ${JSON.stringify(line)}`)
   }
 }
 

@@ -1,4 +1,4 @@
-/** What the demo tells, whichever way it is shown. */
+/** The demo's reporter interface, its summary, and the JSON reporter. */
 import type { Line } from '../agent-lines.js'
 import type { DemoAgent, Stamped } from './demo-agent.js'
 import type { MemberRow } from './member-table.js'
@@ -17,14 +17,17 @@ export const STEP_NAMES = [
 ] as const
 export type StepName = (typeof STEP_NAMES)[number]
 
-/** Figures of one run; those of steps that were not reached are missing. Times in milliseconds. */
+/** The measurements of one run, in milliseconds. Those of steps that did not run are absent. */
 export interface Summary {
   ok: boolean
   nodes: number
   transport?: string
   /** From the last process listening to all up everywhere. */
   formMs?: number
-  /** The most file descriptors an agent holds beyond a bare node process with the same pipes; null without /proc. */
+  /**
+   * The most file descriptors an agent holds beyond a bare node process with the same pipes; null without
+   * /proc.
+   */
   fdsBeyondNode?: number | null
   /** From SIGKILL to unreachable at every other node. */
   detectKillMs?: number
@@ -53,7 +56,7 @@ export interface Reporter {
   begin(step: StepName, title: string): void
   /** Something the demo did or found. */
   note(text: string, facts?: object): void
-  /** Something an agent told. */
+  /** An event from an agent. */
   event(agent: DemoAgent, line: Stamped<Line>): void
   table(rows: readonly MemberRow[]): void
   passed(text: string, facts: object): void
@@ -61,7 +64,7 @@ export interface Reporter {
   summary(summary: Summary): void
 }
 
-/** One object a line: `t` is milliseconds since the start of the demo, `step` the one under way. */
+/** Prints one object per line. `t` is milliseconds since the start, and `step` is the current step. */
 export function jsonReporter(write: (text: string) => void, sinceStartMs: () => number): Reporter {
   let step: StepName | 'setup' = 'setup'
   const print = (fields: object) => write(`${JSON.stringify({ t: sinceStartMs(), step, ...fields })}\n`)

@@ -1,4 +1,4 @@
-/** The order of the steps, and what happens when one does not come out as it must. */
+/** Runs the demo's steps in order. */
 import type { DemoContext } from './context.js'
 import type { StepName } from './report.js'
 import { form } from './steps/form.js'
@@ -14,24 +14,24 @@ interface Step {
   run(ctx: DemoContext): Promise<void>
 }
 
-/** Later steps build on earlier ones: who was killed comes back, who was paused is a member again. */
+/** The order matters: each step starts from the cluster that the previous one left. */
 const STEPS: readonly Step[] = [
-  { name: 'form', title: 'All nodes are up everywhere', run: form },
+  { name: 'form', title: 'The nodes form a cluster', run: form },
   {
     name: 'kill',
-    title: 'A process is killed: unreachable at once, a member until the strategy has waited',
+    title: 'A process is killed: it is unreachable at once, and removed after stableAfterMs',
     run: kill,
   },
-  { name: 'rejoin', title: 'It comes back under the same nodeId, on another port', run: rejoin },
-  { name: 'quiet', title: 'A quiet period', run: quiet },
+  { name: 'rejoin', title: 'It restarts with the same nodeId on another port', run: rejoin },
+  { name: 'quiet', title: 'A period without faults', run: quiet },
   { name: 'pause', title: 'A process is paused for less than stableAfterMs', run: pause },
-  { name: 'stall', title: 'The JavaScript thread of a process is blocked', run: stall },
+  { name: 'stall', title: 'The event loop of a process is blocked', run: stall },
   { name: 'leave', title: 'A node leaves gracefully', run: leave },
-  { name: 'duplicate', title: 'A second node with the nodeId of a living member', run: duplicate },
-  { name: 'stray', title: 'A stray client sends what it should not', run: stray },
+  { name: 'duplicate', title: 'A second node tries to join with a nodeId that is in use', run: duplicate },
+  { name: 'stray', title: 'A stray client sends invalid data', run: stray },
 ]
 
-/** Runs the steps until one fails; the rest would start from a state that nobody knows. */
+/** Stops at the first failure, because the cluster state is unknown after it. */
 export async function runScript(ctx: DemoContext): Promise<void> {
   for (const step of STEPS) {
     ctx.summary.failedStep = step.name

@@ -1,7 +1,7 @@
-/** The last lines of the demo: what was measured, beside what was asked for. */
+/** Formats the demo's final table of measurements and targets. */
 import type { Summary } from './report.js'
 
-/** What a run on an idle machine should show; a busy one may be slower without being wrong, so none of these fails a step. */
+/** Targets for an idle machine. Missing one does not fail a step. */
 const BARS = {
   formMs: 2000,
   fdsBeyondNode: 16,
@@ -11,12 +11,12 @@ const BARS = {
 
 type Row = readonly [what: string, figure: string, bar: string]
 
-/** The figures that there are, then one line with the verdict. */
+/** Returns the available measurements, followed by the verdict. */
 export function summaryLines(summary: Summary): string[] {
   const rows = [...formRows(summary), ...faultRows(summary), ...refusalRows(summary)]
   const widths = [0, 1, 2].map((i) => Math.max(...rows.map((row) => row[i]!.length), 0))
   const verdict = summary.ok
-    ? 'every step came out as it must'
+    ? 'all steps passed'
     : `FAILED in step ${summary.failedStep ?? '?'}: ${summary.error ?? 'unknown'}`
   return [
     ...rows.map((row) => `  ${row.map((cell, i) => cell.padEnd(widths[i]!)).join('  ')}`.trimEnd()),
@@ -30,13 +30,13 @@ function formRows({ nodes, transport, formMs, fdsBeyondNode, quiet }: Summary): 
   if (formMs !== undefined) rows.push(['all up everywhere', ms(formMs), atMost(formMs, BARS.formMs, 'ms')])
   if (typeof fdsBeyondNode === 'number') {
     rows.push([
-      'fds of an agent beyond a bare node',
+      'extra file descriptors per agent',
       `${fdsBeyondNode}`,
       atMost(fdsBeyondNode, BARS.fdsBeyondNode, ''),
     ])
   }
   if (quiet !== undefined)
-    rows.push([`suspicions in ${quiet.ms} quiet ms`, `${quiet.suspicionEvents}`, 'none'])
+    rows.push([`false positives in ${quiet.ms} ms`, `${quiet.suspicionEvents}`, 'none'])
   return rows
 }
 
@@ -50,16 +50,16 @@ function faultRows(s: Summary): Row[] {
     ])
   }
   if (s.removeMs !== undefined) rows.push(['killed: removed everywhere', ms(s.removeMs), ''])
-  if (s.rejoinMs !== undefined) rows.push(['back as a new incarnation: up everywhere', ms(s.rejoinMs), ''])
+  if (s.rejoinMs !== undefined) rows.push(['restarted: up everywhere', ms(s.rejoinMs), ''])
   if (s.pauseDetectMs !== undefined) {
-    // The net transport forgives longer pauses by design.
+    // The net transport tolerates longer pauses by design.
     const bar = s.transport === 'native' ? atMost(s.pauseDetectMs, BARS.pauseDetectMs, 'ms') : ''
     rows.push(['paused: unreachable everywhere', ms(s.pauseDetectMs), bar])
   }
   if (s.pauseHealMs !== undefined) rows.push(['resumed: reachable everywhere', ms(s.pauseHealMs), ''])
   if (s.stall?.skipped !== undefined) rows.push(['blocked loop', 'skipped', s.stall.skipped])
   else if (s.stall !== undefined) {
-    rows.push(['blocked loop: stalled, as each other saw', `${s.stall.stalledEvents}`, 'once'])
+    rows.push(['blocked loop: stalled events per observer', `${s.stall.stalledEvents}`, 'once'])
     rows.push(['blocked loop: unreachable', `${s.stall.unreachableEvents}`, 'never'])
   }
   return rows
@@ -68,7 +68,7 @@ function faultRows(s: Summary): Row[] {
 function refusalRows({ leaveMs, duplicate, stray }: Summary): Row[] {
   const rows: Row[] = []
   if (leaveMs !== undefined) rows.push(['left: removed everywhere, not quarantined', ms(leaveMs), ''])
-  if (duplicate !== undefined) rows.push(['a copied nodeId', duplicate.code, 'member undisturbed'])
+  if (duplicate !== undefined) rows.push(['duplicate nodeId', duplicate.code, 'member unaffected'])
   for (const [reason, count] of Object.entries(stray ?? {})) {
     rows.push([`stray connections closed as ${reason}`, `${count}`, ''])
   }
@@ -79,7 +79,7 @@ function ms(value: number): string {
   return `${Math.round(value)} ms`
 }
 
-/** A miss is said aloud and fails nothing: it is a figure of this machine at this moment. */
+/** Formats a target, and marks a miss. */
 function atMost(value: number, bar: number, unit: string): string {
   const text = `at most ${bar} ${unit}`.trimEnd()
   return value <= bar ? text : `${text}: MISSED`

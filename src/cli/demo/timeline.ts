@@ -1,6 +1,6 @@
 /**
- * The demo for people: a timeline that scrolls, and below it, on a terminal, the member table, redrawn in place when it
- * changes. Anywhere else the table is printed after the lines that changed it, and there is no ANSI at all.
+ * The demo's human-readable reporter. On a terminal, it redraws the member table below a scrolling timeline.
+ * Otherwise it prints the table after each change, without ANSI sequences.
  */
 
 import { eventText } from '../../cluster/text/events.js'
@@ -23,7 +23,7 @@ export interface Screen {
 /** The quiet period is a pause between the numbered steps. */
 const NUMBERED: readonly StepName[] = STEP_NAMES.filter((name) => name !== 'quiet')
 
-/** Events worth a line: what happens to members, not how the nodes agree on it. */
+/** The event types shown in the timeline. */
 const TOLD: ReadonlySet<Line['type']> = new Set([
   'memberUp',
   'memberWeaklyUp',
@@ -46,7 +46,7 @@ const TOLD: ReadonlySet<Line['type']> = new Set([
 export class Timeline implements Reporter {
   readonly #screen: Screen
   readonly #sinceStartMs: () => number
-  /** Whose events are shown, so that each is told once. */
+  /** Only this agent's events are shown, to avoid duplicates. */
   readonly #viewpoint: () => DemoAgent | undefined
   /** Lines of the newest table. */
   #table: readonly string[] = []
@@ -118,7 +118,7 @@ export class Timeline implements Reporter {
     return `${(this.#sinceStartMs() / 1000).toFixed(3).padStart(8)} s`
   }
 
-  /** A line above the table, which is drawn again below it. */
+  /** Prints a line above the table. */
   #print(text: string): void {
     this.#erase()
     this.#screen.write(`${text}\n`)
@@ -135,16 +135,14 @@ export class Timeline implements Reporter {
     this.#drawn = 0
   }
 
-  /** Below everything; a blank line sets it apart. */
   #draw(): void {
     if (!this.#screen.live || this.#table.length === 0) return
-    // A line that wrapped would be erased by half.
+    // Wrapped lines would break the line count that `#erase` uses.
     if (this.#table.some((line) => visibleLength(line) > this.#screen.columns())) return
     for (const line of ['', ...this.#table]) this.#screen.write(`${line}\n`)
     this.#drawn = this.#table.length + 1
   }
 
-  /** Colour is for what differs from the ordinary. */
   readonly #paint: Paint = (text, row, column) => {
     if (row.membership === 'removed') return this.#style('dim', text)
     if (column === 'membership') return this.#style(row.membership === 'up' ? 'green' : 'cyan', text)

@@ -1,14 +1,14 @@
-/** What a command can do with an agent, whichever way leads to it. */
+/** The interface through which commands reach a node, over the control socket or HTTP. */
 import type { Watched } from '../../operate/control-socket/client.js'
 import type { ControlAnswer, ControlCommand, WhoAnswers } from '../../operate/control-socket/protocol.js'
 
-/** Whatever goes wrong rejects with `OperatorError`, which says what to do. */
+/** All methods reject with `OperatorError`. */
 export interface AgentDoor {
-  /** Where it is, for messages. */
+  /** The socket path or URL, for messages. */
   readonly place: string
-  /** Who answers there, where that was asked to find it. */
+  /** The node's identity, if the lookup fetched it. */
   readonly who?: WhoAnswers | undefined
   ask(command: ControlCommand): Promise<ControlAnswer>
-  /** The cluster's view at once and after every change, and what happens, until the node has ended. Rejects when `signal` fires. */
+  /** Yields the current state, then changes and events until the node stops. Rejects if `signal` aborts. */
   follow(signal?: AbortSignal): AsyncGenerator<Watched, void>
 }

@@ -1,4 +1,4 @@
-/** The way to an agent: its control socket on this machine, or a management server anywhere. Commands see no difference. */
+/** Connects to a node through its local control socket or, with `--url`, its management server. */
 
 import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../core/model/model.js'
@@ -9,7 +9,7 @@ import { NoAgent, wrongUsage } from './operator-error.js'
 export interface DoorFlags {
   readonly agent?: string
   readonly url?: string
-  /** What is in it. */
+  /** The tokens read from the file. */
   readonly tokenFile?: readonly string[]
   readonly caFile?: string
 }
@@ -22,12 +22,12 @@ export async function openDoor({ agent, url, tokenFile, caFile }: DoorFlags): Pr
     ])
     return new HttpDoor(httpClient(url, tokenFile, caFile))
   }
-  if (tokenFile !== undefined) throw wrongUsage('--token-file goes with --url')
-  if (caFile !== undefined) throw wrongUsage('--ca-file goes with --url')
+  if (tokenFile !== undefined) throw wrongUsage('--token-file requires --url')
+  if (caFile !== undefined) throw wrongUsage('--ca-file requires --url')
   return findAgent(agent)
 }
 
-/** Every view until the node has ended, and then how it did, unless it was killed. */
+/** Yields each state, and finally the close reason unless the node was killed. */
 export async function* views(
   door: AgentDoor,
   signal?: AbortSignal,
@@ -39,5 +39,5 @@ export async function* views(
 }
 
 export function endedSilently({ place }: AgentDoor): NoAgent {
-  return new NoAgent(`the agent at ${place} has ended without a word`)
+  return new NoAgent(`the agent at ${place} disconnected unexpectedly`)
 }

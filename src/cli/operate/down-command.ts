@@ -1,4 +1,4 @@
-/** `skein down`: ends a membership, for good. */
+/** `skein down`: permanently removes a member. */
 import type { Command } from 'commander'
 import { nodeText } from '../../cluster/text/events.js'
 import type { Member } from '../../core/model/model.js'
@@ -12,9 +12,13 @@ interface DownFlags extends OperatorFlags {
 }
 
 export function downCommand(): Command {
-  return operatorCommand<DownFlags>('down', 'declare a member down, for ever for its incarnation', down)
-    .argument('<node>', 'its nodeId, address or uid')
-    .option('--yes', 'do not ask')
+  return operatorCommand<DownFlags>(
+    'down',
+    'declare a member down, which permanently removes its incarnation',
+    down,
+  )
+    .argument('<node>', 'nodeId, address or uid')
+    .option('--yes', 'skip the confirmation')
 }
 
 async function down(
@@ -30,12 +34,12 @@ async function down(
       `${nodeText(member)} is ${member.status} and ${member.reachability}. ${consequence(member)} Down it?`,
     )
   }
-  // By uid: a restarted node is another one, and was not meant.
+  // Use the uid, so that a node that restarted during the prompt is not downed.
   await door.ask({ cmd: 'down', node: member.uid })
   if (flags.json) print(JSON.stringify({ downed: [member] }))
   else print(`${nodeText(member)} is down. ${consequence(member)}`)
 }
 
 function consequence({ uid }: Member): string {
-  return `Its incarnation ${uid} is removed for ever and cannot take part again; its node comes back only as a new one.`
+  return `Its incarnation ${uid} is removed permanently; the node can rejoin only as a new incarnation.`
 }

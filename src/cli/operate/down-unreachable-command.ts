@@ -1,4 +1,4 @@
-/** `skein down-unreachable`: what an operator says of the other side of a cut, or of a machine that is gone. */
+/** `skein down-unreachable`: downs all unreachable members, after a partition or the loss of machines. */
 
 import type { Command } from 'commander'
 import { nodeText } from '../../cluster/text/events.js'
@@ -18,11 +18,14 @@ interface DownUnreachableFlags extends OperatorFlags {
 export function downUnreachableCommand(): Command {
   return operatorCommand<DownUnreachableFlags>(
     'down-unreachable',
-    'list the members that cannot be reached, and declare them down',
+    'declare all unreachable members down',
     downUnreachable,
   )
-    .option('--yes', 'do not ask; needed where there is no terminal')
-    .option('--force', 'the rest goes on without them, however few it is: a cluster of its own from then on')
+    .option('--yes', 'skip the confirmation; required without a terminal')
+    .option(
+      '--force',
+      'continue without them even if the remaining members have no quorum (risks split brain and data loss)',
+    )
 }
 
 async function downUnreachable(
@@ -42,7 +45,7 @@ async function downUnreachable(
   }
   if (open.length === 0) {
     if (flags.json) print(JSON.stringify({ downed: [] }))
-    else print('nobody is unreachable who is not down already; nothing changed')
+    else print('there are no unreachable members to down; nothing changed')
     return
   }
   const say = (text: string) => process.stderr.write(`${text}\n`)
@@ -50,15 +53,15 @@ async function downUnreachable(
   for (const member of open) say(`  ${nodeText(member)}, ${member.status}, uid ${member.uid}`)
   if (2 * open.length >= members.length)
     say(
-      'That is half of the cluster or more: if the others live, they may say the same of this side.' +
+      'That is half of the cluster or more. If they are still running, they may down this side too.' +
         (flags.force === true
-          ? ' Then there are two clusters, until they meet.'
-          : ' Unless enough members agree, nobody is removed; --force goes on without them.'),
+          ? ' There would then be two clusters until they reconnect.'
+          : ' Without a quorum they are not removed; --force overrides that.'),
     )
   if (flags.force === true) say(`--force also overrides a missing quorum. ${OVERRIDE_RISK}`)
   if (flags.yes !== true) {
     if (!canAsk()) throw new OperatorError('nothing changed: repeat it with --yes to down them')
-    await confirm('They are removed for ever and must restart to come back. Down them?')
+    await confirm('They are removed permanently, and can rejoin only as new incarnations. Down them?')
   }
   const downed = flags.force === true ? await goOnWithout(door, unreachable) : await downAll(door, open, say)
   if (flags.json) print(JSON.stringify({ downed }))
@@ -88,7 +91,7 @@ async function downAll(
   return downed
 }
 
-/** False, with the reason told, for who has come back or has gone meanwhile. */
+/** Prints the reason and returns false if the member has recovered or was already removed. */
 async function downIfUnreachable(
   door: AgentDoor,
   { uid }: Member,

@@ -1,4 +1,4 @@
-/** `skein explain`: why the cluster is as it is, in sentences. */
+/** `skein explain`: describes the cluster state and its causes. */
 import type { Command } from 'commander'
 import { painter, wantsColours } from '../style.js'
 import { openDoor } from './door.js'
@@ -9,9 +9,9 @@ import { type OperatorFlags, operatorCommand } from './operator-command.js'
 export function explainCommand(): Command {
   return operatorCommand(
     'explain',
-    'who blocks convergence, who accuses whom, and what downing waits for',
+    'explain the cluster state: suspicions, convergence, downing and quorum',
     explain,
-  ).argument('[node]', 'one member in detail: its nodeId, address or uid')
+  ).argument('[node]', 'show one member in detail, by nodeId, address or uid')
 }
 
 async function explain(

@@ -1,4 +1,4 @@
-/** An explanation as a page: what is asked about on the left, sentences on the right. */
+/** Formats an explanation in two columns: headings and wrapped text. */
 
 import { detectionFigures } from '../../cluster/detection/report-text.js'
 import type { ClusterExplanation, Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
@@ -9,10 +9,10 @@ import type { Paint } from '../style.js'
 /** A heading with its sentences; one without any is left out. */
 export type Fact = readonly [heading: string, sentences: readonly string[]]
 
-/** Members that are up and reachable are only counted: there is nothing to explain. */
+/** Healthy members are counted but not listed. */
 export function clusterFacts(explanation: ClusterExplanation): Fact[] {
   const { cluster, self, phase, members, badLinks, admissions, quarantined } = explanation
-  // An agent of an older release knows of none.
+  // Nodes of earlier releases omit these fields.
   const { otherClusters = [], shortages = [], snapshots, lanes, zones = [], dataCenters = [] } = explanation
   const told = members.filter((m) => m.status !== 'up' || m.reachability !== 'reachable')
   const well = `${members.length - told.length} of ${members.length} are up and reachable`
@@ -33,7 +33,7 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
     ['bad links', badLinks.map(({ why }) => why)],
     ['lanes', lanes === undefined ? [] : [lanes.why]],
     ['snapshots', snapshots === undefined || isWell(snapshots) ? [] : [snapshots.why]],
-    ['newcomers', admissions.map(({ why }) => why)],
+    ['joining', admissions.map(({ why }) => why)],
     ['quarantined', quarantined.map((node) => `${nodeText(node)}, uid ${node.uid}: ${node.why}`)],
   ]
 }
@@ -58,17 +58,16 @@ export function memberFacts(explanation: ClusterExplanation, member: Explained<M
     ['metadata', Object.entries(metadata).map(([key, value]) => `${key}: ${value}`)],
     ['up number', upNumber === 0 ? [] : [String(upNumber)]],
     ['roll call', [rollCall]],
-    ['watched by', observers.length === 0 ? ['nobody'] : [observers.map(name).join(', ')]],
-    ['accused by', accusers.map(({ observer, status }) => `${name(observer)}: ${status}`)],
-    ['seen here', seenHere === undefined ? [] : [seenHere]],
+    ['monitored by', observers.length === 0 ? ['no member'] : [observers.map(name).join(', ')]],
+    ['suspected by', accusers.map(({ observer, status }) => `${name(observer)}: ${status}`)],
+    ['local view', seenHere === undefined ? [] : [seenHere]],
     ['bad links', links.map(({ why }) => why)],
   ]
 }
 
-/** Blanks by which a sentence goes on further to the right than it began. */
+/** The extra indent of continuation lines. */
 const HANGING = 2
 
-/** Sentences that do not fit in a line go on below their beginning. */
 export function factLines(facts: readonly Fact[], width: number, paint: Paint): string[] {
   const told = facts.filter(([, sentences]) => sentences.length > 0)
   const indent = Math.max(...told.map(([heading]) => heading.length)) + 2
@@ -81,7 +80,7 @@ export function factLines(facts: readonly Fact[], width: number, paint: Paint): 
   )
 }
 
-/** At blanks; a word that is wider than the line stays whole. */
+/** Wraps at spaces, without splitting long words. */
 export function wrap(text: string, width: number): string[] {
   const lines: string[] = []
   let line = ''

@@ -1,4 +1,4 @@
-/** Which agent of this machine is meant: the only one, or the one that `--agent` names. */
+/** Finds the local node that a command addresses: the only one, or the one that `--agent` names. */
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
 import { ask } from '../../operate/control-socket/client.js'
@@ -14,13 +14,16 @@ import { tableLines } from '../table.js'
 import { NoAgent } from './operator-error.js'
 import { SocketDoor } from './socket-door.js'
 
-/** `reference` is a nodeId, an address, a uid, or the path of a socket, with a slash. Rejects with `OperatorError`. */
+/**
+ * `reference` is a nodeId, an address, a uid, or the path of a socket, with a slash. Rejects with
+ * `OperatorError`.
+ */
 export async function findAgent(reference: string | undefined): Promise<SocketDoor> {
   if (reference !== undefined && basename(reference) !== reference && existsSync(reference)) {
     const { who } = await new SocketDoor(reference, undefined).ask({ cmd: 'who' })
     return new SocketDoor(reference, who)
   }
-  // First those that may have this name: others may be silent, and are not to be waited for.
+  // Try sockets with a matching file name first, to avoid waiting for other, unresponsive agents.
   const near = reference === undefined ? [] : called(reference, await agentsAt(socketPathsOf(reference)))
   if (near.length === 1) return near[0]!
   const agents = await agentsHere()
@@ -29,20 +32,20 @@ export async function findAgent(reference: string | undefined): Promise<SocketDo
   if (agents.length === 0) throw new NoAgent(noAgentText())
   const fault =
     reference === undefined
-      ? `${agents.length} agents run here; choose one with --agent <nodeId|path>`
+      ? `${agents.length} agents are running on this machine; choose one with --agent <nodeId|path>`
       : meant.length === 0
-        ? `no agent that runs here is called ${JSON.stringify(reference)}, and no socket has this path; choose one of these`
-        : `${meant.length} agents are called ${JSON.stringify(reference)}; name the socket instead`
+        ? `no local agent or socket is called ${JSON.stringify(reference)}; pass --url for a remote node, or choose one of these`
+        : `${meant.length} agents are called ${JSON.stringify(reference)}; pass the socket path instead`
   const listed = meant.length === 0 ? agents : meant
   throw new NoAgent([`${fault}:`, ...agentLines(listed)].join('\n'))
 }
 
-/** All agents of this user on this machine, silent ones too. */
+/** Lists this user's local agents, including unresponsive ones. */
 export function agentsHere(): Promise<SocketDoor[]> {
   return agentsAt(socketPaths())
 }
 
-/** Who listens there. What dead ones have left behind is removed. */
+/** Identifies the agent at each path, and removes stale sockets. */
 async function agentsAt(paths: readonly string[]): Promise<SocketDoor[]> {
   const found = await Promise.all(
     paths.map(async (path): Promise<SocketDoor | undefined> => {
@@ -74,7 +77,7 @@ function noAgentText(): string {
   const faults = folders.map(faultOf).filter((fault) => fault !== undefined)
   const looked = faults.length > 0 ? faults.join('; ') : `looked in ${folders.join(' and ')}`
   return (
-    `no agent of this user runs here (${looked}). Start one with "skein agent", or name the socket of another one with ` +
-    '--agent <path>'
+    `no running node found (${looked}). If skein is embedded in your service or runs on another host, enable "management" and pass ` +
+    '--url http://127.0.0.1:7626, or call serveControl(cluster). For a standalone node, run "skein agent"; for another socket, pass --agent <path>'
   )
 }

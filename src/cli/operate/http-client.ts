@@ -1,4 +1,4 @@
-/** Questions to a management server, and in an operator's words why there is no answer. */
+/** Sends requests to a management server, and converts failures to actionable errors. */
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { CERTIFICATE_FILE_BYTES_MAX } from '../../node/settings/certificate-files.js'
@@ -11,7 +11,7 @@ import { NOT_JOINED, NoAgent, OperatorError, wrongUsage } from './operator-error
 
 type Json = Readonly<Record<string, unknown>>
 
-/** What it refuses with, in the words of the control socket. */
+/** Maps the management API's error codes to those of the control socket. */
 const CODES: Readonly<Record<string, string>> = {
   notJoined: NOT_JOINED,
   notFound: 'ERR_SKEIN_NOT_MEMBER',
@@ -22,7 +22,7 @@ const CODES: Readonly<Record<string, string>> = {
 const REFUSED = 'ERR_REFUSED'
 
 export class HttpClient {
-  /** Whom to trust over TLS, as PEM. Undefined: those that Node.js knows. */
+  /** The trusted CA certificates, as PEM. Undefined selects those of Node.js. */
   readonly ca: string | undefined
   readonly #base: URL
   readonly #token: string | undefined
@@ -42,7 +42,7 @@ export class HttpClient {
     return this.#token === undefined ? {} : { authorization: `Bearer ${this.#token}` }
   }
 
-  /** Sends a POST where there is a body. Rejects with `OperatorError`. */
+  /** Uses POST if there is a body. Rejects with `OperatorError`. */
   async request(path: string, body?: Json): Promise<Json> {
     const timeoutMs = CONTROL_LIMITS.answerTimeoutMs
     const signal = AbortSignal.timeout(timeoutMs)
@@ -78,13 +78,13 @@ export class HttpClient {
   }
 
   noSkein(why: string): NoAgent {
-    return new NoAgent(`${this.place} is no management server of skein: ${why}`)
+    return new NoAgent(`${this.place} is not a skein management server: ${why}`)
   }
 
   #tokenText(): string {
     const way = 'with --token-file <path>, or in SKEIN_TOKEN; nothing changed'
-    if (this.#token === undefined) return `${this.place} wants its token for this: give it ${way}`
-    return `${this.place} has another token than the one that was given ${way}`
+    if (this.#token === undefined) return `${this.place} requires a token: pass it ${way}`
+    return `${this.place} rejected the token; pass the right one ${way}`
   }
 
   #refusal(status: number | undefined, { error }: Json): OperatorError {
@@ -95,9 +95,9 @@ export class HttpClient {
   }
 }
 
-const SILENT = 'the host may be cut off, or the JavaScript loop of the agent blocked'
+const SILENT = 'the host may be unreachable, or its event loop blocked'
 
-/** As `--url` and `--token-file` give them. Throws `OperatorError`. */
+/** Creates a client from the flags and environment. Throws `OperatorError`. */
 export function httpClient(
   url: string,
   tokenFile: readonly string[] | undefined,
@@ -105,9 +105,7 @@ export function httpClient(
 ): HttpClient {
   const base = URL.canParse(url) ? new URL(url) : undefined
   if (base === undefined || !/^https?:$/.test(base.protocol) || base.username !== '' || base.search !== '')
-    throw wrongUsage(
-      `${JSON.stringify(url)} is no address of a management server; write it as http://host:7626`,
-    )
+    throw wrongUsage(`${JSON.stringify(url)} is not a management server URL; use the form http://host:7626`)
   return new HttpClient(
     base,
     tokenFile === undefined ? tokenAround() : checked(tokenFile[0]!, 'the file of --token-file'),
@@ -116,15 +114,14 @@ export function httpClient(
 }
 
 function authoritiesFor({ protocol }: URL, caFile: string | undefined): string | undefined {
-  if (protocol !== 'https:' && caFile !== undefined)
-    throw wrongUsage('--ca-file goes with an address that begins with https://')
+  if (protocol !== 'https:' && caFile !== undefined) throw wrongUsage('--ca-file requires an https:// URL')
   const path = caFile ?? (process.env['SKEIN_CA_FILE'] || undefined)
   if (protocol !== 'https:' || path === undefined) return undefined
   try {
     return checkAuthorities(readBytes(path, CERTIFICATE_FILE_BYTES_MAX))
   } catch (error) {
     const why = error instanceof BadTlsOption ? `it is ${error.found}` : (error as Error).message
-    throw wrongUsage(`the authorities in ${path} cannot be read: ${why}`)
+    throw wrongUsage(`the CA certificates in ${path} cannot be read: ${why}`)
   }
 }
 
@@ -133,25 +130,25 @@ function tokenAround(): string | undefined {
   return token === '' ? undefined : checked(token, 'SKEIN_TOKEN')
 }
 
-/** What a header can carry; the token itself is never shown. */
+/** Checks that the token is valid in a header. The error never contains it. */
 function checked(token: string, source: string): string {
   if (/^[\x21-\x7e]+$/.test(token)) return token
-  throw wrongUsage(`${source} holds no token: one line of printable ASCII without blanks`)
+  throw wrongUsage(`${source} is not a valid token: expected one line of printable ASCII without spaces`)
 }
 
-/** At most as much as any agent answers. */
+/** Reads the body, up to `replyBytesMax`. */
 async function textOf(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = []
   let bytes = 0
   for await (const chunk of response as AsyncIterable<Buffer>) {
     bytes += chunk.length
-    if (bytes > CONTROL_LIMITS.replyBytesMax) throw new Error('the answer is longer than any agent gives')
+    if (bytes > CONTROL_LIMITS.replyBytesMax) throw new Error('the response exceeds the size limit')
     chunks.push(chunk)
   }
   return Buffer.concat(chunks).toString('utf8')
 }
 
-/** Undefined for what is no JSON object. */
+/** Returns undefined unless the text is a JSON object. */
 function parse(text: string): Json | undefined {
   try {
     const value = JSON.parse(text, printable) as unknown
@@ -161,17 +158,15 @@ function parse(text: string): Json | undefined {
   }
 }
 
-const UNTRUSTED =
-  'its certificate is of an authority that is not trusted here; name that with --ca-file <path>'
+const UNTRUSTED = 'its certificate is signed by an untrusted CA; pass the CA with --ca-file <path>'
 
 const CAUSES: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'nobody listens there',
-  ENOTFOUND: 'there is no host of this name',
-  EAI_AGAIN: 'the name of its host cannot be looked up now',
-  EHOSTUNREACH: 'there is no way to its host',
-  ECONNRESET:
-    'it has closed the connection, as a process does that is out of file descriptors, or a server with TLS that is not asked by https://',
-  EPROTO: 'it speaks no TLS, or none that fits; try http://',
+  ECONNREFUSED: 'connection refused',
+  ENOTFOUND: 'host not found',
+  EAI_AGAIN: 'the DNS lookup failed temporarily',
+  EHOSTUNREACH: 'no route to host',
+  ECONNRESET: 'it closed the connection; it may be out of file descriptors, or require https://',
+  EPROTO: 'the TLS handshake failed; if the server does not use TLS, try http://',
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
   SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,

@@ -1,4 +1,4 @@
-/** An agent anywhere, through its management server. */
+/** Runs control commands through a node's management server. */
 
 import type { Closed } from '../../cluster/events/events.js'
 import type { Watched } from '../../operate/control-socket/client.js'
@@ -8,9 +8,9 @@ import type { HttpClient } from './http-client.js'
 import { HttpEvents } from './http-events.js'
 import { NOT_JOINED, OperatorError } from './operator-error.js'
 
-/** Not everything that changes is an event. */
+/** The state is also polled, because some changes emit no event. */
 const REFRESH_INTERVAL_MS = 5000
-/** How long an agent may leave questions unanswered while its connection stands: its loop may be blocked. */
+/** How long to tolerate failed polls while the event stream is open. The node's event loop may be blocked. */
 const SILENCE_MAX_MS = 60_000
 
 type Json = Readonly<Record<string, unknown>>
@@ -55,12 +55,12 @@ export class HttpDoor implements AgentDoor {
         await this.#client.request('/cluster/go-on-without', { nodes: command.nodes })
         return {}
       default:
-        throw new OperatorError(`a management server is not asked for ${command.cmd}`)
+        throw new OperatorError(`the management server does not support the command ${command.cmd}`)
     }
   }
 
   async *follow(signal?: AbortSignal): AsyncGenerator<Watched, void> {
-    // First what says best why a server cannot be used.
+    // A plain request gives better errors than a failed WebSocket handshake.
     await this.ask({ cmd: 'state' })
     const events = new HttpEvents(this.#client, signal)
     let answeredMs = performance.now()
@@ -81,12 +81,12 @@ export class HttpDoor implements AgentDoor {
     }
   }
 
-  /** Nothing, where there is no answer now: the agent may be busy, or about to say how it has ended. */
+  /** Returns no state on a temporary failure: the node may be busy, or about to send its close reason. */
   async #newState(events: HttpEvents, answeredMs: number): Promise<ControlAnswer> {
     try {
       return await this.ask({ cmd: 'state' })
     } catch (error) {
-      // One that is in no cluster now answers just that, and goes on to tell what happens.
+      // A rejoining node refuses the request, but keeps sending events.
       const isAnswer = (error as OperatorError).code === NOT_JOINED
       if (!events.isOver && (isAnswer || performance.now() - answeredMs < SILENCE_MAX_MS)) return {}
       if (events.hasMore) return {}
@@ -101,7 +101,7 @@ export class HttpDoor implements AgentDoor {
   ): Promise<ControlAnswer> {
     const answer = await this.#client.request(path)
     if (isIt(answer)) return tell(answer as never)
-    throw this.#client.noSkein('its answer has another form')
+    throw this.#client.noSkein('its response has an unexpected format')
   }
 }
 

@@ -1,4 +1,4 @@
-/** What a management server tells of its node, as it comes. */
+/** Reads a management server's event stream over a WebSocket. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import WebSocket from 'ws'
 import type { ClusterState } from '../../core/model/model.js'
@@ -8,14 +8,14 @@ import type { ToldEvent } from '../../operate/control-socket/protocol.js'
 import { causeText, type HttpClient } from './http-client.js'
 import { NoAgent } from './operator-error.js'
 
-/** What comes together is told together. */
+/** Events within this window form one batch. */
 const GATHER_MS = 100
 
 export interface Told {
-  /** Only in the first: the state that all the rest comes after. */
+  /** The initial snapshot. Only the first batch has it. */
   readonly state?: ClusterState
   readonly told: readonly ToldEvent[]
-  /** Nothing more will come. */
+  /** The stream has ended. */
   readonly isOver: boolean
 }
 
@@ -38,13 +38,15 @@ export class HttpEvents {
       for (const line of String(data).split('\n')) this.#take(line)
     })
     this.#socket.on('error', (error) => {
-      this.#fault ??= new NoAgent(`${client.place} does not tell what happens: ${causeText(error)}`)
+      this.#fault ??= new NoAgent(`cannot stream events from ${client.place}: ${causeText(error)}`)
     })
     this.#socket.on('close', () => this.#wake())
     signal?.addEventListener('abort', () => this.#socket.terminate(), { once: true })
   }
 
-  /** What has come since the last time, or nothing after `withinMs`. Rejects when the connection has failed. */
+  /**
+   * Returns the next batch, which is empty after `withinMs` without events. Rejects if the connection failed.
+   */
   async next(withinMs: number): Promise<Told> {
     if (this.#told.length === 0 && !this.isOver) await this.#something(withinMs)
     const state = this.#snapshot
@@ -57,7 +59,7 @@ export class HttpEvents {
     return { told, isOver: this.isOver && told.length === 0 }
   }
 
-  /** Something has come and was not told yet. */
+  /** True if events are buffered. */
   get hasMore(): boolean {
     return this.#told.length > 0
   }
@@ -71,7 +73,7 @@ export class HttpEvents {
     try {
       item = JSON.parse(text, printable) as typeof item
     } catch {
-      this.#fault = new NoAgent('what it tells is no JSON')
+      this.#fault = new NoAgent('the server sent an event that is not JSON')
       return this.#socket.terminate()
     }
     if (item.type === 'snapshot') this.#snapshot = item.state as ClusterState
@@ -89,7 +91,7 @@ export class HttpEvents {
     })
   }
 
-  /** The connection has ended; what came before may still have to be told. */
+  /** True once the connection has closed. Events may still be buffered. */
   get isOver(): boolean {
     return this.#socket.readyState === WebSocket.CLOSED
   }

@@ -1,4 +1,4 @@
-/** `skein leave`: a graceful departure, followed to its end. */
+/** `skein leave`: starts a graceful leave and waits for it to finish. */
 import type { Command } from 'commander'
 import type { Closed } from '../../cluster/events/events.js'
 import { blockersText, nodeText } from '../../cluster/text/events.js'
@@ -17,8 +17,12 @@ interface LeaveFlags extends OperatorFlags {
 type Print = (line: string) => void
 
 export function leaveCommand(): Command {
-  return operatorCommand<LeaveFlags>('leave', 'let a member leave gracefully, and wait until it has', leave)
-    .argument('[node]', 'its nodeId, address or uid (default: the agent that is asked)')
+  return operatorCommand<LeaveFlags>(
+    'leave',
+    'make a member leave gracefully, and wait until it has left',
+    leave,
+  )
+    .argument('[node]', 'nodeId, address or uid (default: the node that this command connects to)')
     .option('--timeout-ms <ms>', 'how long to wait', whole, 30_000)
 }
 
@@ -27,14 +31,14 @@ async function leave(name: string | undefined, flags: LeaveFlags, print: Print):
   const { who } = door
   if (who?.status === 'starting' && name === undefined) {
     await door.ask({ cmd: 'leave' })
-    print(flags.json ? JSON.stringify({ left: null }) : `${who.nodeId} has not joined yet, and gives up`)
+    print(flags.json ? JSON.stringify({ left: null }) : `${who.nodeId} has not joined yet, and stops trying`)
     return
   }
   const member = await departure(door, name, flags.timeoutMs)
   print(flags.json ? JSON.stringify({ left: member }) : `${nodeText(member)} has left`)
 }
 
-/** Resolves with who has left. Rejects when it went another way, or takes too long. */
+/** Resolves with the member that left. Rejects if it was downed, or on a timeout. */
 async function departure(door: AgentDoor, name: string | undefined, timeoutMs: number): Promise<Member> {
   const late = AbortSignal.timeout(timeoutMs)
   let member: Member | undefined
@@ -45,7 +49,7 @@ async function departure(door: AgentDoor, name: string | undefined, timeoutMs: n
       view = item
       if (member === undefined) {
         member = name === undefined ? view.self : namedMember(view.members, name)
-        // Asked only now: an agent that leaves alone is gone before anybody could begin to follow it.
+        // Subscribe first: the only member of a cluster would exit before a later subscription started.
         await door.ask({ cmd: 'leave', node: member.uid })
       } else if (isGone(member, view)) return hasLeft(member, view)
     }
@@ -55,7 +59,7 @@ async function departure(door: AgentDoor, name: string | undefined, timeoutMs: n
   throw endedSilently(door)
 }
 
-/** The agent's own departure is over when it says so itself. */
+/** The connected node's own leave ends with its close message instead. */
 function isGone({ uid }: Member, { self, members }: ClusterState): boolean {
   return uid !== self.uid && !members.some((m) => m.uid === uid)
 }
@@ -71,5 +75,5 @@ function lateText(member: Member | undefined, view: ClusterState | undefined, ti
   if (member === undefined) return `the agent does not answer within ${timeoutMs} ms; nothing changed`
   const blockers = view?.blockers ?? []
   const why = blockers.length === 0 ? '' : `. Convergence waits: ${blockersText(blockers)}`
-  return `${nodeText(member)} is still leaving after ${timeoutMs} ms, and goes on to${why}`
+  return `${nodeText(member)} is still leaving after ${timeoutMs} ms, and will keep trying${why}`
 }

@@ -1,6 +1,6 @@
-/** A page on a terminal that is redrawn in place, and leaves what was there before as it was. */
+/** Draws a full-screen page, and restores the terminal afterwards. */
 
-/** Another page, no cursor, and lines that are cut where they would wrap. */
+/** Switches to the alternate screen, hides the cursor and disables line wrapping. */
 const ENTER = '\x1b[?1049h\x1b[?25l\x1b[?7l'
 const LEAVE = '\x1b[?7h\x1b[?25h\x1b[?1049l'
 const HOME = '\x1b[H'
@@ -9,7 +9,7 @@ const CLEAR_BELOW = '\x1b[J'
 
 export class LiveScreen {
   readonly #stream: NodeJS.WriteStream
-  /** However the process ends, the terminal is usable afterwards. */
+  /** Restores the terminal on any exit. */
   readonly #onExit = () => this.#stream.write(LEAVE)
   #entered = false
 
@@ -17,7 +17,7 @@ export class LiveScreen {
     this.#stream = stream
   }
 
-  /** Not more lines than the terminal has. A terminal that has not taken the last page yet is spared this one. */
+  /** The lines must fit the terminal. Skips the frame under backpressure. */
   draw(lines: readonly string[]): void {
     if (this.#stream.writableNeedDrain) return
     if (!this.#entered) {

@@ -1,4 +1,4 @@
-/** What has changed between two views, a line for each change: for a pipe, where nothing can be redrawn. */
+/** Describes the differences between two views, one per line, for `members --watch` in a pipe. */
 import type { MemberRow, MembersView } from './members-view.js'
 
 export function changeLines(before: MembersView, after: MembersView): string[] {
@@ -18,7 +18,7 @@ function memberChanges(before: MemberRow | undefined, after: MemberRow): string[
 
 function leaderOf({ members }: MembersView): string {
   const leader = members.find((m) => m.leader)
-  return leader === undefined ? 'nobody' : nameOf(leader)
+  return leader === undefined ? 'none' : nameOf(leader)
 }
 
 function nameOf({ nodeId, address }: MemberRow): string {

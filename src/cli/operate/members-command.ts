@@ -1,4 +1,4 @@
-/** `skein members`: who is in the cluster, and who can be reached. */
+/** `skein members`: lists the members with their status and reachability. */
 import type { Command } from 'commander'
 import type { Closed } from '../../cluster/events/events.js'
 import { timeOfDay, wallClockMs } from '../agent-lines.js'
@@ -18,10 +18,11 @@ interface MembersFlags extends OperatorFlags {
 type Print = (line: string) => void
 
 export function membersCommand(): Command {
-  return operatorCommand<MembersFlags>('members', 'who is a member, and who can be reached', members).option(
-    '--watch',
-    'go on: the page of `skein watch` on a terminal, a line for each change elsewhere',
-  )
+  return operatorCommand<MembersFlags>(
+    'members',
+    'list the members with their status and reachability',
+    members,
+  ).option('--watch', 'keep updating: like `skein watch` on a terminal, otherwise one line per change')
 }
 
 async function members(_: string | undefined, flags: MembersFlags, print: Print): Promise<void> {
@@ -41,7 +42,7 @@ function jsonLine(view: MembersView): string {
   return JSON.stringify({ at: wallClockMs(), ...view })
 }
 
-/** All of them: a terminal scrolls. */
+/** Prints all members, regardless of the terminal's height. */
 function printTable(view: MembersView, print: Print): void {
   const width = process.stdout.isTTY ? process.stdout.columns : Number.POSITIVE_INFINITY
   for (const line of lines(view, { width, height: Number.POSITIVE_INFINITY })) print(line)
@@ -51,7 +52,7 @@ function lines(view: MembersView, space: TableSpace): string[] {
   return membersLines(view, space, painter(wantsColours(process.stdout)), wallClockMs())
 }
 
-/** Shows every view until the agent has ended; that it was killed is an error. */
+/** Shows each view until the node stops. Throws if it disconnects without a close reason. */
 async function watch(door: AgentDoor, show: (view: MembersView) => void): Promise<Closed> {
   for await (const item of views(door)) {
     if ('reason' in item) return item
@@ -67,5 +68,5 @@ async function watchChanges(door: AgentDoor, print: Print): Promise<void> {
     else for (const line of changeLines(shown, view)) print(`${timeOfDay(wallClockMs())} ${line}`)
     shown = view
   })
-  print(`${timeOfDay(wallClockMs())} the agent has ended: ${closed.reason}`)
+  print(`${timeOfDay(wallClockMs())} the agent has stopped: ${closed.reason}`)
 }

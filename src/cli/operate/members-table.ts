@@ -1,23 +1,20 @@
-/**
- * The member table. Status and reachability are separate columns, because they are separate facts: an unreachable member is
- * still one.
- */
+/** Formats the member table. Status and reachability are independent, so each has a column. */
 import { durationText } from '../../cluster/text/duration.js'
 import { type Paint, visibleLength } from '../style.js'
 import { columnWidths, tableLines } from '../table.js'
 import { calmness, type MemberRow, type MembersView } from './members-view.js'
 
 export interface TableSpace {
-  /** Characters in a line; `Infinity` where there is no terminal. */
+  /** In characters; `Infinity` without a terminal. */
   readonly width: number
-  /** Lines, that of the title included. */
+  /** In lines, including the title. */
   readonly height: number
 }
 
 interface Column {
   readonly heading: string
   readonly text: (row: MemberRow, nowMs: number) => string
-  /** Where there is not room for all, the highest goes first; 0 never. */
+  /** On a narrow terminal, columns with the highest value are dropped first. 0 is never dropped. */
   readonly goes: number
 }
 
@@ -41,7 +38,7 @@ function notes(held: Readonly<Record<string, boolean>>): string {
     .join(', ')
 }
 
-/** A title and the members; where there is not room for all, first those that there is something to say of. */
+/** Formats the title and table. If not all members fit, unhealthy ones take priority. */
 export function membersLines(view: MembersView, space: TableSpace, paint: Paint, nowMs: number): string[] {
   const title = titleLines(view, space.width, paint)
   const room = space.height - title.length - 1
@@ -52,7 +49,7 @@ export function membersLines(view: MembersView, space: TableSpace, paint: Paint,
   return [...title, ...table, ...(missing === 0 ? [] : [paint('dim', `and ${missing} more`)])]
 }
 
-/** Whose view of what, and what is out of the ordinary in it: in one line where it fits, else in two. */
+/** Formats the cluster name, viewpoint and summary, on two lines if necessary. */
 export function titleLines(view: MembersView, width: number, paint: Paint): string[] {
   const self = view.members.find((m) => m.uid === view.self)
   const place = `${paint('bold', view.cluster)}, seen from ${self?.nodeId ?? 'outside'}:`
@@ -60,7 +57,6 @@ export function titleLines(view: MembersView, width: number, paint: Paint): stri
   return visibleLength(`${place} ${counts}`) <= width ? [`${place} ${counts}`] : [place, counts]
 }
 
-/** A heading and a line for each of them. */
 export function rowLines(rows: readonly MemberRow[], width: number, paint: Paint, nowMs: number): string[] {
   const columns = fitting(rows, width, nowMs)
   return tableLines(
@@ -70,7 +66,7 @@ export function rowLines(rows: readonly MemberRow[], width: number, paint: Paint
   )
 }
 
-/** Numbers of what is out of the ordinary, then whether all agree. */
+/** Lists the counts of unhealthy members, then the convergence state. */
 function summary(view: MembersView, paint: Paint): string[] {
   const { members, blockers, otherClusters } = view
   const count = (holds: (row: MemberRow) => boolean) => members.filter(holds).length
@@ -84,18 +80,18 @@ function summary(view: MembersView, paint: Paint): string[] {
   if (stalled > 0) told.push(paint('yellow', `${stalled} stalled`))
   if (view.fenced) told.push(paint('yellow', 'fenced'))
   if (view.shutdown !== 'none') told.push(paint('yellow', `shutdown ${view.shutdown}`))
-  if (!view.formed) return [...told, 'waits for its first members']
+  if (!view.formed) return [...told, 'waiting for minMembers']
   const waits = blockers.length === 0 ? 'converging' : `convergence waits for ${blockers.length}`
   return [...told, view.converged ? 'converged' : waits]
 }
 
-/** In their order; the quiet ones are left out first. */
+/** Selects the members that most need attention, in their original order. */
 function mostTelling({ members }: MembersView, room: number): readonly MemberRow[] {
   const kept = new Set(members.toSorted((a, b) => calmness(a) - calmness(b)).slice(0, room))
   return members.filter((m) => kept.has(m))
 }
 
-/** The columns that have something to say, as far as there is room for them. */
+/** Selects the non-empty columns that fit the width. */
 function fitting(rows: readonly MemberRow[], width: number, nowMs: number): readonly Column[] {
   let columns = COLUMNS.filter(({ goes, text }) => goes === 0 || rows.some((row) => text(row, nowMs) !== ''))
   const lineWidth = () =>
@@ -111,7 +107,7 @@ function fitting(rows: readonly MemberRow[], width: number, nowMs: number): read
   return columns
 }
 
-/** Colour is for what differs from the ordinary. */
+/** Colours only abnormal values. */
 function paintCell(paint: Paint, text: string, row: MemberRow, heading: string): string {
   if (heading === 'status' && row.status !== 'up') return paint(row.status === 'down' ? 'red' : 'cyan', text)
   if (heading !== 'reachability' || row.reachability === 'reachable') return text

@@ -1,10 +1,10 @@
-/** The members as one agent sees them, for programs and for the table. */
+/** Converts a cluster state to the rows used by `skein members` and `skein watch`. */
 
 import { formatAddress, startOf } from '../../core/model/address.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
 import { type Site, siteOf } from '../../core/model/site.js'
 
-/** One member, as `skein members --json` tells it. */
+/** One member in the output of `skein members --json`. */
 export interface MemberRow extends Site {
   readonly nodeId: string
   readonly address: string
@@ -32,7 +32,7 @@ export interface MembersView {
   readonly fenced: boolean
   readonly converged: boolean
   readonly blockers: ClusterState['blockers']
-  /** An agent of an older release knows of none. */
+  /** Empty for nodes of 0.1.0. */
   readonly otherClusters: ClusterState['otherClusters']
   readonly members: readonly MemberRow[]
 }
@@ -77,14 +77,14 @@ export function membersView({
   }
 }
 
-/** The lower, the more there is to say of a member. */
+/** A sort key: members that need attention have lower values. */
 export function calmness({ reachability, status, leader, oldest }: MemberRow): number {
   if (reachability !== 'reachable') return 0
   if (status !== 'up') return 1
   return leader || oldest ? 2 : 3
 }
 
-/** Among those that are up, reachable or not: an unreachable member keeps its place. */
+/** An unreachable member still counts as the oldest. */
 function oldestOf(members: readonly Member[]): Member | undefined {
   const up = members.filter((m) => m.status === 'up')
   return up.reduce<Member | undefined>(

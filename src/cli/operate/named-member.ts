@@ -1,4 +1,4 @@
-/** The member that an operator names, in a view that the agent has just given. */
+/** Resolves a member name from the command line. */
 import { findMember, MEMBERS_LISTED_MAX } from '../../cluster/messaging/member-lookup.js'
 import { formatAddress } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
@@ -6,7 +6,7 @@ import { isSkeinError } from '../../errors.js'
 import { nearest } from '../../options/nearest.js'
 import { OperatorError } from './operator-error.js'
 
-/** By nodeId, address or uid. Throws with the nearest name where there is none such, and too many to list. */
+/** Accepts a nodeId, address or uid. In a large cluster, the error suggests the closest name. */
 export function namedMember<M extends Member>(members: readonly M[], name: string): M {
   try {
     return findMember(members, name)

@@ -1,4 +1,4 @@
-/** What the commands on a running cluster have in common: which agent, in which form, and how they end. */
+/** The flags and error handling shared by commands that operate on a running cluster. */
 import { Command, Option } from 'commander'
 import { exitHelp } from '../exit.js'
 import { linePrinter } from '../line-printer.js'
@@ -12,14 +12,14 @@ export interface OperatorFlags extends DoorFlags {
 
 type Run<F> = (argument: string | undefined, flags: F, print: (line: string) => void) => Promise<void>
 
-/** A command on an agent of this machine. `run` is given a printer of lines; what it throws becomes the exit code. */
+/** Defines a command for a local node. An error from `run` sets the exit code. */
 export function localCommand<F extends OperatorFlags>(
   name: string,
   description: string,
   run: Run<F>,
 ): Command {
   return addAgentFlag(new Command(name).description(description))
-    .option('--json', 'one JSON object a line', false)
+    .option('--json', 'print one JSON object per line', false)
     .addHelpText('after', exitHelp(OPERATE_MEANINGS))
     .action(async function (this: Command) {
       const [argument] = this.args
@@ -27,7 +27,7 @@ export function localCommand<F extends OperatorFlags>(
     })
 }
 
-/** The same, on an agent anywhere. */
+/** Defines a command that also accepts `--url`. */
 export function operatorCommand<F extends OperatorFlags>(
   name: string,
   description: string,
@@ -37,7 +37,7 @@ export function operatorCommand<F extends OperatorFlags>(
 }
 
 export function addAgentFlag(command: Command): Command {
-  return command.option('--agent <nodeId|path>', 'the agent to ask (default: the only one that runs here)')
+  return command.option('--agent <nodeId|path>', 'local node to connect to (default: the only one running)')
 }
 
 export function addUrlFlags(command: Command): Command {
@@ -45,22 +45,18 @@ export function addUrlFlags(command: Command): Command {
     .addOption(
       new Option(
         '--url <address>',
-        'an agent anywhere: its management server, as http://host:7626',
+        'management server of a local or remote node, such as http://host:7626',
       ).conflicts('agent'),
     )
-    .option(
-      '--token-file <path>',
-      'with --url: a file with the token of that server (default: $SKEIN_TOKEN)',
-      secretsIn,
-    )
+    .option('--token-file <path>', 'with --url: file with the token (default: $SKEIN_TOKEN)', secretsIn)
     .option(
       '--ca-file <path>',
-      'with --url https://…: a file with the authorities to trust (default: $SKEIN_CA_FILE, else those of Node.js)',
+      'with an https --url: file with trusted CA certificates (default: $SKEIN_CA_FILE, then those of Node.js)',
     )
 }
 
 export const OPERATE_MEANINGS = {
-  done: 'done',
+  done: 'success',
   failed: 'refused or failed',
-  notBegun: 'wrong usage, no agent could be reached, or it is not clear which',
+  notBegun: 'usage error, no node could be reached, or several nodes match',
 } as const

@@ -1,10 +1,10 @@
-/** What an operator's command can end with, besides its result. */
+/** The errors of operator commands, and their exit codes. */
 import { isSkeinError } from '../../errors.js'
 import { EXIT } from '../exit.js'
 import { tellFailure, USAGE_CODE } from '../failure.js'
 
 export class OperatorError extends Error {
-  /** That of a refusal, where somebody has refused. */
+  /** The node's error code, if it refused the command. */
   readonly code: string
   readonly exit: number
 
@@ -15,22 +15,22 @@ export class OperatorError extends Error {
   }
 }
 
-/** The code of an agent that is in no cluster, and says why. */
+/** The node is not in a cluster. The message gives the reason. */
 export const NOT_JOINED = 'ERR_NOT_JOINED'
 
-/** No agent could be reached, or it is not clear which: nothing was asked of anybody. */
+/** No node could be reached, or several match. */
 export class NoAgent extends OperatorError {
   constructor(message: string) {
     super(message, 'ERR_NO_AGENT', EXIT.notBegun)
   }
 }
 
-/** For what commander cannot see. */
+/** Creates a usage error that commander cannot detect. */
 export function wrongUsage(message: string): OperatorError {
   return new OperatorError(message, USAGE_CODE, EXIT.notBegun)
 }
 
-/** Runs a command to its exit code; what it throws is told on standard error. */
+/** Runs a command and returns its exit code. Prints expected errors to stderr. */
 export async function exitCodeOf(run: () => Promise<void>): Promise<number> {
   try {
     await run()

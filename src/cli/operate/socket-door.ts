@@ -1,11 +1,11 @@
-/** An agent of this machine, through its control socket. */
+/** Runs control commands through a local node's control socket. */
 import { ask, ControlFailure, follow, type Watched } from '../../operate/control-socket/client.js'
 import type { ControlAnswer, ControlCommand, WhoAnswers } from '../../operate/control-socket/protocol.js'
 import type { AgentDoor } from './agent-door.js'
 import { NoAgent, OperatorError } from './operator-error.js'
 
 export class SocketDoor implements AgentDoor {
-  /** `place` is the path of the socket; `who` is undefined where nobody answered. */
+  /** `place` is the socket path. `who` is undefined if the node did not answer. */
   constructor(
     readonly place: string,
     readonly who: WhoAnswers | undefined,
@@ -28,19 +28,19 @@ export class SocketDoor implements AgentDoor {
   }
 }
 
-/** What the client of the socket reports, in an operator's words. */
+/** Converts a socket failure to an actionable error. */
 export function operatorError(path: string, error: unknown): unknown {
   if (!(error instanceof ControlFailure)) return error
   switch (error.code) {
     case 'EACCES':
     case 'EPERM':
-      return new NoAgent(
-        `${path} may not be opened: it is for its owner only. Run this as the user of the agent`,
-      )
+      return new NoAgent(`permission denied for ${path}. Run this as the user of the agent, or use --url`)
     case 'ECONNREFUSED':
     case 'ENOENT':
     case 'ENOTSOCK':
-      return new NoAgent(`nobody listens at ${path}: its agent has ended, or it is no control socket`)
+      return new NoAgent(
+        `nothing is listening at ${path}: the agent has stopped, or this is not a control socket. To use a management server, pass --url`,
+      )
     case 'ERR_NO_ANSWER':
       return new NoAgent(`the agent at ${path} does not answer: ${error.message}`)
     default:

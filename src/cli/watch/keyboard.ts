@@ -1,4 +1,4 @@
-/** Keys as they are pressed, and not as lines; what the terminal does with them by itself is given back when it is closed. */
+/** Reads single key presses in raw mode, and restores the terminal mode on close. */
 import { emitKeypressEvents, type Key as Pressed } from 'node:readline'
 import type { Key } from './wishes.js'
 
@@ -6,7 +6,7 @@ export class Keyboard {
   readonly #stream: NodeJS.ReadStream
   readonly #listener: (text: string | undefined, key: Pressed) => void
 
-  /** `interrupt` is Ctrl-C, `sleep` Ctrl-Z: neither is a signal while keys are taken as they are. */
+  /** `interrupt` handles Ctrl-C and `sleep` Ctrl-Z, which raise no signals in raw mode. */
   constructor(stream: NodeJS.ReadStream, on: { key(key: Key): void; interrupt(): void; sleep(): void }) {
     this.#stream = stream
     this.#listener = (text = '', { name, ctrl }) => {
@@ -16,7 +16,7 @@ export class Keyboard {
     }
   }
 
-  /** Does nothing where there is no keyboard. */
+  /** Does nothing unless the stream is a terminal. */
   open(): void {
     if (!this.#stream.isTTY) return
     emitKeypressEvents(this.#stream)

@@ -1,4 +1,4 @@
-/** A cluster on a terminal, redrawn in place until somebody leaves or the agent has ended. */
+/** Runs the full-screen view of `skein watch` until the user quits or the node stops. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Happened } from '../../operate/control-socket/protocol.js'
 import { wallClockMs } from '../agent-lines.js'
@@ -14,14 +14,14 @@ import { pageLines, type Seen } from './page.js'
 import { type ToldLine, toldText } from './told.js'
 import { arranged, FIRST_WISHES, type Key, press } from './wishes.js'
 
-/** Ages grow while nothing else changes. */
+/** Keeps displayed ages current. */
 const REDRAW_INTERVAL_MS = 1000
-/** How often the agent is asked to explain, and how much more seldom for each member that it has to tell of. */
+/** The polling interval for explanations. It grows with the cluster size. */
 const EXPLAIN_INTERVAL_MS = 1000
 const EXPLAIN_MS_PER_MEMBER = 2
-/** What can be scrolled back to. */
+/** The scrollback limit. */
 const EVENTS_MAX = 1000
-/** How long a process goes on after it was told to stop; one that may not stop goes on for good. */
+/** The delay before redrawing after SIGTSTP, in case the signal is ignored. */
 const STOPPING_MS = 50
 
 export async function watchLive(door: AgentDoor, print: (line: string) => void): Promise<void> {
@@ -31,11 +31,11 @@ export async function watchLive(door: AgentDoor, print: (line: string) => void):
   try {
     for await (const { state, happened, closed } of door.follow()) {
       if (happened !== undefined) page.happened(happened)
-      // A node that has left sees nobody; what was there before stays on the page.
+      // A node that has left has no members, so keep its last view.
       if (state !== undefined && state.members.length > 0) page.saw({ view: membersView(state) })
       if (closed === undefined) continue
       page.close()
-      return print(`the agent has ended: ${closed.reason}`)
+      return print(`the agent has stopped: ${closed.reason}`)
     }
     throw endedSilently(door)
   } finally {
@@ -44,7 +44,7 @@ export async function watchLive(door: AgentDoor, print: (line: string) => void):
   }
 }
 
-/** Until `signal` fires. An agent that does not answer is asked again. */
+/** Polls until `signal` aborts, also after errors. */
 async function explainAgain(door: AgentDoor, page: LivePage, signal: AbortSignal): Promise<void> {
   let members = 0
   while (!signal.aborted) {
@@ -90,20 +90,20 @@ class LivePage {
     this.#draw()
   }
 
-  /** What only helps to find faults in skein itself is left out. */
+  /** Appends events, except those at debug level. */
   happened({ events, missed }: Happened): void {
     const lines = events.map((event) => ({ atMs: event.at, ...toldText(event) }))
     const gap: ToldLine[] =
       missed === 0
         ? []
-        : [{ atMs: lines[0]!.atMs, level: 'warn', text: `${missed} earlier event(s) did not come here` }]
+        : [{ atMs: lines[0]!.atMs, level: 'warn', text: `${missed} earlier event(s) were missed` }]
     this.#events = [...this.#events, ...gap, ...lines.filter(({ level }) => level !== 'debug')].slice(
       -EVENTS_MAX,
     )
     this.#draw()
   }
 
-  /** The terminal is as it was, but for the members, as if they had been asked for once. Idempotent. */
+  /** Restores the terminal and prints the last member table. Idempotent. */
   close(): void {
     if (!this.#isOpen) return
     this.#isOpen = false
@@ -140,13 +140,13 @@ class LivePage {
     process.exit(EXIT.done)
   }
 
-  /** Ends the process as the signal would have, once the terminal is in order. */
+  /** Restores the terminal, then raises the signal again. */
   readonly #onSignal = (signal: NodeJS.Signals): void => {
     this.close()
     process.kill(process.pid, signal)
   }
 
-  /** Stops all that runs in front on this terminal, as Ctrl-Z does by itself: whoever has started this waits for it as well. */
+  /** Suspends the whole process group, as Ctrl-Z normally does, so that a wrapper such as npx stops too. */
   #sleep(): void {
     if (process.platform === 'win32') return
     this.#hide()
@@ -154,7 +154,7 @@ class LivePage {
     setTimeout(this.#wake, STOPPING_MS)
   }
 
-  /** The shell may have done anything to the terminal meanwhile. */
+  /** Reinitializes the terminal, whose mode the shell may have changed. */
   readonly #wake = (): void => {
     if (!this.#isOpen) return
     this.#hide()

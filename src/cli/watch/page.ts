@@ -1,4 +1,4 @@
-/** The page of `skein watch`: what is known, as the person wants to see it, in lines that fit the terminal. Pure. */
+/** Renders the screen of `skein watch` from the cluster data and view settings. Pure. */
 import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
 import { logLine } from '../agent-lines.js'
 import { type Fact, factLines, memberFacts, wrap } from '../operate/explain-lines.js'
@@ -10,11 +10,11 @@ import { arranged, selectedIndex, type Wishes } from './wishes.js'
 
 export interface Seen {
   readonly view: MembersView
-  /** Undefined until it has been asked for. */
+  /** Undefined until the first poll completes. */
   readonly explanation: ClusterExplanation | undefined
   /** Oldest first. */
   readonly events: readonly ToldLine[]
-  /** Why what is shown may be old; undefined while the agent answers. */
+  /** Why the view may be stale. Undefined while the node answers. */
   readonly fault: string | undefined
 }
 
@@ -23,7 +23,7 @@ interface Look extends TableSpace {
   readonly nowMs: number
 }
 
-/** Exactly as many lines as the terminal has, so that the last one stays where it is. */
+/** Returns exactly `height` lines, so that the footer stays at the bottom. */
 export function pageLines(seen: Seen, wishes: Wishes, look: Look): string[] {
   const { width, height, paint } = look
   const fault = seen.fault === undefined ? [] : brief(seen.fault, width).map((line) => paint('red', line))
@@ -51,17 +51,17 @@ function membersPage(seen: Seen, wishes: Wishes, look: Look): string[] {
   const table = tableOf(rows, wishes, { ...look, height: room - eventsMin })
   const left = room - table.length - 2
   if (seen.events.length === 0 || left < 1) return [...facts, ...table]
-  return [...facts, ...table, '', look.paint('bold', 'what has happened'), ...newest(seen.events, left, look)]
+  return [...facts, ...table, '', look.paint('bold', 'recent events'), ...newest(seen.events, left, look)]
 }
 
-/** One in so many lines is for events, and more where there are few members. */
+/** Events get a third of the lines, or more if there are few members. */
 const EVENTS_SHARE = 3
 
-/** How much of a sentence is told here; `skein explain` has the whole. */
+/** Longer explanations are truncated. `skein explain` prints them in full. */
 const BRIEF_LINES_MAX = 2
-/** What headings take on their left. */
+/** The width of the heading column. */
 const FACT_INDENT = 15
-/** Lines below which there is only room for members. */
+/** Shorter terminals omit the explanations. */
 const FACTS_FROM_LINES = 14
 
 function factsOf({ view, explanation }: Seen, { width, height, paint }: Look): string[] {
@@ -89,13 +89,13 @@ function brief(text: string, width: number): string[] {
 
 const MORE = ' ...'
 
-/** A window on the rows around the selected one, which is marked. */
+/** Renders the rows around the selection. */
 function tableOf(
   rows: readonly MemberRow[],
   wishes: Wishes,
   { width, height, paint, nowMs }: Look,
 ): string[] {
-  if (rows.length === 0) return ['  nobody is like that']
+  if (rows.length === 0) return ['  no matching members']
   const [heading, ...lines] = rowLines(rows, width - MARK.length, paint, nowMs)
   const isWhole = lines.length < height
   const room = Math.max(1, height - (isWhole ? 1 : 2))
@@ -113,16 +113,16 @@ function tableOf(
 const MARK = '> '
 const NO_MARK = '  '
 
-/** All that the agent knows of one member, as `skein explain <node>` tells it. */
+/** Renders the same details as `skein explain <node>`. */
 function memberPage({ view, explanation }: Seen, { selected }: Wishes, { width, paint }: Look): string[] {
   const isMember = view.members.some((m) => m.uid === selected)
   const member = explanation?.members.find((m) => m.uid === selected)
   if (explanation === undefined || member === undefined || !isMember)
-    return ['', isMember ? 'the agent has been asked' : 'it is no member any more']
+    return ['', isMember ? 'loading...' : 'no longer a member']
   return ['', ...factLines(memberFacts(explanation, member), width, paint)]
 }
 
-/** In full, the newest at the bottom. */
+/** Renders wrapped events, with the newest at the bottom. */
 function eventsPage({ events }: Seen, { skipped }: Wishes, { width, height }: Look): string[] {
   const lines: string[] = []
   for (let i = events.length - 1 - skipped; i >= 0 && lines.length < height; i--)
@@ -130,7 +130,7 @@ function eventsPage({ events }: Seen, { skipped }: Wishes, { width, height }: Lo
   return lines.slice(-height)
 }
 
-/** One line each. */
+/** Renders events truncated to one line each. */
 function newest(events: readonly ToldLine[], count: number, { width }: Look): string[] {
   return events.slice(-count).map((event) => lineOf(event).slice(0, width))
 }
@@ -152,22 +152,14 @@ function footer(wishes: Wishes, { width, paint }: Look): string {
 
 const HELP: readonly Fact[] = [
   ['up, down', ['select a member; also k and j, page up and down, home and end']],
-  ['enter', ['all that this agent knows of it: who watches it, who accuses it, and since when']],
-  [
-    '/',
-    [
-      'show only members that have these words in their name, address, role, version or uid, or are in this state: "api unreachable"',
-    ],
-  ],
-  ['s', ['sort: who needs attention first, or by address, by name, by age']],
-  ['e', ['what has happened, in full; up goes back in time']],
-  ['esc', ['back; on the first page it ends the filter']],
-  ['Ctrl-Z', ['sleep; fg brings the page back']],
-  ['q', ['quit; so does Ctrl-C']],
+  ['enter', ['show details of the member: its observers and their suspicions']],
+  ['/', ['filter by name, address, role, version, uid or state, for example "api unreachable"']],
+  ['s', ['sort by problems first, address, name or age']],
+  ['e', ['show all events; up scrolls back in time']],
+  ['esc', ['go back, or clear the filter']],
+  ['Ctrl-Z', ['suspend; resume with fg']],
+  ['q', ['quit (also Ctrl-C)']],
   ['', ['']],
-  ['status', ['whether it is a member: only who is down or has left ends to be one']],
-  [
-    'reachability',
-    ['whether it can be reached now: an unreachable member stays a member, and may come back'],
-  ],
+  ['status', ['the membership state; a member is removed only after it leaves or is downed']],
+  ['reachability', ['whether it responds now; an unreachable member is still a member, and may recover']],
 ]

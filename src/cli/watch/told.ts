@@ -1,4 +1,4 @@
-/** What a node tells of its events, in the words of its own log. */
+/** Formats events received as JSON with the same text as the node's log. */
 
 import type { ShellEvent } from '../../cluster/events/events.js'
 import { type EventText, eventText } from '../../cluster/text/events.js'
@@ -9,7 +9,7 @@ export interface ToldLine extends EventText {
   readonly atMs: number
 }
 
-/** An agent of a later release may tell of what is not known here: then its name has to do. */
+/** Falls back to the type name for unknown events from a later release. */
 export function toldText(told: ToldEvent): EventText {
   const unknown: EventText = { level: 'info', text: String(told.type) }
   try {

@@ -1,4 +1,4 @@
-/** `skein watch`: what goes on in a cluster, as it happens. */
+/** `skein watch`: follows a cluster live. */
 import type { Command } from 'commander'
 import type { ToldEvent } from '../../operate/control-socket/protocol.js'
 import { logLine } from '../agent-lines.js'
@@ -11,7 +11,7 @@ import { toldText } from './told.js'
 export function watchCommand(): Command {
   return operatorCommand(
     'watch',
-    'what goes on in the cluster: a page on a terminal, elsewhere a line for each event',
+    'follow the cluster live: full screen on a terminal, otherwise one line per event',
     watch,
   )
 }
@@ -26,7 +26,7 @@ async function watch(
   const line = (event: ToldEvent) => (flags.json ? JSON.stringify(event) : logLine(event.at, toldText(event)))
   for await (const { happened, closed } of door.follow()) {
     if (happened !== undefined && happened.missed > 0)
-      process.stderr.write(`${happened.missed} earlier event(s) did not come here\n`)
+      process.stderr.write(`${happened.missed} earlier event(s) were missed\n`)
     for (const event of happened?.events ?? []) print(line(event))
     if (closed !== undefined) return
   }

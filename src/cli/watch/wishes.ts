@@ -1,4 +1,4 @@
-/** What the person at the screen wants to see, and how keys change it. Pure. */
+/** The view settings of `skein watch`, and how keys change them. Pure. */
 import { calmness, type MemberRow } from '../operate/members-view.js'
 
 export const SORTS = ['attention', 'address', 'node', 'age'] as const
@@ -9,9 +9,9 @@ export interface Wishes {
   /** Uid of a member. */
   readonly selected: string | undefined
   readonly sort: Sort
-  /** Words that all must be found in a row. */
+  /** A row must match all words of the filter. */
   readonly filter: string
-  /** The keys go into the filter. */
+  /** True while the user edits the filter. */
   readonly isTyping: boolean
   /** Newest events that are scrolled past. */
   readonly skipped: number
@@ -29,23 +29,22 @@ export const FIRST_WISHES: Wishes = {
 export interface Key {
   /** As `node:readline` has it: `up`, `return`, `escape`, or a letter. */
   readonly name: string | undefined
-  /** What was typed, where it is text. */
+  /** The typed character, if any. */
   readonly text: string
 }
 
-/** A longer filter says no more. */
 const FILTER_CHARACTERS_MAX = 60
 
-/** What keys move in. */
+/** The content that the keys navigate. */
 export interface Shown {
-  /** In order. */
+  /** In display order. */
   readonly rows: readonly MemberRow[]
   readonly events: number
-  /** How far a page goes. */
+  /** The number of rows that Page Up and Page Down move. */
   readonly pageRows: number
 }
 
-/** Undefined: the person wants to leave. */
+/** Returns the new settings, or undefined to quit. */
 export function press(wishes: Wishes, key: Key, shown: Shown): Wishes | undefined {
   if (wishes.isTyping) return typed(wishes, key)
   const { page } = wishes
@@ -99,12 +98,12 @@ function moved(wishes: Wishes, rows: readonly MemberRow[], steps: number): Wishe
   return { ...wishes, selected: rows[to]?.uid }
 }
 
-/** Up is back in time, until a page of the oldest is left. */
+/** Scrolls the events, stopping at the oldest page. */
 function scrolled(wishes: Wishes, { events, pageRows }: Shown, steps: number): Wishes {
   return { ...wishes, skipped: Math.max(0, Math.min(wishes.skipped - steps, events - pageRows)) }
 }
 
-/** The first row where nobody is selected, or who was is no longer in view. */
+/** Defaults to the first row if the selected member is not listed. */
 export function selectedIndex({ selected }: Wishes, rows: readonly MemberRow[]): number {
   return Math.max(
     0,
@@ -112,7 +111,7 @@ export function selectedIndex({ selected }: Wishes, rows: readonly MemberRow[]):
   )
 }
 
-/** The rows that are wanted, in the order that is. */
+/** Filters and sorts the rows. */
 export function arranged(members: readonly MemberRow[], { sort, filter }: Wishes): readonly MemberRow[] {
   const words = filter
     .toLowerCase()
@@ -122,7 +121,7 @@ export function arranged(members: readonly MemberRow[], { sort, filter }: Wishes
   return sort === 'address' ? found : found.toSorted(ORDERS[sort])
 }
 
-/** `reachable` does not find who is unreachable. */
+/** States match by prefix, so that `reachable` does not match `unreachable`. */
 function has(
   { nodeId, address, status, reachability, roles, appVersion, uid }: MemberRow,
   word: string,

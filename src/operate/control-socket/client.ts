@@ -1,4 +1,4 @@
-/** The other end of a control socket: one connection for each question, or one that stays for a watched view. */
+/** The control socket client. It opens one connection per request or subscription. */
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { Closed } from '../../cluster/events/events.js'
@@ -15,7 +15,7 @@ import {
 } from './protocol.js'
 import { endpointOf } from './socket-file.js'
 
-/** The agent was reached and refused, or could not be reached: then `code` is the system's, or `ERR_NO_ANSWER`. */
+/** `code` is the node's error code if it refused, and otherwise a system code or `ERR_NO_ANSWER`. */
 export class ControlFailure extends Error {
   readonly code: string
 
@@ -26,9 +26,8 @@ export class ControlFailure extends Error {
 }
 
 const ID = 1
-/** Node closes at once what it has no descriptor to accept with. */
-const HUNG_UP =
-  'it has closed the connection: it has just ended, or is out of file descriptors, which its log tells'
+/** Node.js closes incoming connections at once when it is out of file descriptors. */
+const HUNG_UP = 'it closed the connection; it has just stopped, or is out of file descriptors (see its log)'
 
 /** Rejects with `ControlFailure`. */
 export async function ask(
@@ -41,16 +40,16 @@ export async function ask(
 }
 
 export interface Watched {
-  /** Where it has changed since the last item; in the first one always. */
+  /** Present in the first item, and whenever the state has changed. */
   readonly state?: ClusterState
   readonly happened?: Happened
-  /** The last item: how the node has ended, unless it was killed. */
+  /** The close reason, in the last item. A killed node sends none. */
   readonly closed?: Closed
 }
 
 /**
- * The cluster's view now and after every change, the newest only, and all that happens, until the node has ended.
- * Rejects with `ControlFailure`, also when `signal` fires.
+ * Yields the latest state and all events until the node stops. Rejects with `ControlFailure`, also if
+ * `signal` aborts.
  */
 export async function* follow(path: string, signal?: AbortSignal): AsyncGenerator<Watched, void> {
   const socket = connect({ path: endpointOf(path), ...(signal === undefined ? {} : { signal }) })
@@ -58,8 +57,8 @@ export async function* follow(path: string, signal?: AbortSignal): AsyncGenerato
 }
 
 /**
- * The beats that arrive at the node, in batches, until the node has ended; then how it did, unless it was killed. Ends with the reader.
- * Rejects with `ControlFailure`, also when `signal` fires.
+ * Yields batches of the heartbeats that the node receives, and finally its close reason. Rejects with
+ * `ControlFailure`, also if `signal` aborts.
  */
 export async function* record(
   path: string,
@@ -70,7 +69,7 @@ export async function* record(
   for await (const { beats, closed } of recorded) yield (beats ?? closed)!
 }
 
-/** What comes back on one connection, which ends with the reader. The first answer must come in time. */
+/** Sends a command and yields its replies. The timeout applies only to the first reply. */
 async function* answers(
   socket: Socket,
   command: ControlCommand | { readonly cmd: 'watch' | 'record'; readonly events?: boolean },
@@ -78,7 +77,7 @@ async function* answers(
 ): AsyncGenerator<ControlAnswer, void> {
   const lines = new LineReader(CONTROL_LIMITS.replyBytesMax)
   const timer = setTimeout(() => {
-    const why = `no answer within ${timeoutMs} ms; its JavaScript loop may be blocked`
+    const why = `no answer within ${timeoutMs} ms; its event loop may be blocked`
     socket.destroy(new ControlFailure('ERR_NO_ANSWER', why))
   }, timeoutMs)
   let hasAnswered = false
@@ -92,8 +91,7 @@ async function* answers(
         hasAnswered = true
         yield read(line)
       }
-      if (lines.isTooLong)
-        throw new ControlFailure('ERR_REPLY_TOO_LONG', 'the answer is longer than any agent gives')
+      if (lines.isTooLong) throw new ControlFailure('ERR_REPLY_TOO_LONG', 'the reply exceeds the size limit')
     }
   } catch (error) {
     if (error instanceof ControlFailure) throw error
@@ -109,7 +107,7 @@ async function* answers(
 
 const CONTROL_CHARACTERS = /\p{Cc}/gu
 
-/** What members say of themselves comes from anywhere, and may end up on a terminal that obeys it. */
+/** A JSON reviver that replaces control characters, so that member data cannot inject terminal sequences. */
 export function printable(_key: string, value: unknown): unknown {
   return typeof value === 'string' ? value.replace(CONTROL_CHARACTERS, '\ufffd') : value
 }

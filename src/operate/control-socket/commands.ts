@@ -1,4 +1,4 @@
-/** What a node does when it is told to at one of its control doors: the same at each of them. */
+/** Executes control commands, for the control socket, the management server and the agent's IPC channel. */
 
 import type { Membership } from '../../cluster/membership.js'
 import { findMember } from '../../cluster/messaging/member-lookup.js'
@@ -16,19 +16,19 @@ import type {
   WhoAnswers,
 } from './protocol.js'
 
-/** What may be controlled. */
+/** The node that commands operate on. */
 export interface Controlled {
   /** Undefined until this node has joined. */
   cluster(): Membership | undefined
-  /** What is known of it while it is in no cluster. */
+  /** The node's status while it is not in a cluster. */
   readonly outsider?: () => Outsider | undefined
-  /** What is known before that. */
+  /** Available before the node has joined. */
   readonly name: { readonly cluster: string; readonly nodeId: string }
-  /** Begins to leave, or gives up joining. */
+  /** Starts a graceful leave, or aborts the join. */
   leave(): void
 }
 
-/** A command that is not obeyed. Nothing changed. */
+/** A command was refused, and nothing changed. */
 class Refused extends Error {
   readonly code: ControlErrorCode
 
@@ -38,7 +38,7 @@ class Refused extends Error {
   }
 }
 
-/** Synchronous, so that a state is that of one moment. Never throws. */
+/** Executes a command synchronously, so that its result is a consistent snapshot. Never throws. */
 export function answer(controlled: Controlled, request: ControlRequest): ControlReply {
   const { id } = request
   try {
@@ -99,7 +99,7 @@ function joined(controlled: Controlled): Membership {
   const cluster = controlled.cluster()
   const why = controlled.outsider?.()?.why
   if (cluster !== undefined && why === undefined) return cluster
-  const when = cluster === undefined ? 'has not joined yet' : 'is in no cluster now'
+  const when = cluster === undefined ? 'has not joined yet' : 'is not in a cluster now'
   throw new Refused('ERR_NOT_JOINED', `this agent ${when}${why === undefined ? '' : `: ${why}`}`)
 }
 
@@ -120,7 +120,7 @@ function leave(controlled: Controlled, node: string | undefined): ControlAnswer 
   const cluster = joined(controlled)
   const { uid } = findMember(cluster.state.members, name(node))
   if (uid === cluster.self.uid) controlled.leave()
-  // Whoever asked reads the state; a wait that ends badly has nobody else to tell.
+  // The client observes the outcome in the cluster state.
   else cluster.leave({ uid }).catch(() => {})
   return {}
 }
@@ -130,7 +130,7 @@ function down(cluster: Membership, command: Extract<ControlCommand, { cmd: 'down
   if (command.onlyUnreachable === true && member.reachability !== 'unreachable') {
     throw new Refused(
       'ERR_REACHABLE',
-      `${nodeText(member)} is ${member.reachability} again and was left alone`,
+      `${nodeText(member)} is ${member.reachability} again and was not downed`,
     )
   }
   cluster.down(member)
@@ -155,7 +155,7 @@ function goOnWithout(cluster: Membership, nodes: unknown): ControlAnswer {
   return {}
 }
 
-/** What comes from outside has any type. */
+/** Validates an untrusted node reference. */
 function name(node: unknown): string {
   if (typeof node === 'string') return node
   throw new Refused('ERR_INVALID_ARGUMENT', 'node must be a nodeId, an address or a uid; nothing changed')

@@ -1,6 +1,6 @@
 /**
- * One client at the control socket. It is read only as fast as it reads: while a reply waits in this process, no further
- * request is looked at, and of a watched view only the newest state is sent. Whatever it sends can end this connection and nothing else.
+ * Serves one control socket client, with backpressure: no request is read while a reply is pending, and a
+ * watcher gets only the latest state. Invalid input closes only this connection.
  */
 import type { Socket } from 'node:net'
 import type { Closed } from '../../cluster/events/events.js'
@@ -32,7 +32,7 @@ export class ControlConnection {
   readonly #lines: LineReader
   #watch: Watch | undefined
   #recording: { readonly id: number; readonly beats: Recording } | undefined
-  /** The client has said its last. */
+  /** The client has closed its side. */
   #heardOut = false
   /** A reply is pending. Later requests wait for it, so that replies stay in order. */
   #isAnswering = false
@@ -43,7 +43,8 @@ export class ControlConnection {
     this.#limits = limits
     this.#lines = new LineReader(limits.requestBytesMax)
     socket.on('data', (chunk: Buffer) => {
-      // After the last word whatever still comes is thrown away, so that the client can read that word.
+      // Discard input after the final reply. Unread input could reset the connection before the client reads
+      // it.
       if (socket.writableEnded) return
       this.#lines.push(chunk)
       this.#proceed()
@@ -53,19 +54,19 @@ export class ControlConnection {
       this.#heardOut = true
       this.#proceed()
     })
-    // A client that goes away in the middle is its own affair.
+    // A client may disconnect at any time.
     socket.on('error', () => socket.destroy())
     socket.on('close', () => this.#stopTelling())
     socket.setTimeout(this.#limits.idleMs, () => this.#idle())
   }
 
-  /** Ends the connection with a reason, after what was said before. */
+  /** Sends an error after any queued replies, and closes the connection. */
   refuse(code: ControlErrorCode, message: string): void {
     this.#send({ id: 0, ok: false, code, message })
     this.end()
   }
 
-  /** The node has ended: who watches learns how. */
+  /** Sends the node's close reason to a subscriber, and closes the connection. */
   farewell(closed: Closed): void {
     const listener = this.#watch ?? this.#recording
     const happened = this.#watch?.feed?.take()
@@ -74,7 +75,7 @@ export class ControlConnection {
     this.end()
   }
 
-  /** Says nothing more. Neither a client that does not read nor one that does not close holds the node up. */
+  /** Closes the connection. A slow client cannot delay the node's exit. */
   end(): void {
     this.#stopTelling()
     this.#socket.end()
@@ -82,7 +83,7 @@ export class ControlConnection {
     setTimeout(() => this.#socket.destroy(), this.#limits.lingerMs).unref()
   }
 
-  /** Answers what has been read, until a reply does not go out at once. */
+  /** Processes buffered requests until a reply has to wait. */
   #proceed(): void {
     while (!this.#socket.writableEnded) {
       if (this.#socket.writableNeedDrain || this.#isAnswering) {
@@ -95,12 +96,12 @@ export class ControlConnection {
     }
     if (this.#socket.writableEnded) return
     if (this.#lines.isTooLong) {
-      const bound = `a request has at most ${this.#limits.requestBytesMax} bytes`
+      const bound = `a request may have at most ${this.#limits.requestBytesMax} bytes`
       return this.refuse('ERR_REQUEST_TOO_LONG', bound)
     }
     if (!this.#heardOut) this.#socket.resume()
-    else if (this.#lines.isWithinLine) this.refuse('ERR_MALFORMED_REQUEST', 'the last request was not whole')
-    // Also for who watches: one that has gone looks the same, and would stay for ever in a quiet cluster.
+    else if (this.#lines.isWithinLine) this.refuse('ERR_MALFORMED_REQUEST', 'the last request was incomplete')
+    // This includes watchers: in an idle cluster, a half-closed one cannot be told from a dead one.
     else this.#socket.end()
   }
 
@@ -110,7 +111,7 @@ export class ControlConnection {
       return this.refuse('ERR_MALFORMED_REQUEST', 'expected a line such as {"v":1,"id":1,"cmd":"state"}')
     }
     if (request.v !== CONTROL_VERSION) {
-      const way = `this agent speaks version ${CONTROL_VERSION}; use the skein command of its own release`
+      const way = `this agent uses control protocol version ${CONTROL_VERSION}; use the skein command of the same release`
       return this.refuse('ERR_UNSUPPORTED_VERSION', way)
     }
     if (request.cmd === 'watch') this.#startWatch(request.id, request.events === true)
@@ -128,7 +129,7 @@ export class ControlConnection {
     this.#proceed()
   }
 
-  /** Sends the state now and whenever it has changed, and what happens if that is wanted. A later watch takes the place of an earlier one. */
+  /** Sends the state now and on each change, optionally with events. Replaces an earlier watch. */
   #startWatch(id: number, withEvents: boolean): void {
     const first = answer(this.#controlled, { id, cmd: 'state' })
     this.#send(first)
@@ -141,7 +142,7 @@ export class ControlConnection {
     this.#watch = { id, timer, feed, sent: first.state }
   }
 
-  /** Sends an empty batch now, and what has arrived a few times a second. A later recording takes the place of an earlier one. */
+  /** Sends an empty batch now, and then batches of heartbeats. Replaces an earlier recording. */
   #startRecording(id: number): void {
     const first = answer(this.#controlled, { id, cmd: 'state' })
     const cluster = this.#controlled.cluster()
@@ -175,7 +176,7 @@ export class ControlConnection {
     this.#send({ id: watch.id, ok: true, ...(isNew && { state }), ...(happened && { happened }) })
   }
 
-  /** Silence is the right thing only of who watches and has read all there was. */
+  /** Only a subscriber without a backlog may stay idle. */
   #idle(): void {
     if (this.#socket.writableLength > 0 || this.#socket.writableEnded) this.#socket.destroy()
     else if (this.#watch === undefined && this.#recording === undefined)
@@ -187,7 +188,7 @@ export class ControlConnection {
   }
 }
 
-/** Undefined for what is no request of any version. */
+/** Returns undefined unless the line is a request of some protocol version. */
 function parse(line: string): { v: unknown; id: number; cmd: string; events?: unknown } | undefined {
   let value: unknown
   try {

@@ -1,4 +1,4 @@
-/** What has happened at a node since a client that watches was last told. */
+/** Buffers a node's events for one watching client. */
 import diagnostics from 'node:diagnostics_channel'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
@@ -15,7 +15,7 @@ export class SocketEventFeed {
   constructor(uid: Uid, eventsMax: number) {
     this.#eventsMax = eventsMax
     let present = uid
-    // Other nodes of this process publish there as well.
+    // All nodes of this process share the channel.
     this.#listener = (message) => {
       const { uid: from, event } = message as DiagnosticsMessage
       if (from !== present) return
@@ -25,7 +25,7 @@ export class SocketEventFeed {
     diagnostics.subscribe(EVENT_CHANNEL, this.#listener)
   }
 
-  /** Undefined when nothing has happened. */
+  /** Drains the buffer. Returns undefined if it is empty. */
   take(): Happened | undefined {
     if (this.#events.length === 0) return undefined
     const happened = { events: this.#events, missed: this.#missed }
@@ -38,7 +38,7 @@ export class SocketEventFeed {
     diagnostics.unsubscribe(EVENT_CHANNEL, this.#listener)
   }
 
-  /** The newest are kept: whoever comes back to a screen wants to know how things are. */
+  /** On overflow, drops and counts the oldest event. */
   #note(event: ToldEvent): void {
     this.#events.push(event)
     if (this.#events.length <= this.#eventsMax) return

@@ -1,29 +1,32 @@
-/** Every bound of the control socket, in one place. All times are in milliseconds. */
+/** The limits of the control socket. */
 export const CONTROL_LIMITS = {
-  /** A request that names each of 12,288 members by its uid is shorter. */
+  /** Fits a request that lists the uids of 12,288 members. */
   requestBytesMax: 256 * 1024,
-  /** What a client takes as one reply: the explanation of 12,288 members with a hundred observers each is smaller. */
+  /** Fits the explanation of 12,288 members with 100 observers each. */
   replyBytesMax: 64 * 1024 * 1024,
   connectionsMax: 32,
-  /** How long a connection may be silent, or not read what it asked for. */
+  /** How long a client may send nothing, or leave a reply unread. */
   idleMs: 10_000,
-  /** How long a client may take to read the last word, after which its connection is gone. */
+  /** How long a client has to read the final reply. */
   lingerMs: 1000,
   /** How often a watched view is compared with what was sent last. */
   watchIntervalMs: 200,
-  /** Events that wait for a watching client that does not read; older ones are counted instead. */
+  /** Events buffered for a slow client. Older ones are dropped and counted. */
   watchedEventsMax: 1000,
-  /** How often recorded beats are sent. */
+  /** How often recorded heartbeats are sent. */
   recordIntervalMs: 200,
-  /** Beats that wait for a client that does not read; more are counted instead. Ten seconds of a hundred peers at the fastest pace. */
+  /**
+   * Heartbeats buffered for a slow client: 10 s of 100 peers at the highest rate. More are dropped and
+   * counted.
+   */
   recordedEventsMax: 50_000,
-  /** How long a client waits for an answer: longer than a healthy JavaScript loop ever stands still. */
+  /** The client's timeout, which exceeds any healthy event loop lag. */
   answerTimeoutMs: 5000,
-  /** The same while it asks all agents of a machine who they are. */
+  /** The client's timeout while it identifies the local agents. */
   whoTimeoutMs: 1500,
 } as const
 
-/** Of the server; a test has smaller ones. */
+/** The server's limits, which tests override. */
 export type ServerLimits = Readonly<
   Record<
     | 'requestBytesMax'

@@ -1,4 +1,4 @@
-/** Cuts a stream of bytes into lines, taken one by one, so that a reader may stop between two of them. */
+/** Splits a byte stream into lines. The caller pulls them, so it can apply backpressure. */
 const LINE_FEED = 0x0a
 
 export class LineReader {
@@ -12,12 +12,12 @@ export class LineReader {
     this.#lineBytesMax = lineBytesMax
   }
 
-  /** Takes what has arrived. Every line of the last chunk must have been taken before. */
+  /** All lines of the previous chunk must have been read. */
   push(chunk: Buffer): void {
     this.#chunk = chunk
   }
 
-  /** The next line without its end; undefined when there is no whole one. */
+  /** Returns the next complete line without its newline, or undefined. */
   next(): string | undefined {
     if (this.isTooLong) return undefined
     const end = this.#chunk.indexOf(LINE_FEED)
@@ -33,7 +33,7 @@ export class LineReader {
     return line
   }
 
-  /** A line has passed the bound; there is no next one any more. */
+  /** True once a line has exceeded the limit. No further lines are returned. */
   get isTooLong(): boolean {
     return this.#headBytes > this.#lineBytesMax
   }

@@ -1,6 +1,6 @@
 /**
- * On Windows Node.js listens on named pipes instead of Unix sockets, and these have no place among files. So a note with the name of its
- * pipe lies where a socket would. Windows lets only its owner and administrators write to a pipe, and an agent says nothing unasked.
+ * On Windows, the control socket is a named pipe, and a marker file at the socket path holds its name. Only
+ * the owner and administrators can write to the pipe, and the node sends nothing without a request.
  */
 import { randomBytes } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
@@ -12,7 +12,7 @@ export function freshPipeName(): string {
   return PREFIX + randomBytes(NAME_BYTES).toString('hex')
 }
 
-/** Undefined where `path` is no such note: it never leads to another program's pipe, or to another machine. */
+/** Reads a marker file. Accepts only local skein pipes, so that it cannot redirect a client elsewhere. */
 export function pipeNamedIn(path: string): string | undefined {
   try {
     if (statSync(path).size !== PREFIX.length + 2 * NAME_BYTES) return undefined

@@ -1,4 +1,4 @@
-/** A node that is in no cluster, on its way into the first one or back into one: why that is, in its own words. */
+/** Tracks why a joining or rejoining node is not in a cluster. */
 
 import { ABSENCES } from '../../cluster/diagnostics/health.js'
 import type { Membership } from '../../cluster/membership.js'
@@ -6,7 +6,7 @@ import { eventText } from '../../cluster/text/events.js'
 
 export class Outsider {
   readonly #node: Membership
-  /** Its state can be read. */
+  /** The node's state can be read only after it has started. */
   #hasStarted: boolean
   #said: string | undefined
   #hasEnded = false
@@ -29,10 +29,10 @@ export class Outsider {
   /** Undefined for a member, and for a node that has ended. */
   get why(): string | undefined {
     if (this.#hasEnded || (this.#hasStarted && this.#node.state.members.length > 0)) return undefined
-    return this.#said ?? 'it looks for a cluster'
+    return this.#said ?? 'it is looking for a cluster'
   }
 
-  /** False where it does not look for a cluster. */
+  /** Returns false if the node is not waiting. */
   found(): boolean {
     return this.#node.found()
   }

@@ -1,6 +1,6 @@
 /**
- * What is said at the control doors of a node: one JSON object for each request, and one for each reply. On the socket
- * each is a line, and carries the version of this protocol as `v`.
+ * The control protocol. Each request and reply is one JSON object. On the socket, each is one line and has
+ * the protocol version in `v`.
  */
 
 import type { DetectionReport } from '../../cluster/detection/report.js'
@@ -13,31 +13,31 @@ import type { Uid } from '../../core/model/address.js'
 import type { ClusterState, MemberStatus } from '../../core/model/model.js'
 import type { PeerStatus } from '../../transport/transport.js'
 
-/** Raised when an old end could misunderstand a new one. New commands and fields are no such change. */
+/** Increases only for incompatible changes. New commands and fields are compatible. */
 export const CONTROL_VERSION = 1
 
-/** What may be asked at every door. Node references are those of `Cluster.down`. */
+/** Node references have the same forms as in `Cluster.down`. */
 export type ControlCommand =
   | { readonly cmd: 'who' | 'state' | 'explain' | 'detection' | 'decide' | 'counters' | 'peers' }
-  /** Begins the departure of a member, by default of this node; the state tells when it is over. */
+  /** Starts the graceful leave of a member, by default this node. */
   | { readonly cmd: 'leave'; readonly node?: string }
-  /** With `onlyUnreachable` a member that has come back is left alone. */
+  /** With `onlyUnreachable`, a member that has recovered is not downed. */
   | { readonly cmd: 'down'; readonly node: string; readonly onlyUnreachable?: boolean }
-  /** To a node that waits for others before it founds a cluster: it founds one now. */
+  /** Makes a waiting node form a cluster, or overrides a member's missing quorum. */
   | { readonly cmd: 'found' }
   /** Lists the owners of units and locks. This is the only command that queries other members. */
   | { readonly cmd: 'units'; readonly prefix?: string | undefined }
-  /** The members in reach go on without these, who must be all that cannot be reached, however few remain. */
+  /** Continues without these members, even without a quorum. They must be exactly the unreachable ones. */
   | { readonly cmd: 'goOnWithout'; readonly nodes: readonly string[] }
 
 /** `id` comes back in the reply; the caller chooses it. */
 export type ControlRequest = ControlCommand & { readonly id: number }
 
-/** Who answers at this door. */
+/** The reply to `who`. */
 export interface WhoAnswers {
   readonly pid: number
   readonly cluster: string
-  /** As far as it is known before the node has joined. */
+  /** Provisional until the node has joined. */
   readonly nodeId: string
   readonly uid?: string
   readonly address?: string
@@ -55,11 +55,11 @@ export interface ControlAnswer {
   readonly decisions?: readonly WhatIf[]
   readonly counters?: Readonly<Record<string, number>>
   readonly peers?: readonly PeerStatus[]
-  /** To who watches the events as well. */
+  /** Sent to watchers that requested events. */
   readonly happened?: Happened
-  /** To who records, again and again. */
+  /** Sent repeatedly during a recording. */
   readonly beats?: RecordedBeats
-  /** The last word to who watches or records: how the node ended. */
+  /** The node's close reason: the final reply to `watch` or `record`. */
   readonly closed?: Closed
 }
 
@@ -71,19 +71,19 @@ export type ToldEvent = { readonly at: number; readonly type: ShellEventType } &
 export interface Happened {
   /** In order. */
   readonly events: readonly ToldEvent[]
-  /** Events before these that were left out, since the client did not read. */
+  /** The number of earlier events dropped because the client was slow. */
   readonly missed: number
 }
 
 export interface RecordedBeats {
   /** NodeId of this node. */
   readonly observer: string
-  /** How often it asks others to beat. */
+  /** The heartbeat interval that the observer requests. */
   readonly intervalMs: number
-  /** NodeIds of those whose beats are among the events, by uid. */
+  /** The nodeIds of the heartbeat senders, by uid. */
   readonly subjects: Readonly<Record<Uid, string>>
   readonly events: readonly BeatEvent[]
-  /** Events that were left out, since the client did not read. */
+  /** The number of events dropped because the client was slow. */
   readonly missed: number
 }
 
@@ -91,29 +91,29 @@ export interface RecordedBeats {
 export type ControlReply = ({ readonly id: number; readonly ok: true } & ControlAnswer) | ControlRefusal
 
 export interface ControlRefusal {
-  /** 0 where the request had none that could be read. */
+  /** 0 if the request's id could not be read. */
   readonly id: number
   readonly ok: false
-  /** That of a `SkeinError`, or a `ControlErrorCode`. */
+  /** A `SkeinError` code or a `ControlErrorCode`. */
   readonly code: string
   readonly message: string
 }
 
 export type ControlErrorCode =
-  /** The node is no member yet, or at the moment. */
+  /** The node is not currently a member. */
   | 'ERR_NOT_JOINED'
   | 'ERR_UNKNOWN_COMMAND'
-  /** The command lacks what it needs. Nothing changed. */
+  /** An argument is missing or invalid. Nothing changed. */
   | 'ERR_INVALID_ARGUMENT'
-  /** The member has come back, and was left alone. */
+  /** The member has recovered, and was not downed. */
   | 'ERR_REACHABLE'
-  /** The node does not look for a cluster: it is a member already, or has yet to begin. */
+  /** The node is not in a wait that `found` can end. */
   | 'ERR_NOT_WAITING'
-  /** Not a request at all; the connection is closed. So it is after each of the following. */
+  /** This error and the next four close the connection. */
   | 'ERR_MALFORMED_REQUEST'
   | 'ERR_REQUEST_TOO_LONG'
   | 'ERR_UNSUPPORTED_VERSION'
   | 'ERR_TOO_MANY_CONNECTIONS'
   | 'ERR_IDLE'
-  /** A fault of the node itself. */
+  /** An internal error. */
   | 'ERR_UNKNOWN'

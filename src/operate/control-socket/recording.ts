@@ -1,4 +1,4 @@
-/** The beats of a node for one client that records them, in batches. */
+/** Batches a node's received heartbeats for one recording client. */
 import type { BeatEvent } from '../../cluster/diagnostics/heartbeat-recorder.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { RecordedBeats } from './protocol.js'
@@ -16,7 +16,7 @@ export class Recording {
   #events: BeatEvent[] = []
   #missed = 0
 
-  /** `canSend` is false while the client has still to read what it was sent: then it gets more at a time. */
+  /** `canSend` returns false under backpressure, which makes the next batch larger. */
   constructor(
     cluster: Membership,
     limits: RecordingLimits,
@@ -31,7 +31,7 @@ export class Recording {
     }, limits.recordIntervalMs).unref()
   }
 
-  /** What has come since the last time. */
+  /** Drains the buffer. */
   take(): RecordedBeats {
     const [events, missed] = [this.#events, this.#missed]
     this.#events = []

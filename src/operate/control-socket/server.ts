@@ -17,8 +17,8 @@ export interface ControlSocket {
 
 export interface ControlOptions {
   /**
-   * Where the socket is to be; an abandoned one there is replaced. Default: a new one in the folder where `skein members` and its
-   * kin look for agents, named after the node.
+   * The socket path. A stale socket there is replaced. Default: a new path, named after the node, in the
+   * directory where commands such as `skein members` look.
    */
   readonly path?: string | undefined
 }
@@ -26,10 +26,10 @@ export interface ControlOptions {
 const spelling = spellingOf<ControlOptions>({ path: true })
 
 /**
- * Lets `skein members`, `explain`, `down`, `leave` and `decide --live` reach a node of this process. The socket is for its owner only, and goes
- * when the node closes.
+ * Opens a control socket, so that commands such as `skein members`, `explain` and `units` can reach this
+ * node. Only the current user can connect. The socket is removed when the node closes.
  *
- * Rejects with `ERR_SKEIN_CONTROL` when there can be none; the node is unaffected.
+ * Rejects with `ERR_SKEIN_CONTROL` if the socket cannot be created. The node is unaffected.
  */
 export async function serveControl(
   cluster: Membership,
@@ -43,7 +43,7 @@ export async function serveControl(
       name: { cluster: name, nodeId: cluster.self.nodeId },
       cluster: () => cluster,
       outsider: () => outsider,
-      // Whoever asked reads the state, and the end of the connection.
+      // The client observes the outcome in the cluster state.
       leave: () => void cluster.leave().catch(() => {}),
     },
     options.path,
@@ -53,11 +53,11 @@ export async function serveControl(
 }
 
 export interface OpenedControl extends ControlSocket {
-  /** Tells who watches how the node ended, then closes. */
+  /** Sends the close reason to subscribers, then closes. */
   closeWith(closed: Closed): void
 }
 
-/** For a node that may still have to join. */
+/** Like `serveControl`, but also works before the node has joined. */
 export async function openControl(
   controlled: Controlled,
   path: string | undefined,
@@ -74,7 +74,7 @@ export async function openControl(
     socket.once('close', () => connections.delete(connection))
   })
   server.unref()
-  // Who is refused gets a word and a moment to read it: that, too, has a bound.
+  // Refused connections linger to receive their error, so they need a limit too.
   server.maxConnections = 2 * limits.connectionsMax
   const bound = await bindPrivately(server, path ?? freshSocketPath(controlled.name.nodeId))
   if (path === undefined) await sweepFor(controlled.name.nodeId)

@@ -1,6 +1,6 @@
 /**
- * Where control sockets lie, and how one gets there. A socket appears under its name only when it is owner-only and listens: so one
- * that refuses connections is abandoned, and may be removed by whoever finds it. On Windows a note stands in its place (`named-pipe.ts`).
+ * Creates and finds control sockets. A socket gets its final name only once it is private and listening, so
+ * one that refuses connections is stale, and any process may remove it. For Windows, see `named-pipe.ts`.
  */
 import { randomBytes } from 'node:crypto'
 import {
@@ -26,13 +26,13 @@ const EXTENSION = '.sock'
 
 const IS_WINDOWS = process.platform === 'win32'
 
-/** What the kernel takes as the path of a socket; longer ones would be cut without a word. */
+/** The kernel's limit. Longer paths would be truncated silently. */
 const PATH_BYTES_MAX = process.platform === 'linux' ? 107 : 103
 
-/** Of chance in the name of a socket. */
+/** The random part of a socket's name. */
 const SUFFIX_BYTES = 4
 
-/** Of the nodeId in the name of a socket. */
+/** The nodeId part of a socket's name. */
 const LABEL_CHARACTERS_MAX = 32
 
 function controlError(message: string, cause?: unknown): SkeinError {
@@ -40,14 +40,14 @@ function controlError(message: string, cause?: unknown): SkeinError {
 }
 
 /**
- * As `bigint`, which has a buffer of its own. Node.js 20 and 22 stop following links in `realpathSync` while the ordinary one tells of a
- * socket, and the next package that anybody imports through a link, as pnpm installs them, is empty or lacks its dependencies.
+ * `bigint` uses a separate stat buffer. While the default one describes a socket, `realpathSync` in Node.js
+ * 20 and 22 stops following symlinks, which breaks the next import of a package installed by pnpm.
  */
 function statOf(path: string): BigIntStats | undefined {
   return lstatSync(path, { bigint: true, throwIfNoEntry: false })
 }
 
-/** Not by `rmSync`, which looks at it first, with the ordinary buffer. */
+/** Avoids `rmSync`, which would stat the socket with the default buffer (see `statOf`). */
 function removeSocket(path: string): void {
   try {
     unlinkSync(path)
@@ -70,33 +70,33 @@ function isOurs(stat: BigIntStats | undefined): boolean {
 }
 
 /**
- * Folders in which agents of this user put their sockets, the best first. A service and a login shell differ in
- * `XDG_RUNTIME_DIR`, so whoever looks for agents looks into all of them.
+ * Returns this user's socket directories, preferred one first. Clients search all of them, because a service
+ * and a login shell can differ in `XDG_RUNTIME_DIR`.
  */
 export function controlFolders(): readonly string[] {
-  // There each user has a folder for temporary files of their own.
+  // On Windows, the temporary directory is per user.
   if (IS_WINDOWS) return [join(tmpdir(), 'skein')]
   const folders = [join(tmpdir(), `skein-${process.getuid?.()}`)]
   const runtime = process.env['XDG_RUNTIME_DIR']
-  // Kept by `su` and `sudo -E`, it may be another user's.
+  // `su` and `sudo -E` can preserve another user's value.
   if (runtime !== undefined && isOurs(statOf(runtime))) folders.unshift(join(runtime, 'skein'))
   return folders
 }
 
-/** Undefined for a folder that only its owner, who is this user, can use; and for one that is not there. */
+/** Returns why the directory is unsafe, or undefined if it is private to this user or does not exist. */
 export function faultOf(folder: string): string | undefined {
   const stat = statOf(folder)
   if (stat === undefined) return undefined
-  // A link or another owner's folder in a public place is how somebody else would listen in.
+  // A symlink or another user's directory would let that user intercept connections.
   if (!stat.isDirectory()) return `${folder} is not a folder; remove it`
-  // Node.js makes owners and modes up there.
+  // On Windows, Node.js reports no real owners or modes.
   if (IS_WINDOWS) return undefined
   if (!isOurs(stat)) return `${folder} belongs to another user (uid ${stat.uid}); remove it`
   if ((stat.mode & 0o077n) !== 0n) return `${folder} is open to other users; chmod 700 it`
   return undefined
 }
 
-/** Sockets in the folders of this user, whether somebody listens there or not. */
+/** Lists this user's sockets, including stale ones. */
 export function socketPaths(): readonly string[] {
   return controlFolders()
     .filter((folder) => existsSync(folder) && faultOf(folder) === undefined)
@@ -108,31 +108,31 @@ export function socketPaths(): readonly string[] {
     .filter((path) => path.endsWith(EXTENSION) && isSocket(path))
 }
 
-/** A name that nobody has had: a socket that is removed as abandoned is never a successor's. */
+/** Returns a unique path, so that cleaning up a stale socket cannot remove its successor. */
 export function freshSocketPath(nodeId: string): string {
   const folder = controlFolders()[0] as string
   try {
     mkdirSync(folder, { mode: 0o700, recursive: true })
   } catch (error) {
-    throw controlError(`there is no control socket: ${(error as Error).message}`, error)
+    throw controlError(`cannot open a control socket: ${(error as Error).message}`, error)
   }
   const fault = faultOf(folder)
-  if (fault !== undefined) throw controlError(`there is no control socket: ${fault}, or choose a path`)
+  if (fault !== undefined) throw controlError(`cannot open a control socket: ${fault}, or choose a path`)
   return join(folder, `${labelOf(nodeId)}-${randomBytes(SUFFIX_BYTES).toString('hex')}${EXTENSION}`)
 }
 
-/** Those that nodes of this name have made: an agent may be silent while its neighbour is asked for. */
+/** Lists the sockets whose file name matches this nodeId. */
 export function socketPathsOf(nodeId: string): readonly string[] {
   const suffixLength = 1 + 2 * SUFFIX_BYTES + EXTENSION.length
   return socketPaths().filter((path) => basename(path).slice(0, -suffixLength) === labelOf(nodeId))
 }
 
-/** Removes what former processes of this node have left behind. */
+/** Removes the stale sockets of this nodeId. */
 export async function sweepFor(nodeId: string): Promise<void> {
   for (const path of socketPathsOf(nodeId)) await removeIfAbandoned(path)
 }
 
-/** True when nobody listened there; then the socket is gone. */
+/** Returns true if the socket was stale, and no longer exists. */
 export async function removeIfAbandoned(path: string): Promise<boolean> {
   const code = await new Promise<string | undefined>((done) => {
     const socket = connect(endpointOf(path))
@@ -140,7 +140,7 @@ export async function removeIfAbandoned(path: string): Promise<boolean> {
     socket.once('error', (error: NodeJS.ErrnoException) => done(error.code))
     socket.once('connect', () => socket.destroy())
   })
-  // A pipe goes with its process, and leaves its note behind.
+  // A pipe disappears with its process, but its marker file remains.
   const hasLostPipe = IS_WINDOWS && code === 'ENOENT' && isSocket(path)
   if (code !== 'ECONNREFUSED' && !hasLostPipe) return code === 'ENOENT'
   removeSocket(path)
@@ -153,8 +153,7 @@ export interface BoundSocket {
 }
 
 /**
- * Listens at `path`, where the socket appears complete: bound in a folder that nobody else can enter, then moved. Replaces an
- * abandoned socket, and nothing else.
+ * Binds in a private directory, then atomically renames the socket to `given`. Replaces only a stale socket.
  */
 export async function bindPrivately(server: Server, given: string): Promise<BoundSocket> {
   const path = resolve(given)
@@ -166,10 +165,10 @@ export async function bindPrivately(server: Server, given: string): Promise<Boun
     const endpoint = IS_WINDOWS ? freshPipeName() : hidden
     const bytes = Math.max(Buffer.byteLength(path), Buffer.byteLength(hidden))
     if (!IS_WINDOWS && bytes > PATH_BYTES_MAX)
-      throw new Error(`the path of a socket has at most ${PATH_BYTES_MAX} bytes, this one needs ${bytes}`)
+      throw new Error(`a socket path may have at most ${PATH_BYTES_MAX} bytes, but this one needs ${bytes}`)
     await new Promise<void>((listening, failed) => {
       server.once('error', failed)
-      // In a worker of `node:cluster` the socket would else be the primary's, and every connection would wait for that process.
+      // Without `exclusive`, a `node:cluster` worker would accept connections through the primary.
       server.listen({ path: endpoint, exclusive: true }, () => {
         server.off('error', failed)
         listening()
@@ -181,7 +180,7 @@ export async function bindPrivately(server: Server, given: string): Promise<Boun
     return { path, inode: lstatSync(path, { bigint: true }).ino }
   } catch (error) {
     server.close()
-    throw controlError(`there is no control socket at ${path}: ${(error as Error).message}`, error)
+    throw controlError(`cannot open a control socket at ${path}: ${(error as Error).message}`, error)
   } finally {
     if (folder !== undefined) rmSync(folder, { recursive: true, force: true })
   }
@@ -194,9 +193,9 @@ export function unbind({ path, inode }: BoundSocket): void {
 
 async function refuseIfTaken(path: string): Promise<void> {
   if (statOf(path) === undefined) return
-  if (!isSocket(path)) throw controlError(`${path} exists and is no socket; it was left as it is`)
+  if (!isSocket(path)) throw controlError(`${path} exists and is not a socket; choose another path`)
   if (!(await removeIfAbandoned(path)))
-    throw controlError(`somebody listens at ${path} already; choose another path`)
+    throw controlError(`another process is listening at ${path}; choose another path`)
 }
 
 function labelOf(nodeId: string): string {

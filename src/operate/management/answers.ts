@@ -1,6 +1,6 @@
 /**
- * What the node says at each endpoint. The answers are those of every control door (`control-socket/commands.ts`); here they get a
- * status and, where they take long to make, an age that is allowed to them.
+ * The endpoint handlers. They run control commands (`control-socket/commands.ts`), map errors to HTTP
+ * statuses, and briefly cache expensive responses.
  */
 import { ENDED, whyNotReady } from '../../cluster/diagnostics/health.js'
 import type { Membership } from '../../cluster/membership.js'
@@ -12,19 +12,19 @@ import type { ControlAnswer, ControlCommand, ControlRefusal } from '../control-s
 import { type ErrorCode, json, jsonText, type Reply, refusal } from './exchange.js'
 import type { Metrics } from './metrics.js'
 
-/** What whoever starts the node adds to what the node itself knows. */
+/** Optional hooks from the code that starts the node. */
 export interface ManagementExtras {
-  /** What this node tells those that look for a cluster; `from` is the contact point of whoever asks. Default: there is nobody to ask. */
+  /** Answers a bootstrap probe. `from` is the caller's contact point. Default: the route returns 501. */
   readonly contact?: ((from: string | undefined) => unknown) | undefined
   /** What this node waits for before it joins; undefined without a bootstrap. */
   readonly bootstrap?: (() => unknown) | undefined
-  /** Makes a node that still looks for its cluster join these seeds; false when it does not look. */
+  /** Gives seeds to a node that is looking for its cluster. Returns false if it is not looking. */
   readonly join?: ((seeds: readonly string[]) => boolean) | undefined
-  /** The node before it has joined, for its metrics: an alert must see one that never does. */
+  /** Provides metrics before the join, so that alerts can detect a node that never joins. */
   readonly node?: Membership | undefined
-  /** Host names under which other nodes may ask this one now, beside those of `allowedHosts`. */
+  /** Returns host names to accept in addition to `allowedHosts`. */
   readonly names?: (() => readonly string[]) | undefined
-  /** Folder of the built dashboard. Default: that of this package. */
+  /** The directory of the built dashboard. Default: the one in this package. */
   readonly dashboard?: string | undefined
 }
 
@@ -51,7 +51,7 @@ export class Answers {
   readonly #extras: ManagementExtras
   readonly #metrics: Metrics
   readonly #ageMaxMs: number
-  /** By command: those that take long to make. */
+  /** Cached responses, by command. */
   readonly #kept = new Map<string, { readonly reply: Reply | Promise<Reply>; readonly atMs: number }>()
   #state: { readonly of: ClusterState; readonly text: string } | undefined
   #followed: Membership | undefined
@@ -76,7 +76,7 @@ export class Answers {
     return cluster
   }
 
-  /** The state as text, made once for each state; undefined until this node has joined. */
+  /** Returns the state as JSON, cached per state. Undefined until this node has joined. */
   stateText(): string | undefined {
     const state = this.cluster?.state
     if (state === undefined) return undefined
@@ -101,7 +101,7 @@ export class Answers {
     return this.#keep('peers', () => this.#ask({ cmd: 'peers' }, ({ peers }) => ({ peers })))
   }
 
-  /** `own` are those of the management server. */
+  /** `own` holds the management server's counters. */
   counters(own: Readonly<Record<string, number>>): Reply {
     const named = Object.entries(own).map(([name, count]) => [`management.${name}`, count])
     return this.#ask({ cmd: 'counters' }, ({ counters }) => ({
@@ -141,7 +141,7 @@ export class Answers {
   join(seeds: readonly string[]): Reply {
     if (this.#extras.join?.(seeds) === true) return json(202, { accepted: true })
     const why =
-      'this node does not look for a cluster: it is a member, or was given its seeds; nothing changed'
+      'this node is not looking for a cluster: it is a member, or already has seeds; nothing changed'
     return refusal(409, 'notWaiting', why)
   }
 
@@ -159,7 +159,7 @@ export class Answers {
     return cluster === undefined ? this.members() : this.#keep('metrics', () => this.#metrics.reply(cluster))
   }
 
-  /** Says that the JavaScript loop turns, and nothing else: whoever restarts nodes by it must not do so because of a cut. */
+  /** Ignores the cluster state, so that a partition does not make an orchestrator restart nodes. */
   alive(): Reply {
     return json(200, { alive: true })
   }
@@ -188,7 +188,7 @@ export class Answers {
 
   #absence(): string {
     const why = this.#controlled.outsider?.()?.why
-    const what = `this node ${this.cluster === undefined ? 'has not joined yet' : 'is in no cluster now'}`
+    const what = `this node ${this.cluster === undefined ? 'has not joined yet' : 'is not in a cluster now'}`
     return why === undefined ? what : `${what}: ${why}`
   }
 

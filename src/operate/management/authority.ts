@@ -1,4 +1,4 @@
-/** Who may change something, and who may read: whoever knows a token. */
+/** Authorizes reads and changes by token. */
 import { createHash, timingSafeEqual } from 'node:crypto'
 import { type Reply, refusal } from './exchange.js'
 
@@ -6,9 +6,9 @@ const BEARER = /^Bearer +([\x21-\x7e]+) *$/i
 const BASIC = /^Basic +([\w+/=]+) *$/i
 
 export class Authority {
-  /** Digests have one length, so that comparing them says nothing of the tokens. */
+  /** Digests have a fixed length, so comparing them does not leak a token's length. */
   readonly #digests: readonly Buffer[]
-  /** None: everybody may. */
+  /** Empty if reading requires no token. */
   readonly #ofReaders: readonly Buffer[]
 
   constructor(tokens: readonly string[], readTokens: readonly string[] = []) {
@@ -16,10 +16,13 @@ export class Authority {
     this.#ofReaders = readTokens.length === 0 ? [] : [...readTokens, ...tokens].map(digest)
   }
 
-  /** Undefined for whoever may; else what to answer. Only a header counts: a browser adds that for no foreign page. */
+  /**
+   * Returns the refusal for a change, or undefined if authorized. Requires a bearer token, to prevent CSRF.
+   */
   refuse(authorization: string | undefined): Reply | undefined {
     if (this.#digests.length === 0) {
-      const why = 'nothing can be changed here: the management server was started without a token'
+      const why =
+        'the management server is read-only because it has no token; set management.token or --management-token-file'
       return refusal(403, 'mutationsOff', why)
     }
     if (isAmong(this.#digests, BEARER.exec(authorization ?? '')?.[1])) return undefined
@@ -28,8 +31,8 @@ export class Authority {
   }
 
   /**
-   * The same for reading. Here a token may be the password of a login too, which a browser asks for once, and then sends with all that the dashboard
-   * does. It also sends it where a foreign page makes it ask, and so a login changes nothing.
+   * Returns the refusal for a read, or undefined if authorized. Also accepts the token as a Basic password,
+   * for the dashboard. Browsers attach that to cross-site requests too, so it never authorizes a change.
    */
   refuseReading(authorization = ''): Reply | undefined {
     if (this.#ofReaders.length === 0) return undefined
@@ -48,7 +51,7 @@ function passwordIn(authorization: string): string {
   return login.slice(login.indexOf(':') + 1)
 }
 
-/** Every one is compared, so that time does not tell which one it was. */
+/** Compares all digests, so that timing does not reveal which one matched. */
 function isAmong(digests: readonly Buffer[], token = ''): boolean {
   const given = digest(token)
   return digests.filter((known) => timingSafeEqual(known, given)).length > 0

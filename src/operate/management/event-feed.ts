@@ -1,6 +1,7 @@
 /**
- * Events to many who follow them. Each event becomes text once, whoever listens; what happens within `tellIntervalMs` leaves
- * together. A subscriber gets a snapshot, then every event after it, none twice: both are taken in one turn, in which no event happens.
+ * Fans events out to subscribers. Each event is serialized once, and events are sent in batches. A subscriber
+ * gets a snapshot and then each later event exactly once, because it is added in the same turn as the
+ * snapshot.
  */
 import diagnostics from 'node:diagnostics_channel'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
@@ -13,29 +14,29 @@ import type { Mishaps } from './mishaps.js'
 /** Close codes of RFC 6455. */
 export const ENDED = { goingAway: 1001, policy: 1008, fault: 1011, tooSlow: 1013 } as const
 
-const FAULT = 'the server has failed: events would have been lost; ask again for a new snapshot'
+const FAULT = 'internal server error: events may be missing; reconnect for a new snapshot'
 
-/** One who follows, as its host sees it. */
+/** A subscriber's connection, implemented by each host. */
 export interface Subscriber {
   readonly subscription: Subscription
   readonly medium: Medium
-  /** Is told of everything from now on, after this item, which is for it alone. */
+  /** Sends the snapshot, and starts delivering events. */
   begin(snapshot: string): void
-  /** Bytes that it has yet to take. */
+  /** The number of bytes queued for the client. */
   backlogBytes(): number
-  /** A sign of life; ends whoever has not answered the last ones, where there are answers. */
+  /** Sends a keep-alive. A WebSocket that has missed too many pings is terminated. */
   beat(): void
-  /** Says why, and nothing more. */
+  /** Closes the connection with a reason. */
   end(code: number, reason: string): void
 }
 
-/** Those who want the same, in the same form. */
+/** Subscribers with the same filter and format. */
 export interface Audience {
   readonly subscription: Subscription
   readonly subscribers: ReadonlySet<Subscriber>
 }
 
-/** How a host says the same to many: one for each form that a subscription can have. */
+/** Broadcasts events in one format. */
 export interface Medium {
   tell(audience: Audience, texts: readonly string[]): void
 }
@@ -49,7 +50,7 @@ export class SharedEventFeed {
   readonly #limits: ManagementLimits
   readonly #mishaps: Mishaps
   readonly #groups: Group[] = []
-  /** What each may have waiting: more for who got a large snapshot. */
+  /** Each subscriber's backlog limit, which includes the size of its snapshot. */
   readonly #backlogMax = new Map<Subscriber, number>()
   #pending: { readonly type: string; readonly text: string }[] = []
   #uid: string | undefined
@@ -72,9 +73,9 @@ export class SharedEventFeed {
     return this.size >= this.#limits.subscribersMax
   }
 
-  /** `uid` is that of the node whose events these are, `snapshot` its state now, as an item. */
+  /** `uid` identifies the node, and `snapshot` is its current state as a stream item. */
   add(subscriber: Subscriber, uid: string, snapshot: string): void {
-    // What happened before is in the snapshot: it goes to the others first.
+    // The snapshot already reflects pending events, so send them only to existing subscribers.
     this.#flush()
     if (this.size === 0) this.#open(uid)
     this.#groupOf(subscriber).subscribers.add(subscriber)
@@ -90,7 +91,7 @@ export class SharedEventFeed {
     if (this.size === 0) this.#shut()
   }
 
-  /** Tells what there still is, and ends them all. */
+  /** Flushes pending events and disconnects all subscribers. */
   end(reason: string): void {
     this.#flush()
     this.#dismiss(this.#backlogMax.keys(), ENDED.goingAway, reason)
@@ -107,7 +108,7 @@ export class SharedEventFeed {
     }
   }
 
-  /** Whoever may have missed something by an error is told so. */
+  /** After an error, disconnects the subscribers that may have missed events. */
   #contain(concerned: Iterable<Subscriber>, run: () => void): void {
     this.#mishaps.contain(run, () => this.#dismiss(concerned, ENDED.fault, FAULT))
   }
@@ -138,7 +139,7 @@ export class SharedEventFeed {
   readonly #note = (message: unknown): void => {
     const { uid, event } = message as DiagnosticsMessage
     if (uid !== this.#uid) return
-    // The same node goes on as another incarnation.
+    // Follow the node to its next incarnation.
     if (event.type === 'rejoining') this.#uid = event.uid
     this.#contain(this.#backlogMax.keys(), () => {
       this.#pending.push({ type: event.type, text: eventJson(event) })
@@ -156,7 +157,7 @@ export class SharedEventFeed {
     this.#pending = []
     this.#toldAtMs = performance.now()
     this.#told += items.length
-    // Whoever is found to have gone meanwhile leaves its group.
+    // Iterate over a copy, because a failed write can remove a group.
     for (const group of [...this.#groups]) {
       const { types } = group.subscription
       const wanted = types === undefined ? items : items.filter(({ type }) => types.has(type))
@@ -167,7 +168,7 @@ export class SharedEventFeed {
   }
 
   #cutSlow(): void {
-    const why = 'too slow: events would have been lost; ask again for a new snapshot'
+    const why = 'too slow: the event backlog is full; reconnect for a new snapshot'
     for (const [subscriber, max] of [...this.#backlogMax])
       this.#contain([subscriber], () => {
         if (subscriber.backlogBytes() <= max) return

@@ -1,4 +1,4 @@
-/** Events as text: as server-sent events, each a line of JSON under `data`, or as lines of one message. */
+/** Encodes events as server-sent events, or as the lines of one WebSocket message. */
 
 /** A comment, which readers skip. */
 export const SIGN_OF_LIFE = ':\n\n'
@@ -7,12 +7,12 @@ export function asStream(json: string): string {
   return `data: ${json}\n\n`
 }
 
-/** JSON has no line breaks of its own. */
+/** Serialized JSON contains no newlines. */
 export function asLines(texts: readonly string[]): string {
   return texts.join('\n')
 }
 
-/** The last word, under a name of its own: an event stream has no close codes. */
+/** Encodes the final event, which replaces the WebSocket close code. */
 export function endOfStream(code: number, reason: string): string {
   return `event: end\ndata: ${JSON.stringify({ code, reason })}\n\n`
 }

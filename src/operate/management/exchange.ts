@@ -1,11 +1,11 @@
 /**
- * What is said between those who speak HTTP (`hosts/`) and those who know the answers (`routes.ts`). Values only: so both hosts say
- * the same, and answers need no socket.
+ * The request and response types between the HTTP servers (`hosts/`) and the routes. They are plain values,
+ * so both servers behave alike and handlers need no socket.
  */
 import { STATUS_CODES } from 'node:http'
 import type { ManagementLimits } from './limits.js'
 
-/** Headers that answers depend on. A host hands over these and no others. */
+/** The only headers that hosts pass to the router. */
 export const READ_HEADERS = [
   'accept',
   'accept-encoding',
@@ -18,13 +18,13 @@ export const READ_HEADERS = [
 ] as const
 
 export interface Request {
-  /** In capitals. */
+  /** In upper case. */
   readonly method: string
-  /** As it was sent: not decoded, without the query. */
+  /** Not decoded, and without the query. */
   readonly path: string
   /** Without the question mark; empty without a query. */
   readonly query: string
-  /** Where it comes from: an IP address. */
+  /** The client's IP address. */
   readonly remote: string
   readonly headers: Readonly<Partial<Record<(typeof READ_HEADERS)[number], string>>>
 }
@@ -33,23 +33,23 @@ export interface Reply {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
   readonly body: string | Uint8Array
-  /** Set where it is a refusal. */
+  /** Set for error responses. */
   readonly code?: ErrorCode
 }
 
-/** The body is wanted before there is an answer. */
+/** Tells the host to read the body and pass it to `take`. */
 export interface BodyWanted {
   /** Never throws. */
   take(body: string): Reply
 }
 
-/** The asker is to be told of events from now on. */
+/** Tells the host to subscribe the client to events. */
 export interface Subscription {
-  /** Names the filter: the same for whoever wants the same. */
+  /** A key that is equal for equal filters. */
   readonly topic: string
-  /** Undefined: all of them. */
+  /** Undefined selects all types. */
   readonly types: ReadonlySet<string> | undefined
-  /** `webSocketLines`: events that are told together are one message, a line each. */
+  /** `webSocketLines` sends each batch as one message, with one event per line. */
   readonly medium: 'webSocket' | 'webSocketLines' | 'eventStream'
 }
 
@@ -58,9 +58,9 @@ export type Outcome =
   | { readonly body: BodyWanted }
   | { readonly subscribe: Subscription }
 
-/** One vocabulary with the OpenAPI file. */
+/** Must match openapi.json. */
 export type ErrorCode =
-  /** Not a request that could be understood. */
+  /** The request is malformed. */
   | 'badRequest'
   | 'tooLong'
   | 'tooSlow'
@@ -72,26 +72,26 @@ export type ErrorCode =
   | 'methodNotAllowed'
   | 'notJson'
   | 'invalidArgument'
-  /** No token is set: this server only tells. */
+  /** The server has no token, so it is read-only. */
   | 'mutationsOff'
   | 'unauthorized'
   | 'foreignOrigin'
-  /** The header `Host` has a name that is not this server's. */
+  /** The Host header is not allowed. */
   | 'foreignHost'
   /** This node is not a member yet. */
   | 'notJoined'
   /** The node has ended. */
   | 'closed'
-  /** The member has come back, and was left alone. */
+  /** The member has recovered, and was not downed. */
   | 'reachable'
-  /** This node does not look for a cluster. */
+  /** The node is not in a wait that the request can end. */
   | 'notWaiting'
-  /** Something that is not part of this server, or of this node, would have to answer. */
+  /** The route needs a package or feature that is absent. */
   | 'notInstalled'
-  /** A fault of the node itself. */
+  /** An internal error. */
   | 'unknown'
 
-/** On every answer. Nothing here is for other sites to frame, to guess the type of, or to keep. */
+/** Prevent caching, MIME sniffing and cross-origin embedding of all responses. */
 const COMMON_HEADERS = {
   'cache-control': 'no-store',
   'x-content-type-options': 'nosniff',
@@ -127,21 +127,21 @@ export function refusal(
 }
 
 export function bodyTooLong({ bodyBytesMax }: ManagementLimits): Reply {
-  return refusal(413, 'tooLong', `a body has at most ${bodyBytesMax} bytes; nothing changed`)
+  return refusal(413, 'tooLong', `the body may have at most ${bodyBytesMax} bytes; nothing changed`)
 }
 
-/** Of events as a stream. Without the last one nginx holds events back until it has a buffer full. */
+/** `x-accel-buffering` stops nginx from buffering the events. */
 export const STREAM_HEADERS = {
   ...COMMON_HEADERS,
   'content-type': 'text/event-stream',
   'x-accel-buffering': 'no',
 } as const
 
-/** For who names a WebSocket and leaves out part of its handshake. */
+/** The response to an incomplete WebSocket handshake. */
 export const NO_HANDSHAKE = refusal(
   400,
   'badRequest',
-  'this is not how a WebSocket is opened; a proxy in front must pass on the headers Upgrade and Connection',
+  'invalid WebSocket handshake; a proxy must forward the Upgrade and Connection headers',
 )
 
 /** `404 Not Found`. */

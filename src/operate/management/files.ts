@@ -1,11 +1,13 @@
-/** What is served from files: the dashboard and the description of this server. Read once, so that no request can name a path. */
+/**
+ * Serves the dashboard and openapi.json. Files are read at startup, so requests never reach the file system.
+ */
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { extname, join } from 'node:path'
 import { NOT_FOUND, ownFolder } from '../../platform/package-files.js'
 import { type Reply, type Request, refusal, reply } from './exchange.js'
 
-/** Not there in a bundle without its package: then nothing is served from files. */
+/** Does not exist if skein was bundled without its package directory. */
 const FOLDER = join(ownFolder() ?? '', 'operate/management')
 export const DASHBOARD_FOLDER = join(FOLDER, 'dashboard')
 const DESCRIPTION = join(FOLDER, 'openapi.json')
@@ -22,28 +24,28 @@ const TYPES: Readonly<Record<string, string>> = {
   '.woff2': 'font/woff2',
 }
 
-/** The page runs what this server gives it, speaks with nobody else, and stands in no other page. */
+/** Restrict the page to its own origin, and forbid framing. */
 const PAGE_HEADERS = {
   'content-security-policy':
     "default-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
   'x-frame-options': 'DENY',
 } as const
 
-/** Kept by browsers, and asked for each time whether it still is the same: names do not change with what is in them. */
+/** Browsers must revalidate, because the file names contain no hash. */
 const KEPT_HEADERS = { 'cache-control': 'no-cache', vary: 'accept-encoding' } as const
 
-/** A weight of 0 says no. */
+/** `q=0` declines the encoding. */
 const TAKES_GZIP = /\bgzip\b(?! *; *q=0(?:\.0*)? *(?:,|$))/i
 
-const NOT_BUILT = `The dashboard is not here: this is a checkout in which it was not built. Run "npm run build".
-What it shows can be read at /cluster/members, /cluster/explain and /events; /openapi.json describes them all.
+const NOT_BUILT = `The dashboard has not been built. Run "npm run build".
+Its data is available at /cluster/members, /cluster/explain and /events; /openapi.json describes them all.
 `
 
 interface File {
   readonly type: string
   readonly tag: string
   readonly bytes: Buffer
-  /** The same compressed, where the build made that. */
+  /** The gzip version, if the build produced one. */
   readonly packed: Buffer | undefined
 }
 
@@ -55,7 +57,7 @@ export class Files {
   readonly #assets: ReadonlyMap<string, File>
   readonly #isOn: boolean
 
-  /** `folder` is that of the dashboard; undefined turns it off. */
+  /** `folder` is the dashboard's directory. Undefined disables the dashboard. */
   constructor(folder: string | undefined) {
     this.#isOn = folder !== undefined
     this.#page = fileAt(join(folder ?? '', 'index.html'), this.#isOn)

@@ -1,5 +1,6 @@
 /**
- * `skein/management`: a node told about, and operated, over HTTP and WebSocket.
+ * `skein/management`: inspect and operate a node over HTTP and WebSocket.
+ *
  * @module skein/management
  */
 import '../../platform/node-version.js'

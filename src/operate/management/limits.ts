@@ -1,55 +1,55 @@
 /**
- * Every bound of the management server, in one place. Times are in milliseconds.
+ * The limits of the management server.
  *
- * uWebSockets.js has some of its own that cannot be set: a request line with its headers of at most 4 KiB, and 10 s for an idle
- * connection or for the headers of a request to come.
+ * uWebSockets.js also has fixed limits: 4 KiB for the request line and headers, and 10 s for an idle
+ * connection or for receiving the headers.
  */
 export const MANAGEMENT_LIMITS = {
-  /** Of a request line and its headers. */
+  /** Includes the request line. */
   headerBytesMax: 16 * 1024,
-  /** Of a path with its query: a nodeId of 255 bytes, every one of them escaped, takes less. */
+  /** Path and query. Fits a fully escaped nodeId of 255 bytes. */
   urlBytesMax: 2048,
-  /** Of the contact point that whoever asks names, in characters. */
+  /** The `from` parameter of a bootstrap probe. */
   askerCharactersMax: 300,
-  /** Seeds that an operator names for a node that looks for its cluster. */
+  /** Seeds in a request to `/cluster/join`. */
   seedsMax: 64,
-  /** Further names under which the server may be asked. */
   allowedHostsMax: 64,
   /** Tokens that are valid at the same time. */
   tokensMax: 4,
-  /** Of the body of a request, which is only read from whoever has the token. One that names each of 12,288 members by its uid is shorter. */
+  /** Fits the uids of 12,288 members. Only the bodies of authorized requests are read. */
   bodyBytesMax: 256 * 1024,
-  /** Open at the same time, subscribers included. uWebSockets.js has no such bound. */
+  /** Includes subscribers. Not enforced on uWebSockets.js. */
   connectionsMax: 1024,
-  /** Of one remote address; the health endpoints are not counted. A proxy is one address. */
+  /** Per remote address, excluding health checks. A proxy counts as one address. */
   requestsPerSecondMax: 500,
-  /** Remote addresses that are counted apart; whoever comes later in a second is counted with all others like it. */
+  /** Addresses tracked per second. Further ones share one rate limit. */
   remotesMax: 4096,
-  /** How long a connection may take from its first byte, or from being opened, to the end of the headers. */
+  /** The time allowed for receiving the headers. */
   headersTimeoutMs: 10_000,
-  /** The same until the end of the body. */
+  /** The time allowed for receiving the whole request. */
   requestTimeoutMs: 15_000,
-  /** How long a connection stays after an answer: longer than probes of a bootstrap are apart, so that each has one connection. */
+  /** Longer than the bootstrap probe interval, so that probes reuse their connection. */
   keepAliveMs: 75_000,
-  /** How often connections are looked through for those that take too long. */
+  /** How often connections are checked for timeouts. */
   sweepIntervalMs: 1000,
-  /** Who follows events at the same time. */
   subscribersMax: 256,
-  /** What waits for a subscriber that reads too slowly, beyond its snapshot; then it is cut off. */
+  /** A subscriber is disconnected if its backlog exceeds this plus the size of its snapshot. */
   backlogBytesMax: 1024 * 1024,
-  /** Events are told at once after a quiet time, then together, this far apart: one write to each subscriber instead of one for each event. */
+  /** The minimum time between batches. The first event after an idle period is sent at once. */
   tellIntervalMs: 100,
-  /** How often a subscriber is sent a sign of life. */
+  /** The keep-alive interval for subscribers. */
   heartbeatMs: 15_000,
-  /** Pings in a row that a WebSocket may leave unanswered: they wait behind a snapshot, and some clients answer only while they read. */
+  /**
+   * Consecutive missed pings. They can queue behind a snapshot, and some clients reply only while reading.
+   */
   unansweredPingsMax: 4,
-  /** How old an answer may be that takes long to make: many who watch then cost one. */
+  /** How long expensive responses are cached. */
   answerAgeMaxMs: 250,
-  /** How long a subscriber that was cut off may take to read what it had coming, and the reason after it. */
+  /** How long a dismissed subscriber has to read its backlog and the close reason. */
   farewellMs: 10_000,
-  /** How long others may take to read the last word, after which their connections are gone. */
+  /** How long clients have to read pending data when the server closes. */
   lingerMs: 1000,
 } as const
 
-/** A test has smaller ones. */
+/** Tests override the limits. */
 export type ManagementLimits = Readonly<Record<keyof typeof MANAGEMENT_LIMITS, number>>

@@ -1,10 +1,10 @@
-/** `/metrics`: there where the package prom-client is installed, loaded when it is asked for the first time. */
+/** Serves `/metrics`. The optional prom-client package is loaded on the first request. */
 import type { Membership } from '../../cluster/membership.js'
 import { importPackage } from '../../platform/package-files.js'
 import type { Collected, PromClient } from '../metrics/collecting.js'
 import { type Reply, refusal, reply } from './exchange.js'
 
-/** What is served of a `Registry` of prom-client. */
+/** The part of prom-client's `Registry` that the server uses. */
 export interface MetricsRegistry {
   readonly contentType: string
   metrics(): Promise<string>
@@ -14,7 +14,7 @@ export class Metrics {
   readonly #registry: MetricsRegistry | undefined
   #collected: Promise<Collected> | undefined
 
-  /** `registry`: where the metrics of this node join others; undefined for one of their own. */
+  /** Without `registry`, the metrics get a new one. */
   constructor(registry: MetricsRegistry | undefined) {
     this.#registry = registry
   }
@@ -27,13 +27,13 @@ export class Metrics {
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException
       if (code !== 'ERR_MODULE_NOT_FOUND') throw error
-      return refusal(501, 'notInstalled', 'there are metrics once the package prom-client is installed')
+      return refusal(501, 'notInstalled', 'install the prom-client package to enable metrics')
     }
     const { registry } = collected
     return reply(200, registry.contentType, await registry.metrics())
   }
 
-  /** Takes them out of a registry that others use, too. */
+  /** Unregisters the metrics, because the registry may be shared. */
   stop(): void {
     this.#collected?.then(({ stop }) => stop()).catch(() => {})
   }

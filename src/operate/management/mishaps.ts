@@ -1,10 +1,12 @@
-/** Errors of the server itself. Thrown in a callback of a host or in a timer, one would end the process, and the node with it. */
+/**
+ * Catches, counts and logs errors in the server's callbacks and timers, so that they cannot crash the node.
+ */
 import type { Logger } from '../../options/types.js'
 import { RequestRate } from './request-rate.js'
 
 export class Mishaps {
   readonly #logger: Logger
-  /** One log line a second, however many there are. */
+  /** Limits logging to one line per second. */
   readonly #lines = new RequestRate(1, 1)
   #count = 0
 
@@ -16,7 +18,7 @@ export class Mishaps {
     return this.#count
   }
 
-  /** Never throws. `giveUp` ends the connections that the error has left in doubt. */
+  /** Never throws. After an error, calls `giveUp` to close the affected connections. */
   contain(run: () => void, giveUp?: (error: unknown) => void): void {
     try {
       run()
@@ -32,7 +34,7 @@ export class Mishaps {
     const what = error instanceof Error ? error.message : String(error)
     this.#logger.error(
       { err: error },
-      `management: the server has failed at a connection: ${what}; the node is unaffected, and whoever was connected may ask again`,
+      `management: internal error on a connection: ${what}; the node is unaffected, and the client can retry`,
     )
   }
 }

@@ -1,4 +1,4 @@
-/** The bodies of requests that change something: checked whole, before anything happens. */
+/** Validates the bodies of POST requests before executing them. */
 import { parseAddress } from '../../core/model/address.js'
 import type { Answers } from './answers.js'
 import { type Reply, refusal } from './exchange.js'
@@ -6,7 +6,7 @@ import { MANAGEMENT_LIMITS } from './limits.js'
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Obeys a body that has these fields and no others: with a name that is misspelt something else would happen than was meant. */
+/** Rejects unknown fields, because ignoring a misspelt one could change the request's effect. */
 function obey(body: string, known: readonly string[], act: (fields: Fields) => Reply): Reply {
   let fields: unknown
   try {
@@ -61,6 +61,6 @@ export function join(answers: Answers, body: string): Reply {
       seeds.every((seed) => typeof seed === 'string' && parseAddress(seed) !== undefined)
     return fits
       ? answers.join(seeds)
-      : invalid(`seeds must be 1 to ${MANAGEMENT_LIMITS.seedsMax} texts such as "10.0.0.5:7355"`)
+      : invalid(`seeds must be 1 to ${MANAGEMENT_LIMITS.seedsMax} strings such as "10.0.0.5:7355"`)
   })
 }

@@ -1,4 +1,4 @@
-/** What may be said of the management server, and how it is checked. */
+/** The management server's options and their validation. */
 import type { Address } from '../../core/model/address.js'
 import { address, type Check, flag, logger, oneOf } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -13,41 +13,43 @@ import type { MetricsRegistry } from './metrics.js'
 
 export interface ManagementOptions {
   /**
-   * Where to listen. Default `127.0.0.1:7626`: only this machine. On any other address think of `tls` and `readToken`.
-   * With port 0 the system chooses one.
+   * The address to listen on. Default: `127.0.0.1:7626`. On other interfaces, consider `tls` and `readToken`.
+   * Port 0 selects a free port.
    */
   readonly listen?: AddressInput | undefined
   /**
-   * Whoever sends it as `Authorization: Bearer <token>` may down members, let them leave and make this node join. A list while one is
-   * replaced by another. 16 to 256 visible ASCII characters. Default: nothing can be changed.
+   * Authorizes changes, such as downing a member, when sent as `Authorization: Bearer <token>`. It must have
+   * 16 to 256 visible ASCII characters. Pass up to four tokens during a rotation. Default: the server is
+   * read-only.
    */
   readonly token?: string | readonly string[] | undefined
   /**
-   * With it nothing is told but to who sends it, or `token`; only `/health/` stays open. A browser asks for it as a password, and `bootstrap`
-   * sends it to other nodes. In the forms of `token`. Default: everybody may read.
+   * If set, every read outside `/health/` requires this token or `token`. Browsers prompt for it as a
+   * password, and `bootstrap` sends it to other nodes. It has the same format as `token`. Default: reads need
+   * no token.
    */
   readonly readToken?: string | readonly string[] | undefined
   /**
-   * HTTPS, with these certificates; `true`: with those of the node, among the options of `joinCluster`. Clients are asked for none, so only
-   * `bootstrap` needs `ca`. Default: plain HTTP.
+   * Enables HTTPS with these certificates. In the options of `joinCluster`, `true` reuses the node's
+   * certificates. Client certificates are not requested, so only `bootstrap` needs `ca`. Default: plain HTTP.
    */
   readonly tls?: boolean | CertificateOptions | undefined
   /**
-   * Names under which the server may be asked, beside IP addresses, `localhost` and the node's own: that of a proxy in front,
-   * `*.example.com` for all below a name, `*` for any. Other names get 403, so that no page reads the cluster by DNS rebinding.
-   * Default: no further ones on loopback, any on other addresses.
+   * Host names to accept besides IP addresses, `localhost` and the node's own names. `*.example.com` matches
+   * subdomains, and `*` any name. Other names get 403, which prevents DNS rebinding. Default: no other names
+   * on loopback, and any name on other interfaces.
    */
   readonly allowedHosts?: readonly string[] | undefined
   /**
-   * `uws`: the package uWebSockets.js, which must be installed. `http`: Node's own server. Default `auto`: `uws` where it loads, but
-   * not in a worker thread.
+   * The HTTP server: `uws` (uWebSockets.js, installed separately) or `http` (`node:http`). The default,
+   * `auto`, uses `uws` if it loads, except in a worker thread.
    */
   readonly host?: 'auto' | 'uws' | 'http' | undefined
-  /** Whether the page at `/` is served. Default true. */
+  /** Whether to serve the dashboard at `/`. Default: true. */
   readonly dashboard?: boolean | undefined
-  /** A `Registry` of prom-client, served at `/metrics` with the metrics of this node in it. Default: one with these alone. */
+  /** A prom-client `Registry` to add this node's metrics to and serve at `/metrics`. Default: a new one. */
   readonly registry?: MetricsRegistry | undefined
-  /** Takes an object with the facts and a sentence with their meaning; `pino` fits as it is. Default: silent. */
+  /** A structured logger, such as `pino`. Default: no logging. */
   readonly logger?: Logger | undefined
 }
 
@@ -55,7 +57,7 @@ export interface ResolvedManagementOptions {
   readonly listen: Address
   readonly tokens: readonly string[]
   readonly readTokens: readonly string[]
-  /** `true`: those of the node. */
+  /** `true` reuses the node's certificates. */
   readonly tls: TlsOptions | true | undefined
   readonly allowedHosts: readonly string[] | undefined
   readonly host: 'auto' | 'uws' | 'http'
@@ -64,12 +66,12 @@ export interface ResolvedManagementOptions {
   readonly logger: Logger
 }
 
-/** Where nodes look for each other's management server when nothing else is said. */
+/** The default port of the management server, which discovery also assumes. */
 export const MANAGEMENT_PORT = 7626
 
 const TOKEN = /^[\x21-\x7e]{16,256}$/
 
-/** Never quoted in an error. */
+/** Errors never include the tokens. */
 const tokenList: Check<readonly string[]> = (value, path) => {
   const list: unknown[] = Array.isArray(value) ? value : [value]
   const fits =
@@ -78,7 +80,7 @@ const tokenList: Check<readonly string[]> = (value, path) => {
     list.every((token) => typeof token === 'string' && TOKEN.test(token))
   if (fits) return list as string[]
   const hidden = Array.isArray(value) ? `(a list of ${value.length})` : '(a secret)'
-  const expected = `1 to ${MANAGEMENT_LIMITS.tokensMax} texts of 16 to 256 visible ASCII characters without spaces`
+  const expected = `1 to ${MANAGEMENT_LIMITS.tokensMax} strings of 16 to 256 visible ASCII characters without spaces`
   throw new InvalidOptionError(path, hidden, expected)
 }
 
@@ -91,7 +93,7 @@ export function withoutTls(): InvalidOptionError {
   return new InvalidOptionError(
     'tls',
     '(not shown)',
-    'nothing: the management server was started without tls',
+    'no certificates, because the management server was started without tls',
   )
 }
 
@@ -116,7 +118,7 @@ const KNOWN = namesOf<ManagementOptions>({
   logger: true,
 })
 
-/** `prefix` is the path of the options where they are part of others, as in `management.`. Throws `ERR_SKEIN_INVALID_OPTION`. */
+/** `prefix` qualifies option names in errors, as in `management.`. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function resolveManagementOptions(given: unknown, prefix = ''): ResolvedManagementOptions {
   const reader = new Reader(given, prefix, KNOWN, new Map())
   return {

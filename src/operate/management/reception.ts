@@ -1,4 +1,4 @@
-/** The one door for requests, whatever host they came through: checks in the order of their cost, then the route's answer. */
+/** Routes the requests of both hosts. It applies limits and authorization, cheapest check first. */
 
 import { wallClockMs } from '../../cluster/events/json.js'
 import type { Logger } from '../../options/types.js'
@@ -24,13 +24,13 @@ export interface ReceptionParts {
   readonly mishaps: Mishaps
 }
 
-/** Routes with a parameter, by what stands before it. */
+/** Parameterized routes, with their fixed prefixes. */
 const WITH_PARAMETER = Object.entries(ROUTES).flatMap(([path, route]) => {
   const at = path.indexOf('{')
   return at === -1 ? [] : [{ prefix: path.slice(0, at), route }]
 })
 
-/** For probes, which keep no secret, and restart a node that does not answer. */
+/** Health probes need no token. */
 const HEALTH = '/health/'
 
 interface Found {
@@ -41,7 +41,7 @@ interface Found {
 export class RequestRouter {
   readonly #parts: ReceptionParts
   readonly #rate: RequestRate
-  /** One log line a second, however many try. */
+  /** Limits warnings to one per second. */
   readonly #warnings = new RequestRate(1, 1)
   #requests = 0
   readonly #refused = new Map<string, number>()
@@ -69,14 +69,14 @@ export class RequestRouter {
     }
   }
 
-  /** Counts what a host refuses by itself. */
+  /** Counts an error response, and returns it. */
   told(reply: Reply): Reply {
     const { code } = reply
     if (code !== undefined) this.#refused.set(code, (this.#refused.get(code) ?? 0) + 1)
     return reply
   }
 
-  /** Each only rises. */
+  /** All counters are monotonic. */
   counters(): Readonly<Record<string, number>> {
     const refused = [...this.#refused].map(([code, count]) => [`refused.${code}`, count])
     const { feed, mishaps } = this.#parts
@@ -88,20 +88,19 @@ export class RequestRouter {
     }
   }
 
-  /** What is answered in place of an answer that could not be made. */
+  /** Converts a handler's exception to a 500 response. */
   fault(error: unknown): Reply {
     const message = error instanceof Error ? error.message : String(error)
-    return this.told(refusal(500, 'unknown', `the answer could not be made: ${message}`))
+    return this.told(refusal(500, 'unknown', `internal error: ${message}`))
   }
 
-  /** Whoever was told to subscribe is connected: it gets a snapshot, then every event. */
+  /** Sends a snapshot to a new subscriber, and adds it to the feed. */
   admit(subscriber: Subscriber): void {
     const { answers, feed } = this.#parts
     const snapshot = `{"at":${wallClockMs()},"type":"snapshot","state":${answers.stateText()}}`
     feed.add(subscriber, answers.cluster!.self.uid, snapshot)
   }
 
-  /** It is gone. */
   dismiss(subscriber: Subscriber): void {
     this.#parts.feed.remove(subscriber)
   }
@@ -118,10 +117,10 @@ export class RequestRouter {
     const { limits } = this.#parts
     const { method, path, query, remote } = request
     if (path.length + query.length > limits.urlBytesMax) {
-      const why = `a path with its query has at most ${limits.urlBytesMax} bytes`
+      const why = `the path and query may have at most ${limits.urlBytesMax} bytes`
       return { reply: refusal(414, 'tooLong', why) }
     }
-    // Whoever restarts this node when it does not answer must get an answer.
+    // Health probes are not rate limited, because a refusal could get the node restarted.
     if (!path.startsWith(HEALTH) && !this.#rate.admits(remote, performance.now())) {
       const why = `more than ${limits.requestsPerSecondMax} requests in a second came from ${remote}`
       return { reply: refusal(429, 'tooManyRequests', why, { 'retry-after': '1' }) }
@@ -129,7 +128,7 @@ export class RequestRouter {
     const foreign = this.#parts.allowedHosts.foreignName(request.headers.host)
     if (foreign !== undefined) return { reply: this.#refuseName(foreign.slice(0, 254), remote) }
     const found = find(path)
-    if (found === undefined) return { reply: refusal(404, 'notFound', 'there is nothing at this path') }
+    if (found === undefined) return { reply: refusal(404, 'notFound', 'no such path') }
     const { GET, POST } = found.route
     if (GET !== undefined && (method === 'GET' || (method === 'HEAD' && path !== EVENTS)))
       return this.#read(request, GET, found.parameter)
@@ -139,8 +138,8 @@ export class RequestRouter {
   }
 
   #refuseName(host: string, remote: string): Reply {
-    const why = `the name ${JSON.stringify(host)} is not known as one of this server; if it is one, add it to management.allowedHosts (of an agent: --management-allowed-hosts)`
-    // Who asks may be a scraper or a probe, which shows nobody what it was told.
+    const why = `the host name ${JSON.stringify(host)} is not allowed; to allow it, add it to management.allowedHosts (agent: --management-allowed-hosts)`
+    // Log it too, because scrapers and probes do not show the response.
     if (this.#warnings.admits('', performance.now()))
       this.#parts.logger.warn({ host, remote }, `management: ${remote} was refused: ${why}`)
     return refusal(403, 'foreignHost', why)
@@ -154,14 +153,14 @@ export class RequestRouter {
       if (this.#warnings.admits('', performance.now()))
         logger.warn(
           { path, remote },
-          `management: ${remote} asked for ${path} without a valid token, and was told nothing`,
+          `management: ${remote} requested ${path} without a valid token, and was refused`,
         )
       return { reply: refused }
     }
     const query = new URLSearchParams(request.query)
     const outcome = read({ request, query, parameter, answers, files, counters: () => this.counters() })
     if (!('subscribe' in outcome) || !feed.isFull) return outcome
-    const why = `${feed.size} follow the events of this node already`
+    const why = `the limit of ${feed.size} event subscribers is reached`
     return { reply: refusal(503, 'tooManySubscribers', why) }
   }
 
@@ -173,7 +172,7 @@ export class RequestRouter {
       if (refused.code === 'unauthorized' && this.#warnings.admits('', performance.now()))
         logger.warn(
           { path, remote },
-          `management: ${remote} asked for ${path} without a valid token; nothing changed`,
+          `management: ${remote} requested ${path} without a valid token; nothing changed`,
         )
       return { reply: refused }
     }
@@ -185,7 +184,7 @@ export class RequestRouter {
       return this.#guard(() => {
         const reply = change(answers, body)
         if (reply.code === undefined)
-          logger.info({ path, remote, body }, `management: ${remote} asked for ${path}, and it has begun`)
+          logger.info({ path, remote, body }, `management: ${remote} requested ${path}, and it was accepted`)
         return reply
       })
     }
@@ -204,7 +203,7 @@ function find(path: string): Found | undefined {
   return undefined
 }
 
-/** One segment of a path. */
+/** Decodes one path segment. Returns undefined if it is invalid. */
 function decode(segment: string): string | undefined {
   if (segment.includes('/')) return undefined
   try {

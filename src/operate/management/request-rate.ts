@@ -1,6 +1,6 @@
-/** Requests of each remote address within the current second. Pure: time is an argument. */
+/** A rate limiter with a fixed one-second window per remote address. Pure. */
 
-/** What stands for addresses beyond the bound. */
+/** The shared key of addresses beyond `remotesMax`. */
 const OTHERS = ''
 
 export class RequestRate {
@@ -14,7 +14,7 @@ export class RequestRate {
     this.#remotesMax = remotesMax
   }
 
-  /** Counts a request; false for one too many. */
+  /** Counts a request. Returns false if it exceeds the limit. */
   admits(remote: string, nowMs: number): boolean {
     const second = Math.floor(nowMs / 1000)
     if (second !== this.#second) {

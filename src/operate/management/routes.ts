@@ -1,4 +1,4 @@
-/** Which path is answered by what, and how. */
+/** The route table of the management server. */
 
 import { EVENT_TYPES } from '../../cluster/events/types.js'
 import type { Answers } from './answers.js'
@@ -7,21 +7,20 @@ import type { Files } from './files.js'
 import { MANAGEMENT_LIMITS } from './limits.js'
 import { down, found, goOnWithout, join, leave } from './mutations.js'
 
-/** A request on its way to its answer. */
 export interface Asked {
   readonly request: Request
   readonly query: URLSearchParams
-  /** What stands for the `{...}` of the path, decoded. */
+  /** The decoded path parameter. */
   readonly parameter: string
   readonly answers: Answers
   readonly files: Files
-  /** Of the management server. */
+  /** The management server's own counters. */
   counters(): Readonly<Record<string, number>>
 }
 
 export interface Route {
   readonly GET?: (asked: Asked) => Outcome
-  /** Takes the body, once the asker has shown that it may change something. */
+  /** Called only for authorized requests. */
   readonly POST?: (answers: Answers, body: string) => Reply
 }
 
@@ -29,10 +28,10 @@ function told(tell: (asked: Asked) => Reply | Promise<Reply>): Route {
   return { GET: (asked) => ({ reply: tell(asked) }) }
 }
 
-/** Has no end, and so no head of its own. */
+/** This route streams, so it does not support HEAD. */
 export const EVENTS = '/events'
 
-/** By path as the OpenAPI file writes it. */
+/** The keys match the paths in openapi.json. */
 export const ROUTES: Readonly<Record<string, Route>> = {
   '/cluster/members': told(({ answers }) => answers.members()),
   '/cluster/members/{node}': told(({ answers, parameter }) => answers.member(parameter)),
@@ -64,7 +63,7 @@ function contact({ answers, query }: Asked): Reply {
     return refusal(
       400,
       'invalidArgument',
-      `from has at most ${MANAGEMENT_LIMITS.askerCharactersMax} characters`,
+      `from may have at most ${MANAGEMENT_LIMITS.askerCharactersMax} characters`,
     )
   return answers.contact(from)
 }
@@ -74,17 +73,17 @@ function events({ request, query, answers }: Asked): Outcome {
   const types = [...new Set(query.getAll('type').join(',').split(',').filter(Boolean))].sort()
   const unknown = types.find((type) => !(EVENT_TYPES as readonly string[]).includes(type))
   if (unknown !== undefined) {
-    const why = `no event has the type ${JSON.stringify(unknown.slice(0, 80))}; there are ${EVENT_TYPES.join(', ')}`
+    const why = `unknown event type ${JSON.stringify(unknown.slice(0, 80))}; expected one of ${EVENT_TYPES.join(', ')}`
     return { reply: refusal(400, 'invalidArgument', why) }
   }
   const isWebSocket = upgrade?.toLowerCase() === 'websocket'
   if (!isWebSocket && !accept.toLowerCase().includes('text/event-stream')) {
-    const why = 'ask for events over a WebSocket, or with the header "Accept: text/event-stream"'
+    const why = 'request events over a WebSocket, or with the header "Accept: text/event-stream"'
     return { reply: refusal(406, 'notAcceptable', why) }
   }
-  // Browsers let every page open a WebSocket to every place, and say only here which page it was.
+  // The same-origin policy does not cover WebSockets, so the server must check Origin.
   if (isWebSocket && origin !== undefined && !isSameHost(origin, host)) {
-    const why = `pages of ${JSON.stringify(origin.slice(0, 80))} may not read events; a proxy in front must pass on the Host header`
+    const why = `the origin ${JSON.stringify(origin.slice(0, 80))} may not read events; a proxy must forward the Host header`
     return { reply: refusal(403, 'foreignOrigin', why) }
   }
   if (answers.cluster === undefined) return { reply: answers.members() }
@@ -96,7 +95,7 @@ function events({ request, query, answers }: Asked): Outcome {
 function isSameHost(origin: string, host: string | undefined): boolean {
   try {
     const page = new URL(origin)
-    // Browsers leave out the port that goes with the scheme; a proxy may write it.
+    // Normalize the default port, which browsers omit and proxies may add.
     return host !== undefined && page.host === new URL(`${page.protocol}//${host}`).host
   } catch {
     return false

@@ -1,4 +1,4 @@
-/** The management server of a node: HTTP and WebSocket, for people, probes and other nodes. */
+/** Assembles a node's management server, which serves operators, health probes and bootstrap. */
 import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../core/model/address.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -20,19 +20,20 @@ import { type ManagementOptions, resolveManagementOptions, serverTls, withoutTls
 import { RequestRouter } from './reception.js'
 
 export interface ManagementServer {
-  /** Where it listens, as in `http://127.0.0.1:7626`; with `tls` it begins with `https`. */
+  /** The base URL, such as `http://127.0.0.1:7626`. With `tls`, the scheme is `https`. */
   readonly url: string
   readonly port: number
-  /** What serves: the package uWebSockets.js, or Node's own server. */
+  /** The HTTP server in use: uWebSockets.js or `node:http`. */
   readonly host: HostName
   /**
-   * Of this server, monotonic: `requests`, `refused.<code>`, `faults`, `eventsTold`, `subscribersCutOff`. `/cluster/counters` has them too, as
-   * `management.<name>`.
+   * Returns the server's monotonic counters: `requests`, `refused.<code>`, `faults`, `eventsTold` and
+   * `subscribersCutOff`. `/cluster/counters` includes them as `management.<name>`.
    */
   counters(): Readonly<Record<string, number>>
   /**
-   * New certificates, for connections from now on; those that stand stay. Throws `ERR_SKEIN_INVALID_OPTION`, also where the server was made without
-   * `tls`, or `ERR_SKEIN_MANAGEMENT`; then the old ones stay.
+   * Replaces the certificates for new connections. Throws `ERR_SKEIN_INVALID_OPTION` if they are invalid or
+   * the server has no `tls`, and `ERR_SKEIN_MANAGEMENT` if they cannot be applied. The old ones then stay in
+   * use.
    */
   setTls(tls: CertificateOptions): void
   /** Ends subscriptions and connections, then resolves. The node is unaffected. Idempotent. */
@@ -42,7 +43,8 @@ export interface ManagementServer {
 /**
  * Serves the management endpoints of a node until it has closed.
  *
- * Rejects with `ERR_SKEIN_INVALID_OPTION`, and with `ERR_SKEIN_MANAGEMENT` when there can be no server; the node is unaffected.
+ * Rejects with `ERR_SKEIN_INVALID_OPTION`, and with `ERR_SKEIN_MANAGEMENT` if the server cannot start; the
+ * node is unaffected.
  *
  * ```ts
  * const management = await serveManagement(cluster, { token: process.env.SKEIN_TOKEN })
@@ -58,7 +60,7 @@ export async function serveManagement(
       name: { cluster: cluster.state.cluster, nodeId: cluster.self.nodeId },
       cluster: () => cluster,
       outsider: () => outsider,
-      // Whoever asked reads the state, and the end of the connection.
+      // The client observes the outcome in the cluster state.
       leave: () => void cluster.leave().catch(() => {}),
     },
     options,
@@ -76,7 +78,7 @@ const spelling = spellingOf<ManagementExtras>({
   dashboard: true,
 })
 
-/** For a node that may still have to join: whoever opens it closes it after the node. */
+/** Like `serveManagement`, but also works before the node has joined. The caller must close the server. */
 export async function openManagement(
   controlled: Controlled,
   given: ManagementOptions = {},
@@ -90,7 +92,7 @@ export async function openManagement(
     throw new InvalidOptionError(
       'tls',
       tls,
-      'certificates: true, for those of the node, goes with joinCluster',
+      'certificates; true, which reuses those of the node, works only in the options of joinCluster',
     )
   const mishaps = new Mishaps(options.logger)
   const feed = new SharedEventFeed(limits, mishaps)
@@ -125,7 +127,7 @@ export async function openManagement(
       if (closing === undefined) renew(host, checked)
     },
     close: () => {
-      feed.end('the node has ended, or no longer tells')
+      feed.end('the node or its management server has stopped')
       metrics.stop()
       closing ??= host.close()
       return closing

@@ -1,4 +1,4 @@
-/** All metrics of a node, in the order in which the documentation has them. */
+/** Defines all metrics of a node, in the order of the documentation. */
 
 import { EVENT_TYPES } from '../../cluster/events/types.js'
 import { DOWNING_DECISIONS, MEMBER_STATUSES } from '../../core/model/model.js'
@@ -10,7 +10,6 @@ import { DEAD_LETTER_REASONS, DROP_REASONS, QUARANTINE_CAUSES } from './label-va
 import { byValue, counter, gauge, type Metric, metric, type Values } from './metric.js'
 import type { Counters, Live } from './reading.js'
 
-/** Tombstones are no members. */
 const LIVING = MEMBER_STATUSES.filter((status) => status !== 'removed')
 
 function byZone({ members }: Live['state'], figure: (zone: Zone) => number): Values {
@@ -21,12 +20,12 @@ const MEMBERSHIP: readonly Metric[] = [
   metric(
     'gauge',
     'ready',
-    { help: '1 while this node is up or weakly up and not fenced; 0 also once it has closed' },
+    { help: '1 while this node is up or weakly up and not fenced; otherwise 0, also after it has closed' },
     ({ live }) => Number(live !== undefined && isReady(live)),
   ),
   gauge(
     'in_cluster',
-    { help: '0 while this node looks for a cluster, for the first time or again; else 1' },
+    { help: '1 while this node is in a cluster; 0 while it is joining or rejoining' },
     ({ state }) => Number(state.members.length > 0),
   ),
   gauge('members', { label: 'status', help: 'Members as this node sees them' }, ({ state }) => {
@@ -36,22 +35,25 @@ const MEMBERSHIP: readonly Metric[] = [
   }),
   gauge(
     'unreachable_members',
-    { help: 'Members that cannot be reached now; they are still members' },
+    { help: 'Members that are currently unreachable' },
     ({ state }) => state.unreachable.length,
   ),
   gauge(
     'unreachable_duration',
-    { unit: 's', help: 'For how long the member that is unreachable for longest has been so; 0: none is' },
+    {
+      unit: 's',
+      help: 'Longest time that a currently unreachable member has been unreachable; 0 if there is none',
+    },
     ({ troubles }) => troubles.unreachableForMs / 1000,
   ),
   gauge(
     'stalled_members',
-    { help: 'Members whose process answers and whose JavaScript loop does not turn' },
+    { help: 'Members whose process responds but whose event loop is blocked' },
     ({ state }) => state.stalled.length,
   ),
   gauge(
     'stalled_duration',
-    { unit: 's', help: 'For how long the member that is stalled for longest has been so; 0: none is' },
+    { unit: 's', help: 'Longest time that a currently stalled member has been stalled; 0 if there is none' },
     ({ troubles }) => troubles.stalledForMs / 1000,
   ),
   gauge('zone_members', { label: 'zone', help: 'Members of each zone; absent without zones' }, ({ state }) =>
@@ -69,44 +71,44 @@ const MEMBERSHIP: readonly Metric[] = [
     'data_center_unreachable',
     {
       label: 'center',
-      help: '1 while this node hears no member of that other data centre; absent without centres',
+      help: '1 while this node cannot reach any member of that data centre; absent without data centres',
     },
     ({ state: { dataCenters = [] } }) =>
       Object.fromEntries(
         dataCenters.map(({ name, reachability }) => [name, Number(reachability === 'unreachable')]),
       ),
   ),
-  gauge('converged', { help: '1 while all members are known to agree' }, ({ state }) =>
+  gauge('converged', { help: '1 while all members have seen the same membership state' }, ({ state }) =>
     Number(state.converged),
   ),
   gauge(
     'convergence_blocked',
-    { unit: 's', help: 'For how long somebody has stood in the way of convergence; 0: nobody does' },
+    { unit: 's', help: 'How long convergence has been blocked; 0 if it is not' },
     ({ troubles }) => troubles.blockedForMs / 1000,
   ),
-  gauge('is_leader', { help: '1 on the node that leads, as it sees it itself' }, ({ state }) =>
+  gauge('is_leader', { help: '1 if this node considers itself the leader' }, ({ state }) =>
     Number(state.leader?.uid === state.self.uid),
   ),
   gauge(
     'other_clusters',
-    { help: 'Other clusters of this name that this node is in contact with: one is too many' },
+    { help: 'Other clusters of the same name that this node is in contact with; above 0 means split brain' },
     ({ state }) => new Set(state.otherClusters.map(({ lineage, uid }) => lineage?.founder ?? uid)).size,
   ),
   gauge(
     'quarantined_nodes',
-    { help: 'Incarnations that this node refuses' },
+    { help: 'Incarnations that this node currently holds in quarantine' },
     ({ state }) => state.quarantined.length,
   ),
   metric(
     'gauge',
     'join_duration',
-    { unit: 's', help: 'How long this node took to become a member; absent while it looks for a cluster' },
+    { unit: 's', help: 'Time that this node took to join; absent while it is not in a cluster' },
     ({ counters, live }) => (live?.state.members.length === 0 ? undefined : of('joinMs')(counters) / 1000),
   ),
   counter('events', { label: 'type', help: 'Events of this node, by type' }, byValue('events', EVENT_TYPES)),
   counter(
     'quarantined',
-    { label: 'reason', help: 'Incarnations that this node has begun to refuse, by what for' },
+    { label: 'reason', help: 'Incarnations quarantined by this node, by reason' },
     byValue('quarantined', QUARANTINE_CAUSES),
   ),
   counter(
@@ -121,7 +123,7 @@ const DETECTION: readonly Metric[] = [
     'detection_target',
     {
       unit: 's',
-      help: 'Within which time a silent crash is to be reported; absent where heartbeats are set by hand',
+      help: 'Target time to detect a silent crash; absent if heartbeats are configured manually',
     },
     ({ detection: { asked } }) => asked && asked.detectWithinMs / 1000,
   ),
@@ -129,26 +131,26 @@ const DETECTION: readonly Metric[] = [
     'detection_time',
     {
       unit: 's',
-      help: 'Within which time this node suspects a silent crash of any peer that it watches, as things are',
+      help: 'Current worst-case time until this node suspects a silent crash of a monitored peer',
     },
     ({ detection, watched }) => (watched.length === 0 ? undefined : detection.links.tdMaxMs / 1000),
   ),
   gauge(
     'detection_feasible',
     {
-      help: '0 while the targets of option detection cannot be kept on this network; absent without targets',
+      help: '0 while the detection targets cannot be met on this network; absent without targets',
     },
     ({ detection: { asked, nearest } }) => asked && Number(nearest === undefined),
   ),
   metric(
     'counter',
     'detection_mistakes',
-    { help: 'Members that were reported unreachable and came back: they had lived' },
+    { help: 'False positives: members that were reported unreachable and then recovered' },
     ({ counters }) => counters['detectionMistakes'],
   ),
   gauge(
     'heartbeat_rtt_median',
-    { unit: 's', help: 'Median round trip to the peers that this node watches' },
+    { unit: 's', help: 'Median (p50) round-trip time to monitored peers' },
     ({ watched }) => {
       const sorted = roundTrips(watched)
       return sorted[sorted.length >> 1]
@@ -156,17 +158,17 @@ const DETECTION: readonly Metric[] = [
   ),
   gauge(
     'heartbeat_rtt_max',
-    { unit: 's', help: 'Longest round trip to a peer that this node watches' },
+    { unit: 's', help: 'Highest round-trip time to a monitored peer' },
     ({ watched }) => roundTrips(watched).at(-1),
   ),
   gauge(
     'peer_loop_stall',
-    { unit: 's', help: 'Age of the last turn of the JavaScript loop of a watched peer, the highest of them' },
+    { unit: 's', help: 'Highest event loop lag among monitored peers' },
     ({ watched }) => Math.max(0, ...watched.map(({ loopAgeMs }) => loopAgeMs)) / 1000,
   ),
   counter(
     'paused',
-    { unit: 's', help: 'Time in which this process was not scheduled, added up' },
+    { unit: 's', help: 'Total time for which this process was paused' },
     (counters) => of('selfPausedMs')(counters) / 1000,
   ),
 ]
@@ -177,59 +179,63 @@ const TRAFFIC: readonly Metric[] = [
     {
       unit: 'By',
       label: 'lane',
-      help: 'What waits to be written or, on data lanes, to be acknowledged, to all peers together',
+      help: 'Bytes queued for all peers, including unacknowledged bytes on data lanes',
     },
     ({ queuedBytes }) => queuedBytes,
   ),
-  counter('outbox_full', { help: 'Messages and requests that there was no room for' }, of('outboxFull')),
+  counter(
+    'outbox_full',
+    { help: 'Messages and requests rejected because an outbox was full' },
+    of('outboxFull'),
+  ),
   counter(
     'messages',
-    { label: 'direction', help: 'Messages of the application, without requests' },
+    { label: 'direction', help: 'Application messages, excluding requests' },
     bothWays('messages'),
   ),
   counter(
     'requests',
-    { label: 'direction', help: 'Requests of the application; in: those that came here' },
+    { label: 'direction', help: 'Application requests sent (out) and received (in)' },
     bothWays('requests'),
   ),
   counter(
     'session_messages',
-    { help: 'Messages that came over reliable sessions and were handled' },
+    { help: 'Messages received and handled over reliable sessions' },
     of('sessionMessagesIn'),
   ),
   counter(
     'session_messages_lost',
     {
-      help: 'Messages that reliable sessions of this node gave up; their reasons are among the dead letters',
+      help: 'Messages abandoned by reliable sessions of this node; dead letters have the reasons',
     },
     of('sessionMessagesLost'),
   ),
-  counter('requests_timed_out', { help: 'Requests without an answer in time' }, of('requestsTimedOut')),
+  counter('requests_timed_out', { help: 'Requests that timed out' }, of('requestsTimedOut')),
   counter(
     'requests_refused',
     { help: 'Requests that this node answered with an error' },
     of('requestsFailedIn'),
   ),
-  counter('handlers_failed', { help: 'Handlers of messages that threw' }, of('handlersFailed')),
+  counter('handlers_failed', { help: 'Message handlers that threw' }, of('handlersFailed')),
   counter(
     'snapshots_elsewhere',
-    { help: 'Snapshots of units of this node that only others keep, since its disk took none' },
+    { help: 'Snapshots stored only on other members because the local write failed' },
     of('snapshotsElsewhere'),
   ),
   counter(
     'snapshots_uncopied',
-    { help: 'Snapshots that no other member has taken a copy of' },
+    { help: 'Snapshots that were not replicated to another member' },
     of('snapshotsUncopied'),
   ),
-  counter('snapshots_failed', { help: 'Snapshots that could not be kept' }, of('snapshotsFailed')),
+  counter('snapshots_failed', { help: 'Snapshots that could not be stored' }, of('snapshotsFailed')),
   counter(
     'dead_letters',
-    { label: 'reason', help: 'Messages that were not delivered, or are not known to be' },
+    { label: 'reason', help: 'Messages that were not delivered, or whose delivery is unknown' },
     byValue('deadLetters', DEAD_LETTER_REASONS),
   ),
   counter(
     'control_frames',
-    { label: 'direction', help: 'Frames on control links: beats, gossip, handshakes' },
+    { label: 'direction', help: 'Frames on control links: heartbeats, gossip, handshakes' },
     bothWays('frames'),
   ),
   counter(
@@ -244,18 +250,18 @@ const TRAFFIC: readonly Metric[] = [
   ),
   counter(
     'gossip_dropped',
-    { label: 'reason', help: 'Membership messages that were not taken, by why' },
+    { label: 'reason', help: 'Membership messages dropped, by reason' },
     byValue('messagesDropped', DROP_REASONS),
   ),
-  gauge('lanes', { label: 'over', help: 'Open data lanes, by what carries them' }, ({ lanes }) => lanes),
+  gauge('lanes', { label: 'over', help: 'Open data connections, by socket type' }, ({ lanes }) => lanes),
   counter(
     'lanes_not_moved',
-    { label: 'reason', help: 'Lanes to peers on this host that stayed on TCP, by why' },
+    { label: 'reason', help: 'Data connections to peers on this host that stayed on TCP, by reason' },
     byValue('lanesNotMoved', WHY_NOT_UNIX),
   ),
-  counter('dials', { help: 'Connections to peers that were tried' }, of('dials')),
-  counter('dials_failed', { help: 'Connections to peers that came to nothing' }, of('dialsFailed')),
-  counter('links_lost', { help: 'Control links that ended' }, of('linksDown')),
+  counter('dials', { help: 'Connection attempts to peers' }, of('dials')),
+  counter('dials_failed', { help: 'Failed connection attempts to peers' }, of('dialsFailed')),
+  counter('links_lost', { help: 'Control connections that closed' }, of('linksDown')),
   gauge(
     'certificate_expiry',
     {
@@ -267,7 +273,7 @@ const TRAFFIC: readonly Metric[] = [
   ),
   counter(
     'connections_rejected',
-    { label: 'reason', help: 'Connections closed because of what came in on them' },
+    { label: 'reason', help: 'Connections closed because of invalid input' },
     byValue('badInput', BAD_INPUT_REASONS),
   ),
 ]
@@ -278,7 +284,7 @@ function isReady({ state: { self, fenced } }: Live): boolean {
   return (self.status === 'up' || self.status === 'weaklyUp') && !fenced
 }
 
-/** Ascending. NaN before the first echo. */
+/** Returns the measured round-trip times in seconds, in ascending order. */
 function roundTrips(watched: Live['watched']): number[] {
   return watched
     .map(({ rttMs }) => rttMs / 1000)

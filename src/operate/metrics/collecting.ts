@@ -1,4 +1,4 @@
-/** The metrics of `catalogue.ts` for `prom-client`, which whoever collects them hands over: it is not installed everywhere. */
+/** Registers the metrics with prom-client. The caller passes the module in, because it is optional. */
 import type { Counter, Gauge, Registry } from 'prom-client'
 import type { Membership } from '../../cluster/membership.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -9,17 +9,17 @@ import { MeteredNode } from './reading.js'
 export type PromClient = typeof import('prom-client')
 
 export interface CollectOptions {
-  /** Where the metrics are registered. Default: a registry of their own. */
+  /** The registry to add the metrics to. Default: a new one. */
   readonly registry?: Registry
 }
 
 export interface Collected {
   readonly registry: Registry
-  /** Takes the metrics of this node out of the registry. Idempotent. */
+  /** Removes this node's metrics from the registry. Idempotent. */
   stop(): void
 }
 
-/** Who is in a registry, by our first metric there: a name is registered once, whatever the number of nodes in this process. */
+/** The nodes of each registry, keyed by its first skein metric. All of them share the metric objects. */
 const collected = new WeakMap<object, Set<MeteredNode>>()
 
 export function collectWith(client: PromClient, cluster: Membership, options: CollectOptions): Collected {
@@ -38,7 +38,7 @@ export function collectWith(client: PromClient, cluster: Membership, options: Co
 
 const UNITS: Readonly<Record<Unit, string>> = { s: '_seconds', By: '_bytes' }
 
-/** By OpenTelemetry's rules for names in Prometheus, so that both ways lead to the same one. */
+/** Follows OpenTelemetry's mapping to Prometheus, so that both exporters produce the same names. */
 export function prometheusName({ name, unit, kind }: Pick<Metric, 'name' | 'unit' | 'kind'>): string {
   return `${name.replaceAll('.', '_')}${unit === undefined ? '' : UNITS[unit]}${kind === 'counter' ? '_total' : ''}`
 }
@@ -53,14 +53,14 @@ function nodesIn(registry: Registry): Set<MeteredNode> | undefined {
 function register(client: PromClient, registry: Registry): Set<MeteredNode> {
   const taken = NAMES.find((name) => registry.getSingleMetric(name) !== undefined)
   if (taken !== undefined)
-    throw new InvalidOptionError('registry', taken, 'a registry without metrics by the names of skein')
+    throw new InvalidOptionError('registry', taken, 'a registry in which no other metric has this name')
   const nodes = new Set<MeteredNode>()
   const [first] = METRICS.map((metric) => make(client, metric, registry, nodes))
   collected.set(first!, nodes)
   return nodes
 }
 
-/** A node once, also where its management server and the application both collect it. */
+/** Deduplicates a node that both the application and its management server collect. */
 function distinct(nodes: ReadonlySet<MeteredNode>): Iterable<MeteredNode> {
   return new Map([...nodes].map((node) => [node.cluster, node])).values()
 }

@@ -1,5 +1,5 @@
 /**
- * `skein/prometheus`: what a node knows of its cluster, as metrics of `prom-client`.
+ * `skein/prometheus`: exports a node's metrics through `prom-client`.
  *
  * ```ts
  * const { registry } = collectCluster(cluster)

@@ -1,9 +1,9 @@
-/** Every value that a label may have. Whatever peers send, there are never more series than these lists have entries. */
+/** The fixed sets of label values, which bound the number of series. */
 import type { AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { DropReason, QuarantineCause } from '../../core/model/model.js'
 import type { DeadLetterReason } from '../../messaging/messaging.js'
 
-/** The keys of an object that has one for each member of a union: the compiler sees to it that none is missing. */
+/** Lists the members of a union. The compiler checks that none is missing. */
 function all<T extends string>(names: Readonly<Record<T, 0>>): readonly T[] {
   return Object.keys(names) as T[]
 }

@@ -1,4 +1,4 @@
-/** What a metric is, whoever exports it. */
+/** Exporter-independent metric definitions. */
 import type { Counters, Live, MeteredNode, Reading } from './reading.js'
 
 export type Unit = 's' | 'By'
@@ -12,20 +12,20 @@ export interface Metric {
   readonly kind: 'gauge' | 'counter'
   readonly unit: Unit | undefined
   readonly help: string
-  /** Besides those that name the node; at most one. */
+  /** An optional label in addition to those that identify the node. */
   readonly label: string | undefined
-  /** Undefined where there is nothing to say now. */
+  /** Returns undefined if the metric is currently absent. */
   read(reading: Reading): Values | undefined
 }
 
 type Described = Pick<Metric, 'help'> & Partial<Pick<Metric, 'unit' | 'label'>>
 
-/** How something is now; not told of a node that has closed. */
+/** Defines a gauge, which is absent once the node has closed. */
 export function gauge(name: string, about: Described, of: (live: Live) => Values | undefined): Metric {
   return metric('gauge', name, about, ({ live }) => live && of(live))
 }
 
-/** What has happened since the node started. */
+/** Defines a counter that starts with the node. */
 export function counter(name: string, about: Described, of: (counters: Counters) => Values): Metric {
   return metric('counter', name, about, ({ counters }) => of(counters))
 }
@@ -34,12 +34,14 @@ export function metric(kind: Metric['kind'], name: string, about: Described, rea
   return { name: `skein.${name}`, kind, unit: undefined, label: undefined, ...about, read }
 }
 
-/** Counters named `<prefix>.<value>`, with a zero for whatever has not happened: a rise from nothing to one is not seen as one. */
+/**
+ * Reads the counters `<prefix>.<value>`. Missing ones are 0, because `rate()` ignores a series' first sample.
+ */
 export function byValue(prefix: string, values: readonly string[]): (counters: Counters) => Values {
   return (counters) => Object.fromEntries(values.map((value) => [value, counters[`${prefix}.${value}`] ?? 0]))
 }
 
-/** Hands out the values of a metric on one node, each with all its labels. */
+/** Calls back with each sample of a metric on one node. */
 export function eachValue(
   { label, read }: Metric,
   node: MeteredNode,

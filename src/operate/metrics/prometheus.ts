@@ -1,4 +1,4 @@
-/** `collectCluster`, for those who have installed `prom-client`. */
+/** The entry point for applications that have installed `prom-client`. */
 import * as client from 'prom-client'
 import type { Membership } from '../../cluster/membership.js'
 import { spellingOf } from '../../options/spelling.js'
@@ -7,11 +7,11 @@ import { type Collected, type CollectOptions, collectWith } from './collecting.j
 const spelling = spellingOf<CollectOptions>({ registry: true })
 
 /**
- * Registers the metrics of a node. They are computed when the registry is read; nothing is done per message. Each has the labels
- * `skein_cluster` and `skein_node`, the address that the node advertises, so that several nodes may share a registry. After the node
- * has closed its counters stay, and `skein_ready` is 0, until `stop`.
+ * Registers a node's metrics. They are computed on each scrape, at no cost per message. Each has the labels
+ * `skein_cluster` and `skein_node` (the advertised address), so several nodes can share a registry. After the
+ * node closes, its counters remain and `skein_ready` is 0 until you call `stop`.
  *
- * Throws `ERR_SKEIN_INVALID_OPTION` where the registry has metrics of others by these names; then it is as it was.
+ * Throws `ERR_SKEIN_INVALID_OPTION`, and changes nothing, if the registry has other metrics with these names.
  */
 export function collectCluster(cluster: Membership, options: CollectOptions = {}): Collected {
   spelling(options)

@@ -1,4 +1,4 @@
-/** What metrics are computed from: one look at a node, shared by all of them in one scrape. */
+/** Takes the snapshot of a node from which all metrics of one scrape are computed. */
 
 import type { DetectionReport } from '../../cluster/detection/report.js'
 import type { AuthorityFacts } from '../../cluster/diagnostics/authority-facts.js'
@@ -14,7 +14,7 @@ const MISSING_PEERS_MAX = 64
 
 export type Counters = Readonly<Record<string, number>>
 
-/** What a node says while it runs. Once it has closed only its counters still tell the truth. */
+/** The data that is available only while the node runs. */
 export interface Live {
   readonly state: ClusterState
   readonly health: ReturnType<Membership['health']>
@@ -25,7 +25,7 @@ export interface Live {
   readonly detection: DetectionReport
   readonly queuedBytes: ReturnType<Membership['queuedBytes']>
   readonly lanes: LaneFacts
-  /** Those that this node watches. */
+  /** The peers that this node monitors. */
   readonly watched: readonly PeerStatus[]
 }
 
@@ -36,19 +36,19 @@ export interface Reading {
 
 /** A node whose metrics are collected. */
 export class MeteredNode {
-  /** Which node the figures are of; neither value changes or comes from a peer. */
+  /** Constant labels that identify the node. */
   readonly labels: Readonly<Record<string, string>>
   readonly cluster: Membership
   private everMissing: readonly string[] = []
   private closed = false
   private reading: Reading | undefined
 
-  /** Labels begin with `skein`: plain `cluster` and `node` often name machines already. `separator`: what names are joined by. */
+  /** Labels have the prefix `skein`, because `cluster` and `node` often clash with infrastructure labels. */
   constructor(cluster: Membership, separator: '_' | '.') {
     const { cluster: name, self } = cluster.state
     this.cluster = cluster
     this.labels = {
-      // Each centre has a leader, and all else that rules about one cluster count.
+      // Each data centre has its own leader, so alerts must treat it as a separate cluster.
       [`skein${separator}cluster`]: self.dataCenter === undefined ? name : `${name}/${self.dataCenter}`,
       [`skein${separator}node`]: formatAddress(self.address),
     }
@@ -57,7 +57,7 @@ export class MeteredNode {
     })
   }
 
-  /** The same one until the turn is over: a scrape asks for all metrics at once. */
+  /** Caches the snapshot until the next microtask, because a scrape reads all metrics synchronously. */
   read(): Reading {
     if (this.reading === undefined) {
       this.reading = this.look()

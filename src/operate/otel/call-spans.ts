@@ -1,4 +1,4 @@
-/** The context of a trace goes out with messages and streams, and handlers run in the one that has come. */
+/** Propagates the trace context with messages and streams, and runs handlers in the received context. */
 import {
   type Context,
   context,
@@ -14,14 +14,14 @@ import type { Conventions } from './conventions.js'
 import { OpenSpans } from './open-spans.js'
 import { headersOf } from './trace-headers.js'
 
-/** Those that have not been stopped. */
+/** The active instances. */
 const tracing = new Set<CallSpans>()
 
-/** Nodes keep it. So it is one for all: it does nothing while nobody traces, and serves whoever begins again. */
+/** Nodes never remove this interceptor, so all instances share it. It does nothing while none is active. */
 const INTERCEPTOR: Interceptor = (call, next) => {
   if (tracing.size === 0) return next()
   if (call.direction === 'in') return handle(call, next)
-  // That of a request is its own span's, which begins behind all interceptors.
+  // A request carries the context of its client span, which starts after the interceptors.
   if (call.kind !== 'request') Object.assign(call.headers, headersOf(context.active(), call.headers))
   return next()
 }
@@ -37,7 +37,7 @@ export class CallSpans {
     FOR_NEW_NODES.add(INTERCEPTOR)
   }
 
-  /** Returns the context with the span of a handler. */
+  /** Starts a handler's span, and returns the context that contains it. */
   begin(call: Call, parent: Context): Context {
     const { kind, topic, peer } = call
     const isMessage = kind === 'message'
@@ -61,7 +61,7 @@ export class CallSpans {
 }
 
 function handle(call: Call, next: () => unknown): unknown {
-  // Not from the active context: that is of whoever happened to open the connection.
+  // Start from the root, because the active context belongs to the code that opened the connection.
   let within = propagation.extract(ROOT_CONTEXT, call.headers)
   if (trace.getSpanContext(within) !== undefined)
     for (const spans of tracing) within = spans.begin(call, within)
@@ -78,7 +78,7 @@ function handle(call: Call, next: () => unknown): unknown {
   }
 }
 
-/** The handler of a stream goes on for as long as it is asked for chunks. */
+/** Ends the span now or, for a stream, when the iteration ends. */
 function conclude(call: Call, within: Context, result: unknown): unknown {
   const chunks = result as AsyncIterable<unknown> | undefined
   if (call.kind === 'stream' && typeof chunks?.[Symbol.asyncIterator] === 'function')
@@ -87,7 +87,7 @@ function conclude(call: Call, within: Context, result: unknown): unknown {
   return result
 }
 
-/** The body of a generator runs in the context of whoever asks it. */
+/** Restores the context for each step, because a generator runs in its consumer's context. */
 function chunksWithin(call: Call, within: Context, chunks: AsyncIterable<unknown>): AsyncIterable<unknown> {
   let iterator: AsyncIterator<unknown> | undefined
   const step = async (how: 'next' | 'return'): Promise<IteratorResult<unknown>> => {

@@ -1,6 +1,6 @@
 /**
- * Names and attributes of the spans of calls, by OpenTelemetry's semantic conventions. Those for RPC have changed, and say how to follow: a name
- * that was released stays until `OTEL_SEMCONV_STABILITY_OPT_IN` asks for the new one.
+ * Span names and attributes that follow OpenTelemetry's semantic conventions. The RPC conventions have
+ * changed, so released names stay until `OTEL_SEMCONV_STABILITY_OPT_IN` selects the new ones.
  */
 import type { Attributes } from '@opentelemetry/api'
 
@@ -13,7 +13,7 @@ export class Conventions {
   readonly #isNamedByMethod: boolean
   readonly #system: Attributes
 
-  /** `optIn` is the value of that variable: words with commas between them. */
+  /** `optIn` is the comma-separated value of `OTEL_SEMCONV_STABILITY_OPT_IN`. */
   constructor(optIn = '') {
     const words = optIn.split(',').map((word) => word.trim())
     const isBoth = words.includes('rpc/dup')
@@ -22,7 +22,7 @@ export class Conventions {
     this.#system = { 'rpc.system.name': 'skein', ...(isNewOnly ? {} : { 'rpc.system': 'skein' }) }
   }
 
-  /** Of a request or a stream, at either end. */
+  /** Names the client or server span of a request or stream. */
   rpc(verb: 'request' | 'handle', topic: string): SpanNaming {
     return {
       name: this.#isNamedByMethod ? `${topic}` : `${verb} ${topic}`,
@@ -30,7 +30,7 @@ export class Conventions {
     }
   }
 
-  /** Of the handler of a message. Each system names its operations itself; their types are the same for all. */
+  /** Names the span of a message handler. */
   message(topic: string): SpanNaming {
     return {
       name: `handle ${topic}`,

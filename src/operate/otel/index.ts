@@ -1,5 +1,5 @@
 /**
- * `skein/otel`: metrics and spans for OpenTelemetry. Nothing but its API is imported; without an SDK all of it does nothing.
+ * `skein/otel`: metrics and spans for OpenTelemetry. Without a registered SDK, nothing is recorded.
  *
  * ```ts
  * traceClusters()

@@ -1,4 +1,6 @@
-/** The metrics of `skein/prometheus` as observable instruments: `skein.members` is `skein_members` there. */
+/**
+ * Exports a node's metrics to OpenTelemetry. `skein.members` corresponds to `skein_members` in Prometheus.
+ */
 
 import {
   type BatchObservableCallback,
@@ -17,7 +19,7 @@ import { MeteredNode } from '../metrics/reading.js'
 import { rpcDurations } from './rpc-durations.js'
 
 export interface MeterOptions {
-  /** Default: the global one, which must have been registered before. */
+  /** Default: the global provider, which must already be registered. */
   readonly meterProvider?: MeterProvider
   /**
    * Records `rpc.client.call.duration` and `rpc.server.call.duration` for each request. This adds an
@@ -27,15 +29,16 @@ export interface MeterOptions {
 }
 
 export interface Metered {
-  /** Ends the observation. Idempotent. */
+  /** Stops recording. Idempotent. */
   stop(): void
 }
 
 const spelling = spellingOf<MeterOptions>({ meterProvider: true, rpcDurations: true })
 
 /**
- * Observes a node whenever the SDK collects; nothing is done per message. Each value has the attributes `skein.cluster` and `skein.node`, the
- * address that the node advertises. After the node has closed its counters stay, and `skein.ready` is 0, until `stop`.
+ * Reports a node's metrics whenever the SDK collects, and records request durations (see `rpcDurations`).
+ * Each value has the attributes `skein.cluster` and `skein.node` (the advertised address). After the node
+ * closes, its counters remain and `skein.ready` is 0 until you call `stop`.
  */
 export function meterCluster(cluster: Membership, options: MeterOptions = {}): Metered {
   spelling(options)

@@ -1,11 +1,11 @@
-/** Spans that tell what a node goes through: while one of them is open, it gets the node's events. */
+/** Spans for joins, leaves and outages. The node's events are attached to its open spans. */
 import type { Attributes, Span, Tracer } from '@opentelemetry/api'
 import type { DiagnosticsMessage, ShellEvent, ShellEventType } from '../../cluster/events/events.js'
 import type { JoinTrace } from '../../cluster/events/tracing.js'
 import { eventText } from '../../cluster/text/events.js'
 import type { Uid, UniqueAddress } from '../../core/model/address.js'
 
-/** What may come thousands of times, and would push the rest out of a span, which holds 128 events by default. */
+/** Frequent events are skipped, because a span holds only 128 events by default. */
 const TOO_MANY: ReadonlySet<ShellEventType> = new Set([
   'broadcast',
   'broadcastsMissed',
@@ -17,7 +17,7 @@ const TOO_MANY: ReadonlySet<ShellEventType> = new Set([
   'metadataChanged',
 ])
 
-/** A time in which members are unreachable, as one node sees it. */
+/** A period in which a node sees unreachable members. */
 interface Outage {
   readonly span: Span
   readonly unreachable: Set<Uid>
@@ -29,7 +29,7 @@ export class NodeSpans {
 
   constructor(private readonly tracer: Tracer) {}
 
-  /** A span with the node's events, until the caller ends it. */
+  /** Starts a span that collects the node's events. The caller must end it. */
   begin(name: string, node: JoinTrace, subject?: UniqueAddress): Span {
     const attributes = { ...attributesOf(node), ...(subject && { 'skein.member.node_id': subject.nodeId }) }
     const span = this.tracer.startSpan(name, { attributes })
@@ -48,7 +48,7 @@ export class NodeSpans {
     this.follow(uid, event)
   }
 
-  /** Ends what it has begun itself. */
+  /** Ends the outage spans. */
   end(): void {
     for (const { span } of this.outages.values()) span.end()
     this.outages.clear()
@@ -71,7 +71,7 @@ export class NodeSpans {
     if (spans.size === 0 || isLast(event)) this.open.delete(uid)
   }
 
-  /** An outage ends when everybody is reachable again or removed, or with the node. */
+  /** An outage ends when all its members have recovered or were removed, or when the incarnation ends. */
   private follow(uid: Uid, event: ShellEvent): void {
     const outage = this.outages.get(uid)
     if (outage === undefined) return
@@ -86,7 +86,7 @@ export class NodeSpans {
   }
 }
 
-/** Nothing more is told under this uid: the node has ended, or goes on as another incarnation. */
+/** True for the last event of an incarnation. */
 function isLast({ type }: ShellEvent): boolean {
   return type === 'closed' || type === 'rejoining'
 }

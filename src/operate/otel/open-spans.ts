@@ -1,4 +1,4 @@
-/** Spans that have begun, so that all can be ended when tracing stops. */
+/** Tracks open spans, so that they can be ended when tracing stops. */
 import { type Span, SpanStatusCode } from '@opentelemetry/api'
 import { isSkeinError } from '../../errors.js'
 import { textOf } from '../../messaging/failures.js'
@@ -19,7 +19,7 @@ export class OpenSpans {
     span.setStatus({ code: SpanStatusCode.ERROR, message })
   }
 
-  /** Harmless a second time. */
+  /** Idempotent. */
   end(call: unknown): void {
     this.spans.get(call)?.end()
     this.spans.delete(call)

@@ -1,4 +1,4 @@
-/** Spans of what takes time in a cluster, made from what skein tells on `node:diagnostics_channel`. */
+/** Creates spans from the events that skein publishes on `node:diagnostics_channel`. */
 import diagnostics, { type TracingChannel } from 'node:diagnostics_channel'
 import { context, type Span, SpanKind, type Tracer, type TracerProvider, trace } from '@opentelemetry/api'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
@@ -14,21 +14,22 @@ import { OpenSpans } from './open-spans.js'
 import { headersOf } from './trace-headers.js'
 
 export interface TraceOptions {
-  /** Default: the global one. */
+  /** Default: the global provider. */
   readonly tracerProvider?: TracerProvider
 }
 
 export interface Traced {
-  /** Ends the spans that are open, and begins no more. Idempotent. */
+  /** Ends open spans and stops tracing. Idempotent. */
   stop(): void
 }
 
 const spelling = spellingOf<TraceOptions>({ tracerProvider: true })
 
 /**
- * Traces every node of this process, from now on: call it before `joinCluster`. There is a span for each join, leave and request, and
- * one for each time in which members are unreachable, with the downing decisions as its events. The active context goes along with
- * requests, messages and streams, by the propagator that is registered, and their handlers run in spans of that trace.
+ * Traces all nodes of this process. Call it before `joinCluster`. It creates a span for each join, leave and
+ * request, and for each period with unreachable members, with downing decisions as span events. The
+ * registered propagator carries the context with requests, messages and streams, so handlers join the
+ * caller's trace.
  */
 export function traceClusters(options: TraceOptions = {}): Traced {
   spelling(options)
@@ -53,7 +54,7 @@ export function traceClusters(options: TraceOptions = {}): Traced {
   }
 }
 
-/** A span for each call on a channel, until its promise has settled. Returns what ends all that. */
+/** Creates a span for each call on a tracing channel. Returns a function that unsubscribes. */
 function follow<T extends JoinTrace | LeaveTrace | RequestTrace>(
   channel: TracingChannel<T, T>,
   begin: (call: T) => Span,
@@ -73,7 +74,7 @@ function follow<T extends JoinTrace | LeaveTrace | RequestTrace>(
   }
 }
 
-/** Its context is sent along, where users' code answers. */
+/** Starts a client span, and propagates its context for application topics. */
 function requestSpan(tracer: Tracer, conventions: Conventions, request: RequestTrace): Span {
   const { from, to, topic, headers } = request
   const { name, attributes } = conventions.rpc('request', topic)
@@ -87,7 +88,7 @@ function requestSpan(tracer: Tracer, conventions: Conventions, request: RequestT
       'skein.peer.node_id': to.nodeId,
     },
   })
-  // What is no topic is refused a moment later, and its sender told; a throw here would end the process.
+  // The request itself rejects an invalid topic. Throwing in a channel subscriber would crash the process.
   if (typeof topic !== 'string' || !isOfUsers(topic)) return span
   const added = headersOf(trace.setSpan(context.active(), span), headers)
   if (added !== undefined) request.headers = { ...headers, ...added }

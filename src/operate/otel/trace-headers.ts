@@ -1,10 +1,10 @@
-/** A context as headers, by the propagator that is registered. */
+/** Encodes a trace context as message headers, using the registered propagator. */
 import { type Context, diag, propagation } from '@opentelemetry/api'
 import { encodeHeaders, type MessageHeaders } from '../../messaging/headers.js'
 
 /**
- * What is to be added to `given`; undefined for nothing. Tracing makes no call fail: where there is no room baggage stays behind, and then the rest.
- * Headers that are wrong in themselves are left as they are, for their sender to be told.
+ * Returns the headers to add to `given`, if any. Tracing must not make a call fail: if the headers would
+ * exceed their limits, it omits the baggage, and then the whole context. It adds nothing to invalid headers.
  */
 export function headersOf(sent: Context, given: MessageHeaders | undefined): MessageHeaders | undefined {
   const all = injected(sent)
@@ -13,7 +13,7 @@ export function headersOf(sent: Context, given: MessageHeaders | undefined): Mes
   const bare = injected(propagation.deleteBaggage(sent))
   const fits = areSound({ ...given, ...bare })
   diag.warn(
-    `skein: a message goes without ${fits ? 'baggage' : 'trace context'}, for which its headers have no room`,
+    `skein: a message is sent without ${fits ? 'baggage' : 'trace context'} because of the header limits`,
   )
   return fits ? bare : undefined
 }

@@ -1,4 +1,4 @@
-/** Who watches a node hears what happens there, whether it reads in time or not. */
+/** Event delivery to fast and slow watchers. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { EventHub } from '../../../src/cluster/events/hub.js'
 import { follow } from '../../../src/operate/control-socket/client.js'
@@ -19,7 +19,7 @@ beforeEach(() => {
 
 afterEach(() => doors.end())
 
-it('tells the events of its own node, in the form of the lines of an agent', async () => {
+it('sends only the events of its own node, in the JSON format of the agent', async () => {
   const door = await doors.open({ state: aState([self]) }, { watchIntervalMs: 5 })
   const items = follow(door.path)
   expect((await items.next()).value).toMatchObject({ state: { cluster: 'orders' } })
@@ -36,7 +36,7 @@ it('tells the events of its own node, in the form of the lines of an agent', asy
   expect((await items.next()).value).toMatchObject({ closed: { reason: 'left' } })
 })
 
-it('keeps the newest for who does not read, counts the others, and stops listening', () => {
+it('keeps the newest events for a slow client, counts the rest, and unsubscribes', () => {
   const feed = new SocketEventFeed(self.uid, 2)
   const hub = hubOf()
   for (const _ of [1, 2]) {

@@ -13,7 +13,7 @@ function read(pieces: readonly Uint8Array[], lineBytesMax: number): { lines: str
   return { lines, tooLong: reader.isTooLong }
 }
 
-it('lines are the same however the bytes are cut into pieces, up to the first that is too long', () => {
+it('lines do not depend on chunk boundaries, up to the first that is too long', () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'é', '🪿', '"', '\n'), maxLength: 60 })
   fc.assert(
     fc.property(text, fc.array(fc.nat(80)), fc.nat(12), (content, cuts, lineBytesMax) => {

@@ -1,4 +1,4 @@
-/** What a look at a socket must not do to a process whose packages lie behind links, as pnpm installs them. */
+/** Inspecting a socket must not break imports of symlinked packages, as pnpm installs them. */
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -14,7 +14,7 @@ beforeEach(() => {
 
 afterEach(() => doors.end())
 
-/** A node whose beats a test makes. */
+/** A node whose heartbeats the test injects. */
 class Beating {
   readonly listeners = new Set<BeatListener>()
   readonly cluster: Partial<Membership> = {
@@ -42,7 +42,7 @@ class Beating {
   }
 }
 
-it('sends beats in batches, with the names of their members, and listens no longer than its client', async () => {
+it('sends heartbeats in batches with member names, until the client disconnects', async () => {
   const node = new Beating()
   const door = await doors.open(node.cluster, { recordIntervalMs: 5 })
   const batches = record(door.path)
@@ -65,7 +65,7 @@ it('counts what a client has not read in time, and keeps the rest', async () => 
   expect(reply.ok && reply.beats?.events).toHaveLength(3)
 })
 
-it('tells who records how the node has ended', async () => {
+it('sends the close reason to a recording client', async () => {
   const door = await doors.open(new Beating().cluster)
   const batches = record(door.path)
   await batches.next()

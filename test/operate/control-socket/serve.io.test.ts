@@ -1,4 +1,4 @@
-/** The public door: a service lets the command line reach its own node. */
+/** `serveControl` makes an embedded node available to the command line. */
 import { existsSync, rmSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { serveControl } from '../../../src/index.js'
@@ -24,7 +24,7 @@ afterEach(async () => {
 })
 
 describe('serveControl', () => {
-  it('is found where the commands look, and goes with the node', async () => {
+  it('creates a discoverable socket, and removes it when the node closes', async () => {
     const [first] = await nodes.form(2)
     const { path } = await serveControl(first!)
     expect(socketPaths()).toEqual([path])
@@ -41,7 +41,7 @@ describe('serveControl', () => {
     expect(last).toMatchObject({ closed: { reason: 'closed' } })
   })
 
-  it('downs by name, leaves who has come back alone, and lets members leave', async () => {
+  it('downs by name, spares a reachable member, and starts a leave', async () => {
     const [first, second, third] = await nodes.form(3)
     const { path } = await serveControl(first!)
     await expect(ask(path, { cmd: 'down', node: 'n2', onlyUnreachable: true })).rejects.toMatchObject({

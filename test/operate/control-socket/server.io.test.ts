@@ -22,11 +22,11 @@ function state(change: Partial<ClusterState> = {}): ClusterState {
   return aState([MEMBER], change)
 }
 
-/** Large enough that no kernel takes many of them for a client that does not read. */
+/** Large enough that a few replies fill the kernel's socket buffer. */
 const LARGE = state({ members: Array.from({ length: 2000 }, () => MEMBER) })
 
 describe('a control socket', () => {
-  it('is for its owner only, answers in order, and goes when it is closed', async () => {
+  it('is private, replies in order, and is removed on close', async () => {
     const door = await doors.open({ state: state(), self: MEMBER, counters: () => ({ a: 1 }) })
     expect(statSync(door.path).mode & 0o777).toBe(0o600)
     const client = doors.client(door)
@@ -47,7 +47,7 @@ describe('a control socket', () => {
     await expect(ask(door.path, { cmd: 'state' })).rejects.toMatchObject({ code: 'ERR_NOT_JOINED' })
   })
 
-  it('takes requests in pieces, and a last one whose end is the end of the connection', async () => {
+  it('accepts fragmented requests, and a request followed by a half-close', async () => {
     const door = await doors.open({ state: state() })
     const client = doors.client(door)
     const line = request('state')
@@ -89,14 +89,14 @@ describe('bad input ends its connection with a reason, and nothing else', () => 
     await client.ended()
   })
 
-  it('a request at the bound is taken', async () => {
+  it('a request at the size limit is accepted', async () => {
     const door = await doors.open({ state: state() })
     const shortest = request('state', { pad: '' }).length - 1
     const line = request('state', { pad: 'x'.repeat(CONTROL_LIMITS.requestBytesMax - shortest) })
     expect(await doors.client(door).send(line).reply()).toMatchObject({ ok: true })
   })
 
-  it('arguments of any type are refused, and the connection goes on', async () => {
+  it('arguments of the wrong type are refused, and the connection stays open', async () => {
     const door = await doors.open({ state: state() })
     const client = doors.client(door)
     for (const node of [undefined, null, 7, { uid: MEMBER.uid }]) {
@@ -108,8 +108,8 @@ describe('bad input ends its connection with a reason, and nothing else', () => 
   })
 })
 
-describe('a client cannot hold the node up', () => {
-  it('by many connections: one more than the bound is told and closed', async () => {
+describe('a client cannot block the node', () => {
+  it('by many connections: those over the limit are refused', async () => {
     const door = await doors.open({ state: state() }, { connectionsMax: 2 })
     const clients = [doors.client(door), doors.client(door)]
     for (const client of clients) await client.send(request('state')).reply()
@@ -188,7 +188,7 @@ describe('following a view', () => {
     expect((await items.next()).done).toBe(true)
   })
 
-  it('ends without a word when the agent does', async () => {
+  it('ends without a close reason if the socket closes', async () => {
     const door = await doors.open({ state: state() })
     const items = follow(door.path)
     await items.next()
@@ -196,7 +196,7 @@ describe('following a view', () => {
     expect((await items.next()).done).toBe(true)
   })
 
-  it('makes what others say of themselves harmless to a terminal', async () => {
+  it('replaces control characters in member data', async () => {
     const hostile = { ...MEMBER, nodeId: 'n1\x1b[2J\x07\n' }
     const door = await doors.open({ state: state({ self: hostile }) })
     const { state: seen } = await ask(door.path, { cmd: 'state' })

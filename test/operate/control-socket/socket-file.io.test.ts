@@ -124,12 +124,12 @@ describe('a socket', () => {
     expect(socketPaths()).toEqual([former.path, path, join(folder!, 'n2-00000000.sock')].sort())
   })
 
-  it('is taken over at a path of its own when it is abandoned, and not while somebody listens', async () => {
+  it('replaces a stale socket at an explicit path, but not a live one', async () => {
     const path = join(home, 'c')
     await abandoned(path)
     const first = await door(path)
     expect(await ask(path, { cmd: 'who' })).toMatchObject({ ok: true })
-    await expect(door(path)).rejects.toThrow(/somebody listens at .* choose another path/)
+    await expect(door(path)).rejects.toThrow(/another process is listening at .* choose another path/)
     first.close()
     await door(path)
     // Closing again must not take the successor's socket away.
@@ -140,11 +140,11 @@ describe('a socket', () => {
   it('replaces no other file', async () => {
     const path = join(home, 'notes.txt')
     writeFileSync(path, 'mine')
-    await expect(door(path)).rejects.toThrow(/is no socket; it was left as it is/)
+    await expect(door(path)).rejects.toThrow(/is not a socket; choose another path/)
     expect(readFileSync(path, 'utf8')).toBe('mine')
   })
 
-  it('says why it cannot be where it is wanted, and leaves nothing behind', async () => {
+  it('reports an unusable path, and leaves no files', async () => {
     await expect(door(join(home, 'none/c'))).rejects.toMatchObject({ code: 'ERR_SKEIN_CONTROL' })
     await expect(door(join(home, 'x'.repeat(100)))).rejects.toThrow(/at most 10\d bytes/)
     expect(readdirSync(home)).toEqual([])

@@ -1,4 +1,4 @@
-/** A control socket in a folder of its own, and a client that sends what it is told to, byte for byte. */
+/** Test helpers: an isolated control socket and a raw client. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -28,7 +28,7 @@ export function useFolder(folder: string): () => void {
   }
 }
 
-/** The lines of one connection, in order. It reads only while somebody waits for a reply. */
+/** Reads replies only on demand, so that tests can cause backpressure. */
 export class RawClient {
   readonly socket: Socket
   readonly #chunks: AsyncIterator<string, undefined>

@@ -1,6 +1,6 @@
 /**
- * The command line in processes that take themselves for Windows. The name of a pipe is here that of a Unix socket in the folder where they
- * run, and removing that is what Windows does when its process ends.
+ * Runs the command line with `process.platform` set to win32. A Unix socket in the working directory stands
+ * in for the named pipe, and the test removes it when its process ends, as Windows would.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -14,7 +14,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 
 const CLI = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
 
-/** Node's own modules are loaded first, and so know better. */
+/** Node's own modules load first, so they see the real platform. */
 const PRETENCE = `
   for (const name of ['child_process', 'fs/promises', 'net', 'os', 'tty']) require('node:' + name)
   Object.defineProperty(process, 'platform', { value: 'win32' })
@@ -51,7 +51,7 @@ async function startAgent(): Promise<string> {
   return printed
 }
 
-test('an agent runs on net, is found by its note, and leaves without a signal', async () => {
+test('an agent runs on net, is found by its marker file, and leaves without a signal', async () => {
   expect(await startAgent()).toContain('"transport":"net"')
   expect(notes()).toEqual([expect.stringMatching(/host_1-[0-9a-f]{8}\.sock$/)])
   expect((await skein('members')).stdout).toContain('host:1')
@@ -61,13 +61,13 @@ test('an agent runs on net, is found by its note, and leaves without a signal', 
   expect(notes()).toEqual([])
 })
 
-test('the note of a killed agent is removed, and a file that is no note is neither followed nor removed', async () => {
+test('a stale marker file is removed, and other files are neither followed nor removed', async () => {
   await startAgent()
   agent!.kill('SIGKILL')
   await once(agent!, 'exit')
   unlinkSync(join(folder, readFileSync(notes()[0]!, 'utf8')))
   const other = join(folder, 'skein', 'other.sock')
   writeFileSync(other, '\\\\.\\pipe\\other')
-  await expect(skein('members')).rejects.toThrow('no agent of this user runs here')
+  await expect(skein('members')).rejects.toThrow('no running node found')
   expect(notes()).toEqual([other])
 })

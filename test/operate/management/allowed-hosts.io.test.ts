@@ -1,4 +1,4 @@
-/** By which names a server may be asked. */
+/** Validation of the Host header. */
 import { request } from 'node:http'
 import { Command } from 'commander'
 import { expect, onTestFinished, test } from 'vitest'
@@ -11,7 +11,7 @@ import { AllowedHosts } from '../../../src/operate/management/allowed-hosts.js'
 import { resolveManagementOptions } from '../../../src/operate/management/options.js'
 import { QUICK } from '../../cluster/support.js'
 
-/** No address by its form, and yet the system takes it for 127.0.0.1 without asking a name server. */
+/** Not an IP literal, but resolves to 127.0.0.1 without DNS. */
 const NAME = '0x7f000001'
 
 function allows(options: object, header: string | undefined): boolean {
@@ -45,7 +45,7 @@ test.each([
     expect(allows({ listen }, header)).toBe(false)
 })
 
-test('a server for other machines takes every name until it is given a list', () => {
+test('a non-loopback server accepts any name unless it has a list', () => {
   const service = 'orders-0.orders.shop.svc.cluster.local:7626'
   const listen = '0.0.0.0:7626'
   expect(allows({ listen }, service)).toBe(true)
@@ -73,7 +73,7 @@ test('an agent takes names by a flag', () => {
   expect(entranceFault(read(flag, 'a'))).toContain('goes with --management')
 })
 
-test('the names that discovery has are allowed, since other nodes ask by them', async () => {
+test('discovered names are allowed, because other nodes use them', async () => {
   const [port] = await freePorts(1)
   let isLooked = () => {}
   const looked = new Promise<void>((resolve) => {

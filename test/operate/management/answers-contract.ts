@@ -1,4 +1,4 @@
-/** What every host answers to requests that are as they should be, or nearly. */
+/** The request and response contract of both HTTP servers. */
 import { Counter, Registry } from 'prom-client'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
@@ -18,7 +18,7 @@ export function describeAnswers(host: HostChoice): void {
   beforeAll(async () => {
     all = await nodes.form(3)
     first = all[0]!
-    // Up is not yet agreed on: until then what is asked twice may differ.
+    // Wait for convergence, so that repeated requests return the same state.
     await waitFor(() => all.every(({ state }) => state.converged))
     server = await servers.open(first)
   })
@@ -88,7 +88,7 @@ export function describeAnswers(host: HostChoice): void {
       }
     })
 
-    test('nothing is for other sites to keep, guess or frame', async () => {
+    test('headers prevent caching, sniffing and framing', async () => {
       expect((await ask('/cluster/members')).headers).toMatchObject({
         'cache-control': 'no-store',
         'x-content-type-options': 'nosniff',
@@ -105,7 +105,7 @@ export function describeAnswers(host: HostChoice): void {
         headers: { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json', ...headers },
       })
 
-    test('nothing without the token', async () => {
+    test('requires the token', async () => {
       for (const authorization of ['', 'Bearer', `Bearer ${TOKEN}x`, `Basic ${TOKEN}`, TOKEN])
         expect(await post('/cluster/down', { node: 'n2' }, { authorization })).toMatchObject({
           status: 401,
@@ -132,19 +132,19 @@ export function describeAnswers(host: HostChoice): void {
       [400, { node: 'n2', onlyUnreachable: 'yes' }, {}],
       [404, { node: 'n7' }, {}],
       [409, { node: 'n2', onlyUnreachable: true }, {}],
-    ])('nothing by mistake: %i for %j %j', async (status, body, headers) => {
+    ])('rejects invalid requests: %i for %j %j', async (status, body, headers) => {
       expect(await post('/cluster/down', body, headers)).toMatchObject({ status })
       expect(first.state.members).toHaveLength(3)
     })
 
-    test('downs, and lets leave; the log has who asked', async () => {
+    test('downs a member, starts a leave, and logs the caller', async () => {
       const { lines, logger } = recordingLogger()
       server = await servers.open(first, { options: { logger } })
       for (const _ of [1, 2, 3]) await post('/cluster/leave', { node: 'n3' }, { authorization: 'none' })
       expect(await post('/cluster/leave', { node: 'n3' })).toMatchObject({ status: 202 })
       const told = lines.map(({ level, message }) => `${level} ${message.match(/127.0.0.1.*leave/)}`)
       expect([...new Set(told)]).toEqual(
-        ['warn', 'info'].map((level) => `${level} 127.0.0.1 asked for /cluster/leave`),
+        ['warn', 'info'].map((level) => `${level} 127.0.0.1 requested /cluster/leave`),
       )
       expect(told.length).toBeLessThan(4)
       expect(await all[2]!.closed).toMatchObject({ reason: 'left' })
@@ -153,7 +153,7 @@ export function describeAnswers(host: HostChoice): void {
       await waitFor(() => first.state.members.length === 1)
     })
 
-    test('founds a cluster, or goes on without members, only where that is meant', async () => {
+    test('applies found and go-on-without only if their preconditions hold', async () => {
       expect(await post('/cluster/found', {})).toMatchObject({
         status: 409,
         body: { error: { code: 'notWaiting' } },
@@ -178,7 +178,7 @@ export function describeAnswers(host: HostChoice): void {
     })
   })
 
-  test('a node that has yet to join is alive, tells who asks for contact, and has no members', async () => {
+  test('a joining node is alive, answers bootstrap probes, and has no members', async () => {
     const contact = (from: string | undefined) => ({ asked: from ?? null })
     server = await servers.open(undefined, { extras: { contact } })
     expect(await ask('/health/alive')).toMatchObject({ status: 200 })

@@ -1,4 +1,4 @@
-/** What every host does for clients as they are: browsers, proxies, and the libraries of other languages. */
+/** Compatibility of both HTTP servers with browsers, proxies and other languages' clients. */
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { text } from 'node:stream/consumers'
@@ -77,7 +77,7 @@ function describeNames(): void {
       statusOf(of, '/events', { host, origin: `http://${host}`, ...HANDSHAKE }),
     ])
 
-  test('a page whose name leads to loopback reads nothing, and the operator learns why', async () => {
+  test('DNS rebinding is refused and logged', async () => {
     const { lines, logger } = recordingLogger()
     const own = await servers.open(node, { limits: QUIET, options: { logger } })
     expect(await statuses(own, `page.example:${own.port}`)).toEqual([403, 403, 403])
@@ -95,13 +95,10 @@ function describeNames(): void {
 }
 
 function describeHandshakes(): void {
-  test.each([{}, { 'transfer-encoding': 'chunked' }])(
-    'an order that offers h2c is read: %j',
-    async (more) => {
-      const answer = await ask(server, '/cluster/down', { ...ALLOWED, ...H2C, ...more }, '{"node":"nobody"}')
-      expect([answer.statusCode, await text(answer)]).toEqual([404, expect.stringContaining('nobody')])
-    },
-  )
+  test.each([{}, { 'transfer-encoding': 'chunked' }])('a POST that offers h2c is read: %j', async (more) => {
+    const answer = await ask(server, '/cluster/down', { ...ALLOWED, ...H2C, ...more }, '{"node":"nobody"}')
+    expect([answer.statusCode, await text(answer)]).toEqual([404, expect.stringContaining('nobody')])
+  })
 
   test.each([
     [200, 'an event stream that offers h2c', { ...STREAM, ...H2C }],
@@ -129,7 +126,7 @@ function describeHandshakes(): void {
 }
 
 function describeStreams(): void {
-  test('a snapshot that is more than the system takes at once comes whole, and what happened meanwhile', async () => {
+  test('a snapshot larger than the socket buffer arrives whole, followed by later events', async () => {
     const state = { padding: 'x'.repeat(8_000_000) }
     const own = await servers.open(
       withState(() => state),
@@ -164,7 +161,7 @@ function describeStreams(): void {
     await waitFor(() => heard.includes('}}\n\n\r\n'))
   })
 
-  test('a stream ends as HTTP has it, with its last word', async () => {
+  test('a stream ends with a final event and a valid HTTP terminator', async () => {
     const own = await servers.open(node, { limits: QUIET })
     const headers = { ...STREAM, connection: 'keep-alive' }
     const heard = text(await ask(own, '/events', headers))
@@ -185,7 +182,7 @@ function describeLines(): void {
     return { client, messages }
   }
 
-  test.each([1, 20_000])('what is told together is one message (%i bytes each)', async (bytes) => {
+  test.each([1, 20_000])('a batch is one message (%i bytes each)', async (bytes) => {
     const own = await servers.open(node, { limits: { ...QUIET, lingerMs: 1000 } })
     const { client, messages } = await follow(own)
     const single = servers.follow(own, '?type=closed')
@@ -211,7 +208,7 @@ function describeErrors(): void {
     expect([own.counters()['faults'], await statusOf(own, '/health/alive')]).toEqual([2, 200])
   })
 
-  test('in an event is told to those who miss it', async () => {
+  test('in an event is reported to the affected subscribers', async () => {
     const own = await servers.open(node, { limits: QUIET })
     const follower = servers.follow(own)
     await waitFor(() => follower.items.length > 0)

@@ -26,7 +26,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-test('the page runs only what this server gives it, and stands in no other', async () => {
+test('the page is restricted to its origin, and cannot be framed', async () => {
   const response = await fetch(server.url)
   expect(await response.text()).toBe('<!doctype html>')
   expect(response.headers.get('content-security-policy')).toMatch(
@@ -37,7 +37,7 @@ test('the page runs only what this server gives it, and stands in no other', asy
 describe('a file', () => {
   const get = (headers: Record<string, string> = {}) => fetch(`${server.url}/assets/page.js`, { headers })
 
-  test('comes compressed to whoever takes it so', async () => {
+  test('is compressed if the client accepts gzip', async () => {
     const encodings = { 'gzip, br': 'gzip', 'gzip;q=0.5': 'gzip', identity: null, 'gzip;q=0, br': null }
     for (const [accepted, encoding] of Object.entries(encodings)) {
       const response = await get({ 'accept-encoding': accepted })
@@ -47,20 +47,20 @@ describe('a file', () => {
     }
   })
 
-  test('is not sent again to whoever has it', async () => {
+  test('is not resent if its ETag matches', async () => {
     const tag = (await get()).headers.get('etag')!
     const again = await get({ 'if-none-match': tag })
     expect([again.status, await again.text()]).toEqual([304, ''])
     expect((await get({ 'if-none-match': '"other"' })).status).toBe(200)
   })
 
-  test('of another folder is none', async () => {
+  test('outside the asset directory is not served', async () => {
     for (const path of ['/secret.txt', '/assets/secret.txt', '/assets/..%2fsecret.txt', '/assets/'])
       expect((await fetch(server.url + path)).status).toBe(404)
   })
 })
 
-test('it can be turned off; where it was not built the answer says how to', async () => {
+test('the dashboard can be disabled, and a missing build is explained', async () => {
   const off = await servers.open(undefined, { options: { dashboard: false }, extras: { dashboard: folder } })
   expect((await fetch(off.url)).status).toBe(404)
   expect((await fetch(`${off.url}/assets/page.js`)).status).toBe(404)

@@ -1,4 +1,4 @@
-/** All of a management server but its host, for a node whose state the test sets. */
+/** A management server without HTTP, for a node whose state the test controls. */
 
 import { onTestFinished, vi } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'

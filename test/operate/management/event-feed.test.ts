@@ -1,4 +1,4 @@
-/** Who follows the events of a node gets each of them once, however often somebody came and went before. */
+/** Each subscriber gets each event once, as others subscribe and unsubscribe. */
 import diagnostics from 'node:diagnostics_channel'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { EVENT_CHANNEL, EventHub } from '../../../src/cluster/events/hub.js'
@@ -43,7 +43,7 @@ class Reader implements Subscriber {
   end(): void {}
 }
 
-it('is shut when the last one has gone, and opened anew for the next', () => {
+it('stops with the last subscriber, and restarts for the next', () => {
   const channel = diagnostics.channel(EVENT_CHANNEL)
   const others = channel.hasSubscribers
   for (const round of [1, 2, 3]) {
@@ -57,7 +57,7 @@ it('is shut when the last one has gone, and opened anew for the next', () => {
     feed.remove(late)
     expect([reader.snapshots, reader.gaps, late.gaps]).toEqual([1, [round], []])
     hub.publish({ type: 'selfPaused', gapMs: -round })
-    // Told before the next one comes, to those that are left.
+    // Flushed to the remaining subscribers before the next one is added.
     feed.add(late, UID, '{}')
     feed.remove(late)
     expect([reader.gaps, late.gaps]).toEqual([[round, -round], []])

@@ -1,4 +1,4 @@
-/** What every host does for those who follow events. */
+/** The event stream contract of both HTTP servers. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import type { Membership } from '../../../src/cluster/membership.js'
@@ -27,7 +27,7 @@ export function describeEvents(host: HostChoice): void {
     const next = () => node.setMetadata({ turn: String(++turn) })
     const early = servers.follow(server)
     await waitFor(() => early.items.length > 0)
-    // Subscribers come in between events that are told together.
+    // Subscribers join in the middle of a batch.
     const others = []
     for (let i = 0; i < 10; i++) {
       next()
@@ -76,7 +76,7 @@ export function describeEvents(host: HostChoice): void {
     leave.abort()
   })
 
-  test('not for pages of other sites, nor for who speaks', async () => {
+  test('rejects other origins, and clients that send messages', async () => {
     const url = `ws://127.0.0.1:${server.port}/events`
     const status = (origin: string) =>
       new Promise((done) => {
@@ -95,9 +95,9 @@ export function describeEvents(host: HostChoice): void {
     expect(speaker.closed).toMatchObject({ code: 1008 })
   })
 
-  test('who reads too slowly is cut off and told so; the others miss nothing', async () => {
+  test('a slow client is disconnected with a reason; the others miss nothing', async () => {
     const small = await servers.open(node, { limits: { backlogBytesMax: 100_000, tellIntervalMs: 1 } })
-    // Of a node that is late itself there is more to tell.
+    // A paused node may emit additional events.
     const [slow, quick] = [servers.follow(small, '?type=closed'), servers.follow(small, '?type=closed')]
     await waitFor(() => slow.items.length + quick.items.length === 2)
     slow.client.pause()
@@ -117,7 +117,7 @@ export function describeEvents(host: HostChoice): void {
     expect(quick.closed).toBeUndefined()
   })
 
-  test('who never reads the reason is let go of without it', async () => {
+  test('a client that never reads the close reason is dropped', async () => {
     const limits = { backlogBytesMax: 1000, tellIntervalMs: 1, farewellMs: 50 }
     const small = await servers.open(node, { limits })
     const slow = servers.follow(small)
@@ -134,7 +134,7 @@ export function describeEvents(host: HostChoice): void {
     expect(slow.closed).toMatchObject({ code: 1006 })
   })
 
-  test('at most as many as there is room for, and all hear of the end', async () => {
+  test('subscribers are limited, and all are notified of the close', async () => {
     const small = await servers.open(node, { limits: { subscribersMax: 2, lingerMs: 100 } })
     const followers = [servers.follow(small), servers.follow(small)]
     await waitFor(() => followers.every(({ items }) => items.length > 0))

@@ -1,4 +1,4 @@
-/** What no host gives way to. The attacker is that of `npm run bench -- management`, with fewer requests. */
+/** Both HTTP servers withstand the invalid input of `npm run bench -- management`, with fewer requests. */
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
@@ -43,14 +43,14 @@ export function describeHostile(host: HostChoice): void {
     })
   })
 
-  test('a path with its query is at most as long as is said', async () => {
+  test('the URL length is limited', async () => {
     server = await servers.open(cluster, { limits: { urlBytesMax: 100 } })
     const path = (bytes: number) => `/cluster/members?${'a'.repeat(bytes - '/cluster/members'.length)}`
     expect(await ask(path(100))).toMatchObject({ status: 200 })
     expect(await ask(path(101))).toMatchObject({ status: 414, body: { error: { code: 'tooLong' } } })
   })
 
-  test('so is a body', async () => {
+  test('the body size is limited', async () => {
     server = await servers.open(cluster, { limits: { bodyBytesMax: 100 } })
     const post = (bytes: number) =>
       ask('/cluster/down', {
@@ -62,7 +62,7 @@ export function describeHostile(host: HostChoice): void {
     expect(await post(101)).toMatchObject({ status: 413, body: { error: { code: 'tooLong' } } })
   })
 
-  test('an address gets so many answers in a second, and health all the same', async () => {
+  test('each address is rate limited, except for health checks', async () => {
     server = await servers.open(cluster, { limits: { requestsPerSecondMax: 10 } })
     let refused: Awaited<ReturnType<typeof ask>> | undefined
     // A second may end in the middle of a turn.

@@ -41,7 +41,7 @@ async function rig(limits: Partial<ManagementLimits> = {}) {
 it.each([
   ['an event stream', STREAM],
   ['a WebSocket', WEB_SOCKET],
-])('%s may be silent, makes room when it goes, and does not hold up the end', async (_, head) => {
+])('%s may be idle, frees its slot on close, and does not delay shutdown', async (_, head) => {
   const { send, feed, host, accepted, reception } = await rig()
   const [goes, stays] = [send(head), send(head)]
   await waitFor(() => feed.size === 2)
@@ -64,7 +64,7 @@ it.each([
   expect(await send(head).heard).toMatch(new RegExp(`^HTTP/1.1 ${status} .*Connection: close`, 's'))
 })
 
-it('what is too long in all, or no request, is refused once and not obeyed', async () => {
+it('an oversized or malformed request is refused once, and not executed', async () => {
   const { send, reception, lines } = await rig({ bodyBytesMax: 2 })
   expect(
     await send(

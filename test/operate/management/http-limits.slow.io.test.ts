@@ -31,7 +31,7 @@ async function heard(socket: Socket): Promise<string> {
   return text
 }
 
-test('who never finishes a request is told and closed; others are served meanwhile', async () => {
+test('an unfinished request times out while others are served', async () => {
   const limits = { headersTimeoutMs: 300, requestTimeoutMs: 300, sweepIntervalMs: 50 }
   const server = await servers.open(cluster, { limits })
   const slow = Array.from({ length: 20 }, () => servers.raw(server))
@@ -45,7 +45,7 @@ test('who never finishes a request is told and closed; others are served meanwhi
   clearInterval(timer)
 })
 
-test('a request line with its headers is at most as long as is said', async () => {
+test('the header size is limited', async () => {
   const server = await servers.open(cluster, { limits: { headerBytesMax: 1000 } })
   const send = (bytes: number) => {
     const socket = servers.raw(server)
@@ -58,7 +58,7 @@ test('a request line with its headers is at most as long as is said', async () =
   expect(await send(1100)).toMatch(/^HTTP\/1.1 431 .*"tooLong"/s)
 })
 
-test('connections have a bound, and one that has ended makes room', async () => {
+test('connections are limited, and a closed one frees its slot', async () => {
   const server = await servers.open(cluster, { limits: { connectionsMax: 2 } })
   const [first, second] = [servers.raw(server), servers.raw(server)]
   await Promise.all([once(first, 'connect'), once(second, 'connect')])
@@ -77,7 +77,7 @@ test('connections have a bound, and one that has ended makes room', async () => 
   })
 })
 
-test('a connection that was of use is kept, and closed when it is no longer', async () => {
+test('a connection is kept alive, and closed when idle', async () => {
   const server = await servers.open(cluster, {
     limits: { keepAliveMs: 200, headersTimeoutMs: 100, sweepIntervalMs: 20 },
   })

@@ -7,4 +7,4 @@ import { describeHostile } from './hostile-contract.js'
 describe('answers on node:http', () => describeAnswers('http'))
 describe('events on node:http', () => describeEvents('http'))
 describe('clients of node:http', () => describeClients('http'))
-describe('the hostile on node:http', () => describeHostile('http'))
+describe('invalid input on node:http', () => describeHostile('http'))

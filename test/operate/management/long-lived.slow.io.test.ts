@@ -1,4 +1,4 @@
-/** What a management server does as long as it runs, and what it leaves behind. */
+/** Keep-alives and cleanup of a long-running management server. */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -10,7 +10,7 @@ import { MANAGEMENT_LIMITS } from '../../../src/operate/management/limits.js'
 import { Nodes, waitFor } from '../../cluster/support.js'
 import { Servers } from './support.js'
 
-test('who answers each sign of life is kept, and who leaves four unanswered is cut off at the next', async () => {
+test('a client that answers pings stays, and one that misses four is disconnected', async () => {
   const http = createServer()
   const server = new WebSocketServer({ server: http })
   await new Promise<void>((resolve) => http.listen(0, '127.0.0.1', resolve))
@@ -45,7 +45,7 @@ test('who answers each sign of life is kept, and who leaves four unanswered is c
   }
 })
 
-test('the metrics of a node leave a registry of others with the server, and come back with the next', async () => {
+test('metrics are removed from a shared registry on close, and added by the next server', async () => {
   const nodes = new Nodes('memory')
   const servers = new Servers('http')
   const registry = new Registry()

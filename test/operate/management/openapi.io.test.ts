@@ -1,4 +1,4 @@
-/** The description says what the server does: no more, no less. */
+/** Checks openapi.json against the running server. */
 import { readFileSync } from 'node:fs'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import type { OpenAPIV3_1 } from 'openapi-types'
@@ -100,7 +100,7 @@ test.each(operations)('$method $path answers as described', async ({ method, pat
   }
 })
 
-test('a field that is not described would be seen', () => {
+test('an undocumented field fails validation', () => {
   const validate = ajv.getSchema('api#/components/schemas/ClusterState')!
   const state = JSON.parse(JSON.stringify(cluster.state))
   expect(validate(state)).toBe(true)

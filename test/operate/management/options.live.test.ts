@@ -1,4 +1,4 @@
-/** What the server is told, and what it says when that cannot be. */
+/** The management server's options and startup errors. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { type ManagementServer, serveManagement } from '../../../src/operate/management/index.js'
@@ -18,7 +18,7 @@ beforeAll(async () => {
 
 afterAll(() => nodes.end())
 
-test('only this machine reaches it, and nothing can be changed, unless something else is said', () => {
+test('the default is read-only on loopback', () => {
   expect(resolveManagementOptions({})).toMatchObject({
     listen: { host: '127.0.0.1', port: 7626 },
     tokens: [],
@@ -49,7 +49,7 @@ test('a token is never shown', () => {
   expect(() => resolveManagementOptions({ token: [secret] })).toThrow(/^(?!.*too short)/)
 })
 
-test('without uWebSockets.js node:http serves, and says why; asked for by name it is an error', async () => {
+test('without uWebSockets.js, auto falls back to node:http and uws fails', async () => {
   const { lines, logger } = recordingLogger()
   server = await serveManagement(cluster, { listen: '127.0.0.1:0', logger })
   expect(server.host).toBe('http')
@@ -60,7 +60,7 @@ test('without uWebSockets.js node:http serves, and says why; asked for by name i
   })
 })
 
-test('a port in use is an error with the way out; the server ends with the node', async () => {
+test('a port in use is reported with the remedy; the server closes with the node', async () => {
   const listen = `127.0.0.1:${server.port}`
   await expect(serveManagement(cluster, { listen })).rejects.toMatchObject({
     code: 'ERR_SKEIN_MANAGEMENT',

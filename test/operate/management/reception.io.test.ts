@@ -1,4 +1,4 @@
-/** Answers without a socket, at times that the test sets. */
+/** Routing and responses without a socket, on a fake clock. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -36,7 +36,7 @@ describe('a node', () => {
       get('/health/startup').status,
       get('/cluster/members').code,
       bodyOf(get('/health/ready')).why,
-    ]).toEqual([200, 'notJoined', 'this node is in no cluster now: downed'])
+    ]).toEqual([200, 'notJoined', 'this node is not in a cluster now: downed'])
     controlled.cluster = () => undefined
     expect([get('/metrics').code, bodyOf(get('/health/startup')).why]).toEqual([
       'notJoined',
@@ -44,7 +44,7 @@ describe('a node', () => {
     ])
   })
 
-  it('is followed once, and its state put into words once', () => {
+  it('is subscribed to once, and its state is serialized once', () => {
     const { node, get } = desk()
     const follows = vi.spyOn(node.closed, 'then')
     const toJSON = vi.fn(() => ({}))
@@ -53,7 +53,7 @@ describe('a node', () => {
     expect([follows.mock.calls.length, toJSON.mock.calls.length]).toEqual([1, 1])
   })
 
-  it('makes each costly answer four times a second at most', () => {
+  it('computes expensive responses at most four times per second', () => {
     const { node, metrics, get } = desk()
     const makers = [
       node.explain,
@@ -103,7 +103,7 @@ it('requests and refusals are counted, faults among them', () => {
   expect(lines).toEqual([])
 })
 
-it('each address has its own rate, of which probes take nothing', () => {
+it('each address has its own rate limit, from which probes are exempt', () => {
   const { get } = desk({ requestsPerSecondMax: 1 })
   const statuses = ['a', 'a', 'b'].flatMap((remote) =>
     ['/health/alive', '/cluster/members'].map((path) => get(path, { remote }).status),
@@ -134,7 +134,7 @@ describe('a change', () => {
     expect(desk().post(`/cluster/${path}`, body)).toMatchObject({ status: 400, code: 'invalidArgument' })
   })
 
-  it('is answered by what the node makes of it', () => {
+  it('returns the result of the command', () => {
     const { node, post } = desk()
     expect([post('/cluster/go-on-without', { nodes: ['n2'] }).status, node.goOnWithout.mock.calls]).toEqual([
       202,
@@ -170,7 +170,7 @@ describe('events', () => {
     })
   })
 
-  it('are asked for in one of two ways; only WebSockets mind the page', () => {
+  it('use a WebSocket or an event stream; only WebSockets check the origin', () => {
     const { get, take } = desk()
     const page = { origin: 'http://node:2', host: 'node:1' }
     expect([
@@ -181,7 +181,7 @@ describe('events', () => {
     expect(take('/events', { headers: { ...page, accept: 'text/event-stream' } })).toHaveProperty('subscribe')
   })
 
-  it('that have no room keep nobody from reading', () => {
+  it('at the subscriber limit do not block other requests', () => {
     expect(desk({ subscribersMax: 0 }).get('/cluster/members').status).toBe(200)
   })
 })
@@ -192,7 +192,7 @@ it('a name with a slash is one segment only when it is escaped', () => {
   expect(['a%2Fb', 'a/b'].map((name) => get(`/cluster/members/${name}`).status)).toEqual([200, 404])
 })
 
-it('a file is tagged by what is in it, and sent as it is where nothing was compressed', () => {
+it('a file has a content-based ETag, and is sent plain if it has no gzip version', () => {
   const dashboard = mkdtempSync(join(tmpdir(), 'skein-dashboard-'))
   onTestFinished(() => rmSync(dashboard, { recursive: true }))
   mkdirSync(join(dashboard, 'assets'))
@@ -215,7 +215,7 @@ it('a file is tagged by what is in it, and sent as it is where nothing was compr
   ).toEqual([200, 304])
 })
 
-it('four tokens of 16 to 256 characters are taken, and only a whole registry', () => {
+it('accepts four tokens of 16 to 256 characters, and only a complete registry', () => {
   const token = [16, 17, 255, 256].map((length) => 'a'.repeat(length))
   expect(resolveManagementOptions({ token }).tokens).toEqual(token)
   for (const wrong of [

@@ -1,4 +1,4 @@
-/** The doors of a node stay open while it comes back: probes, followers, control socket, data dir. */
+/** Probes, subscribers, the control socket and the data directory keep working across a rejoin. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** When those who follow events are told, and when they are let go. */
+/** Event batching, and the disconnection of subscribers. */
 import { channel } from 'node:diagnostics_channel'
 import { EventEmitter } from 'node:events'
 import type { ServerResponse } from 'node:http'
@@ -52,7 +52,7 @@ function follow(by: Medium, type?: string) {
 }
 
 describe('the feed', () => {
-  it('tells at once after a quiet time, then together', () => {
+  it('sends at once after an idle period, then in batches', () => {
     const by = medium()
     follow(by)
     for (const _ of [1, 2]) {
@@ -70,7 +70,7 @@ describe('the feed', () => {
     expect(feed.counters()['eventsTold']).toBe(6)
   })
 
-  it('tells each audience once, of its own node in its present incarnation', () => {
+  it('sends each audience the events of the current incarnation once', () => {
     const [one, other] = [medium(), medium()]
     for (const type of [undefined, undefined, 'x', 'never']) follow(one, type)
     follow(other)
@@ -89,7 +89,7 @@ describe('the feed', () => {
     ])
   })
 
-  it('drops what waits when the last one goes', () => {
+  it('drops pending events when the last subscriber leaves', () => {
     const subscriber = follow(medium())
     publish('x')
     feed.remove(subscriber)
@@ -98,7 +98,7 @@ describe('the feed', () => {
     expect(feed.counters()['eventsTold']).toBe(0)
   })
 
-  it('goes on to the next audience when one is found to be gone', () => {
+  it('continues with the next audience if one has disconnected', () => {
     const by = medium()
     const gone = follow({ tell: () => feed.remove(gone) })
     follow(by)
@@ -107,7 +107,7 @@ describe('the feed', () => {
     expect(by.told).toEqual(['1: x'])
   })
 
-  it('cuts off, once, who has more waiting than the bound and its snapshot; others get signs of life', () => {
+  it('disconnects a subscriber over its backlog limit once; others get keep-alives', () => {
     const subscribers = [102, 103, 104].map((bytes) =>
       Object.assign(follow(medium()), { backlogBytes: () => bytes }),
     )
@@ -127,7 +127,7 @@ describe('the feed', () => {
 })
 
 describe('on node:http', () => {
-  it('an event stream has its last word, and is destroyed only if it does not read it', () => {
+  it('an event stream gets a final event, and is destroyed only if it is not read', () => {
     for (const reads of [true, false]) {
       const stream = new PassThrough()
       const subscriber = new StreamSubscriber(all, stream as unknown as ServerResponse, 50)

@@ -1,4 +1,4 @@
-/** Management servers of real nodes, and what asks them. */
+/** Test helpers: management servers of real nodes, and their clients. */
 import diagnostics from 'node:diagnostics_channel'
 import { connect, type Socket } from 'node:net'
 import { WebSocket } from 'ws'
@@ -78,7 +78,7 @@ export class Follower {
   }
 }
 
-/** Tells an event as if the node had: past its own bounds. */
+/** Publishes an event in the node's name, bypassing its limits. */
 export function tellAs({ self }: Membership, event: object): void {
   diagnostics.channel(EVENT_CHANNEL).publish({ uid: self.uid, event })
 }

@@ -1,4 +1,4 @@
-/** HTTPS and the token for reading, on both hosts, and as the command line meets them. */
+/** HTTPS and the read token, on both HTTP servers and from the command line. */
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -59,7 +59,7 @@ describe.each(hasUws ? (['http', 'uws'] as const) : (['http'] as const))('on %s'
     servers.open(node, { options: { tls: { cert: Buffer.from(first.cert), key: first.key }, readToken } })
   afterAll(() => servers.end())
 
-  it('new certificates are shown to who comes, and who follows events goes on', async () => {
+  it('new connections get rotated certificates, and subscribers stay connected', async () => {
     const server = await open()
     const followers: Follower[] = []
     for (const next of [second, first, second]) {
@@ -77,7 +77,7 @@ describe.each(hasUws ? (['http', 'uws'] as const) : (['http'] as const))('on %s'
     await expect(ask(server, '/health/alive')).rejects.toThrow('ECONNREFUSED')
   })
 
-  it('tells nothing without TLS, and closes though somebody is in the middle of a handshake', async () => {
+  it('serves nothing without TLS, and closes during a pending handshake', async () => {
     const server = await open()
     await expect(fetch(`http://127.0.0.1:${server.port}/health/alive`)).rejects.toThrow()
     if (host === 'http') expect(server.counters()).toMatchObject({ 'refused.badRequest': 1, requests: 0 })
@@ -87,7 +87,7 @@ describe.each(hasUws ? (['http', 'uws'] as const) : (['http'] as const))('on %s'
     await waitFor(() => silent.destroyed)
   })
 
-  it('tells nothing but health without a token', async () => {
+  it('serves only health checks without a token', async () => {
     const server = await open(READ)
     for (const [route, { GET }] of Object.entries(ROUTES)) {
       if (GET === undefined) continue
@@ -102,13 +102,13 @@ describe.each(hasUws ? (['http', 'uws'] as const) : (['http'] as const))('on %s'
       expect((await ask(server, '/cluster/members', headers)).status).toBe(200)
   })
 
-  it('takes no order with the token for reading, nor with a login', async () => {
+  it('refuses changes with the read token or Basic authentication', async () => {
     const server = await open(READ)
     for (const headers of [bearer(READ), login(TOKEN)])
       expect((await ask(server, '/cluster/leave', headers, 'POST')).status).toBe(401)
   })
 
-  it('is followed by the command line, which says what it lacks', async () => {
+  it('works with the command line, which names missing credentials', async () => {
     const { url } = await open(READ)
     const caFile = join(folder, 'ca.crt')
     writeFileSync(caFile, authority.pem)
@@ -121,22 +121,25 @@ describe.each(hasUws ? (['http', 'uws'] as const) : (['http'] as const))('on %s'
     await views.return()
   })
 
-  it('takes no certificates where it was started without', async () => {
+  it('rejects setTls if it was started without TLS', async () => {
     const server = await servers.open(node)
     expect(() => server.setTls(first)).toThrow('started without tls')
-    await expect(servers.open(node, { options: { tls: true } })).rejects.toThrow('goes with joinCluster')
+    await expect(servers.open(node, { options: { tls: true } })).rejects.toThrow('only in the options of joinCluster')
   })
 })
 
-it.skipIf(!hasUws)('uWebSockets.js leaves no file, and gives way where none can be written', async () => {
-  const servers = new Servers('uws')
-  const own = mkdtempSync(join(folder, 'tmp-'))
-  vi.stubEnv('TMPDIR', own)
-  const server = await servers.open(node, { options: { tls: first } })
-  expect(readdirSync(own)).toEqual([])
-  vi.stubEnv('TMPDIR', join(own, 'missing'))
-  expect(() => server.setTls(second)).toThrow('keeps its old certificates')
-  expect((await ask(server, '/health/alive')).serial).toBe(serialOf(first))
-  expect((await servers.open(node, { options: { tls: first, host: 'auto' } })).host).toBe('http')
-  await servers.end()
-})
+it.skipIf(!hasUws)(
+  'uWebSockets.js leaves no temporary file, and node:http is used if none can be written',
+  async () => {
+    const servers = new Servers('uws')
+    const own = mkdtempSync(join(folder, 'tmp-'))
+    vi.stubEnv('TMPDIR', own)
+    const server = await servers.open(node, { options: { tls: first } })
+    expect(readdirSync(own)).toEqual([])
+    vi.stubEnv('TMPDIR', join(own, 'missing'))
+    expect(() => server.setTls(second)).toThrow('keeps its old certificates')
+    expect((await ask(server, '/health/alive')).serial).toBe(serialOf(first))
+    expect((await servers.open(node, { options: { tls: first, host: 'auto' } })).host).toBe('http')
+    await servers.end()
+  },
+)

@@ -1,4 +1,6 @@
-/** The host for uWebSockets.js on a stand-in, where a test decides when connections block, drain and break. */
+/**
+ * The host for uWebSockets.js on a stand-in, where a test decides when connections block, drain and break.
+ */
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
@@ -107,12 +109,12 @@ function rig(token: unknown = 'bound') {
   return { ...parts, app, uws, host, behavior, ask, follow }
 }
 
-it('takes its port for itself alone, or throws', () => {
+it('binds its port exclusively, or throws', () => {
   expect(rig().app.listen.mock.lastCall?.[2]).toBe(1)
   expect(() => rig(false)).toThrow('in use')
 })
 
-it('copies the parts of a body, and obeys none that is too long in all', () => {
+it('copies body chunks, and rejects an oversized body', () => {
   const { ask, reception } = rig()
   const post = (text: string) => {
     const response = ask('post', '/cluster/found', ALLOWED)
@@ -128,7 +130,7 @@ it('copies the parts of a body, and obeys none that is too long in all', () => {
   expect(reception.counters()['refused.tooLong']).toBe(1)
 })
 
-it('tells a late answer to who is still there', async () => {
+it('sends an asynchronous response only if the client is still connected', async () => {
   const { ask, metrics } = rig()
   vi.spyOn(metrics, 'reply').mockRejectedValueOnce(new Error('broken')).mockResolvedValue(json(304, ''))
   const responses = [ask('get', '/metrics'), ask('get', '/metrics')]
@@ -187,7 +189,7 @@ it('ends a WebSocket when it has drained, or gives it up', () => {
 it.each([
   [true, 600],
   [false, 1000],
-])('closes once, when the last WebSocket (ended: %s) has had its time', async (hasEnded, waitMs) => {
+])('closes once, after the linger time of the last WebSocket (ended: %s)', async (hasEnded, waitMs) => {
   const { follow, behavior, host, app, uws } = rig()
   const client = follow()
   if (hasEnded) behavior.close(client)
@@ -199,7 +201,7 @@ it.each([
   expect(app.close).toHaveBeenCalledOnce()
 })
 
-it('tells many events to a reader of lines by one write, and lets go of one whose message may be lost', () => {
+it('sends a batch of lines in one write, and disconnects if a message may be lost', () => {
   const { follow, node, app, reception } = rig()
   const [behind, lost] = [follow('format=lines'), follow('format=lines')]
   for (const client of [behind, lost]) client.send.mockClear().mockReturnValue(0)
@@ -214,7 +216,7 @@ it('tells many events to a reader of lines by one write, and lets go of one whos
   expect(reception.counters()['faults']).toBe(1)
 })
 
-it('throws nothing at uWebSockets.js, nor in a timer, whatever that throws', async () => {
+it('contains all errors in callbacks and timers', async () => {
   const { ask, follow, behavior, metrics, node, feed, app, reception } = rig()
   const invalid = () => {
     throw new Error('invalid access')
@@ -257,7 +259,7 @@ describe('an event stream that is blocked', () => {
     return { response, subscriber }
   }
 
-  it('writes whenever it may, and holds what comes until all before it has left', () => {
+  it('buffers events until earlier data has drained', () => {
     const { response, subscriber } = blocked()
     const drain = () => [response.drain(0), subscriber.backlogBytes(), response.said.splice(0)]
     for (const text of ['a', 'b']) subscriber.write(Buffer.from(text))
@@ -265,7 +267,7 @@ describe('an event stream that is blocked', () => {
     expect(drain()).toEqual([true, 2, [COMMENT]])
     response.takes = true
     expect(drain()).toEqual([true, 0, [COMMENT, 'ab']])
-    // What was corked may have been held without a word.
+    // Corked data may have been buffered silently.
     expect(drain()).toEqual([true, 0, [COMMENT]])
     subscriber.end(1001, 'over')
     subscriber.beat()

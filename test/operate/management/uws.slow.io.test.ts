@@ -14,4 +14,4 @@ const isMissing = await loadUws().then(
 describe.skipIf(isMissing)('answers on uWebSockets.js', () => describeAnswers('uws'))
 describe.skipIf(isMissing)('events on uWebSockets.js', () => describeEvents('uws'))
 describe.skipIf(isMissing)('clients of uWebSockets.js', () => describeClients('uws'))
-describe.skipIf(isMissing)('the hostile on uWebSockets.js', () => describeHostile('uws'))
+describe.skipIf(isMissing)('invalid input on uWebSockets.js', () => describeHostile('uws'))

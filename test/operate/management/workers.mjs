@@ -1,4 +1,4 @@
-// Nodes in workers, for workers.test.ts: prints what became of them.
+// Starts nodes in workers and prints the outcome.
 import cluster from 'node:cluster'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'

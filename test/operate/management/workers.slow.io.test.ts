@@ -17,7 +17,7 @@ async function run(...words: (string | number)[]) {
   return JSON.parse(stdout)
 }
 
-test('two workers share no address, and the one that comes second is told what to do', async () => {
+test('two workers cannot share an address, and the second gets the remedy', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-workers-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const ports = await freePorts(2)

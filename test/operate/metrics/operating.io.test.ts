@@ -1,4 +1,4 @@
-/** What docs/operating says of the metrics, held against those that a node exposes. */
+/** Checks the alerts, Grafana dashboard and monitoring page against the exported metrics. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Registry } from 'prom-client'
@@ -56,7 +56,7 @@ beforeAll(async () => {
 
 afterAll(() => nodes.end())
 
-/** What is wrong with the metrics and labels of a PromQL expression; how it is put together is not looked at. */
+/** Returns the unknown metrics and labels in a PromQL expression. Does not check its syntax. */
 function faultsOf(expression: string, named: readonly string[] = []): string[] {
   const selectors = [...expression.matchAll(/\b(skein_\w+)\b(?:\{([^}]*)\})?/g)].filter(
     ([, name]) =>
@@ -90,7 +90,7 @@ function unknownValues(name: string, label: string, values: readonly string[]): 
 
 const labelsIn = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, label]) => label!)
 
-it('an expression with a metric, a label or a value that does not exist is seen', () => {
+it('an expression with a metric, a label or a value that does not exist is detected', () => {
   expect(faultsOf('max(skein_members{skein_cluster="$cluster", status="up"})', ['status'])).toEqual([])
   expect(faultsOf('max by (status) (skein_ready) + skein_memberz')).toEqual([
     'skein_ready has no status',
@@ -104,13 +104,16 @@ it('an expression with a metric, a label or a value that does not exist is seen'
 })
 
 describe('alerts.yaml', () => {
-  it.each(rules.map((rule) => [rule.alert, rule] as const))('%s asks for what there is', (_, rule) => {
-    const { expr, labels, annotations } = rule
-    const text = Object.values(annotations).join('\n')
-    expect(faultsOf(expr, labelsIn(text, /\$labels\.(\w+)/g))).toEqual([])
-    expect(['critical', 'warning']).toContain(labels['severity'])
-    expect(Object.keys(annotations)).toEqual(['summary', 'runbook'])
-  })
+  it.each(rules.map((rule) => [rule.alert, rule] as const))(
+    '%s uses existing metrics and labels',
+    (_, rule) => {
+      const { expr, labels, annotations } = rule
+      const text = Object.values(annotations).join('\n')
+      expect(faultsOf(expr, labelsIn(text, /\$labels\.(\w+)/g))).toEqual([])
+      expect(['critical', 'warning']).toContain(labels['severity'])
+      expect(Object.keys(annotations)).toEqual(['summary', 'runbook'])
+    },
+  )
 
   it('has the alerts that monitoring.md explains', () => {
     const explained = labelsIn(page, /^\| `(Skein\w+)` \|/gm)
@@ -121,13 +124,16 @@ describe('alerts.yaml', () => {
 describe('grafana-dashboard.json', () => {
   const charts = dashboard.panels.filter(({ type }) => type !== 'row')
 
-  it.each(charts.map((panel) => [panel.title, panel] as const))('%s asks for what there is', (_, panel) => {
-    expect(panel.targets?.length).toBeGreaterThan(0)
-    for (const { expr, legendFormat } of panel.targets ?? [])
-      expect(faultsOf(expr, labelsIn(legendFormat, /\{\{(\w+)\}\}/g))).toEqual([])
-  })
+  it.each(charts.map((panel) => [panel.title, panel] as const))(
+    '%s uses existing metrics and labels',
+    (_, panel) => {
+      expect(panel.targets?.length).toBeGreaterThan(0)
+      for (const { expr, legendFormat } of panel.targets ?? [])
+        expect(faultsOf(expr, labelsIn(legendFormat, /\{\{(\w+)\}\}/g))).toEqual([])
+    },
+  )
 
-  it('fills its variables and annotations from what there is', () => {
+  it('uses existing metrics in its variables and annotations', () => {
     const queries = dashboard.templating.list.flatMap(({ query }) =>
       typeof query === 'string' ? [] : [(query as { query: string }).query],
     )
@@ -138,7 +144,7 @@ describe('grafana-dashboard.json', () => {
     for (const { expr } of dashboard.annotations.list) expect(faultsOf(expr)).toEqual([])
   })
 
-  it('has a place of its own for each panel', () => {
+  it('has no overlapping panels', () => {
     const taken = new Map<string, string>()
     for (const { title, gridPos } of dashboard.panels) {
       expect(gridPos.x + gridPos.w).toBeLessThanOrEqual(24)

@@ -13,7 +13,7 @@ afterEach(async () => {
   await nodes?.end()
 })
 
-/** Scrapes until the figures are such, at most for as long as `waitFor` waits. */
+/** Scrapes until the condition holds, or `waitFor` times out. */
 async function scrapeUntil(registry: Registry, holds: (samples: readonly Sample[]) => boolean) {
   let samples: Sample[] = []
   let scraping = false
@@ -33,7 +33,7 @@ async function scrapeUntil(registry: Registry, holds: (samples: readonly Sample[
 const series = ({ name, labels }: Sample) => `${name} ${JSON.stringify(labels)}`
 
 describe('the metrics of a node', () => {
-  it('say what happens to a cluster of three: calm, a stall, a silence, a removal', async () => {
+  it('follow a cluster of three through a stall, a partition and a removal', async () => {
     nodes = new Nodes('memory')
     const [a, b, c] = (await nodes.form(3)) as [Membership, Membership, Membership]
     const { registry } = collectCluster(a)
@@ -123,7 +123,7 @@ describe('the metrics of a node', () => {
 })
 
 describe('a registry', () => {
-  it('takes several nodes, each by its own address, and forgets ours when the last one stops', async () => {
+  it('holds several nodes by address, and drops the metrics when the last one stops', async () => {
     nodes = new Nodes('memory')
     const [a, b] = (await nodes.form(2)) as [Membership, Membership]
     const registry = new Registry()
@@ -165,7 +165,7 @@ describe('a registry', () => {
     expect(figure(await scrape(registry), 'skein_ready')).toBe(1)
   })
 
-  it('is left as it was where a name is taken', async () => {
+  it('is unchanged after a name conflict', async () => {
     nodes = new Nodes('memory')
     const a = await nodes.join()
     const registry = new Registry()
@@ -196,7 +196,7 @@ describe('a registry', () => {
 })
 
 describe('the catalogue', () => {
-  it('has names as Prometheus wants them, each once', () => {
+  it('has unique names that follow Prometheus conventions', () => {
     const names = METRICS.map(prometheusName)
     expect(new Set(names).size).toBe(names.length)
     expect(names.filter((name) => !/^skein(_[a-z]+)+$/.test(name))).toEqual([])

@@ -1,4 +1,4 @@
-/** Alerts, dashboard and metrics as Prometheus itself reads them, where its program `promtool` is installed. */
+/** Checks the alerts, dashboard and metrics with `promtool`, if it is installed. */
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** What Prometheus learns of a node that is in no cluster yet. */
+/** The metrics of a node that has not joined yet. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { staticDiscovery } from '../../../src/discovery/index.js'
 import { type JoinOptions, joinCluster, keepMajority } from '../../../src/index.js'

@@ -88,7 +88,7 @@ describe('RPC duration histograms', () => {
 })
 
 describe('spans', () => {
-  it('tell of a join with what happened meanwhile, and of a leave', async () => {
+  it('cover a join with its events, and a leave', async () => {
     const { tracerProvider, named } = memorySpans()
     traced = traceClusters({ tracerProvider })
     nodes = new Nodes('memory')
@@ -122,7 +122,7 @@ describe('spans', () => {
     expect(join?.attributes['error.type']).toBe('ERR_SKEIN_JOIN_TIMEOUT')
   })
 
-  it('of requests lie in the span that is active where they are made', async () => {
+  it('of requests are children of the active span', async () => {
     const { tracerProvider, named } = memorySpans()
     context.setGlobalContextManager(new AsyncContexts())
     traced = traceClusters({ tracerProvider })
@@ -142,7 +142,7 @@ describe('spans', () => {
     expect(named('request unknown')[0]?.attributes['error.type']).toBe('ERR_SKEIN_NO_HANDLER')
   })
 
-  it('hold an outage from the first silence to the removal, with the decision in between', async () => {
+  it('cover an outage from detection to removal, including the decision', async () => {
     const { tracerProvider, named } = memorySpans()
     traced = traceClusters({ tracerProvider })
     nodes = new Nodes('memory')
@@ -163,7 +163,7 @@ describe('spans', () => {
     expect(outageOf(a)?.events.at(-1)?.name).toBe('memberRemoved')
   })
 
-  it('are ended, and begun no more, when tracing stops', async () => {
+  it('are ended when tracing stops, and no new ones start', async () => {
     const { tracerProvider, named } = memorySpans()
     traced = traceClusters({ tracerProvider })
     nodes = new Nodes('memory')

@@ -1,4 +1,4 @@
-/** The context of a trace between nodes that speak over sockets, with the propagators and the context manager of the SDK for Node. */
+/** Trace propagation over real sockets, with the Node.js SDK's propagators and context manager. */
 import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks'
 import { CompositePropagator, W3CBaggagePropagator, W3CTraceContextPropagator } from '@opentelemetry/core'
@@ -22,7 +22,7 @@ beforeAll(async () => {
   const propagators = [new W3CTraceContextPropagator(), new W3CBaggagePropagator()]
   propagation.setGlobalPropagator(new CompositePropagator({ propagators }))
   traced = traceClusters({ tracerProvider: spans.tracerProvider })
-  // Whatever listens and dials is made within a span, which has nothing to do with the messages that come later.
+  // Create the connections inside an unrelated span, which must not leak into later messages.
   const formed = within('boot', () => nodes.form(3, { transport: 'net', listen: '127.0.0.1:0' }))
   ;[a, b, c] = (await formed) as [Cluster, Cluster, Cluster]
   traced.stop()
@@ -108,7 +108,7 @@ it.each([
   },
 )
 
-it('goes along with what is sent and published, to the end of an asynchronous subscriber', async () => {
+it('propagates with sent and published messages, until an asynchronous subscriber finishes', async () => {
   const held = new Deferred<void>()
   using _news = c.topic('news').subscribe(() => within('read', () => {}).then(() => held.promise))
   using _note = b.handle('note', () => void b.topic('news').publish(''))
@@ -143,7 +143,7 @@ it.each(['read to its end', 'left early'])(
   },
 )
 
-it('reaches a unit, each its own, though they wait for it and for each other', async () => {
+it('keeps a separate context for each queued message to a unit', async () => {
   const traceId = () => trace.getActiveSpan()?.spanContext().traceId ?? 'none'
   const sell = async () => [traceId(), text(await a.unit('till').request(new Uint8Array(0)))]
   const sales = [1, 2, 3].map(() => within('sale', sell))
@@ -152,7 +152,7 @@ it('reaches a unit, each its own, though they wait for it and for each other', a
   await expectChain('sale', 'request skein:unit', 'handle skein:unit', 'count')
 })
 
-it('marks the span of a handler that throws or rejects, and its caller is told as ever', async () => {
+it('marks the span of a failing handler, and still rejects the request', async () => {
   using _throws = b.handle('throws', () => {
     throw new Error('no')
   })
@@ -172,7 +172,7 @@ it('puts a message without a parent, or with a broken one, into no trace', async
   expect([seen, spans.named('handle plain')]).toEqual([[undefined, undefined], []])
 })
 
-it('makes no request fail for want of room, and hides no fault of its caller', async () => {
+it('neither fails a request at the header limit, nor hides an error of the caller', async () => {
   using _ = b.handle('names', (_, { headers }) => Object.keys(headers).join())
   const ask = (length: number) => () =>
     a.request(b.self, 'names', '', { headers: { own: 'x'.repeat(length) } })
@@ -182,7 +182,7 @@ it('makes no request fail for want of room, and hides no fault of its caller', a
   await expect(a.request(b.self, 'names', '', { headers: new Map() as never })).rejects.toThrow('headers')
 })
 
-it('ends with tracing: open spans are ended, and nothing more is sent along', async () => {
+it('ends open spans and stops propagating when tracing stops', async () => {
   const held = new Deferred<void>()
   const seen: string[][] = []
   using _ = b.handle('held', (_, { headers }) =>

@@ -1,4 +1,4 @@
-/** Step 1: all nodes are up everywhere; and what an agent costs in file descriptors. */
+/** Step 1: forms the cluster, and counts the agents' file descriptors. */
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -8,7 +8,7 @@ import { type DemoContext, WAIT } from '../context.js'
 import type { DemoAgent } from '../demo-agent.js'
 import { must, told } from '../observed.js'
 
-/** Judged by `memberUp` at every agent of every agent, then by asking each for its state. */
+/** Waits until each agent has seen `memberUp` for all agents, then checks their states. */
 export async function form(ctx: DemoContext): Promise<void> {
   const { fleet, report, summary, nodes } = ctx
   const ports = Array.from({ length: nodes }, () => ctx.takePort())
@@ -19,7 +19,9 @@ export async function form(ctx: DemoContext): Promise<void> {
   )
   for (const agent of agents) mustRun(agent)
   const lastListeningMs = Math.max(...agents.map((agent) => agent.started!.at))
-  report.note(`${nodes} agents listen: ${agents.map((agent) => `${agent.name} pid ${agent.pid}`).join(', ')}`)
+  report.note(
+    `${nodes} agents are listening: ${agents.map((agent) => `${agent.name} pid ${agent.pid}`).join(', ')}`,
+  )
   const upAt = (agent: DemoAgent, other: DemoAgent) => told(agent, ['memberUp'], 0, other.uid)[0]?.at
   await fleet.until('all are up everywhere', WAIT.formMs, () =>
     agents.every((agent) => agents.every((other) => upAt(agent, other) !== undefined)),
@@ -30,34 +32,33 @@ export async function form(ctx: DemoContext): Promise<void> {
   for (const agent of agents) await mustSeeAllUp(agent, nodes)
   summary.fdsBeyondNode = await fdsBeyondNode(agents)
   const { formMs, fdsBeyondNode: fds } = summary
-  report.passed(`all ${nodes} are up everywhere, ${formMs} ms after the last one listened`, {
+  report.passed(`all ${nodes} are up everywhere, ${formMs} ms after the last one started listening`, {
     formMs,
     fdsBeyondNode: fds,
   })
 }
 
-/** Fails with what a process that has ended had to say. */
+/** Fails the step with the agent's error if it has exited. */
 export function mustRun(agent: DemoAgent): void {
   const failure = agent.lines.find((line) => line.type === 'failed')
   const why = failure?.type === 'failed' ? failure.message : agent.stderr.join('; ')
   must(agent.alive, `${agent.name} ended with ${agent.exit}: ${why}`)
 }
 
-/** What was told and what is answered must be the same. */
+/** The state must agree with the events. */
 async function mustSeeAllUp(agent: DemoAgent, nodes: number): Promise<void> {
   const state = await agent.state()
   const up = state.members.filter((m) => m.status === 'up' && m.reachability === 'reachable')
   must(up.length === nodes, `${agent.name} sees ${up.length} of ${nodes} members up and reachable`)
 }
 
-/** The most that any agent holds beyond a process that runs nothing, with the same pipes and IPC channel. */
+/** Returns the highest descriptor count of an agent, minus that of an idle Node.js process. */
 async function fdsBeyondNode(agents: readonly DemoAgent[]): Promise<number | null> {
   if (!existsSync(`/proc/${process.pid}/fd`)) return null
   const bare = await bareNodeFds()
   return Math.max(...agents.map((agent) => countFds(agent.pid))) - bare
 }
 
-/** A process of the same Node, started in the same way, that does nothing. */
 async function bareNodeFds(): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), 'skein-demo-'))
   const script = join(folder, 'bare.mjs')
@@ -76,7 +77,7 @@ function countFds(pid: number): number {
   return readdirSync(`/proc/${pid}/fd`).length
 }
 
-/** Tenths of a millisecond: more would be noise. */
+/** Rounds to 0.1 ms. */
 export function round(ms: number): number {
   return Math.round(ms * 10) / 10
 }

@@ -1,4 +1,7 @@
-/** Steps 2 and 3: a killed process stays a member until the strategy has waited; then it comes back as a new incarnation. */
+/**
+ * Steps 2 and 3: a killed process stays a member until the strategy has waited; then it comes back as a new
+ * incarnation.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { wallClockMs } from '../../agent-lines.js'
 import { type DemoContext, WAIT } from '../context.js'
@@ -6,10 +9,10 @@ import type { DemoAgent } from '../demo-agent.js'
 import { must, seenByAll, told } from '../observed.js'
 import { mustRun, round } from './form.js'
 
-/** Clocks of two processes, and timers that fire on whole milliseconds. */
+/** Allows for clock differences between processes and for timer rounding. */
 const CLOCK_SLACK_MS = 25
 
-/** The kernel answers for a dead process: FIN, then refused twice. Membership must not follow before the strategy says so. */
+/** Refused connections reveal the crash at once, but removal must wait for the downing strategy. */
 export async function kill(ctx: DemoContext): Promise<void> {
   const { fleet, report, summary, stableAfterMs } = ctx
   const victim = lastOf(ctx)
@@ -42,7 +45,7 @@ export async function kill(ctx: DemoContext): Promise<void> {
   })
 }
 
-/** Looks again and again until shortly before the strategy may act. */
+/** Polls until shortly before the strategy may decide. */
 async function mustStillBeMember(
   ctx: DemoContext,
   others: readonly DemoAgent[],
@@ -56,7 +59,7 @@ async function mustStillBeMember(
       const member = (await agent.state()).members.find((m) => m.uid === uid)
       must(
         member?.status === 'up',
-        `${agent.name} sees it as ${member?.status ?? 'no member'} before stableAfterMs`,
+        `${agent.name} sees it as ${member?.status ?? 'not a member'} before stableAfterMs`,
       )
       must(member?.reachability === 'unreachable', `${agent.name} sees it as ${member?.reachability}`)
     }
@@ -64,11 +67,11 @@ async function mustStillBeMember(
     await sleep(ctx.stableAfterMs / 8)
   } while (wallClockMs() < untilMs)
   ctx.report.note(
-    `looked ${looks} times for ${Math.round(wallClockMs() - sinceMs)} ms: up and unreachable everywhere`,
+    `checked ${looks} times for ${Math.round(wallClockMs() - sinceMs)} ms: up and unreachable everywhere`,
   )
 }
 
-/** Removed as downed, and refused from now on, at every other node. */
+/** Checks that every other node has removed the member as downed, and quarantined it. */
 async function mustBeQuarantined(others: readonly DemoAgent[], uid: string): Promise<void> {
   for (const agent of others) {
     const state = await agent.state()
@@ -82,7 +85,7 @@ async function mustBeQuarantined(others: readonly DemoAgent[], uid: string): Pro
   }
 }
 
-/** Same nodeId, other port, higher uid: it takes its own place again. */
+/** Restarts the killed node with the same nodeId on another port. */
 export async function rejoin(ctx: DemoContext): Promise<void> {
   const { fleet, report, summary } = ctx
   const former = lastOf(ctx)
@@ -106,10 +109,12 @@ export async function rejoin(ctx: DemoContext): Promise<void> {
   }
   summary.rejoinMs = round(up.lastMs - listeningMs)
   const { rejoinMs } = summary
-  report.passed(`up everywhere as incarnation ${agent.uid}, ${rejoinMs} ms after it listened`, { rejoinMs })
+  report.passed(`up everywhere as incarnation ${agent.uid}, ${rejoinMs} ms after it started listening`, {
+    rejoinMs,
+  })
 }
 
-/** The highest number: never a seed, unless there are only three. */
+/** Returns the last agent, which is a seed only in a cluster of three. */
 function lastOf(ctx: DemoContext): DemoAgent {
   return ctx.fleet.named(`n${ctx.nodes}`)
 }

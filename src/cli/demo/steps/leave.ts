@@ -1,4 +1,4 @@
-/** Steps 6 and 7: leaving quarantines nobody, and a copied nodeId disturbs nobody. */
+/** Steps 6 and 7: a graceful leave causes no quarantine, and a duplicate nodeId is rejected. */
 import { wallClockMs } from '../../agent-lines.js'
 import { type DemoContext, WAIT } from '../context.js'
 import { must, mustNotHaveTold, SUSPICIONS, seenByAll, told } from '../observed.js'
@@ -7,7 +7,7 @@ import { round } from './form.js'
 /** What every other node sees of a member that leaves, in this order. */
 const FAREWELL = ['memberLeft', 'memberExited', 'memberRemoved'] as const
 
-/** As an operator or a supervisor would: by SIGTERM. On Windows that kills, so it is asked as `skein leave` does. */
+/** Sends SIGTERM, or the `leave` command on Windows, where SIGTERM kills the process. */
 export async function leave(ctx: DemoContext): Promise<void> {
   const { fleet, report, summary } = ctx
   const leaver = fleet.named('n2')
@@ -33,14 +33,14 @@ export async function leave(ctx: DemoContext): Promise<void> {
     must(!members.some((m) => m.uid === uid), `${agent.name} still has it as a member`)
     must(!quarantined.some((q) => q.uid === uid), `${agent.name} has quarantined it`)
   }
-  mustNotHaveTold(others, ['quarantined', 'memberDowned'], askedMs, 'nobody should be quarantined')
+  mustNotHaveTold(others, ['quarantined', 'memberDowned'], askedMs, 'no node should be quarantined')
   summary.leaveMs = round(removed.lastMs - askedMs)
-  report.passed(`leaving, exiting, removed everywhere after ${summary.leaveMs} ms; nobody quarantined`, {
+  report.passed(`leaving, exiting, removed everywhere after ${summary.leaveMs} ms; not quarantined`, {
     leaveMs: summary.leaveMs,
   })
 }
 
-/** A copied configuration: the newcomer is the one that goes. */
+/** Simulates a copied configuration. The joiner must be rejected, and the existing member must stay. */
 export async function duplicate(ctx: DemoContext): Promise<void> {
   const { fleet, report, summary } = ctx
   const member = fleet.named('n1')
@@ -51,14 +51,14 @@ export async function duplicate(ctx: DemoContext): Promise<void> {
   await fleet.until('the copy ends', WAIT.exitMs, () => !copy.alive)
   const [failure] = copy.lines.filter((line) => line.type === 'failed')
   const code = failure?.type === 'failed' ? failure.code : 'none'
-  await fleet.until('a member tells of the refusal', WAIT.closeMs, () =>
+  await fleet.until('a member reports the rejection', WAIT.closeMs, () =>
     members.some((agent) => told(agent, ['joinRejected'], sinceMs).length > 0),
   )
   for (const agent of members) {
     const [rejection] = agent.events('joinRejected').filter((line) => line.at >= sinceMs)
     if (rejection !== undefined) report.note(`${agent.name} refused it: ${rejection.reason}`)
   }
-  mustNotHaveTold(members, SUSPICIONS, sinceMs, 'nobody should be suspected')
+  mustNotHaveTold(members, SUSPICIONS, sinceMs, 'no member should be suspected')
   let memberDisturbed = false
   for (const agent of members) {
     const namesakes = (await agent.state()).members.filter((m) => m.nodeId === member.nodeId)
@@ -70,7 +70,7 @@ export async function duplicate(ctx: DemoContext): Promise<void> {
   must(code === 'ERR_SKEIN_DUPLICATE_NODE_ID', `the copy ended with ${code}: ${copy.stderr.join('; ')}`)
   must(copy.exit === 1, `the copy ended with ${copy.exit}, not 1`)
   must(!memberDisturbed, `${member.name} was disturbed`)
-  report.passed(`the copy was refused with ${code}; ${member.name} is undisturbed`, {
+  report.passed(`the duplicate was rejected with ${code}; ${member.name} is unaffected`, {
     duplicate: summary.duplicate,
   })
 }

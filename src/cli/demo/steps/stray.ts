@@ -1,4 +1,4 @@
-/** Step 8: whatever a stray client sends, its connection is closed with a reason that is counted, and nothing else changes. */
+/** Step 8: a node closes and counts connections that send invalid data, and is otherwise unaffected. */
 import { connect } from 'node:net'
 import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from '../../../transport/limits.js'
 import type { BadInputReason } from '../../../transport/transport.js'
@@ -14,11 +14,11 @@ interface Stray {
   readonly what: string
   readonly bytes: Uint8Array
   readonly reason: BadInputReason
-  /** Ends its side after the bytes, as a client that dies does; else it waits to be closed. */
+  /** Whether the client closes its side after sending, as a crashing client would. */
   readonly hangsUp: boolean
 }
 
-/** One after the other, against one agent; all agents are looked at before and after. */
+/** Sends each invalid input to one agent, and compares all agents' states before and after. */
 export async function stray(ctx: DemoContext): Promise<void> {
   const { fleet, report, summary } = ctx
   const target = fleet.named('n1')
@@ -31,7 +31,7 @@ export async function stray(ctx: DemoContext): Promise<void> {
     report.note(`${one.what}: closed after ${closedMs} ms`)
   }
   const rejections = () => told(target, ['connectionRejected'], sinceMs)
-  await fleet.until('every rejection is told', WAIT.closeMs, () => rejections().length >= strays.length)
+  await fleet.until('every rejection is reported', WAIT.closeMs, () => rejections().length >= strays.length)
   const counted = difference(badInput(await target.counters()), before)
   const expected = Object.fromEntries(
     strays.map(({ reason }) => [reason, strays.filter((s) => s.reason === reason).length]),
@@ -52,7 +52,7 @@ export async function stray(ctx: DemoContext): Promise<void> {
   report.passed('each connection was closed and its reason counted; nothing else changed', { stray: counted })
 }
 
-/** Each with the reason it must be counted under. */
+/** Returns the invalid inputs with their expected rejection reasons. */
 function straysFor({ clusterName }: DemoContext, target: DemoAgent): Stray[] {
   const own = hello(clusterName, target.port)
   return [
@@ -122,7 +122,7 @@ function provoke(port: number, { what, bytes, hangsUp }: Stray): Promise<number>
     }, WAIT.closeMs)
     socket.on('connect', () => (hangsUp ? socket.end(bytes) : socket.write(bytes)))
     socket.resume()
-    // Being reset is being closed; what matters is told by the agent's counters.
+    // A reset counts as a close. The agent's counters give the reason.
     socket.on('error', () => {})
     socket.on('close', () => {
       clearTimeout(timer)
@@ -131,7 +131,7 @@ function provoke(port: number, { what, bytes, hangsUp }: Stray): Promise<number>
   })
 }
 
-/** What everybody says of everybody, as a text to compare. */
+/** Serializes all agents' member lists for comparison. */
 async function memberships(agents: readonly DemoAgent[]): Promise<string> {
   const states = await Promise.all(agents.map((agent) => agent.state()))
   return JSON.stringify(states.map((s) => s.members.map((m) => [m.uid, m.status, m.reachability])))
@@ -144,7 +144,7 @@ function badInput(counters: Readonly<Record<string, number>>): Record<string, nu
   return Object.fromEntries(entries.map(([name, count]) => [name.slice(prefix.length), count]))
 }
 
-/** What was added, without what stayed the same. */
+/** Returns the nonzero increases. */
 function difference(after: Record<string, number>, before: Record<string, number>): Record<string, number> {
   const entries = Object.entries(after).map(([name, count]) => [name, count - (before[name] ?? 0)] as const)
   return Object.fromEntries(entries.filter(([, count]) => count !== 0))

@@ -1,22 +1,21 @@
-/** Whom the reader looks at, shared by the ring, the tables and the details. */
+/** The selection, hover and search state that the ring, tables and details share. */
 import type { Uid } from '../../../core/model/address.js'
 
 export class Focus {
-  /** Chosen, until another one is. */
   selected: Uid | undefined
-  /** Under the pointer, or where the arrow keys have led. */
+  /** The member under the pointer or the keyboard cursor. */
   pointed: Uid | undefined
-  /** What the search has found; undefined where nothing is searched for. */
+  /** The search results. Undefined without a search. */
   found: ReadonlySet<Uid> | undefined
   readonly #listeners: (() => void)[] = []
   readonly #pointListeners: (() => void)[] = []
 
-  /** Of what is selected or found. */
+  /** Subscribes to the selection and the search results. */
   onChange(listener: () => void): void {
     this.#listeners.push(listener)
   }
 
-  /** Of what is pointed at, which changes with every move of the pointer. */
+  /** Subscribes to hovering, which changes much more often. */
   onPoint(listener: () => void): void {
     this.#pointListeners.push(listener)
   }

@@ -1,31 +1,31 @@
-/** Every bound of the page. */
+/** The limits and intervals of the dashboard. */
 export const DASHBOARD_LIMITS = {
-  /** Events kept for the log; of those that a filter leaves the newest are shown, and more on request. */
+  /** Events retained for the event list, which shows `eventsShown` at a time. */
   eventsMax: 2000,
-  /** Nodes that all of them name together: some 10 MB. */
+  /** The total of node references in retained events: about 10 MB. */
   eventNodesMax: 100_000,
   eventsShown: 100,
-  /** Pause between two questions to the node, at least; and how many times as long as its last answer took. */
+  /** The minimum polling interval. It grows to `askPauseFactor` times the last response time. */
   askEveryMs: 2000,
   askPauseFactor: 20,
   askEveryMaxMs: 30_000,
-  /** After an event that the explanation depends on. */
+  /** The polling delay after a relevant event. */
   askSoonMs: 300,
   unitsEveryMs: 5000,
   answerTimeoutMs: 10_000,
   reconnectMinMs: 500,
   reconnectMaxMs: 20_000,
-  /** Text is written anew so often at most; the ring is drawn with the screen. */
+  /** The refresh interval of the text panels. The ring uses animation frames. */
   textEveryMs: 250,
-  /** Findings before "show all". */
+  /** Problems listed before the "and N more" button. */
   findingsShown: 7,
-  /** Quarantined incarnations that are told one by one. */
+  /** Quarantined incarnations listed individually. */
   quarantinesShown: 5,
-  /** Up to here members have their names next to them. */
+  /** Up to this cluster size, labels are placed next to their members. */
   namesNearMax: 12,
-  /** Up to here all members of the ring have their names, and all who watch whom is drawn. */
+  /** The largest clusters in which all labels, and all monitoring edges, are drawn. */
   namesMax: 64,
   edgesMax: 12,
-  /** Above: of those that there is something to say of. */
+  /** The label limit in larger clusters, which label only notable members. */
   calloutsMax: 24,
 } as const

@@ -1,4 +1,4 @@
-/** The page that a node serves: its events as they come, what it explains a few times a minute, and one look at both. */
+/** The dashboard's entry point: connects the event stream and the poller to the view and its panels. */
 
 import { element } from '../../../page/element.js'
 import { themeSwitch } from '../../../page/theme.js'
@@ -20,7 +20,7 @@ import { unitsPanel } from './panels/units.js'
 import { Ring } from './ring/ring.js'
 import { ClusterView } from './view/cluster-view.js'
 
-/** They come by the hundred, and change nothing that is explained. */
+/** Frequent events that do not change the explanation, and so trigger no poll. */
 const TALK = new Set([
   'broadcast',
   'broadcastsMissed',
@@ -94,7 +94,7 @@ const panels: readonly Show[] = [
   findingsPanel(desk),
   settledPanel(),
   legendPanel(desk),
-  // Hidden ones are left alone: to measure them takes the browser longer than to draw all else.
+  // Update only the visible tab, because layout is expensive.
   (all, nowMs) => inTabs[shownTab()]!.show(all, nowMs),
 ]
 

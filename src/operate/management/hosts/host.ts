@@ -1,14 +1,14 @@
-/** What serves the management endpoints: one of two that do the same. */
+/** The interface of the two HTTP server implementations. */
 import type { TlsOptions } from '../../../transport/transport.js'
 
 export type HostName = 'uws' | 'http'
 
 export interface Host {
   readonly name: HostName
-  /** As bound. */
+  /** The bound port. */
   readonly port: number
-  /** Of one that speaks TLS: for connections from now on. Where it throws, nothing has changed. */
+  /** Replaces the certificates for new connections. If it throws, the old ones stay. */
   setTls?(tls: TlsOptions): void
-  /** Takes nobody new; who is connected may read its last word first. Resolves when all are gone. */
+  /** Stops listening, gives clients time to read pending data, and resolves once all are disconnected. */
   close(): Promise<void>
 }

@@ -1,4 +1,4 @@
-/** Those who follow events on `node:http`. What is told to many is put into frames once, and written to each socket as it is. */
+/** Event subscribers on `node:http`. A batch is framed once, and the same bytes go to every socket. */
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Writable } from 'node:stream'
@@ -8,7 +8,7 @@ import { asLines, asStream, endOfStream, SIGN_OF_LIFE } from '../event-stream-te
 import type { Subscription } from '../exchange.js'
 import type { ManagementLimits } from '../limits.js'
 
-/** Of `ws`, and not in its types: makes a frame in the list of its parts. */
+/** `ws` exports `Sender`, but its types omit it. */
 const { Sender } = ws as unknown as {
   readonly Sender: {
     frame(data: Buffer, options: { fin: boolean; opcode: number; mask: boolean; readOnly: boolean }): Buffer[]
@@ -38,7 +38,7 @@ const eventStreams: Medium = {
   tell: (audience, texts) => writeToAll(audience, Buffer.from(texts.map(asStream).join(''))),
 }
 
-/** Whoever does not read would never come to the end, and keep what waits for it. */
+/** Destroys the connection after a delay, because a client that does not read would keep it open forever. */
 function endSoon(connection: Writable, farewellMs: number): void {
   const timer = setTimeout(() => connection.destroy(), farewellMs).unref()
   connection.once('close', () => clearTimeout(timer))
@@ -48,7 +48,7 @@ export class WebSocketSubscriber implements Written {
   readonly subscription: Subscription
   readonly medium: Medium
   readonly #client: ws.WebSocket
-  /** Frames of events go out here, past the client, which would frame each of them again for each subscriber. */
+  /** Event frames bypass the `ws` client, which would frame them again for each subscriber. */
   readonly #socket: Socket
   readonly #limits: ManagementLimits
   #unanswered = 0

@@ -1,4 +1,4 @@
-/** The management endpoints on `node:http`, with WebSockets by `ws`: where uWebSockets.js is not installed, or not wanted. */
+/** The management server on `node:http` and `ws`, used when uWebSockets.js is absent or disabled. */
 import { once } from 'node:events'
 import {
   createServer,
@@ -32,9 +32,8 @@ import type { Host } from './host.js'
 import { StreamSubscriber, WebSocketSubscriber } from './http-subscribers.js'
 
 /**
- * Node.js stops reading a request that offers any other protocol, as Java's client does with `h2c` in each of its own. Only what
- * asks for events over a WebSocket counts as an upgrade here: all else is read and answered as if nothing were offered.
- * `shouldUpgradeCallback` would do the same, but Node.js 20 lacks it.
+ * Treats only a WebSocket request for events as an upgrade. Node.js stops parsing any request with an Upgrade
+ * header, and Java's client offers `h2c` on every request. Node.js 20 lacks `shouldUpgradeCallback`.
  */
 class ManagementMessage extends IncomingMessage {
   /** Set while the constructor of the base class runs, before a field of this class would exist. */
@@ -60,7 +59,7 @@ export class HttpHost implements Host {
   readonly #limits: ManagementLimits
   readonly #server: Server
   readonly #webSockets: WebSocketServer
-  /** Those that the server does not count as its own: no longer after an upgrade, not yet before TLS is up. */
+  /** Sockets that the HTTP server does not track: upgraded ones, and those in a TLS handshake. */
   readonly #uncounted = new Set<Socket>()
 
   private constructor(reception: RequestRouter, limits: ManagementLimits, tls: TlsOptions | undefined) {
@@ -79,7 +78,7 @@ export class HttpHost implements Host {
       this.#contain(message.socket, () => this.#serve(message, response)),
     )
     this.#server.maxConnections = limits.connectionsMax
-    // Of an answer that nobody reads.
+    // Also closes connections whose response is not read.
     this.#server.timeout = limits.requestTimeoutMs
     this.#webSockets = new WebSocketServer({
       noServer: true,
@@ -103,7 +102,7 @@ export class HttpHost implements Host {
       this.#uncounted.add(socket)
       socket.on('close', () => this.#uncounted.delete(socket))
     })
-    // Ahead of Node's own listener, which would have an answer written where nobody can read it.
+    // Run before Node's listener, which would write an HTTP response to a failed TLS connection.
     server.prependListener('tlsClientError', ({ code }: NodeJS.ErrnoException, socket) => {
       if (code !== 'ECONNRESET') this.#reception.told(unreadable(code, this.#limits))
       socket.destroy()
@@ -124,12 +123,13 @@ export class HttpHost implements Host {
   ): Promise<HttpHost> {
     const opened = new HttpHost(reception, limits, tls)
     const server = opened.#server
-    // Else the workers of `node:cluster` and pm2 would share the address, and an order would reach any of their nodes.
+    // Without `exclusive`, workers of `node:cluster` or pm2 would share the port, and requests would reach
+    // any node.
     server.listen({ host, port, exclusive: true })
     await once(server, 'listening')
-    // The process has no room for another connection; one less must not be its end.
+    // A failed accept, for example without free file descriptors, must not crash the process.
     server.on('error', () => reception.told(tooManyConnections(limits)))
-    // The node keeps its process alive, not the door to it.
+    // The management server alone must not keep the process alive.
     server.unref()
     return opened
   }
@@ -169,9 +169,9 @@ export class HttpHost implements Host {
   ): Promise<void> {
     const { status, headers, body } = coming instanceof Promise ? await this.#settle(coming) : coming
     this.#contain(message.socket, () => {
-      // A body that nobody asked for is not read to its end.
+      // Close the connection instead of reading an unwanted body.
       if (!message.complete && hasBody(message)) response.shouldKeepAlive = false
-      // "As you have it" speaks of a body that is not sent.
+      // A 304 response must not report a length of 0.
       if (status !== 304) response.setHeader('content-length', Buffer.byteLength(body))
       response.writeHead(status, headers)
       response.end(body)
@@ -201,12 +201,12 @@ export class HttpHost implements Host {
       if (!response.headersSent)
         void this.#answer(message, response, wanted.take(Buffer.concat(chunks).toString()))
     })
-    // One that breaks off in the middle changes nothing.
+    // An aborted request changes nothing.
     message.on('error', () => {})
   }
 
   #stream(response: ServerResponse, subscription: Subscription): void {
-    // In chunks, as Node.js does by itself: of a body without them Python's `requests` hands over nothing until its buffer is full.
+    // Keep chunked encoding. Without it, Python's `requests` returns nothing until its buffer is full.
     response.shouldKeepAlive = false
     response.writeHead(200, STREAM_HEADERS)
     response.socket?.setTimeout(0)
@@ -221,7 +221,7 @@ export class HttpHost implements Host {
     socket.on('error', () => socket.destroy())
     const outcome = this.#reception.take(requestOf(message))
     if ('subscribe' in outcome) return this.#follow(message, socket, head, outcome.subscribe)
-    // It is refused, with an answer as to any other request.
+    // Refuse the upgrade with an ordinary HTTP response.
     const response = new ServerResponse(message)
     response.shouldKeepAlive = false
     response.assignSocket(socket)
@@ -233,14 +233,14 @@ export class HttpHost implements Host {
     this.#webSockets.handleUpgrade(message, socket, head, (client) => {
       const subscriber = new WebSocketSubscriber(subscription, client, socket, this.#limits)
       client.on('close', () => this.#reception.dismiss(subscriber))
-      // Frames that are none: the client has been told why and is closed.
+      // After an invalid frame, `ws` closes the connection itself.
       client.on('error', () => {})
-      client.on('message', () => client.close(ENDED.policy, 'there is nothing to say here, only to hear'))
+      client.on('message', () => client.close(ENDED.policy, 'this WebSocket does not accept messages'))
       this.#reception.admit(subscriber)
     })
   }
 
-  /** What the parser did not take. The connection ends. */
+  /** Responds to a parser error, and closes the connection. */
   #refuse(code: string | undefined, socket: Socket): void {
     if (!socket.writable || code === 'ECONNRESET') {
       socket.destroy()
@@ -258,24 +258,24 @@ export class HttpHost implements Host {
   }
 }
 
-/** From TLS 1.2 on, as uWebSockets.js has it. */
+/** Uses the same minimum TLS version as uWebSockets.js. */
 function shown({ cert, key }: TlsOptions) {
   return { cert, key, minVersion: 'TLSv1.2' } as const
 }
 
 function unreadable(code: string | undefined, limits: ManagementLimits): Reply {
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT' || code === 'ERR_TLS_HANDSHAKE_TIMEOUT')
-    return refusal(408, 'tooSlow', 'the request did not come in time')
+    return refusal(408, 'tooSlow', 'the request timed out')
   if (code === 'HPE_HEADER_OVERFLOW')
     return refusal(
       431,
       'tooLong',
-      `a request line with its headers has at most ${limits.headerBytesMax} bytes`,
+      `the request line and headers may have at most ${limits.headerBytesMax} bytes`,
     )
-  return refusal(400, 'badRequest', 'this is not a request of HTTP/1.1')
+  return refusal(400, 'badRequest', 'not a valid HTTP/1.1 request')
 }
 
-/** Only counted: the connection was closed before anything could be said. */
+/** This response is only counted, because the connection is already closed. */
 function tooManyConnections({ connectionsMax }: ManagementLimits): Reply {
   return refusal(503, 'tooManyConnections', `${connectionsMax} connections are open`)
 }

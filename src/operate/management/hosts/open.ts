@@ -1,4 +1,4 @@
-/** Chooses who serves, and lets it listen. */
+/** Selects the HTTP server implementation and starts it. */
 import cluster from 'node:cluster'
 import { isMainThread } from 'node:worker_threads'
 import { formatAddress } from '../../../core/model/address.js'
@@ -14,7 +14,7 @@ import { loadUws, type Uws, type UwsApp } from './uws-api.js'
 import { SecureUwsHost, secureApp } from './uws-tls.js'
 
 const IN_A_WORKER =
-  'each worker of node:cluster or pm2 is a node of its own and needs its own address: add cluster.worker.id or NODE_APP_INSTANCE to the port, or give port 0'
+  'each worker of node:cluster or pm2 is a separate node and needs its own address: add cluster.worker.id or NODE_APP_INSTANCE to the port, or give port 0'
 
 /** Rejects with `ERR_SKEIN_MANAGEMENT`. */
 export async function openHost(
@@ -25,16 +25,16 @@ export async function openHost(
   let made: { readonly uws: Uws; readonly app: UwsApp } | undefined
   try {
     if (host === 'auto' && !isMainThread)
-      throw new Error('it would end the whole process if this worker thread ended while it listens')
+      throw new Error('it would crash the process if this worker thread exited while listening')
     const uws = host === 'http' ? undefined : await loadUws()
     made = uws && { uws, app: tls === undefined ? uws.App() : secureApp(uws, tls) }
   } catch (error) {
     const reason = (error as Error).message
     if (host === 'uws') {
-      const way = "install it as docs/operating/management.md says, or choose host 'http'"
+      const way = "install it (see docs/operating/management.md), or choose host 'http'"
       throw failure(`uWebSockets.js cannot be used: ${reason}`, way, error)
     }
-    logger.info({ reason }, 'management: node:http serves, since uWebSockets.js cannot be used')
+    logger.info({ reason }, 'management: using node:http because uWebSockets.js cannot be used')
   }
   try {
     if (made === undefined) return await HttpHost.open(listen, reception, limits, tls)
@@ -51,7 +51,7 @@ export function renew(host: Host, tls: TlsOptions): void {
     host.setTls?.(tls)
   } catch (error) {
     const why = `the management server keeps its old certificates: ${(error as Error).message}`
-    throw failure(why, 'call setTls again when that is put right', error)
+    throw failure(why, 'fix the cause and call setTls again', error)
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * What this project uses of uWebSockets.js, in our own words: the package is the user's to install, and its types are no part of ours.
- * A request can be read only until its handler returns; a response or WebSocket must not be touched after it was closed.
+ * Types for the parts of uWebSockets.js that skein uses, because the package is optional. A request is valid
+ * only until its handler returns. A response or WebSocket must not be used after it has closed.
  */
 import { importPackage } from '../../../platform/package-files.js'
 
@@ -9,14 +9,14 @@ export interface UwsRequest {
   getMethod(): string
   getUrl(): string
   getQuery(): string | undefined
-  /** Empty where there is none. */
+  /** Returns an empty string for a missing header. */
   getHeader(lowerCaseName: string): string
 }
 
 export interface UwsResponse {
   writeStatus(status: string): UwsResponse
   writeHeader(name: string, value: string): UwsResponse
-  /** False when it could not all be handed to the system. */
+  /** Returns false under backpressure. */
   write(chunk: string | Uint8Array): boolean
   end(body: string | Uint8Array, closeConnection?: boolean): UwsResponse
   endWithoutBody(reportedContentLength?: number, closeConnection?: boolean): UwsResponse
@@ -30,31 +30,31 @@ export interface UwsResponse {
 }
 
 export interface UwsWebSocket {
-  /** As a text. 0: some of it waits. */
+  /** Sends a text message. Returns 0 under backpressure. */
   send(message: string | Uint8Array): number
   getBufferedAmount(): number
   subscribe(topic: string): boolean
-  /** Sends what was published to it before, too, as each way of sending does. */
+  /** Like any send, first flushes pending published messages. */
   ping(): number
-  /** Forgets what was published to it and not sent yet. */
+  /** Discards pending published messages. */
   unsubscribe(topic: string): boolean
   end(code: number, reason: string): void
-  /** At once, with what waits for it. */
+  /** Closes immediately, discarding buffered data. */
   close(): void
   getUserData(): object
 }
 
 export interface UwsWebSocketBehavior {
   readonly maxPayloadLength: number
-  /** Seconds without a sign of life; pings are sent by themselves. */
+  /** In seconds. */
   readonly idleTimeout: number
   readonly sendPingsAutomatically: boolean
-  /** Bytes; 0: no bound, since beyond it messages would be left out without a word. */
+  /** In bytes. Use 0 (unlimited), because messages over the limit are dropped silently. */
   readonly maxBackpressure: number
   readonly upgrade: (response: UwsResponse, request: UwsRequest, context: unknown) => void
   readonly open: (client: UwsWebSocket) => void
   readonly message: (client: UwsWebSocket) => void
-  /** Some of what waited for it has gone out. */
+  /** Called when buffered data has been sent. */
   readonly drain: (client: UwsWebSocket) => void
   readonly close: (client: UwsWebSocket) => void
 }
@@ -71,23 +71,23 @@ export interface UwsApp {
 
 export interface Uws {
   App(): UwsApp
-  /** Reads the files before it returns, and throws where it cannot use them. */
+  /** Reads the files synchronously, and throws if they are invalid. */
   SSLApp(options: { cert_file_name: string; key_file_name: string; passphrase: string }): UwsApp
   us_listen_socket_close(token: unknown): void
   us_socket_local_port(token: unknown): number
 }
 
-/** Else two servers could share a port, and each connection would go to either. */
+/** Prevents two servers from sharing a port. */
 export const EXCLUSIVE_PORT = 1
 
 /** What is written while corked leaves in one system call up to this size. */
 export const CORK_BYTES = 16 * 1024
 
-/** Rejects where it is not installed, or has no binary for this Node.js. */
+/** Rejects if the package is not installed, or has no binary for this Node.js version. */
 export async function loadUws(): Promise<Uws> {
   const loaded = (await importPackage('uWebSockets.js')) as Uws & { readonly default?: Uws }
   const uws = loaded.default ?? loaded
-  // A copy from a registry may bring a stand-in of its own, which is slower than node:http.
+  // Some repackaged copies fall back to JavaScript, which is slower than node:http.
   if (!String(uws.App).includes('[native code]')) throw new Error('it has no binary for this Node.js')
   return uws
 }

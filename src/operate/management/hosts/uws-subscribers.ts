@@ -1,4 +1,4 @@
-/** Those who follow events on uWebSockets.js. */
+/** Event subscribers on uWebSockets.js. */
 import type { Medium, Subscriber } from '../event-feed.js'
 import { asLines, asStream, endOfStream, SIGN_OF_LIFE } from '../event-stream-text.js'
 import type { Subscription } from '../exchange.js'
@@ -12,12 +12,12 @@ export interface UwsSetting {
   readonly mishaps: Mishaps
 }
 
-/** Topics are those of one medium, so the empty one, for all events, needs a name. */
+/** The prefix keeps the topic non-empty when there is no filter. */
 const topicOf = ({ topic }: Subscription): string => `events ${topic}`
 
 /**
- * A message for each event, told by topic. uWebSockets.js writes to a socket after every 32 messages, and takes no frames that are
- * made already: so under a flood this costs several system calls for each subscriber, where `webSocketLines` costs one.
+ * Publishes one message per event. uWebSockets.js flushes every 32 messages and accepts no prebuilt frames,
+ * so a large batch costs several system calls per subscriber. `webSocketLines` costs one.
  */
 export function webSocketsOf(app: UwsApp): Medium {
   return {
@@ -28,7 +28,7 @@ export function webSocketsOf(app: UwsApp): Medium {
   }
 }
 
-/** Not by topic: a long message goes to the system without a copy only on a WebSocket that has subscribed to nothing. */
+/** Sends directly, because large messages avoid a copy only on a WebSocket without topic subscriptions. */
 export const webSocketLines: Medium = {
   tell({ subscribers }, texts) {
     const bytes = Buffer.from(asLines(texts))
@@ -36,7 +36,7 @@ export const webSocketLines: Medium = {
   },
 }
 
-/** Of `send`: some of the message waits. */
+/** The result of `send` under backpressure. */
 const WAITS = 0
 const FRAME_HEADER_BYTES_MAX = 10
 
@@ -62,9 +62,10 @@ export class UwsWebSocketSubscriber implements Subscriber {
 
   send(message: Uint8Array): void {
     if (this.#client.send(message) !== WAITS || message.length < CORK_BYTES) return
-    // Releases before September 2023 keep only the header of a long message that finds the socket full; what follows would be garbage.
+    // Before September 2023, uWebSockets.js buffered only the header of a large message if the socket was
+    // full, which corrupts the stream.
     if (this.backlogBytes() > FRAME_HEADER_BYTES_MAX) return
-    this.#setting.mishaps.note(new Error('uWebSockets.js may have lost a message to a reader that is behind'))
+    this.#setting.mishaps.note(new Error('uWebSockets.js may have lost a message to a slow client'))
     this.#client.close()
   }
 
@@ -72,10 +73,10 @@ export class UwsWebSocketSubscriber implements Subscriber {
     return this.#isOpen ? this.#client.getBufferedAmount() : 0
   }
 
-  /** Pings are sent by themselves. */
+  /** uWebSockets.js sends pings automatically. */
   beat(): void {}
 
-  /** Once ended, a connection that does not read is out of our hands, and stays: so what waits for it goes out first, or is given up. */
+  /** Drains the backlog first, with a timeout, because a connection cannot be force-closed after `end`. */
   end(code: number, reason: string): void {
     if (!this.#isOpen || this.#farewell !== undefined) return
     const { limits, mishaps } = this.#setting
@@ -108,10 +109,10 @@ const eventStreams: Medium = {
 const COMMENT = Buffer.from(SIGN_OF_LIFE)
 
 /**
- * uWebSockets.js does not say how much of a response waits, so what comes while something does waits here.
+ * Buffers the backlog itself, because uWebSockets.js does not report it for a response.
  *
- * It also ends a chunk only when it begins the next one, and some readers (Python's `requests`) hand over nothing of a chunk that has
- * not ended: so a comment follows the last events before a quiet time.
+ * uWebSockets.js terminates a chunk only when the next one starts, and some clients (Python's `requests`)
+ * wait for the terminator. A comment therefore follows the last events of a burst.
  */
 export class UwsStreamSubscriber implements Subscriber {
   readonly subscription: Subscription
@@ -173,11 +174,11 @@ export class UwsStreamSubscriber implements Subscriber {
     clearTimeout(this.#comment)
   }
 
-  /** Where a response has a writable callback, uWebSockets.js sends what it holds only as part of a write. */
+  /** With a writable callback, uWebSockets.js flushes its buffer only during a write. */
   #goOn(): void {
     if (!this.#isOpen) return
     this.#hand(COMMENT)
-    // What waits stays here, where it is counted, until all before it has left.
+    // Keep the backlog here, where it is counted, until earlier data has been sent.
     if (this.#isBlocked) return
     const waiting = Buffer.concat(this.#waiting)
     this.#waiting = []
@@ -195,7 +196,7 @@ export class UwsStreamSubscriber implements Subscriber {
   #finish(lastWord: string): void {
     if (!this.#isOpen) return
     this.closed()
-    // Asked to close the connection too, uWebSockets.js would write the header that says so into the body.
+    // With `closeConnection`, uWebSockets.js would write the Connection header into the body.
     this.#response.cork(() => this.#response.end(lastWord))
   }
 

@@ -1,6 +1,6 @@
 /**
- * TLS on uWebSockets.js, which reads certificates from files only, and only when an app is made. So new certificates are a new app on the same
- * port, and the old one serves those who are connected to it.
+ * TLS on uWebSockets.js, which reads certificates only from files and only when an app is created. Rotation
+ * therefore starts a new app on the same port, while the old one serves its existing connections.
  */
 import { createPrivateKey, randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -14,7 +14,7 @@ import type { Host } from './host.js'
 import { UwsHost } from './uws.js'
 import type { Uws, UwsApp } from './uws-api.js'
 
-/** The key lies on a disk for a moment, under a passphrase that never does. Throws where no temporary file can be written. */
+/** Writes the key to a temporary file, encrypted with an in-memory passphrase. Throws if the write fails. */
 export function secureApp(uws: Uws, { cert, key }: TlsOptions): UwsApp {
   const passphrase = randomBytes(32).toString('hex')
   const locked = createPrivateKey(key).export({
@@ -40,7 +40,7 @@ export class SecureUwsHost implements Host {
   readonly #uws: Uws
   readonly #hostOn: (app: UwsApp) => UwsHost
   #current: UwsHost
-  /** They listen no more. Beside the newest, only those stay through which somebody follows events. */
+  /** Replaced hosts: the latest one, and older ones that still have subscribers. */
   readonly #former = new Set<UwsHost>()
 
   /** Throws when the address cannot be bound. */
@@ -51,7 +51,8 @@ export class SecureUwsHost implements Host {
     this.port = port
     this.#hostOn = (next) => new UwsHost(uws, { ...listen, port }, reception, limits, next)
     if (listen.port !== 0) return
-    // uWebSockets.js sets SO_REUSEADDR only for a port that is named, and without it connections would keep the next app from listening.
+    // Rebind to the chosen port. uWebSockets.js sets SO_REUSEADDR only for an explicit port, and rotation
+    // needs it.
     this.#current.stopListening()
     this.#current.listen()
   }

@@ -1,4 +1,6 @@
-/** The management endpoints on uWebSockets.js. Nothing is thrown at it: that would end the process. */
+/**
+ * The management server on uWebSockets.js. Callbacks must not throw, because that would crash the process.
+ */
 import type { Address } from '../../../core/model/address.js'
 import { ENDED, type Medium } from '../event-feed.js'
 import {
@@ -32,7 +34,7 @@ import {
   webSocketsOf,
 } from './uws-subscribers.js'
 
-/** What a WebSocket carries from its request to its opening, and then for its life. */
+/** The user data of a WebSocket. */
 interface Following {
   readonly subscription: Subscription
   subscriber?: UwsWebSocketSubscriber
@@ -48,11 +50,11 @@ export class UwsHost implements Host {
   readonly #setting: UwsSetting
   readonly #webSockets: Medium
   #listening: unknown
-  /** When a WebSocket was ended, whose client may still read. */
+  /** When a WebSocket last closed. Its client may still be reading. */
   #toldLastAtMs = Number.NEGATIVE_INFINITY
-  /** WebSockets that are open. */
+  /** The number of open WebSockets. */
   #following = 0
-  /** Event streams that their readers have not left. */
+  /** The number of open event streams. */
   #streams = 0
   #closing: Promise<void> | undefined
 
@@ -85,17 +87,18 @@ export class UwsHost implements Host {
     return this.#following + this.#streams > 0
   }
 
-  /** At the port that it had before. Throws when that cannot be bound. */
+  /** Reuses the previous port, if any. Throws if it cannot be bound. */
   listen(): void {
     const { host, port } = this.#address
     this.#app.listen(host, port, EXCLUSIVE_PORT, (token) => {
       this.#listening = token
     })
-    if (this.#listening === false) throw new Error('the address is in use, or none of this machine')
+    if (this.#listening === false)
+      throw new Error('the address is in use, or does not belong to this machine')
     this.#address = { host, port: this.#uws.us_socket_local_port(this.#listening) }
   }
 
-  /** Who is connected is served on. */
+  /** Existing connections stay open. */
   stopListening(): void {
     if (this.#listening !== false) this.#uws.us_listen_socket_close(this.#listening)
     this.#listening = false
@@ -131,7 +134,7 @@ export class UwsHost implements Host {
       upgrade: (response, request, context) =>
         this.#asked(response, (answer) => this.#upgrade(answer, request, context)),
       open: contained((client) => this.#opened(client)),
-      message: contained((client) => client.end(ENDED.policy, 'there is nothing to say here, only to hear')),
+      message: contained((client) => client.end(ENDED.policy, 'this WebSocket does not accept messages')),
       drain: contained((client) => (client.getUserData() as Following).subscriber?.drained()),
       close: (client) => mishaps.contain(() => this.#closed(client)),
     }
@@ -156,7 +159,7 @@ export class UwsHost implements Host {
     else answer.give(this.#reception.told(NO_HANDSHAKE))
   }
 
-  /** uWebSockets.js takes every request with a key for a handshake. */
+  /** uWebSockets.js treats every request with a Sec-WebSocket-Key header as a handshake. */
   #upgrade(answer: Answer, given: UwsRequest, context: unknown): void {
     const outcome = this.#reception.take(requestOf(answer.response, given))
     if ('reply' in outcome) return this.#settle(answer, outcome.reply)
@@ -202,7 +205,7 @@ export class UwsHost implements Host {
       if (!answer.isWanted) return
       if (bytes > this.#limits.bodyBytesMax)
         return answer.give(this.#reception.told(bodyTooLong(this.#limits)), true)
-      // The chunk is taken back when this returns.
+      // Copy the chunk, which is detached after this callback.
       chunks.push(Buffer.from(new Uint8Array(chunk)))
       if (isLast) answer.give(wanted.take(Buffer.concat(chunks).toString()))
     }
@@ -225,8 +228,8 @@ export class UwsHost implements Host {
 }
 
 /**
- * The way back of one request. Made before anything else: uWebSockets.js ends the whole process when a handler returns without
- * an answer and has not said what to do if the asker goes away.
+ * Wraps one response. Create it first: uWebSockets.js aborts the process if a handler returns without either
+ * responding or registering `onAborted`.
  */
 class Answer {
   readonly response: UwsResponse
@@ -242,7 +245,7 @@ class Answer {
     })
   }
 
-  /** False once it was given, or the asker has gone. */
+  /** False once the response is sent or the client has disconnected. */
   get isWanted(): boolean {
     return this.#isWanted
   }
@@ -253,16 +256,16 @@ class Answer {
     response.cork(() => {
       response.writeStatus(statusLine(status))
       for (const [name, value] of Object.entries(headers)) response.writeHeader(name, value)
-      // "As you have it" speaks of a body that is not sent.
+      // A 304 response must not report a length of 0.
       if (status === 304) response.endWithoutBody()
       else if (this.withBody) response.end(body, closes)
-      // Older releases wait for the body all the same, and drop the connection at its next request.
+      // Close after HEAD. Older versions of uWebSockets.js would drop the connection at its next request.
       else response.endWithoutBody(Buffer.byteLength(body), true)
     })
     this.#isWanted = false
   }
 
-  /** After an error nobody knows how much of an answer was written. */
+  /** Closes the connection after an error, because the response may be partly written. */
   breakOff(): void {
     if (!this.#isWanted) return
     this.#isWanted = false

@@ -1,4 +1,4 @@
-/** What the page makes of events, beside the state of the node that told them. */
+/** Compares the dashboard's model with the state of the node that feeds it. */
 import { describe, expect, it } from 'vitest'
 import { explanationOf } from '../../../../src/cluster/diagnostics/explanation.js'
 import type { ClusterState } from '../../../../src/core/model/model.js'
@@ -49,7 +49,7 @@ describe('the view of the page', () => {
     expect(view.members.some((m) => m.uid === dead.uid)).toBe(false)
   })
 
-  it('says first what is wrong, in numbers, names and times', () => {
+  it('puts the worst problem in the headline, with counts, names and times', () => {
     const sim = new Simulation({ seed: 1 })
     const [watcher, , , dead] = sim.form(5) as [SimNode, SimNode, SimNode, SimNode]
     const view = new ClusterView()
@@ -76,7 +76,7 @@ describe('the view of the page', () => {
     expect(findings(view)).toEqual([])
   })
 
-  it('says before all else that there is another cluster, and why its node is in none', () => {
+  it('gives priority to another cluster, and explains why the node is not a member', () => {
     const view = new ClusterView()
     const [self, other] = [aMember(1), aMember(9)]
     view.apply({ type: 'snapshot', state: aState([self, aMember(2, { reachability: 'unreachable' })]) }, 0)
@@ -95,7 +95,7 @@ describe('the view of the page', () => {
     expect(headline(view, 0).text).toBe('The only member is up, converged')
   })
 
-  it('is not calm while all are up and its own node has run out of something', () => {
+  it('reports resource exhaustion even if all members are up', () => {
     const sim = new Simulation({ seed: 1 })
     const [node] = sim.form(1) as [SimNode]
     const facts = explanationOf(node.machine.explain(node.clock.nowMs()))
@@ -115,7 +115,7 @@ describe('the view of the page', () => {
       'File descriptors w',
     ])
     expect(look({ snapshots: { fault: 'f', elsewhere: 0, uncopied: 0, why: 'w' } })).toEqual([
-      'alarm This node cannot keep the state of its units',
+      'alarm This node cannot persist the state of its units',
       'Snapshots w',
     ])
   })

@@ -19,7 +19,7 @@ it('keeps the newest events, up to a number of them', () => {
   expect(many.length).toBeLessThanOrEqual(eventsMax * 1.1)
 })
 
-it('keeps fewer where each names a whole cluster, and the newest in any case', () => {
+it('keeps fewer events if they name many nodes, but always the newest', () => {
   const each = eventNodesMax / 10
   expect(keep(10, each)).toHaveLength(10)
   expect(keep(100, each).length).toBeLessThanOrEqual(11)

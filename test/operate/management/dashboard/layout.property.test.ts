@@ -38,7 +38,7 @@ it('keeps lines of text apart, in their order and inside', () => {
   )
 })
 
-it('waits longer each time, within its bounds, and never as long as all others', () => {
+it('backs off within its limits, with jitter', () => {
   const { reconnectMinMs, reconnectMaxMs, askEveryMs, askEveryMaxMs } = DASHBOARD_LIMITS
   expect([retryDelayMs(0, 0), retryDelayMs(0, 1)]).toEqual([reconnectMinMs / 2, reconnectMinMs])
   expect([retryDelayMs(1000, 0), retryDelayMs(1000, 1)]).toEqual([reconnectMaxMs / 2, reconnectMaxMs])

@@ -15,12 +15,12 @@ const FOLDER = fileURLToPath(new URL('../../../../dist/operate/management/dashbo
 const BROWSERS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome']
 const executablePath = BROWSERS.find(existsSync)
 const TOKEN = 'known-to-the-operator'
-/** A nodeId is whatever its node says. */
+/** A nodeId is untrusted input. */
 const HOSTILE = '<img src=x onerror=alert(1)>'
 const BYTES_MAX = 150_000
 const SOON = { timeout: WAIT_MS }
 
-it('takes little of the network', () => {
+it('stays within its download budget', () => {
   const files = readdirSync(FOLDER, { recursive: true, withFileTypes: true }).filter((file) => file.isFile())
   const own = files.filter(({ name }) => !name.endsWith('.gz'))
   expect(own.map(({ name }) => name).sort()).toEqual([
@@ -59,7 +59,7 @@ describe.skipIf(executablePath === undefined)(
       await nodes.end()
     })
 
-    /** Nothing may be complained about, or fetched from elsewhere, in any test. */
+    /** No test may cause console output or a request to another origin. */
     afterEach(async () => {
       await page.close()
       expect(complaints).toEqual([])
@@ -89,7 +89,7 @@ describe.skipIf(executablePath === undefined)(
       await page.locator(selector, { hasText: text }).first().waitFor({ timeout: WAIT_MS })
     }
 
-    it('tells what happens as it happens, status and reachability apart, and names as text', async () => {
+    it('updates live, separates status from reachability, and renders names as text', async () => {
       await open()
       await page.click('#tab-members')
       await says('#tab-members-panel', HOSTILE)
@@ -109,7 +109,7 @@ describe.skipIf(executablePath === undefined)(
       await says('#headline', 'All 3 members up')
     })
 
-    it('keeps events, which can be held and sifted', async () => {
+    it('lists events, which can be paused and filtered', async () => {
       await open()
       const lines = () => page.locator('.events li').allTextContents()
       members[1]!.setMetadata({ jobs: '1' })
@@ -120,7 +120,7 @@ describe.skipIf(executablePath === undefined)(
       await expect.poll(lines, SOON).toHaveLength(1)
       await page.click('text=Pause')
       members[0]!.broadcast('more', Uint8Array.of(1))
-      await says('.events .bar', '1 since')
+      await says('.events .bar', '1 new')
       expect(await lines()).toHaveLength(1)
       await page.click('text=Resume')
       await expect.poll(lines, SOON).toHaveLength(2)
@@ -128,7 +128,7 @@ describe.skipIf(executablePath === undefined)(
       await expect.poll(lines, SOON).toHaveLength(1)
     })
 
-    it('can be walked by keyboard', async () => {
+    it('supports keyboard navigation', async () => {
       await open({ reducedMotion: 'reduce' })
       const told = () => page.textContent('#ring-member')
       await page.focus('#ring')
@@ -149,7 +149,7 @@ describe.skipIf(executablePath === undefined)(
       await says('#details', 'first')
     })
 
-    it('hears of events also where no WebSocket comes through', async () => {
+    it('receives events if WebSockets are blocked', async () => {
       page = await browser.newPage()
       complaints = []
       await page.routeWebSocket(/events/, (socket) => socket.close())
@@ -159,7 +159,7 @@ describe.skipIf(executablePath === undefined)(
       await says('.events li', 'changed its metadata')
     })
 
-    it('asks its node also where its address has a login in it', async () => {
+    it('works if its URL contains credentials', async () => {
       page = await browser.newPage()
       complaints = []
       const asked = page.waitForResponse(/cluster\/explain/, SOON)
@@ -176,18 +176,18 @@ describe.skipIf(executablePath === undefined)(
       expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390)
     })
 
-    it('says when it is out of date, and comes back', async () => {
+    it('reports a stale view, and reconnects', async () => {
       await open()
       await server.close()
-      await says('#connection', 'next try in')
+      await says('#connection', 'retrying in')
       server = await serve(server.port)
       await says('#connection', 'Live')
-      await says('.events li', 'events of that time are missing')
+      await says('.events li', 'Events from that period are missing')
       expect(complaints.every((text) => /connection|Failed to load/i.test(text))).toBe(true)
       complaints = []
     })
 
-    it('follows events over TLS, for whoever logs in with the token for reading', async () => {
+    it('streams events over TLS after a login with the read token', async () => {
       const [plain, readToken] = [server, 'known-to-who-may-read']
       server = await serve(0, { readToken, tls: new Authority('ours').issue({ hosts: ['127.0.0.1'] }) })
       try {
@@ -200,14 +200,14 @@ describe.skipIf(executablePath === undefined)(
       }
     })
 
-    it('downs a member for whoever has the token', async () => {
+    it('downs a member, given the token', async () => {
       await open()
       await page.fill('#search input', 'second')
       await page.press('#search input', 'Enter')
       await page.click('text=Down …')
       await page.fill('dialog input', 'not the token')
       await page.click('dialog .go')
-      await says('dialog', 'does not know this token')
+      await says('dialog', 'rejected this token')
       complaints = complaints.filter((text) => !text.includes('401'))
       await page.fill('dialog input', TOKEN)
       await page.click('dialog .go')

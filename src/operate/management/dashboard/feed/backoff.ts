@@ -1,4 +1,4 @@
-/** When to try again: twice as long each time up to a bound, and never at the same moment as all the other pages. */
+/** The dashboard's delays: exponential backoff with jitter for reconnects, and the polling interval. */
 import { DASHBOARD_LIMITS } from '../limits.js'
 
 /** `attempt` counts from 0; `random` is from 0 to 1. */
@@ -8,7 +8,7 @@ export function retryDelayMs(attempt: number, random: number): number {
   return fullMs * (0.5 + random / 2)
 }
 
-/** Pause before the next question: a node that takes long to answer is asked less often. */
+/** Returns the delay until the next poll. A slow node is polled less often. */
 export function askDelayMs(answerTookMs: number): number {
   const { askEveryMs, askEveryMaxMs, askPauseFactor } = DASHBOARD_LIMITS
   return Math.min(askEveryMaxMs, Math.max(askEveryMs, answerTookMs * askPauseFactor))

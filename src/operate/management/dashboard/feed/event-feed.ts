@@ -1,4 +1,4 @@
-/** The events of the node, over a WebSocket, or as server-sent events where something on the way takes no WebSockets. */
+/** Streams the node's events over a WebSocket, and falls back to server-sent events. */
 import type { StreamItem } from '../../../../cluster/events/events.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { retryDelayMs } from './backoff.js'
@@ -9,7 +9,7 @@ export type FeedItem = StreamItem & { readonly at?: number }
 export type FeedState =
   | { readonly is: 'connecting' }
   | { readonly is: 'live' }
-  /** What is shown is old from now on. */
+  /** Disconnected, so the view is stale. */
   | { readonly is: 'lost'; readonly why: string; readonly retryAtMs: number }
 
 export interface FeedReader {
@@ -30,7 +30,7 @@ export class DashboardEventFeed {
     this.connect()
   }
 
-  /** At once, whatever is under way. */
+  /** Reconnects now, dropping any current connection. */
   connect(): void {
     clearTimeout(this.#timer)
     this.#drop?.()
@@ -51,11 +51,11 @@ export class DashboardEventFeed {
     }
     socket.onmessage = ({ data }) => {
       heard = true
-      // A line that is broken ends the connection, and what came with it.
+      // An invalid line drops the connection, and with it the rest of the batch.
       for (const line of String(data).split('\n')) if (socket.onmessage !== null) this.#read(line)
     }
     socket.onclose = ({ code, reason }) => {
-      // Never a word: perhaps something on the way takes no WebSockets.
+      // If nothing ever arrived, a proxy may be blocking WebSockets.
       if (!heard) this.#overSocket = false
       this.#lost(reason === '' ? closeText(code, heard) : endText(reason))
     }
@@ -69,7 +69,7 @@ export class DashboardEventFeed {
       heard = true
       this.#read(data)
     }
-    // The last word of the server, which has no close codes here.
+    // Server-sent events have no close codes, so the server sends a final event.
     source.addEventListener('end', ({ data }) => this.#broken(endText(JSON.parse(data).reason)))
     source.onerror = () => {
       source.close()
@@ -99,7 +99,7 @@ export class DashboardEventFeed {
   }
 
   #lost(why: string): void {
-    // Whoever is cut off again at once, for being too slow perhaps, must not come back at once each time.
+    // Reset the backoff only after a stable connection, or a slow client would reconnect in a tight loop.
     if (performance.now() - this.#liveSinceMs > DASHBOARD_LIMITS.reconnectMaxMs) this.#attempt = 0
     this.#liveSinceMs = Number.POSITIVE_INFINITY
     const delayMs = retryDelayMs(this.#attempt, Math.random())
@@ -113,13 +113,13 @@ function endText(reason: string): string {
   return `the node closed the connection: ${reason}`
 }
 
-/** 1001: the server goes away. */
+/** 1001 is the close code "going away". */
 function closeText(code: number, heard: boolean): string {
-  if (code === 1001) return 'the node is going away'
-  return heard ? 'the connection to the node broke' : 'the node does not answer'
+  if (code === 1001) return 'the node is shutting down'
+  return heard ? 'the connection to the node was lost' : 'the node does not answer'
 }
 
-/** Bytes travel as base64. */
+/** Decodes the base64 payload of a broadcast. */
 function revived(item: FeedItem): FeedItem {
   if (item.type !== 'broadcast' || typeof item.bytes !== 'string') return item
   return { ...item, bytes: Uint8Array.from(atob(item.bytes), (character) => character.charCodeAt(0)) }

@@ -1,9 +1,9 @@
-/** Where the page asks its node. */
+/** Builds the URLs of the management API. */
 
 /** Relative, since a proxy may serve the page below a path. */
 export function placeOf(path: string): URL {
   const url = new URL(path, document.baseURI)
-  // `fetch` refuses an address with a login in it; the browser sends the login of the page by itself.
+  // `fetch` rejects URLs with credentials. The browser sends the page's credentials anyway.
   url.username = ''
   url.password = ''
   return url

@@ -1,4 +1,6 @@
-/** What events do not tell is asked for: after events that matter, and now and then, while somebody looks at the page. */
+/**
+ * Polls for data that events do not carry, periodically and after relevant events, while the page is visible.
+ */
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import type { WhatIf } from '../../../../core/downing/decide-all.js'
 import type { PeerStatus } from '../../../../transport/transport.js'
@@ -10,7 +12,7 @@ export interface Answers {
   explanation(explanation: ClusterExplanation): void
   peers(peers: readonly PeerStatus[]): void
   decisions(decisions: readonly WhatIf[]): void
-  /** Undefined when all went well. */
+  /** Called with undefined after a successful poll. */
   fault(why: string | undefined): void
 }
 
@@ -20,9 +22,9 @@ export class Questions {
   #dueMs = Number.POSITIVE_INFINITY
   #asking = false
   #askAgain = false
-  /** Events may come by the hundred: not even they bring a question before this. */
+  /** Throttles polls during a burst of events. */
   #earliestMs = 0
-  /** When decisions were asked for last; they are all the same while there is nobody to decide about. */
+  /** The number of undecided members at the last poll. Decisions are not refetched while it stays 0. */
   #undecided: number | undefined
 
   constructor(answers: Answers) {
@@ -33,7 +35,7 @@ export class Questions {
     })
   }
 
-  /** Several wishes in a short time are one question. */
+  /** Schedules a poll. Calls in quick succession are coalesced. */
   soon(): void {
     if (this.#asking) this.#askAgain = true
     else this.#schedule(Math.max(DASHBOARD_LIMITS.askSoonMs, this.#earliestMs - performance.now()))
@@ -77,10 +79,11 @@ export class Questions {
   }
 }
 
-/** Makes the node do something. Rejects with words for people. */
+/** Sends a change to the node. Rejects with a message for display. */
 export async function order(path: string, token: string, body: object): Promise<void> {
-  // `fetch` fails at such a header as if the node did not answer.
-  if (/[^\x20-\x7e]/.test(token)) throw new Error('a token has only ASCII characters; nothing changed')
+  // `fetch` would report such a header as a network error.
+  if (/[^\x20-\x7e]/.test(token))
+    throw new Error('a token must contain only ASCII characters; nothing changed')
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
   await ask(path, { method: 'POST', headers, body: JSON.stringify(body) })
 }
@@ -95,6 +98,6 @@ export async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
   }
   const body = await response.json().catch(() => undefined)
   if (response.ok && body !== undefined) return body as T
-  if (response.status === 401) throw new Error('the server does not know this token; nothing changed')
-  throw new Error(body?.error?.message ?? `the node answers ${response.status}`)
+  if (response.status === 401) throw new Error('the server rejected this token; nothing changed')
+  throw new Error(body?.error?.message ?? `the node responded with status ${response.status}`)
 }

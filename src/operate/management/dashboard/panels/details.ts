@@ -1,4 +1,4 @@
-/** All that is known of one member. */
+/** The details panel of the selected member. */
 import { durationText } from '../../../../cluster/text/duration.js'
 import { formatAddress, startOf, type Uid } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
@@ -72,17 +72,17 @@ function factsOf(desk: Desk, member: Member, nowMs: number): Fact[] {
     ['Up number', upNumber === 0 ? '' : String(upNumber)],
     ...Object.entries(metadata).map(([key, value]): Fact => [key, value]),
     ['Roll call', known === undefined || known.rollCall === 'answered' ? '' : known.rollCall],
-    ['Link from here', linkText(desk, uid)],
-    ['Watched by', nodes(desk, known?.observers ?? [])],
+    ['Connection', linkText(desk, uid)],
+    ['Monitored by', nodes(desk, known?.observers ?? [])],
     [
-      'Watches',
+      'Monitors',
       nodes(
         desk,
         watches.map((m) => m.uid),
       ),
     ],
     [
-      'Accused by',
+      'Suspected by',
       nodes(
         desk,
         (known?.accusers ?? []).map(({ observer }) => observer),
@@ -99,7 +99,7 @@ function linkText({ peers }: Desk, uid: Uid): string {
   return [linked ? 'open' : 'closed', ...trip, ...(watched ? [`phi ${phiText(phi)}`] : [])].join(', ')
 }
 
-/** Names that lead to their members; an empty text where there are none. */
+/** Returns buttons that select these members, or an empty string if there are none. */
 function nodes({ view, focus }: Desk, uids: readonly Uid[]): readonly Node[] | string {
   if (uids.length === 0) return ''
   return uids.map((uid) => {

@@ -1,4 +1,4 @@
-/** What the strategy in force waits for or would decide now, by what evidence, and what the others would do. */
+/** The Downing tab: what the configured strategy and each alternative would decide, with the evidence. */
 import type { WhatIf } from '../../../../core/downing/decide-all.js'
 import { element } from '../../../../page/element.js'
 import type { LastDecision } from '../view/cluster-view.js'
@@ -16,9 +16,9 @@ export function downingPanel(): Shown {
     showOnce(box, JSON.stringify([decisions, downing.why, last]), () => [
       element('p', {}, downing.why),
       ...(last === undefined ? [] : [decided(last)]),
-      element('h3', {}, 'In force, if it were asked now'),
+      element('h3', {}, 'The configured strategy, if it decided now'),
       whatIf(own),
-      element('h3', {}, 'What the others would do'),
+      element('h3', {}, 'Other strategies, for comparison'),
       ...others.map(whatIf),
     ])
   }
@@ -27,7 +27,7 @@ export function downingPanel(): Shown {
 
 function decided({ strategy, decision, down, atMs }: LastDecision): HTMLElement {
   const at = new Date(atMs).toISOString().slice(11, 19)
-  const whom = down.length === 0 ? 'nobody' : names(down)
+  const whom = down.length === 0 ? 'no member' : names(down)
   return element('p', {}, `At ${at} ${strategy} decided ${decision}: ${whom}.`)
 }
 
@@ -41,7 +41,7 @@ function whatIf({ strategy, settings, decision, down, evidence }: WhatIf): HTMLE
     { class: 'decision' },
     element('b', {}, strategy),
     element('span', { class: 'muted' }, set.join(', ')),
-    element('b', { class: 'verdict' }, down.length === 0 ? 'downs nobody' : `downs ${down.length}`),
+    element('b', { class: 'verdict' }, down.length === 0 ? 'downs none' : `downs ${down.length}`),
     ...whom,
     element('p', { class: 'muted' }, [decision, ...(typeof why === 'string' ? [why] : [])].join(': ')),
     element('p', { class: 'muted' }, seen.join(', ')),

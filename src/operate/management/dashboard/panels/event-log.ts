@@ -1,4 +1,4 @@
-/** What has happened, the newest first: in the words of the log and the command line. */
+/** The Events tab: a filterable list, newest first, with the same text as the node's log. */
 
 import { element } from '../../../../page/element.js'
 import type { FeedItem } from '../feed/event-feed.js'
@@ -8,7 +8,7 @@ import { type Entry, logEntries } from '../view/log-entries.js'
 import type { Desk, Show } from './panel.js'
 import { wordsOf } from './search.js'
 
-const GAP = 'This page was cut off until now: events of that time are missing here'
+const GAP = 'The dashboard was disconnected. Events from that period are missing'
 
 export interface EventLog {
   readonly element: HTMLElement
@@ -18,7 +18,7 @@ export interface EventLog {
 
 export function eventLog({ focus }: Pick<Desk, 'focus'>): EventLog {
   const entries = new KeptEvents<Entry>()
-  /** While paused: those of before, and how many have come since. */
+  /** While paused: the frozen entries, and the number of new ones. */
   let before: readonly Entry[] | undefined
   let since = 0
   let isDirty = true
@@ -43,7 +43,7 @@ export function eventLog({ focus }: Pick<Desk, 'focus'>): EventLog {
     since = 0
     isDirty = true
   })
-  const more = element('button', { type: 'button', class: 'more' }, 'Show older ones')
+  const more = element('button', { type: 'button', class: 'more' }, 'Show older events')
   more.addEventListener('click', () => {
     shownMax += DASHBOARD_LIMITS.eventsShown
     isDirty = true
@@ -64,7 +64,7 @@ export function eventLog({ focus }: Pick<Desk, 'focus'>): EventLog {
     if (wanted.length > shown.length) list.append(element('li', {}, more))
     if (shown.length === 0)
       list.append(element('li', { class: 'muted' }, emptyText(entries.all.length, openedAtMs)))
-    status.textContent = before === undefined ? `${wanted.length} of ${known.length}` : `${since} since`
+    status.textContent = before === undefined ? `${wanted.length} of ${known.length}` : `${since} new`
   }
   const note = entryWriter((entry) => {
     entries.add(entry)
@@ -87,8 +87,8 @@ function entryWriter(add: (entry: Entry) => void): EventLog['note'] {
 }
 
 function emptyText(kept: number, openedAtMs: number): string {
-  if (kept > 0) return 'No event fits these filters'
-  return `Nothing has happened since ${new Date(openedAtMs).toISOString().slice(11, 19)}, when this page was opened. Times are in UTC`
+  if (kept > 0) return 'No events match these filters'
+  return `No events since ${new Date(openedAtMs).toISOString().slice(11, 19)}, when this page was opened. Times are in UTC`
 }
 
 function makeControls() {
@@ -105,7 +105,7 @@ function makeControls() {
   })
   const onlySelected = element('input', { type: 'checkbox' })
   const status = element('span', { class: 'muted' })
-  const label = element('label', {}, onlySelected, ' of the selected member')
+  const label = element('label', {}, onlySelected, ' selected member only')
   return {
     pause,
     type,
@@ -116,7 +116,7 @@ function makeControls() {
   }
 }
 
-/** Those that have come up, by name. */
+/** Adds the type to the filter's options, in alphabetical order. */
 function offerType(select: HTMLSelectElement, type: string): void {
   const options = [...select.options]
   if (options.some(({ value }) => value === type)) return
@@ -124,7 +124,7 @@ function offerType(select: HTMLSelectElement, type: string): void {
   select.insertBefore(element('option', { value: type }, type), after ?? null)
 }
 
-/** Lines that are there already stay, so that what somebody reads or has marked does not change under them. */
+/** Reuses existing elements, to preserve the user's text selection. */
 function drawEntries(list: HTMLElement, shown: readonly Entry[]): void {
   const before = new Map<Entry, HTMLElement>()
   for (const line of list.children) {
@@ -151,7 +151,7 @@ function lineOf(entry: Entry): HTMLElement {
     element('time', { datetime: at, title: `${at}, ${entry.type}` }, at.slice(11, 19)),
     element('span', {}, entry.text),
   )
-  // Long ones are cut after some lines.
+  // A click expands a truncated entry.
   line.addEventListener('click', () => line.classList.toggle('whole'))
   LINES.set(line, entry)
   return line

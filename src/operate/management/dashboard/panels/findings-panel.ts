@@ -1,4 +1,4 @@
-/** The list of what is wrong, and below it what holds: leader, convergence, downing and detection in the node's own sentences. */
+/** The list of problems, and the panel with the status of the healthy subsystems. */
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import { element } from '../../../../page/element.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
@@ -38,7 +38,7 @@ export function settledPanel(): Show {
     const { explanation } = view
     if (explanation === undefined) return
     const { leadership, convergence, downing, detection, authority } = explanation
-    // What is wrong stands above already.
+    // Unhealthy subsystems already appear among the problems.
     const facts = [
       ['Leader', leadership.why, leadership.leader !== undefined],
       ['Convergence', convergence.why, convergence.converged],
@@ -54,7 +54,7 @@ export function settledPanel(): Show {
   }
 }
 
-/** Incarnations that are refused for ever, and the way out; those that have yet to take it first. */
+/** Describes quarantined incarnations, starting with nodes that have not rejoined. */
 function quarantineText({ quarantined }: ClusterExplanation): string {
   const { quarantinesShown } = DASHBOARD_LIMITS
   const ordered = quarantined.toSorted(

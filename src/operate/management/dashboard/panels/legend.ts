@@ -1,4 +1,4 @@
-/** What the signs mean, and how many there are of each. A press goes to the next member that has it. */
+/** The ring's legend, with a count per state. A click selects the next member in that state. */
 
 import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'

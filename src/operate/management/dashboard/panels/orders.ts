@@ -1,4 +1,4 @@
-/** What an operator can order: that a member leaves, or is down. Each is asked for by name first, and takes the server's token. */
+/** The leave and down actions. Each opens a confirmation dialog that asks for the management token. */
 import { nodeText } from '../../../../cluster/text/events.js'
 import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
@@ -12,17 +12,17 @@ interface Order {
 
 const LEAVE: Order = {
   path: 'cluster/leave',
-  name: 'Let leave',
-  consequence: 'It finishes its work and is removed. Nobody is quarantined.',
+  name: 'Remove gracefully',
+  consequence: 'It hands over its work and leaves the cluster. It is not quarantined.',
 }
 const DOWN: Order = {
   path: 'cluster/down',
   name: 'Down',
   consequence:
-    'Its membership ends for good: what ran there may be started elsewhere, and its process must restart to come back as a new incarnation.',
+    'It is removed permanently, and its work may restart elsewhere. The node can rejoin only as a new incarnation.',
 }
 
-/** Kept for as long as the page is open, and nowhere else. */
+/** Held only in memory. */
 let token = ''
 
 export function orderButtons(memberNow: () => Member | undefined): HTMLElement {
@@ -42,7 +42,7 @@ function confirm(
   { uid, nodeId, address, status, reachability }: Member,
 ): void {
   const onlyUnreachable = path === DOWN.path && reachability === 'unreachable'
-  const spare = onlyUnreachable ? ' If it is reachable again by then, it is left alone.' : ''
+  const spare = onlyUnreachable ? ' It is not downed if it has become reachable again.' : ''
   const secret = element('input', { type: 'password', autocomplete: 'off', required: '' })
   secret.value = token
   const fault = element('p', { role: 'alert' })
@@ -57,7 +57,7 @@ function confirm(
       {},
       `${nodeText({ uid, nodeId, address })} is ${status} and ${reachability}. ${consequence}${spare}`,
     ),
-    element('label', {}, 'Token of the management server ', secret),
+    element('label', {}, 'Management token ', secret),
     fault,
     element('p', { class: 'orders' }, cancel, go),
   )

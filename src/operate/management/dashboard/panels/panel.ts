@@ -1,4 +1,4 @@
-/** What all parts of the page are given, and what they are: told to show what is known now, a few times a second at most. */
+/** The shared state and helpers of the dashboard's panels. */
 import type { WhatIf } from '../../../../core/downing/decide-all.js'
 import type { PeerStatus } from '../../../../transport/transport.js'
 import type { FeedState } from '../feed/event-feed.js'
@@ -12,9 +12,9 @@ export interface Desk {
   peers: readonly PeerStatus[]
   decisions: readonly WhatIf[]
   feed: FeedState
-  /** Why the last question was not answered. */
+  /** Why the last poll failed. */
   fault: string | undefined
-  /** When anything was heard last. */
+  /** When data last arrived from the node. */
   heardAtMs: number
 }
 
@@ -24,7 +24,7 @@ export function place(id: string): HTMLElement {
   return document.getElementById(id)!
 }
 
-/** Leaves the page alone where nothing has changed: text can then be selected and read out in peace. */
+/** Renders only if `key` has changed, so that text selection and screen readers are not disturbed. */
 export function showOnce(box: HTMLElement, key: string, make: () => readonly (Node | string)[]): void {
   if (box.dataset['shown'] === key) return
   box.dataset['shown'] = key

@@ -1,4 +1,4 @@
-/** Finds members by anything that is known of them; Enter goes from one to the next. */
+/** The member search. Enter cycles through the matches. */
 import { formatAddress } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'

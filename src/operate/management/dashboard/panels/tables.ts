@@ -1,4 +1,4 @@
-/** The members, for those to whom a ring says nothing, and the links of the node that serves the page. */
+/** The Members and Links tabs. */
 import { durationText } from '../../../../cluster/text/duration.js'
 import { formatAddress } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
@@ -17,7 +17,7 @@ export interface Shown {
 
 const nameButton = (name: string): HTMLElement => element('button', { type: 'button', class: 'node' }, name)
 
-/** How sure beyond doubt does not matter; JSON has no infinity. */
+/** Higher values are shown as "over 100". JSON encodes infinity as null. */
 const PHI_TOLD_MAX = 100
 
 export function phiText(phi: number | null): string {
@@ -85,7 +85,7 @@ export function linksTable({ view, focus }: Pick<Desk, 'view' | 'focus'>): Shown
         key: (p) => p.silentMs,
       },
       {
-        heading: 'Loop age',
+        heading: 'Loop lag',
         isNumber: true,
         cell: (p) => (p.watched ? durationText(p.loopAgeMs) : MISSING),
         key: (p) => p.loopAgeMs,
@@ -101,7 +101,7 @@ export function linksTable({ view, focus }: Pick<Desk, 'view' | 'focus'>): Shown
   const note = element(
     'p',
     { class: 'muted' },
-    'Of the node that serves this page. Phi rises with the silence of a peer that it watches: from 8 on, by default, the peer is suspected.',
+    'Connections of this node. Phi rises while a monitored peer is silent; by default, the peer is suspected at 8.',
   )
   return {
     element: element('div', { class: 'links' }, note, table.element),

@@ -1,4 +1,4 @@
-/** Several panels in one place, of which one is shown: by pointer or arrow keys. */
+/** A tab control with pointer and arrow key navigation. */
 import { element } from '../../../../page/element.js'
 
 export interface Tab {
@@ -6,7 +6,7 @@ export interface Tab {
   readonly content: HTMLElement
 }
 
-/** Returns what tells the place of the one that is shown. `changed` is called when that is another one. */
+/** Returns a getter for the index of the active tab. Calls `changed` when the user switches tabs. */
 export function tabs(box: HTMLElement, all: readonly Tab[], changed: () => void): () => number {
   let shown = 0
   const buttons = all.map(({ name, content }, i) => {

@@ -1,17 +1,17 @@
-/** What stands at the top: whose view this is, how old it is, and the one sentence that counts. */
+/** The page header: the serving node, the connection status and the headline. */
 import { durationText } from '../../../../cluster/text/duration.js'
 import { nodeText } from '../../../../cluster/text/events.js'
 import { element } from '../../../../page/element.js'
 import { type Gravity, headline } from '../view/headline.js'
 import { type Desk, place, type Show, showOnce } from './panel.js'
 
-/** Shapes, as the colour alone does not tell. */
+/** Symbols convey the severity without relying on colour. */
 const SIGNS: Readonly<Record<Gravity, string>> = { alarm: '✕', warning: '!', change: '↻', calm: '✓' }
 const SIGN_WORDS: Readonly<Record<Gravity, string>> = {
   alarm: 'Alarm:',
   warning: 'Warning:',
   change: 'Changing:',
-  calm: 'All is well:',
+  calm: 'Healthy:',
 }
 
 export function gravitySign(gravity: Gravity): HTMLElement {
@@ -25,14 +25,14 @@ export function headlinePanel(): Show {
   place('headline').append(sign, text)
   return ({ view, feed, fault, heardAtMs }, nowMs) => {
     if (view.self === undefined) {
-      // A node that has not joined yet answers why.
-      const why = feed.is === 'lost' ? `Nothing to see yet: ${feed.why}` : 'Waiting for the node'
+      // Before the node has joined, the poll's error gives the reason.
+      const why = feed.is === 'lost' ? `No data yet: ${feed.why}` : 'Waiting for the node'
       text.textContent = fault === undefined ? why : fault.slice(0, 1).toUpperCase() + fault.slice(1)
       return
     }
-    // It does not explain what it is not in, and says why that is.
+    // The same applies while it rejoins.
     if (view.members.length === 0) view.absence ??= fault
-    // Nobody knows what a node decides that is no longer heard: its time stands still.
+    // Freeze countdowns while disconnected, because the node's decisions are unknown.
     const { gravity, text: sentence, spoken } = headline(view, feed.is === 'live' ? nowMs : heardAtMs)
     place('headline').className = `is-${gravity}`
     showOnce(sign, gravity, () => [
@@ -54,11 +54,11 @@ export function originPanel(): Show {
   }
 }
 
-/** `connect` is called where somebody does not want to wait. */
+/** The retry button calls `connect`. */
 export function connectionPanel(connect: () => void): Show {
   const box = place('connection')
   const text = element('span')
-  const retry = element('button', { type: 'button', hidden: '' }, 'Try now')
+  const retry = element('button', { type: 'button', hidden: '' }, 'Retry now')
   retry.addEventListener('click', connect)
   box.append(text, retry)
   return (desk, nowMs) => {
@@ -74,13 +74,13 @@ function connectionText(
   { feed, fault, heardAtMs, view }: Desk,
   nowMs: number,
 ): { readonly state: 'live' | 'waiting' | 'stale'; readonly words: string } {
-  const old = view.self === undefined ? '' : `What you see is ${durationText(nowMs - heardAtMs)} old: `
+  const old = view.self === undefined ? '' : `This view is ${durationText(nowMs - heardAtMs)} old: `
   if (feed.is === 'lost') {
     const next = Math.max(0, Math.ceil((feed.retryAtMs - nowMs) / 1000))
-    return { state: 'stale', words: `${old}${feed.why}; next try in ${next} s` }
+    return { state: 'stale', words: `${old}${feed.why}; retrying in ${next} s` }
   }
   if (feed.is === 'connecting')
     return { state: view.self === undefined ? 'waiting' : 'stale', words: `${old}connecting` }
-  if (fault !== undefined) return { state: 'stale', words: `Events are live, explanations are old: ${fault}` }
+  if (fault !== undefined) return { state: 'stale', words: `Events are live, details are stale: ${fault}` }
   return { state: 'live', words: 'Live' }
 }

@@ -1,22 +1,22 @@
-/** A table of which only the lines in sight exist: a thousand members cost as much as thirty. */
+/** A sortable table that renders only its visible rows. */
 import { element } from '../../../../page/element.js'
 
 export interface TableColumn<T> {
   readonly heading: string
   readonly isNumber?: boolean
   cell(row: T): Node | string
-  /** What it is sorted by. */
+  /** The sort key. */
   key(row: T): number | string
 }
 
 export interface TableRows<T> {
-  /** Tells rows apart. */
+  /** A unique key. */
   id(row: T): string
   isSelected(row: T): boolean
   select(row: T): void
 }
 
-/** As in the style sheet. */
+/** Must match dashboard.css. */
 const ROW_HEIGHT = 26
 const ROWS_BEYOND = 8
 
@@ -27,7 +27,7 @@ export class VirtualTable<T> {
   readonly #table = element('table')
   readonly #body = element('tbody')
   readonly #headings: readonly HTMLElement[]
-  /** As high as all lines that are left out. */
+  /** Spacers that stand in for the rows that are not rendered. */
   readonly #above = element('tr', { 'aria-hidden': 'true' })
   readonly #below = element('tr', { 'aria-hidden': 'true' })
   #ordered: T[] = []
@@ -61,7 +61,7 @@ export class VirtualTable<T> {
     this.#draw()
   }
 
-  /** Whoever has been selected elsewhere. */
+  /** Scrolls a newly selected row into view. */
   #reveal(): void {
     const at = this.#ordered.findIndex((row) => this.#rows.isSelected(row))
     const id = at === -1 ? undefined : this.#rows.id(this.#ordered[at]!)

@@ -1,4 +1,4 @@
-/** Names beside the members: next to them where they are few, else in two columns, each with a line to its member. */
+/** Draws member labels: adjacent in a small cluster, otherwise in two columns with leader lines. */
 import type { Member } from '../../../../core/model/model.js'
 import type { Focus } from '../focus.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
@@ -9,14 +9,14 @@ import { type Place, type RingLayout, spread } from './layout.js'
 
 const LINE_HEIGHT = 15
 const NAME_CHARACTERS_MAX = 26
-/** Of the font, about. */
+/** An approximation for the label font. */
 const CHARACTER_WIDTH = 6.6
 /** For the longest note. */
 const NOTE_WIDTH = 74
 const NAMES_WIDTH_MIN = 480
-/** From the ring to the names. */
+/** The distance from the ring to a label column. */
 const GAP = 20
-/** The same where names stand next to their members. */
+/** The distance from a member to an adjacent label. */
 const NEAR_GAP = 26
 
 interface Callout {
@@ -26,10 +26,9 @@ interface Callout {
   readonly notes: readonly string[]
 }
 
-/** So many neighbours in the same trouble have one callout together. */
+/** This many neighbours in the same state share one label. */
 const TOGETHER_MIN = 3
 
-/** What all names are drawn with. */
 export interface Scene {
   readonly on: CanvasRenderingContext2D
   readonly view: ClusterView
@@ -41,13 +40,13 @@ export interface Scene {
   readonly height: number
 }
 
-/** Whether every member has its name beside the ring; else only those that there is something to say of, with the notes below. */
+/** Whether there is room to label every member. */
 function namesAll({ members }: ClusterView, width: number, height: number): boolean {
   const { namesMax } = DASHBOARD_LIMITS
   return members.length <= namesMax && (members.length / 2) * LINE_HEIGHT < height && width > NAMES_WIDTH_MIN
 }
 
-/** What names want beside the ring and above it. */
+/** Returns the margins that the labels need. */
 export function roomForNames(
   view: ClusterView,
   width: number,
@@ -84,7 +83,7 @@ export function drawNames(scene: Scene): void {
   }
 }
 
-/** All members where there is room for their names; else those that there is something to say of, the gravest first. */
+/** Selects the members to label: all if they fit, otherwise the most important. */
 function calledOut({ view, focus, layout, width, height }: Scene): Callout[] {
   const { members } = view
   const all = members.length <= DASHBOARD_LIMITS.namesNearMax || namesAll(view, width, height)
@@ -109,14 +108,14 @@ function calledOut({ view, focus, layout, width, height }: Scene): Callout[] {
     .slice(0, DASHBOARD_LIMITS.calloutsMax)
 }
 
-/** Of a run of members. */
+/** A label for the members at indexes `from` to `to`. */
 interface Weighed extends Callout {
   readonly weight: number
   readonly from: number
   readonly to: number
 }
 
-/** A rack that has gone is one thing to say, not forty. */
+/** Merges the labels of neighbours in the same state, such as a failed rack. */
 function together(callouts: readonly Weighed[], { places }: RingLayout): Weighed[] {
   const runs: Weighed[][] = []
   for (const callout of callouts) {
@@ -153,7 +152,7 @@ function inkOf({ focus, colours }: Scene, { member, notes }: Callout) {
 
 const NOTE_FONT = '11px system-ui, sans-serif'
 
-/** The name, and below it the notes. */
+/** Draws the name, with the notes below it. */
 function drawNear(scene: Scene, callout: Callout): void {
   const { on, radius, width } = scene
   const { name, place, notes } = callout
@@ -175,7 +174,7 @@ function drawNear(scene: Scene, callout: Callout): void {
   on.fillText(notes.join(', '), x, y + LINE_HEIGHT, room)
 }
 
-/** The notes stand behind the name, or below it. */
+/** Draws a label in a side column, with the notes after or below the name. */
 function drawBeside(scene: Scene, callout: Callout, side: number, y: number, isBelow: boolean): void {
   const { on, layout, radius, width } = scene
   const { name, place, notes } = callout
@@ -200,7 +199,7 @@ function drawBeside(scene: Scene, callout: Callout, side: number, y: number, isB
   on.fillText(notes.join(', '), x + side * nameWidth, isBelow ? y + 13 : y, room - nameWidth)
 }
 
-/** From the member to the outside, between its neighbours where there are several rows. */
+/** Routes a leader line out of the ring, between the members of outer rows. */
 function wayOut(
   { x, y, angle }: Place,
   { rows, cell, places }: RingLayout,
@@ -213,7 +212,7 @@ function wayOut(
   return rows === 1 ? [at(distance + 11), outside] : [[x, y], at(distance + cell / 2), outside]
 }
 
-/** Surrogate pairs stay whole. */
+/** Truncates without splitting surrogate pairs. */
 function shortened(name: string): string {
   const characters = [...name]
   if (characters.length <= NAME_CHARACTERS_MAX) return name

@@ -1,4 +1,4 @@
-/** Colours of the style sheet for the canvas, which knows no variables. */
+/** Resolves the style sheet's colours for the canvas, which cannot use CSS variables. */
 import { element } from '../../../../page/element.js'
 
 const NAMES = [
@@ -20,7 +20,7 @@ const NAMES = [
 export type ColourName = (typeof NAMES)[number]
 export type Colours = Readonly<Record<ColourName, string>>
 
-/** Calls `changed` when the reader, or the system, goes over to the other theme. */
+/** Calls `changed` now, and whenever the theme changes. */
 export function watchColours(changed: (colours: Colours) => void): void {
   const probe = element('i', { hidden: '' })
   document.body.append(probe)

@@ -1,4 +1,4 @@
-/** Where members stand: around a ring in the order of their addresses, in several rows once there are many. Pure. */
+/** Positions members around a ring in address order, in concentric rows if there are many. Pure. */
 
 export interface Place {
   readonly x: number
@@ -9,16 +9,16 @@ export interface Place {
 
 export interface RingLayout {
   readonly places: readonly Place[]
-  /** Members that stand one behind the other; those next to each other in the list are next to each other here. */
+  /** The number of concentric rows. Consecutive members fill one spoke before the next. */
   readonly rows: number
   /** Room for one member. */
   readonly cell: number
 }
 
-/** The ring stays one: so much of its radius is free inside. */
+/** The fraction of the radius that stays empty. */
 const HOLE = 0.45
 const CELL_MAX = 44
-/** Nobody is moved to another row for more room than this. */
+/** No more rows are added once cells reach this size. */
 const CELL_ENOUGH = 20
 const TURN = 2 * Math.PI
 
@@ -46,7 +46,7 @@ function cellOf(count: number, radius: number, rows: number): number {
   return (TURN * radius) / (Math.ceil(count / rows) + TURN * (rows - 1))
 }
 
-/** Who stands closest to a point, within a cell of it; -1 if nobody. */
+/** Returns the index of the closest member within one cell of the point, or -1. */
 export function nearest({ places, cell }: RingLayout, x: number, y: number): number {
   let found = -1
   let foundDistance = Math.max(cell, 12) ** 2
@@ -60,7 +60,7 @@ export function nearest({ places, cell }: RingLayout, x: number, y: number): num
   return found
 }
 
-/** Heights for lines of text that want to be at `wanted`, ascending, and at least `gap` apart, between `from` and `to`. */
+/** Adjusts ascending y positions so that they are at least `gap` apart, between `from` and `to`. */
 export function spread(wanted: readonly number[], gap: number, from: number, to: number): number[] {
   const heights: number[] = []
   for (const y of wanted) heights.push(Math.max(y, (heights.at(-1) ?? Number.NEGATIVE_INFINITY) + gap, from))

@@ -1,4 +1,4 @@
-/** Who watches whom, as lines across the ring. */
+/** Draws the monitoring relationships as lines across the ring. */
 import type { Uid } from '../../../../core/model/address.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import type { ClusterView } from '../view/cluster-view.js'
@@ -9,11 +9,11 @@ export interface Line {
   readonly from: Uid
   readonly to: Uid
   readonly colour: ColourName
-  /** `quiet`: one of all. `arrow`: points at who is watched. `broken`: nothing comes through. */
+  /** `quiet` is a background edge, `arrow` points at the monitored member, and `broken` marks a suspicion. */
   readonly kind: 'quiet' | 'arrow' | 'broken'
 }
 
-/** Those of one member, or all where they are few; bad links always. */
+/** Returns the edges of one member, or all edges in a small cluster. Bad links are always included. */
 export function linesOf(view: ClusterView, uid: Uid | undefined): readonly Line[] {
   const { explanation, members } = view
   if (explanation === undefined) return []
@@ -50,7 +50,10 @@ function broken(from: Uid, to: Uid, colour: ColourName): Line {
   return { from, to, colour, kind: 'broken' }
 }
 
-/** Lines bend towards the centre, so that they do not lie on the ring; the more, the further apart their ends are. */
+/**
+ * Lines bend towards the centre, so that they do not lie on the ring; the more, the further apart their ends
+ * are.
+ */
 const BEND = 0.55
 const HEAD = 6
 

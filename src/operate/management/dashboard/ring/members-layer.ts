@@ -1,4 +1,4 @@
-/** All members of the ring. Those that nothing is the matter with are drawn once, and copied until something changes. */
+/** Draws the ring's members. Reachable ones are cached in an offscreen canvas. */
 import type { Uid } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
 import type { RingLayout } from './layout.js'
@@ -8,7 +8,7 @@ const DIMMED = 0.3
 
 interface Scene {
   readonly members: readonly Member[]
-  /** Rises whenever a sign changes. */
+  /** Increases whenever a member's symbol changes. */
   readonly version: number
   readonly layout: RingLayout
   readonly sprites: Sprites
@@ -20,7 +20,7 @@ export class MembersLayer {
   readonly #canvas = document.createElement('canvas')
   #drawn: Scene | undefined
 
-  /** The centre of `on` is 0, 0. Where `lit` is given, others stand back. */
+  /** The origin must be the centre. If `lit` is set, other reachable members are dimmed. */
   draw(on: CanvasRenderingContext2D, scene: Scene, lit: ReadonlySet<Uid> | undefined): void {
     const { members, layout, sprites, width, height } = scene
     if (!this.#isFresh(scene)) this.#drawAll(scene)
@@ -28,7 +28,7 @@ export class MembersLayer {
     on.drawImage(this.#canvas, -width / 2, -height / 2, width, height)
     on.globalAlpha = 1
     for (const [i, member] of members.entries()) {
-      // Those in trouble last, over their neighbours.
+      // Draw unhealthy and highlighted members on top.
       if (member.reachability === 'reachable' && lit?.has(member.uid) !== true) continue
       const { x, y } = layout.places[i]!
       sprites.draw(on, member, x, y)

@@ -1,4 +1,4 @@
-/** The members on a canvas, which can be walked through with the arrow keys. */
+/** The member ring: a canvas with pointer and keyboard navigation. */
 import type { Uid } from '../../../../core/model/address.js'
 import { element } from '../../../../page/element.js'
 import type { Focus } from '../focus.js'
@@ -20,13 +20,13 @@ export class Ring {
   readonly #focus: Focus
   readonly #box: HTMLElement
   readonly #canvas = element('canvas')
-  /** What the arrow keys have led to, for those who cannot see it. */
+  /** Describes the focused member to screen readers. */
   readonly #option = element('span', { id: 'ring-member', role: 'option', 'aria-selected': 'false' })
   #layout: RingLayout = ringLayout(0, 1)
   #colours!: Colours
   #sprites: Sprites | undefined
   readonly #members = new MembersLayer()
-  /** Kept, for to ask for it in each frame would make the browser measure the whole page. */
+  /** Cached, because reading it in each frame would force a layout. */
   #size = { width: 0, height: 0 }
   #frame = 0
 
@@ -82,7 +82,7 @@ export class Ring {
     this.#tell()
   }
 
-  /** Returns who has to do with whoever is looked at; undefined where all are to be seen alike. */
+  /** Returns the members to highlight, or undefined for no highlighting. */
   #drawLines(on: CanvasRenderingContext2D): ReadonlySet<Uid> | undefined {
     const { members } = this.#view
     const at = new Map(members.map(({ uid }, i) => [uid, this.#layout.places[i]!]))
@@ -150,7 +150,7 @@ export class Ring {
     })
   }
 
-  /** Whether the key means something here. */
+  /** Returns true if the key was handled. */
   #press(key: string): boolean {
     const { members } = this.#view
     const { selected, pointed } = this.#focus
@@ -170,7 +170,9 @@ export class Ring {
     return true
   }
 
-  /** Left and right go around, up and down through the rows, page keys from one that is not well to the next. */
+  /**
+   * Left and right move around the ring, up and down across rows, and page keys between unhealthy members.
+   */
   #step(key: string, at: number): number | undefined {
     const { members } = this.#view
     const { rows } = this.#layout

@@ -1,4 +1,4 @@
-/** The signs as small pictures, for text. */
+/** Renders a member's symbol as an inline SVG icon. */
 import type { Member } from '../../../../core/model/model.js'
 import { RINGS, SHAPE_STROKE, SHAPES } from './signs.js'
 

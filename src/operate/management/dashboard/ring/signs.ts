@@ -1,6 +1,6 @@
 /**
- * The two signs of a member. Its status is a shape, its reachability a ring around that: neither needs a colour to be told apart.
- * Outlines in units of the shape's radius, as SVG has them, so that canvas, table and legend show the same.
+ * Member symbols: a shape for the status, and a ring around it for reachability. Neither relies on colour.
+ * They are SVG paths in units of the shape's radius, shared by the canvas, table and legend.
  */
 import type { MemberStatus, RowStatus } from '../../../../core/model/model.js'
 
@@ -11,7 +11,7 @@ export interface Shape {
 
 const DISC = 'M0-1A1 1 0 1 1 0 1A1 1 0 1 1 0-1Z'
 const INNER = 'M0-.82A.82 .82 0 1 1 0 .82A.82 .82 0 1 1 0-.82Z'
-/** Who comes fills up; who goes points the way out. */
+/** A disc fills as a member joins. Triangles mark a leave. */
 export const SHAPES: Readonly<Record<MemberStatus, Shape>> = {
   joining: { stroke: INNER },
   weaklyUp: { stroke: INNER, fill: 'M0-.82A.82 .82 0 1 1 0 .82Z' },
@@ -25,7 +25,7 @@ export const SHAPES: Readonly<Record<MemberStatus, Shape>> = {
 export const SHAPE_STROKE = 0.36
 export const RING_RADIUS = 1.8
 
-/** A whole ring: nobody hears it. A broken one: it answers, and does not move. */
+/** A solid ring means unreachable, and a dashed ring means stalled. */
 export const RINGS: Readonly<
   Record<RowStatus, { readonly path: string; readonly width: number } | undefined>
 > = {
@@ -46,18 +46,18 @@ function arcs(count: number, share: number): string {
   }).join('')
 }
 
-/** What each word means, where it is asked for. */
+/** Tooltips for the legend. */
 export const STATUS_WORDS: Readonly<Record<Exclude<MemberStatus, 'removed'>, string>> = {
-  joining: 'has asked to be let in, and waits for convergence',
-  weaklyUp: 'let in while somebody is unreachable; a full member once all agree',
+  joining: 'has asked to join, and is waiting for convergence',
+  weaklyUp: 'admitted while a member is unreachable; becomes up after convergence',
   up: 'a full member',
-  leaving: 'on its way out, by its own wish',
-  exiting: 'finishes its work, and is removed then',
-  down: 'declared dead: removed for good, and cannot come back as this incarnation',
+  leaving: 'is leaving gracefully',
+  exiting: 'is finishing its work before removal',
+  down: 'declared dead; this incarnation cannot rejoin',
 }
 
 export const REACHABILITY_WORDS: Readonly<Record<RowStatus, string>> = {
-  reachable: 'is heard',
-  stalled: 'its process answers, its JavaScript loop does not turn',
-  unreachable: 'is not heard, and still a member',
+  reachable: 'sends heartbeats',
+  stalled: 'its process responds, but its event loop is blocked',
+  unreachable: 'does not respond, but is still a member',
 }

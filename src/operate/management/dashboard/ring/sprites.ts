@@ -1,4 +1,4 @@
-/** Members drawn once for each pair of signs, and copied from then on: a thousand outlines for each frame would be slow. */
+/** Caches a sprite per status and reachability, because drawing a thousand paths per frame is slow. */
 import type { Member, MemberStatus, RowStatus } from '../../../../core/model/model.js'
 import type { Colours } from './colours.js'
 import { RING_RADIUS, RINGS, SHAPE_STROKE, SHAPES } from './signs.js'
@@ -11,7 +11,7 @@ export class Sprites {
 
   constructor(
     readonly colours: Colours,
-    /** Of the shape, in pixels of the page. */
+    /** The shape's radius in CSS pixels. */
     readonly radius: number,
     readonly density: number,
   ) {}
@@ -37,7 +37,7 @@ export class Sprites {
     on.lineCap = 'round'
     const ring = RINGS[reachability]
     if (ring !== undefined && reachability !== 'reachable') {
-      // Neighbours stand back behind whoever is in trouble.
+      // Mask the neighbours behind an unhealthy member.
       on.fillStyle = this.colours.page
       on.fill(
         new Path2D(`M0-${REACH}A${REACH} ${REACH} 0 1 1 0 ${REACH}A${REACH} ${REACH} 0 1 1 0-${REACH}Z`),

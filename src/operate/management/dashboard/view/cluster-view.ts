@@ -1,4 +1,4 @@
-/** The cluster as the page knows it: the snapshot, every event since, and the newest explanation. Pure: times are handed in. */
+/** The dashboard's model, built from the snapshot, later events and the latest explanation. Pure. */
 
 import type { ClusterExplanation, Explained } from '../../../../cluster/diagnostics/explanation.js'
 import type { Closed, EventOf, StreamItem } from '../../../../cluster/events/events.js'
@@ -17,7 +17,7 @@ interface Since {
   reachabilityMs: number
 }
 
-/** Of this node's strategy, while the page was open. */
+/** The serving node's latest downing decision since the page opened. */
 export type LastDecision = EventOf<'downingDecision'> & { readonly atMs: number }
 
 export class ClusterView {
@@ -30,26 +30,26 @@ export class ClusterView {
   fenced = false
   converged = true
   blockers: readonly Blocker[] = []
-  /** In contact with this node, by the members that it has met. */
+  /** The members of other clusters that this node is in contact with. */
   otherClusters: readonly OtherCluster[] = []
-  /** Why that node is in no cluster, in its own words; undefined while it is in one, or has not said. */
+  /** Why the node is not in a cluster, if it has reported a reason. */
   absence: string | undefined
-  /** Set once that node has ended: what is shown is the last that it knew. */
+  /** Set once the node has stopped. The view then keeps its last state. */
   closed: Closed | undefined
   lastDecision: LastDecision | undefined
   explanation: ClusterExplanation | undefined
   explainedAtMs = 0
-  /** Rises with every change that can be seen. */
+  /** Increases on every change. */
   version = 0
-  /** Rises when somebody comes, goes, or has another status or reachability than before. */
+  /** Increases when a member is added or removed, or changes status or reachability. */
   signs = 0
   #members = new Map<Uid, Member>()
   #facts = new Map<Uid, Explained<MemberFacts>>()
   #since = new Map<Uid, Since>()
-  /** Made anew once somebody asks after a change. */
+  /** Recomputed lazily after a change. */
   #derived: Lists | undefined
 
-  /** Ordered by address, as everywhere. */
+  /** Ordered by address. */
   get members(): readonly Member[] {
     return this.#lists().members
   }
@@ -58,17 +58,17 @@ export class ClusterView {
     return uid === undefined ? undefined : this.#members.get(uid)
   }
 
-  /** Of the newest explanation; absent for whoever has joined since. */
+  /** Undefined for a member that joined after the latest explanation. */
   facts(uid: Uid): Explained<MemberFacts> | undefined {
     return this.#facts.get(uid)
   }
 
-  /** Since when its status, and its reachability, are what they are. */
+  /** When the member's status and reachability last changed. */
   since(uid: Uid): Readonly<Since> | undefined {
     return this.#since.get(uid)
   }
 
-  /** Among those that are up, reachable or not: an unreachable member keeps its place. */
+  /** An unreachable member still counts as the oldest. */
   get oldest(): Member | undefined {
     return this.#lists().oldest
   }
@@ -134,7 +134,7 @@ export class ClusterView {
     }
   }
 
-  /** Ages become points in time; what only an explanation tells is taken over. */
+  /** Stores an explanation, and converts its durations to timestamps. */
   explain(explanation: ClusterExplanation, atMs: number): void {
     this.version++
     this.explanation = explanation
@@ -179,13 +179,13 @@ export class ClusterView {
     }
   }
 
-  /** Until it loses sight of them, which only an explanation tells. */
+  /** No event reports lost contact, so the entry stays until an explanation omits it. */
   #meet({ by, lineage, outcome, why }: EventOf<'otherCluster'>): void {
     const others = this.otherClusters.filter(({ uid }) => uid !== by.uid)
     this.otherClusters = [...others, { ...by, lineage, outcome, why }]
   }
 
-  /** What follows is told by its next incarnation, which begins without members. */
+  /** Resets the view for the node's next incarnation, which starts without members. */
   #leaveAll(event: EventOf<'rejoining'>): void {
     this.signs++
     this.self = event.uid
@@ -224,7 +224,7 @@ export class ClusterView {
   }
 }
 
-/** Every node that an event names, however it does. */
+/** Collects the uids of all nodes in an event's fields. */
 export function nodesOf(event: object): Set<Uid> {
   const found = new Set<Uid>()
   const look = (value: unknown): void => {

@@ -1,4 +1,4 @@
-/** Everything that is not as it should be, the gravest first, each with the sentence that the node itself gives for it. */
+/** Derives the list of problems from an explanation, most severe first. */
 
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import { nodeText } from '../../../../cluster/text/events.js'
@@ -11,11 +11,11 @@ export interface Finding {
   readonly gravity: Gravity
   readonly about: string
   readonly why: string
-  /** The member to look at. */
+  /** The member that a click selects. */
   readonly uid?: Uid | undefined
 }
 
-/** Of members in the same state; more are told together. */
+/** More members in the same state share one entry. */
 const TOLD_ONE_BY_ONE_MAX = 4
 
 const ORDER: readonly Gravity[] = ['alarm', 'warning', 'change', 'calm']
@@ -73,7 +73,7 @@ function ofDataCenters({ dataCenters = [] }: ClusterExplanation): Finding[] {
     .map(({ name, why }) => ({ gravity: 'warning', about: `Data centre ${name}`, why }))
 }
 
-/** Of the node that serves the page: the others tell on their own pages. */
+/** Resource problems are known only for the serving node. */
 function ofNode({ shortages = [], snapshots }: ClusterExplanation): Finding[] {
   const found = shortages.map(
     ({ resource, isExhausted, why }): Finding => ({
@@ -92,7 +92,7 @@ function ofMembers(view: ClusterView): Finding[] {
     const { uid, status, reachability } = member
     const known = view.facts(uid)
     if (status === 'up' && reachability === 'reachable') continue
-    // The explanation may be older than what an event has told since.
+    // The explanation may be older than the latest event.
     if (known?.status !== status || known.reachability !== reachability) continue
     const key = `${reachability} ${status}`
     const group = groups.get(key)
@@ -117,7 +117,7 @@ function ofLinks({ badLinks }: ClusterExplanation): Finding[] {
   return badLinks.map(({ subject, why }) => ({ gravity: 'warning', about: 'Bad link', why, uid: subject }))
 }
 
-/** Newcomers that wait. */
+/** Nodes waiting for admission. */
 function outside({ admissions }: ClusterExplanation): Finding[] {
   return admissions.map(({ nodeId, why }) => ({ gravity: 'change', about: nodeId, why }))
 }

@@ -1,4 +1,4 @@
-/** What an operator reads first: one sentence about the whole cluster, its gravest trouble before all else. */
+/** Summarises the cluster in one sentence, which names its most severe problem. */
 
 import { durationText } from '../../../../cluster/text/duration.js'
 import { zonesText } from '../../../../cluster/text/zones.js'
@@ -6,30 +6,30 @@ import type { Member } from '../../../../core/model/model.js'
 import { zonesOf } from '../../../../core/model/zones.js'
 import type { ClusterView } from './cluster-view.js'
 
-/** `calm`: nothing to do. `change`: somebody comes or goes. `warning`: not as it should be. `alarm`: somebody is cut off. */
+/** In descending order. `change` means that members are joining or leaving, and `calm` means healthy. */
 export type Gravity = 'alarm' | 'warning' | 'change' | 'calm'
 
 export interface Headline {
   readonly gravity: Gravity
   readonly text: string
-  /** The same without times, which change all the while: for those who have it read out. */
+  /** The text without its changing durations, for screen readers. */
   readonly spoken: string
 }
 
-/** Names in the headline; of more, the number is told. */
+/** Further names are only counted. */
 const NAMES_MAX = 3
 
 export function headline(view: ClusterView, nowMs: number): Headline {
   const { members, closed, fenced } = view
   if (closed !== undefined) {
     const why = closed.detail === '' ? closed.reason : `${closed.reason}, ${closed.detail}`
-    return plain('alarm', `This node has ended (${why}); below is the last it knew`)
+    return plain('alarm', `This node has stopped (${why}); this is its last view`)
   }
   if (members.length === 0) return plain('warning', absenceText(view.absence))
   if (fenced)
     return plain(
       'alarm',
-      'This node stood still, or reaches too few, and holds its work until others have confirmed it',
+      'This node was paused or has no quorum; its work is suspended until its membership is confirmed',
     )
   return (
     split(view) ??
@@ -43,13 +43,13 @@ export function headline(view: ClusterView, nowMs: number): Headline {
   )
 }
 
-/** The first sentence: what to do stands among the events. */
+/** Keeps the first sentence. The event list has the remedy. */
 function absenceText(absence = 'this node knows no members yet'): string {
   const [first = ''] = absence.split('. ')
   return first.slice(0, 1).toUpperCase() + first.slice(1)
 }
 
-/** Two clusters of one name may do the same work twice. */
+/** Reports another cluster of the same name. */
 function split({ cluster, otherClusters }: ClusterView): Headline | undefined {
   const [first] = otherClusters
   if (first === undefined) return undefined
@@ -59,7 +59,7 @@ function split({ cluster, otherClusters }: ClusterView): Headline | undefined {
   )
 }
 
-/** Whoever is down has been decided about. */
+/** Reports unreachable members that have not been downed. */
 function cutOff(view: ClusterView, nowMs: number): Headline | undefined {
   const away = view.members.filter((m) => m.reachability === 'unreachable' && m.status !== 'down')
   if (away.length === 0) return undefined
@@ -73,7 +73,7 @@ function cutOff(view: ClusterView, nowMs: number): Headline | undefined {
   }
 }
 
-/** Zones that are missed as a whole are named in place of their members. */
+/** Names a fully unreachable zone instead of its members. */
 function awayText(away: readonly Member[], members: readonly Member[]): string {
   const lost = zonesOf(members).flatMap(({ name, reachability }) =>
     reachability === 'unreachable' ? name : [],
@@ -86,13 +86,13 @@ function awayText(away: readonly Member[], members: readonly Member[]): string {
 function decisionText({ explanation, explainedAtMs }: ClusterView, nowMs: number): string {
   if (explanation === undefined || explanation.downing.undecided.length === 0) return ''
   const { strategy, stableAfterMs, decidesInMs, downsAllInMs, awaitsLease } = explanation.downing
-  if (stableAfterMs === 0) return '; it takes a person to down them'
+  if (stableAfterMs === 0) return '; downing is manual, so an operator must decide'
   if (awaitsLease) return `; ${strategy} waits for its lease`
   if (decidesInMs === undefined) return `; ${strategy} has decided to keep them`
   const passedMs = nowMs - explainedAtMs
-  const who = strategy === 'leaseMajority' ? 'everybody without the lease' : 'everybody'
+  const who = strategy === 'leaseMajority' ? 'every member without the lease' : 'every member'
   if (downsAllInMs !== undefined && downsAllInMs < decidesInMs)
-    return `; reachability does not come to rest: ${who} goes down in ${seconds(downsAllInMs - passedMs)}`
+    return `; reachability is unstable: ${who} goes down in ${seconds(downsAllInMs - passedMs)}`
   const leftMs = decidesInMs - passedMs
   return leftMs <= 0 ? `; ${strategy} decides now` : `; ${strategy} decides in ${seconds(leftMs)}`
 }
@@ -108,14 +108,14 @@ function blocked({ explanation }: ClusterView): Headline | undefined {
   return plain('alarm', `${work} are waiting for ${subject}`)
 }
 
-/** All members may be up while this one cannot do its work. */
+/** Reports resource and storage problems of the serving node. */
 function wanting({ explanation }: ClusterView): Headline | undefined {
   const { shortages = [], snapshots } = explanation ?? {}
   const exhausted = shortages.filter(({ isExhausted }) => isExhausted)
   const what = (those: typeof shortages) =>
     those.map(({ resource }) => (resource === 'disk' ? 'disk space' : 'file descriptors')).join(' and ')
   if (exhausted.length > 0) return plain('alarm', `This node has run out of ${what(exhausted)}`)
-  if (snapshots?.fault !== undefined) return plain('alarm', 'This node cannot keep the state of its units')
+  if (snapshots?.fault !== undefined) return plain('alarm', 'This node cannot persist the state of its units')
   return shortages.length === 0
     ? undefined
     : plain('warning', `This node is running out of ${what(shortages)}`)
@@ -142,7 +142,7 @@ function abroad({ explanation }: ClusterView): Headline | undefined {
   const named = names(lost.map(({ name }) => ({ nodeId: name })))
   return plain(
     'warning',
-    `Data centre${lost.length === 1 ? '' : 's'} ${named} cannot be reached; this one goes on`,
+    `Data centre${lost.length === 1 ? '' : 's'} ${named} cannot be reached; this one keeps running`,
   )
 }
 
@@ -150,10 +150,10 @@ function inMotion({ members, formed, shutdown, explanation }: ClusterView): Head
   if (shutdown !== 'none')
     return plain(
       'change',
-      shutdown === 'ready' ? 'The cluster is shut down: all may leave' : 'The cluster is being shut down',
+      shutdown === 'ready' ? 'The cluster is ready for shutdown' : 'The cluster is being shut down',
     )
   if (!formed)
-    return plain('change', `${count(members.length)} there; ${explanation?.phase.why ?? 'not formed yet'}`)
+    return plain('change', `${count(members.length)} joined; ${explanation?.phase.why ?? 'not formed yet'}`)
   const moving = members.filter((m) => m.status !== 'up')
   if (moving.length === 0) return undefined
   const parts = (['joining', 'weaklyUp', 'leaving', 'exiting'] as const).flatMap((status) => {

@@ -1,7 +1,7 @@
-/** The newest events, as many as a page can hold for days: an event may name every member of a large cluster. Pure. */
+/** Retains the newest events. It also limits node references, because one event can list every member. */
 import { DASHBOARD_LIMITS } from '../limits.js'
 
-/** By how much the bounds may be exceeded, so that not every event has all others moved. */
+/** The limits may be exceeded by this factor, to amortize trimming. */
 const SLACK = 1.1
 
 export class KeptEvents<T extends { readonly nodes: ReadonlySet<unknown> }> {

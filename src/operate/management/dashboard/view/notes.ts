@@ -1,8 +1,7 @@
-/** What there is to say of a member besides its name. */
+/** The annotations shown next to a member's name. */
 import type { Member } from '../../../../core/model/model.js'
 import type { ClusterView } from './cluster-view.js'
 
-/** Its place among the others. */
 export function ranksOf(view: ClusterView, { uid }: Member): string[] {
   return [
     ...(uid === view.leader ? ['leader'] : []),
@@ -11,7 +10,7 @@ export function ranksOf(view: ClusterView, { uid }: Member): string[] {
   ]
 }
 
-/** Also what is out of the ordinary with it. */
+/** Adds an abnormal status or reachability to the ranks. */
 export function notesOf(view: ClusterView, member: Member): string[] {
   const { status, reachability } = member
   return [
