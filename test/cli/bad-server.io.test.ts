@@ -2,7 +2,7 @@
 import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, it } from 'vitest'
-import { openDoor } from '../../src/cli/operate/door.js'
+import { openDoor } from '../../src/cli/operate/connect.js'
 
 const servers: Server[] = []
 

@@ -7,7 +7,7 @@ import type { RecordedBeats } from '../../operate/control-socket/protocol.js'
 import { findAgent } from '../operate/find-agent.js'
 import { localCommand, type OperatorFlags } from '../operate/operator-command.js'
 import { OperatorError } from '../operate/operator-error.js'
-import { operatorError } from '../operate/socket-door.js'
+import { operatorError } from '../operate/socket-agent.js'
 import { whole } from '../whole.js'
 
 interface RecordFlags extends OperatorFlags {

@@ -1,5 +1,5 @@
 /** Asks an agent what each downing strategy would do about what it sees now. */
-import { type DoorFlags, openDoor } from '../operate/door.js'
+import { type DoorFlags, openDoor } from '../operate/connect.js'
 import { type Answer, decisionName } from './answer.js'
 
 /** Has the same format as a result for a file. `id` is the strategy's name. */

@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { nodeText } from '../../cluster/text/events.js'
 import type { Member } from '../../core/model/model.js'
 import { canAsk, confirm } from './confirm.js'
-import { openDoor } from './door.js'
+import { openDoor } from './connect.js'
 import { namedMember } from './named-member.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 

@@ -1,7 +1,7 @@
 /** `skein explain`: describes the cluster state and its causes. */
 import type { Command } from 'commander'
 import { painter, wantsColours } from '../style.js'
-import { openDoor } from './door.js'
+import { openDoor } from './connect.js'
 import { clusterFacts, factLines, memberFacts } from './explain-lines.js'
 import { namedMember } from './named-member.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'

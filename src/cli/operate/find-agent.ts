@@ -12,7 +12,7 @@ import {
 } from '../../operate/control-socket/socket-file.js'
 import { tableLines } from '../table.js'
 import { NoAgent } from './operator-error.js'
-import { SocketDoor } from './socket-door.js'
+import { SocketDoor } from './socket-agent.js'
 
 /**
  * `reference` is a nodeId, an address, a uid, or the path of a socket, with a slash. Rejects with

@@ -1,9 +1,9 @@
 /** `skein found`: forces a waiting node to form a cluster, or a member to continue without its quorum. */
 import type { Command } from 'commander'
 import { overrideObstacle } from '../../operate/control-socket/override.js'
-import type { AgentDoor } from './agent-door.js'
+import type { AgentDoor } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
-import { openDoor } from './door.js'
+import { openDoor } from './connect.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 import { NOT_JOINED, OperatorError } from './operator-error.js'
 

@@ -3,7 +3,7 @@ import { Command, Option } from 'commander'
 import { exitHelp } from '../exit.js'
 import { linePrinter } from '../line-printer.js'
 import { secretsIn } from '../secret-file.js'
-import type { DoorFlags } from './door.js'
+import type { DoorFlags } from './connect.js'
 import { exitCodeOf } from './operator-error.js'
 
 export interface OperatorFlags extends DoorFlags {

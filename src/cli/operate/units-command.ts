@@ -4,7 +4,7 @@ import type { Ownership } from '../../cluster/diagnostics/ownership.js'
 import { ownershipNotes, shardRanges, waitersText } from '../../cluster/text/ownership.js'
 import { tableLines } from '../table.js'
 import { wrapText } from '../wrap-text.js'
-import { openDoor } from './door.js'
+import { openDoor } from './connect.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 import { OperatorError } from './operator-error.js'
 

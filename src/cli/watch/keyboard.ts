@@ -1,6 +1,6 @@
 /** Reads single key presses in raw mode, and restores the terminal mode on close. */
 import { emitKeypressEvents, type Key as Pressed } from 'node:readline'
-import type { Key } from './wishes.js'
+import type { Key } from './view-settings.js'
 
 export class Keyboard {
   readonly #stream: NodeJS.ReadStream

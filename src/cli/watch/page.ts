@@ -5,8 +5,8 @@ import { type Fact, factLines, memberFacts, wrap } from '../operate/explain-line
 import { rowLines, type TableSpace, titleLines } from '../operate/members-table.js'
 import type { MemberRow, MembersView } from '../operate/members-view.js'
 import { type Paint, withoutColours } from '../style.js'
-import type { ToldLine } from './told.js'
-import { arranged, selectedIndex, type Wishes } from './wishes.js'
+import type { ToldLine } from './event-lines.js'
+import { arranged, selectedIndex, type Wishes } from './view-settings.js'
 
 export interface Seen {
   readonly view: MembersView

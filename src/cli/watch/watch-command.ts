@@ -2,11 +2,11 @@
 import type { Command } from 'commander'
 import type { ToldEvent } from '../../operate/control-socket/protocol.js'
 import { logLine } from '../agent-lines.js'
-import { endedSilently, openDoor } from '../operate/door.js'
+import { endedSilently, openDoor } from '../operate/connect.js'
 import { type OperatorFlags, operatorCommand } from '../operate/operator-command.js'
 import { isLive } from '../style.js'
+import { toldText } from './event-lines.js'
 import { watchLive } from './live.js'
-import { toldText } from './told.js'
 
 export function watchCommand(): Command {
   return operatorCommand(

@@ -7,9 +7,9 @@ import diagnostics from 'node:diagnostics_channel'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { eventJson } from '../../cluster/events/json.js'
+import type { Mishaps } from './error-boundary.js'
 import type { Subscription } from './exchange.js'
 import type { ManagementLimits } from './limits.js'
-import type { Mishaps } from './mishaps.js'
 
 /** Close codes of RFC 6455. */
 export const ENDED = { goingAway: 1001, policy: 1008, fault: 1011, tooSlow: 1013 } as const

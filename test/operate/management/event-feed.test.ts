@@ -2,9 +2,9 @@
 import diagnostics from 'node:diagnostics_channel'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { EVENT_CHANNEL, EventHub } from '../../../src/cluster/events/hub.js'
+import { Mishaps } from '../../../src/operate/management/error-boundary.js'
 import { type Medium, SharedEventFeed, type Subscriber } from '../../../src/operate/management/event-feed.js'
 import { MANAGEMENT_LIMITS } from '../../../src/operate/management/limits.js'
-import { Mishaps } from '../../../src/operate/management/mishaps.js'
 import { silent } from '../../../src/options/network.js'
 
 const UID = '0000000000000001'

@@ -7,13 +7,13 @@ import { PassThrough } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { WebSocket } from 'ws'
 import { EVENT_CHANNEL } from '../../../src/cluster/events/hub.js'
+import { Mishaps } from '../../../src/operate/management/error-boundary.js'
 import { type Medium, SharedEventFeed } from '../../../src/operate/management/event-feed.js'
 import {
   StreamSubscriber,
   WebSocketSubscriber,
 } from '../../../src/operate/management/hosts/http-subscribers.js'
 import { MANAGEMENT_LIMITS } from '../../../src/operate/management/limits.js'
-import { Mishaps } from '../../../src/operate/management/mishaps.js'
 import { silent } from '../../../src/options/network.js'
 
 let feed: SharedEventFeed

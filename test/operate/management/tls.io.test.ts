@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import type { TLSSocket } from 'node:tls'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { WebSocket } from 'ws'
-import { openDoor } from '../../../src/cli/operate/door.js'
+import { openDoor } from '../../../src/cli/operate/connect.js'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { loadUws } from '../../../src/operate/management/hosts/uws-api.js'
 import { ROUTES } from '../../../src/operate/management/routes.js'
@@ -124,7 +124,9 @@ describe.each(hasUws ? (['http', 'uws'] as const) : (['http'] as const))('on %s'
   it('rejects setTls if it was started without TLS', async () => {
     const server = await servers.open(node)
     expect(() => server.setTls(first)).toThrow('started without tls')
-    await expect(servers.open(node, { options: { tls: true } })).rejects.toThrow('only in the options of joinCluster')
+    await expect(servers.open(node, { options: { tls: true } })).rejects.toThrow(
+      'only in the options of joinCluster',
+    )
   })
 })
 

@@ -3,7 +3,7 @@
 import { element } from '../../../page/element.js'
 import { themeSwitch } from '../../../page/theme.js'
 import { DashboardEventFeed } from './feed/event-feed.js'
-import { Questions } from './feed/questions.js'
+import { Questions } from './feed/poller.js'
 import { Focus } from './focus.js'
 import { DASHBOARD_LIMITS } from './limits.js'
 import { detailsPanel } from './panels/details.js'

@@ -26,7 +26,7 @@ import {
   type Subscription,
 } from '../exchange.js'
 import type { ManagementLimits } from '../limits.js'
-import type { RequestRouter } from '../reception.js'
+import type { RequestRouter } from '../router.js'
 import { EVENTS } from '../routes.js'
 import type { Host } from './host.js'
 import { StreamSubscriber, WebSocketSubscriber } from './http-subscribers.js'

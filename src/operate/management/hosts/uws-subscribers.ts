@@ -1,9 +1,10 @@
 /** Event subscribers on uWebSockets.js. */
+
+import type { Mishaps } from '../error-boundary.js'
 import type { Medium, Subscriber } from '../event-feed.js'
 import { asLines, asStream, endOfStream, SIGN_OF_LIFE } from '../event-stream-text.js'
 import type { Subscription } from '../exchange.js'
 import type { ManagementLimits } from '../limits.js'
-import type { Mishaps } from '../mishaps.js'
 import { CORK_BYTES, type UwsApp, type UwsResponse, type UwsWebSocket } from './uws-api.js'
 
 /** What all subscribers of one host have in common. */

@@ -15,7 +15,7 @@ import {
   statusLine,
 } from '../exchange.js'
 import type { ManagementLimits } from '../limits.js'
-import type { RequestRouter } from '../reception.js'
+import type { RequestRouter } from '../router.js'
 import type { Host } from './host.js'
 import {
   EXCLUSIVE_PORT,

@@ -1,8 +1,8 @@
 /** Streams the node's events over a WebSocket, and falls back to server-sent events. */
 import type { StreamItem } from '../../../../cluster/events/events.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
+import { placeOf } from './api-url.js'
 import { retryDelayMs } from './backoff.js'
-import { placeOf } from './place.js'
 
 export type FeedItem = StreamItem & { readonly at?: number }
 

@@ -6,7 +6,7 @@ import { element } from '../../../../page/element.js'
 import { digits } from '../../../../page/words.js'
 import { signIcon } from '../ring/sign-icon.js'
 import { ranksOf } from '../view/notes.js'
-import { orderButtons } from './orders.js'
+import { orderButtons } from './actions.js'
 import { type Desk, place, type Show, showOnce } from './panel.js'
 import { phiText } from './tables.js'
 

@@ -3,7 +3,7 @@
 import { element } from '../../../../page/element.js'
 import type { FeedItem } from '../feed/event-feed.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
-import { KeptEvents } from '../view/kept-events.js'
+import { KeptEvents } from '../view/event-buffer.js'
 import { type Entry, logEntries } from '../view/log-entries.js'
 import type { Desk, Show } from './panel.js'
 import { wordsOf } from './search.js'

@@ -2,7 +2,7 @@
 import type { LockOwnership, Ownership, UnitOwnership } from '../../../../cluster/diagnostics/ownership.js'
 import { ownershipNotes, shardRanges, waitersText } from '../../../../cluster/text/ownership.js'
 import { element } from '../../../../page/element.js'
-import { ask } from '../feed/questions.js'
+import { ask } from '../feed/poller.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { showOnce } from './panel.js'
 import type { Shown } from './tables.js'

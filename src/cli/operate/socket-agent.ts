@@ -1,7 +1,7 @@
 /** Runs control commands through a local node's control socket. */
 import { ask, ControlFailure, follow, type Watched } from '../../operate/control-socket/client.js'
 import type { ControlAnswer, ControlCommand, WhoAnswers } from '../../operate/control-socket/protocol.js'
-import type { AgentDoor } from './agent-door.js'
+import type { AgentDoor } from './agent-client.js'
 import { NoAgent, OperatorError } from './operator-error.js'
 
 export class SocketDoor implements AgentDoor {

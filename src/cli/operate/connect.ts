@@ -2,7 +2,7 @@
 
 import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../core/model/model.js'
-import type { AgentDoor } from './agent-door.js'
+import type { AgentDoor } from './agent-client.js'
 import { findAgent } from './find-agent.js'
 import { NoAgent, wrongUsage } from './operator-error.js'
 
@@ -18,7 +18,7 @@ export async function openDoor({ agent, url, tokenFile, caFile }: DoorFlags): Pr
   if (url !== undefined) {
     const [{ httpClient }, { HttpDoor }] = await Promise.all([
       import('./http-client.js'),
-      import('./http-door.js'),
+      import('./http-agent.js'),
     ])
     return new HttpDoor(httpClient(url, tokenFile, caFile))
   }

@@ -4,14 +4,14 @@ import { wallClockMs } from '../../cluster/events/json.js'
 import type { Logger } from '../../options/types.js'
 import type { AllowedHosts } from './allowed-hosts.js'
 import type { Answers } from './answers.js'
-import type { Authority } from './authority.js'
+import type { Mishaps } from './error-boundary.js'
 import type { SharedEventFeed, Subscriber } from './event-feed.js'
 import { type Outcome, type Reply, type Request, refusal } from './exchange.js'
 import type { Files } from './files.js'
 import type { ManagementLimits } from './limits.js'
-import type { Mishaps } from './mishaps.js'
 import { RequestRate } from './request-rate.js'
 import { EVENTS, ROUTES, type Route } from './routes.js'
+import type { Authority } from './token-auth.js'
 
 export interface ReceptionParts {
   readonly allowedHosts: AllowedHosts

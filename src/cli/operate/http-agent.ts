@@ -3,7 +3,7 @@
 import type { Closed } from '../../cluster/events/events.js'
 import type { Watched } from '../../operate/control-socket/client.js'
 import type { ControlAnswer, ControlCommand } from '../../operate/control-socket/protocol.js'
-import type { AgentDoor } from './agent-door.js'
+import type { AgentDoor } from './agent-client.js'
 import type { HttpClient } from './http-client.js'
 import { HttpEvents } from './http-events.js'
 import { NOT_JOINED, OperatorError } from './operator-error.js'

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { DASHBOARD_LIMITS } from '../../../../src/operate/management/dashboard/limits.js'
-import { KeptEvents } from '../../../../src/operate/management/dashboard/view/kept-events.js'
+import { KeptEvents } from '../../../../src/operate/management/dashboard/view/event-buffer.js'
 
 const { eventsMax, eventNodesMax } = DASHBOARD_LIMITS
 

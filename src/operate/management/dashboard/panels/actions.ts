@@ -2,7 +2,7 @@
 import { nodeText } from '../../../../cluster/text/events.js'
 import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
-import { order } from '../feed/questions.js'
+import { order } from '../feed/poller.js'
 
 interface Order {
   readonly path: string

@@ -5,8 +5,8 @@ import type { ClusterExplanation } from '../../../../cluster/diagnostics/explana
 import type { WhatIf } from '../../../../core/downing/decide-all.js'
 import type { PeerStatus } from '../../../../transport/transport.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
+import { placeOf } from './api-url.js'
 import { askDelayMs } from './backoff.js'
-import { placeOf } from './place.js'
 
 export interface Answers {
   explanation(explanation: ClusterExplanation): void
