@@ -7,7 +7,7 @@ import type { TlsOptions } from '../transport/transport.js'
 import type { Line } from './agent-lines.js'
 import { CertificateRenewal, type RenewalParts } from './certificate-renewal.js'
 
-const LOOK_INTERVAL_MS = 1000
+const POLL_INTERVAL_MS = 1000
 
 type Owner = RenewalParts['of']
 
@@ -47,22 +47,22 @@ export class AgentCertificates {
       return new CertificateRenewal(files, tls, { of, use, tell })
     })
     let isAsked = false
-    let isLooking = false
+    let isPolling = false
     // Polls must not overlap, or older contents could be applied after newer ones.
     const look = async () => {
-      if (isLooking) return
-      isLooking = true
+      if (isPolling) return
+      isPolling = true
       const wasAsked = isAsked
       isAsked = false
       for (const renewal of renewals) await renewal.look(wasAsked)
-      isLooking = false
+      isPolling = false
       if (isAsked) void look()
     }
     const ask = () => {
       isAsked = true
       void look()
     }
-    const timer = setInterval(look, LOOK_INTERVAL_MS).unref()
+    const timer = setInterval(look, POLL_INTERVAL_MS).unref()
     process.on('SIGHUP', ask)
     this.#stop = () => {
       clearInterval(timer)

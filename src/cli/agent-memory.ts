@@ -25,15 +25,15 @@ export function memoryOf(node: RememberedNode, tell: (message: string) => void):
   if (port === 0) return undefined
   const folder = stateFolder()
   if (folder === undefined) {
-    tell(`cannot persist the member list: there is no home directory; ${WAY_OUT}`)
+    tell(`cannot persist the member list: there is no home directory; ${REMEDY}`)
     return undefined
   }
   return new MembersFile(join(folder, fileNameOf(node)), node.cluster, ({ path, fault }) =>
-    tell(`cannot use the saved member list in ${path}: ${fault}; ${WAY_OUT}`),
+    tell(`cannot use the saved member list in ${path}: ${fault}; ${REMEDY}`),
   )
 }
 
-const WAY_OUT = 'the node keeps running. Set $XDG_STATE_HOME to another directory, or pass --no-memory'
+const REMEDY = 'the node keeps running. Set $XDG_STATE_HOME to another directory, or pass --no-memory'
 
 /** The XDG specification says to ignore a relative path. */
 function stateFolder(): string | undefined {

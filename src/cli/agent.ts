@@ -53,12 +53,12 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
     leave: onLeave,
   }
   const parent = serveParent(controlled)
-  let control: ControlDoor | undefined
+  let control: ControlResult | undefined
   let certificates: AgentCertificates | undefined
   const { tell, unsubscribe } = printEvents(print, style)
   try {
     certificates = new AgentCertificates(style.certificates)
-    control = await openDoor(controlled, style.control)
+    control = await openControlSocket(controlled, style.control)
     if (control.fault !== undefined) tell({ type: 'uncontrolled', message: control.fault })
     const made = (node: Membership) => {
       outsider = new Outsider(node, { hasStarted: false })
@@ -94,19 +94,22 @@ function memoryFor(
   )
 }
 
-interface ControlDoor {
+interface ControlResult {
   readonly socket?: OpenedControl
   /** Why the default socket could not be opened. */
   readonly fault?: string
 }
 
 /** A failure is fatal only if the user specified the path. */
-async function openDoor(controlled: Controlled, wish: AgentStyle['control']): Promise<ControlDoor> {
-  if (wish === false) return {}
+async function openControlSocket(
+  controlled: Controlled,
+  path: AgentStyle['control'],
+): Promise<ControlResult> {
+  if (path === false) return {}
   try {
-    return { socket: await openControl(controlled, wish) }
+    return { socket: await openControl(controlled, path) }
   } catch (error) {
-    if (wish !== undefined) throw error
+    if (path !== undefined) throw error
     return { fault: error instanceof Error ? error.message : String(error) }
   }
 }

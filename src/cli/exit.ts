@@ -34,6 +34,6 @@ export function exitTable(): string {
 
 /** Formats the exit codes for one command's help. */
 export function exitHelp(meanings: Partial<Readonly<Record<ExitName, string>>>): string {
-  const told = Object.entries(meanings).map(([name, text]) => `${EXIT[name as ExitName]} ${text}`)
-  return `\nExit codes: ${told.join('; ')}.`
+  const listed = Object.entries(meanings).map(([name, text]) => `${EXIT[name as ExitName]} ${text}`)
+  return `\nExit codes: ${listed.join('; ')}.`
 }

@@ -2,7 +2,7 @@
 import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, it } from 'vitest'
-import { openDoor } from '../../src/cli/operate/connect.js'
+import { connectAgent } from '../../src/cli/operate/connect.js'
 
 const servers: Server[] = []
 
@@ -21,7 +21,7 @@ async function serve(listener: RequestListener): Promise<string> {
 }
 
 async function fault(url: string): Promise<unknown> {
-  return openDoor({ url })
+  return connectAgent({ url })
     .then((door) => door.ask({ cmd: 'state' }))
     .catch((error: unknown) => error)
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { Line } from '../../src/cli/agent-lines.js'
 import type { DemoAgent, Stamped } from '../../src/cli/demo/demo-agent.js'
 import { memberLines, memberRows } from '../../src/cli/demo/member-table.js'
-import { isAbout, told } from '../../src/cli/demo/observed.js'
+import { emitted, isAbout } from '../../src/cli/demo/observed.js'
 import { jsonReporter, type Summary } from '../../src/cli/demo/report.js'
 import { summaryLines } from '../../src/cli/demo/summary-table.js'
 import { type Screen, Timeline } from '../../src/cli/demo/timeline.js'
@@ -169,9 +169,9 @@ describe('a recorded event', () => {
   const agent = { lines } as unknown as DemoAgent
 
   it('is found by type, time and subject', () => {
-    expect(told(agent, ['unreachable'], 0).map((line) => line.at)).toEqual([10, 30])
-    expect(told(agent, ['unreachable'], 11).map((line) => line.at)).toEqual([30])
-    expect(told(agent, ['unreachable', 'memberDowned'], 0, member(2).uid).map((line) => line.at)).toEqual([
+    expect(emitted(agent, ['unreachable'], 0).map((line) => line.at)).toEqual([10, 30])
+    expect(emitted(agent, ['unreachable'], 11).map((line) => line.at)).toEqual([30])
+    expect(emitted(agent, ['unreachable', 'memberDowned'], 0, member(2).uid).map((line) => line.at)).toEqual([
       10, 20,
     ])
     expect(isAbout(lines[2]!, member(2).uid)).toBe(false)

@@ -2,8 +2,8 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import type { AgentDoor } from '../../src/cli/operate/agent-client.js'
-import { openDoor, views } from '../../src/cli/operate/connect.js'
+import type { AgentClient } from '../../src/cli/operate/agent-client.js'
+import { connectAgent, views } from '../../src/cli/operate/connect.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { serveControl } from '../../src/index.js'
 import { serveManagement } from '../../src/operate/management/index.js'
@@ -15,8 +15,8 @@ const TOKEN = 'a-token-of-this-test'
 let folder: string
 let nodes: Nodes
 let cluster: Membership[]
-let remote: AgentDoor
-let local: AgentDoor
+let remote: AgentClient
+let local: AgentClient
 
 beforeEach(async () => {
   folder = temporaryFolder()
@@ -24,10 +24,10 @@ beforeEach(async () => {
   cluster = await nodes.form(3)
   const first = cluster[0]!
   const { url } = await serveManagement(first, { listen: '127.0.0.1:0', token: TOKEN })
-  remote = await openDoor({ url, tokenFile: [TOKEN] })
+  remote = await connectAgent({ url, tokenFile: [TOKEN] })
   const path = join(folder, 'control')
   await serveControl(first, { path })
-  local = await openDoor({ agent: path })
+  local = await connectAgent({ agent: path })
 })
 
 afterEach(async () => {

@@ -2,9 +2,15 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { membersView } from '../../src/cli/operate/members-view.js'
-import { toldText } from '../../src/cli/watch/event-lines.js'
+import { receivedText } from '../../src/cli/watch/event-lines.js'
 import { pageLines, type Seen } from '../../src/cli/watch/page.js'
-import { arranged, FIRST_WISHES, type Key, press, type Wishes } from '../../src/cli/watch/view-settings.js'
+import {
+  arranged,
+  DEFAULT_SETTINGS,
+  type Key,
+  press,
+  type ViewSettings,
+} from '../../src/cli/watch/view-settings.js'
 import type { ClusterExplanation } from '../../src/cluster/diagnostics/explanation.js'
 import { makeUid } from '../../src/core/model/address.js'
 import type { Member } from '../../src/core/model/model.js'
@@ -29,21 +35,21 @@ function seen(members: readonly Member[], change: Partial<Seen> = {}): Seen {
 }
 
 /** Keys by name, all else letter by letter. */
-function pressing(known: Seen, ...keys: string[]): Wishes {
+function pressing(known: Seen, ...keys: string[]): ViewSettings {
   const pressed = keys.flatMap((key) => KEYS[key] ?? [...key].map((text) => ({ name: text, text })))
-  return pressed.reduce<Wishes>(
-    (wishes, key) =>
-      press(wishes, key, {
-        rows: arranged(known.view.members, wishes),
+  return pressed.reduce<ViewSettings>(
+    (settings, key) =>
+      press(settings, key, {
+        rows: arranged(known.view.members, settings),
         events: known.events.length,
         pageRows: 10,
       })!,
-    FIRST_WISHES,
+    DEFAULT_SETTINGS,
   )
 }
 
-function page(known: Seen, wishes: Wishes = FIRST_WISHES, width = 80, height = 24): string[] {
-  return pageLines(known, wishes, { width, height, paint: (_, text) => text, nowMs: NOW_MS })
+function page(known: Seen, settings: ViewSettings = DEFAULT_SETTINGS, width = 80, height = 24): string[] {
+  return pageLines(known, settings, { width, height, paint: (_, text) => text, nowMs: NOW_MS })
 }
 
 const THREE = [member(1), member(2, { roles: ['api'] }), member(3, { reachability: 'unreachable' })]
@@ -119,11 +125,11 @@ describe('the page', () => {
       fc.property(members, keys, fc.integer({ min: 5, max: 60 }), (all, pressed, height) => {
         const events = all.map(({ nodeId }) => ({ atMs: NOW_MS, level: 'info' as const, text: nodeId }))
         const known = seen(all, { explanation: WHY, events: events.slice(1) })
-        const wishes = pressing(known, ...pressed)
-        const lines = page(known, wishes, 80, height)
+        const settings = pressing(known, ...pressed)
+        const lines = page(known, settings, 80, height)
         expect(lines).toHaveLength(height)
         for (const line of lines) expect(line.length).toBeLessThanOrEqual(80)
-        const isListed = wishes.page === 'members' && arranged(known.view.members, wishes).length > 0
+        const isListed = settings.page === 'members' && arranged(known.view.members, settings).length > 0
         expect(lines.filter((line) => line.startsWith('> '))).toHaveLength(isListed ? 1 : 0)
       }),
     )
@@ -131,7 +137,7 @@ describe('the page', () => {
 })
 
 it('an unknown or malformed event is shown by its type', () => {
-  const told = (event: object) => toldText({ at: 0, ...event } as never).text
+  const told = (event: object) => receivedText({ at: 0, ...event } as never).text
   expect(told({ type: 'shutdownReady' })).toMatch(/acknowledged the shutdown and may leave/)
   expect(told({ type: 'broadcast', from: member(1), name: 'a', bytes: 'AQI=' })).toContain('2 bytes')
   expect(told({ type: 'moonRise' })).toBe('moonRise')

@@ -1,5 +1,5 @@
 /** Asks an agent what each downing strategy would do about what it sees now. */
-import { type DoorFlags, openDoor } from '../operate/connect.js'
+import { type ConnectFlags, connectAgent } from '../operate/connect.js'
 import { type Answer, decisionName } from './answer.js'
 
 /** Has the same format as a result for a file. `id` is the strategy's name. */
@@ -19,10 +19,10 @@ export interface LiveDecisions {
 }
 
 /** Rejects with `OperatorError`. */
-export async function decideLive(flags: DoorFlags): Promise<LiveDecisions> {
-  const door = await openDoor(flags)
-  const { explanation } = await door.ask({ cmd: 'explain' })
-  const { decisions } = await door.ask({ cmd: 'decide' })
+export async function decideLive(flags: ConnectFlags): Promise<LiveDecisions> {
+  const client = await connectAgent(flags)
+  const { explanation } = await client.ask({ cmd: 'explain' })
+  const { decisions } = await client.ask({ cmd: 'decide' })
   const { why, undecided } = explanation!.downing
   const lines = decisions!.map(({ strategy, settings, ...decided }, i) => ({
     id: strategy,

@@ -37,12 +37,12 @@ function observationOf(moment: Moment): Observation {
   const { self, accusations, seenBy, unreachable } = moment
   const down = new Set(moment.members.filter((m) => m.status === 'down').map((m) => m.uid))
   const accused = (heard: readonly ObservedAccusation[]) => new Set(heard.map((a) => a.subject))
-  const anyWord = accused(accusations)
-  const livingWord = accused(accusations.filter((a) => !down.has(a.observer)))
+  const suspected = accused(accusations)
+  const suspectedByLive = accused(accusations.filter((a) => !down.has(a.observer)))
   const isReachable = (uid: string) => {
     if (uid === self) return true
-    if (down.has(uid) || livingWord.has(uid)) return false
-    return anyWord.has(uid) || !unreachable.includes(uid)
+    if (down.has(uid) || suspectedByLive.has(uid)) return false
+    return suspected.has(uid) || !unreachable.includes(uid)
   }
   const members = moment.members.map((m) => ({ ...m, reachable: isReachable(m.uid) }))
   return { self, members, accusations, seenBy: new Set(seenBy) }

@@ -28,7 +28,7 @@ export interface Situation {
   /** Ordered by address. */
   readonly members: readonly SituationMember[]
   /** Members of other data centres. Strategies see neither them nor suspicions that involve them. */
-  readonly abroad: readonly SituationMember[]
+  readonly remoteMembers: readonly SituationMember[]
   readonly strategy: DowningStrategy
 }
 
@@ -101,7 +101,7 @@ const settingsSpelling = spellingOf({
 })
 
 /** Parses an enum value, ignoring case and separators. `others` maps aliases to values. */
-export function word<T extends string>(
+export function enumValue<T extends string>(
   words: readonly T[],
   others: Readonly<Record<string, T>> = {},
 ): Check<T> {
@@ -115,10 +115,10 @@ export function word<T extends string>(
   }
 }
 
-const statusWord = word(Object.keys(STATUSES))
-const rowWord = word(['Unreachable', 'Terminated'])
-const reachabilityWord = word(ROW_STATUSES)
-const strategyWord = word(DOWNING_NAMES)
+const parseStatus = enumValue(Object.keys(STATUSES))
+const parseRecordStatus = enumValue(['Unreachable', 'Terminated'])
+const parseReachability = enumValue(ROW_STATUSES)
+const parseStrategy = enumValue(DOWNING_NAMES)
 
 export const fields: Check<Fields> = (value, path) => {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields
@@ -142,7 +142,7 @@ export function given<T>(source: Fields, key: string, path: string, check: Check
 export function accusation(member: Check<Uid>): Check<ObservedAccusation> {
   return (value, path) => {
     const [observer, subject, said = 'Unreachable'] = list((part) => part)(value, path)
-    rowWord(said, `${path}[2]`)
+    parseRecordStatus(said, `${path}[2]`)
     return { observer: member(observer, `${path}[0]`), subject: member(subject, `${path}[1]`) }
   }
 }
@@ -182,14 +182,14 @@ export function readSituation(source: Fields, path: string): Situation {
     self,
     leader: given(source, 'leader', path, idOf(members)),
     members,
-    abroad: read.filter(({ centre }) => centre !== own),
+    remoteMembers: read.filter(({ centre }) => centre !== own),
     strategy: strategy(source, path, members),
   }
 }
 
 export function readMoment(source: Fields, path: string): Moment {
   const situation = readSituation(source, path)
-  const known = idOf([...situation.members, ...situation.abroad])
+  const known = idOf([...situation.members, ...situation.remoteMembers])
   const isHere = (uid: Uid) => situation.members.some((member) => member.uid === uid)
   const event = given(source, 'event', path, fields)
   return {
@@ -211,8 +211,8 @@ function member(value: unknown, path: string): SituationMember & { readonly cent
   memberSpelling(source, `${path}.`)
   const name = id(source['id'] ?? source['nodeId'], `${path}.id`)
   const printedUid = typeof source['uid'] === 'string' ? source['uid'] : undefined
-  const reachability = given(source, 'reachability', path, reachabilityWord)
-  const status = statusWord(source['status'], `${path}.status`)
+  const reachability = given(source, 'reachability', path, parseReachability)
+  const status = parseStatus(source['status'], `${path}.status`)
   const upNumber = given(source, 'upNumber', path, integer(0, NEVER_UP)) ?? 0
   return {
     uid: name,
@@ -237,7 +237,7 @@ function addressOf(name: string, source: Fields, path: string): Address {
 }
 
 function strategy(source: Fields, path: string, members: readonly SituationMember[]): DowningStrategy {
-  const name = strategyWord(source['strategy'], `${path}.strategy`)
+  const name = parseStrategy(source['strategy'], `${path}.strategy`)
   const place = `${path}.settings`
   const settings = given(source, 'settings', path, fields) ?? {}
   settingsSpelling(settings, `${place}.`)

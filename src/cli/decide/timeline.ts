@@ -8,6 +8,7 @@ import { type Answer, answerOf } from './answer.js'
 import { decideQuarantine } from './moment.js'
 import {
   accusation,
+  enumValue,
   fields,
   given,
   idOf,
@@ -15,7 +16,6 @@ import {
   quarantineNotice,
   readSituation,
   type Situation,
-  word,
 } from './situation.js'
 
 const STATUS_EVENTS: Readonly<Record<string, MemberStatus>> = {
@@ -37,7 +37,7 @@ const OTHER_EVENTS = [
   'tick',
 ]
 /** Also accepts skein's own event names. */
-const eventWord = word([...Object.keys(STATUS_EVENTS), ...OTHER_EVENTS], {
+const parseEventType = enumValue([...Object.keys(STATUS_EVENTS), ...OTHER_EVENTS], {
   unreachable: 'UnreachableMember',
   reachable: 'ReachableMember',
   thisNodeQuarantined: 'ThisActorSystemQuarantined',
@@ -51,7 +51,7 @@ interface TimelineEvent {
 }
 
 /** The node's view at the current point of the replay. */
-class Played {
+class Replay {
   readonly situation: Situation
   readonly timing: StableAfterTimer
   private readonly statuses = new Map<string, MemberStatus>()
@@ -118,29 +118,29 @@ class Played {
 
 /** Yields an answer for each tick that downs a member. `evidence.t` is the time of the tick. */
 export function* playTimeline(source: Readonly<Record<string, unknown>>, path: string): Generator<Answer> {
-  const played = new Played(readSituation(source, path))
+  const replay = new Replay(readSituation(source, path))
   for (const event of list(timelineEvent)(source['events'], `${path}.events`)) {
-    const answer = step(played, event)
+    const answer = step(replay, event)
     if (answer === undefined || answer.down.length === 0) continue
     yield { ...answer, evidence: { t: event.atMs, ...answer.evidence } }
   }
 }
 
-function step(played: Played, event: TimelineEvent): Answer | undefined {
+function step(replay: Replay, event: TimelineEvent): Answer | undefined {
   if (event.type === 'ThisActorSystemQuarantined') {
-    return decideQuarantine(played.now, quarantineNotice(event.source['remote'], `${event.path}.remote`))
+    return decideQuarantine(replay.now, quarantineNotice(event.source['remote'], `${event.path}.remote`))
   }
   if (event.type !== 'tick') {
-    played.apply(event)
+    replay.apply(event)
     return undefined
   }
   const { atMs } = event
-  const due = played.due(atMs)
+  const due = replay.due(atMs)
   if (due === undefined) return undefined
-  const observation = played.observation(atMs)
-  const { strategy } = played.situation
+  const observation = replay.observation(atMs)
+  const { strategy } = replay.situation
   const decided = due === 'downAll' ? decideDownAll(observation) : decide(strategy, observation)
-  played.timing.strategyRan(atMs, decided.down.length > 0)
+  replay.timing.strategyRan(atMs, decided.down.length > 0)
   return answerOf(decided, observation)
 }
 
@@ -148,7 +148,7 @@ const timelineEvent: Check<TimelineEvent> = (value, path) => {
   const source = fields(value, path)
   return {
     atMs: integer(0, Number.MAX_SAFE_INTEGER)(source['t'], `${path}.t`),
-    type: eventWord(source['type'], `${path}.type`),
+    type: parseEventType(source['type'], `${path}.type`),
     source,
     path,
   }

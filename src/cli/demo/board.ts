@@ -59,7 +59,7 @@ export class Board {
   /** Queries the agents now, and shows the table if it has changed. */
   async show(): Promise<void> {
     // Agents that are exiting or have not joined do not answer.
-    const answers = await Promise.allSettled(this.#fleet.hearing.map((agent) => agent.state()))
+    const answers = await Promise.allSettled(this.#fleet.responsive.map((agent) => agent.state()))
     if (this.#stopped) return
     const states = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
     const rows = memberRows(states, [...this.#departed.values()])

@@ -44,7 +44,7 @@ export class DemoAgent {
   started: Stamped<Started> | undefined
   exit: number | NodeJS.Signals | undefined
   /** True while the demo has paused or blocked the process. */
-  deaf = false
+  isSuspended = false
   readonly #child: ChildProcess
   readonly #replies = new Map<number, (reply: ControlReply) => void>()
   #requests = 0

@@ -146,5 +146,5 @@ function reporter(
     coloured: wantsColours(stdout),
     columns: () => stdout.columns ?? 80,
   }
-  return new Timeline(screen, sinceStartMs, () => fleet.hearing[0])
+  return new Timeline(screen, sinceStartMs, () => fleet.responsive[0])
 }

@@ -39,8 +39,8 @@ export class DemoFleet {
   }
 
   /** The running agents that are neither paused nor blocked. */
-  get hearing(): readonly DemoAgent[] {
-    return this.alive.filter((agent) => !agent.deaf)
+  get responsive(): readonly DemoAgent[] {
+    return this.alive.filter((agent) => !agent.isSuspended)
   }
 
   others(than: DemoAgent): readonly DemoAgent[] {

@@ -36,7 +36,7 @@ export function isAbout(line: Line, uid: string): boolean {
 }
 
 /** Returns the agent's events of these types since `sinceMs`, optionally only those about `uid`. */
-export function told(
+export function emitted(
   agent: DemoAgent,
   types: readonly Line['type'][],
   sinceMs: number,
@@ -62,7 +62,7 @@ export async function seenByAll(
   sinceMs: number,
   timeoutMs: number,
 ): Promise<SeenAt> {
-  const first = (agent: DemoAgent) => told(agent, [type], sinceMs, uid)[0]
+  const first = (agent: DemoAgent) => emitted(agent, [type], sinceMs, uid)[0]
   const names = observers.map((agent) => agent.name).join(', ')
   await fleet.until(`${type} of ${uid} at ${names}`, timeoutMs, () =>
     observers.every((agent) => first(agent) !== undefined),
@@ -72,7 +72,7 @@ export async function seenByAll(
 }
 
 /** Fails with the first event of these types; `what` says what should have happened instead. */
-export function mustNotHaveTold(
+export function mustNotHaveEmitted(
   agents: readonly DemoAgent[],
   types: readonly Line['type'][],
   sinceMs: number,
@@ -80,7 +80,7 @@ export function mustNotHaveTold(
   uid?: string,
 ): void {
   for (const agent of agents) {
-    const [line] = told(agent, types, sinceMs, uid)
+    const [line] = emitted(agent, types, sinceMs, uid)
     if (line !== undefined)
       throw new StepFailure(`${what}, but ${agent.name} reported ${JSON.stringify(line)}`)
   }

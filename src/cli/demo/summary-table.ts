@@ -2,7 +2,7 @@
 import type { Summary } from './report.js'
 
 /** Targets for an idle machine. Missing one does not fail a step. */
-const BARS = {
+const TARGETS = {
   formMs: 2000,
   fdsBeyondNode: 16,
   detectKillMs: 300,
@@ -27,12 +27,12 @@ export function summaryLines(summary: Summary): string[] {
 
 function formRows({ nodes, transport, formMs, fdsBeyondNode, quiet }: Summary): Row[] {
   const rows: Row[] = [['nodes, transport', `${nodes}, ${transport ?? 'not started'}`, '']]
-  if (formMs !== undefined) rows.push(['all up everywhere', ms(formMs), atMost(formMs, BARS.formMs, 'ms')])
+  if (formMs !== undefined) rows.push(['all up everywhere', ms(formMs), atMost(formMs, TARGETS.formMs, 'ms')])
   if (typeof fdsBeyondNode === 'number') {
     rows.push([
       'extra file descriptors per agent',
       `${fdsBeyondNode}`,
-      atMost(fdsBeyondNode, BARS.fdsBeyondNode, ''),
+      atMost(fdsBeyondNode, TARGETS.fdsBeyondNode, ''),
     ])
   }
   if (quiet !== undefined)
@@ -46,14 +46,14 @@ function faultRows(s: Summary): Row[] {
     rows.push([
       'killed: unreachable everywhere',
       ms(s.detectKillMs),
-      atMost(s.detectKillMs, BARS.detectKillMs, 'ms'),
+      atMost(s.detectKillMs, TARGETS.detectKillMs, 'ms'),
     ])
   }
   if (s.removeMs !== undefined) rows.push(['killed: removed everywhere', ms(s.removeMs), ''])
   if (s.rejoinMs !== undefined) rows.push(['restarted: up everywhere', ms(s.rejoinMs), ''])
   if (s.pauseDetectMs !== undefined) {
     // The net transport tolerates longer pauses by design.
-    const bar = s.transport === 'native' ? atMost(s.pauseDetectMs, BARS.pauseDetectMs, 'ms') : ''
+    const bar = s.transport === 'native' ? atMost(s.pauseDetectMs, TARGETS.pauseDetectMs, 'ms') : ''
     rows.push(['paused: unreachable everywhere', ms(s.pauseDetectMs), bar])
   }
   if (s.pauseHealMs !== undefined) rows.push(['resumed: reachable everywhere', ms(s.pauseHealMs), ''])

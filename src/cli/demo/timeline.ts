@@ -24,7 +24,7 @@ export interface Screen {
 const NUMBERED: readonly StepName[] = STEP_NAMES.filter((name) => name !== 'quiet')
 
 /** The event types shown in the timeline. */
-const TOLD: ReadonlySet<Line['type']> = new Set([
+const SHOWN_TYPES: ReadonlySet<Line['type']> = new Set([
   'memberUp',
   'memberWeaklyUp',
   'memberLeft',
@@ -78,7 +78,7 @@ export class Timeline implements Reporter {
   event(agent: DemoAgent, line: Stamped<Line>): void {
     if (
       agent !== this.#viewpoint() ||
-      !TOLD.has(line.type) ||
+      !SHOWN_TYPES.has(line.type) ||
       line.type === 'started' ||
       line.type === 'failed' ||
       line.type === 'summary' ||

@@ -2,11 +2,11 @@
 
 import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../core/model/model.js'
-import type { AgentDoor } from './agent-client.js'
+import type { AgentClient } from './agent-client.js'
 import { findAgent } from './find-agent.js'
 import { NoAgent, wrongUsage } from './operator-error.js'
 
-export interface DoorFlags {
+export interface ConnectFlags {
   readonly agent?: string
   readonly url?: string
   /** The tokens read from the file. */
@@ -14,13 +14,13 @@ export interface DoorFlags {
   readonly caFile?: string
 }
 
-export async function openDoor({ agent, url, tokenFile, caFile }: DoorFlags): Promise<AgentDoor> {
+export async function connectAgent({ agent, url, tokenFile, caFile }: ConnectFlags): Promise<AgentClient> {
   if (url !== undefined) {
-    const [{ httpClient }, { HttpDoor }] = await Promise.all([
+    const [{ httpClient }, { HttpAgent }] = await Promise.all([
       import('./http-client.js'),
       import('./http-agent.js'),
     ])
-    return new HttpDoor(httpClient(url, tokenFile, caFile))
+    return new HttpAgent(httpClient(url, tokenFile, caFile))
   }
   if (tokenFile !== undefined) throw wrongUsage('--token-file requires --url')
   if (caFile !== undefined) throw wrongUsage('--ca-file requires --url')
@@ -29,15 +29,15 @@ export async function openDoor({ agent, url, tokenFile, caFile }: DoorFlags): Pr
 
 /** Yields each state, and finally the close reason unless the node was killed. */
 export async function* views(
-  door: AgentDoor,
+  client: AgentClient,
   signal?: AbortSignal,
 ): AsyncGenerator<ClusterState | Closed, void> {
-  for await (const { state, closed } of door.follow(signal)) {
+  for await (const { state, closed } of client.follow(signal)) {
     if (state !== undefined) yield state
     if (closed !== undefined) yield closed
   }
 }
 
-export function endedSilently({ place }: AgentDoor): NoAgent {
+export function disconnectedError({ place }: AgentClient): NoAgent {
   return new NoAgent(`the agent at ${place} disconnected unexpectedly`)
 }

@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { nodeText } from '../../cluster/text/events.js'
 import type { Member } from '../../core/model/model.js'
 import { canAsk, confirm } from './confirm.js'
-import { openDoor } from './connect.js'
+import { connectAgent } from './connect.js'
 import { namedMember } from './named-member.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 
@@ -26,8 +26,8 @@ async function down(
   flags: DownFlags,
   print: (line: string) => void,
 ): Promise<void> {
-  const door = await openDoor(flags)
-  const { state } = await door.ask({ cmd: 'state' })
+  const client = await connectAgent(flags)
+  const { state } = await client.ask({ cmd: 'state' })
   const member = namedMember(state!.members, name!)
   if (flags.yes !== true && canAsk()) {
     await confirm(
@@ -35,7 +35,7 @@ async function down(
     )
   }
   // Use the uid, so that a node that restarted during the prompt is not downed.
-  await door.ask({ cmd: 'down', node: member.uid })
+  await client.ask({ cmd: 'down', node: member.uid })
   if (flags.json) print(JSON.stringify({ downed: [member] }))
   else print(`${nodeText(member)} is down. ${consequence(member)}`)
 }

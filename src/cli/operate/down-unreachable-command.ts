@@ -3,9 +3,9 @@
 import type { Command } from 'commander'
 import { nodeText } from '../../cluster/text/events.js'
 import type { Member } from '../../core/model/model.js'
-import type { AgentDoor } from './agent-client.js'
+import type { AgentClient } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
-import { openDoor } from './connect.js'
+import { connectAgent } from './connect.js'
 import { endWait, OVERRIDE_RISK } from './found-command.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 import { OperatorError } from './operator-error.js'
@@ -33,14 +33,14 @@ async function downUnreachable(
   flags: DownUnreachableFlags,
   print: (line: string) => void,
 ): Promise<void> {
-  const door = await openDoor(flags)
-  const { state } = await door.ask({ cmd: 'state' })
+  const client = await connectAgent(flags)
+  const { state } = await client.ask({ cmd: 'state' })
   const { unreachable, members } = state!
   // Without a quorum, downed members are never removed, so --force must include them.
   const open = flags.force === true ? unreachable : unreachable.filter((m) => m.status !== 'down')
   // The missing voters may have been removed already.
-  if (open.length === 0 && flags.force === true && (await isWaiting(door))) {
-    const { result, overrides } = await endWait(door, flags)
+  if (open.length === 0 && flags.force === true && (await isWaiting(client))) {
+    const { result, overrides } = await endWait(client, flags)
     return print(flags.json ? JSON.stringify({ downed: [], overrides }) : result)
   }
   if (open.length === 0) {
@@ -63,42 +63,43 @@ async function downUnreachable(
     if (!canAsk()) throw new OperatorError('nothing changed: repeat it with --yes to down them')
     await confirm('They are removed permanently, and can rejoin only as new incarnations. Down them?')
   }
-  const downed = flags.force === true ? await goOnWithout(door, unreachable) : await downAll(door, open, say)
+  const downed =
+    flags.force === true ? await goOnWithout(client, unreachable) : await downAll(client, open, say)
   if (flags.json) print(JSON.stringify({ downed }))
   else if (flags.force === true)
     print(`${open.length} of ${open.length} declared down; the remaining members continue without them`)
   else print(`${downed.length} of ${open.length} declared down`)
 }
 
-async function isWaiting(door: AgentDoor): Promise<boolean> {
-  return (await door.ask({ cmd: 'explain' })).explanation?.authority?.wait !== undefined
+async function isWaiting(client: AgentClient): Promise<boolean> {
+  return (await client.ask({ cmd: 'explain' })).explanation?.authority?.wait !== undefined
 }
 
-async function goOnWithout(door: AgentDoor, unreachable: readonly Member[]): Promise<readonly Member[]> {
-  await door.ask({ cmd: 'goOnWithout', nodes: unreachable.map(({ uid }) => uid) })
+async function goOnWithout(client: AgentClient, unreachable: readonly Member[]): Promise<readonly Member[]> {
+  await client.ask({ cmd: 'goOnWithout', nodes: unreachable.map(({ uid }) => uid) })
   return unreachable.filter(({ status }) => status !== 'down')
 }
 
 async function downAll(
-  door: AgentDoor,
+  client: AgentClient,
   members: readonly Member[],
   say: (text: string) => void,
 ): Promise<readonly Member[]> {
   const downed: Member[] = []
   for (const member of members) {
-    if (await downIfUnreachable(door, member, say)) downed.push(member)
+    if (await downIfUnreachable(client, member, say)) downed.push(member)
   }
   return downed
 }
 
 /** Prints the reason and returns false if the member has recovered or was already removed. */
 async function downIfUnreachable(
-  door: AgentDoor,
+  client: AgentClient,
   { uid }: Member,
   say: (text: string) => void,
 ): Promise<boolean> {
   try {
-    await door.ask({ cmd: 'down', node: uid, onlyUnreachable: true })
+    await client.ask({ cmd: 'down', node: uid, onlyUnreachable: true })
     return true
   } catch (error) {
     const { code, message } = error as OperatorError

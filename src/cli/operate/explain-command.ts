@@ -1,7 +1,7 @@
 /** `skein explain`: describes the cluster state and its causes. */
 import type { Command } from 'commander'
 import { painter, wantsColours } from '../style.js'
-import { openDoor } from './connect.js'
+import { connectAgent } from './connect.js'
 import { clusterFacts, factLines, memberFacts } from './explain-lines.js'
 import { namedMember } from './named-member.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
@@ -19,8 +19,8 @@ async function explain(
   flags: OperatorFlags,
   print: (line: string) => void,
 ): Promise<void> {
-  const door = await openDoor(flags)
-  const { explanation } = await door.ask({ cmd: 'explain' })
+  const client = await connectAgent(flags)
+  const { explanation } = await client.ask({ cmd: 'explain' })
   const member = name === undefined ? undefined : namedMember(explanation!.members, name)
   if (flags.json) return print(JSON.stringify(member ?? explanation))
   const facts = member === undefined ? clusterFacts(explanation!) : memberFacts(explanation!, member)

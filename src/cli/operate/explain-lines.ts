@@ -14,8 +14,8 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
   const { cluster, self, phase, members, badLinks, admissions, quarantined } = explanation
   // Nodes of earlier releases omit these fields.
   const { otherClusters = [], shortages = [], snapshots, lanes, zones = [], dataCenters = [] } = explanation
-  const told = members.filter((m) => m.status !== 'up' || m.reachability !== 'reachable')
-  const well = `${members.length - told.length} of ${members.length} are up and reachable`
+  const listed = members.filter((m) => m.status !== 'up' || m.reachability !== 'reachable')
+  const well = `${members.length - listed.length} of ${members.length} are up and reachable`
   const observer = members.find((m) => m.uid === self)
   return [
     ['cluster', [`${cluster}, seen from ${observer === undefined ? 'outside' : nodeText(observer)}`]],
@@ -29,7 +29,7 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
     ['detection', [explanation.detection.why, ...detectionFigures(explanation.detection)]],
     ['data centres', dataCenters.map(({ name, why }) => `${name}: ${why}`)],
     ['zones', zones.map(({ name, why }) => `${name}: ${why}`)],
-    ['members', [well, ...told.map((m) => `${nodeText(m)}: ${m.why}`)]],
+    ['members', [well, ...listed.map((m) => `${nodeText(m)}: ${m.why}`)]],
     ['bad links', badLinks.map(({ why }) => why)],
     ['lanes', lanes === undefined ? [] : [lanes.why]],
     ['snapshots', snapshots === undefined || isWell(snapshots) ? [] : [snapshots.why]],
@@ -69,9 +69,9 @@ export function memberFacts(explanation: ClusterExplanation, member: Explained<M
 const HANGING = 2
 
 export function factLines(facts: readonly Fact[], width: number, paint: Paint): string[] {
-  const told = facts.filter(([, sentences]) => sentences.length > 0)
-  const indent = Math.max(...told.map(([heading]) => heading.length)) + 2
-  return told.flatMap(([heading, sentences]) =>
+  const listed = facts.filter(([, sentences]) => sentences.length > 0)
+  const indent = Math.max(...listed.map(([heading]) => heading.length)) + 2
+  return listed.flatMap(([heading, sentences]) =>
     sentences.flatMap((sentence, i) => {
       const label = paint('bold', (i === 0 ? heading : '').padEnd(indent))
       const below = ' '.repeat(indent + HANGING)

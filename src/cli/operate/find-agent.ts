@@ -12,16 +12,16 @@ import {
 } from '../../operate/control-socket/socket-file.js'
 import { tableLines } from '../table.js'
 import { NoAgent } from './operator-error.js'
-import { SocketDoor } from './socket-agent.js'
+import { SocketAgent } from './socket-agent.js'
 
 /**
  * `reference` is a nodeId, an address, a uid, or the path of a socket, with a slash. Rejects with
  * `OperatorError`.
  */
-export async function findAgent(reference: string | undefined): Promise<SocketDoor> {
+export async function findAgent(reference: string | undefined): Promise<SocketAgent> {
   if (reference !== undefined && basename(reference) !== reference && existsSync(reference)) {
-    const { who } = await new SocketDoor(reference, undefined).ask({ cmd: 'who' })
-    return new SocketDoor(reference, who)
+    const { who } = await new SocketAgent(reference, undefined).ask({ cmd: 'who' })
+    return new SocketAgent(reference, who)
   }
   // Try sockets with a matching file name first, to avoid waiting for other, unresponsive agents.
   const near = reference === undefined ? [] : called(reference, await agentsAt(socketPathsOf(reference)))
@@ -41,29 +41,29 @@ export async function findAgent(reference: string | undefined): Promise<SocketDo
 }
 
 /** Lists this user's local agents, including unresponsive ones. */
-export function agentsHere(): Promise<SocketDoor[]> {
+export function agentsHere(): Promise<SocketAgent[]> {
   return agentsAt(socketPaths())
 }
 
 /** Identifies the agent at each path, and removes stale sockets. */
-async function agentsAt(paths: readonly string[]): Promise<SocketDoor[]> {
+async function agentsAt(paths: readonly string[]): Promise<SocketAgent[]> {
   const found = await Promise.all(
-    paths.map(async (path): Promise<SocketDoor | undefined> => {
+    paths.map(async (path): Promise<SocketAgent | undefined> => {
       try {
-        return new SocketDoor(path, (await ask(path, { cmd: 'who' }, CONTROL_LIMITS.whoTimeoutMs)).who)
+        return new SocketAgent(path, (await ask(path, { cmd: 'who' }, CONTROL_LIMITS.whoTimeoutMs)).who)
       } catch {
-        return (await removeIfAbandoned(path)) ? undefined : new SocketDoor(path, undefined)
+        return (await removeIfAbandoned(path)) ? undefined : new SocketAgent(path, undefined)
       }
     }),
   )
   return found.filter((agent) => agent !== undefined)
 }
 
-function called(name: string, agents: readonly SocketDoor[]): SocketDoor[] {
+function called(name: string, agents: readonly SocketAgent[]): SocketAgent[] {
   return agents.filter(({ who }) => who?.nodeId === name || who?.address === name || who?.uid === name)
 }
 
-function agentLines(agents: readonly SocketDoor[]): string[] {
+function agentLines(agents: readonly SocketAgent[]): string[] {
   const rows = agents.map(({ place, who }) =>
     who === undefined
       ? ['?', '', 'does not answer', '', place]

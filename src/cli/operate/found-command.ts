@@ -1,9 +1,9 @@
 /** `skein found`: forces a waiting node to form a cluster, or a member to continue without its quorum. */
 import type { Command } from 'commander'
 import { overrideObstacle } from '../../operate/control-socket/override.js'
-import type { AgentDoor } from './agent-client.js'
+import type { AgentClient } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
-import { openDoor } from './connect.js'
+import { connectAgent } from './connect.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 import { NOT_JOINED, OperatorError } from './operator-error.js'
 
@@ -35,32 +35,32 @@ export function foundCommand(): Command {
 }
 
 async function found(_: string | undefined, flags: FoundFlags, print: (line: string) => void): Promise<void> {
-  const { result, overrides } = await endWait(await openDoor(flags), flags)
+  const { result, overrides } = await endWait(await connectAgent(flags), flags)
   print(flags.json ? JSON.stringify({ founds: true, ...(overrides && { overrides }) }) : result)
 }
 
 /** Prints what the node waits for, asks for confirmation, and ends the wait. */
 export async function endWait(
-  door: AgentDoor,
+  client: AgentClient,
   { yes }: FoundFlags,
 ): Promise<{ result: string; overrides: boolean }> {
-  const { why, remedy } = await waitOf(door)
+  const { why, remedy } = await waitOf(client)
   process.stderr.write(`${why}\n${remedy.risk}\n`)
   if (yes !== true) {
     if (!canAsk()) throw new OperatorError(`nothing changed: repeat it with --yes to ${remedy.action}`)
     await confirm(`Really ${remedy.action}?`)
     // Safety: consent to form a cluster is not consent to give up saved state.
-    if ((await waitOf(door)).remedy !== remedy)
+    if ((await waitOf(client)).remedy !== remedy)
       throw new OperatorError('nothing changed: the node now waits for something else; run the command again')
   }
-  await door.ask({ cmd: 'found' })
+  await client.ask({ cmd: 'found' })
   return { result: remedy.result, overrides: remedy === OVERRIDE }
 }
 
 /** Throws if the node is not in a wait that this command can end. */
-async function waitOf(door: AgentDoor): Promise<{ why: string; remedy: typeof FORM }> {
+async function waitOf(client: AgentClient): Promise<{ why: string; remedy: typeof FORM }> {
   try {
-    const { authority, members } = (await door.ask({ cmd: 'explain' })).explanation!
+    const { authority, members } = (await client.ask({ cmd: 'explain' })).explanation!
     const obstacle = overrideObstacle(authority, members)
     if (obstacle !== undefined) throw new OperatorError(`${obstacle}; nothing changed`, 'ERR_NOT_WAITING')
     return { why: authority!.why, remedy: OVERRIDE }

@@ -3,7 +3,7 @@
 import type { Closed } from '../../cluster/events/events.js'
 import type { Watched } from '../../operate/control-socket/client.js'
 import type { ControlAnswer, ControlCommand } from '../../operate/control-socket/protocol.js'
-import type { AgentDoor } from './agent-client.js'
+import type { AgentClient } from './agent-client.js'
 import type { HttpClient } from './http-client.js'
 import { HttpEvents } from './http-events.js'
 import { NOT_JOINED, OperatorError } from './operator-error.js'
@@ -15,7 +15,7 @@ const SILENCE_MAX_MS = 60_000
 
 type Json = Readonly<Record<string, unknown>>
 
-export class HttpDoor implements AgentDoor {
+export class HttpAgent implements AgentClient {
   readonly #client: HttpClient
 
   constructor(client: HttpClient) {
@@ -66,15 +66,15 @@ export class HttpDoor implements AgentDoor {
     let answeredMs = performance.now()
     try {
       for (;;) {
-        const { state, told, isOver } = await events.next(REFRESH_INTERVAL_MS)
-        const happened = told.length === 0 ? {} : { happened: { events: told, missed: 0 } }
-        const end = told.find(({ type }) => type === 'closed')
+        const { state, received, isOver } = await events.next(REFRESH_INTERVAL_MS)
+        const happened = received.length === 0 ? {} : { happened: { events: received, missed: 0 } }
+        const end = received.find(({ type }) => type === 'closed')
         if (end !== undefined) return yield { ...happened, closed: end as unknown as Closed }
         signal?.throwIfAborted()
         if (isOver) return
-        const news = state === undefined ? await this.#newState(events, answeredMs) : { state }
-        if (news.state !== undefined) answeredMs = performance.now()
-        yield { ...happened, ...news }
+        const update = state === undefined ? await this.#newState(events, answeredMs) : { state }
+        if (update.state !== undefined) answeredMs = performance.now()
+        yield { ...happened, ...update }
       }
     } finally {
       events.close()
@@ -101,7 +101,7 @@ export class HttpDoor implements AgentDoor {
   ): Promise<ControlAnswer> {
     const answer = await this.#client.request(path)
     if (isIt(answer)) return tell(answer as never)
-    throw this.#client.noSkein('its response has an unexpected format')
+    throw this.#client.notSkeinError('its response has an unexpected format')
   }
 }
 

@@ -57,7 +57,7 @@ export class HttpClient {
       throw new NoAgent(`${this.place} cannot be reached: ${causeText(error as Error)}`)
     }
     const answer = parse(text)
-    if (answer === undefined) throw this.noSkein(`it answers with status ${status} and no JSON`)
+    if (answer === undefined) throw this.notSkeinError(`it answers with status ${status} and no JSON`)
     if (status === 200 || status === 202) return answer
     throw this.#refusal(status, answer)
   }
@@ -77,7 +77,7 @@ export class HttpClient {
     })
   }
 
-  noSkein(why: string): NoAgent {
+  notSkeinError(why: string): NoAgent {
     return new NoAgent(`${this.place} is not a skein management server: ${why}`)
   }
 
@@ -90,7 +90,7 @@ export class HttpClient {
   #refusal(status: number | undefined, { error }: Json): OperatorError {
     const { code, message } = (error ?? {}) as Json
     if (typeof code !== 'string' || typeof message !== 'string')
-      return this.noSkein(`it answers with status ${status}`)
+      return this.notSkeinError(`it answers with status ${status}`)
     return new OperatorError(status === 401 ? this.#tokenText() : message, CODES[code] ?? REFUSED)
   }
 }
@@ -108,7 +108,7 @@ export function httpClient(
     throw wrongUsage(`${JSON.stringify(url)} is not a management server URL; use the form http://host:7626`)
   return new HttpClient(
     base,
-    tokenFile === undefined ? tokenAround() : checked(tokenFile[0]!, 'the file of --token-file'),
+    tokenFile === undefined ? tokenFromEnv() : checked(tokenFile[0]!, 'the file of --token-file'),
     authoritiesFor(base, caFile),
   )
 }
@@ -125,7 +125,7 @@ function authoritiesFor({ protocol }: URL, caFile: string | undefined): string |
   }
 }
 
-function tokenAround(): string | undefined {
+function tokenFromEnv(): string | undefined {
   const token = process.env['SKEIN_TOKEN'] ?? ''
   return token === '' ? undefined : checked(token, 'SKEIN_TOKEN')
 }

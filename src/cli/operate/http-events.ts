@@ -4,17 +4,17 @@ import WebSocket from 'ws'
 import type { ClusterState } from '../../core/model/model.js'
 import { printable } from '../../operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
-import type { ToldEvent } from '../../operate/control-socket/protocol.js'
+import type { EventJson } from '../../operate/control-socket/protocol.js'
 import { causeText, type HttpClient } from './http-client.js'
 import { NoAgent } from './operator-error.js'
 
 /** Events within this window form one batch. */
 const GATHER_MS = 100
 
-export interface Told {
+export interface EventBatch {
   /** The initial snapshot. Only the first batch has it. */
   readonly state?: ClusterState
-  readonly told: readonly ToldEvent[]
+  readonly received: readonly EventJson[]
   /** The stream has ended. */
   readonly isOver: boolean
 }
@@ -22,7 +22,7 @@ export interface Told {
 export class HttpEvents {
   readonly #socket: WebSocket
   #snapshot: ClusterState | undefined
-  #told: ToldEvent[] = []
+  #received: EventJson[] = []
   #fault: Error | undefined
   #wake = () => {}
 
@@ -47,21 +47,21 @@ export class HttpEvents {
   /**
    * Returns the next batch, which is empty after `withinMs` without events. Rejects if the connection failed.
    */
-  async next(withinMs: number): Promise<Told> {
-    if (this.#told.length === 0 && !this.isOver) await this.#something(withinMs)
+  async next(withinMs: number): Promise<EventBatch> {
+    if (this.#received.length === 0 && !this.isOver) await this.#nextActivity(withinMs)
     const state = this.#snapshot
     this.#snapshot = undefined
-    if (state !== undefined) return { state, told: [], isOver: false }
+    if (state !== undefined) return { state, received: [], isOver: false }
     if (!this.isOver) await sleep(GATHER_MS)
-    const told = this.#told
-    this.#told = []
-    if (told.length === 0 && this.#fault !== undefined) throw this.#fault
-    return { told, isOver: this.isOver && told.length === 0 }
+    const received = this.#received
+    this.#received = []
+    if (received.length === 0 && this.#fault !== undefined) throw this.#fault
+    return { received, isOver: this.isOver && received.length === 0 }
   }
 
   /** True if events are buffered. */
   get hasMore(): boolean {
-    return this.#told.length > 0
+    return this.#received.length > 0
   }
 
   close(): void {
@@ -69,7 +69,7 @@ export class HttpEvents {
   }
 
   #take(text: string): void {
-    let item: ToldEvent | { readonly type: 'snapshot'; readonly state: ClusterState }
+    let item: EventJson | { readonly type: 'snapshot'; readonly state: ClusterState }
     try {
       item = JSON.parse(text, printable) as typeof item
     } catch {
@@ -77,11 +77,11 @@ export class HttpEvents {
       return this.#socket.terminate()
     }
     if (item.type === 'snapshot') this.#snapshot = item.state as ClusterState
-    else this.#told.push(item)
+    else this.#received.push(item)
     this.#wake()
   }
 
-  #something(withinMs: number): Promise<void> {
+  #nextActivity(withinMs: number): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, withinMs)
       this.#wake = () => {

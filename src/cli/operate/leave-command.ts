@@ -4,8 +4,8 @@ import type { Closed } from '../../cluster/events/events.js'
 import { blockersText, nodeText } from '../../cluster/text/events.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
 import { whole } from '../whole.js'
-import type { AgentDoor } from './agent-client.js'
-import { endedSilently, openDoor, views } from './connect.js'
+import type { AgentClient } from './agent-client.js'
+import { connectAgent, disconnectedError, views } from './connect.js'
 import { namedMember } from './named-member.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 import { OperatorError } from './operator-error.js'
@@ -27,36 +27,36 @@ export function leaveCommand(): Command {
 }
 
 async function leave(name: string | undefined, flags: LeaveFlags, print: Print): Promise<void> {
-  const door = await openDoor(flags)
-  const { who } = door
+  const client = await connectAgent(flags)
+  const { who } = client
   if (who?.status === 'starting' && name === undefined) {
-    await door.ask({ cmd: 'leave' })
+    await client.ask({ cmd: 'leave' })
     print(flags.json ? JSON.stringify({ left: null }) : `${who.nodeId} has not joined yet, and stops trying`)
     return
   }
-  const member = await departure(door, name, flags.timeoutMs)
+  const member = await departure(client, name, flags.timeoutMs)
   print(flags.json ? JSON.stringify({ left: member }) : `${nodeText(member)} has left`)
 }
 
 /** Resolves with the member that left. Rejects if it was downed, or on a timeout. */
-async function departure(door: AgentDoor, name: string | undefined, timeoutMs: number): Promise<Member> {
+async function departure(client: AgentClient, name: string | undefined, timeoutMs: number): Promise<Member> {
   const late = AbortSignal.timeout(timeoutMs)
   let member: Member | undefined
   let view: ClusterState | undefined
   try {
-    for await (const item of views(door, late)) {
+    for await (const item of views(client, late)) {
       if ('reason' in item) return hasLeft(member!, item)
       view = item
       if (member === undefined) {
         member = name === undefined ? view.self : namedMember(view.members, name)
         // Subscribe first: the only member of a cluster would exit before a later subscription started.
-        await door.ask({ cmd: 'leave', node: member.uid })
+        await client.ask({ cmd: 'leave', node: member.uid })
       } else if (isGone(member, view)) return hasLeft(member, view)
     }
   } catch (error) {
     throw late.aborted ? new OperatorError(lateText(member, view, timeoutMs), 'ERR_TIMEOUT') : error
   }
-  throw endedSilently(door)
+  throw disconnectedError(client)
 }
 
 /** The connected node's own leave ends with its close message instead. */

@@ -4,8 +4,8 @@ import type { Closed } from '../../cluster/events/events.js'
 import { timeOfDay, wallClockMs } from '../agent-lines.js'
 import { isLive, painter, wantsColours } from '../style.js'
 import { watchLive } from '../watch/live.js'
-import type { AgentDoor } from './agent-client.js'
-import { endedSilently, openDoor, views } from './connect.js'
+import type { AgentClient } from './agent-client.js'
+import { connectAgent, disconnectedError, views } from './connect.js'
 import { changeLines } from './members-changes.js'
 import { membersLines, type TableSpace } from './members-table.js'
 import { type MembersView, membersView } from './members-view.js'
@@ -26,15 +26,15 @@ export function membersCommand(): Command {
 }
 
 async function members(_: string | undefined, flags: MembersFlags, print: Print): Promise<void> {
-  const door = await openDoor(flags)
+  const client = await connectAgent(flags)
   if (flags.watch !== true) {
-    const { state } = await door.ask({ cmd: 'state' })
+    const { state } = await client.ask({ cmd: 'state' })
     const view = membersView(state!)
     if (flags.json) print(jsonLine(view))
     else printTable(view, print)
-  } else if (flags.json) await watch(door, (view) => print(jsonLine(view)))
-  else if (isLive(process.stdout)) await watchLive(door, print)
-  else await watchChanges(door, print)
+  } else if (flags.json) await watch(client, (view) => print(jsonLine(view)))
+  else if (isLive(process.stdout)) await watchLive(client, print)
+  else await watchChanges(client, print)
 }
 
 /** `at` is when it was read. */
@@ -53,17 +53,17 @@ function lines(view: MembersView, space: TableSpace): string[] {
 }
 
 /** Shows each view until the node stops. Throws if it disconnects without a close reason. */
-async function watch(door: AgentDoor, show: (view: MembersView) => void): Promise<Closed> {
-  for await (const item of views(door)) {
+async function watch(client: AgentClient, show: (view: MembersView) => void): Promise<Closed> {
+  for await (const item of views(client)) {
     if ('reason' in item) return item
     show(membersView(item))
   }
-  throw endedSilently(door)
+  throw disconnectedError(client)
 }
 
-async function watchChanges(door: AgentDoor, print: Print): Promise<void> {
+async function watchChanges(client: AgentClient, print: Print): Promise<void> {
   let shown: MembersView | undefined
-  const closed = await watch(door, (view) => {
+  const closed = await watch(client, (view) => {
     if (shown === undefined) printTable(view, print)
     else for (const line of changeLines(shown, view)) print(`${timeOfDay(wallClockMs())} ${line}`)
     shown = view

@@ -2,7 +2,7 @@
 import { durationText } from '../../cluster/text/duration.js'
 import { type Paint, visibleLength } from '../style.js'
 import { columnWidths, tableLines } from '../table.js'
-import { calmness, type MemberRow, type MembersView } from './members-view.js'
+import { attentionRank, type MemberRow, type MembersView } from './members-view.js'
 
 export interface TableSpace {
   /** In characters; `Infinity` without a terminal. */
@@ -15,21 +15,21 @@ interface Column {
   readonly heading: string
   readonly text: (row: MemberRow, nowMs: number) => string
   /** On a narrow terminal, columns with the highest value are dropped first. 0 is never dropped. */
-  readonly goes: number
+  readonly dropOrder: number
 }
 
 const COLUMNS: readonly Column[] = [
-  { heading: 'node', text: (row) => row.nodeId, goes: 0 },
-  { heading: 'address', text: (row) => (row.address === row.nodeId ? '' : row.address), goes: 2 },
-  { heading: 'zone', text: (row) => row.zone ?? '', goes: 1 },
-  { heading: 'host', text: (row) => row.host ?? '', goes: 6 },
-  { heading: 'status', text: (row) => row.status, goes: 0 },
-  { heading: 'reachability', text: (row) => row.reachability, goes: 0 },
-  { heading: 'up no.', text: (row) => (row.upNumber === 0 ? '' : String(row.upNumber)), goes: 4 },
-  { heading: 'age', text: (row, nowMs) => durationText(Math.max(0, nowMs - row.startedAtMs)), goes: 3 },
-  { heading: 'version', text: (row) => row.appVersion, goes: 5 },
-  { heading: 'roles', text: (row) => row.roles.join(','), goes: 1 },
-  { heading: 'note', text: ({ leader, oldest }) => notes({ leader, oldest }), goes: 0 },
+  { heading: 'node', text: (row) => row.nodeId, dropOrder: 0 },
+  { heading: 'address', text: (row) => (row.address === row.nodeId ? '' : row.address), dropOrder: 2 },
+  { heading: 'zone', text: (row) => row.zone ?? '', dropOrder: 1 },
+  { heading: 'host', text: (row) => row.host ?? '', dropOrder: 6 },
+  { heading: 'status', text: (row) => row.status, dropOrder: 0 },
+  { heading: 'reachability', text: (row) => row.reachability, dropOrder: 0 },
+  { heading: 'up no.', text: (row) => (row.upNumber === 0 ? '' : String(row.upNumber)), dropOrder: 4 },
+  { heading: 'age', text: (row, nowMs) => durationText(Math.max(0, nowMs - row.startedAtMs)), dropOrder: 3 },
+  { heading: 'version', text: (row) => row.appVersion, dropOrder: 5 },
+  { heading: 'roles', text: (row) => row.roles.join(','), dropOrder: 1 },
+  { heading: 'note', text: ({ leader, oldest }) => notes({ leader, oldest }), dropOrder: 0 },
 ]
 
 function notes(held: Readonly<Record<string, boolean>>): string {
@@ -43,7 +43,7 @@ export function membersLines(view: MembersView, space: TableSpace, paint: Paint,
   const title = titleLines(view, space.width, paint)
   const room = space.height - title.length - 1
   // One line says how many are missing.
-  const shown = view.members.length <= room ? view.members : mostTelling(view, Math.max(1, room - 1))
+  const shown = view.members.length <= room ? view.members : mostImportant(view, Math.max(1, room - 1))
   const table = rowLines(shown, space.width, paint, nowMs)
   const missing = view.members.length - shown.length
   return [...title, ...table, ...(missing === 0 ? [] : [paint('dim', `and ${missing} more`)])]
@@ -70,39 +70,41 @@ export function rowLines(rows: readonly MemberRow[], width: number, paint: Paint
 function summary(view: MembersView, paint: Paint): string[] {
   const { members, blockers, otherClusters } = view
   const count = (holds: (row: MemberRow) => boolean) => members.filter(holds).length
-  const told = [`${members.length} member${members.length === 1 ? '' : 's'}`]
-  if (otherClusters.length > 0) told.push(paint('red', 'another cluster of this name'))
+  const parts = [`${members.length} member${members.length === 1 ? '' : 's'}`]
+  if (otherClusters.length > 0) parts.push(paint('red', 'another cluster of this name'))
   const pending = count((m) => m.status !== 'up')
-  if (pending > 0) told.push(paint('cyan', `${pending} not up`))
+  if (pending > 0) parts.push(paint('cyan', `${pending} not up`))
   const unreachable = count((m) => m.reachability === 'unreachable')
-  if (unreachable > 0) told.push(paint('red', `${unreachable} unreachable`))
+  if (unreachable > 0) parts.push(paint('red', `${unreachable} unreachable`))
   const stalled = count((m) => m.reachability === 'stalled')
-  if (stalled > 0) told.push(paint('yellow', `${stalled} stalled`))
-  if (view.fenced) told.push(paint('yellow', 'fenced'))
-  if (view.shutdown !== 'none') told.push(paint('yellow', `shutdown ${view.shutdown}`))
-  if (!view.formed) return [...told, 'waiting for minMembers']
+  if (stalled > 0) parts.push(paint('yellow', `${stalled} stalled`))
+  if (view.fenced) parts.push(paint('yellow', 'fenced'))
+  if (view.shutdown !== 'none') parts.push(paint('yellow', `shutdown ${view.shutdown}`))
+  if (!view.formed) return [...parts, 'waiting for minMembers']
   const waits = blockers.length === 0 ? 'converging' : `convergence waits for ${blockers.length}`
-  return [...told, view.converged ? 'converged' : waits]
+  return [...parts, view.converged ? 'converged' : waits]
 }
 
 /** Selects the members that most need attention, in their original order. */
-function mostTelling({ members }: MembersView, room: number): readonly MemberRow[] {
-  const kept = new Set(members.toSorted((a, b) => calmness(a) - calmness(b)).slice(0, room))
+function mostImportant({ members }: MembersView, room: number): readonly MemberRow[] {
+  const kept = new Set(members.toSorted((a, b) => attentionRank(a) - attentionRank(b)).slice(0, room))
   return members.filter((m) => kept.has(m))
 }
 
 /** Selects the non-empty columns that fit the width. */
 function fitting(rows: readonly MemberRow[], width: number, nowMs: number): readonly Column[] {
-  let columns = COLUMNS.filter(({ goes, text }) => goes === 0 || rows.some((row) => text(row, nowMs) !== ''))
+  let columns = COLUMNS.filter(
+    ({ dropOrder, text }) => dropOrder === 0 || rows.some((row) => text(row, nowMs) !== ''),
+  )
   const lineWidth = () =>
     columnWidths(
       columns.map(({ heading }) => heading),
       rows.map((row) => columns.map(({ text }) => text(row, nowMs))),
     ).reduce((sum, column) => sum + column + 2, -2)
   while (lineWidth() > width) {
-    const last = Math.max(...columns.map(({ goes }) => goes))
+    const last = Math.max(...columns.map(({ dropOrder }) => dropOrder))
     if (last === 0) break
-    columns = columns.filter(({ goes }) => goes !== last)
+    columns = columns.filter(({ dropOrder }) => dropOrder !== last)
   }
   return columns
 }

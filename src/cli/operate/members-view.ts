@@ -78,7 +78,7 @@ export function membersView({
 }
 
 /** A sort key: members that need attention have lower values. */
-export function calmness({ reachability, status, leader, oldest }: MemberRow): number {
+export function attentionRank({ reachability, status, leader, oldest }: MemberRow): number {
   if (reachability !== 'reachable') return 0
   if (status !== 'up') return 1
   return leader || oldest ? 2 : 3

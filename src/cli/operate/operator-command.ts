@@ -3,10 +3,10 @@ import { Command, Option } from 'commander'
 import { exitHelp } from '../exit.js'
 import { linePrinter } from '../line-printer.js'
 import { secretsIn } from '../secret-file.js'
-import type { DoorFlags } from './connect.js'
+import type { ConnectFlags } from './connect.js'
 import { exitCodeOf } from './operator-error.js'
 
-export interface OperatorFlags extends DoorFlags {
+export interface OperatorFlags extends ConnectFlags {
   readonly json: boolean
 }
 

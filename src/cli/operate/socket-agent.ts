@@ -1,14 +1,14 @@
 /** Runs control commands through a local node's control socket. */
 import { ask, ControlFailure, follow, type Watched } from '../../operate/control-socket/client.js'
-import type { ControlAnswer, ControlCommand, WhoAnswers } from '../../operate/control-socket/protocol.js'
-import type { AgentDoor } from './agent-client.js'
+import type { AgentIdentity, ControlAnswer, ControlCommand } from '../../operate/control-socket/protocol.js'
+import type { AgentClient } from './agent-client.js'
 import { NoAgent, OperatorError } from './operator-error.js'
 
-export class SocketDoor implements AgentDoor {
+export class SocketAgent implements AgentClient {
   /** `place` is the socket path. `who` is undefined if the node did not answer. */
   constructor(
     readonly place: string,
-    readonly who: WhoAnswers | undefined,
+    readonly who: AgentIdentity | undefined,
   ) {}
 
   async ask(command: ControlCommand): Promise<ControlAnswer> {

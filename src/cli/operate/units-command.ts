@@ -4,7 +4,7 @@ import type { Ownership } from '../../cluster/diagnostics/ownership.js'
 import { ownershipNotes, shardRanges, waitersText } from '../../cluster/text/ownership.js'
 import { tableLines } from '../table.js'
 import { wrapText } from '../wrap-text.js'
-import { openDoor } from './connect.js'
+import { connectAgent } from './connect.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 import { OperatorError } from './operator-error.js'
 
@@ -24,10 +24,10 @@ async function units(
   flags: OperatorFlags,
   print: (line: string) => void,
 ): Promise<void> {
-  const door = await openDoor(flags)
-  const { ownership } = await door.ask({ cmd: 'units', prefix }).catch((error: OperatorError) => {
+  const client = await connectAgent(flags)
+  const { ownership } = await client.ask({ cmd: 'units', prefix }).catch((error: OperatorError) => {
     if (!UNSUPPORTED.includes(error.code)) throw error
-    const message = `${door.place} does not report ownership; use a node that runs 0.3.0 or later`
+    const message = `${client.place} does not report ownership; use a node that runs 0.3.0 or later`
     throw new OperatorError(message, 'ERR_UNKNOWN_COMMAND')
   })
   print(flags.json ? JSON.stringify(ownership) : ownershipText(ownership!))

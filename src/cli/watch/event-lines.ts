@@ -2,15 +2,15 @@
 
 import type { ShellEvent } from '../../cluster/events/events.js'
 import { type EventText, eventText } from '../../cluster/text/events.js'
-import type { ToldEvent } from '../../operate/control-socket/protocol.js'
+import type { EventJson } from '../../operate/control-socket/protocol.js'
 
 /** An event as a line of a log. */
-export interface ToldLine extends EventText {
+export interface EventLine extends EventText {
   readonly atMs: number
 }
 
 /** Falls back to the type name for unknown events from a later release. */
-export function toldText(told: ToldEvent): EventText {
+export function receivedText(told: EventJson): EventText {
   const unknown: EventText = { level: 'info', text: String(told.type) }
   try {
     return (eventText(eventOf(told)) as EventText | undefined) ?? unknown
@@ -19,7 +19,7 @@ export function toldText(told: ToldEvent): EventText {
   }
 }
 
-function eventOf(told: ToldEvent): ShellEvent {
+function eventOf(told: EventJson): ShellEvent {
   const event = told as unknown as ShellEvent
   return event.type === 'broadcast' ? { ...event, bytes: Buffer.from(String(event.bytes), 'base64') } : event
 }

@@ -1,18 +1,18 @@
 /** Runs the full-screen view of `skein watch` until the user quits or the node stops. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Happened } from '../../operate/control-socket/protocol.js'
+import type { WatchedEvents } from '../../operate/control-socket/protocol.js'
 import { wallClockMs } from '../agent-lines.js'
 import { ENDING_SIGNALS, EXIT } from '../exit.js'
-import type { AgentDoor } from '../operate/agent-client.js'
-import { endedSilently } from '../operate/connect.js'
+import type { AgentClient } from '../operate/agent-client.js'
+import { disconnectedError } from '../operate/connect.js'
 import { LiveScreen } from '../operate/live-screen.js'
 import { membersLines } from '../operate/members-table.js'
 import { membersView } from '../operate/members-view.js'
 import { painter, wantsColours } from '../style.js'
-import { type ToldLine, toldText } from './event-lines.js'
+import { type EventLine, receivedText } from './event-lines.js'
 import { Keyboard } from './keyboard.js'
 import { pageLines, type Seen } from './page.js'
-import { arranged, FIRST_WISHES, type Key, press } from './view-settings.js'
+import { arranged, DEFAULT_SETTINGS, type Key, press } from './view-settings.js'
 
 /** Keeps displayed ages current. */
 const REDRAW_INTERVAL_MS = 1000
@@ -24,12 +24,12 @@ const EVENTS_MAX = 1000
 /** The delay before redrawing after SIGTSTP, in case the signal is ignored. */
 const STOPPING_MS = 50
 
-export async function watchLive(door: AgentDoor, print: (line: string) => void): Promise<void> {
+export async function watchLive(client: AgentClient, print: (line: string) => void): Promise<void> {
   const page = new LivePage(print)
   const over = new AbortController()
-  void explainAgain(door, page, over.signal)
+  void pollExplanation(client, page, over.signal)
   try {
-    for await (const { state, happened, closed } of door.follow()) {
+    for await (const { state, happened, closed } of client.follow()) {
       if (happened !== undefined) page.happened(happened)
       // A node that has left has no members, so keep its last view.
       if (state !== undefined && state.members.length > 0) page.saw({ view: membersView(state) })
@@ -37,7 +37,7 @@ export async function watchLive(door: AgentDoor, print: (line: string) => void):
       page.close()
       return print(`the agent has stopped: ${closed.reason}`)
     }
-    throw endedSilently(door)
+    throw disconnectedError(client)
   } finally {
     over.abort()
     page.close()
@@ -45,11 +45,11 @@ export async function watchLive(door: AgentDoor, print: (line: string) => void):
 }
 
 /** Polls until `signal` aborts, also after errors. */
-async function explainAgain(door: AgentDoor, page: LivePage, signal: AbortSignal): Promise<void> {
+async function pollExplanation(client: AgentClient, page: LivePage, signal: AbortSignal): Promise<void> {
   let members = 0
   while (!signal.aborted) {
     try {
-      const { explanation } = await door.ask({ cmd: 'explain' })
+      const { explanation } = await client.ask({ cmd: 'explain' })
       members = explanation!.members.length
       page.saw({ explanation, fault: undefined })
     } catch (error) {
@@ -67,8 +67,8 @@ class LivePage {
   readonly #paint = painter(wantsColours(process.stdout))
   readonly #timer: NodeJS.Timeout
   #seen: Partial<Seen> = {}
-  #events: ToldLine[] = []
-  #wishes = FIRST_WISHES
+  #events: EventLine[] = []
+  #settings = DEFAULT_SETTINGS
   #isOpen = true
 
   constructor(print: (line: string) => void) {
@@ -91,9 +91,9 @@ class LivePage {
   }
 
   /** Appends events, except those at debug level. */
-  happened({ events, missed }: Happened): void {
-    const lines = events.map((event) => ({ atMs: event.at, ...toldText(event) }))
-    const gap: ToldLine[] =
+  happened({ events, missed }: WatchedEvents): void {
+    const lines = events.map((event) => ({ atMs: event.at, ...receivedText(event) }))
+    const gap: EventLine[] =
       missed === 0
         ? []
         : [{ atMs: lines[0]!.atMs, level: 'warn', text: `${missed} earlier event(s) were missed` }]
@@ -123,15 +123,15 @@ class LivePage {
     if (view === undefined || !this.#isOpen) return
     const { columns: width, rows: height } = process.stdout
     const look = { width, height, paint: this.#paint, nowMs: wallClockMs() }
-    this.#screen.draw(pageLines({ view, explanation, fault, events: this.#events }, this.#wishes, look))
+    this.#screen.draw(pageLines({ view, explanation, fault, events: this.#events }, this.#settings, look))
   }
 
   #press(key: Key): void {
-    const rows = arranged(this.#seen.view?.members ?? [], this.#wishes)
+    const rows = arranged(this.#seen.view?.members ?? [], this.#settings)
     const pageRows = Math.floor(process.stdout.rows / 2)
-    const wishes = press(this.#wishes, key, { rows, events: this.#events.length, pageRows })
-    if (wishes === undefined) return this.#leave()
-    this.#wishes = wishes
+    const settings = press(this.#settings, key, { rows, events: this.#events.length, pageRows })
+    if (settings === undefined) return this.#leave()
+    this.#settings = settings
     this.#draw()
   }
 

@@ -5,15 +5,15 @@ import { type Fact, factLines, memberFacts, wrap } from '../operate/explain-line
 import { rowLines, type TableSpace, titleLines } from '../operate/members-table.js'
 import type { MemberRow, MembersView } from '../operate/members-view.js'
 import { type Paint, withoutColours } from '../style.js'
-import type { ToldLine } from './event-lines.js'
-import { arranged, selectedIndex, type Wishes } from './view-settings.js'
+import type { EventLine } from './event-lines.js'
+import { arranged, selectedIndex, type ViewSettings } from './view-settings.js'
 
 export interface Seen {
   readonly view: MembersView
   /** Undefined until the first poll completes. */
   readonly explanation: ClusterExplanation | undefined
   /** Oldest first. */
-  readonly events: readonly ToldLine[]
+  readonly events: readonly EventLine[]
   /** Why the view may be stale. Undefined while the node answers. */
   readonly fault: string | undefined
 }
@@ -24,17 +24,19 @@ interface Look extends TableSpace {
 }
 
 /** Returns exactly `height` lines, so that the footer stays at the bottom. */
-export function pageLines(seen: Seen, wishes: Wishes, look: Look): string[] {
+export function pageLines(seen: Seen, settings: ViewSettings, look: Look): string[] {
   const { width, height, paint } = look
   const fault = seen.fault === undefined ? [] : brief(seen.fault, width).map((line) => paint('red', line))
   const title = [...titleLines(seen.view, width, paint), ...fault]
   const room = Math.max(0, height - title.length - 1)
-  const body = BODIES[wishes.page](seen, wishes, { ...look, height: room }).slice(0, room)
+  const body = BODIES[settings.page](seen, settings, { ...look, height: room }).slice(0, room)
   const blank = Array.from({ length: room - body.length }, () => '')
-  return [...title, ...body, ...blank, footer(wishes, look)].slice(-height)
+  return [...title, ...body, ...blank, footer(settings, look)].slice(-height)
 }
 
-const BODIES: Readonly<Record<Wishes['page'], (seen: Seen, wishes: Wishes, look: Look) => string[]>> = {
+const BODIES: Readonly<
+  Record<ViewSettings['page'], (seen: Seen, settings: ViewSettings, look: Look) => string[]>
+> = {
   members: membersPage,
   member: memberPage,
   events: eventsPage,
@@ -42,13 +44,13 @@ const BODIES: Readonly<Record<Wishes['page'], (seen: Seen, wishes: Wishes, look:
 }
 
 /** Facts on top, the newest events at the bottom, and all the room that they leave for the members. */
-function membersPage(seen: Seen, wishes: Wishes, look: Look): string[] {
+function membersPage(seen: Seen, settings: ViewSettings, look: Look): string[] {
   const facts = factsOf(seen, look)
-  const rows = arranged(seen.view.members, wishes)
+  const rows = arranged(seen.view.members, settings)
   const room = look.height - facts.length
   const eventsMin =
     seen.events.length === 0 ? 0 : Math.min(seen.events.length + 2, Math.floor(room / EVENTS_SHARE))
-  const table = tableOf(rows, wishes, { ...look, height: room - eventsMin })
+  const table = tableOf(rows, settings, { ...look, height: room - eventsMin })
   const left = room - table.length - 2
   if (seen.events.length === 0 || left < 1) return [...facts, ...table]
   return [...facts, ...table, '', look.paint('bold', 'recent events'), ...newest(seen.events, left, look)]
@@ -92,14 +94,14 @@ const MORE = ' ...'
 /** Renders the rows around the selection. */
 function tableOf(
   rows: readonly MemberRow[],
-  wishes: Wishes,
+  settings: ViewSettings,
   { width, height, paint, nowMs }: Look,
 ): string[] {
   if (rows.length === 0) return ['  no matching members']
   const [heading, ...lines] = rowLines(rows, width - MARK.length, paint, nowMs)
   const isWhole = lines.length < height
   const room = Math.max(1, height - (isWhole ? 1 : 2))
-  const selected = selectedIndex(wishes, rows)
+  const selected = selectedIndex(settings, rows)
   const from = Math.max(0, Math.min(selected - Math.floor(room / 2), lines.length - room))
   const shown = lines.slice(from, from + room).map((line, i) => {
     return from + i === selected ? paint('inverse', `${MARK}${withoutColours(line)}`) : `${NO_MARK}${line}`
@@ -114,7 +116,11 @@ const MARK = '> '
 const NO_MARK = '  '
 
 /** Renders the same details as `skein explain <node>`. */
-function memberPage({ view, explanation }: Seen, { selected }: Wishes, { width, paint }: Look): string[] {
+function memberPage(
+  { view, explanation }: Seen,
+  { selected }: ViewSettings,
+  { width, paint }: Look,
+): string[] {
   const isMember = view.members.some((m) => m.uid === selected)
   const member = explanation?.members.find((m) => m.uid === selected)
   if (explanation === undefined || member === undefined || !isMember)
@@ -123,7 +129,7 @@ function memberPage({ view, explanation }: Seen, { selected }: Wishes, { width, 
 }
 
 /** Renders wrapped events, with the newest at the bottom. */
-function eventsPage({ events }: Seen, { skipped }: Wishes, { width, height }: Look): string[] {
+function eventsPage({ events }: Seen, { skipped }: ViewSettings, { width, height }: Look): string[] {
   const lines: string[] = []
   for (let i = events.length - 1 - skipped; i >= 0 && lines.length < height; i--)
     lines.unshift(...wrap(lineOf(events[i]!), width))
@@ -131,16 +137,16 @@ function eventsPage({ events }: Seen, { skipped }: Wishes, { width, height }: Lo
 }
 
 /** Renders events truncated to one line each. */
-function newest(events: readonly ToldLine[], count: number, { width }: Look): string[] {
+function newest(events: readonly EventLine[], count: number, { width }: Look): string[] {
   return events.slice(-count).map((event) => lineOf(event).slice(0, width))
 }
 
-function lineOf({ atMs, ...event }: ToldLine): string {
+function lineOf({ atMs, ...event }: EventLine): string {
   return logLine(atMs, event)
 }
 
-function footer(wishes: Wishes, { width, paint }: Look): string {
-  const { page, isTyping, filter, sort } = wishes
+function footer(settings: ViewSettings, { width, paint }: Look): string {
+  const { page, isTyping, filter, sort } = settings
   if (isTyping) return `/${filter}_`.slice(0, width)
   const found = filter === '' ? '' : `"${filter}" (esc: all)  `
   const keys =

@@ -1,10 +1,10 @@
 /** The view settings of `skein watch`, and how keys change them. Pure. */
-import { calmness, type MemberRow } from '../operate/members-view.js'
+import { attentionRank, type MemberRow } from '../operate/members-view.js'
 
 export const SORTS = ['attention', 'address', 'node', 'age'] as const
 export type Sort = (typeof SORTS)[number]
 
-export interface Wishes {
+export interface ViewSettings {
   readonly page: 'members' | 'member' | 'events' | 'help'
   /** Uid of a member. */
   readonly selected: string | undefined
@@ -17,7 +17,7 @@ export interface Wishes {
   readonly skipped: number
 }
 
-export const FIRST_WISHES: Wishes = {
+export const DEFAULT_SETTINGS: ViewSettings = {
   page: 'members',
   selected: undefined,
   sort: 'attention',
@@ -45,30 +45,30 @@ export interface Shown {
 }
 
 /** Returns the new settings, or undefined to quit. */
-export function press(wishes: Wishes, key: Key, shown: Shown): Wishes | undefined {
-  if (wishes.isTyping) return typed(wishes, key)
-  const { page } = wishes
+export function press(settings: ViewSettings, key: Key, shown: Shown): ViewSettings | undefined {
+  if (settings.isTyping) return typed(settings, key)
+  const { page } = settings
   const { rows } = shown
   if (key.name === 'escape' || key.name === 'backspace')
-    return page === 'members' ? { ...wishes, filter: '' } : { ...wishes, page: 'members' }
+    return page === 'members' ? { ...settings, filter: '' } : { ...settings, page: 'members' }
   if (page === 'members' && key.name === 'return')
-    return { ...wishes, page: 'member', selected: rows[selectedIndex(wishes, rows)]?.uid }
+    return { ...settings, page: 'member', selected: rows[selectedIndex(settings, rows)]?.uid }
   const steps = STEPS[key.name ?? '']?.(shown.pageRows)
   if (steps !== undefined)
-    return page === 'events' ? scrolled(wishes, shown, steps) : moved(wishes, rows, steps)
+    return page === 'events' ? scrolled(settings, shown, steps) : moved(settings, rows, steps)
   switch (key.text) {
     case 'q':
       return undefined
     case '?':
-      return { ...wishes, page: page === 'help' ? 'members' : 'help' }
+      return { ...settings, page: page === 'help' ? 'members' : 'help' }
     case 'e':
-      return { ...wishes, page: page === 'events' ? 'members' : 'events', skipped: 0 }
+      return { ...settings, page: page === 'events' ? 'members' : 'events', skipped: 0 }
     case 's':
-      return { ...wishes, sort: SORTS[(SORTS.indexOf(wishes.sort) + 1) % SORTS.length]! }
+      return { ...settings, sort: SORTS[(SORTS.indexOf(settings.sort) + 1) % SORTS.length]! }
     case '/':
-      return { ...wishes, page: 'members', isTyping: true }
+      return { ...settings, page: 'members', isTyping: true }
     default:
-      return wishes
+      return settings
   }
 }
 
@@ -83,28 +83,28 @@ const STEPS: Readonly<Record<string, (pageRows: number) => number>> = {
   end: () => Number.POSITIVE_INFINITY,
 }
 
-function typed(wishes: Wishes, { name, text }: Key): Wishes {
-  const { filter } = wishes
-  if (name === 'return') return { ...wishes, isTyping: false }
-  if (name === 'escape') return { ...wishes, isTyping: false, filter: '' }
-  if (name === 'backspace') return { ...wishes, filter: filter.slice(0, -1) }
-  if (!/^[\x20-\x7e\u{a0}-\u{10ffff}]$/u.test(text)) return wishes
-  return { ...wishes, filter: (filter + text).slice(0, FILTER_CHARACTERS_MAX) }
+function typed(settings: ViewSettings, { name, text }: Key): ViewSettings {
+  const { filter } = settings
+  if (name === 'return') return { ...settings, isTyping: false }
+  if (name === 'escape') return { ...settings, isTyping: false, filter: '' }
+  if (name === 'backspace') return { ...settings, filter: filter.slice(0, -1) }
+  if (!/^[\x20-\x7e\u{a0}-\u{10ffff}]$/u.test(text)) return settings
+  return { ...settings, filter: (filter + text).slice(0, FILTER_CHARACTERS_MAX) }
 }
 
-function moved(wishes: Wishes, rows: readonly MemberRow[], steps: number): Wishes {
-  const from = selectedIndex(wishes, rows)
+function moved(settings: ViewSettings, rows: readonly MemberRow[], steps: number): ViewSettings {
+  const from = selectedIndex(settings, rows)
   const to = Math.min(rows.length - 1, Math.max(0, from + steps))
-  return { ...wishes, selected: rows[to]?.uid }
+  return { ...settings, selected: rows[to]?.uid }
 }
 
 /** Scrolls the events, stopping at the oldest page. */
-function scrolled(wishes: Wishes, { events, pageRows }: Shown, steps: number): Wishes {
-  return { ...wishes, skipped: Math.max(0, Math.min(wishes.skipped - steps, events - pageRows)) }
+function scrolled(settings: ViewSettings, { events, pageRows }: Shown, steps: number): ViewSettings {
+  return { ...settings, skipped: Math.max(0, Math.min(settings.skipped - steps, events - pageRows)) }
 }
 
 /** Defaults to the first row if the selected member is not listed. */
-export function selectedIndex({ selected }: Wishes, rows: readonly MemberRow[]): number {
+export function selectedIndex({ selected }: ViewSettings, rows: readonly MemberRow[]): number {
   return Math.max(
     0,
     rows.findIndex((row) => row.uid === selected),
@@ -112,7 +112,10 @@ export function selectedIndex({ selected }: Wishes, rows: readonly MemberRow[]):
 }
 
 /** Filters and sorts the rows. */
-export function arranged(members: readonly MemberRow[], { sort, filter }: Wishes): readonly MemberRow[] {
+export function arranged(
+  members: readonly MemberRow[],
+  { sort, filter }: ViewSettings,
+): readonly MemberRow[] {
   const words = filter
     .toLowerCase()
     .split(' ')
@@ -131,7 +134,7 @@ function has(
 }
 
 const ORDERS: Readonly<Record<Exclude<Sort, 'address'>, (a: MemberRow, b: MemberRow) => number>> = {
-  attention: (a, b) => calmness(a) - calmness(b),
+  attention: (a, b) => attentionRank(a) - attentionRank(b),
   node: (a, b) => a.nodeId.localeCompare(b.nodeId, 'en', { numeric: true }),
   age: (a, b) => a.startedAtMs - b.startedAtMs,
 }

@@ -10,8 +10,8 @@ import {
   type ControlAnswer,
   type ControlCommand,
   type ControlReply,
-  type Happened,
   type RecordedBeats,
+  type WatchedEvents,
 } from './protocol.js'
 import { endpointOf } from './socket-file.js'
 
@@ -42,7 +42,7 @@ export async function ask(
 export interface Watched {
   /** Present in the first item, and whenever the state has changed. */
   readonly state?: ClusterState
-  readonly happened?: Happened
+  readonly happened?: WatchedEvents
   /** The close reason, in the last item. A killed node sends none. */
   readonly closed?: Closed
 }

@@ -8,12 +8,12 @@ import { isSkeinError } from '../../errors.js'
 import type { Outsider } from './outsider.js'
 import { overrideObstacle } from './override.js'
 import type {
+  AgentIdentity,
   ControlAnswer,
   ControlCommand,
   ControlErrorCode,
   ControlReply,
   ControlRequest,
-  WhoAnswers,
 } from './protocol.js'
 
 /** The node that commands operate on. */
@@ -42,7 +42,7 @@ class Refused extends Error {
 export function answer(controlled: Controlled, request: ControlRequest): ControlReply {
   const { id } = request
   try {
-    return { id, ok: true, ...obey(controlled, request) }
+    return { id, ok: true, ...execute(controlled, request) }
   } catch (error) {
     return refusalOf(id, error)
   }
@@ -66,7 +66,7 @@ function refusalOf(id: number, error: unknown): ControlReply {
   return { id, ok: false, code: known ? error.code : 'ERR_UNKNOWN', message }
 }
 
-function obey(controlled: Controlled, command: ControlCommand): ControlAnswer {
+function execute(controlled: Controlled, command: ControlCommand): ControlAnswer {
   switch (command.cmd) {
     case 'who':
       return { who: who(controlled) }
@@ -103,7 +103,7 @@ function joined(controlled: Controlled): Membership {
   throw new Refused('ERR_NOT_JOINED', `this agent ${when}${why === undefined ? '' : `: ${why}`}`)
 }
 
-function who(controlled: Controlled): WhoAnswers {
+function who(controlled: Controlled): AgentIdentity {
   const isOutside = controlled.outsider?.()?.why !== undefined
   const self = isOutside ? undefined : controlled.cluster()?.self
   const { pid } = process

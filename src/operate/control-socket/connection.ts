@@ -33,7 +33,7 @@ export class ControlConnection {
   #watch: Watch | undefined
   #recording: { readonly id: number; readonly beats: Recording } | undefined
   /** The client has closed its side. */
-  #heardOut = false
+  #hasClientEnded = false
   /** A reply is pending. Later requests wait for it, so that replies stay in order. */
   #isAnswering = false
 
@@ -51,12 +51,12 @@ export class ControlConnection {
     })
     socket.on('drain', () => this.#proceed())
     socket.on('end', () => {
-      this.#heardOut = true
+      this.#hasClientEnded = true
       this.#proceed()
     })
     // A client may disconnect at any time.
     socket.on('error', () => socket.destroy())
-    socket.on('close', () => this.#stopTelling())
+    socket.on('close', () => this.#unsubscribe())
     socket.setTimeout(this.#limits.idleMs, () => this.#idle())
   }
 
@@ -67,7 +67,7 @@ export class ControlConnection {
   }
 
   /** Sends the node's close reason to a subscriber, and closes the connection. */
-  farewell(closed: Closed): void {
+  closeWith(closed: Closed): void {
     const listener = this.#watch ?? this.#recording
     const happened = this.#watch?.feed?.take()
     if (happened !== undefined) this.#send({ id: this.#watch!.id, ok: true, happened })
@@ -77,7 +77,7 @@ export class ControlConnection {
 
   /** Closes the connection. A slow client cannot delay the node's exit. */
   end(): void {
-    this.#stopTelling()
+    this.#unsubscribe()
     this.#socket.end()
     this.#socket.unref()
     setTimeout(() => this.#socket.destroy(), this.#limits.lingerMs).unref()
@@ -99,7 +99,7 @@ export class ControlConnection {
       const bound = `a request may have at most ${this.#limits.requestBytesMax} bytes`
       return this.refuse('ERR_REQUEST_TOO_LONG', bound)
     }
-    if (!this.#heardOut) this.#socket.resume()
+    if (!this.#hasClientEnded) this.#socket.resume()
     else if (this.#lines.isWithinLine) this.refuse('ERR_MALFORMED_REQUEST', 'the last request was incomplete')
     // This includes watchers: in an idle cluster, a half-closed one cannot be told from a dead one.
     else this.#socket.end()
@@ -155,7 +155,7 @@ export class ControlConnection {
     send(beats.take())
   }
 
-  #stopTelling(): void {
+  #unsubscribe(): void {
     this.#stopWatch()
     this.#recording?.beats.stop()
   }

@@ -4,12 +4,12 @@ import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { eventJson } from '../../cluster/events/json.js'
 import type { Uid } from '../../core/model/address.js'
-import type { Happened, ToldEvent } from './protocol.js'
+import type { EventJson, WatchedEvents } from './protocol.js'
 
 export class SocketEventFeed {
   readonly #eventsMax: number
   readonly #listener: (message: unknown) => void
-  #events: ToldEvent[] = []
+  #events: EventJson[] = []
   #missed = 0
 
   constructor(uid: Uid, eventsMax: number) {
@@ -20,13 +20,13 @@ export class SocketEventFeed {
       const { uid: from, event } = message as DiagnosticsMessage
       if (from !== present) return
       if (event.type === 'rejoining') present = event.uid
-      this.#note(JSON.parse(eventJson(event)) as ToldEvent)
+      this.#note(JSON.parse(eventJson(event)) as EventJson)
     }
     diagnostics.subscribe(EVENT_CHANNEL, this.#listener)
   }
 
   /** Drains the buffer. Returns undefined if it is empty. */
-  take(): Happened | undefined {
+  take(): WatchedEvents | undefined {
     if (this.#events.length === 0) return undefined
     const happened = { events: this.#events, missed: this.#missed }
     this.#events = []
@@ -39,7 +39,7 @@ export class SocketEventFeed {
   }
 
   /** On overflow, drops and counts the oldest event. */
-  #note(event: ToldEvent): void {
+  #note(event: EventJson): void {
     this.#events.push(event)
     if (this.#events.length <= this.#eventsMax) return
     this.#events.shift()

@@ -8,7 +8,7 @@ export class Outsider {
   readonly #node: Membership
   /** The node's state can be read only after it has started. */
   #hasStarted: boolean
-  #said: string | undefined
+  #reason: string | undefined
   #hasEnded = false
 
   constructor(node: Membership, { hasStarted }: { readonly hasStarted: boolean }) {
@@ -19,7 +19,7 @@ export class Outsider {
     })
     for (const type of ABSENCES)
       node.on(type, (event) => {
-        this.#said = eventText(event).text
+        this.#reason = eventText(event).text
       })
     void node.closed.then(() => {
       this.#hasEnded = true
@@ -29,7 +29,7 @@ export class Outsider {
   /** Undefined for a member, and for a node that has ended. */
   get why(): string | undefined {
     if (this.#hasEnded || (this.#hasStarted && this.#node.state.members.length > 0)) return undefined
-    return this.#said ?? 'it is looking for a cluster'
+    return this.#reason ?? 'it is looking for a cluster'
   }
 
   /** Returns false if the node is not waiting. */

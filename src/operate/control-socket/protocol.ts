@@ -34,7 +34,7 @@ export type ControlCommand =
 export type ControlRequest = ControlCommand & { readonly id: number }
 
 /** The reply to `who`. */
-export interface WhoAnswers {
+export interface AgentIdentity {
   readonly pid: number
   readonly cluster: string
   /** Provisional until the node has joined. */
@@ -46,7 +46,7 @@ export interface WhoAnswers {
 
 /** The field that belongs to the command is set. */
 export interface ControlAnswer {
-  readonly who?: WhoAnswers
+  readonly who?: AgentIdentity
   readonly state?: ClusterState
   readonly explanation?: ClusterExplanation
   readonly ownership?: Ownership
@@ -56,7 +56,7 @@ export interface ControlAnswer {
   readonly counters?: Readonly<Record<string, number>>
   readonly peers?: readonly PeerStatus[]
   /** Sent to watchers that requested events. */
-  readonly happened?: Happened
+  readonly happened?: WatchedEvents
   /** Sent repeatedly during a recording. */
   readonly beats?: RecordedBeats
   /** The node's close reason: the final reply to `watch` or `record`. */
@@ -64,13 +64,13 @@ export interface ControlAnswer {
 }
 
 /** As `skein agent --json` prints it. `at`: milliseconds since 1970, by the clock of the node. */
-export type ToldEvent = { readonly at: number; readonly type: ShellEventType } & Readonly<
+export type EventJson = { readonly at: number; readonly type: ShellEventType } & Readonly<
   Record<string, unknown>
 >
 
-export interface Happened {
+export interface WatchedEvents {
   /** In order. */
-  readonly events: readonly ToldEvent[]
+  readonly events: readonly EventJson[]
   /** The number of earlier events dropped because the client was slow. */
   readonly missed: number
 }

@@ -87,6 +87,6 @@ export async function openControl(
   return {
     path: bound.path,
     close: () => close((connection) => connection.end()),
-    closeWith: (closed) => close((connection) => connection.farewell(closed)),
+    closeWith: (closed) => close((connection) => connection.closeWith(closed)),
   }
 }

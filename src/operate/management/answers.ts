@@ -52,7 +52,7 @@ export class Answers {
   readonly #metrics: Metrics
   readonly #ageMaxMs: number
   /** Cached responses, by command. */
-  readonly #kept = new Map<string, { readonly reply: Reply | Promise<Reply>; readonly atMs: number }>()
+  readonly #cache = new Map<string, { readonly reply: Reply | Promise<Reply>; readonly atMs: number }>()
   #state: { readonly of: ClusterState; readonly text: string } | undefined
   #followed: Membership | undefined
   #closed = false
@@ -94,11 +94,11 @@ export class Answers {
   }
 
   explain(): Reply {
-    return this.#keep('explain', () => this.#ask({ cmd: 'explain' }, ({ explanation }) => explanation))
+    return this.#cached('explain', () => this.#ask({ cmd: 'explain' }, ({ explanation }) => explanation))
   }
 
   peers(): Reply {
-    return this.#keep('peers', () => this.#ask({ cmd: 'peers' }, ({ peers }) => ({ peers })))
+    return this.#cached('peers', () => this.#ask({ cmd: 'peers' }, ({ peers }) => ({ peers })))
   }
 
   /** `own` holds the management server's counters. */
@@ -114,11 +114,11 @@ export class Answers {
       const replied = await answerUnits(this.#controlled, { id: 0, prefix })
       return replied.ok ? json(200, replied.ownership) : refusalOf(replied)
     }
-    return prefix === '' ? this.#keep('units', query) : query()
+    return prefix === '' ? this.#cached('units', query) : query()
   }
 
   decisions(): Reply {
-    return this.#keep('decide', () => this.#ask({ cmd: 'decide' }, ({ decisions }) => ({ decisions })))
+    return this.#cached('decide', () => this.#ask({ cmd: 'decide' }, ({ decisions }) => ({ decisions })))
   }
 
   down(node: string, onlyUnreachable: boolean): Reply {
@@ -130,7 +130,7 @@ export class Answers {
   }
 
   found(): Reply {
-    this.#kept.clear()
+    this.#cache.clear()
     return this.#ask({ cmd: 'found' }, () => ({ accepted: true }), 202)
   }
 
@@ -156,7 +156,9 @@ export class Answers {
 
   metrics(): Reply | Promise<Reply> {
     const cluster = this.cluster ?? this.#extras.node
-    return cluster === undefined ? this.members() : this.#keep('metrics', () => this.#metrics.reply(cluster))
+    return cluster === undefined
+      ? this.members()
+      : this.#cached('metrics', () => this.#metrics.reply(cluster))
   }
 
   /** Ignores the cluster state, so that a partition does not make an orchestrator restart nodes. */
@@ -192,23 +194,23 @@ export class Answers {
     return why === undefined ? what : `${what}: ${why}`
   }
 
-  #ask(command: ControlCommand, tell: (answer: ControlAnswer) => unknown, status = 200): Reply {
+  #ask(command: ControlCommand, toBody: (answer: ControlAnswer) => unknown, status = 200): Reply {
     const replied = answer(this.#controlled, { id: 0, ...command })
     if (!replied.ok) return refusalOf(replied)
     try {
-      return json(status, tell(replied))
+      return json(status, toBody(replied))
     } catch (error) {
       if (isSkeinError(error)) return refusalOf(error)
       throw error
     }
   }
 
-  #keep<R extends Reply | Promise<Reply>>(name: string, make: () => R): R {
+  #cached<R extends Reply | Promise<Reply>>(name: string, make: () => R): R {
     const nowMs = performance.now()
-    const kept = this.#kept.get(name)
-    if (kept !== undefined && nowMs - kept.atMs < this.#ageMaxMs) return kept.reply as R
+    const cache = this.#cache.get(name)
+    if (cache !== undefined && nowMs - cache.atMs < this.#ageMaxMs) return cache.reply as R
     const reply = make()
-    this.#kept.set(name, { reply, atMs: nowMs })
+    this.#cache.set(name, { reply, atMs: nowMs })
     return reply
   }
 }

@@ -4,7 +4,7 @@
 import type { Logger } from '../../options/types.js'
 import { RequestRate } from './request-rate.js'
 
-export class Mishaps {
+export class ErrorBoundary {
   readonly #logger: Logger
   /** Limits logging to one line per second. */
   readonly #lines = new RequestRate(1, 1)

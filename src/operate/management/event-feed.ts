@@ -7,7 +7,7 @@ import diagnostics from 'node:diagnostics_channel'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { eventJson } from '../../cluster/events/json.js'
-import type { Mishaps } from './error-boundary.js'
+import type { ErrorBoundary } from './error-boundary.js'
 import type { Subscription } from './exchange.js'
 import type { ManagementLimits } from './limits.js'
 
@@ -38,7 +38,7 @@ export interface Audience {
 
 /** Broadcasts events in one format. */
 export interface Medium {
-  tell(audience: Audience, texts: readonly string[]): void
+  broadcast(audience: Audience, texts: readonly string[]): void
 }
 
 interface Group extends Audience {
@@ -48,7 +48,7 @@ interface Group extends Audience {
 
 export class SharedEventFeed {
   readonly #limits: ManagementLimits
-  readonly #mishaps: Mishaps
+  readonly #boundary: ErrorBoundary
   readonly #groups: Group[] = []
   /** Each subscriber's backlog limit, which includes the size of its snapshot. */
   readonly #backlogMax = new Map<Subscriber, number>()
@@ -56,12 +56,12 @@ export class SharedEventFeed {
   #uid: string | undefined
   #timer: NodeJS.Timeout | undefined
   #heartbeat: NodeJS.Timeout | undefined
-  #toldAtMs = Number.NEGATIVE_INFINITY
+  #sentAtMs = Number.NEGATIVE_INFINITY
   #cutOff = 0
-  #told = 0
+  #sent = 0
 
-  constructor(limits: ManagementLimits, mishaps: Mishaps) {
-    this.#mishaps = mishaps
+  constructor(limits: ManagementLimits, boundary: ErrorBoundary) {
+    this.#boundary = boundary
     this.#limits = limits
   }
 
@@ -98,19 +98,19 @@ export class SharedEventFeed {
   }
 
   counters(): Record<string, number> {
-    return { eventsTold: this.#told, subscribersCutOff: this.#cutOff }
+    return { eventsTold: this.#sent, subscribersCutOff: this.#cutOff }
   }
 
   #dismiss(subscribers: Iterable<Subscriber>, code: number, reason: string): void {
     for (const subscriber of [...subscribers]) {
       this.remove(subscriber)
-      this.#mishaps.contain(() => subscriber.end(code, reason))
+      this.#boundary.contain(() => subscriber.end(code, reason))
     }
   }
 
   /** After an error, disconnects the subscribers that may have missed events. */
   #contain(concerned: Iterable<Subscriber>, run: () => void): void {
-    this.#mishaps.contain(run, () => this.#dismiss(concerned, ENDED.fault, FAULT))
+    this.#boundary.contain(run, () => this.#dismiss(concerned, ENDED.fault, FAULT))
   }
 
   #groupOf({ medium, subscription }: Subscriber): Group {
@@ -145,7 +145,7 @@ export class SharedEventFeed {
       this.#pending.push({ type: event.type, text: eventJson(event) })
     })
     if (this.#timer !== undefined || this.#pending.length === 0) return
-    const waitMs = this.#toldAtMs + this.#limits.tellIntervalMs - performance.now()
+    const waitMs = this.#sentAtMs + this.#limits.tellIntervalMs - performance.now()
     this.#timer = setTimeout(() => this.#flush(), Math.max(0, waitMs)).unref()
   }
 
@@ -155,14 +155,14 @@ export class SharedEventFeed {
     const items = this.#pending
     if (items.length === 0) return
     this.#pending = []
-    this.#toldAtMs = performance.now()
-    this.#told += items.length
+    this.#sentAtMs = performance.now()
+    this.#sent += items.length
     // Iterate over a copy, because a failed write can remove a group.
     for (const group of [...this.#groups]) {
       const { types } = group.subscription
       const wanted = types === undefined ? items : items.filter(({ type }) => types.has(type))
       const texts = wanted.map(({ text }) => text)
-      if (texts.length > 0) this.#contain(group.subscribers, () => group.medium.tell(group, texts))
+      if (texts.length > 0) this.#contain(group.subscribers, () => group.medium.broadcast(group, texts))
     }
     this.#cutSlow()
   }

@@ -1,7 +1,7 @@
 /** Encodes events as server-sent events, or as the lines of one WebSocket message. */
 
 /** A comment, which readers skip. */
-export const SIGN_OF_LIFE = ':\n\n'
+export const KEEP_ALIVE = ':\n\n'
 
 export function asStream(json: string): string {
   return `data: ${json}\n\n`

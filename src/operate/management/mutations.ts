@@ -7,7 +7,7 @@ import { MANAGEMENT_LIMITS } from './limits.js'
 type Fields = Readonly<Record<string, unknown>>
 
 /** Rejects unknown fields, because ignoring a misspelt one could change the request's effect. */
-function obey(body: string, known: readonly string[], act: (fields: Fields) => Reply): Reply {
+function withFields(body: string, known: readonly string[], act: (fields: Fields) => Reply): Reply {
   let fields: unknown
   try {
     fields = JSON.parse(body)
@@ -16,9 +16,9 @@ function obey(body: string, known: readonly string[], act: (fields: Fields) => R
   }
   if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
     return refusal(400, 'invalidArgument', 'the body must be a JSON object; nothing changed')
-  const strange = Object.keys(fields).find((key) => !known.includes(key))
-  if (strange === undefined) return act(fields as Fields)
-  const why = `the body has an unknown field ${JSON.stringify(strange.slice(0, 80))}: expected ${known.length === 0 ? 'none' : known.join(', ')}; nothing changed`
+  const unknownKey = Object.keys(fields).find((key) => !known.includes(key))
+  if (unknownKey === undefined) return act(fields as Fields)
+  const why = `the body has an unknown field ${JSON.stringify(unknownKey.slice(0, 80))}: expected ${known.length === 0 ? 'none' : known.join(', ')}; nothing changed`
   return refusal(400, 'invalidArgument', why)
 }
 
@@ -29,7 +29,7 @@ function invalid(expected: string): Reply {
 const NODE = 'node must be a nodeId, an address or a uid'
 
 export function down(answers: Answers, body: string): Reply {
-  return obey(body, ['node', 'onlyUnreachable'], ({ node, onlyUnreachable = false }) => {
+  return withFields(body, ['node', 'onlyUnreachable'], ({ node, onlyUnreachable = false }) => {
     if (typeof node !== 'string') return invalid(NODE)
     if (typeof onlyUnreachable !== 'boolean') return invalid('onlyUnreachable must be true or false')
     return answers.down(node, onlyUnreachable)
@@ -37,15 +37,17 @@ export function down(answers: Answers, body: string): Reply {
 }
 
 export function leave(answers: Answers, body: string): Reply {
-  return obey(body, ['node'], ({ node }) => (typeof node === 'string' ? answers.leave(node) : invalid(NODE)))
+  return withFields(body, ['node'], ({ node }) =>
+    typeof node === 'string' ? answers.leave(node) : invalid(NODE),
+  )
 }
 
 export function found(answers: Answers, body: string): Reply {
-  return obey(body, [], () => answers.found())
+  return withFields(body, [], () => answers.found())
 }
 
 export function goOnWithout(answers: Answers, body: string): Reply {
-  return obey(body, ['nodes'], ({ nodes }) =>
+  return withFields(body, ['nodes'], ({ nodes }) =>
     Array.isArray(nodes) && nodes.every((node) => typeof node === 'string')
       ? answers.goOnWithout(nodes)
       : invalid('nodes must be a list of nodeIds, addresses or uids'),
@@ -53,7 +55,7 @@ export function goOnWithout(answers: Answers, body: string): Reply {
 }
 
 export function join(answers: Answers, body: string): Reply {
-  return obey(body, ['seeds'], ({ seeds }) => {
+  return withFields(body, ['seeds'], ({ seeds }) => {
     const fits =
       Array.isArray(seeds) &&
       seeds.length > 0 &&

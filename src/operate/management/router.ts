@@ -4,24 +4,24 @@ import { wallClockMs } from '../../cluster/events/json.js'
 import type { Logger } from '../../options/types.js'
 import type { AllowedHosts } from './allowed-hosts.js'
 import type { Answers } from './answers.js'
-import type { Mishaps } from './error-boundary.js'
+import type { ErrorBoundary } from './error-boundary.js'
 import type { SharedEventFeed, Subscriber } from './event-feed.js'
 import { type Outcome, type Reply, type Request, refusal } from './exchange.js'
 import type { Files } from './files.js'
 import type { ManagementLimits } from './limits.js'
 import { RequestRate } from './request-rate.js'
 import { EVENTS, ROUTES, type Route } from './routes.js'
-import type { Authority } from './token-auth.js'
+import type { TokenAuth } from './token-auth.js'
 
-export interface ReceptionParts {
+export interface RouterParts {
   readonly allowedHosts: AllowedHosts
   readonly answers: Answers
-  readonly authority: Authority
+  readonly auth: TokenAuth
   readonly files: Files
   readonly feed: SharedEventFeed
   readonly limits: ManagementLimits
   readonly logger: Logger
-  readonly mishaps: Mishaps
+  readonly boundary: ErrorBoundary
 }
 
 /** Parameterized routes, with their fixed prefixes. */
@@ -39,22 +39,22 @@ interface Found {
 }
 
 export class RequestRouter {
-  readonly #parts: ReceptionParts
+  readonly #parts: RouterParts
   readonly #rate: RequestRate
   /** Limits warnings to one per second. */
   readonly #warnings = new RequestRate(1, 1)
   #requests = 0
   readonly #refused = new Map<string, number>()
 
-  constructor(parts: ReceptionParts) {
+  constructor(parts: RouterParts) {
     this.#parts = parts
     const { requestsPerSecondMax, remotesMax } = parts.limits
     this.#rate = new RequestRate(requestsPerSecondMax, remotesMax)
   }
 
   /** For the hosts, whose callbacks must not throw. */
-  get mishaps(): Mishaps {
-    return this.#parts.mishaps
+  get boundary(): ErrorBoundary {
+    return this.#parts.boundary
   }
 
   /** Never throws. */
@@ -62,7 +62,7 @@ export class RequestRouter {
     this.#requests += 1
     try {
       const outcome = this.#take(request)
-      if ('reply' in outcome && !(outcome.reply instanceof Promise)) this.told(outcome.reply)
+      if ('reply' in outcome && !(outcome.reply instanceof Promise)) this.countRefusal(outcome.reply)
       return outcome
     } catch (error) {
       return { reply: this.fault(error) }
@@ -70,7 +70,7 @@ export class RequestRouter {
   }
 
   /** Counts an error response, and returns it. */
-  told(reply: Reply): Reply {
+  countRefusal(reply: Reply): Reply {
     const { code } = reply
     if (code !== undefined) this.#refused.set(code, (this.#refused.get(code) ?? 0) + 1)
     return reply
@@ -79,10 +79,10 @@ export class RequestRouter {
   /** All counters are monotonic. */
   counters(): Readonly<Record<string, number>> {
     const refused = [...this.#refused].map(([code, count]) => [`refused.${code}`, count])
-    const { feed, mishaps } = this.#parts
+    const { feed, boundary } = this.#parts
     return {
       requests: this.#requests,
-      faults: mishaps.count,
+      faults: boundary.count,
       ...Object.fromEntries(refused),
       ...feed.counters(),
     }
@@ -91,7 +91,7 @@ export class RequestRouter {
   /** Converts a handler's exception to a 500 response. */
   fault(error: unknown): Reply {
     const message = error instanceof Error ? error.message : String(error)
-    return this.told(refusal(500, 'unknown', `internal error: ${message}`))
+    return this.countRefusal(refusal(500, 'unknown', `internal error: ${message}`))
   }
 
   /** Sends a snapshot to a new subscriber, and adds it to the feed. */
@@ -107,7 +107,7 @@ export class RequestRouter {
 
   #guard(make: () => Reply): Reply {
     try {
-      return this.told(make())
+      return this.countRefusal(make())
     } catch (error) {
       return this.fault(error)
     }
@@ -146,9 +146,9 @@ export class RequestRouter {
   }
 
   #read(request: Request, read: NonNullable<Route['GET']>, parameter: string): Outcome {
-    const { answers, authority, files, feed, logger } = this.#parts
+    const { answers, auth, files, feed, logger } = this.#parts
     const { path, remote, headers } = request
-    const refused = path.startsWith(HEALTH) ? undefined : authority.refuseReading(headers.authorization)
+    const refused = path.startsWith(HEALTH) ? undefined : auth.refuseReading(headers.authorization)
     if (refused !== undefined) {
       if (this.#warnings.admits('', performance.now()))
         logger.warn(
@@ -165,9 +165,9 @@ export class RequestRouter {
   }
 
   #change(request: Request, change: NonNullable<Route['POST']>): Outcome {
-    const { answers, authority, logger } = this.#parts
+    const { answers, auth, logger } = this.#parts
     const { path, remote, headers } = request
-    const refused = authority.refuse(headers.authorization)
+    const refused = auth.refuse(headers.authorization)
     if (refused !== undefined) {
       if (refused.code === 'unauthorized' && this.#warnings.admits('', performance.now()))
         logger.warn(

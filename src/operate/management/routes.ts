@@ -7,7 +7,7 @@ import type { Files } from './files.js'
 import { MANAGEMENT_LIMITS } from './limits.js'
 import { down, found, goOnWithout, join, leave } from './mutations.js'
 
-export interface Asked {
+export interface RouteContext {
   readonly request: Request
   readonly query: URLSearchParams
   /** The decoded path parameter. */
@@ -19,13 +19,13 @@ export interface Asked {
 }
 
 export interface Route {
-  readonly GET?: (asked: Asked) => Outcome
+  readonly GET?: (context: RouteContext) => Outcome
   /** Called only for authorized requests. */
   readonly POST?: (answers: Answers, body: string) => Reply
 }
 
-function told(tell: (asked: Asked) => Reply | Promise<Reply>): Route {
-  return { GET: (asked) => ({ reply: tell(asked) }) }
+function getRoute(handler: (context: RouteContext) => Reply | Promise<Reply>): Route {
+  return { GET: (context) => ({ reply: handler(context) }) }
 }
 
 /** This route streams, so it does not support HEAD. */
@@ -33,31 +33,31 @@ export const EVENTS = '/events'
 
 /** The keys match the paths in openapi.json. */
 export const ROUTES: Readonly<Record<string, Route>> = {
-  '/cluster/members': told(({ answers }) => answers.members()),
-  '/cluster/members/{node}': told(({ answers, parameter }) => answers.member(parameter)),
-  '/cluster/explain': told(({ answers }) => answers.explain()),
-  '/cluster/units': told(({ answers, query }) => answers.units(query.get('prefix') ?? '')),
-  '/cluster/peers': told(({ answers }) => answers.peers()),
-  '/cluster/counters': told(({ answers, counters }) => answers.counters(counters())),
-  '/cluster/decisions': told(({ answers }) => answers.decisions()),
+  '/cluster/members': getRoute(({ answers }) => answers.members()),
+  '/cluster/members/{node}': getRoute(({ answers, parameter }) => answers.member(parameter)),
+  '/cluster/explain': getRoute(({ answers }) => answers.explain()),
+  '/cluster/units': getRoute(({ answers, query }) => answers.units(query.get('prefix') ?? '')),
+  '/cluster/peers': getRoute(({ answers }) => answers.peers()),
+  '/cluster/counters': getRoute(({ answers, counters }) => answers.counters(counters())),
+  '/cluster/decisions': getRoute(({ answers }) => answers.decisions()),
   '/cluster/down': { POST: down },
   '/cluster/go-on-without': { POST: goOnWithout },
   '/cluster/found': { POST: found },
   '/cluster/leave': { POST: leave },
   '/cluster/join': { POST: join },
-  '/bootstrap/contact': told(contact),
-  '/bootstrap/explain': told(({ answers }) => answers.bootstrap()),
-  '/health/alive': told(({ answers }) => answers.alive()),
-  '/health/ready': told(({ answers }) => answers.ready()),
-  '/health/startup': told(({ answers }) => answers.startup()),
+  '/bootstrap/contact': getRoute(contact),
+  '/bootstrap/explain': getRoute(({ answers }) => answers.bootstrap()),
+  '/health/alive': getRoute(({ answers }) => answers.alive()),
+  '/health/ready': getRoute(({ answers }) => answers.ready()),
+  '/health/startup': getRoute(({ answers }) => answers.startup()),
   [EVENTS]: { GET: events },
-  '/metrics': told(({ answers }) => answers.metrics()),
-  '/openapi.json': told(({ files }) => files.description()),
-  '/': told(({ files, request }) => files.page(request)),
-  '/assets/{file}': told(({ files, parameter, request }) => files.asset(parameter, request)),
+  '/metrics': getRoute(({ answers }) => answers.metrics()),
+  '/openapi.json': getRoute(({ files }) => files.description()),
+  '/': getRoute(({ files, request }) => files.page(request)),
+  '/assets/{file}': getRoute(({ files, parameter, request }) => files.asset(parameter, request)),
 }
 
-function contact({ answers, query }: Asked): Reply {
+function contact({ answers, query }: RouteContext): Reply {
   const from = query.get('from') ?? undefined
   if (from !== undefined && from.length > MANAGEMENT_LIMITS.askerCharactersMax)
     return refusal(
@@ -68,7 +68,7 @@ function contact({ answers, query }: Asked): Reply {
   return answers.contact(from)
 }
 
-function events({ request, query, answers }: Asked): Outcome {
+function events({ request, query, answers }: RouteContext): Outcome {
   const { upgrade, accept = '', origin, host } = request.headers
   const types = [...new Set(query.getAll('type').join(',').split(',').filter(Boolean))].sort()
   const unknown = types.find((type) => !(EVENT_TYPES as readonly string[]).includes(type))

@@ -8,7 +8,7 @@ import type { Controlled } from '../control-socket/commands.js'
 import { Outsider } from '../control-socket/outsider.js'
 import { AllowedHosts, plainName } from './allowed-hosts.js'
 import { Answers, type ManagementExtras } from './answers.js'
-import { Mishaps } from './error-boundary.js'
+import { ErrorBoundary } from './error-boundary.js'
 import { SharedEventFeed } from './event-feed.js'
 import { DASHBOARD_FOLDER, Files } from './files.js'
 import type { HostName } from './hosts/host.js'
@@ -17,7 +17,7 @@ import { MANAGEMENT_LIMITS, type ManagementLimits } from './limits.js'
 import { Metrics } from './metrics.js'
 import { type ManagementOptions, resolveManagementOptions, serverTls, withoutTls } from './options.js'
 import { RequestRouter } from './router.js'
-import { Authority } from './token-auth.js'
+import { TokenAuth } from './token-auth.js'
 
 export interface ManagementServer {
   /** The base URL, such as `http://127.0.0.1:7626`. With `tls`, the scheme is `https`. */
@@ -94,8 +94,8 @@ export async function openManagement(
       tls,
       'certificates; true, which reuses those of the node, works only in the options of joinCluster',
     )
-  const mishaps = new Mishaps(options.logger)
-  const feed = new SharedEventFeed(limits, mishaps)
+  const boundary = new ErrorBoundary(options.logger)
+  const feed = new SharedEventFeed(limits, boundary)
   const metrics = new Metrics(options.registry)
   const answers = new Answers(controlled, extras, metrics, limits.answerAgeMaxMs)
   const isOwn = (name: string) => {
@@ -103,24 +103,24 @@ export async function openManagement(
     const names = [...(extras.names?.() ?? []), ...(advertised === undefined ? [] : [advertised])]
     return names.some((own) => plainName(own) === name)
   }
-  const reception = new RequestRouter({
+  const router = new RequestRouter({
     allowedHosts: new AllowedHosts(options.listen.host, options.allowedHosts, isOwn),
-    mishaps,
+    boundary,
     answers,
     feed,
     limits,
     logger: options.logger,
-    authority: new Authority(options.tokens, options.readTokens),
+    auth: new TokenAuth(options.tokens, options.readTokens),
     files: new Files(options.dashboard ? (extras.dashboard ?? DASHBOARD_FOLDER) : undefined),
   })
-  const host = await openHost({ ...options, tls }, reception, limits)
+  const host = await openHost({ ...options, tls }, router, limits)
   let closing: Promise<void> | undefined
   const { port, name } = host
   return {
     url: `${tls === undefined ? 'http' : 'https'}://${formatAddress({ host: options.listen.host, port })}`,
     port,
     host: name,
-    counters: () => reception.counters(),
+    counters: () => router.counters(),
     setTls: (next) => {
       if (tls === undefined) throw withoutTls()
       const checked = serverTls(next, 'tls')

@@ -5,7 +5,7 @@ import { type Reply, refusal } from './exchange.js'
 const BEARER = /^Bearer +([\x21-\x7e]+) *$/i
 const BASIC = /^Basic +([\w+/=]+) *$/i
 
-export class Authority {
+export class TokenAuth {
   /** Digests have a fixed length, so comparing them does not leak a token's length. */
   readonly #digests: readonly Buffer[]
   /** Empty if reading requires no token. */

@@ -45,10 +45,10 @@ export function byValue(prefix: string, values: readonly string[]): (counters: C
 export function eachValue(
   { label, read }: Metric,
   node: MeteredNode,
-  tell: (labels: Record<string, string>, value: number) => void,
+  emit: (labels: Record<string, string>, value: number) => void,
 ): void {
   const values = read(node.read())
-  if (typeof values === 'number') tell(node.labels, values)
+  if (typeof values === 'number') emit(node.labels, values)
   else if (values !== undefined && label !== undefined)
-    for (const [name, value] of Object.entries(values)) tell({ ...node.labels, [label]: name }, value)
+    for (const [name, value] of Object.entries(values)) emit({ ...node.labels, [label]: name }, value)
 }

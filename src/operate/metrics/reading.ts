@@ -60,7 +60,7 @@ export class MeteredNode {
   /** Caches the snapshot until the next microtask, because a scrape reads all metrics synchronously. */
   read(): Reading {
     if (this.reading === undefined) {
-      this.reading = this.look()
+      this.reading = this.snapshot()
       queueMicrotask(() => {
         this.reading = undefined
       })
@@ -75,7 +75,7 @@ export class MeteredNode {
     return Object.fromEntries(this.everMissing.map((peer) => [peer, Number(missing.includes(peer))]))
   }
 
-  private look(): Reading {
+  private snapshot(): Reading {
     const { cluster } = this
     const counters = { ...cluster.counters(), detectionMistakes: cluster.detection().members.mistakes }
     if (this.closed) return { counters, live: undefined }

@@ -6,7 +6,7 @@ import { eventText } from '../../cluster/text/events.js'
 import type { Uid, UniqueAddress } from '../../core/model/address.js'
 
 /** Frequent events are skipped, because a span holds only 128 events by default. */
-const TOO_MANY: ReadonlySet<ShellEventType> = new Set([
+const FREQUENT_EVENTS: ReadonlySet<ShellEventType> = new Set([
   'broadcast',
   'broadcastsMissed',
   'connectionRejected',
@@ -44,7 +44,7 @@ export class NodeSpans {
       this.outages.set(uid, { span, unreachable: new Set() })
       this.listen(uid, span)
     }
-    if (!TOO_MANY.has(event.type)) this.tell(uid, event)
+    if (!FREQUENT_EVENTS.has(event.type)) this.emit(uid, event)
     this.follow(uid, event)
   }
 
@@ -60,7 +60,7 @@ export class NodeSpans {
     this.open.set(uid, spans.add(span))
   }
 
-  private tell(uid: Uid, event: ShellEvent): void {
+  private emit(uid: Uid, event: ShellEvent): void {
     const spans = this.open.get(uid)
     if (spans === undefined) return
     const message = eventText(event).text

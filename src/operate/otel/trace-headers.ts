@@ -8,10 +8,10 @@ import { encodeHeaders, type MessageHeaders } from '../../messaging/headers.js'
  */
 export function headersOf(sent: Context, given: MessageHeaders | undefined): MessageHeaders | undefined {
   const all = injected(sent)
-  if (Object.keys(all).length === 0 || !areSound(given)) return undefined
-  if (areSound({ ...given, ...all })) return all
+  if (Object.keys(all).length === 0 || !areValid(given)) return undefined
+  if (areValid({ ...given, ...all })) return all
   const bare = injected(propagation.deleteBaggage(sent))
-  const fits = areSound({ ...given, ...bare })
+  const fits = areValid({ ...given, ...bare })
   diag.warn(
     `skein: a message is sent without ${fits ? 'baggage' : 'trace context'} because of the header limits`,
   )
@@ -24,7 +24,7 @@ function injected(sent: Context): MessageHeaders {
   return headers
 }
 
-function areSound(headers: MessageHeaders | undefined): boolean {
+function areValid(headers: MessageHeaders | undefined): boolean {
   try {
     encodeHeaders(headers)
     return true

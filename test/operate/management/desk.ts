@@ -5,14 +5,14 @@ import type { Membership } from '../../../src/cluster/membership.js'
 import type { Outsider } from '../../../src/operate/control-socket/outsider.js'
 import { AllowedHosts } from '../../../src/operate/management/allowed-hosts.js'
 import { Answers, type ManagementExtras } from '../../../src/operate/management/answers.js'
-import { Mishaps } from '../../../src/operate/management/error-boundary.js'
+import { ErrorBoundary } from '../../../src/operate/management/error-boundary.js'
 import { SharedEventFeed } from '../../../src/operate/management/event-feed.js'
 import type { Reply, Request } from '../../../src/operate/management/exchange.js'
 import { Files } from '../../../src/operate/management/files.js'
 import { MANAGEMENT_LIMITS, type ManagementLimits } from '../../../src/operate/management/limits.js'
 import { Metrics } from '../../../src/operate/management/metrics.js'
 import { RequestRouter } from '../../../src/operate/management/router.js'
-import { Authority } from '../../../src/operate/management/token-auth.js'
+import { TokenAuth } from '../../../src/operate/management/token-auth.js'
 import { recordingLogger } from '../../cluster/support.js'
 import { aMember, aState } from '../../cluster/views.js'
 import { TOKEN } from './support.js'
@@ -41,13 +41,13 @@ export function desk(changed: Partial<ManagementLimits> = {}, extras: Management
   }
   const metrics = new Metrics(undefined)
   const { lines, logger } = recordingLogger()
-  const mishaps = new Mishaps(logger)
-  const feed = new SharedEventFeed(limits, mishaps)
-  const reception = new RequestRouter({
+  const boundary = new ErrorBoundary(logger)
+  const feed = new SharedEventFeed(limits, boundary)
+  const router = new RequestRouter({
     allowedHosts: new AllowedHosts('0.0.0.0', undefined, () => false),
-    mishaps,
+    boundary,
     answers: new Answers(controlled, extras, metrics, limits.answerAgeMaxMs),
-    authority: new Authority(['the-token-before-it', TOKEN]),
+    auth: new TokenAuth(['the-token-before-it', TOKEN]),
     files: new Files(extras.dashboard),
     feed,
     limits,
@@ -55,11 +55,11 @@ export function desk(changed: Partial<ManagementLimits> = {}, extras: Management
   })
   onTestFinished(() => feed.end('the test is over'))
   const take = (path: string, more: Partial<Request> = {}) =>
-    reception.take({ method: 'GET', path, query: '', remote: 'here', headers: {}, ...more })
+    router.take({ method: 'GET', path, query: '', remote: 'here', headers: {}, ...more })
   const get = (...request: Parameters<typeof take>) => (take(...request) as { reply: Reply }).reply
   const post = (path: string, value: unknown, headers: Request['headers'] = {}) => {
     const outcome = take(path, { method: 'POST', headers: { ...ALLOWED, ...headers } })
     return 'body' in outcome ? outcome.body.take(JSON.stringify(value)) : (outcome as { reply: Reply }).reply
   }
-  return { node, outsider, controlled, metrics, feed, lines, limits, reception, take, get, post }
+  return { node, outsider, controlled, metrics, feed, lines, limits, router, take, get, post }
 }

@@ -2,14 +2,14 @@
 import diagnostics from 'node:diagnostics_channel'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { EVENT_CHANNEL, EventHub } from '../../../src/cluster/events/hub.js'
-import { Mishaps } from '../../../src/operate/management/error-boundary.js'
+import { ErrorBoundary } from '../../../src/operate/management/error-boundary.js'
 import { type Medium, SharedEventFeed, type Subscriber } from '../../../src/operate/management/event-feed.js'
 import { MANAGEMENT_LIMITS } from '../../../src/operate/management/limits.js'
 import { silent } from '../../../src/options/network.js'
 
 const UID = '0000000000000001'
 const hub = new EventHub({ cluster: 'feed', nodeId: 'n1', uid: UID, logger: silent })
-const feed = new SharedEventFeed(MANAGEMENT_LIMITS, new Mishaps(silent))
+const feed = new SharedEventFeed(MANAGEMENT_LIMITS, new ErrorBoundary(silent))
 
 beforeEach(() => void vi.useFakeTimers())
 
@@ -25,7 +25,7 @@ class Reader implements Subscriber {
   snapshots = 0
 
   readonly medium: Medium = {
-    tell: ({ subscribers }, texts) => {
+    broadcast: ({ subscribers }, texts) => {
       expect([...subscribers]).toEqual([this])
       this.gaps.push(...texts.map((text) => JSON.parse(text).gapMs))
     },

@@ -20,7 +20,7 @@ const POST = `POST /cluster/found HTTP/1.1\r\nAuthorization: Bearer ${TOKEN}\r\n
 
 async function rig(limits: Partial<ManagementLimits> = {}) {
   const parts = desk({ lingerMs: 1, ...limits })
-  const host = await HttpHost.open({ host: '127.0.0.1', port: 0 }, parts.reception, parts.limits)
+  const host = await HttpHost.open({ host: '127.0.0.1', port: 0 }, parts.router, parts.limits)
   const accepted: Socket[] = []
   const note = (message: unknown) => void accepted.push((message as { socket: Socket }).socket)
   subscribe('net.server.socket', note)
@@ -42,7 +42,7 @@ it.each([
   ['an event stream', STREAM],
   ['a WebSocket', WEB_SOCKET],
 ])('%s may be idle, frees its slot on close, and does not delay shutdown', async (_, head) => {
-  const { send, feed, host, accepted, reception } = await rig()
+  const { send, feed, host, accepted, router } = await rig()
   const [goes, stays] = [send(head), send(head)]
   await waitFor(() => feed.size === 2)
   expect(accepted.map(({ timeout }) => timeout)).toEqual([0, 0])
@@ -50,7 +50,7 @@ it.each([
   await waitFor(() => feed.size === 1)
   await host.close()
   await stays.heard
-  expect(reception.counters()['refused.badRequest']).toBeUndefined()
+  expect(router.counters()['refused.badRequest']).toBeUndefined()
 })
 
 it.each([
@@ -65,7 +65,7 @@ it.each([
 })
 
 it('an oversized or malformed request is refused once, and not executed', async () => {
-  const { send, reception, lines } = await rig({ bodyBytesMax: 2 })
+  const { send, router, lines } = await rig({ bodyBytesMax: 2 })
   expect(
     await send(
       `${POST}\r\nTransfer-Encoding: chunked\r\nConnection: close`,
@@ -73,7 +73,7 @@ it('an oversized or malformed request is refused once, and not executed', async 
     ).heard,
   ).toContain(' 413 ')
   expect(await send('hello').heard).toContain(' 400 ')
-  expect([reception.counters(), lines]).toMatchObject([{ 'refused.tooLong': 1, 'refused.badRequest': 1 }, []])
+  expect([router.counters(), lines]).toMatchObject([{ 'refused.tooLong': 1, 'refused.badRequest': 1 }, []])
 })
 
 it('the length of an answer is in bytes', async () => {

@@ -7,7 +7,7 @@ import { PassThrough } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { WebSocket } from 'ws'
 import { EVENT_CHANNEL } from '../../../src/cluster/events/hub.js'
-import { Mishaps } from '../../../src/operate/management/error-boundary.js'
+import { ErrorBoundary } from '../../../src/operate/management/error-boundary.js'
 import { type Medium, SharedEventFeed } from '../../../src/operate/management/event-feed.js'
 import {
   StreamSubscriber,
@@ -19,7 +19,7 @@ import { silent } from '../../../src/options/network.js'
 let feed: SharedEventFeed
 beforeEach(() => {
   vi.useFakeTimers()
-  feed = new SharedEventFeed({ ...MANAGEMENT_LIMITS, backlogBytesMax: 100 }, new Mishaps(silent))
+  feed = new SharedEventFeed({ ...MANAGEMENT_LIMITS, backlogBytesMax: 100 }, new ErrorBoundary(silent))
 })
 afterEach(() => {
   feed.end('the test is over')
@@ -32,9 +32,9 @@ const publish = (type: string, uid = 'a') =>
 
 function medium() {
   const told: string[] = []
-  const tell: Medium['tell'] = ({ subscribers }, texts) =>
+  const broadcast: Medium['broadcast'] = ({ subscribers }, texts) =>
     void told.push(`${subscribers.size}: ${texts.map((text) => JSON.parse(text).type)}`)
-  return { told, tell }
+  return { told, broadcast }
 }
 
 function follow(by: Medium, type?: string) {
@@ -100,7 +100,7 @@ describe('the feed', () => {
 
   it('continues with the next audience if one has disconnected', () => {
     const by = medium()
-    const gone = follow({ tell: () => feed.remove(gone) })
+    const gone = follow({ broadcast: () => feed.remove(gone) })
     follow(by)
     publish('x')
     vi.advanceTimersByTime(0)

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import type { TLSSocket } from 'node:tls'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { WebSocket } from 'ws'
-import { openDoor } from '../../../src/cli/operate/connect.js'
+import { connectAgent } from '../../../src/cli/operate/connect.js'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { loadUws } from '../../../src/operate/management/hosts/uws-api.js'
 import { ROUTES } from '../../../src/operate/management/routes.js'
@@ -112,11 +112,11 @@ describe.each(hasUws ? (['http', 'uws'] as const) : (['http'] as const))('on %s'
     const { url } = await open(READ)
     const caFile = join(folder, 'ca.crt')
     writeFileSync(caFile, authority.pem)
-    const state = async (flags: object) => (await openDoor({ url, ...flags })).ask({ cmd: 'state' })
+    const state = async (flags: object) => (await connectAgent({ url, ...flags })).ask({ cmd: 'state' })
     await expect(state({})).rejects.toThrow('--ca-file')
     await expect(state({ caFile })).rejects.toThrow('--token-file')
     await expect(state({ url: url.replace('https', 'http') })).rejects.toThrow('https://')
-    const views = (await openDoor({ url, caFile, tokenFile: [READ] })).follow()
+    const views = (await connectAgent({ url, caFile, tokenFile: [READ] })).follow()
     expect((await views.next()).value).toMatchObject({ state: { self: { nodeId: 'n1' } } })
     await views.return()
   })

@@ -82,7 +82,7 @@ function rig(token: unknown = 'bound') {
     us_listen_socket_close: vi.fn(),
     us_socket_local_port: () => 1,
   } satisfies Uws
-  const host = new UwsHost(uws, { host: '127.0.0.1', port: 0 }, parts.reception, parts.limits)
+  const host = new UwsHost(uws, { host: '127.0.0.1', port: 0 }, parts.router, parts.limits)
   const behavior = app.ws.mock.calls[0]![1]
   const ask = (method: string, url: string, headers = {}) => {
     const response = new Response()
@@ -115,7 +115,7 @@ it('binds its port exclusively, or throws', () => {
 })
 
 it('copies body chunks, and rejects an oversized body', () => {
-  const { ask, reception } = rig()
+  const { ask, router } = rig()
   const post = (text: string) => {
     const response = ask('post', '/cluster/found', ALLOWED)
     const chunk = new Uint8Array(1)
@@ -127,7 +127,7 @@ it('copies body chunks, and rejects an oversized body', () => {
     ['202 Accepted', 'end'],
     [expect.stringMatching(/^413/), 'end and close'],
   ])
-  expect(reception.counters()['refused.tooLong']).toBe(1)
+  expect(router.counters()['refused.tooLong']).toBe(1)
 })
 
 it('sends an asynchronous response only if the client is still connected', async () => {
@@ -202,7 +202,7 @@ it.each([
 })
 
 it('sends a batch of lines in one write, and disconnects if a message may be lost', () => {
-  const { follow, node, app, reception } = rig()
+  const { follow, node, app, router } = rig()
   const [behind, lost] = [follow('format=lines'), follow('format=lines')]
   for (const client of [behind, lost]) client.send.mockClear().mockReturnValue(0)
   behind.getBufferedAmount.mockReturnValue(11)
@@ -213,11 +213,11 @@ it('sends a batch of lines in one write, and disconnects if a message may be los
   expect([behind.send, behind.subscribe, app.publish, behind.close, lost.close].map(calls)).toEqual([
     1, 0, 0, 0, 1,
   ])
-  expect(reception.counters()['faults']).toBe(1)
+  expect(router.counters()['faults']).toBe(1)
 })
 
 it('contains all errors in callbacks and timers', async () => {
-  const { ask, follow, behavior, metrics, node, feed, app, reception } = rig()
+  const { ask, follow, behavior, metrics, node, feed, app, router } = rig()
   const invalid = () => {
     throw new Error('invalid access')
   }
@@ -243,7 +243,7 @@ it('contains all errors in callbacks and timers', async () => {
   await vi.runAllTimersAsync()
   expect([late, order, writable, beaten].map(({ said }) => said.at(-1))).toEqual(Array(4).fill('close'))
   expect([calls(speaker.close), told.end.mock.lastCall?.[0], feed.size]).toEqual([1, 1011, 0])
-  expect(reception.counters()['faults']).toBe(7)
+  expect(router.counters()['faults']).toBe(7)
 })
 
 describe('an event stream that is blocked', () => {
@@ -251,9 +251,9 @@ describe('an event stream that is blocked', () => {
 
   function blocked() {
     const response = Object.assign(new Response(), { takes: false })
-    const { limits, reception } = desk({ farewellMs: 50 })
+    const { limits, router } = desk({ farewellMs: 50 })
     const subscription = { topic: '', types: undefined, medium: 'eventStream' } as const
-    const subscriber = new UwsStreamSubscriber(subscription, response, { limits, mishaps: reception.mishaps })
+    const subscriber = new UwsStreamSubscriber(subscription, response, { limits, boundary: router.boundary })
     subscriber.begin('{}')
     expect(response.said.splice(0)).toEqual(['data: {}\n\n'])
     return { response, subscriber }

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type DemoContext, WAIT } from '../context.js'
 import type { DemoAgent } from '../demo-agent.js'
-import { must, told } from '../observed.js'
+import { emitted, must } from '../observed.js'
 
 /** Waits until each agent has seen `memberUp` for all agents, then checks their states. */
 export async function form(ctx: DemoContext): Promise<void> {
@@ -22,7 +22,7 @@ export async function form(ctx: DemoContext): Promise<void> {
   report.note(
     `${nodes} agents are listening: ${agents.map((agent) => `${agent.name} pid ${agent.pid}`).join(', ')}`,
   )
-  const upAt = (agent: DemoAgent, other: DemoAgent) => told(agent, ['memberUp'], 0, other.uid)[0]?.at
+  const upAt = (agent: DemoAgent, other: DemoAgent) => emitted(agent, ['memberUp'], 0, other.uid)[0]?.at
   await fleet.until('all are up everywhere', WAIT.formMs, () =>
     agents.every((agent) => agents.every((other) => upAt(agent, other) !== undefined)),
   )

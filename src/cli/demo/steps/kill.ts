@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { wallClockMs } from '../../agent-lines.js'
 import { type DemoContext, WAIT } from '../context.js'
 import type { DemoAgent } from '../demo-agent.js'
-import { must, seenByAll, told } from '../observed.js'
+import { emitted, must, seenByAll } from '../observed.js'
 import { mustRun, round } from './form.js'
 
 /** Allows for clock differences between processes and for timer rounding. */
@@ -103,7 +103,7 @@ export async function rejoin(ctx: DemoContext): Promise<void> {
       `${observer.name} does not see ${former.nodeId} once, at its new address`,
     )
     must(
-      told(observer, ['memberUp'], listeningMs, former.uid).length === 0,
+      emitted(observer, ['memberUp'], listeningMs, former.uid).length === 0,
       `${observer.name} saw the old one come up`,
     )
   }

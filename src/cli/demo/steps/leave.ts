@@ -1,11 +1,11 @@
 /** Steps 6 and 7: a graceful leave causes no quarantine, and a duplicate nodeId is rejected. */
 import { wallClockMs } from '../../agent-lines.js'
 import { type DemoContext, WAIT } from '../context.js'
-import { must, mustNotHaveTold, SUSPICIONS, seenByAll, told } from '../observed.js'
+import { emitted, must, mustNotHaveEmitted, SUSPICIONS, seenByAll } from '../observed.js'
 import { round } from './form.js'
 
 /** What every other node sees of a member that leaves, in this order. */
-const FAREWELL = ['memberLeft', 'memberExited', 'memberRemoved'] as const
+const LEAVE_EVENTS = ['memberLeft', 'memberExited', 'memberRemoved'] as const
 
 /** Sends SIGTERM, or the `leave` command on Windows, where SIGTERM kills the process. */
 export async function leave(ctx: DemoContext): Promise<void> {
@@ -22,10 +22,10 @@ export async function leave(ctx: DemoContext): Promise<void> {
   await fleet.until(`${leaver.name} ends`, WAIT.exitMs, () => !leaver.alive)
   must(leaver.exit === 0, `${leaver.name} ended with ${leaver.exit}, not 0`)
   for (const agent of others) {
-    const order = told(agent, FAREWELL, askedMs, uid).map((line) => line.type)
+    const order = emitted(agent, LEAVE_EVENTS, askedMs, uid).map((line) => line.type)
     must(
-      order.join() === FAREWELL.join(),
-      `${agent.name} saw ${order.join(', ')} instead of ${FAREWELL.join(', ')}`,
+      order.join() === LEAVE_EVENTS.join(),
+      `${agent.name} saw ${order.join(', ')} instead of ${LEAVE_EVENTS.join(', ')}`,
     )
     const [removal] = agent.events('memberRemoved').filter((line) => line.member.uid === uid)
     must(removal?.cause === 'left', `${agent.name} removed it as ${removal?.cause}`)
@@ -33,7 +33,7 @@ export async function leave(ctx: DemoContext): Promise<void> {
     must(!members.some((m) => m.uid === uid), `${agent.name} still has it as a member`)
     must(!quarantined.some((q) => q.uid === uid), `${agent.name} has quarantined it`)
   }
-  mustNotHaveTold(others, ['quarantined', 'memberDowned'], askedMs, 'no node should be quarantined')
+  mustNotHaveEmitted(others, ['quarantined', 'memberDowned'], askedMs, 'no node should be quarantined')
   summary.leaveMs = round(removed.lastMs - askedMs)
   report.passed(`leaving, exiting, removed everywhere after ${summary.leaveMs} ms; not quarantined`, {
     leaveMs: summary.leaveMs,
@@ -52,19 +52,19 @@ export async function duplicate(ctx: DemoContext): Promise<void> {
   const [failure] = copy.lines.filter((line) => line.type === 'failed')
   const code = failure?.type === 'failed' ? failure.code : 'none'
   await fleet.until('a member reports the rejection', WAIT.closeMs, () =>
-    members.some((agent) => told(agent, ['joinRejected'], sinceMs).length > 0),
+    members.some((agent) => emitted(agent, ['joinRejected'], sinceMs).length > 0),
   )
   for (const agent of members) {
     const [rejection] = agent.events('joinRejected').filter((line) => line.at >= sinceMs)
     if (rejection !== undefined) report.note(`${agent.name} refused it: ${rejection.reason}`)
   }
-  mustNotHaveTold(members, SUSPICIONS, sinceMs, 'no member should be suspected')
+  mustNotHaveEmitted(members, SUSPICIONS, sinceMs, 'no member should be suspected')
   let memberDisturbed = false
   for (const agent of members) {
     const namesakes = (await agent.state()).members.filter((m) => m.nodeId === member.nodeId)
     const [only] = namesakes
     memberDisturbed ||= namesakes.length !== 1 || only?.uid !== member.uid || only.status !== 'up'
-    memberDisturbed ||= told(agent, ['memberDowned', 'memberRemoved', 'unreachable'], sinceMs).length > 0
+    memberDisturbed ||= emitted(agent, ['memberDowned', 'memberRemoved', 'unreachable'], sinceMs).length > 0
   }
   summary.duplicate = { code, memberDisturbed }
   must(code === 'ERR_SKEIN_DUPLICATE_NODE_ID', `the copy ended with ${code}: ${copy.stderr.join('; ')}`)

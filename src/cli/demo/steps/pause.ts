@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { wallClockMs } from '../../agent-lines.js'
 import { type DemoContext, WAIT } from '../context.js'
-import { MEMBERSHIP_CHANGES, must, mustNotHaveTold, SUSPICIONS, seenByAll, told } from '../observed.js'
+import { emitted, MEMBERSHIP_CHANGES, must, mustNotHaveEmitted, SUSPICIONS, seenByAll } from '../observed.js'
 import { round } from './form.js'
 
 /** Checks for false positives in a healthy cluster. */
@@ -13,9 +13,9 @@ export async function quiet(ctx: DemoContext): Promise<void> {
   const sinceMs = wallClockMs()
   report.note(`no faults for ${quietMs} ms`)
   await sleep(quietMs)
-  const suspicionEvents = fleet.alive.flatMap((agent) => told(agent, SUSPICIONS, sinceMs)).length
+  const suspicionEvents = fleet.alive.flatMap((agent) => emitted(agent, SUSPICIONS, sinceMs)).length
   summary.quiet = { ms: quietMs, suspicionEvents }
-  mustNotHaveTold(fleet.alive, SUSPICIONS, sinceMs, 'no member should be suspected')
+  mustNotHaveEmitted(fleet.alive, SUSPICIONS, sinceMs, 'no member should be suspected')
   report.passed('no false positives', { quiet: summary.quiet })
 }
 
@@ -26,22 +26,22 @@ export async function pause(ctx: DemoContext): Promise<void> {
   const paused = fleet.named(`n${ctx.nodes - 1}`)
   const others = fleet.others(paused)
   const stoppedMs = wallClockMs()
-  paused.deaf = true
+  paused.isSuspended = true
   paused.signal('SIGSTOP')
   report.note(`SIGSTOP to ${paused.name}, pid ${paused.pid}`)
   const unreachable = await seenByAll(fleet, others, 'unreachable', paused.uid, stoppedMs, WAIT.detectMs)
   await ctx.showTable()
   const resumedMs = wallClockMs()
   paused.signal('SIGCONT')
-  paused.deaf = false
+  paused.isSuspended = false
   summary.pauseDetectMs = round(unreachable.lastMs - stoppedMs)
   report.note(`unreachable everywhere after ${summary.pauseDetectMs} ms; SIGCONT at once`)
   const reachable = await seenByAll(fleet, others, 'reachable', paused.uid, resumedMs, WAIT.healMs)
   summary.pauseHealMs = round(reachable.lastMs - resumedMs)
   // Wait long enough for a strategy that missed the recovery to decide.
   await sleep(stableAfterMs * 1.25)
-  mustNotHaveTold(fleet.alive, MEMBERSHIP_CHANGES, stoppedMs, 'no membership should have changed')
-  const accused = told(paused, ['unreachable'], stoppedMs)
+  mustNotHaveEmitted(fleet.alive, MEMBERSHIP_CHANGES, stoppedMs, 'no membership should have changed')
+  const accused = emitted(paused, ['unreachable'], stoppedMs)
   must(
     accused.length === 0,
     `${paused.name} suspected others after its own pause: ${JSON.stringify(accused[0])}`,

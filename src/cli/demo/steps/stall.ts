@@ -1,7 +1,7 @@
 /** Step 5: a blocked event loop is distinguished from a dead process. */
 import { wallClockMs } from '../../agent-lines.js'
 import { BLOCK_MS, type DemoContext, WAIT } from '../context.js'
-import { MEMBERSHIP_CHANGES, must, mustNotHaveTold, seenByAll, told } from '../observed.js'
+import { emitted, MEMBERSHIP_CHANGES, must, mustNotHaveEmitted, seenByAll } from '../observed.js'
 
 /** The native thread keeps sending heartbeats, which carry the event loop lag. */
 export async function stall(ctx: DemoContext): Promise<void> {
@@ -15,7 +15,7 @@ export async function stall(ctx: DemoContext): Promise<void> {
   const blocked = fleet.named('n2')
   const others = fleet.others(blocked)
   const blockedMs = wallClockMs()
-  blocked.deaf = true
+  blocked.isSuspended = true
   await blocked.request({ cmd: 'block', ms: BLOCK_MS })
   report.note(`${blocked.name} blocks its event loop for ${BLOCK_MS} ms`)
   await seenByAll(fleet, others, 'stalled', blocked.uid, blockedMs, WAIT.detectMs)
@@ -27,10 +27,10 @@ export async function stall(ctx: DemoContext): Promise<void> {
     blockedMs,
     BLOCK_MS + WAIT.healMs,
   )
-  blocked.deaf = false
+  blocked.isSuspended = false
   await blocked.state()
-  const counts = others.map((agent) => told(agent, ['stalled'], blockedMs, blocked.uid).length)
-  const unreachableEvents = others.flatMap((agent) => told(agent, ['unreachable'], blockedMs)).length
+  const counts = others.map((agent) => emitted(agent, ['stalled'], blockedMs, blocked.uid).length)
+  const unreachableEvents = others.flatMap((agent) => emitted(agent, ['unreachable'], blockedMs)).length
   summary.stall = { unreachableEvents, stalledEvents: Math.max(...counts) }
   must(unreachableEvents === 0, `a member was unreachable: ${unreachableEvents} events`)
   must(
@@ -38,7 +38,7 @@ export async function stall(ctx: DemoContext): Promise<void> {
     `stalled was reported ${counts.join(', ')} times by the others, not once each`,
   )
   must(recovered.firstMs - blockedMs >= BLOCK_MS, 'it was reported as recovered while still blocked')
-  mustNotHaveTold(fleet.alive, MEMBERSHIP_CHANGES, blockedMs, 'no membership should have changed')
+  mustNotHaveEmitted(fleet.alive, MEMBERSHIP_CHANGES, blockedMs, 'no membership should have changed')
   report.passed('every other node saw it stall once and recover; it was never unreachable', {
     stall: summary.stall,
   })

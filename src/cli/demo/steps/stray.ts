@@ -8,7 +8,7 @@ import { wallClockMs } from '../../agent-lines.js'
 import { type DemoContext, WAIT } from '../context.js'
 import type { DemoAgent } from '../demo-agent.js'
 import { StepFailure } from '../fleet.js'
-import { MEMBERSHIP_CHANGES, must, mustNotHaveTold, SUSPICIONS, told } from '../observed.js'
+import { emitted, MEMBERSHIP_CHANGES, must, mustNotHaveEmitted, SUSPICIONS } from '../observed.js'
 
 interface Stray {
   readonly what: string
@@ -30,7 +30,7 @@ export async function stray(ctx: DemoContext): Promise<void> {
     const closedMs = await provoke(target.port, one)
     report.note(`${one.what}: closed after ${closedMs} ms`)
   }
-  const rejections = () => told(target, ['connectionRejected'], sinceMs)
+  const rejections = () => emitted(target, ['connectionRejected'], sinceMs)
   await fleet.until('every rejection is reported', WAIT.closeMs, () => rejections().length >= strays.length)
   const counted = difference(badInput(await target.counters()), before)
   const expected = Object.fromEntries(
@@ -41,7 +41,7 @@ export async function stray(ctx: DemoContext): Promise<void> {
     sameCounts(counted, expected),
     `counted ${JSON.stringify(counted)} instead of ${JSON.stringify(expected)}`,
   )
-  mustNotHaveTold(
+  mustNotHaveEmitted(
     fleet.alive,
     [...SUSPICIONS, ...MEMBERSHIP_CHANGES],
     sinceMs,

@@ -3,15 +3,15 @@
 import { element } from '../../../page/element.js'
 import { themeSwitch } from '../../../page/theme.js'
 import { DashboardEventFeed } from './feed/event-feed.js'
-import { Questions } from './feed/poller.js'
+import { Poller } from './feed/poller.js'
 import { Focus } from './focus.js'
 import { DASHBOARD_LIMITS } from './limits.js'
 import { detailsPanel } from './panels/details.js'
 import { downingPanel } from './panels/downing.js'
 import { eventLog } from './panels/event-log.js'
-import { findingsPanel, settledPanel } from './panels/findings-panel.js'
+import { findingsPanel, statusPanel } from './panels/findings-panel.js'
 import { legendPanel } from './panels/legend.js'
-import { type Desk, place, type Show } from './panels/panel.js'
+import { type PageState, place, type Show } from './panels/panel.js'
 import { makeSearch } from './panels/search.js'
 import { linksTable, membersTable } from './panels/tables.js'
 import { tabs } from './panels/tabs.js'
@@ -21,7 +21,7 @@ import { Ring } from './ring/ring.js'
 import { ClusterView } from './view/cluster-view.js'
 
 /** Frequent events that do not change the explanation, and so trigger no poll. */
-const TALK = new Set([
+const FREQUENT_EVENTS = new Set([
   'broadcast',
   'broadcastsMissed',
   'metadataChanged',
@@ -30,7 +30,7 @@ const TALK = new Set([
   'gated',
 ])
 
-const desk: Desk = {
+const page: PageState = {
   view: new ClusterView(),
   focus: new Focus(),
   peers: [],
@@ -39,13 +39,13 @@ const desk: Desk = {
   fault: undefined,
   heardAtMs: Date.now(),
 }
-const { view, focus } = desk
+const { view, focus } = page
 
 place('theme').append(themeSwitch())
-makeSearch(desk)
+makeSearch(page)
 const ring = new Ring(place('ring'), view, focus)
-const log = eventLog(desk)
-const [members, links, downing] = [membersTable(desk), linksTable(desk), downingPanel()]
+const log = eventLog(page)
+const [members, links, downing] = [membersTable(page), linksTable(page), downingPanel()]
 const units = unitsPanel()
 const inTabs = [
   { name: 'Events', content: log.element, show: log.show },
@@ -56,19 +56,19 @@ const inTabs = [
 ]
 const shownTab = tabs(place('tabs'), inTabs, show)
 
-const questions = new Questions({
+const poller = new Poller({
   explanation: (explanation) => {
     view.explain(explanation, heard())
     ring.update()
   },
   peers: (peers) => {
-    desk.peers = peers
+    page.peers = peers
   },
   decisions: (decisions) => {
-    desk.decisions = decisions
+    page.decisions = decisions
   },
   fault: (why) => {
-    desk.fault = why
+    page.fault = why
   },
 })
 
@@ -77,12 +77,12 @@ const feed = new DashboardEventFeed({
     const atMs = heard()
     view.apply(item, atMs)
     log.note(item, atMs)
-    if (TALK.has(item.type)) return
+    if (FREQUENT_EVENTS.has(item.type)) return
     ring.update()
-    questions.soon()
+    poller.soon()
   },
   state: (state) => {
-    desk.feed = state
+    page.feed = state
   },
 })
 
@@ -90,26 +90,26 @@ const panels: readonly Show[] = [
   originPanel(),
   connectionPanel(() => feed.connect()),
   headlinePanel(),
-  detailsPanel(desk),
-  findingsPanel(desk),
-  settledPanel(),
-  legendPanel(desk),
+  detailsPanel(page),
+  findingsPanel(page),
+  statusPanel(),
+  legendPanel(page),
   // Update only the visible tab, because layout is expensive.
   (all, nowMs) => inTabs[shownTab()]!.show(all, nowMs),
 ]
 
 function heard(): number {
-  desk.heardAtMs = Date.now()
-  return desk.heardAtMs
+  page.heardAtMs = Date.now()
+  return page.heardAtMs
 }
 
 function show(): void {
   if (document.hidden) return
   const nowMs = Date.now()
-  for (const panel of panels) panel(desk, nowMs)
+  for (const panel of panels) panel(page, nowMs)
 }
 
-questions.soon()
+poller.soon()
 setInterval(show, DASHBOARD_LIMITS.textEveryMs)
 document.addEventListener('visibilitychange', show)
 focus.onChange(show)

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import type { Writable } from 'node:stream'
 import * as ws from 'ws'
 import type { Audience, Medium, Subscriber } from '../event-feed.js'
-import { asLines, asStream, endOfStream, SIGN_OF_LIFE } from '../event-stream-text.js'
+import { asLines, asStream, endOfStream, KEEP_ALIVE } from '../event-stream-text.js'
 import type { Subscription } from '../exchange.js'
 import type { ManagementLimits } from '../limits.js'
 
@@ -26,16 +26,16 @@ function writeToAll({ subscribers }: Audience, bytes: Buffer): void {
 }
 
 const webSockets: Medium = {
-  tell: (audience, texts) =>
+  broadcast: (audience, texts) =>
     writeToAll(audience, Buffer.concat(texts.flatMap((text) => Sender.frame(Buffer.from(text), TEXT)))),
 }
 
 const webSocketLines: Medium = {
-  tell: (audience, texts) => webSockets.tell(audience, [asLines(texts)]),
+  broadcast: (audience, texts) => webSockets.broadcast(audience, [asLines(texts)]),
 }
 
 const eventStreams: Medium = {
-  tell: (audience, texts) => writeToAll(audience, Buffer.from(texts.map(asStream).join(''))),
+  broadcast: (audience, texts) => writeToAll(audience, Buffer.from(texts.map(asStream).join(''))),
 }
 
 /** Destroys the connection after a delay, because a client that does not read would keep it open forever. */
@@ -114,7 +114,7 @@ export class StreamSubscriber implements Written {
   }
 
   beat(): void {
-    this.#response.write(SIGN_OF_LIFE)
+    this.#response.write(KEEP_ALIVE)
   }
 
   end(code: number, reason: string): void {

@@ -55,15 +55,15 @@ class ManagementMessage extends IncomingMessage {
 
 export class HttpHost implements Host {
   readonly name = 'http'
-  readonly #reception: RequestRouter
+  readonly #router: RequestRouter
   readonly #limits: ManagementLimits
   readonly #server: Server
   readonly #webSockets: WebSocketServer
   /** Sockets that the HTTP server does not track: upgraded ones, and those in a TLS handshake. */
   readonly #uncounted = new Set<Socket>()
 
-  private constructor(reception: RequestRouter, limits: ManagementLimits, tls: TlsOptions | undefined) {
-    this.#reception = reception
+  private constructor(router: RequestRouter, limits: ManagementLimits, tls: TlsOptions | undefined) {
+    this.#router = router
     this.#limits = limits
     const options = {
       IncomingMessage: ManagementMessage,
@@ -86,7 +86,7 @@ export class HttpHost implements Host {
       perMessageDeflate: false,
       maxPayload: limits.headerBytesMax,
     })
-    this.#server.on('drop', () => reception.told(tooManyConnections(limits)))
+    this.#server.on('drop', () => router.countRefusal(tooManyConnections(limits)))
     this.#server.on('upgrade', (message, socket, head) =>
       this.#contain(socket as Socket, () => this.#upgrade(message, socket as Socket, head)),
     )
@@ -97,38 +97,38 @@ export class HttpHost implements Host {
 
   #secureServer(options: ServerOptions, tls: TlsOptions): Server {
     const handshakeTimeout = this.#limits.headersTimeoutMs
-    const server = createSecureServer({ ...options, ...shown(tls), handshakeTimeout })
+    const server = createSecureServer({ ...options, ...secureOptions(tls), handshakeTimeout })
     server.on('connection', (socket: Socket) => {
       this.#uncounted.add(socket)
       socket.on('close', () => this.#uncounted.delete(socket))
     })
     // Run before Node's listener, which would write an HTTP response to a failed TLS connection.
     server.prependListener('tlsClientError', ({ code }: NodeJS.ErrnoException, socket) => {
-      if (code !== 'ECONNRESET') this.#reception.told(unreadable(code, this.#limits))
+      if (code !== 'ECONNRESET') this.#router.countRefusal(unreadable(code, this.#limits))
       socket.destroy()
     })
     return server
   }
 
   setTls(tls: TlsOptions): void {
-    if (this.#server instanceof SecureServer) this.#server.setSecureContext(shown(tls))
+    if (this.#server instanceof SecureServer) this.#server.setSecureContext(secureOptions(tls))
   }
 
   /** Rejects when the address cannot be bound. */
   static async open(
     { host, port }: Address,
-    reception: RequestRouter,
+    router: RequestRouter,
     limits: ManagementLimits,
     tls?: TlsOptions,
   ): Promise<HttpHost> {
-    const opened = new HttpHost(reception, limits, tls)
+    const opened = new HttpHost(router, limits, tls)
     const server = opened.#server
     // Without `exclusive`, workers of `node:cluster` or pm2 would share the port, and requests would reach
     // any node.
     server.listen({ host, port, exclusive: true })
     await once(server, 'listening')
     // A failed accept, for example without free file descriptors, must not crash the process.
-    server.on('error', () => reception.told(tooManyConnections(limits)))
+    server.on('error', () => router.countRefusal(tooManyConnections(limits)))
     // The management server alone must not keep the process alive.
     server.unref()
     return opened
@@ -151,15 +151,15 @@ export class HttpHost implements Host {
   }
 
   #contain(socket: Socket, run: () => void): void {
-    this.#reception.mishaps.contain(run, () => socket.destroy())
+    this.#router.boundary.contain(run, () => socket.destroy())
   }
 
   #serve(message: IncomingMessage, response: ServerResponse): void {
-    const outcome = this.#reception.take(requestOf(message))
+    const outcome = this.#router.take(requestOf(message))
     if ('body' in outcome) this.#read(message, response, outcome.body)
     else if ('reply' in outcome) void this.#answer(message, response, outcome.reply)
     else if (outcome.subscribe.medium === 'eventStream') this.#stream(response, outcome.subscribe)
-    else void this.#answer(message, response, this.#reception.told(NO_HANDSHAKE))
+    else void this.#answer(message, response, this.#router.countRefusal(NO_HANDSHAKE))
   }
 
   async #answer(
@@ -182,7 +182,7 @@ export class HttpHost implements Host {
     try {
       return await coming
     } catch (error) {
-      return this.#reception.fault(error)
+      return this.#router.fault(error)
     }
   }
 
@@ -194,7 +194,7 @@ export class HttpHost implements Host {
       bytes += chunk.length
       if (bytes <= bodyBytesMax) chunks.push(chunk)
       else if (!response.headersSent) {
-        void this.#answer(message, response, this.#reception.told(bodyTooLong(this.#limits)))
+        void this.#answer(message, response, this.#router.countRefusal(bodyTooLong(this.#limits)))
       }
     })
     message.on('end', () => {
@@ -211,15 +211,15 @@ export class HttpHost implements Host {
     response.writeHead(200, STREAM_HEADERS)
     response.socket?.setTimeout(0)
     const subscriber = new StreamSubscriber(subscription, response, this.#limits.farewellMs)
-    response.on('close', () => this.#reception.dismiss(subscriber))
-    this.#reception.admit(subscriber)
+    response.on('close', () => this.#router.dismiss(subscriber))
+    this.#router.admit(subscriber)
   }
 
   #upgrade(message: IncomingMessage, socket: Socket, head: Buffer): void {
     this.#uncounted.add(socket)
     socket.on('close', () => this.#uncounted.delete(socket))
     socket.on('error', () => socket.destroy())
-    const outcome = this.#reception.take(requestOf(message))
+    const outcome = this.#router.take(requestOf(message))
     if ('subscribe' in outcome) return this.#follow(message, socket, head, outcome.subscribe)
     // Refuse the upgrade with an ordinary HTTP response.
     const response = new ServerResponse(message)
@@ -232,11 +232,11 @@ export class HttpHost implements Host {
   #follow(message: IncomingMessage, socket: Socket, head: Buffer, subscription: Subscription): void {
     this.#webSockets.handleUpgrade(message, socket, head, (client) => {
       const subscriber = new WebSocketSubscriber(subscription, client, socket, this.#limits)
-      client.on('close', () => this.#reception.dismiss(subscriber))
+      client.on('close', () => this.#router.dismiss(subscriber))
       // After an invalid frame, `ws` closes the connection itself.
       client.on('error', () => {})
       client.on('message', () => client.close(ENDED.policy, 'this WebSocket does not accept messages'))
-      this.#reception.admit(subscriber)
+      this.#router.admit(subscriber)
     })
   }
 
@@ -246,7 +246,7 @@ export class HttpHost implements Host {
       socket.destroy()
       return
     }
-    const { status, headers, body } = this.#reception.told(unreadable(code, this.#limits))
+    const { status, headers, body } = this.#router.countRefusal(unreadable(code, this.#limits))
     const lines = Object.entries({
       ...headers,
       'content-length': Buffer.byteLength(body),
@@ -259,7 +259,7 @@ export class HttpHost implements Host {
 }
 
 /** Uses the same minimum TLS version as uWebSockets.js. */
-function shown({ cert, key }: TlsOptions) {
+function secureOptions({ cert, key }: TlsOptions) {
   return { cert, key, minVersion: 'TLSv1.2' } as const
 }
 

@@ -19,7 +19,7 @@ const IN_A_WORKER =
 /** Rejects with `ERR_SKEIN_MANAGEMENT`. */
 export async function openHost(
   { host, listen, logger, tls }: ResolvedManagementOptions & { readonly tls: TlsOptions | undefined },
-  reception: RequestRouter,
+  router: RequestRouter,
   limits: ManagementLimits,
 ): Promise<Host> {
   let made: { readonly uws: Uws; readonly app: UwsApp } | undefined
@@ -37,8 +37,8 @@ export async function openHost(
     logger.info({ reason }, 'management: using node:http because uWebSockets.js cannot be used')
   }
   try {
-    if (made === undefined) return await HttpHost.open(listen, reception, limits, tls)
-    return new (tls === undefined ? UwsHost : SecureUwsHost)(made.uws, listen, reception, limits, made.app)
+    if (made === undefined) return await HttpHost.open(listen, router, limits, tls)
+    return new (tls === undefined ? UwsHost : SecureUwsHost)(made.uws, listen, router, limits, made.app)
   } catch (error) {
     const why = `the management server cannot listen on ${formatAddress(listen)}: ${(error as Error).message}`
     throw failure(why, cluster.isWorker ? IN_A_WORKER : 'choose another address', error)

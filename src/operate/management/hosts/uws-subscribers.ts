@@ -1,8 +1,8 @@
 /** Event subscribers on uWebSockets.js. */
 
-import type { Mishaps } from '../error-boundary.js'
+import type { ErrorBoundary } from '../error-boundary.js'
 import type { Medium, Subscriber } from '../event-feed.js'
-import { asLines, asStream, endOfStream, SIGN_OF_LIFE } from '../event-stream-text.js'
+import { asLines, asStream, endOfStream, KEEP_ALIVE } from '../event-stream-text.js'
 import type { Subscription } from '../exchange.js'
 import type { ManagementLimits } from '../limits.js'
 import { CORK_BYTES, type UwsApp, type UwsResponse, type UwsWebSocket } from './uws-api.js'
@@ -10,7 +10,7 @@ import { CORK_BYTES, type UwsApp, type UwsResponse, type UwsWebSocket } from './
 /** What all subscribers of one host have in common. */
 export interface UwsSetting {
   readonly limits: ManagementLimits
-  readonly mishaps: Mishaps
+  readonly boundary: ErrorBoundary
 }
 
 /** The prefix keeps the topic non-empty when there is no filter. */
@@ -22,7 +22,7 @@ const topicOf = ({ topic }: Subscription): string => `events ${topic}`
  */
 export function webSocketsOf(app: UwsApp): Medium {
   return {
-    tell({ subscription }, texts) {
+    broadcast({ subscription }, texts) {
       const topic = topicOf(subscription)
       for (const text of texts) app.publish(topic, text)
     },
@@ -31,7 +31,7 @@ export function webSocketsOf(app: UwsApp): Medium {
 
 /** Sends directly, because large messages avoid a copy only on a WebSocket without topic subscriptions. */
 export const webSocketLines: Medium = {
-  tell({ subscribers }, texts) {
+  broadcast({ subscribers }, texts) {
     const bytes = Buffer.from(asLines(texts))
     for (const subscriber of subscribers as ReadonlySet<UwsWebSocketSubscriber>) subscriber.send(bytes)
   },
@@ -66,7 +66,7 @@ export class UwsWebSocketSubscriber implements Subscriber {
     // Before September 2023, uWebSockets.js buffered only the header of a large message if the socket was
     // full, which corrupts the stream.
     if (this.backlogBytes() > FRAME_HEADER_BYTES_MAX) return
-    this.#setting.mishaps.note(new Error('uWebSockets.js may have lost a message to a slow client'))
+    this.#setting.boundary.note(new Error('uWebSockets.js may have lost a message to a slow client'))
     this.#client.close()
   }
 
@@ -80,8 +80,8 @@ export class UwsWebSocketSubscriber implements Subscriber {
   /** Drains the backlog first, with a timeout, because a connection cannot be force-closed after `end`. */
   end(code: number, reason: string): void {
     if (!this.#isOpen || this.#farewell !== undefined) return
-    const { limits, mishaps } = this.#setting
-    const timer = setTimeout(() => mishaps.contain(() => this.#client.close()), limits.farewellMs).unref()
+    const { limits, boundary } = this.#setting
+    const timer = setTimeout(() => boundary.contain(() => this.#client.close()), limits.farewellMs).unref()
     this.#farewell = { code, reason, timer }
     this.#client.ping()
     if (this.medium !== webSocketLines) this.#client.unsubscribe(topicOf(this.subscription))
@@ -101,13 +101,13 @@ export class UwsWebSocketSubscriber implements Subscriber {
 }
 
 const eventStreams: Medium = {
-  tell({ subscribers }, texts) {
+  broadcast({ subscribers }, texts) {
     const bytes = Buffer.from(texts.map(asStream).join(''))
     for (const subscriber of subscribers as ReadonlySet<UwsStreamSubscriber>) subscriber.write(bytes)
   },
 }
 
-const COMMENT = Buffer.from(SIGN_OF_LIFE)
+const COMMENT = Buffer.from(KEEP_ALIVE)
 
 /**
  * Buffers the backlog itself, because uWebSockets.js does not report it for a response.
@@ -124,7 +124,7 @@ export class UwsStreamSubscriber implements Subscriber {
   #isBlocked = false
   #waiting: Uint8Array[] = []
   #waitingBytes = 0
-  #lastWord: string | undefined
+  #finalEvent: string | undefined
   #comment: NodeJS.Timeout | undefined
 
   constructor(subscription: Subscription, response: UwsResponse, setting: UwsSetting) {
@@ -132,7 +132,7 @@ export class UwsStreamSubscriber implements Subscriber {
     this.subscription = subscription
     this.#response = response
     response.onWritable(() => {
-      this.#contain(() => this.#goOn())
+      this.#contain(() => this.#resume())
       return true
     })
   }
@@ -148,7 +148,7 @@ export class UwsStreamSubscriber implements Subscriber {
       this.#waitingBytes += bytes.length
       return
     }
-    this.#hand(bytes)
+    this.#writeCorked(bytes)
     const waitMs = 2 * this.#setting.limits.tellIntervalMs
     this.#comment ??= setTimeout(() => this.#contain(() => this.beat()), waitMs).unref()
     this.#comment.refresh()
@@ -159,15 +159,15 @@ export class UwsStreamSubscriber implements Subscriber {
   }
 
   beat(): void {
-    if (this.#isOpen && !this.#isBlocked) this.#hand(COMMENT)
+    if (this.#isOpen && !this.#isBlocked) this.#writeCorked(COMMENT)
   }
 
   end(code: number, reason: string): void {
-    const lastWord = endOfStream(code, reason)
-    if (!this.#isBlocked) return this.#finish(lastWord)
-    this.#lastWord = lastWord
-    const { limits, mishaps } = this.#setting
-    setTimeout(() => mishaps.contain(() => this.#close()), limits.farewellMs).unref()
+    const finalEvent = endOfStream(code, reason)
+    if (!this.#isBlocked) return this.#finish(finalEvent)
+    this.#finalEvent = finalEvent
+    const { limits, boundary } = this.#setting
+    setTimeout(() => boundary.contain(() => this.#close()), limits.farewellMs).unref()
   }
 
   closed(): void {
@@ -176,33 +176,33 @@ export class UwsStreamSubscriber implements Subscriber {
   }
 
   /** With a writable callback, uWebSockets.js flushes its buffer only during a write. */
-  #goOn(): void {
+  #resume(): void {
     if (!this.#isOpen) return
-    this.#hand(COMMENT)
+    this.#writeCorked(COMMENT)
     // Keep the backlog here, where it is counted, until earlier data has been sent.
     if (this.#isBlocked) return
     const waiting = Buffer.concat(this.#waiting)
     this.#waiting = []
     this.#waitingBytes = 0
     if (waiting.length > 0) this.write(waiting)
-    if (this.#lastWord !== undefined) this.#finish(this.#lastWord)
+    if (this.#finalEvent !== undefined) this.#finish(this.#finalEvent)
   }
 
-  #hand(bytes: Uint8Array): void {
+  #writeCorked(bytes: Uint8Array): void {
     this.#response.cork(() => {
       this.#isBlocked = !this.#response.write(bytes)
     })
   }
 
-  #finish(lastWord: string): void {
+  #finish(finalEvent: string): void {
     if (!this.#isOpen) return
     this.closed()
     // With `closeConnection`, uWebSockets.js would write the Connection header into the body.
-    this.#response.cork(() => this.#response.end(lastWord))
+    this.#response.cork(() => this.#response.end(finalEvent))
   }
 
   #contain(run: () => void): void {
-    this.#setting.mishaps.contain(run, () => this.#close())
+    this.#setting.boundary.contain(run, () => this.#close())
   }
 
   #close(): void {

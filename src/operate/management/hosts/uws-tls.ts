@@ -44,12 +44,12 @@ export class SecureUwsHost implements Host {
   readonly #former = new Set<UwsHost>()
 
   /** Throws when the address cannot be bound. */
-  constructor(uws: Uws, listen: Address, reception: RequestRouter, limits: ManagementLimits, app: UwsApp) {
+  constructor(uws: Uws, listen: Address, router: RequestRouter, limits: ManagementLimits, app: UwsApp) {
     this.#uws = uws
-    this.#current = new UwsHost(uws, listen, reception, limits, app)
+    this.#current = new UwsHost(uws, listen, router, limits, app)
     const { port } = this.#current
     this.port = port
-    this.#hostOn = (next) => new UwsHost(uws, { ...listen, port }, reception, limits, next)
+    this.#hostOn = (next) => new UwsHost(uws, { ...listen, port }, router, limits, next)
     if (listen.port !== 0) return
     // Rebind to the chosen port. uWebSockets.js sets SO_REUSEADDR only for an explicit port, and rotation
     // needs it.

@@ -45,13 +45,13 @@ export class UwsHost implements Host {
   #address: Address
   readonly #uws: Uws
   readonly #app: UwsApp
-  readonly #reception: RequestRouter
+  readonly #router: RequestRouter
   readonly #limits: ManagementLimits
   readonly #setting: UwsSetting
   readonly #webSockets: Medium
   #listening: unknown
   /** When a WebSocket last closed. Its client may still be reading. */
-  #toldLastAtMs = Number.NEGATIVE_INFINITY
+  #lastClosedAtMs = Number.NEGATIVE_INFINITY
   /** The number of open WebSockets. */
   #following = 0
   /** The number of open event streams. */
@@ -59,19 +59,13 @@ export class UwsHost implements Host {
   #closing: Promise<void> | undefined
 
   /** Throws when the address cannot be bound; uWebSockets.js does not say why. */
-  constructor(
-    uws: Uws,
-    address: Address,
-    reception: RequestRouter,
-    limits: ManagementLimits,
-    app = uws.App(),
-  ) {
+  constructor(uws: Uws, address: Address, router: RequestRouter, limits: ManagementLimits, app = uws.App()) {
     this.#uws = uws
-    this.#reception = reception
+    this.#router = router
     this.#limits = limits
     this.#app = app
     this.#address = address
-    this.#setting = { limits, mishaps: reception.mishaps }
+    this.#setting = { limits, boundary: router.boundary }
     this.#webSockets = webSocketsOf(this.#app)
     this.#app
       .ws('/events', this.#behavior())
@@ -111,17 +105,17 @@ export class UwsHost implements Host {
 
   async #close(): Promise<void> {
     this.stopListening()
-    const toldMs = this.#following > 0 ? performance.now() : this.#toldLastAtMs
-    const waitMs = toldMs + this.#limits.lingerMs - performance.now()
+    const closedAtMs = this.#following > 0 ? performance.now() : this.#lastClosedAtMs
+    const waitMs = closedAtMs + this.#limits.lingerMs - performance.now()
     if (waitMs > 0) await new Promise((over) => setTimeout(over, waitMs))
     this.#app.close()
   }
 
   #behavior(): UwsWebSocketBehavior {
     const { headerBytesMax, heartbeatMs, unansweredPingsMax } = this.#limits
-    const { mishaps } = this.#reception
+    const { boundary } = this.#router
     const contained = (run: (client: UwsWebSocket) => void) => (client: UwsWebSocket) =>
-      mishaps.contain(
+      boundary.contain(
         () => run(client),
         () => client.close(),
       )
@@ -136,7 +130,7 @@ export class UwsHost implements Host {
       open: contained((client) => this.#opened(client)),
       message: contained((client) => client.end(ENDED.policy, 'this WebSocket does not accept messages')),
       drain: contained((client) => (client.getUserData() as Following).subscriber?.drained()),
-      close: (client) => mishaps.contain(() => this.#closed(client)),
+      close: (client) => boundary.contain(() => this.#closed(client)),
     }
   }
 
@@ -146,22 +140,22 @@ export class UwsHost implements Host {
   }
 
   #contain(answer: Answer, run: () => void): void {
-    this.#reception.mishaps.contain(run, () => answer.breakOff())
+    this.#router.boundary.contain(run, () => answer.breakOff())
   }
 
   #serve(answer: Answer, given: UwsRequest): void {
     const request = requestOf(answer.response, given)
     answer.withBody = request.method !== 'HEAD'
-    const outcome = this.#reception.take(request)
+    const outcome = this.#router.take(request)
     if ('body' in outcome) this.#read(answer, outcome.body)
     else if ('reply' in outcome) this.#settle(answer, outcome.reply)
     else if (outcome.subscribe.medium === 'eventStream') this.#stream(answer, outcome.subscribe)
-    else answer.give(this.#reception.told(NO_HANDSHAKE))
+    else answer.give(this.#router.countRefusal(NO_HANDSHAKE))
   }
 
   /** uWebSockets.js treats every request with a Sec-WebSocket-Key header as a handshake. */
   #upgrade(answer: Answer, given: UwsRequest, context: unknown): void {
-    const outcome = this.#reception.take(requestOf(answer.response, given))
+    const outcome = this.#router.take(requestOf(answer.response, given))
     if ('reply' in outcome) return this.#settle(answer, outcome.reply)
     if (!('subscribe' in outcome)) return answer.give(NO_HANDSHAKE)
     if (outcome.subscribe.medium === 'eventStream') return this.#stream(answer, outcome.subscribe)
@@ -178,22 +172,22 @@ export class UwsHost implements Host {
     const { subscription } = following
     const medium = subscription.medium === 'webSocketLines' ? webSocketLines : this.#webSockets
     following.subscriber = new UwsWebSocketSubscriber(subscription, medium, client, this.#setting)
-    this.#reception.admit(following.subscriber)
+    this.#router.admit(following.subscriber)
   }
 
   #closed(client: UwsWebSocket): void {
     const { subscriber } = client.getUserData() as Following
-    this.#toldLastAtMs = performance.now()
+    this.#lastClosedAtMs = performance.now()
     this.#following -= 1
     if (subscriber === undefined) return
     subscriber.closed()
-    this.#reception.dismiss(subscriber)
+    this.#router.dismiss(subscriber)
   }
 
   #settle(answer: Answer, coming: Reply | Promise<Reply>): void {
     if (!(coming instanceof Promise)) return answer.give(coming)
     void coming
-      .catch((error: unknown) => this.#reception.fault(error))
+      .catch((error: unknown) => this.#router.fault(error))
       .then((reply) => this.#contain(answer, () => answer.give(reply)))
   }
 
@@ -204,7 +198,7 @@ export class UwsHost implements Host {
       bytes += chunk.byteLength
       if (!answer.isWanted) return
       if (bytes > this.#limits.bodyBytesMax)
-        return answer.give(this.#reception.told(bodyTooLong(this.#limits)), true)
+        return answer.give(this.#router.countRefusal(bodyTooLong(this.#limits)), true)
       // Copy the chunk, which is detached after this callback.
       chunks.push(Buffer.from(new Uint8Array(chunk)))
       if (isLast) answer.give(wanted.take(Buffer.concat(chunks).toString()))
@@ -221,9 +215,9 @@ export class UwsHost implements Host {
     answer.onAborted = () => {
       this.#streams -= 1
       subscriber.closed()
-      this.#reception.dismiss(subscriber)
+      this.#router.dismiss(subscriber)
     }
-    this.#reception.admit(subscriber)
+    this.#router.admit(subscriber)
   }
 }
 

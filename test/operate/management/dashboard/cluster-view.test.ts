@@ -60,13 +60,13 @@ describe('the view of the page', () => {
       return headline(view, sim.nowMs)
     }
     sim.runFor(5000)
-    expect(look()).toMatchObject({ gravity: 'calm', text: 'All 5 members up, converged' })
+    expect(look()).toMatchObject({ severity: 'calm', text: 'All 5 members up, converged' })
     expect(findings(view)).toEqual([])
     sim.crash(dead)
     sim.runUntil(() => watcher.state.unreachable.length > 0, 10_000, 'the crash is noticed')
     sim.runFor(2000)
     expect(look().text).toMatch(/^1 of 5 unreachable for [23] s: n4; keepMajority decides in [34] s$/)
-    expect(findings(view).map(({ about, gravity }) => `${about} ${gravity}`)).toEqual([
+    expect(findings(view).map(({ about, severity }) => `${about} ${severity}`)).toEqual([
       'Downing alarm',
       'n4 alarm',
       'Convergence warning',
@@ -84,13 +84,13 @@ describe('the view of the page', () => {
     for (const _ of [1, 2]) view.apply({ type: 'otherCluster', ...met }, 0)
     expect(view.otherClusters).toHaveLength(1)
     expect(headline(view, 0)).toMatchObject({
-      gravity: 'alarm',
+      severity: 'alarm',
       text: expect.stringMatching(/another cluster.*n9: they differ/),
     })
     const next = aMember(3).uid
     view.apply({ type: 'rejoining', reason: 'downed', detail: '', uid: next, delayMs: 0 }, 0)
     expect([view.members, view.otherClusters, view.self]).toEqual([[], [], next])
-    expect(headline(view, 0)).toMatchObject({ gravity: 'warning', text: expect.stringMatching(/downed/) })
+    expect(headline(view, 0)).toMatchObject({ severity: 'warning', text: expect.stringMatching(/downed/) })
     view.apply({ type: 'memberUp', member: aMember(3) }, 0)
     expect(headline(view, 0).text).toBe('The only member is up, converged')
   })
@@ -103,8 +103,8 @@ describe('the view of the page', () => {
       const view = new ClusterView()
       view.apply({ type: 'snapshot', state: node.state }, 0)
       view.explain({ ...facts, ...more, detection: undefined as never }, 0)
-      const { gravity, text } = headline(view, 0)
-      return [`${gravity} ${text}`, ...findings(view).map(({ about, why }) => `${about} ${why}`)]
+      const { severity, text } = headline(view, 0)
+      return [`${severity} ${text}`, ...findings(view).map(({ about, why }) => `${about} ${why}`)]
     }
     expect(look({ shortages: [{ resource: 'disk', isExhausted: true, why: 'w' }] })).toEqual([
       'alarm This node has run out of disk space',

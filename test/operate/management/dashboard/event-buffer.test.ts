@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { DASHBOARD_LIMITS } from '../../../../src/operate/management/dashboard/limits.js'
-import { KeptEvents } from '../../../../src/operate/management/dashboard/view/event-buffer.js'
+import { EventBuffer } from '../../../../src/operate/management/dashboard/view/event-buffer.js'
 
 const { eventsMax, eventNodesMax } = DASHBOARD_LIMITS
 
 function keep(count: number, nodesEach: number) {
-  const kept = new KeptEvents<{ readonly number: number; readonly nodes: ReadonlySet<number> }>()
+  const kept = new EventBuffer<{ readonly number: number; readonly nodes: ReadonlySet<number> }>()
   const nodes = new Set(Array.from({ length: nodesEach }, (_, i) => i))
   for (let number = 1; number <= count; number++) kept.add({ number, nodes })
   return kept.all.map(({ number }) => number)

@@ -1,7 +1,7 @@
 /** Builds the URLs of the management API. */
 
 /** Relative, since a proxy may serve the page below a path. */
-export function placeOf(path: string): URL {
+export function apiUrl(path: string): URL {
   const url = new URL(path, document.baseURI)
   // `fetch` rejects URLs with credentials. The browser sends the page's credentials anyway.
   url.username = ''

@@ -1,7 +1,7 @@
 /** Streams the node's events over a WebSocket, and falls back to server-sent events. */
 import type { StreamItem } from '../../../../cluster/events/events.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
-import { placeOf } from './api-url.js'
+import { apiUrl } from './api-url.js'
 import { retryDelayMs } from './backoff.js'
 
 export type FeedItem = StreamItem & { readonly at?: number }
@@ -40,7 +40,7 @@ export class DashboardEventFeed {
   }
 
   #openSocket(): void {
-    const url = placeOf('events?format=lines')
+    const url = apiUrl('events?format=lines')
     url.protocol = url.protocol === 'https:' ? 'wss:' : 'ws:'
     const socket = new WebSocket(url)
     let heard = false
@@ -62,7 +62,7 @@ export class DashboardEventFeed {
   }
 
   #openStream(): void {
-    const source = new EventSource(placeOf('events'))
+    const source = new EventSource(apiUrl('events'))
     let heard = false
     this.#drop = () => source.close()
     source.onmessage = ({ data }) => {

@@ -5,10 +5,10 @@ import type { ClusterExplanation } from '../../../../cluster/diagnostics/explana
 import type { WhatIf } from '../../../../core/downing/decide-all.js'
 import type { PeerStatus } from '../../../../transport/transport.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
-import { placeOf } from './api-url.js'
+import { apiUrl } from './api-url.js'
 import { askDelayMs } from './backoff.js'
 
-export interface Answers {
+export interface PollListener {
   explanation(explanation: ClusterExplanation): void
   peers(peers: readonly PeerStatus[]): void
   decisions(decisions: readonly WhatIf[]): void
@@ -16,8 +16,8 @@ export interface Answers {
   fault(why: string | undefined): void
 }
 
-export class Questions {
-  readonly #answers: Answers
+export class Poller {
+  readonly #answers: PollListener
   #timer: ReturnType<typeof setTimeout> | undefined
   #dueMs = Number.POSITIVE_INFINITY
   #asking = false
@@ -27,7 +27,7 @@ export class Questions {
   /** The number of undecided members at the last poll. Decisions are not refetched while it stays 0. */
   #undecided: number | undefined
 
-  constructor(answers: Answers) {
+  constructor(answers: PollListener) {
     this.#answers = answers
     document.addEventListener('visibilitychange', () => {
       if (document.hidden) this.#cancel()
@@ -80,7 +80,7 @@ export class Questions {
 }
 
 /** Sends a change to the node. Rejects with a message for display. */
-export async function order(path: string, token: string, body: object): Promise<void> {
+export async function post(path: string, token: string, body: object): Promise<void> {
   // `fetch` would report such a header as a network error.
   if (/[^\x20-\x7e]/.test(token))
     throw new Error('a token must contain only ASCII characters; nothing changed')
@@ -92,7 +92,7 @@ export async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
   let response: Response
   try {
     const signal = AbortSignal.timeout(DASHBOARD_LIMITS.answerTimeoutMs)
-    response = await fetch(placeOf(path), { ...init, signal })
+    response = await fetch(apiUrl(path), { ...init, signal })
   } catch {
     throw new Error('the node does not answer')
   }

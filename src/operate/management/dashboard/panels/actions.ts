@@ -2,20 +2,20 @@
 import { nodeText } from '../../../../cluster/text/events.js'
 import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
-import { order } from '../feed/poller.js'
+import { post } from '../feed/poller.js'
 
-interface Order {
+interface Action {
   readonly path: string
   readonly name: string
   readonly consequence: string
 }
 
-const LEAVE: Order = {
+const LEAVE: Action = {
   path: 'cluster/leave',
   name: 'Remove gracefully',
   consequence: 'It hands over its work and leaves the cluster. It is not quarantined.',
 }
-const DOWN: Order = {
+const DOWN: Action = {
   path: 'cluster/down',
   name: 'Down',
   consequence:
@@ -25,7 +25,7 @@ const DOWN: Order = {
 /** Held only in memory. */
 let token = ''
 
-export function orderButtons(memberNow: () => Member | undefined): HTMLElement {
+export function actionButtons(memberNow: () => Member | undefined): HTMLElement {
   const buttons = [LEAVE, DOWN].map((what) => {
     const button = element('button', { type: 'button' }, `${what.name} …`)
     button.addEventListener('click', () => {
@@ -38,7 +38,7 @@ export function orderButtons(memberNow: () => Member | undefined): HTMLElement {
 }
 
 function confirm(
-  { path, name, consequence }: Order,
+  { path, name, consequence }: Action,
   { uid, nodeId, address, status, reachability }: Member,
 ): void {
   const onlyUnreachable = path === DOWN.path && reachability === 'unreachable'
@@ -68,7 +68,7 @@ function confirm(
     event.preventDefault()
     token = secret.value
     go.disabled = true
-    order(path, token, { node: uid, ...(onlyUnreachable ? { onlyUnreachable } : {}) })
+    post(path, token, { node: uid, ...(onlyUnreachable ? { onlyUnreachable } : {}) })
       .then(() => dialog.close())
       .catch((error: Error) => {
         fault.textContent = error.message

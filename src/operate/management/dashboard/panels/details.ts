@@ -6,13 +6,13 @@ import { element } from '../../../../page/element.js'
 import { digits } from '../../../../page/words.js'
 import { signIcon } from '../ring/sign-icon.js'
 import { ranksOf } from '../view/notes.js'
-import { orderButtons } from './actions.js'
-import { type Desk, place, type Show, showOnce } from './panel.js'
+import { actionButtons } from './actions.js'
+import { type PageState, place, type Show, showOnce } from './panel.js'
 import { phiText } from './tables.js'
 
 type Fact = readonly [name: string, value: Node | string | readonly Node[]]
 
-export function detailsPanel({ focus }: Pick<Desk, 'focus'>): Show {
+export function detailsPanel({ focus }: Pick<PageState, 'focus'>): Show {
   const box = place('details')
   const about = element('div')
   let shown: Member | undefined
@@ -21,25 +21,25 @@ export function detailsPanel({ focus }: Pick<Desk, 'focus'>): Show {
   box.append(
     close,
     about,
-    orderButtons(() => shown),
+    actionButtons(() => shown),
   )
-  return (desk, nowMs) => {
-    const { view, focus } = desk
+  return (page, nowMs) => {
+    const { view, focus } = page
     const member = view.member(focus.selected)
     box.hidden = member === undefined
     shown = member
     if (member === undefined) return
-    const peer = desk.peers.find(({ uid }) => uid === member.uid)
+    const peer = page.peers.find(({ uid }) => uid === member.uid)
     showOnce(about, JSON.stringify([member, view.facts(member.uid), peer, view.leader]), () =>
-      contents(desk, member, nowMs),
+      contents(page, member, nowMs),
     )
   }
 }
 
-function contents(desk: Desk, member: Member, nowMs: number): Node[] {
-  const { view } = desk
+function contents(page: PageState, member: Member, nowMs: number): Node[] {
+  const { view } = page
   const ranks = ranksOf(view, member).join(', ')
-  const facts = factsOf(desk, member, nowMs).filter(([, value]) => value !== '')
+  const facts = factsOf(page, member, nowMs).filter(([, value]) => value !== '')
   return [
     element('h2', { id: 'details-heading' }, signIcon(member), ' ', member.nodeId),
     ...(ranks === '' ? [] : [element('p', { class: 'muted' }, ranks)]),
@@ -55,8 +55,8 @@ function contents(desk: Desk, member: Member, nowMs: number): Node[] {
   ]
 }
 
-function factsOf(desk: Desk, member: Member, nowMs: number): Fact[] {
-  const { view } = desk
+function factsOf(page: PageState, member: Member, nowMs: number): Fact[] {
+  const { view } = page
   const { uid, address, roles, appVersion, upNumber, metadata } = member
   const known = view.facts(uid)
   const watches = (view.explanation?.members ?? []).filter(({ observers }) => observers.includes(uid))
@@ -72,26 +72,26 @@ function factsOf(desk: Desk, member: Member, nowMs: number): Fact[] {
     ['Up number', upNumber === 0 ? '' : String(upNumber)],
     ...Object.entries(metadata).map(([key, value]): Fact => [key, value]),
     ['Roll call', known === undefined || known.rollCall === 'answered' ? '' : known.rollCall],
-    ['Connection', linkText(desk, uid)],
-    ['Monitored by', nodes(desk, known?.observers ?? [])],
+    ['Connection', linkText(page, uid)],
+    ['Monitored by', nodes(page, known?.observers ?? [])],
     [
       'Monitors',
       nodes(
-        desk,
+        page,
         watches.map((m) => m.uid),
       ),
     ],
     [
       'Suspected by',
       nodes(
-        desk,
+        page,
         (known?.accusers ?? []).map(({ observer }) => observer),
       ),
     ],
   ]
 }
 
-function linkText({ peers }: Desk, uid: Uid): string {
+function linkText({ peers }: PageState, uid: Uid): string {
   const peer = peers.find((p) => p.uid === uid)
   if (peer === undefined) return ''
   const { linked, watched, phi, rttMs } = peer
@@ -100,7 +100,7 @@ function linkText({ peers }: Desk, uid: Uid): string {
 }
 
 /** Returns buttons that select these members, or an empty string if there are none. */
-function nodes({ view, focus }: Desk, uids: readonly Uid[]): readonly Node[] | string {
+function nodes({ view, focus }: PageState, uids: readonly Uid[]): readonly Node[] | string {
   if (uids.length === 0) return ''
   return uids.map((uid) => {
     const button = element('button', { type: 'button', class: 'node' }, view.name(uid))

@@ -3,9 +3,9 @@
 import { element } from '../../../../page/element.js'
 import type { FeedItem } from '../feed/event-feed.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
-import { KeptEvents } from '../view/event-buffer.js'
+import { EventBuffer } from '../view/event-buffer.js'
 import { type Entry, logEntries } from '../view/log-entries.js'
-import type { Desk, Show } from './panel.js'
+import type { PageState, Show } from './panel.js'
 import { wordsOf } from './search.js'
 
 const GAP = 'The dashboard was disconnected. Events from that period are missing'
@@ -16,8 +16,8 @@ export interface EventLog {
   note(event: FeedItem, atMs: number): void
 }
 
-export function eventLog({ focus }: Pick<Desk, 'focus'>): EventLog {
-  const entries = new KeptEvents<Entry>()
+export function eventLog({ focus }: Pick<PageState, 'focus'>): EventLog {
+  const entries = new EventBuffer<Entry>()
   /** While paused: the frozen entries, and the number of new ones. */
   let before: readonly Entry[] | undefined
   let since = 0

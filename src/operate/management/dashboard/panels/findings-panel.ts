@@ -3,18 +3,18 @@ import type { ClusterExplanation } from '../../../../cluster/diagnostics/explana
 import { element } from '../../../../page/element.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { type Finding, findings } from '../view/findings.js'
-import type { Desk, Show } from './panel.js'
+import type { PageState, Show } from './panel.js'
 import { place, showOnce } from './panel.js'
-import { gravitySign } from './top.js'
+import { severityIcon } from './top.js'
 
-export function findingsPanel({ focus }: Pick<Desk, 'focus'>): Show {
+export function findingsPanel({ focus }: Pick<PageState, 'focus'>): Show {
   const list = place('findings').querySelector('ul')!
   let showsAll = false
-  const line = ({ gravity, about, why, uid }: Finding): HTMLElement => {
+  const line = ({ severity, about, why, uid }: Finding): HTMLElement => {
     const name =
       uid === undefined ? element('strong', {}, about) : element('button', { type: 'button' }, about)
     name.addEventListener('click', () => uid !== undefined && focus.select(uid))
-    return element('li', {}, gravitySign(gravity), element('div', {}, name, ' ', element('span', {}, why)))
+    return element('li', {}, severityIcon(severity), element('div', {}, name, ' ', element('span', {}, why)))
   }
   return ({ view }) => {
     const all = findings(view)
@@ -32,7 +32,7 @@ export function findingsPanel({ focus }: Pick<Desk, 'focus'>): Show {
   }
 }
 
-export function settledPanel(): Show {
+export function statusPanel(): Show {
   const box = place('settled')
   return ({ view }) => {
     const { explanation } = view
@@ -47,9 +47,13 @@ export function settledPanel(): Show {
       ['Quarantined', quarantineText(explanation), explanation.quarantined.length > 0],
       ['Detection', detection.why, true],
     ] as const
-    const told = facts.filter(([, , holds]) => holds)
-    showOnce(box, JSON.stringify(told), () => [
-      element('dl', {}, ...told.flatMap(([name, why]) => [element('dt', {}, name), element('dd', {}, why)])),
+    const listed = facts.filter(([, , holds]) => holds)
+    showOnce(box, JSON.stringify(listed), () => [
+      element(
+        'dl',
+        {},
+        ...listed.flatMap(([name, why]) => [element('dt', {}, name), element('dd', {}, why)]),
+      ),
     ])
   }
 }
@@ -60,7 +64,7 @@ function quarantineText({ quarantined }: ClusterExplanation): string {
   const ordered = quarantined.toSorted(
     (a, b) => Number(a.returnedAs !== undefined) - Number(b.returnedAs !== undefined),
   )
-  const told = ordered.slice(0, quarantinesShown).map(({ nodeId, why }) => `${nodeId}: ${why}`)
-  const rest = ordered.length - told.length
-  return [...told, ...(rest > 0 ? [`and ${rest} more`] : [])].join('. ')
+  const listed = ordered.slice(0, quarantinesShown).map(({ nodeId, why }) => `${nodeId}: ${why}`)
+  const rest = ordered.length - listed.length
+  return [...listed, ...(rest > 0 ? [`and ${rest} more`] : [])].join('. ')
 }

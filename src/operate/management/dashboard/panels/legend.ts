@@ -3,19 +3,19 @@
 import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
 import { signIcon } from '../ring/sign-icon.js'
-import { REACHABILITY_WORDS, STATUS_WORDS } from '../ring/signs.js'
-import { type Desk, place, type Show } from './panel.js'
+import { REACHABILITY_HELP, STATUS_HELP } from '../ring/signs.js'
+import { type PageState, place, type Show } from './panel.js'
 
-export function legendPanel({ view, focus }: Pick<Desk, 'view' | 'focus'>): Show {
+export function legendPanel({ view, focus }: Pick<PageState, 'view' | 'focus'>): Show {
   const entries = [
-    ...Object.entries(STATUS_WORDS).map(([status, words]) => ({
+    ...Object.entries(STATUS_HELP).map(([status, words]) => ({
       words,
       name: status,
       icon: signIcon({ status: status as Member['status'], reachability: 'reachable' }),
       has: (m: Member) => m.status === status,
     })),
     ...(['stalled', 'unreachable'] as const).map((reachability) => ({
-      words: REACHABILITY_WORDS[reachability],
+      words: REACHABILITY_HELP[reachability],
       name: reachability as string,
       icon: signIcon({ status: 'up', reachability }),
       has: (m: Member) => m.reachability === reachability,

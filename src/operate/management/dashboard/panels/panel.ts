@@ -5,7 +5,7 @@ import type { FeedState } from '../feed/event-feed.js'
 import type { Focus } from '../focus.js'
 import type { ClusterView } from '../view/cluster-view.js'
 
-export interface Desk {
+export interface PageState {
   readonly view: ClusterView
   readonly focus: Focus
   /** Links of the node that serves the page. */
@@ -18,7 +18,7 @@ export interface Desk {
   heardAtMs: number
 }
 
-export type Show = (desk: Desk, nowMs: number) => void
+export type Show = (page: PageState, nowMs: number) => void
 
 export function place(id: string): HTMLElement {
   return document.getElementById(id)!

@@ -2,7 +2,7 @@
 import { formatAddress } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
-import { type Desk, place } from './panel.js'
+import { type PageState, place } from './panel.js'
 
 export function matches(member: Member, words: readonly string[]): boolean {
   const { nodeId, uid, address, status, reachability, roles, appVersion, metadata } = member
@@ -17,7 +17,7 @@ export function wordsOf(text: string): string[] {
   return text.toLowerCase().split(/\s+/).filter(Boolean)
 }
 
-export function makeSearch({ view, focus }: Pick<Desk, 'view' | 'focus'>): void {
+export function makeSearch({ view, focus }: Pick<PageState, 'view' | 'focus'>): void {
   const input = element('input', {
     type: 'search',
     placeholder: 'Find a member  /',

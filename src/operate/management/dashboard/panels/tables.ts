@@ -7,7 +7,7 @@ import { digits, MISSING } from '../../../../page/words.js'
 import type { PeerStatus } from '../../../../transport/transport.js'
 import { signIcon } from '../ring/sign-icon.js'
 import { ranksOf } from '../view/notes.js'
-import type { Desk, Show } from './panel.js'
+import type { PageState, Show } from './panel.js'
 import { VirtualTable } from './virtual-table.js'
 
 export interface Shown {
@@ -18,13 +18,13 @@ export interface Shown {
 const nameButton = (name: string): HTMLElement => element('button', { type: 'button', class: 'node' }, name)
 
 /** Higher values are shown as "over 100". JSON encodes infinity as null. */
-const PHI_TOLD_MAX = 100
+const PHI_SHOWN_MAX = 100
 
 export function phiText(phi: number | null): string {
-  return phi === null || phi > PHI_TOLD_MAX ? `over ${PHI_TOLD_MAX}` : digits(phi, 2)
+  return phi === null || phi > PHI_SHOWN_MAX ? `over ${PHI_SHOWN_MAX}` : digits(phi, 2)
 }
 
-export function membersTable({ view, focus }: Pick<Desk, 'view' | 'focus'>): Shown {
+export function membersTable({ view, focus }: Pick<PageState, 'view' | 'focus'>): Shown {
   const ranks = (m: Member) => ranksOf(view, m).join(', ')
   const table = new VirtualTable<Member>(
     'Members',
@@ -56,7 +56,7 @@ export function membersTable({ view, focus }: Pick<Desk, 'view' | 'focus'>): Sho
   }
 }
 
-export function linksTable({ view, focus }: Pick<Desk, 'view' | 'focus'>): Shown {
+export function linksTable({ view, focus }: Pick<PageState, 'view' | 'focus'>): Shown {
   const figure = (value: number | null, unit: string): string =>
     typeof value === 'number' ? `${digits(value, 2)}${unit}` : MISSING
   const name = ({ uid, address }: PeerStatus): string =>

@@ -2,21 +2,21 @@
 import { durationText } from '../../../../cluster/text/duration.js'
 import { nodeText } from '../../../../cluster/text/events.js'
 import { element } from '../../../../page/element.js'
-import { type Gravity, headline } from '../view/headline.js'
-import { type Desk, place, type Show, showOnce } from './panel.js'
+import { headline, type Severity } from '../view/headline.js'
+import { type PageState, place, type Show, showOnce } from './panel.js'
 
 /** Symbols convey the severity without relying on colour. */
-const SIGNS: Readonly<Record<Gravity, string>> = { alarm: '✕', warning: '!', change: '↻', calm: '✓' }
-const SIGN_WORDS: Readonly<Record<Gravity, string>> = {
+const SIGNS: Readonly<Record<Severity, string>> = { alarm: '✕', warning: '!', change: '↻', calm: '✓' }
+const SEVERITY_LABELS: Readonly<Record<Severity, string>> = {
   alarm: 'Alarm:',
   warning: 'Warning:',
   change: 'Changing:',
   calm: 'Healthy:',
 }
 
-export function gravitySign(gravity: Gravity): HTMLElement {
-  const sign = element('b', {}, SIGNS[gravity])
-  return element('span', { class: `gravity is-${gravity}`, 'aria-hidden': 'true' }, sign)
+export function severityIcon(severity: Severity): HTMLElement {
+  const sign = element('b', {}, SIGNS[severity])
+  return element('span', { class: `severity is-${severity}`, 'aria-hidden': 'true' }, sign)
 }
 
 export function headlinePanel(): Show {
@@ -33,16 +33,16 @@ export function headlinePanel(): Show {
     // The same applies while it rejoins.
     if (view.members.length === 0) view.absence ??= fault
     // Freeze countdowns while disconnected, because the node's decisions are unknown.
-    const { gravity, text: sentence, spoken } = headline(view, feed.is === 'live' ? nowMs : heardAtMs)
-    place('headline').className = `is-${gravity}`
-    showOnce(sign, gravity, () => [
-      gravitySign(gravity),
-      element('span', { class: 'unseen' }, SIGN_WORDS[gravity]),
+    const { severity, text: sentence, spoken } = headline(view, feed.is === 'live' ? nowMs : heardAtMs)
+    place('headline').className = `is-${severity}`
+    showOnce(sign, severity, () => [
+      severityIcon(severity),
+      element('span', { class: 'unseen' }, SEVERITY_LABELS[severity]),
     ])
     if (text.textContent !== sentence) text.textContent = sentence
     if (place('spoken').textContent !== spoken) place('spoken').textContent = spoken
     document.title =
-      gravity === 'calm' ? `${view.cluster} – skein` : `${SIGNS[gravity]} ${spoken} – ${view.cluster}`
+      severity === 'calm' ? `${view.cluster} – skein` : `${SIGNS[severity]} ${spoken} – ${view.cluster}`
   }
 }
 
@@ -61,17 +61,17 @@ export function connectionPanel(connect: () => void): Show {
   const retry = element('button', { type: 'button', hidden: '' }, 'Retry now')
   retry.addEventListener('click', connect)
   box.append(text, retry)
-  return (desk, nowMs) => {
-    const { state, words } = connectionText(desk, nowMs)
+  return (page, nowMs) => {
+    const { state, words } = connectionText(page, nowMs)
     box.className = `is-${state}`
     text.textContent = words
-    retry.hidden = desk.feed.is !== 'lost'
-    document.body.classList.toggle('stale', desk.feed.is !== 'live' && desk.view.self !== undefined)
+    retry.hidden = page.feed.is !== 'lost'
+    document.body.classList.toggle('stale', page.feed.is !== 'live' && page.view.self !== undefined)
   }
 }
 
 function connectionText(
-  { feed, fault, heardAtMs, view }: Desk,
+  { feed, fault, heardAtMs, view }: PageState,
   nowMs: number,
 ): { readonly state: 'live' | 'waiting' | 'stale'; readonly words: string } {
   const old = view.self === undefined ? '' : `This view is ${durationText(nowMs - heardAtMs)} old: `

@@ -183,7 +183,7 @@ function drawBeside(scene: Scene, callout: Callout, side: number, y: number, isB
   on.strokeStyle = ink.line
   on.lineWidth = 1
   on.beginPath()
-  for (const [px, py] of wayOut(place, layout, radius)) on.lineTo(px, py)
+  for (const [px, py] of leaderLine(place, layout, radius)) on.lineTo(px, py)
   on.lineTo(x - side * 4, y)
   on.stroke()
   on.textAlign = side > 0 ? 'left' : 'right'
@@ -200,7 +200,7 @@ function drawBeside(scene: Scene, callout: Callout, side: number, y: number, isB
 }
 
 /** Routes a leader line out of the ring, between the members of outer rows. */
-function wayOut(
+function leaderLine(
   { x, y, angle }: Place,
   { rows, cell, places }: RingLayout,
   radius: number,

@@ -79,7 +79,7 @@ export class Ring {
     const scene = { members, version, layout, sprites: this.#sprites, width, height }
     this.#members.draw(on, scene, focus.found ?? near)
     this.#drawFrames(on, shape)
-    this.#tell()
+    this.#announce()
   }
 
   /** Returns the members to highlight, or undefined for no highlighting. */
@@ -115,7 +115,7 @@ export class Ring {
     }
   }
 
-  #tell(): void {
+  #announce(): void {
     const { members } = this.#view
     const at = members.findIndex((m) => m.uid === (this.#focus.pointed ?? this.#focus.selected))
     const member = members[at]

@@ -47,7 +47,7 @@ function arcs(count: number, share: number): string {
 }
 
 /** Tooltips for the legend. */
-export const STATUS_WORDS: Readonly<Record<Exclude<MemberStatus, 'removed'>, string>> = {
+export const STATUS_HELP: Readonly<Record<Exclude<MemberStatus, 'removed'>, string>> = {
   joining: 'has asked to join, and is waiting for convergence',
   weaklyUp: 'admitted while a member is unreachable; becomes up after convergence',
   up: 'a full member',
@@ -56,7 +56,7 @@ export const STATUS_WORDS: Readonly<Record<Exclude<MemberStatus, 'removed'>, str
   down: 'declared dead; this incarnation cannot rejoin',
 }
 
-export const REACHABILITY_WORDS: Readonly<Record<RowStatus, string>> = {
+export const REACHABILITY_HELP: Readonly<Record<RowStatus, string>> = {
   reachable: 'sends heartbeats',
   stalled: 'its process responds, but its event loop is blocked',
   unreachable: 'does not respond, but is still a member',

@@ -4,7 +4,7 @@ import { DASHBOARD_LIMITS } from '../limits.js'
 /** The limits may be exceeded by this factor, to amortize trimming. */
 const SLACK = 1.1
 
-export class KeptEvents<T extends { readonly nodes: ReadonlySet<unknown> }> {
+export class EventBuffer<T extends { readonly nodes: ReadonlySet<unknown> }> {
   #events: T[] = []
   #nodes = 0
 

@@ -5,10 +5,10 @@ import { nodeText } from '../../../../cluster/text/events.js'
 import type { Uid } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
 import type { ClusterView } from './cluster-view.js'
-import { type Gravity, names } from './headline.js'
+import { names, type Severity } from './headline.js'
 
 export interface Finding {
-  readonly gravity: Gravity
+  readonly severity: Severity
   readonly about: string
   readonly why: string
   /** The member that a click selects. */
@@ -16,9 +16,9 @@ export interface Finding {
 }
 
 /** More members in the same state share one entry. */
-const TOLD_ONE_BY_ONE_MAX = 4
+const LISTED_MAX = 4
 
-const ORDER: readonly Gravity[] = ['alarm', 'warning', 'change', 'calm']
+const ORDER: readonly Severity[] = ['alarm', 'warning', 'change', 'calm']
 
 export function findings(view: ClusterView): readonly Finding[] {
   const { explanation } = view
@@ -33,27 +33,29 @@ export function findings(view: ClusterView): readonly Finding[] {
     ...outside(explanation),
   ]
     .map((finding, place) => ({ finding, place }))
-    .sort((a, b) => ORDER.indexOf(a.finding.gravity) - ORDER.indexOf(b.finding.gravity) || a.place - b.place)
+    .sort(
+      (a, b) => ORDER.indexOf(a.finding.severity) - ORDER.indexOf(b.finding.severity) || a.place - b.place,
+    )
     .map(({ finding }) => finding)
 }
 
 function ofCluster(explanation: ClusterExplanation): Finding[] {
   const { phase, convergence, downing, leadership, otherClusters, authority } = explanation
   const found: Finding[] = otherClusters.map((other) => ({
-    gravity: 'alarm',
+    severity: 'alarm',
     about: `Another cluster, met through ${nodeText(other)}`,
     why: other.why,
   }))
-  if (authority?.wait !== undefined) found.push({ gravity: 'alarm', about: 'Authority', why: authority.why })
-  if (downing.undecided.length > 0) found.push({ gravity: 'alarm', about: 'Downing', why: downing.why })
+  if (authority?.wait !== undefined) found.push({ severity: 'alarm', about: 'Authority', why: authority.why })
+  if (downing.undecided.length > 0) found.push({ severity: 'alarm', about: 'Downing', why: downing.why })
   if (phase.why !== 'formed')
-    found.push({ gravity: phase.fenced ? 'alarm' : 'change', about: 'Cluster', why: phase.why })
+    found.push({ severity: phase.fenced ? 'alarm' : 'change', about: 'Cluster', why: phase.why })
   if (!convergence.converged) {
-    const gravity = convergence.blockers.length === 0 ? 'change' : 'warning'
-    found.push({ gravity, about: 'Convergence', why: convergence.why })
+    const severity = convergence.blockers.length === 0 ? 'change' : 'warning'
+    found.push({ severity, about: 'Convergence', why: convergence.why })
   }
   if (leadership.leader === undefined)
-    found.push({ gravity: 'warning', about: 'Leader', why: leadership.why })
+    found.push({ severity: 'warning', about: 'Leader', why: leadership.why })
   return found
 }
 
@@ -61,7 +63,7 @@ function ofZones({ zones = [] }: ClusterExplanation): Finding[] {
   return zones
     .filter(({ reachability, apartFrom }) => reachability === 'unreachable' || apartFrom.length > 0)
     .map(({ name, reachability, why }) => ({
-      gravity: reachability === 'unreachable' ? 'alarm' : 'warning',
+      severity: reachability === 'unreachable' ? 'alarm' : 'warning',
       about: `Zone ${name}`,
       why,
     }))
@@ -70,19 +72,20 @@ function ofZones({ zones = [] }: ClusterExplanation): Finding[] {
 function ofDataCenters({ dataCenters = [] }: ClusterExplanation): Finding[] {
   return dataCenters
     .filter(({ reachability }) => reachability === 'unreachable')
-    .map(({ name, why }) => ({ gravity: 'warning', about: `Data centre ${name}`, why }))
+    .map(({ name, why }) => ({ severity: 'warning', about: `Data centre ${name}`, why }))
 }
 
 /** Resource problems are known only for the serving node. */
 function ofNode({ shortages = [], snapshots }: ClusterExplanation): Finding[] {
   const found = shortages.map(
     ({ resource, isExhausted, why }): Finding => ({
-      gravity: isExhausted ? 'alarm' : 'warning',
+      severity: isExhausted ? 'alarm' : 'warning',
       about: resource === 'disk' ? 'Disk' : 'File descriptors',
       why,
     }),
   )
-  if (snapshots?.fault !== undefined) found.push({ gravity: 'alarm', about: 'Snapshots', why: snapshots.why })
+  if (snapshots?.fault !== undefined)
+    found.push({ severity: 'alarm', about: 'Snapshots', why: snapshots.why })
   return found
 }
 
@@ -102,22 +105,22 @@ function ofMembers(view: ClusterView): Finding[] {
   return [...groups.values()].flatMap((those) => {
     const [{ uid, status, reachability }] = those as [Member]
     const isWell = reachability === 'reachable'
-    const gravity =
+    const severity =
       reachability === 'unreachable' ? 'alarm' : !isWell || status === 'down' ? 'warning' : 'change'
-    if (those.length <= TOLD_ONE_BY_ONE_MAX)
+    if (those.length <= LISTED_MAX)
       return those.map(
-        (m): Finding => ({ gravity, about: m.nodeId, why: view.facts(m.uid)!.why, uid: m.uid }),
+        (m): Finding => ({ severity, about: m.nodeId, why: view.facts(m.uid)!.why, uid: m.uid }),
       )
     const about = `${those.length} ${isWell ? status : reachability}`
-    return [{ gravity, about, why: `${names(those)}. The first: ${view.facts(uid)!.why}`, uid }]
+    return [{ severity, about, why: `${names(those)}. The first: ${view.facts(uid)!.why}`, uid }]
   })
 }
 
 function ofLinks({ badLinks }: ClusterExplanation): Finding[] {
-  return badLinks.map(({ subject, why }) => ({ gravity: 'warning', about: 'Bad link', why, uid: subject }))
+  return badLinks.map(({ subject, why }) => ({ severity: 'warning', about: 'Bad link', why, uid: subject }))
 }
 
 /** Nodes waiting for admission. */
 function outside({ admissions }: ClusterExplanation): Finding[] {
-  return admissions.map(({ nodeId, why }) => ({ gravity: 'change', about: nodeId, why }))
+  return admissions.map(({ nodeId, why }) => ({ severity: 'change', about: nodeId, why }))
 }

@@ -7,10 +7,10 @@ import { zonesOf } from '../../../../core/model/zones.js'
 import type { ClusterView } from './cluster-view.js'
 
 /** In descending order. `change` means that members are joining or leaving, and `calm` means healthy. */
-export type Gravity = 'alarm' | 'warning' | 'change' | 'calm'
+export type Severity = 'alarm' | 'warning' | 'change' | 'calm'
 
 export interface Headline {
-  readonly gravity: Gravity
+  readonly severity: Severity
   readonly text: string
   /** The text without its changing durations, for screen readers. */
   readonly spoken: string
@@ -33,12 +33,12 @@ export function headline(view: ClusterView, nowMs: number): Headline {
     )
   return (
     split(view) ??
-    cutOff(view, nowMs) ??
+    unreachableMembers(view, nowMs) ??
     blocked(view) ??
-    wanting(view) ??
-    unwell(view, nowMs) ??
-    abroad(view) ??
-    inMotion(view) ??
+    resourceProblem(view) ??
+    stalledOrDown(view, nowMs) ??
+    remoteOutage(view) ??
+    changing(view) ??
     settled(view)
   )
 }
@@ -60,14 +60,14 @@ function split({ cluster, otherClusters }: ClusterView): Headline | undefined {
 }
 
 /** Reports unreachable members that have not been downed. */
-function cutOff(view: ClusterView, nowMs: number): Headline | undefined {
+function unreachableMembers(view: ClusterView, nowMs: number): Headline | undefined {
   const away = view.members.filter((m) => m.reachability === 'unreachable' && m.status !== 'down')
   if (away.length === 0) return undefined
   const sinceMs = Math.min(...away.map((m) => view.since(m.uid)?.reachabilityMs ?? nowMs))
   const what = `${away.length} of ${figure(view.members.length)} unreachable`
   const who = awayText(away, view.members)
   return {
-    gravity: 'alarm',
+    severity: 'alarm',
     text: `${what} for ${seconds(nowMs - sinceMs)}: ${who}${decisionText(view, nowMs)}`,
     spoken: `${what}: ${who}`,
   }
@@ -109,7 +109,7 @@ function blocked({ explanation }: ClusterView): Headline | undefined {
 }
 
 /** Reports resource and storage problems of the serving node. */
-function wanting({ explanation }: ClusterView): Headline | undefined {
+function resourceProblem({ explanation }: ClusterView): Headline | undefined {
   const { shortages = [], snapshots } = explanation ?? {}
   const exhausted = shortages.filter(({ isExhausted }) => isExhausted)
   const what = (those: typeof shortages) =>
@@ -121,14 +121,14 @@ function wanting({ explanation }: ClusterView): Headline | undefined {
     : plain('warning', `This node is running out of ${what(shortages)}`)
 }
 
-function unwell(view: ClusterView, nowMs: number): Headline | undefined {
+function stalledOrDown(view: ClusterView, nowMs: number): Headline | undefined {
   const { members } = view
   const stalled = members.filter((m) => m.reachability === 'stalled')
   if (stalled.length > 0) {
     const sinceMs = Math.min(...stalled.map((m) => view.since(m.uid)?.reachabilityMs ?? nowMs))
     const what = `${stalled.length} of ${figure(members.length)} stalled`
     const text = `${what} for ${seconds(nowMs - sinceMs)}: ${names(stalled)}`
-    return { gravity: 'warning', text, spoken: `${what}: ${names(stalled)}` }
+    return { severity: 'warning', text, spoken: `${what}: ${names(stalled)}` }
   }
   const down = members.filter((m) => m.status === 'down')
   if (down.length > 0)
@@ -136,7 +136,7 @@ function unwell(view: ClusterView, nowMs: number): Headline | undefined {
   return undefined
 }
 
-function abroad({ explanation }: ClusterView): Headline | undefined {
+function remoteOutage({ explanation }: ClusterView): Headline | undefined {
   const lost = (explanation?.dataCenters ?? []).filter(({ reachability }) => reachability === 'unreachable')
   if (lost.length === 0) return undefined
   const named = names(lost.map(({ name }) => ({ nodeId: name })))
@@ -146,7 +146,7 @@ function abroad({ explanation }: ClusterView): Headline | undefined {
   )
 }
 
-function inMotion({ members, formed, shutdown, explanation }: ClusterView): Headline | undefined {
+function changing({ members, formed, shutdown, explanation }: ClusterView): Headline | undefined {
   if (shutdown !== 'none')
     return plain(
       'change',
@@ -175,8 +175,8 @@ function settled({ members, converged, blockers, explanation }: ClusterView): He
   return plain('warning', `${all}; convergence waits for ${names(blockers)}${links}`)
 }
 
-function plain(gravity: Gravity, text: string): Headline {
-  return { gravity, text, spoken: text }
+function plain(severity: Severity, text: string): Headline {
+  return { severity, text, spoken: text }
 }
 
 function count(members: number): string {
@@ -193,7 +193,7 @@ function seconds(ms: number): string {
 }
 
 export function names(nodes: readonly Pick<Member, 'nodeId'>[], total = nodes.length): string {
-  const told = nodes.slice(0, NAMES_MAX).map(({ nodeId }) => nodeId)
-  const more = total - told.length
-  return more === 0 ? told.join(', ') : `${told.join(', ')} and ${more} more`
+  const listed = nodes.slice(0, NAMES_MAX).map(({ nodeId }) => nodeId)
+  const more = total - listed.length
+  return more === 0 ? listed.join(', ') : `${listed.join(', ')} and ${more} more`
 }
