@@ -67,7 +67,7 @@ export class SimulatedNode {
       },
       explain: () => ({ ...explanationOf(machine.explain(this.#nowMs())), detection: detection() }),
       detection,
-      whatIf: () => decideAll(machine.downingObservation(), this.#downing),
+      operator: { whatIf: () => decideAll(machine.downingObservation(), this.#downing) },
       peers: () => transport.peers(),
       counters: () => ({ ...transport.counters(), ...this.#hub.counters() }),
       on: (...listener) => this.#hub.on(...listener),
