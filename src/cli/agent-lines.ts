@@ -68,7 +68,7 @@ function lineText(line: Line): EventText {
   if (line.type === 'uncontrolled' || line.type === 'memoryFault')
     return { level: 'warn', text: line.message }
   if (line.type === 'certificateLoaded') {
-    const text = `${OWNERS[line.of]} loaded the certificate for ${line.subject}: serial ${line.serial}, valid until ${line.validUntil}`
+    const text = `${OWNERS[line.of]} loaded ${line.subject}: serial ${line.serial}, valid until ${line.validUntil}`
     return { level: 'info', text }
   }
   if (line.type === 'certificateFault') return { level: 'warn', text: `${OWNERS[line.of]}: ${line.message}` }

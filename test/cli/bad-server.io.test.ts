@@ -76,7 +76,7 @@ it('requests, sends and validates the token', async () => {
     process.env['SKEIN_TOKEN'] = 'two\nlines'
     expect(await fault(url)).toMatchObject({
       exit: 2,
-      message: expect.stringMatching(/SKEIN_TOKEN holds no token/),
+      message: expect.stringMatching(/SKEIN_TOKEN is not a valid token/),
     })
   } finally {
     delete process.env['SKEIN_TOKEN']

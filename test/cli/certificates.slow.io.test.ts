@@ -83,7 +83,7 @@ describe('files that change', () => {
     swap(second)
     await look(4)
     expect(seen.used).toEqual([serialOf(second)])
-    expect(seen.lines).toEqual([expect.stringContaining(`this node shows the certificate for ${HOST}`)])
+    expect(seen.lines).toEqual([expect.stringContaining(`this node loaded the certificate for ${HOST}`)])
   })
 
   it.each<[string, () => TlsOptions]>([

@@ -68,7 +68,7 @@ describe('skein decide', () => {
     expect(code).toBe(1)
     expect(lines).toHaveLength(2)
     expect(lines[0]).toMatch(what)
-    expect(lines[0]).toContain('wrong: vectors[0]')
+    expect(lines[0]).toContain('invalid: vectors[0]')
     expect(lines[1]).toMatch(ANSWER)
   })
 

@@ -107,7 +107,7 @@ describe('an operator', () => {
     const whatIf = await skein('decide', '--live', '--agent', 'n1')
     expect(whatIf).toMatchObject({ code: 0, err: '' })
     expect(whatIf.out).toMatch(
-      /^manual: no decision: nobody goes down.*\n(.*\n)*keepMajority: DownUnreachable: down n3 /m,
+      /^manual: no decision: no member is downed.*\n(.*\n)*keepMajority: DownUnreachable: down n3 /m,
     )
 
     const listed = await skein('down-unreachable', '--agent', 'n1')
@@ -215,7 +215,7 @@ describe('an operator', () => {
     expect(forced).toMatchObject({
       code: 0,
       err: expect.stringMatching(/half of the cluster or more.*two clusters until they reconnect/),
-      out: '2 of 2 declared down',
+      out: '2 of 2 declared down; the remaining members continue without them',
     })
     await until('n1 is alone', async () => (await seenFrom('n1')) === 'n1:up:reachable')
     agent('n4', '--seeds', (await first.event('started'))['address'] as string, ...strategy)

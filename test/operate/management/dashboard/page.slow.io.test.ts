@@ -1,13 +1,15 @@
 /** The dashboard as an operator gets it: from the management server of a live node, in a browser. */
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { Membership } from '../../../../src/cluster/membership.js'
 import type { ManagementOptions } from '../../../../src/operate/management/options.js'
 import { type ManagementServer, openManagement } from '../../../../src/operate/management/server.js'
+import { testCluster } from '../../../../src/subpaths/testing.js'
 import { Nodes, WAIT_MS } from '../../../cluster/support.js'
 import { Authority } from '../../../transport/tls-certificates.js'
 
@@ -65,8 +67,11 @@ describe.skipIf(executablePath === undefined)(
       expect(complaints).toEqual([])
     })
 
-    function serve(port: number, more: ManagementOptions = {}): Promise<ManagementServer> {
-      const [first] = members as [Membership]
+    function serve(
+      port: number,
+      more: ManagementOptions = {},
+      first = members[0]!,
+    ): Promise<ManagementServer> {
       const { cluster } = first.state
       const controlled = { name: { cluster, nodeId: 'first' }, cluster: () => first, leave: () => {} }
       const options = { listen: `127.0.0.1:${port}`, token: TOKEN, host: 'http' } as const
@@ -126,6 +131,21 @@ describe.skipIf(executablePath === undefined)(
       await expect.poll(lines, SOON).toHaveLength(2)
       await page.fill('.events input[type=search]', 'MORE')
       await expect.poll(lines, SOON).toHaveLength(1)
+    })
+
+    it('lists units and locks with their names as text, and filters them', async () => {
+      await using run = await testCluster(1, { nodeId: 'first' })
+      await run.advanceUntil(run.nodes[0].lock(HOSTILE))
+      const own = await serve(0, {}, run.nodes[0])
+      onTestFinished(() => own.close())
+      page = await browser.newPage()
+      complaints = []
+      await page.goto(own.url)
+      await page.click('#tab-units')
+      await says('.ownership', `${HOSTILE}held by first`)
+      await says('.ownership', 'running on first')
+      await page.fill('#tab-units-panel input', 'none')
+      await says('.ownership', 'No units or locks found')
     })
 
     it('supports keyboard navigation', async () => {
