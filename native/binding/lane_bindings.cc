@@ -115,7 +115,7 @@ uint32_t LaneBindings::OnEvent(int32_t index, io::LaneEvent event, uint32_t byte
         napi_call_function(env_, receiver, function, arguments.size(), arguments.data(), &result);
     // Read the result before the tick queue runs, so that an exception there cannot cause a redelivery.
     if (status == napi_ok) napi_get_value_uint32(env_, result, &taken);
-    Surface(env_, status);
+    ReportUncaught(env_, status);
     napi_close_callback_scope(env_, turn);
   }
   napi_close_handle_scope(env_, scope);

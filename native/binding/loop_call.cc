@@ -3,7 +3,7 @@
 
 namespace skein::binding {
 
-void Surface(napi_env env, napi_status status) {
+void ReportUncaught(napi_env env, napi_status status) {
   bool thrown = false;
   if (status != napi_ok) napi_is_exception_pending(env, &thrown);
   if (!thrown) return;
@@ -17,7 +17,7 @@ napi_value CallFromLoop(napi_env env, napi_value receiver, napi_value function, 
   napi_value result = nullptr;
   const napi_status status =
       napi_make_callback(env, nullptr, receiver, function, count, arguments, &result);
-  Surface(env, status);
+  ReportUncaught(env, status);
   return status == napi_ok ? result : nullptr;
 }
 

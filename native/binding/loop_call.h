@@ -6,7 +6,7 @@
 namespace skein::binding {
 
 // Reports a pending exception as uncaught, so that it is not silently lost.
-void Surface(napi_env env, napi_status status);
+void ReportUncaught(napi_env env, napi_status status);
 
 // Calls `function`, then runs ticks and microtasks. Requires a handle scope. Returns null if it threw (which
 // is reported as uncaught) or if the environment is terminating.

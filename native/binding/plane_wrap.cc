@@ -91,10 +91,10 @@ PlaneWrap::PlaneWrap(const Napi::CallbackInfo& info) : Napi::ObjectWrap<PlaneWra
 uint64_t PlaneWrap::Turn(const Napi::Value& now) {
   turned_us_ = std::max(turned_us_, WholeOf(now));
   log_->Begin();
-  const core::Absence absence = pause_meter_.Tick(turned_us_);
-  paused_ = absence.Any();
+  const core::LocalPause local_pause = pause_meter_.Tick(turned_us_);
+  paused_ = local_pause.Any();
   held_ = held_ || paused_;
-  if (paused_) plane_->OnAbsence(absence, turned_us_);
+  if (paused_) plane_->OnLocalPause(local_pause, turned_us_);
   return turned_us_;
 }
 

@@ -1,5 +1,5 @@
-// The control plane's commands, lookups and bookkeeping. Every input starts with Collect(), which frees the
-// connections and targets that the previous input retired.
+// The control plane's commands, lookups and bookkeeping. Every input starts with FreeRetired(), which frees
+// the connections and targets that the previous input retired.
 #include "control_plane.h"
 
 #include <algorithm>
@@ -24,7 +24,7 @@ ControlPlane::ControlPlane(ControlPlaneOptions options, Effects* effects, Counte
       random_(options_.random_seed) {}
 
 void ControlPlane::Connect(const Endpoint& address, Uid uid, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   if (closing_ || quarantined_.contains(uid)) return;
   Target* target = EnsureTarget(address);
   if (target == nullptr) return;
@@ -38,11 +38,11 @@ void ControlPlane::Connect(const Endpoint& address, Uid uid, uint64_t now_us) {
   for (const Uid wanted : {uid, target->answered_by, linked == linked_at_.end() ? 0 : linked->second}) {
     if (Pair* pair = FindPair(wanted)) pair->unwanted = false;
   }
-  Reconsider(*target, changed ? DialTime::kNow : DialTime::kUnlessPlanned, now_us);
+  Reschedule(*target, changed ? DialTime::kNow : DialTime::kUnlessPlanned, now_us);
 }
 
 void ControlPlane::Disconnect(const Endpoint& address, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   if (closing_) return;
   std::vector<Uid> linked;
   const auto advertised = linked_at_.find(address);
@@ -53,7 +53,7 @@ void ControlPlane::Disconnect(const Endpoint& address, uint64_t now_us) {
     target->connect = false;
     target->connect_uid = 0;
     AbandonDial(*target, true, now_us);
-    Reconsider(*target, DialTime::kBackoff, now_us);
+    Reschedule(*target, DialTime::kBackoff, now_us);
   }
   for (const Uid uid : linked) {
     Pair* pair = FindPair(uid);
@@ -64,7 +64,7 @@ void ControlPlane::Disconnect(const Endpoint& address, uint64_t now_us) {
 }
 
 void ControlPlane::Send(Uid uid, Bytes bytes, uint64_t /*now_us*/) {
-  Collect();
+  FreeRetired();
   const Pair* pair = FindPair(uid);
   Connection* link = pair == nullptr ? nullptr : LinkOf(*pair);
   // The link went down after `send` returned. The caller learns of the loss from linkDown.
@@ -78,7 +78,7 @@ void ControlPlane::Send(Uid uid, Bytes bytes, uint64_t /*now_us*/) {
 }
 
 void ControlPlane::Watch(Uid uid, const Endpoint& address, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   if (closing_ || uid == 0 || uid == options_.uid || quarantined_.contains(uid)) return;
   Target* target = EnsureTarget(address);
   if (target == nullptr) return;
@@ -87,7 +87,7 @@ void ControlPlane::Watch(Uid uid, const Endpoint& address, uint64_t now_us) {
   if (pair.watched && pair.watch_target_id != target->id) {
     if (Target* former = FindTarget(pair.watch_target_id)) {
       std::erase(former->watches, uid);
-      Reconsider(*former, DialTime::kBackoff, now_us);
+      Reschedule(*former, DialTime::kBackoff, now_us);
     }
   }
   pair.watch_target_id = target->id;
@@ -109,18 +109,18 @@ void ControlPlane::Watch(Uid uid, const Endpoint& address, uint64_t now_us) {
       StartDetector(pair, now_us);
     }
   }
-  Reconsider(*target, time, now_us);
+  Reschedule(*target, time, now_us);
 }
 
 void ControlPlane::Unwatch(Uid uid, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   Pair* pair = FindPair(uid);
   if (closing_ || pair == nullptr || !pair->watched) return;
   StopWatching(*pair, now_us);
 }
 
 void ControlPlane::Probe(Uid uid, const Endpoint& address, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   if (closing_) return;
   Target* target = EnsureTarget(address);
   // A blocked address is probed only for an incarnation other than the one that refused.
@@ -131,11 +131,11 @@ void ControlPlane::Probe(Uid uid, const Endpoint& address, uint64_t now_us) {
   }
   const auto asked = std::ranges::find(target->probes, uid, &PendingProbe::uid);
   if (asked == target->probes.end()) target->probes.push_back({.uid = uid});
-  Reconsider(*target, DialTime::kNow, now_us);
+  Reschedule(*target, DialTime::kNow, now_us);
 }
 
 void ControlPlane::Quarantine(Uid uid, QuarantineReason reason, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   if (closing_ || uid == 0 || uid == options_.uid) return;
   // Keep the first reason, which the peer may already have received.
   if (quarantined_.try_emplace(uid, reason).second) quarantine_order_.push_back(uid);
@@ -158,7 +158,7 @@ void ControlPlane::Quarantine(Uid uid, QuarantineReason reason, uint64_t now_us)
       EmitProbed(uid, ProbeOutcome::kUnknown);
     }
     AbandonDial(*target, true, now_us);
-    Reconsider(*target, DialTime::kBackoff, now_us);
+    Reschedule(*target, DialTime::kBackoff, now_us);
   }
   EndLaneHandshakes(uid, now_us);
   const QuarantineBody body{uid, quarantined_[uid], {}};
@@ -177,7 +177,7 @@ void ControlPlane::Quarantine(Uid uid, QuarantineReason reason, uint64_t now_us)
 }
 
 void ControlPlane::Close(uint64_t now_us) {
-  Collect();
+  FreeRetired();
   if (closing_) return;
   closing_ = true;
   // Copy the ids, because closing modifies the map.
@@ -194,7 +194,7 @@ void ControlPlane::Close(uint64_t now_us) {
         Refuse(connection, RefusalReason::kShuttingDown, now_us);
         break;
       case Phase::kComplete:
-        SayGoodbye(connection, GoodbyeReason::kShutdown);
+        SendGoodbye(connection, GoodbyeReason::kShutdown);
         [[fallthrough]];
       case Phase::kHelloSent:
       case Phase::kAwaitReady:
@@ -307,7 +307,7 @@ std::vector<uint64_t> ControlPlane::TargetsOf(const Pair& pair) const {
   return ids;
 }
 
-void ControlPlane::Collect() {
+void ControlPlane::FreeRetired() {
   destroyed_.clear();
   // Recheck each target, because it may have been requested again since it became idle.
   for (const uint64_t id : std::exchange(idle_targets_, {})) {

@@ -108,7 +108,7 @@ class ControlPlane {
   // --- Timer inputs.
   void OnDeadline(uint64_t now_us);
   // Reports a local pause. Call it before the inputs that arrived during the pause.
-  void OnAbsence(const Absence& absence, uint64_t now_us);
+  void OnLocalPause(const LocalPause& local_pause, uint64_t now_us);
   uint64_t NextDeadline() { return deadlines_.Next(); }
 
   // --- Commands.
@@ -151,13 +151,13 @@ class ControlPlane {
   Target* EnsureTarget(const Endpoint& address);
   // Ids of the targets at which this incarnation is wanted or was found.
   std::vector<uint64_t> TargetsOf(const Pair& pair) const;
-  void Collect();
+  void FreeRetired();
   bool Emit(const Event& event);
 
   // --- control_plane_close.cc: closing connections and links
   void CloseConnection(Connection& connection, Draining draining, uint64_t now_us);
   void DestroyConnection(Connection& connection);
-  void SayGoodbye(Connection& connection, GoodbyeReason reason);
+  void SendGoodbye(Connection& connection, GoodbyeReason reason);
   // If `connection` is its pair's link, emits kLinkDown and schedules the redial.
   void LoseLink(Connection& connection, LinkDownReason reason, DialTime dial, uint64_t now_us);
   // Returns the pair whose link is `connection`, or null.
@@ -173,7 +173,7 @@ class ControlPlane {
   // --- control_plane_dial.cc: targets
   std::optional<Uid> NeededAt(const Target& target);
   bool IsLinked(Uid uid);
-  void Reconsider(Target& target, DialTime time, uint64_t now_us);
+  void Reschedule(Target& target, DialTime time, uint64_t now_us);
   void StartDial(Target& target, uint64_t now_us);
   // Creates an outbound connection and starts its connect.
   Connection& AddDial(const Endpoint& address, Uid expected, uint64_t now_us);
@@ -183,10 +183,10 @@ class ControlPlane {
   void TargetFailed(Target& target, GatedReason reason, uint64_t now_us);
   bool OnRefusedConnection(Target& target, uint64_t now_us);
   void OnAnswer(Target& target, Uid uid, uint64_t now_us);
-  void SettleProbes(Target& target, ProbeOutcome outcome);
+  void FinishProbes(Target& target, ProbeOutcome outcome);
   void EmitProbed(Uid uid, ProbeOutcome outcome);
   uint64_t BackoffUs(Target& target);
-  void HastenDials(uint64_t now_us);
+  void RedialSilentPeers(uint64_t now_us);
   bool AwaitsSilent(const Target& target);
   void Unblock(Target& target, Uid uid);
   void Block(Target& target, Uid uid, uint64_t now_us);
@@ -220,7 +220,7 @@ class ControlPlane {
   void OnRefusal(Connection& connection, const FrameView& frame, uint64_t now_us);
   void ActOnRefusal(Target& target, Uid expected, const RefusalBody& body, RefusalReason reason,
                     uint64_t now_us);
-  void RefusedForGood(Target& target, Uid expected, Uid by, uint64_t now_us);
+  void OnFinalRefusal(Target& target, Uid expected, Uid by, uint64_t now_us);
   void OnUnprovenRefusal(Connection& connection, Target& target, const RefusalBody& body,
                          RefusalReason reason, uint64_t now_us);
   void OnSuperseded(Target& target, uint32_t dial, uint64_t now_us);
@@ -239,7 +239,7 @@ class ControlPlane {
   // Returns the trailer of a refusal: a count byte and one proof per secret.
   std::vector<uint8_t> RefusalProofs(Bytes hello_body, const RefusalBody& refusal) const;
   bool IsProven(const Connection& connection, Bytes refusal_body) const;
-  void TurnAway(Connection& connection, Hello&& hello, uint64_t now_us);
+  void RejectAcceptor(Connection& connection, Hello&& hello, uint64_t now_us);
 
   // --- control_plane_lane.cc: data lanes, up to their hand-over
   void EmitLaneFailed(Uid uid, Lane lane, uint32_t dial, LaneFailedReason reason);
@@ -316,7 +316,7 @@ class ControlPlane {
   uint32_t pending_accepts_ = 0;
   uint32_t lane_dials_ = 0;  // lane dials in flight
   uint64_t pause_offset_us_ = 0;
-  uint64_t hastened_us_ = 0;
+  uint64_t early_redial_us_ = 0;
   LocalHealth health_;
   bool record_beats_ = false;
   bool closing_ = false;

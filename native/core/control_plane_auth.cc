@@ -117,10 +117,10 @@ bool ControlPlane::IsProven(const Connection& connection, Bytes refusal_body) co
 }
 
 // Rejects an acceptor that shares no secret, with a goodbye so that it can log the cause.
-void ControlPlane::TurnAway(Connection& connection, Hello&& hello, uint64_t now_us) {
+void ControlPlane::RejectAcceptor(Connection& connection, Hello&& hello, uint64_t now_us) {
   const SecretMismatch secrets = hello.nonce.has_value() ? SecretMismatch::kDiffer : SecretMismatch::kOnlyHere;
   const PeerIdentity stranger = IdentityOf(std::move(hello));
-  SayGoodbye(connection, GoodbyeReason::kUnauthenticated);
+  SendGoodbye(connection, GoodbyeReason::kUnauthenticated);
   BadInput(connection, BadInputReason::kUnauthenticated, now_us, secrets, &stranger);
 }
 

@@ -10,7 +10,7 @@ namespace skein::core {
 namespace {
 
 // A stall is reported again if it turns out to have begun this much earlier.
-constexpr int64_t kStallToldMs = 1000;
+constexpr int64_t kStallCorrectionMs = 1000;
 
 }  // namespace
 
@@ -19,17 +19,17 @@ double ControlPlane::DetectorMs(uint64_t now_us) const {
   return static_cast<double>(now_us - pause_offset_us_) / 1000;
 }
 
-void ControlPlane::OnAbsence(const Absence& absence, uint64_t now_us) {
-  Collect();
-  if (Uses(kOwnPauses)) pause_offset_us_ += absence.late_us;
-  health_.NoteLate(static_cast<double>(absence.late_us) / 1000, DetectorMs(now_us));
-  counters_->Add(Counter::kSelfPausedMs, absence.late_us / 1000);
-  if (absence.gap_us == 0) return;
+void ControlPlane::OnLocalPause(const LocalPause& local_pause, uint64_t now_us) {
+  FreeRetired();
+  if (Uses(kOwnPauses)) pause_offset_us_ += local_pause.late_us;
+  health_.NoteLate(static_cast<double>(local_pause.late_us) / 1000, DetectorMs(now_us));
+  counters_->Add(Counter::kSelfPausedMs, local_pause.late_us / 1000);
+  if (local_pause.gap_us == 0) return;
   counters_->Add(Counter::kSelfPauses);
   // Make the next heartbeats report stalls again, because the pause may really be a clock jump.
   for (auto& [uid, pair] : pairs_) pair.stalled_since_ms = INT64_MAX;
   Event event{.type = EventType::kPaused};
-  event.ms = static_cast<double>(absence.gap_us) / 1000;
+  event.ms = static_cast<double>(local_pause.gap_us) / 1000;
   Emit(event);
 }
 
@@ -38,7 +38,7 @@ double ControlPlane::Patience(const Pair& pair, uint64_t now_us) const {
 }
 
 void ControlPlane::SetHeartbeat(const HeartbeatOptions& heartbeat, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   if (closing_) return;
   options_.heartbeat = heartbeat;
   for (auto& [uid, pair] : pairs_) {
@@ -128,7 +128,7 @@ void ControlPlane::StopWatching(Pair& pair, uint64_t now_us) {
   pair.watched = false;
   pair.detector.reset();
   // A later watch starts with a clean slate and a new detector.
-  pair.silent = pair.gone = pair.gone_raised = pair.stalled = pair.dial_beside = pair.excused = false;
+  pair.silent = pair.gone = pair.gone_raised = pair.stalled = pair.redial = pair.extended = false;
   deadlines_.Clear({DeadlineKind::kSilence, pair.uid});
   deadlines_.Clear({DeadlineKind::kWatchStart, pair.uid});
   Target* target = FindTarget(pair.watch_target_id);
@@ -136,7 +136,7 @@ void ControlPlane::StopWatching(Pair& pair, uint64_t now_us) {
   if (target != nullptr) {
     std::erase(target->watches, pair.uid);
     AbandonDial(*target, false, now_us);
-    Reconsider(*target, DialTime::kBackoff, now_us);
+    Reschedule(*target, DialTime::kBackoff, now_us);
   }
   CloseIfUnwanted(pair, now_us);
 }
@@ -179,17 +179,17 @@ void ControlPlane::OnHeartbeat(Connection& connection, const FrameView& frame, u
   const bool suspected = pair->Suspected();
   const bool was_silent = pair->silent;
   if (suspected) EndSuspicion(*pair, now_us);
-  if (was_silent) HastenDials(now_us);
+  if (was_silent) RedialSilentPeers(now_us);
   // Do not sample an interval that includes an outage or a dial.
   detector.Heartbeat(now_ms, sent_ms, !suspected && !pair->awaits_first_beat);
   // The peer sent on time, so the delay was in the network or in this node.
   if (suspected && detector.SentGapMs() * 2 < silent_ms) health_.NoteHeldUp(pair->uid, now_ms);
-  pair->awaits_first_beat = pair->excused = false;
-  if (pair->dial_beside) {
-    pair->dial_beside = false;
+  pair->awaits_first_beat = pair->extended = false;
+  if (pair->redial) {
+    pair->redial = false;
     if (Target* target = FindTarget(pair->watch_target_id)) {
       AbandonDial(*target, false, now_us);
-      Reconsider(*target, DialTime::kBackoff, now_us);
+      Reschedule(*target, DialTime::kBackoff, now_us);
     }
   }
   PlanSilence(*pair, now_us);
@@ -230,8 +230,8 @@ void ControlPlane::AnswerEcho(Connection& connection, const FrameView& frame, co
 
 void ControlPlane::PlanSilence(const Pair& pair, uint64_t now_us) {
   if (pair.silent || !pair.detector.has_value()) return;
-  const double excused_ms = pair.excused ? options_.heartbeat.interval_ms : 0;
-  const double left_ms = pair.detector->SuspectAfterMs(Patience(pair, now_us)) + excused_ms -
+  const double extra_ms = pair.extended ? options_.heartbeat.interval_ms : 0;
+  const double left_ms = pair.detector->SuspectAfterMs(Patience(pair, now_us)) + extra_ms -
                          pair.detector->SilentMs(DetectorMs(now_us));
   // Add 1 ms, so that the deadline fires neither before phi reaches the threshold nor twice in one turn.
   const auto left_us = static_cast<uint64_t>(std::max(left_ms, 0.0) * 1000) + 1000;
@@ -241,22 +241,22 @@ void ControlPlane::PlanSilence(const Pair& pair, uint64_t now_us) {
 void ControlPlane::CheckSilence(Pair& pair, uint64_t now_us) {
   if (!pair.watched || pair.silent || !pair.detector.has_value()) return;
   const double silent_ms = pair.detector->SilentMs(DetectorMs(now_us));
-  const double excused_ms = pair.excused ? options_.heartbeat.interval_ms : 0;
+  const double extra_ms = pair.extended ? options_.heartbeat.interval_ms : 0;
   // Reschedule if a local pause was discounted or the timeout has grown.
-  if (silent_ms < pair.detector->SuspectAfterMs(Patience(pair, now_us)) + excused_ms) {
+  if (silent_ms < pair.detector->SuspectAfterMs(Patience(pair, now_us)) + extra_ms) {
     return PlanSilence(pair, now_us);
   }
-  if (!pair.excused && Uses(kSharedLateness) && MostAreLate(now_us)) {
-    pair.excused = true;
+  if (!pair.extended && Uses(kSharedLateness) && MostAreLate(now_us)) {
+    pair.extended = true;
     return PlanSilence(pair, now_us);
   }
   pair.silent = true;
   NoteSuspected(pair, now_us);
   EmitSuspicion(pair, true, SuspicionCause::kSilence, now_us);
   // Dial a second socket, so that recovery does not wait for TCP's retransmission backoff.
-  pair.dial_beside = pair.link != 0;
+  pair.redial = pair.link != 0;
   if (Target* target = FindTarget(pair.watch_target_id))
-    Reconsider(*target, DialTime::kUnlessPlanned, now_us);
+    Reschedule(*target, DialTime::kUnlessPlanned, now_us);
 }
 
 bool ControlPlane::MostAreLate(uint64_t now_us) const {
@@ -295,7 +295,7 @@ void ControlPlane::NoteLoopAge(Pair& pair, uint32_t loop_age_ms, uint64_t now_us
   const bool stalled = loop_age_ms >= options_.heartbeat.stalled_after_ms;
   const auto turned_ms = static_cast<int64_t>(now_us / 1000) - static_cast<int64_t>(loop_age_ms);
   // The first heartbeat after a silence may be old, and understate the stall. Later ones correct it.
-  const bool earlier = stalled && turned_ms + kStallToldMs <= pair.stalled_since_ms;
+  const bool earlier = stalled && turned_ms + kStallCorrectionMs <= pair.stalled_since_ms;
   // Report only changes, and only for watched peers.
   if (!pair.watched || (stalled == pair.stalled && !earlier)) return;
   Event event{.type = EventType::kStalled, .on = stalled};

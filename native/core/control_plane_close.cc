@@ -29,7 +29,7 @@ void ControlPlane::DestroyConnection(Connection& connection) {
   if (!node.empty()) destroyed_.push_back(std::move(node.mapped()));
 }
 
-void ControlPlane::SayGoodbye(Connection& connection, GoodbyeReason reason) {
+void ControlPlane::SendGoodbye(Connection& connection, GoodbyeReason reason) {
   WriteStruct(connection, FrameKind::kGoodbye, 0, 0, GoodbyeBody{reason});
 }
 
@@ -42,7 +42,7 @@ void ControlPlane::LoseLink(Connection& connection, LinkDownReason reason, DialT
   Pair* pair = PairLinkedBy(connection);
   if (pair == nullptr) return;
   pair->link = 0;
-  pair->dial_beside = false;
+  pair->redial = false;
   pair->unwanted = false;
   const auto advertised = linked_at_.find(pair->peer.address);
   // A newer incarnation may have taken over the address.
@@ -56,7 +56,7 @@ void ControlPlane::LoseLink(Connection& connection, LinkDownReason reason, DialT
   for (const uint64_t id : TargetsOf(*pair)) {
     Target* target = FindTarget(id);
     target->first_refused_us = 0;
-    Reconsider(*target, dial, now_us);
+    Reschedule(*target, dial, now_us);
   }
 }
 
@@ -113,13 +113,13 @@ void ControlPlane::ReleaseHeldLink(Uid uid, uint64_t now_us) {
 void ControlPlane::CloseIfUnwanted(Pair& pair, uint64_t now_us) {
   Connection* link = LinkOf(pair);
   if (link == nullptr || !pair.unwanted || pair.watched || link->beat_interval_ms != 0) return;
-  SayGoodbye(*link, GoodbyeReason::kUnwanted);
+  SendGoodbye(*link, GoodbyeReason::kUnwanted);
   LoseLink(*link, LinkDownReason::kDisconnected, DialTime::kBackoff, now_us);
   CloseConnection(*link, Draining::kDrop, now_us);
 }
 
 void ControlPlane::OnEnd(ConnectionId id, EndKind kind, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   Connection* connection = FindConnection(id);
   if (connection == nullptr) return;
   const Phase phase = connection->phase;
@@ -178,7 +178,7 @@ void ControlPlane::OnConnectionDeadline(Connection& connection, uint64_t now_us)
 }
 
 void ControlPlane::OnDeadline(uint64_t now_us) {
-  Collect();
+  FreeRetired();
   // This terminates, because no handler sets a deadline that is already due.
   for (std::optional<DeadlineKey> key; (key = deadlines_.PopDue(now_us)).has_value();) Fire(*key, now_us);
 }
@@ -187,8 +187,9 @@ void ControlPlane::Fire(const DeadlineKey& key, uint64_t now_us) {
   // Postpone handshake timeouts while the local TLS pool is backlogged. The peer is not at fault, and a retry
   // would add to the backlog.
   const Connection* timed = key.kind == DeadlineKind::kConnection ? FindConnection(key.id) : nullptr;
-  const bool shakes = timed != nullptr && timed->phase != Phase::kComplete && timed->phase != Phase::kClosing;
-  if ((shakes || key.kind == DeadlineKind::kWatchStart) && effects_->HandshakesAreBehind(now_us)) {
+  const bool in_handshake =
+      timed != nullptr && timed->phase != Phase::kComplete && timed->phase != Phase::kClosing;
+  if ((in_handshake || key.kind == DeadlineKind::kWatchStart) && effects_->HandshakesAreBehind(now_us)) {
     return deadlines_.Set(key, now_us + uint64_t{limits::kTickMs} * 1000);
   }
   switch (key.kind) {

@@ -23,14 +23,14 @@ std::optional<Uid> ControlPlane::NeededAt(const Target& target) {
   if (target.blocked) return std::nullopt;
   const auto here = linked_at_.find(target.address);
   // Liveness: dials for a dead incarnation must not starve the one that now has its address.
-  if (std::ranges::find(target.watches, target.met_instead) != target.watches.end()) {
-    const Pair* met = FindPair(target.met_instead);
-    if (met != nullptr && met->WantsDial()) return target.met_instead;
+  if (std::ranges::find(target.watches, target.unexpected_uid) != target.watches.end()) {
+    const Pair* met = FindPair(target.unexpected_uid);
+    if (met != nullptr && met->WantsDial()) return target.unexpected_uid;
   }
   if (target.connect) {
-    const bool anybody = target.connect_uid == 0;
+    const bool any_uid = target.connect_uid == 0;
     const bool linked =
-        anybody ? here != linked_at_.end() || IsLinked(target.answered_by) : IsLinked(target.connect_uid);
+        any_uid ? here != linked_at_.end() || IsLinked(target.answered_by) : IsLinked(target.connect_uid);
     if (!linked) return target.connect_uid;
   }
   // Pick the newest watched incarnation, skipping those older than the one linked at this address.
@@ -43,7 +43,7 @@ std::optional<Uid> ControlPlane::NeededAt(const Target& target) {
   return best == 0 ? std::nullopt : std::optional(best);
 }
 
-void ControlPlane::Reconsider(Target& target, DialTime time, uint64_t now_us) {
+void ControlPlane::Reschedule(Target& target, DialTime time, uint64_t now_us) {
   if (closing_ || target.dial != 0) return;
   const DeadlineKey key{DeadlineKind::kDial, target.id};
   if (!NeededAt(target).has_value()) {
@@ -104,7 +104,7 @@ uint32_t ControlPlane::NextDialNumber(const Connection& connection, const Target
 }
 
 void ControlPlane::OnConnected(ConnectionId id, uint64_t /*now_us*/) {
-  Collect();
+  FreeRetired();
   Connection* connection = FindConnection(id);
   if (connection == nullptr || connection->phase != Phase::kConnecting) return;
   if (connection->lane != Lane::kControl) return WriteHello(*connection, *connection->lane_address);
@@ -122,7 +122,7 @@ void ControlPlane::OnConnected(ConnectionId id, uint64_t /*now_us*/) {
 }
 
 void ControlPlane::OnConnectFailed(ConnectionId id, GatedReason reason, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   Connection* connection = FindConnection(id);
   if (connection == nullptr) return;
   DialFailed(*connection, reason, now_us);
@@ -148,14 +148,14 @@ void ControlPlane::TargetFailed(Target& target, GatedReason reason, uint64_t now
   } else {
     // Only consecutive refusals show that a process is gone.
     target.first_refused_us = 0;
-    SettleProbes(target, ProbeOutcome::kUnknown);
+    FinishProbes(target, ProbeOutcome::kUnknown);
   }
   const uint64_t confirm_us = uint64_t{std::max(options_.dial.confirm_gone_ms, 1u)} * 1000;
   // A probe that was requested during this dial gets its own dial immediately.
   const bool asked_since = !target.probes.empty() && !target.probes.front().dialed;
   const uint64_t delay_us = asked_since ? 0 : confirm ? confirm_us : BackoffUs(target);
   if (!NeededAt(target).has_value()) {
-    Reconsider(target, DialTime::kBackoff, now_us);
+    Reschedule(target, DialTime::kBackoff, now_us);
     return;
   }
   PlanDial(target, now_us + delay_us);
@@ -195,7 +195,7 @@ bool ControlPlane::OnRefusedConnection(Target& target, uint64_t now_us) {
   for (const Uid uid : target.watches) {
     Pair* pair = FindPair(uid);
     // A peer that was never linked may not have started yet.
-    if (pair == nullptr || !pair->WantsDial() || !pair->Heard() || pair->gone_raised) continue;
+    if (pair == nullptr || !pair->WantsDial() || !pair->WasLinked() || pair->gone_raised) continue;
     if (confirmed) {
       RaiseGone(*pair, now_us);
     } else {
@@ -219,7 +219,7 @@ void ControlPlane::OnAnswer(Target& target, Uid uid, uint64_t now_us) {
 }
 
 // Reports `outcome` for the probes that have been dialled.
-void ControlPlane::SettleProbes(Target& target, ProbeOutcome outcome) {
+void ControlPlane::FinishProbes(Target& target, ProbeOutcome outcome) {
   for (const PendingProbe& probe : std::exchange(target.probes, {})) {
     if (probe.dialed) {
       EmitProbed(probe.uid, outcome);
@@ -244,10 +244,10 @@ uint64_t ControlPlane::BackoffUs(Target& target) {
 // Redials all silent peers early after one has recovered, because a partition may have healed. Resets their
 // backoff and restarts connects whose SYN was probably lost. This is for speed only. Every recovery calls it,
 // so it runs at most once per `backoff_watched_max_ms`.
-void ControlPlane::HastenDials(uint64_t now_us) {
+void ControlPlane::RedialSilentPeers(uint64_t now_us) {
   const uint64_t pause_us = uint64_t{options_.dial.backoff_watched_max_ms} * 1000;
-  if (closing_ || (hastened_us_ != 0 && now_us < hastened_us_ + pause_us)) return;
-  hastened_us_ = now_us;
+  if (closing_ || (early_redial_us_ != 0 && now_us < early_redial_us_ + pause_us)) return;
+  early_redial_us_ = now_us;
   for (auto& [id, target] : targets_) {
     if (!AwaitsSilent(*target)) continue;
     if (Connection* dial = FindConnection(target->dial)) {
@@ -277,9 +277,9 @@ void ControlPlane::Unblock(Target& target, Uid uid) {
 void ControlPlane::Block(Target& target, Uid uid, uint64_t now_us) {
   target.blocked = true;
   target.blocked_by = uid;
-  SettleProbes(target, ProbeOutcome::kUnknown);
+  FinishProbes(target, ProbeOutcome::kUnknown);
   // Probes requested since the dial began still run.
-  Reconsider(target, target.probes.empty() ? DialTime::kBackoff : DialTime::kNow, now_us);
+  Reschedule(target, target.probes.empty() ? DialTime::kBackoff : DialTime::kNow, now_us);
 }
 
 // Cancels a dial that is no longer needed. After its hello is sent, it is cancelled only if the request was

@@ -15,7 +15,7 @@ bool VersionsOverlap(const Hello& hello) {
 
 // Draining connections still count as pending, so that a flood of bad hellos is also bounded.
 ConnectionId ControlPlane::OnAccepted(const std::string& remote, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   counters_->Add(Counter::kAccepts);
   if (closing_) return 0;
   if (pending_accepts_ >= limits::kPendingHandshakesMax) {
@@ -75,7 +75,7 @@ std::optional<RefusalReason> ControlPlane::WhyRefuse(const Connection& connectio
   if (hello.cluster != options_.cluster) return RefusalReason::kClusterMismatch;
   if (hello.uid == options_.uid) return RefusalReason::kSameUid;
   if (WantsProofs() && !hello.nonce.has_value()) return RefusalReason::kUnauthenticated;
-  if (!effects_->MayBeCalled(connection.id, hello.advertised.host)) return RefusalReason::kUnauthenticated;
+  if (!effects_->CertMatches(connection.id, hello.advertised.host)) return RefusalReason::kUnauthenticated;
   if (quarantined_.contains(hello.uid)) return RefusalReason::kQuarantined;
   // A new link would feed the inbox. The dialler backs off and tries again.
   if (effects_->InboxFull()) return RefusalReason::kBusy;
@@ -128,9 +128,9 @@ void ControlPlane::OnHelloAck(Connection& connection, const FrameView& frame, ui
   std::optional<Hello> hello = DecodeHelloBody(frame.Body(), &rest);
   const std::optional<BadInputReason> bad =
       hello.has_value() ? WhyRejectAck(connection, *hello, frame.Body(), rest) : BadInputReason::kBadHello;
-  if (bad == BadInputReason::kUnauthenticated) return TurnAway(connection, std::move(*hello), now_us);
+  if (bad == BadInputReason::kUnauthenticated) return RejectAcceptor(connection, std::move(*hello), now_us);
   if (bad.has_value()) return BadInput(connection, *bad, now_us);
-  if (!effects_->MayBeCalled(connection.id, hello->advertised.host)) {
+  if (!effects_->CertMatches(connection.id, hello->advertised.host)) {
     return BadInput(connection, BadInputReason::kUnauthenticated, now_us);
   }
   connection.peer = IdentityOf(std::move(*hello));
@@ -151,7 +151,7 @@ void ControlPlane::OnHelloAck(Connection& connection, const FrameView& frame, ui
     // Answer the probes before the address is blocked.
     OnAnswer(*target, uid, now_us);
     BadInput(connection, BadInputReason::kQuarantined, now_us);
-    RefusedForGood(*target, connection.expected, uid, now_us);
+    OnFinalRefusal(*target, connection.expected, uid, now_us);
     return;
   }
   if (Pair* pair = FindPair(uid)) pair->dial_highest = std::max(pair->dial_highest, connection.rank.dial);
@@ -171,7 +171,7 @@ void ControlPlane::OnOtherIncarnation(Connection& connection, Target& target, ui
   Emit(event);
   CloseConnection(connection, Draining::kDrop, now_us);
   OnAnswer(target, connection.peer.uid, now_us);
-  target.met_instead = connection.peer.uid;
+  target.unexpected_uid = connection.peer.uid;
   DialFailed(connection, GatedReason::kHandshake, now_us);
 }
 
@@ -180,7 +180,7 @@ void ControlPlane::OnExpectedAck(Connection& connection, Target& target, uint64_
   const bool probed = std::ranges::find(target.probes, uid, &PendingProbe::uid) != target.probes.end();
   OnAnswer(target, uid, now_us);
   target.dial = 0;
-  target.met_instead = 0;
+  target.unexpected_uid = 0;
   const Pair* pair = FindPair(uid);
   const bool healthy = pair != nullptr && pair->link != 0 && !pair->Suspected();
   // Close without `ready` if a probe found a healthy link, or if a higher-ranked link exists by now.
@@ -190,7 +190,7 @@ void ControlPlane::OnExpectedAck(Connection& connection, Target& target, uint64_
     WriteReady(connection);
     Complete(connection, now_us);
   }
-  Reconsider(target, DialTime::kBackoff, now_us);
+  Reschedule(target, DialTime::kBackoff, now_us);
 }
 
 void ControlPlane::OnReady(Connection& connection, const FrameView& frame, uint64_t now_us) {
@@ -222,7 +222,7 @@ void ControlPlane::Complete(Connection& connection, uint64_t now_us) {
   if (former != nullptr) counters_->Add(Counter::kSuperseded);
   if (!WouldWin(connection)) {
     // Drop its messages, which could overtake those of the link. The sender sees a new session.
-    SayGoodbye(connection, GoodbyeReason::kSuperseded);
+    SendGoodbye(connection, GoodbyeReason::kSuperseded);
     CloseConnection(connection, Draining::kDrop, now_us);
     // The link may have been held for this very handshake.
     ReleaseHeldLink(pair.uid, now_us);
@@ -231,7 +231,7 @@ void ControlPlane::Complete(Connection& connection, uint64_t now_us) {
   BecomeLink(connection, pair, now_us);
   if (former != nullptr) {
     // The former link drains after linkUp, and its messages carry the older session number.
-    SayGoodbye(*former, GoodbyeReason::kSuperseded);
+    SendGoodbye(*former, GoodbyeReason::kSuperseded);
     CloseConnection(*former, Draining::kDeliver, now_us);
   }
 }
@@ -243,7 +243,7 @@ void ControlPlane::BecomeLink(Connection& connection, Pair& pair, uint64_t now_u
   pair.link = connection.id;
   // The advertised address may have changed since the last hello.
   pair.peer = connection.peer;
-  pair.dial_beside = false;
+  pair.redial = false;
   pair.gone_raised = false;
   connection.session = ++pair.session;
   linked_at_[pair.peer.address] = pair.uid;
@@ -257,7 +257,7 @@ void ControlPlane::BecomeLink(Connection& connection, Pair& pair, uint64_t now_u
     target->first_refused_us = 0;
     target->backoff.Reset();
     AbandonDial(*target, false, now_us);
-    Reconsider(*target, DialTime::kBackoff, now_us);
+    Reschedule(*target, DialTime::kBackoff, now_us);
   }
   if (!pair.watched) return;
   // A heartbeat request applies to one socket, so repeat it for every session.

@@ -25,7 +25,7 @@ void ControlPlane::WriteFrame(Connection& connection, const FrameHead& head, Byt
 }
 
 void ControlPlane::OnData(ConnectionId id, Bytes bytes, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   counters_->Add(Counter::kBytesIn, bytes.size());
   Connection* connection = FindConnection(id);
   if (connection == nullptr) return;
@@ -141,7 +141,7 @@ void ControlPlane::OnMessage(Connection& connection, const FrameView& frame, uin
   // The inbox is full. Pausing reads would also stop heartbeats, so close the link instead. The new session
   // number tells the peer that messages may be lost.
   counters_->Add(Counter::kInboxFull);
-  if (connection.phase == Phase::kComplete) SayGoodbye(connection, GoodbyeReason::kUnwanted);
+  if (connection.phase == Phase::kComplete) SendGoodbye(connection, GoodbyeReason::kUnwanted);
   connection.draining = Draining::kDrop;
   CloseForPeer(connection, LinkDownReason::kIoError, DialTime::kBackoff, now_us);
 }

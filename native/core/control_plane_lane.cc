@@ -27,7 +27,7 @@ LaneFailedReason LaneFailedReasonOf(GatedReason reason) {
 }  // namespace
 
 void ControlPlane::OpenLane(Uid uid, Lane lane, uint32_t dial, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   if (closing_) return;
   const Pair* pair = FindPair(uid);
   if (pair == nullptr || pair->link == 0) return EmitLaneFailed(uid, lane, dial, LaneFailedReason::kNoLink);

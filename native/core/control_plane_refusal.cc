@@ -92,7 +92,7 @@ void ControlPlane::RefuseHello(Connection& connection, RefusalReason reason, Hel
 }
 
 void ControlPlane::OnRejected(ConnectionId id, BadInputReason reason, uint64_t now_us) {
-  Collect();
+  FreeRetired();
   Connection* connection = FindConnection(id);
   if (connection == nullptr) return;
   // No hello has arrived, but a refusal still tells the peer why it was rejected.
@@ -148,14 +148,14 @@ void ControlPlane::ActOnRefusal(Target& target, Uid expected, const RefusalBody&
   const bool quarantined = reason == RefusalReason::kQuarantined;
   if (quarantined) EmitQuarantinedBy(body.uid, target.address, body.detail);
   if (quarantined || reason == RefusalReason::kSameUid) {
-    RefusedForGood(target, expected, body.uid, now_us);
+    OnFinalRefusal(target, expected, body.uid, now_us);
   } else {
     TargetFailed(target, GatedReason::kHandshake, now_us);
   }
 }
 
 // Blocks the target after a permanent refusal, unless the dial expected another incarnation.
-void ControlPlane::RefusedForGood(Target& target, Uid expected, Uid by, uint64_t now_us) {
+void ControlPlane::OnFinalRefusal(Target& target, Uid expected, Uid by, uint64_t now_us) {
   if (expected == 0 || expected == by) {
     Block(target, by, now_us);
   } else {
@@ -170,7 +170,7 @@ void ControlPlane::OnSuperseded(Target& target, uint32_t dial, uint64_t now_us) 
     counters_->Add(Counter::kDialsFailed);
     TargetFailed(target, GatedReason::kHandshake, now_us);
   } else {
-    Reconsider(target, DialTime::kNow, now_us);
+    Reschedule(target, DialTime::kNow, now_us);
   }
 }
 

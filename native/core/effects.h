@@ -36,7 +36,7 @@ class Effects {
   // `unread` holds the bytes received after the handshake, and is valid only during the call.
   virtual void HandOver(ConnectionId id, const LaneHandOver& lane, Bytes unread) = 0;
   // Whether the peer's certificate is valid for `host`. Always true without TLS.
-  virtual bool MayBeCalled(ConnectionId /*id*/, const std::string& /*host*/) const { return true; }
+  virtual bool CertMatches(ConnectionId /*id*/, const std::string& /*host*/) const { return true; }
   // Whether local TLS handshakes are backlogged, so that timeouts should wait. True only for a bounded time.
   virtual bool HandshakesAreBehind(uint64_t /*now_us*/) { return false; }
 

@@ -8,7 +8,7 @@
 namespace skein::core {
 
 // The local pause that one clock reading reveals.
-struct Absence {
+struct LocalPause {
   uint64_t gap_us = 0;   // time since the last reading, if above kSelfPauseMs; else 0
   uint64_t late_us = 0;  // time since the planned wake-up, which the detectors discount
 
@@ -18,17 +18,17 @@ struct Absence {
 // Call Tick with every clock reading, and at least every kTickMs.
 class PauseMeter {
  public:
-  Absence Tick(uint64_t now_us) {
-    Absence absence;
+  LocalPause Tick(uint64_t now_us) {
+    LocalPause local_pause;
     if (last_us_ != 0 && now_us > last_us_) {
       const uint64_t gap_us = now_us - last_us_;
       const uint64_t late_us = now_us > expected_us_ ? now_us - expected_us_ : 0;
-      if (gap_us > uint64_t{limits::kSelfPauseMs} * 1000) absence.gap_us = gap_us;
-      if (late_us >= uint64_t{limits::kLatenessMinMs} * 1000) absence.late_us = late_us;
+      if (gap_us > uint64_t{limits::kSelfPauseMs} * 1000) local_pause.gap_us = gap_us;
+      if (late_us >= uint64_t{limits::kLatenessMinMs} * 1000) local_pause.late_us = late_us;
     }
     last_us_ = now_us;
     expected_us_ = now_us + uint64_t{limits::kTickMs} * 1000;
-    return absence;
+    return local_pause;
   }
 
   // Sets the planned wake-up, clamped between the last reading and one tick after it.

@@ -97,7 +97,7 @@ struct Pair {
   uint32_t dial_highest = 0;
   PeerIdentity peer;  // as of the last completed handshake; address of the watch before that
   // Whether this peer has ever been linked.
-  bool Heard() const { return session > 0; }
+  bool WasLinked() const { return session > 0; }
   // `disconnect` was called, but one end still watches the other: closed when neither does.
   bool unwanted = false;
 
@@ -106,12 +106,12 @@ struct Pair {
   std::optional<PhiAccrual> detector;
   DetectionTally tally;
   double suspected_ms = 0;        // on the detectors' clock, when it was last suspected
-  bool excused = false;           // granted one extra interval, because most peers were late
+  bool extended = false;           // granted one extra interval, because most peers were late
   bool silent = false;            // suspicion(silence) raised and not yet withdrawn
   bool gone = false;              // suspicion(gone) raised and not yet withdrawn
   bool gone_raised = false;       // `gone` was reported since the link was last established
   bool awaits_first_beat = true;  // the session's first gap includes the dial, and is not sampled
-  bool dial_beside = false;       // linked but silent, so dial a second socket
+  bool redial = false;       // linked but silent, so dial a second socket
   bool stalled = false;
   int64_t stalled_since_ms = 0;  // start of the stall, as last reported
   uint32_t loop_age_ms = 0;
@@ -119,7 +119,7 @@ struct Pair {
   uint64_t last_use = 0;  // order in which idle pairs are forgotten
 
   bool Suspected() const { return silent || gone; }
-  bool WantsDial() const { return link == 0 || dial_beside; }
+  bool WantsDial() const { return link == 0 || redial; }
 };
 
 // A probe that waits for the outcome of a dial to its address.
@@ -139,7 +139,7 @@ struct Target {
   // The incarnation that last answered at this address.
   Uid answered_by = 0;
   // The incarnation that answered the last dial instead of the expected one, or 0.
-  Uid met_instead = 0;
+  Uid unexpected_uid = 0;
   ConnectionId dial = 0;
   uint32_t attempts = 0;
   uint32_t superseded_retries = 0;

@@ -17,8 +17,8 @@ constexpr int kNewtonStepsMax = 64;
 constexpr double kHeldUpIntervals = 1.5;
 // With fewer samples than this, each is capped (see SampleMsMax). Otherwise one outage would widen the
 // deviation enough for a longer one to be sampled, and so on, until crashes went undetected.
-constexpr uint32_t kYoungSamples = 30;
-constexpr double kYoungIntervalsMax = 3;
+constexpr uint32_t kWarmUpSamples = 30;
+constexpr double kWarmUpIntervalsMax = 3;
 
 double PhiOf(double y) {
   const double s = y * (kLinear + kCubic * y * y);
@@ -113,9 +113,9 @@ void PhiAccrual::Heartbeat(double now_ms, double sent_ms, bool learn) {
 }
 
 double PhiAccrual::SampleMsMax() const {
-  if (window_.Count() >= std::min(kYoungSamples, options_.window_size)) return HUGE_VAL;
+  if (window_.Count() >= std::min(kWarmUpSamples, options_.window_size)) return HUGE_VAL;
   return std::max(options_.interval_ms + options_.acceptable_pause_ms,
-                  kYoungIntervalsMax * options_.interval_ms);
+                  kWarmUpIntervalsMax * options_.interval_ms);
 }
 
 double PhiAccrual::FlooredDeviation() const {

@@ -29,7 +29,7 @@ struct Connector::Attempt {
 namespace {
 
 // Removes duplicates and alternates IPv4 and IPv6, so that a broken family costs only one attempt.
-std::vector<SocketAddress> InOrderOfTrial(const std::vector<SocketAddress>& addresses) {
+std::vector<SocketAddress> InterleaveFamilies(const std::vector<SocketAddress>& addresses) {
   std::vector<SocketAddress> families[2];
   for (const SocketAddress& address : addresses) {
     std::vector<SocketAddress>& family = families[address.Family() == addresses.front().Family() ? 0 : 1];
@@ -106,7 +106,7 @@ void Connector::Connect(const core::Endpoint& to) {
 }
 
 void Connector::OnResolved(const std::vector<SocketAddress>& addresses) {
-  candidates_ = InOrderOfTrial(addresses);
+  candidates_ = InterleaveFamilies(addresses);
   std::ranges::reverse(candidates_);
   TryNext();
 }

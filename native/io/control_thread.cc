@@ -31,7 +31,7 @@ int g_references = 0;               // guarded by RegistryMutex
 constexpr int kTurnsAfterPause = 2;
 
 // How long to wait for the thread before detaching it. It normally stops within a millisecond.
-constexpr std::chrono::milliseconds kJoinPatience{250};
+constexpr std::chrono::milliseconds kJoinTimeout{250};
 
 void CloseHandle(void* handle) { uv_close(static_cast<uv_handle_t*>(handle), nullptr); }
 
@@ -118,7 +118,7 @@ void ControlThread::StopAndJoin() {
   // Copy the pointer, because an orphaned thread may delete this object.
   const std::shared_ptr<Exit> exit = exit_;
   std::unique_lock<std::mutex> lock(exit->mutex);
-  exit->changed.wait_for(lock, kJoinPatience, [&exit] { return exit->ended; });
+  exit->changed.wait_for(lock, kJoinTimeout, [&exit] { return exit->ended; });
   if (!exit->ended) {
     exit->orphaned = true;
     pthread_detach(thread_);
@@ -182,12 +182,12 @@ void ControlThread::WithReserve(const std::function<void()>& run) {
 
 uint64_t ControlThread::Now() {
   const uint64_t now_us = uv_hrtime() / 1000;
-  core::Absence absence = pause_meter_.Tick(now_us);
-  absence.gap_us += TakeSuspendedUs();
-  if (absence.Any()) {
-    paused_us_ += absence.late_us;
+  core::LocalPause local_pause = pause_meter_.Tick(now_us);
+  local_pause.gap_us += TakeSuspendedUs();
+  if (local_pause.Any()) {
+    paused_us_ += local_pause.late_us;
     turns_before_deadlines_ = kTurnsAfterPause;
-    for (const auto& host : hosts_) host->OnAbsence(absence, now_us);
+    for (const auto& host : hosts_) host->OnLocalPause(local_pause, now_us);
   }
   return now_us;
 }
@@ -247,7 +247,7 @@ void ControlThread::OnPrepare() {
   const uint64_t now_us = Now();
   // A host that is touched during this loop is handled after the next poll.
   for (NodeHost* host : std::exchange(touched_, {})) {
-    host->Settle(now_us);
+    host->Flush(now_us);
     if (const uint64_t at_us = host->NextDeadline(); at_us != core::kNever) {
       deadlines_.Set(host, at_us);
     } else {

@@ -19,9 +19,9 @@ void AppendText(std::vector<uint8_t>* record, std::string_view text) {
 
 std::vector<uint8_t> EncodeEvent(const core::Event& event) {
   const core::Endpoint none;
-  const core::PeerIdentity nobody;
+  const core::PeerIdentity no_peer;
   const core::Endpoint& address = event.address == nullptr ? none : *event.address;
-  const core::PeerIdentity& peer = event.peer == nullptr ? nobody : *event.peer;
+  const core::PeerIdentity& peer = event.peer == nullptr ? no_peer : *event.peer;
   const std::string_view text = event.text.substr(0, std::min(event.text.size(), kTextBytesMax));
   const size_t strings = address.host.size() + peer.address.host.size() + peer.bind.host.size() +
                          peer.node_id.size() + text.size();

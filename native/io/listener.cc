@@ -89,7 +89,7 @@ struct NodeHost::Listener {
   NodeHost* host = nullptr;
   // When accepting resumes after a pause, or 0 while it is active.
   uint64_t resume_us = 0;
-  uint64_t told_us = 0;  // when descriptor exhaustion was last reported
+  uint64_t reported_us = 0;  // when descriptor exhaustion was last reported
 };
 
 struct NodeHost::Resolve {
@@ -233,9 +233,9 @@ int NodeHost::CloseNext(uint64_t now_us) {
   if (WouldBlock(error)) return error;
   counters_.Add(core::Counter::kAcceptsFailed);
   // Emit at most one event per second. kAcceptsFailed counts every connection.
-  constexpr uint64_t kToldEveryUs = 1'000'000;
-  if (listener_->told_us != 0 && now_us - listener_->told_us < kToldEveryUs) return error;
-  listener_->told_us = now_us;
+  constexpr uint64_t kReportEveryUs = 1'000'000;
+  if (listener_->reported_us != 0 && now_us - listener_->reported_us < kReportEveryUs) return error;
+  listener_->reported_us = now_us;
   core::Event event{.type = core::EventType::kBadInput};
   event.reason = static_cast<uint8_t>(core::BadInputReason::kTooManyConnections);
   event.text = remote;

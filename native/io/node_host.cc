@@ -67,19 +67,19 @@ SendResult NodeHost::QueueSend(core::Uid uid, core::Bytes bytes) {
   std::vector<uint8_t> copy(bytes.begin(), bytes.end());
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    const auto entry = gates_.find(uid);
-    if (entry == gates_.end()) {
+    const auto entry = backlogs_.find(uid);
+    if (entry == backlogs_.end()) {
       counters_.Add(core::Counter::kSendNoLink);
       return SendResult::kNoLink;
     }
-    const std::shared_ptr<Gate>& gate = entry->second;
-    if (gate->queued_bytes.load(std::memory_order_relaxed) + size > core::limits::kControlOutboxBytesMax) {
+    const std::shared_ptr<SendBacklog>& backlog = entry->second;
+    if (backlog->queued_bytes.load(std::memory_order_relaxed) + size > core::limits::kControlOutboxBytesMax) {
       counters_.Add(core::Counter::kSendOutboxFull);
       return SendResult::kOutboxFull;
     }
-    gate->queued_bytes.fetch_add(size, std::memory_order_relaxed);
+    backlog->queued_bytes.fetch_add(size, std::memory_order_relaxed);
     commands_.push_back(
-        {.kind = CommandKind::kSend, .uid = uid, .bytes = std::move(copy), .gate = gate});
+        {.kind = CommandKind::kSend, .uid = uid, .bytes = std::move(copy), .backlog = backlog});
   }
   NoteCommands();
   return SendResult::kSent;
@@ -99,7 +99,7 @@ void NodeHost::Quarantine(core::Uid uid, core::QuarantineReason reason) {
   {
     // Reject sends immediately, without waiting for the control thread.
     const std::lock_guard<std::mutex> lock(mutex_);
-    gates_.erase(uid);
+    backlogs_.erase(uid);
   }
   Enqueue({.kind = CommandKind::kQuarantine, .uid = uid, .reason = reason});
 }
@@ -129,7 +129,7 @@ HandedOver NodeHost::TakeHandOver(core::ConnectionId id) {
 void NodeHost::Close() {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    gates_.clear();
+    backlogs_.clear();
   }
   Enqueue({.kind = CommandKind::kClose});
 }
@@ -163,8 +163,8 @@ std::vector<HostPeer> NodeHost::Peers() {
   });
   const std::lock_guard<std::mutex> lock(mutex_);
   for (HostPeer& peer : peers) {
-    const auto gate = gates_.find(peer.status.uid);
-    if (gate != gates_.end()) peer.outbox_bytes = gate->second->queued_bytes.load();
+    const auto backlog = backlogs_.find(peer.status.uid);
+    if (backlog != backlogs_.end()) peer.outbox_bytes = backlog->second->queued_bytes.load();
   }
   return peers;
 }
@@ -254,11 +254,13 @@ void NodeHost::Run(const Command& command, uint64_t now_us) {
     }
   }
   // From here on the socket's own queue counts it.
-  if (command.gate != nullptr) command.gate->queued_bytes.fetch_sub(uncounted, std::memory_order_relaxed);
+  if (command.backlog != nullptr) {
+    command.backlog->queued_bytes.fetch_sub(uncounted, std::memory_order_relaxed);
+  }
 }
 
-void NodeHost::OnAbsence(const core::Absence& absence, uint64_t now_us) {
-  if (plane_ != nullptr) plane_->OnAbsence(absence, now_us);
+void NodeHost::OnLocalPause(const core::LocalPause& local_pause, uint64_t now_us) {
+  if (plane_ != nullptr) plane_->OnLocalPause(local_pause, now_us);
 }
 
 void NodeHost::OnDeadline(uint64_t now_us) {
@@ -266,7 +268,7 @@ void NodeHost::OnDeadline(uint64_t now_us) {
   if (plane_ != nullptr) plane_->OnDeadline(now_us);
 }
 
-void NodeHost::Settle(uint64_t now_us) {
+void NodeHost::Flush(uint64_t now_us) {
   touched_ = false;
   // Reported here and not from within Dial, which the control plane has called.
   for (const auto& [id, reason] : std::exchange(failed_connects_, {})) {
@@ -376,17 +378,17 @@ bool NodeHost::KeepHandOver(core::ConnectionId id, HandedOver handed) {
   return true;
 }
 
-bool NodeHost::MayBeCalled(core::ConnectionId id, const std::string& host) const {
+bool NodeHost::CertMatches(core::ConnectionId id, const std::string& host) const {
   Socket* socket = FindSocket(id);
-  return socket != nullptr && socket->MayBeCalled(host);
+  return socket != nullptr && socket->CertMatches(host);
 }
 
 bool NodeHost::Emit(const core::Event& event) {
   // Allow sends before publishing the event, so that a linkUp handler can send.
-  if (event.type == core::EventType::kLinkUp) OpenGate(event);
+  if (event.type == core::EventType::kLinkUp) AllowSends(event);
   if (event.type == core::EventType::kLinkDown) {
     const std::lock_guard<std::mutex> lock(mutex_);
-    gates_.erase(event.uid);
+    backlogs_.erase(event.uid);
   }
   Touch();
   wake_wanted_ = true;
@@ -403,12 +405,12 @@ core::Event NodeHost::WithFault(core::Event bad_input) const {
   return bad_input;
 }
 
-void NodeHost::OpenGate(const core::Event& link_up) {
+void NodeHost::AllowSends(const core::Event& link_up) {
   const std::lock_guard<std::mutex> lock(mutex_);
   // A replacement socket shares the counter, so that the old socket's unwritten bytes still count.
-  std::shared_ptr<Gate>& gate = gates_[link_up.uid];
-  if (gate == nullptr) gate = std::make_shared<Gate>();
-  if (Socket* socket = FindSocket(link_up.connection)) socket->AttachGate(gate);
+  std::shared_ptr<SendBacklog>& backlog = backlogs_[link_up.uid];
+  if (backlog == nullptr) backlog = std::make_shared<SendBacklog>();
+  if (Socket* socket = FindSocket(link_up.connection)) socket->AttachBacklog(backlog);
 }
 
 uint32_t NodeHost::LoopAgeMs(uint64_t now_us) { return js_loop_->PingAndAge(thread_->AwakeUs(now_us)); }

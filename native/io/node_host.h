@@ -74,10 +74,10 @@ class NodeHost final : public core::Effects,
 
   // --- control thread, called by ControlThread
   void RunCommands(uint64_t now_us);
-  void OnAbsence(const core::Absence& absence, uint64_t now_us);
+  void OnLocalPause(const core::LocalPause& local_pause, uint64_t now_us);
   void OnDeadline(uint64_t now_us);
   // Runs before the loop sleeps: reports deferred connect failures, flushes sockets and wakes JavaScript.
-  void Settle(uint64_t now_us);
+  void Flush(uint64_t now_us);
   uint64_t NextDeadline() const;
 
   // --- core::Effects
@@ -88,7 +88,7 @@ class NodeHost final : public core::Effects,
   void Reset(core::ConnectionId id) override;
   void Destroy(core::ConnectionId id) override;
   void HandOver(core::ConnectionId id, const core::LaneHandOver& lane, core::Bytes unread) override;
-  bool MayBeCalled(core::ConnectionId id, const std::string& host) const override;
+  bool CertMatches(core::ConnectionId id, const std::string& host) const override;
   bool HandshakesAreBehind(uint64_t now_us) override { return pool_ != nullptr && pool_->IsBehind(now_us); }
   bool Emit(const core::Event& event) override;
   bool InboxFull() const override { return ring_.Full(); }
@@ -132,7 +132,7 @@ class NodeHost final : public core::Effects,
     bool on = false;
     core::HeartbeatOptions heartbeat{};
     std::vector<uint8_t> bytes{};
-    std::shared_ptr<Gate> gate{};
+    std::shared_ptr<SendBacklog> backlog{};
   };
 
   void Enqueue(Command command);
@@ -158,7 +158,7 @@ class NodeHost final : public core::Effects,
   void CloseListener();
   bool KeepHandOver(core::ConnectionId id, HandedOver handed);
   core::Event WithFault(core::Event bad_input) const;
-  void OpenGate(const core::Event& link_up);
+  void AllowSends(const core::Event& link_up);
   void MaybeFinish();
   // Creates a socket, with TLS if enabled. `dialled` is the host name to verify, or nullopt for an acceptor.
   std::unique_ptr<Socket> NewSocket(core::ConnectionId id, std::optional<std::string> dialled);
@@ -174,7 +174,7 @@ class NodeHost final : public core::Effects,
   std::mutex mutex_;
   std::vector<Command> commands_;  // guarded by mutex_
   // The peers that JavaScript may send to, as of the last link event.
-  std::unordered_map<core::Uid, std::shared_ptr<Gate>> gates_;  // guarded by mutex_
+  std::unordered_map<core::Uid, std::shared_ptr<SendBacklog>> backlogs_;  // guarded by mutex_
   // Lane sockets that JavaScript has not adopted yet.
   std::unordered_map<core::ConnectionId, HandedOver> hand_overs_;  // guarded by mutex_
   std::shared_ptr<const TlsContext> tls_;                          // guarded by mutex_

@@ -51,11 +51,11 @@ Socket::Socket(uv_loop_t* loop, SocketOwner* owner, core::ConnectionId id)
 
 Socket::~Socket() {
   // Send RST. A paused process never sends its FIN, so each dial would stay in the kernel for a minute.
-  if (dialled_ && tls_ != nullptr && tls_->IsShaking()) ResetOnClose();
+  if (dialled_ && tls_ != nullptr && tls_->InHandshake()) ResetOnClose();
   CloseHandle();
   pending_.clear();
   pending_offset_ = 0;
-  if (gate_ != nullptr) gate_->queued_bytes.fetch_sub(gate_counted_, std::memory_order_relaxed);
+  if (backlog_ != nullptr) backlog_->queued_bytes.fetch_sub(counted_bytes_, std::memory_order_relaxed);
 }
 
 void Socket::OpenHandle() {
@@ -85,7 +85,7 @@ Connector& Socket::NewConnector() {
     if (!connected.IsOpen()) return owner_->OnSocketConnectFailed(*this, failure);
     if (Open(std::move(connected)) != 0) return owner_->OnSocketConnectFailed(*this, core::GatedReason::kUnreachable);
     dialled_ = true;
-    tls_ == nullptr ? owner_->OnSocketConnected(*this) : Shake({});
+    tls_ == nullptr ? owner_->OnSocketConnected(*this) : Handshake({});
   });
   return *connector_;
 }
@@ -134,21 +134,21 @@ uint64_t Socket::QueuedBytes() const {
   return tls_ == nullptr ? unwritten : tls_->UnwrittenBytes(unwritten);
 }
 
-void Socket::AttachGate(std::shared_ptr<Gate> gate) {
-  gate_ = std::move(gate);
-  SettleGate();
+void Socket::AttachBacklog(std::shared_ptr<SendBacklog> backlog) {
+  backlog_ = std::move(backlog);
+  UpdateBacklog();
 }
 
 // Updates the shared count of queued bytes. Called whenever bytes are queued or written.
-void Socket::SettleGate() {
-  if (gate_ == nullptr) return;
+void Socket::UpdateBacklog() {
+  if (backlog_ == nullptr) return;
   const uint64_t queued = QueuedBytes();
-  if (queued > gate_counted_) {
-    gate_->queued_bytes.fetch_add(queued - gate_counted_, std::memory_order_relaxed);
+  if (queued > counted_bytes_) {
+    backlog_->queued_bytes.fetch_add(queued - counted_bytes_, std::memory_order_relaxed);
   } else {
-    gate_->queued_bytes.fetch_sub(gate_counted_ - queued, std::memory_order_relaxed);
+    backlog_->queued_bytes.fetch_sub(counted_bytes_ - queued, std::memory_order_relaxed);
   }
-  gate_counted_ = queued;
+  counted_bytes_ = queued;
 }
 
 uint64_t Socket::Write(core::Bytes head, core::Bytes body) {
@@ -161,7 +161,7 @@ uint64_t Socket::Write(core::Bytes head, core::Bytes body) {
     pending_.insert(pending_.end(), body.begin(), body.end());
   }
   queued_total_ += head.size() + body.size();
-  SettleGate();
+  UpdateBacklog();
   MarkDirty();
   return queued_total_;
 }
@@ -169,10 +169,10 @@ uint64_t Socket::Write(core::Bytes head, core::Bytes body) {
 void Socket::Shutdown() {
   shutdown_wanted_ = true;
   MarkDirty();
-  if (tls_ == nullptr || !tls_->IsShaking()) return;
+  if (tls_ == nullptr || !tls_->InHandshake()) return;
   // Abandon the TLS handshake, and just read until the peer closes.
   tls_->GiveUp();
-  deaf_ = true;
+  drops_input_ = true;
   if (handle_ != nullptr) StartReading();
 }
 
@@ -202,7 +202,7 @@ void Socket::Flush() {
     if (status < 0 && status != UV_EAGAIN) Broken();
     if (status < 0) break;
   }
-  SettleGate();
+  UpdateBacklog();
   if (!open_ || writing_ || !shutdown_wanted_ || shutdown_begun_) return;
   shutdown_begun_ = true;
   // All data is written, so libuv sends the FIN immediately.
@@ -278,37 +278,37 @@ void Socket::Broken() {
   pending_.clear();
   pending_offset_ = 0;
   if (tls_ != nullptr) tls_->DropQueue();
-  SettleGate();
+  UpdateBacklog();
 }
 
 // ------------------------------------------------------------------ TLS
 
-bool Socket::MayBeCalled(const std::string& host) {
-  misnamed_ = tls_ != nullptr && (tls_->Session() == nullptr || !tls_->Session()->IsCalled(host));
-  return !misnamed_;
+bool Socket::CertMatches(const std::string& host) {
+  name_mismatch_ = tls_ != nullptr && (tls_->Session() == nullptr || !tls_->Session()->CertMatches(host));
+  return !name_mismatch_;
 }
 
 CertificateFault Socket::Fault() const {
-  if (misnamed_) return CertificateFault::kWrongName;
+  if (name_mismatch_) return CertificateFault::kWrongName;
   return tls_ == nullptr || tls_->Session() == nullptr ? CertificateFault::kNone : tls_->Session()->Fault();
 }
 
 void Socket::OnSealed(core::Bytes sealed) {
-  if (deaf_) return;
-  tls_->IsShaking() ? Shake(sealed) : Unseal(sealed);
+  if (drops_input_) return;
+  tls_->InHandshake() ? Handshake(sealed) : Unseal(sealed);
 }
 
 // Runs one handshake step on the pool. Reading is paused until it finishes.
-void Socket::Shake(core::Bytes sealed) {
+void Socket::Handshake(core::Bytes sealed) {
   uv_read_stop(handle_->Stream());
-  tls_->Shake(sealed, [this](HandshakeStep& step) { OnShaken(step); });
+  tls_->Handshake(sealed, [this](HandshakeStep& step) { AfterHandshakeStep(step); });
 }
 
-void Socket::OnShaken(HandshakeStep& step) {
+void Socket::AfterHandshakeStep(HandshakeStep& step) {
   if (open_) pending_.insert(pending_.end(), step.output.begin(), step.output.end());
   MarkDirty();
   StartReading();
-  if (tls_->IsShaking()) return;
+  if (tls_->InHandshake()) return;
   const Handle* handle = handle_;
   if (dialled_ && tls_->Session()->State() == TlsState::kOpen) owner_->OnSocketConnected(*this);
   // The owner may have deleted this object.
@@ -326,7 +326,7 @@ void Socket::Unseal(core::Bytes sealed) {
   if (handle->socket == nullptr) return;
   const TlsState state = tls_->Session()->State();
   if (state == TlsState::kOpen) return;
-  deaf_ = true;
+  drops_input_ = true;
   if (state == TlsState::kEnded) {
     uv_read_stop(handle_->Stream());
     return owner_->OnSocketEnd(*this, core::EndKind::kEof);

@@ -20,7 +20,7 @@ namespace skein::io {
 class Socket;
 
 // The unwritten bytes for one peer. The JavaScript thread reads this to enforce the outbox limit.
-struct Gate {
+struct SendBacklog {
   std::atomic<uint64_t> queued_bytes{0};
 };
 
@@ -55,8 +55,8 @@ class Socket {
   // Enables TLS. Call before Connect or Open.
   void Secure(std::unique_ptr<TlsChannel> tls) { tls_ = std::move(tls); }
   // Whether the peer's certificate is valid for `host`. Always true without TLS.
-  bool MayBeCalled(const std::string& host);
-  // Why the TLS handshake or MayBeCalled rejected the peer's certificate.
+  bool CertMatches(const std::string& host);
+  // Why the TLS handshake or CertMatches rejected the peer's certificate.
   CertificateFault Fault() const;
 
   void Connect(const core::Endpoint& to);
@@ -76,14 +76,14 @@ class Socket {
   // Takes the TLS session after HandOver. Null without TLS.
   std::unique_ptr<TlsSession> TakeSession() { return tls_ == nullptr ? nullptr : tls_->TakeSession(); }
 
-  // Counts what is and will be queued here towards `gate`.
-  void AttachGate(std::shared_ptr<Gate> gate);
+  // Counts what is and will be queued here towards `backlog`.
+  void AttachBacklog(std::shared_ptr<SendBacklog> backlog);
 
  private:
   struct Handle;
 
   uint64_t QueuedBytes() const;
-  void SettleGate();
+  void UpdateBacklog();
   void OpenHandle();
   void CloseHandle();
   Connector& NewConnector();
@@ -97,8 +97,8 @@ class Socket {
   void Broken();
 
   void OnSealed(core::Bytes sealed);
-  void Shake(core::Bytes sealed);
-  void OnShaken(HandshakeStep& step);
+  void Handshake(core::Bytes sealed);
+  void AfterHandshakeStep(HandshakeStep& step);
   void Unseal(core::Bytes sealed);
 
   uv_loop_t* const loop_;
@@ -108,8 +108,8 @@ class Socket {
   std::unique_ptr<Connector> connector_;  // while it connects
   std::unique_ptr<TlsChannel> tls_;
   bool dialled_ = false;
-  bool misnamed_ = false;
-  bool deaf_ = false;  // the TLS session has ended
+  bool name_mismatch_ = false;
+  bool drops_input_ = false;  // the TLS session has ended
   bool open_ = false;  // connected, and not found broken
   bool writing_ = false;
   bool shutdown_wanted_ = false;
@@ -119,8 +119,8 @@ class Socket {
   std::vector<uint8_t> pending_;  // wire bytes: ciphertext with TLS
   size_t pending_offset_ = 0;
   uint64_t queued_total_ = 0;
-  std::shared_ptr<Gate> gate_;
-  uint64_t gate_counted_ = 0;
+  std::shared_ptr<SendBacklog> backlog_;
+  uint64_t counted_bytes_ = 0;
 };
 
 }  // namespace skein::io

@@ -11,7 +11,7 @@ TlsChannel::TlsChannel(std::unique_ptr<TlsSession> session, HandshakePool* pool)
 
 TlsChannel::~TlsChannel() { GiveUp(); }
 
-void TlsChannel::Shake(core::Bytes input, std::function<void(HandshakeStep&)> on_done) {
+void TlsChannel::Handshake(core::Bytes input, std::function<void(HandshakeStep&)> on_done) {
   step_ = std::make_shared<HandshakeStep>();
   step_->session = std::move(session_);
   step_->input.assign(input.begin(), input.end());

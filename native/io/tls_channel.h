@@ -22,10 +22,12 @@ class TlsChannel {
   // Null during a handshake step, and after GiveUp.
   TlsSession* Session() const { return session_.get(); }
   std::unique_ptr<TlsSession> TakeSession() { return std::move(session_); }
-  bool IsShaking() const { return step_ != nullptr || (session_ && session_->State() == TlsState::kShaking); }
+  bool InHandshake() const {
+    return step_ != nullptr || (session_ && session_->State() == TlsState::kHandshake);
+  }
 
   // Runs one handshake step at a time. `on_done` has the session back, and may delete this channel.
-  void Shake(core::Bytes input, std::function<void(HandshakeStep&)> on_done);
+  void Handshake(core::Bytes input, std::function<void(HandshakeStep&)> on_done);
   // Aborts an incomplete handshake.
   void GiveUp();
 

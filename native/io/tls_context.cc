@@ -32,7 +32,7 @@ bool EachInPem(const std::string& pem, T* (*read)(BIO*, T**, pem_password_cb*, v
   return true;
 }
 
-bool ShowOwn(SSL_CTX* context, const TlsSettings& settings) {
+bool UseOwnCertificate(SSL_CTX* context, const TlsSettings& settings) {
   int certificates = 0;
   const bool read = EachInPem(settings.cert, PEM_read_bio_X509_AUX, X509_free, [&](X509* certificate) -> long {
     if (certificates++ == 0) return SSL_CTX_use_certificate(context, certificate);
@@ -66,7 +66,7 @@ bool Configure(SSL_CTX* context, const TlsSettings& settings) {
   X509_STORE* store = SSL_CTX_get_cert_store(context);
   const auto trust = [store](X509* authority) { return X509_STORE_add_cert(store, authority); };
   if (!EachInPem(settings.ca, PEM_read_bio_X509_AUX, X509_free, trust)) return false;
-  if (!ShowOwn(context, settings)) return false;
+  if (!UseOwnCertificate(context, settings)) return false;
   if (settings.crl.empty()) return true;
   X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
   const auto revoke = [store](X509_CRL* list) { return X509_STORE_add_crl(store, list); };

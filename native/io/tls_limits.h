@@ -16,8 +16,8 @@ inline constexpr uint32_t kRecordsPerKey = 1u << 23;
 
 // A token bucket for the peer's post-handshake messages (tickets and key updates), each of which costs as
 // much as twenty small records: its size, and the number of records that earn one token.
-inline constexpr uint32_t kAsidesMax = 32;
-inline constexpr uint32_t kRecordsPerAside = 1024;
+inline constexpr uint32_t kPostHandshakeMax = 32;
+inline constexpr uint32_t kRecordsPerToken = 1024;
 
 // The handshake pool is backlogged once a step has waited kBehindAfterUs, and for kBehindLastsUs afterwards,
 // so that equally busy peers can answer. Handshake timeouts are suspended meanwhile, but for at most

@@ -119,7 +119,7 @@ void HandshakePool::Work() {
   pthread_setname_np(pthread_self(), "skein-tls");
 #endif
   while (std::shared_ptr<HandshakeStep> step = AwaitStep()) {
-    const size_t taken = step->session->Shake(step->input, &step->output);
+    const size_t taken = step->session->Handshake(step->input, &step->output);
     step->input.erase(step->input.begin(), step->input.begin() + static_cast<ptrdiff_t>(taken));
     {
       const std::lock_guard<std::mutex> lock(mutex_);

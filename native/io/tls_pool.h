@@ -16,7 +16,7 @@
 
 namespace skein::io {
 
-// One call of TlsSession::Shake. The pool owns all fields except `on_done` until it calls that.
+// One call of TlsSession::Handshake. The pool owns all fields except `on_done` until it calls that.
 struct HandshakeStep {
   std::unique_ptr<TlsSession> session;
   std::vector<uint8_t> input;  // after the step: the bytes that followed the handshake

@@ -122,7 +122,7 @@ int TlsSession::OnVerify(int good, X509_STORE_CTX* store) {
   if (good != 1 && !self->Distrusts()) self->fault_ = FaultOf(X509_STORE_CTX_get_error(store));
   if (!self->Distrusts() && X509_STORE_CTX_get_error_depth(store) == 0) {
     self->hosts_ = CertifiedHosts(X509_STORE_CTX_get0_cert(store));
-    if (self->dialled_.has_value() && !self->IsCalled(*self->dialled_)) {
+    if (self->dialled_.has_value() && !self->CertMatches(*self->dialled_)) {
       self->fault_ = CertificateFault::kWrongName;
       X509_STORE_CTX_set_error(store, X509_V_ERR_HOSTNAME_MISMATCH);
     }
@@ -134,10 +134,10 @@ void TlsSession::OnMessage(int written, int, int type, const void* body, size_t 
   auto* self = static_cast<TlsSession*>(session);
   if (type == SSL3_RT_HEADER) ++self->records_of_key_;
   if (written != 0) return;
-  if (type == SSL3_RT_HEADER && ++self->records_in_ % tls_limits::kRecordsPerAside == 0) {
-    self->asides_left_ = std::min(self->asides_left_ + 1, tls_limits::kAsidesMax);
+  if (type == SSL3_RT_HEADER && ++self->records_in_ % tls_limits::kRecordsPerToken == 0) {
+    self->tokens_ = std::min(self->tokens_ + 1, tls_limits::kPostHandshakeMax);
   } else if (type == SSL3_RT_HANDSHAKE && self->state_ == TlsState::kOpen) {
-    self->asides_left_ == 0 ? void(self->flooded_ = true) : void(--self->asides_left_);
+    self->tokens_ == 0 ? void(self->flooded_ = true) : void(--self->tokens_);
   } else if (type == SSL3_RT_ALERT && length == 2) {
     self->notified_ = static_cast<const uint8_t*>(body)[1] == SSL_AD_CLOSE_NOTIFY;
   }
@@ -160,14 +160,14 @@ bool TlsSession::Begin() {
   return SSL_ctrl(ssl_, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data()) == 1;
 }
 
-size_t TlsSession::Shake(core::Bytes sealed, std::vector<uint8_t>* wire) {
+size_t TlsSession::Handshake(core::Bytes sealed, std::vector<uint8_t>* wire) {
   const Call call(this, sealed, wire);
   const bool begun = ssl_ != nullptr || Begin();
-  begun && SSL_do_handshake(ssl_) == 1 ? OnShaken() : OnStopped();
+  begun && SSL_do_handshake(ssl_) == 1 ? OnHandshakeDone() : OnStopped();
   return sealed.size() - input_.size();
 }
 
-void TlsSession::OnShaken() {
+void TlsSession::OnHandshakeDone() {
   ERR_clear_error();
   can_seal_ = true;
   if (SSL_get0_peer_certificate(ssl_) == nullptr) fault_ = CertificateFault::kMissing;

@@ -22,7 +22,7 @@ struct bio_method_st;
 namespace skein::io {
 
 enum class TlsState : uint8_t {
-  kShaking,
+  kHandshake,
   kOpen,
   // The remaining states are final.
   kEnded,            // the peer sent close_notify
@@ -59,10 +59,10 @@ class TlsSession {
   bool HasBegun() const { return ssl_ != nullptr; }
   // Also true for an acceptor that rejected the peer's certificate, so that it can send a refusal.
   bool CanSeal() const { return can_seal_; }
-  bool IsCalled(const std::string& host) const { return hosts_.Include(host); }
+  bool CertMatches(const std::string& host) const { return hosts_.Include(host); }
 
   // Advances the handshake, which can take milliseconds. Returns the number of bytes consumed.
-  size_t Shake(core::Bytes sealed, std::vector<uint8_t>* wire);
+  size_t Handshake(core::Bytes sealed, std::vector<uint8_t>* wire);
   // Consumes all of `sealed`, decrypts every complete record into `plain`, and returns the plaintext size.
   // That is at most `sealed.size()` + kRecordBytesMax. The buffers may overlap if `sealed` starts at least
   // kRecordBytesMax after `plain`.
@@ -85,7 +85,7 @@ class TlsSession {
 
   bool Distrusts() const { return fault_ != CertificateFault::kNone; }
   bool Begin();
-  void OnShaken();
+  void OnHandshakeDone();
   // Handles an unsuccessful OpenSSL call, which either needs more input or ends the session.
   void OnStopped();
 
@@ -93,12 +93,12 @@ class TlsSession {
   const std::optional<std::string> dialled_;
   SSL* ssl_ = nullptr;
   CertifiedHosts hosts_;
-  TlsState state_ = TlsState::kShaking;
+  TlsState state_ = TlsState::kHandshake;
   bool can_seal_ = false;
   CertificateFault fault_ = CertificateFault::kNone;
   bool notified_ = false;  // close_notify was received
   bool flooded_ = false;
-  uint32_t asides_left_ = tls_limits::kAsidesMax;
+  uint32_t tokens_ = tls_limits::kPostHandshakeMax;
   uint32_t records_in_ = 0;
   uint32_t records_of_key_ = 0;  // counts both directions
 

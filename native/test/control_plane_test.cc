@@ -194,9 +194,9 @@ TEST("a local pause causes no suspicion") {
   world.Run(2 * kSecondUs);
   // Follow the I/O layer's order after a pause: report it, read input, then fire deadlines.
   world.now_us += 30 * kSecondUs;
-  const core::Absence absence{.gap_us = 30 * kSecondUs, .late_us = 30 * kSecondUs};
-  a.plane->OnAbsence(absence, world.now_us);
-  b.plane->OnAbsence(absence, world.now_us);
+  const core::LocalPause local_pause{.gap_us = 30 * kSecondUs, .late_us = 30 * kSecondUs};
+  a.plane->OnLocalPause(local_pause, world.now_us);
+  b.plane->OnLocalPause(local_pause, world.now_us);
   world.Run(2 * kSecondUs);
   CHECK(a.Count(EventType::kPaused) == 1);
   CHECK(a.Count(EventType::kSuspicion) == 0);
@@ -262,8 +262,8 @@ TEST("a stall is reported once more after a local pause") {
   world.Run(kSecondUs);
   for (const auto told : {2U, 3U}) {
     world.now_us += 30 * kSecondUs;
-    const core::Absence absence{.gap_us = 30 * kSecondUs, .late_us = 30 * kSecondUs};
-    for (WorldNode* node : {&a, &b}) node->plane->OnAbsence(absence, world.now_us);
+    const core::LocalPause local_pause{.gap_us = 30 * kSecondUs, .late_us = 30 * kSecondUs};
+    for (WorldNode* node : {&a, &b}) node->plane->OnLocalPause(local_pause, world.now_us);
     world.Run(2 * kSecondUs);
     CHECK(a.Count(EventType::kStalled) == told && a.Last(EventType::kStalled)->on);
   }

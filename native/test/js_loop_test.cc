@@ -1,5 +1,5 @@
-// The ping of a JavaScript loop, over a libuv that can lose a wake-up: no processor does so on demand. These tests do not
-// link libuv, so that its functions are free to be defined here.
+// The ping of a JavaScript loop, over a libuv that can lose a wake-up: no processor does so on demand. These
+// tests do not link libuv, so that its functions are free to be defined here.
 #include "../io/js_loop.h"
 
 #include "check.h"

@@ -157,10 +157,10 @@ TEST("pause meter: measures lag from the planned wake-up, and reports only long 
   CHECK(!meter.Tick(1'000'000).Any());
   CHECK(!meter.Tick(1'100'000).Any());
   CHECK(!meter.Tick(1'209'999).Any());
-  const Absence late = meter.Tick(1'209'999 + 110'000);
+  const LocalPause late = meter.Tick(1'209'999 + 110'000);
   CHECK(late.late_us == 10'000 && late.gap_us == 0);
   meter.Expect(1'400'000);
-  const Absence pause = meter.Tick(2'000'000);
+  const LocalPause pause = meter.Tick(2'000'000);
   CHECK(pause.late_us == 600'000 && pause.gap_us == 680'001);
   meter.Expect(9'000'000);
   CHECK(meter.Tick(2'200'000).late_us == 100'000);

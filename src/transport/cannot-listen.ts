@@ -4,9 +4,9 @@ import { SkeinError } from '../errors.js'
 
 /** `why` is the operating system's message, including its error code. */
 export function cannotListen(listen: Address, why: string, cause?: unknown): SkeinError {
-  const way = /\bE[MN]FILE\b/.test(why)
+  const remedy = /\bE[MN]FILE\b/.test(why)
     ? 'this process has no file descriptors left: raise its limit (ulimit -n)'
     : 'set `listen` to a local address with a free port'
-  const message = `cannot listen on ${formatAddress(listen)}: ${why}. Nothing was started; ${way}`
+  const message = `cannot listen on ${formatAddress(listen)}: ${why}. Nothing was started; ${remedy}`
   return new SkeinError('ERR_SKEIN_BIND', message, { retryable: true, ...(cause !== undefined && { cause }) })
 }

@@ -95,7 +95,7 @@ export const UNIX_LIMITS = {
   /** A move needs both event loops. After this time, the lane is closed and redialled. */
   moveTimeoutMs: 10_000,
   /** The size of a negotiation message on TCP. */
-  wordBytesMax: 1024,
+  messageBytesMax: 1024,
   /** Unauthenticated connections to the Unix socket of one move. Further ones are closed. */
   callersMax: 8,
   /** `SO_SNDBUF` of the native transport; Linux grants no more than `net.core.wmem_max`, and doubles it. */

@@ -20,17 +20,17 @@ export function faultsOfOwn(tls: TlsOptions, host: string | undefined, nowMs: nu
 }
 
 /** How long a result is cached. The checks take milliseconds, and any client can trigger them. */
-const JUDGEMENT_HOLDS_MS = 1000
+const RESULT_CACHE_MS = 1000
 
 export class OwnCertificate {
   private tls: TlsOptions | undefined
   private host: string | undefined
-  private judged: { readonly atMs: number; readonly fault: OwnFault | undefined } | undefined
+  private cached: { readonly atMs: number; readonly fault: OwnFault | undefined } | undefined
 
   /** The options must come from `checkTls`. */
   use(tls: TlsOptions): void {
     this.tls = tls
-    this.judged = undefined
+    this.cached = undefined
   }
 
   advertise(host: string): void {
@@ -51,9 +51,9 @@ export class OwnCertificate {
   }
 
   private fault(nowMs: number): OwnFault | undefined {
-    if (this.judged === undefined || Math.abs(nowMs - this.judged.atMs) >= JUDGEMENT_HOLDS_MS)
-      this.judged = { atMs: nowMs, fault: faultsOfOwn(this.tls!, this.host, nowMs)[0] }
-    return this.judged.fault
+    if (this.cached === undefined || Math.abs(nowMs - this.cached.atMs) >= RESULT_CACHE_MS)
+      this.cached = { atMs: nowMs, fault: faultsOfOwn(this.tls!, this.host, nowMs)[0] }
+    return this.cached.fault
   }
 }
 

@@ -97,7 +97,7 @@ const joined = (certificates: readonly Certificate[]) => certificates.map(({ pem
 
 function ownOfParts(given: CertificateOptions): Own {
   const certificates = certificatesOf('cert', given.cert)
-  const [source, passphrase] = theOne('key', given.key, 'pem', given.passphrase)
+  const [source, passphrase] = singleItem('key', given.key, 'pem', given.passphrase)
   const bytes = bytesOf(source)
   const blocks = bytes !== undefined && isDer(bytes) ? [bytes] : blocksOf('key', source, KINDS.key)
   if (blocks.length > 1) throw new BadTlsOption('key', `${blocks.length} keys`, ONE_IDENTITY)
@@ -137,7 +137,7 @@ function isEncrypted(key: string | Buffer): boolean {
 function ownOfPfx(given: CertificateOptions): Own {
   if (given.cert !== undefined || given.key !== undefined)
     throw new BadTlsOption('pfx', 'set together with cert or key', 'either pfx, or cert and key')
-  const [source, passphrase] = theOne('pfx', given.pfx, 'buf', given.passphrase)
+  const [source, passphrase] = singleItem('pfx', given.pfx, 'buf', given.passphrase)
   const pfx = bytesOf(source)
   if (pfx === undefined || !isDer(pfx))
     throw new BadTlsOption(
@@ -168,7 +168,7 @@ function contentOfPfx(pfx: Buffer, passphrase: string | undefined): Pkcs12 {
 const ONE_IDENTITY = 'one key, because a node presents the same certificate to all peers'
 
 /** Unwraps the array form of `node:tls`. It must have one item, which may have its own passphrase. */
-function theOne(
+function singleItem(
   field: 'key' | 'pfx',
   value: unknown,
   inner: 'pem' | 'buf',

@@ -1,12 +1,14 @@
 /**
- * CRC32C (Castagnoli), as iSCSI and SSE4.2 compute it: reflected polynomial 0x82F63B78, initial and final value
- * all ones. Slicing by eight: eight bytes a step through eight tables.
+ * CRC32C (Castagnoli), as iSCSI and SSE4.2 compute it: reflected polynomial 0x82F63B78, initial and final
+ * value all ones. Slicing by eight: eight bytes a step through eight tables.
  */
 
 const POLYNOMIAL = 0x82f63b78
 const SLICES = 8
 
-/** Table k maps a byte to its effect on the register k bytes later; all tables in one array, 256 entries each. */
+/**
+ * Table k maps a byte to its effect on the register k bytes later; all tables in one array, 256 entries each.
+ */
 const TABLES = buildTables()
 
 function buildTables(): Uint32Array {

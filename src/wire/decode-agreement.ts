@@ -10,9 +10,9 @@ import { Halves } from './generated/halves.js'
 import type { Message } from './generated/message.js'
 import { uidText } from './uid-text.js'
 
-type Agreement = Pick<Delta, 'settled' | 'settledTo' | 'lineage' | 'yieldsTo' | 'yieldsBy'>
+type ClusterState = Pick<Delta, 'settled' | 'settledTo' | 'lineage' | 'yieldsTo' | 'yieldsBy'>
 
-export function readAgreement(root: Message, tables: DecodeTables): Agreement {
+export function readClusterState(root: Message, tables: DecodeTables): ClusterState {
   const settled = readSettled(root, tables)
   const digest = readDigest(root.settledDigest())
   const lineage = readLineage(root)

@@ -6,7 +6,7 @@
 import { deltaOf } from '../core/model/entry-factories.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type { Delta, MemberEntry, PresenceEntry, Row, RowsEntry } from '../core/model/model.js'
-import { readAgreement, readVoteless, Views } from './decode-agreement.js'
+import { readClusterState, readVoteless, Views } from './decode-agreement.js'
 import { nameOf } from './decode-names.js'
 import { type DecodeTables, listMarks, malformed, SeenOnce, sequence } from './decode-tables.js'
 import { readBroadcasts, readMetadata } from './decode-words.js'
@@ -33,8 +33,8 @@ export function readDelta(root: Message, tables: DecodeTables): Delta {
     broadcasts: readBroadcasts(root, tables),
     vector: readVector(root, tables),
   }
-  const agreement = readAgreement(root, tables)
-  return deltaOf(entries, agreement, agreement)
+  const clusterState = readClusterState(root, tables)
+  return deltaOf(entries, clusterState, clusterState)
 }
 
 export function readVector(root: Message, tables: DecodeTables): Delta['vector'] {

@@ -17,7 +17,7 @@ import { MessageKind } from './generated/message-kind.js'
 import { NackReason } from './generated/nack-reason.js'
 import { Notice } from './generated/notice.js'
 import { PendingReason } from './generated/pending-reason.js'
-import { keepMessage, knownMessage } from './known-messages.js'
+import { cachedMessage, cacheMessage } from './known-messages.js'
 import { MESSAGE_IDENTIFIER, MESSAGE_SHAPE } from './message-shape.js'
 import { withoutLabels } from './site-labels.js'
 import { verifyBuffer } from './verify.js'
@@ -40,13 +40,13 @@ export type Decoded =
  * - An epoch ack has both a leader and a number, or neither.
  */
 export function decodeMessage(bytes: Uint8Array): Decoded {
-  const known = knownMessage(bytes)
+  const known = cachedMessage(bytes)
   if (known !== undefined) return { ok: true, message: known }
   const misshapen = verifyBuffer(bytes, MESSAGE_SHAPE, MESSAGE_IDENTIFIER)
   if (misshapen !== undefined) return { ok: false, reason: 'malformed', detail: misshapen }
   try {
     const message = readMessage(Root.getRootAsMessage(bufferOf(bytes)))
-    keepMessage(bytes, message)
+    cacheMessage(bytes, message)
     return { ok: true, message }
   } catch (error) {
     if (error instanceof MalformedError) return { ok: false, reason: 'malformed', detail: error.message }

@@ -116,8 +116,8 @@ export function sequence(seq: number, path: string): number {
  * An open-addressing hash table that detects duplicate uids. Values below `firstOfMessage` belong to earlier
  * messages and count as empty.
  */
-const PLACES = 2 * (WIRE_LIMITS.referencesMax + 1)
-const places = new Float64Array(PLACES)
+const SLOTS = 2 * (WIRE_LIMITS.referencesMax + 1)
+const slots = new Float64Array(SLOTS)
 let firstOfMessage = 1
 
 /** Reads the uid table and rejects duplicates, so that later checks can compare references. */
@@ -131,12 +131,12 @@ function readUids(message: Message): Uid[] {
     const low = halves.low()
     if (high === 0 && low === 0) malformed('uids: contains 0')
     const uid = uidText(high, low)
-    let place = mix(high ^ mix(low)) & (PLACES - 1)
-    for (let before = places[place] as number; before >= firstOfMessage; before = places[place] as number) {
+    let slot = mix(high ^ mix(low)) & (SLOTS - 1)
+    for (let before = slots[slot] as number; before >= firstOfMessage; before = slots[slot] as number) {
       if (uids[before - firstOfMessage] === uid) malformed('uids: not distinct')
-      place = (place + 1) & (PLACES - 1)
+      slot = (slot + 1) & (SLOTS - 1)
     }
-    places[place] = firstOfMessage + i
+    slots[slot] = firstOfMessage + i
     uids.push(uid)
   }
   firstOfMessage += count

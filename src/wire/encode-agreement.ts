@@ -9,7 +9,7 @@ import { Halves } from './generated/halves.js'
 import { Message as Root } from './generated/message.js'
 
 /** Writes the vectors, and returns a function that adds them once the root table is started. */
-export function writeAgreement(builder: Builder, tables: EncodeTables, delta: Delta): () => void {
+export function writeClusterState(builder: Builder, tables: EncodeTables, delta: Delta): () => void {
   const { settled = [], settledTo, lineage, yieldsTo = [], yieldsBy } = delta
   entries(settled.length, 'settled')
   const settledAt =

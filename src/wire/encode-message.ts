@@ -17,10 +17,10 @@ import type {
   PresenceEntry,
   RowsEntry,
 } from '../core/model/model.js'
-import { addLineage, createHalves, writeAddresses, writeAgreement } from './encode-agreement.js'
+import { addLineage, createHalves, writeAddresses, writeClusterState } from './encode-agreement.js'
 import { EncodeTables, halvesOf, refuse, type TableOffsets } from './encode-tables.js'
 import { counter, entries, uid } from './encode-values.js'
-import { writeWords } from './encode-words.js'
+import { writeUserData } from './encode-words.js'
 import { DownReason } from './generated/down-reason.js'
 import { JoinRefusal } from './generated/join-refusal.js'
 import { MemberRecord } from './generated/member-record.js'
@@ -176,12 +176,12 @@ function encodeNack(
 ): Uint8Array {
   return finish(builder, type, () => {
     Root.addNack(builder, NackReason[reason])
-    addWord(builder, named, remembers === true)
+    addUidAndFlag(builder, named, remembers === true)
   })
 }
 
 /** Stores a uid and a flag in early fields, to keep the vtable of these frequent join messages short. */
-function addWord(builder: Builder, about: Uid | undefined, flag: boolean): void {
+function addUidAndFlag(builder: Builder, about: Uid | undefined, flag: boolean): void {
   Root.addReply(builder, flag)
   if (about !== undefined) Root.addDigest(builder, createHalves(builder, halvesOf(about)))
 }
@@ -208,7 +208,7 @@ function encodeAck(
   const address = writeAddresses(builder, tables, leader === undefined ? [] : [leader])
   return finishWith(builder, tables.write(builder), 'initJoinAck', () => {
     addEvidence?.()
-    if (founder !== undefined) return addWord(builder, founder, true)
+    if (founder !== undefined) return addUidAndFlag(builder, founder, true)
     address()
     addLineage(builder, lineage)
     if (configuration !== undefined) Root.addDigest(builder, createHalves(builder, configuration))
@@ -266,11 +266,11 @@ function encodeDelta(
   const observers = writeObservers(builder, tables, delta.rows)
   const presences = writePresences(builder, tables, delta.presences)
   const vector = writeVector(builder, tables, delta.vector)
-  const words = writeWords(builder, tables, delta)
-  const agreement = writeAgreement(builder, tables, delta)
+  const userData = writeUserData(builder, tables, delta)
+  const clusterState = writeClusterState(builder, tables, delta)
   return finishWith(builder, tables.write(builder), type, () => {
-    words()
-    agreement()
+    userData()
+    clusterState()
     further?.()
     Root.addReply(builder, answers)
     Root.addMembers(builder, members)

@@ -11,7 +11,7 @@ import { MetadataRecord } from './generated/metadata-record.js'
 import { PairRecord } from './generated/pair-record.js'
 
 /** Writes the vectors, and returns a function that adds them once the root table is started. */
-export function writeWords(builder: Builder, tables: EncodeTables, delta: Delta): () => void {
+export function writeUserData(builder: Builder, tables: EncodeTables, delta: Delta): () => void {
   if (delta.metadata.length + delta.broadcasts.length === 0) return () => {}
   const pairs = writePairs(builder, tables, delta.metadata)
   const metadata = writeMetadata(builder, tables, delta.metadata)

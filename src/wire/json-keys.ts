@@ -5,7 +5,9 @@
 
 /** Both functions also accept an array of such objects. Any other value passes through unchanged. */
 export interface JsonKeys<T> {
-  /** Returns the value to stringify. Keeps the order of the fields, and omits those that `T` does not declare. */
+  /**
+   * Returns the value to stringify. Keeps the order of the fields, and omits those that `T` does not declare.
+   */
   write(value: T): unknown
   /** Maps parsed JSON back to fields, and omits unknown keys. The caller must validate the result. */
   read(json: unknown): unknown

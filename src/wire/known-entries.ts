@@ -16,7 +16,7 @@ const VERSIONS_MAX = 3
 /** Longer reachability lists are rare and large, so they are not cached. */
 const ROWS_MAX = 32
 
-class KnownEntries<T> {
+class EntryCache<T> {
   private recent = new Map<Uid, T[]>()
   private older = new Map<Uid, T[]>()
 
@@ -41,7 +41,7 @@ class KnownEntries<T> {
   }
 }
 
-const members = new KnownEntries<MemberEntry>(
+const members = new EntryCache<MemberEntry>(
   (a, b) =>
     a.seq === b.seq &&
     a.origin === b.origin &&
@@ -58,7 +58,7 @@ const members = new KnownEntries<MemberEntry>(
     a.roles.every((role, i) => role === b.roles[i]),
 )
 
-const presences = new KnownEntries<PresenceEntry>(
+const presences = new EntryCache<PresenceEntry>(
   (a, b) =>
     a.seq === b.seq &&
     a.rollCall === b.rollCall &&
@@ -73,7 +73,7 @@ const presences = new KnownEntries<PresenceEntry>(
     a.view?.low === b.view?.low,
 )
 
-const observers = new KnownEntries<RowsEntry>(
+const observers = new EntryCache<RowsEntry>(
   (a, b) =>
     a.seq === b.seq &&
     a.rollCall === b.rollCall &&

@@ -5,7 +5,7 @@
 import type { Message } from '../core/model/model.js'
 
 /** The size of the direct-mapped cache for small messages, a power of two. */
-const PLACES = 512
+const SLOTS = 512
 const SMALL_BYTES_MAX = 1024
 
 /** The number of larger messages cached, by weak reference. */
@@ -16,12 +16,12 @@ interface Known {
   readonly message: Message
 }
 
-const small: (Known | undefined)[] = new Array(PLACES).fill(undefined)
+const small: (Known | undefined)[] = new Array(SLOTS).fill(undefined)
 const large: WeakRef<Known>[] = []
 
-export function knownMessage(bytes: Uint8Array): Message | undefined {
+export function cachedMessage(bytes: Uint8Array): Message | undefined {
   if (bytes.length <= SMALL_BYTES_MAX) {
-    const known = small[placeOf(bytes)]
+    const known = small[slotOf(bytes)]
     return known !== undefined && isSame(known.bytes, bytes) ? known.message : undefined
   }
   for (const reference of large) {
@@ -31,11 +31,11 @@ export function knownMessage(bytes: Uint8Array): Message | undefined {
   return undefined
 }
 
-export function keepMessage(bytes: Uint8Array, message: Message): void {
+export function cacheMessage(bytes: Uint8Array, message: Message): void {
   if (hasBytes(message)) return
   // Copy into unpooled memory, so that the cache does not pin a slab.
   const known = { bytes: new Uint8Array(bytes), message }
-  if (bytes.length <= SMALL_BYTES_MAX) small[placeOf(bytes)] = known
+  if (bytes.length <= SMALL_BYTES_MAX) small[slotOf(bytes)] = known
   else if (large.unshift(new WeakRef(known)) > LARGE_MAX) large.pop()
 }
 
@@ -46,10 +46,10 @@ function hasBytes(message: Message): boolean {
   return message.type === 'join' && message.request.proof !== undefined
 }
 
-function placeOf(bytes: Uint8Array): number {
+function slotOf(bytes: Uint8Array): number {
   let hash = bytes.length
   for (let at = 0; at < bytes.length; at++) hash = (Math.imul(hash, 31) + (bytes[at] as number)) | 0
-  return (hash ^ (hash >>> 9) ^ (hash >>> 18)) & (PLACES - 1)
+  return (hash ^ (hash >>> 9) ^ (hash >>> 18)) & (SLOTS - 1)
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {

@@ -20,7 +20,7 @@ export interface MoveOffer {
 }
 
 /** The dialler sends `offer` or `stay`. The acceptor answers `stay`, or neither to confirm the move. */
-export interface MoveWord {
+export interface MoveMessage {
   readonly stay?: WhyNotUnix
   readonly offer?: MoveOffer
 }
@@ -29,7 +29,7 @@ const STRUCT_BYTES = Move.sizeOf()
 const OFFER_BYTES = STRUCT_BYTES + 4 * MOVE_PART_BYTES
 
 /** Encodes a message with its length prefix. */
-export function encodeMove({ stay, offer }: MoveWord): Uint8Array {
+export function encodeMove({ stay, offer }: MoveMessage): Uint8Array {
   const length = offer === undefined ? STRUCT_BYTES : OFFER_BYTES
   const bytes = new Uint8Array(FRAME_LENGTH_BYTES + length)
   const view = viewOf(bytes)
@@ -43,7 +43,7 @@ export function encodeMove({ stay, offer }: MoveWord): Uint8Array {
 }
 
 /** Decodes a body, copying its parts. Returns undefined if it is too short, and ignores trailing bytes. */
-export function decodeMove(body: Uint8Array): MoveWord | undefined {
+export function decodeMove(body: Uint8Array): MoveMessage | undefined {
   if (body.length < STRUCT_BYTES) return undefined
   const struct = new Move().__init(0, new ByteBuffer(body))
   // Later versions may have more reasons.

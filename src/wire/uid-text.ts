@@ -5,15 +5,15 @@
 import { interned, type Uid } from '../core/model/address.js'
 
 /** The size of the two-way set-associative cache: a power of two, above the maximum cluster size. */
-const PLACES = 16_384
+const SLOTS = 16_384
 
-const highs = new Uint32Array(PLACES)
-const lows = new Uint32Array(PLACES)
-const texts: Uid[] = new Array(PLACES).fill('')
+const highs = new Uint32Array(SLOTS)
+const lows = new Uint32Array(SLOTS)
+const texts: Uid[] = new Array(SLOTS).fill('')
 
 /** Sixteen hex digits for two unsigned halves. */
 export function uidText(high: number, low: number): Uid {
-  const first = (Math.imul(low ^ Math.imul(high, 0x85ebca6b), 0x9e3779b1) >>> 16) & (PLACES - 1)
+  const first = (Math.imul(low ^ Math.imul(high, 0x85ebca6b), 0x9e3779b1) >>> 16) & (SLOTS - 1)
   if (holds(first, high, low)) return texts[first] as Uid
   const second = first ^ 1
   if (holds(second, high, low)) return texts[second] as Uid
@@ -22,14 +22,14 @@ export function uidText(high: number, low: number): Uid {
   return put(first, high, low, interned(hex(high) + hex(low)))
 }
 
-function holds(place: number, high: number, low: number): boolean {
-  return lows[place] === low && highs[place] === high && texts[place] !== ''
+function holds(slot: number, high: number, low: number): boolean {
+  return lows[slot] === low && highs[slot] === high && texts[slot] !== ''
 }
 
-function put(place: number, high: number, low: number, text: Uid): Uid {
-  highs[place] = high
-  lows[place] = low
-  texts[place] = text
+function put(slot: number, high: number, low: number, text: Uid): Uid {
+  highs[slot] = high
+  lows[slot] = low
+  texts[slot] = text
   return text
 }
 

@@ -45,7 +45,10 @@ const UTF8 = new TextDecoder('utf-8', { fatal: true })
 const OFFSET_BYTES = 4
 const VTABLE_HEADER_BYTES = 4
 const IDENTIFIER_BYTES = 4
-/** The runtime reads the entries of a vtable as *signed* 16-bit numbers: above this it would read before the table. */
+/**
+ * The runtime reads the entries of a vtable as *signed* 16-bit numbers: above this it would read before the
+ * table.
+ */
 const TABLE_BYTES_MAX = 0x7fff
 
 /**

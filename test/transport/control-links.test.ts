@@ -106,11 +106,11 @@ describe('a requested link', () => {
 
 describe('a link held open only by a watch', () => {
   it.each([
-    ['a wish for its address', () => rig.connect()],
-    ['a wish for its incarnation', () => rig.connect(PEER_UID, ELSEWHERE)],
+    ['a connect to its address', () => rig.connect()],
+    ['a connect to its incarnation', () => rig.connect(PEER_UID, ELSEWHERE)],
     ['being watched once more', () => rig.watch()],
     [
-      'being made anew',
+      'being re-established',
       () => {
         rig.reset(link)
         rig.acceptLink(PEER_UID, 2)

@@ -211,8 +211,8 @@ describe('dialling', () => {
       ['6f00000000000000', false],
     ] as const) {
       const rig = new PlaneRig()
-      const wish = { type: 'connect', address: PEER_ADDRESS } as const
-      rig.input(expected === undefined ? wish : { ...wish, uid: expected })
+      const request = { type: 'connect', address: PEER_ADDRESS } as const
+      rig.input(expected === undefined ? request : { ...request, uid: expected })
       const { connection } = rig.dials[0]!
       rig.input({ type: 'opened', connection })
       rig.data(connection, refusal(RefusalReason.quarantined))

@@ -78,9 +78,9 @@ const bytes: fc.Arbitrary<Uint8Array> = fc.oneof(
   {
     weight: 1,
     arbitrary: fc.tuple(frame, fc.nat(), u16).map(([whole, at, value]) => {
-      const spoilt = whole.slice()
-      spoilt[at % spoilt.length] = value & 0xff
-      return spoilt
+      const corrupted = whole.slice()
+      corrupted[at % corrupted.length] = value & 0xff
+      return corrupted
     }),
   },
   { weight: 1, arbitrary: fc.uint8Array({ maxLength: 60 }) },

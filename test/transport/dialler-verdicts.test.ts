@@ -16,7 +16,7 @@ describe('a probe', () => {
     ['unknown', 'a timeout', () => rig.failDial('timeout')],
     ['unknown', 'a quarantine', () => rig.quarantine()],
     ['alive', 'a refusal in words', () => rig.refuseDial(RefusalReason.busy)],
-    ['unknown', 'a refusal by nobody', () => rig.refuseDial(RefusalReason.busy, '0'.repeat(16))],
+    ['unknown', 'a refusal without a uid', () => rig.refuseDial(RefusalReason.busy, '0'.repeat(16))],
   ])('is %s after %s, and is over', (outcome, _, happen) => {
     rig.probe()
     rig.probe()

@@ -12,14 +12,14 @@ beforeEach(() => {
 
 describe('the back-off', () => {
   it.each([
-    ['the same wish again', 50, () => rig.connect()],
-    ['a wish for an incarnation', 10, () => rig.connect(PEER_UID)],
+    ['a repeated connect', 50, () => rig.connect()],
+    ['a connect to an incarnation', 10, () => rig.connect(PEER_UID)],
     ['a new watch', 10, () => rig.watch()],
     ['a probe', 10, () => rig.probe()],
-  ])('lets %s wait for %i ms', (_, waitMs, wish) => {
+  ])('lets %s wait for %i ms', (_, waitMs, request) => {
     rig.connect()
     rig.failDial()
-    wish()
+    request()
     expect(rig.untilDial()).toBe(waitMs)
   })
 
@@ -50,7 +50,7 @@ describe('the back-off', () => {
       },
     ],
     [
-      'the wish was withdrawn',
+      'a disconnect',
       () => {
         rig.disconnect()
         rig.connect()
@@ -223,20 +223,23 @@ describe('a link request', () => {
 })
 
 describe('a blocked address', () => {
-  it.each(['connect', 'watch', 'probe'] as const)('is dialled by %s for another incarnation only', (wish) => {
-    rig.connect()
-    rig.refuseDial(RefusalReason.quarantined)
-    rig.pass(100)
-    rig.connect()
-    rig[wish](PEER_UID)
-    expect(rig.plane.counters()).toMatchObject({ dials: 1, dialsFailed: 1, refusedIn: 1 })
-    expect(rig.outcomes).toEqual(wish === 'probe' ? ['unknown'] : [])
-    rig[wish](LATER_UID)
-    expect(rig.dials).toHaveLength(2)
-  })
+  it.each(['connect', 'watch', 'probe'] as const)(
+    'is dialled by %s for another incarnation only',
+    (request) => {
+      rig.connect()
+      rig.refuseDial(RefusalReason.quarantined)
+      rig.pass(100)
+      rig.connect()
+      rig[request](PEER_UID)
+      expect(rig.plane.counters()).toMatchObject({ dials: 1, dialsFailed: 1, refusedIn: 1 })
+      expect(rig.outcomes).toEqual(request === 'probe' ? ['unknown'] : [])
+      rig[request](LATER_UID)
+      expect(rig.dials).toHaveLength(2)
+    },
+  )
 
   it.each([
-    ['anybody there', undefined, PEER_ADDRESS, false],
+    ['any uid at its address', undefined, PEER_ADDRESS, false],
     ['who said it', PEER_UID, PEER_ADDRESS, false],
     ['its successor', LATER_UID, PEER_ADDRESS, true],
     ['another address', undefined, ELSEWHERE, true],

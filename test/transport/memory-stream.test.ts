@@ -117,7 +117,7 @@ describe('a simulated process', () => {
     for (let round = 0; round < 2; round += 1) {
       network.pause(B)
       near.write(BYTE)
-      expect(Array.from({ length: 4100 }, () => far.host.takeBacklogPlace()).indexOf(false)).toBe(4096)
+      expect(Array.from({ length: 4100 }, () => far.host.takeBacklogSlot()).indexOf(false)).toBe(4096)
       expect([heardIn(100), network.isPaused(B)]).toEqual([[], true])
       network.resume(B)
       expect(heardIn(0)).toEqual(['far 1'])

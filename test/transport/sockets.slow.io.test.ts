@@ -21,7 +21,7 @@ describe.skipIf(noHostNetwork() !== undefined).each(TRANSPORTS)('sockets of %s',
     ['names', 'a name is reached past silent and refusing addresses, and at a slow one'],
     ['ipv6', 'a cluster forms on IPv6 alone, on both families, and with zones'],
     ['ownNames', 'a node knows itself under each of its names'],
-    ['reboot', 'a host that has started anew without a word is reached, and every socket is kept alive'],
+    ['reboot', 'a host that rebooted silently is reached, and every socket is kept alive'],
     ['descriptors', 'a process without descriptors says so, and goes on when it has some'],
   ])('%s: %s', { timeout: 120_000 }, async ([story]) => {
     await tell(story!, transport)

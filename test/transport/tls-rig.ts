@@ -38,7 +38,7 @@ export function takeTurns(...given: readonly Kind[]): void {
     made = 0
   })
   afterEach(async () => {
-    for (const each of played.splice(0)) each.destroy()
+    for (const each of cleanups.splice(0)) each.destroy()
     await harness.dispose()
     await closeNodes(harness, open.splice(0))
   })
@@ -46,7 +46,7 @@ export function takeTurns(...given: readonly Kind[]): void {
 
 export const harness = realHarness((options) => FACTORIES[kinds[made++ % kinds.length]!](options), false)
 export const open: Node[] = []
-export const played: { destroy(): void }[] = []
+export const cleanups: { destroy(): void }[] = []
 
 export function secured(options: TlsOptions, more: NodeOptions = {}): Promise<Node> {
   const certified = {
@@ -73,18 +73,18 @@ export function plainTo(address: Address): Socket & { readonly isOver: boolean }
   socket.on('close', () => {
     socket.isOver = true
   })
-  played.push(socket)
+  cleanups.push(socket)
   return socket
 }
 
 /** Connects a plain TLS client, and resolves with the node's output once the connection closes. */
-export async function strangeClient(
+export async function rawTlsClient(
   address: Address,
   options: tls.ConnectionOptions,
   says = Buffer.alloc(0),
 ): Promise<Buffer> {
   const socket = tls.connect({ ...address, ca: ours.pem, servername: '', ...options })
-  played.push(socket)
+  cleanups.push(socket)
   const received: Buffer[] = []
   let isOver = false
   socket.on('error', () => {})

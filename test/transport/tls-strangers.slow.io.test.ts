@@ -4,7 +4,7 @@ import { createServer, type Socket } from 'node:net'
 import * as tls from 'node:tls'
 import { describe, expect, it, vi } from 'vitest'
 import { TRANSPORT_LIMITS } from '../../src/transport/limits.js'
-import { TlsEnds } from '../../src/transport/net/tls-ends.js'
+import { MutualTls } from '../../src/transport/net/tls-ends.js'
 import type { TlsOptions } from '../../src/transport/transport.js'
 import { decodeFrame, decodeRefusal, FrameKind, RefusalReason } from '../../src/wire/frame.js'
 import {
@@ -18,6 +18,7 @@ import {
 } from './contract/harness.js'
 import {
   badInputs,
+  cleanups,
   good,
   harness,
   KINDS,
@@ -26,9 +27,8 @@ import {
   open,
   ours,
   plainTo,
-  played,
+  rawTlsClient,
   secured,
-  strangeClient,
   stranger,
   takeTurns,
 } from './tls-rig.js'
@@ -58,7 +58,7 @@ describe.each(KINDS)('an invalid TLS peer, on %s', (kind) => {
 
   it('without a certificate gets a refusal before its data is read', async () => {
     const [a, b] = await linked()
-    const received = await strangeClient(a.address, {})
+    const received = await rawTlsClient(a.address, {})
     const refusal = decodeFrame(new Uint8Array(received.subarray(4)))
     expect(refusal.kind).toBe(FrameKind.refusal)
     expect(decodeRefusal(refusal.body)!.reason).toBe(RefusalReason.unauthenticated)
@@ -69,7 +69,7 @@ describe.each(KINDS)('an invalid TLS peer, on %s', (kind) => {
 
   it('without a certificate never reaches the frame parser', async () => {
     const a = await secured(good)
-    await strangeClient(a.address, {}, Buffer.alloc(10_000, 0xff))
+    await rawTlsClient(a.address, {}, Buffer.alloc(10_000, 0xff))
     await harness.waitFor(() => badInputs(a).length > 0, 'the news')
     expect(badInputs(a)).toEqual(['unauthenticated'])
     expect([counter(a, 'framesIn'), counter(a, 'badInput.frameTooLarge')]).toEqual([0, 0])
@@ -82,7 +82,7 @@ describe.each(KINDS)('an invalid TLS peer, on %s', (kind) => {
     const a = await secured(good)
     const visit = async (more: tls.ConnectionOptions) => {
       const socket = tls.connect({ ...a.address, ca: ours.pem, servername: '', ...more })
-      played.push(socket)
+      cleanups.push(socket)
       let session: Buffer | undefined
       socket.on('session', (given) => {
         session = given
@@ -100,7 +100,7 @@ describe.each(KINDS)('an invalid TLS peer, on %s', (kind) => {
 
   it('a client of TLS 1.2 is refused, whatever certificate it has', async () => {
     const [a, b] = await linked()
-    await strangeClient(a.address, { cert: good.cert, key: good.key, maxVersion: 'TLSv1.2' })
+    await rawTlsClient(a.address, { cert: good.cert, key: good.key, maxVersion: 'TLSv1.2' })
     await harness.waitFor(() => badInputs(a).length === 1, 'the news')
     expect(badInputs(a)).toEqual(['badMagic'])
     await expectUndisturbed(harness, a, b)
@@ -109,7 +109,7 @@ describe.each(KINDS)('an invalid TLS peer, on %s', (kind) => {
   it('a TLS 1.2 server is rejected', async () => {
     const server = tls.createServer({ ...good, maxVersion: 'TLSv1.2', requestCert: true })
     server.on('tlsClientError', () => {})
-    played.push({ destroy: () => server.close() })
+    cleanups.push({ destroy: () => server.close() })
     await new Promise<void>((resolve) => server.listen(0, LOCAL, resolve))
     const a = await secured(good)
     a.transport.connect({ host: LOCAL, port: (server.address() as { port: number }).port })
@@ -148,7 +148,7 @@ describe.each(KINDS)('an incomplete TLS handshake, on %s', (kind) => {
     const [a, b] = await linked()
     // Freeze the clock, because on a busy machine the first handshake would time out before the last starts.
     const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now())
-    played.push({ destroy: () => now.mockRestore() })
+    cleanups.push({ destroy: () => now.mockRestore() })
     const pending = Array.from({ length: TRANSPORT_LIMITS.pendingHandshakesMax }, () => plainTo(a.address))
     for (const socket of pending) socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1]))
     await harness.waitFor(() => counter(a, 'accepts') >= pending.length, 'all of them')
@@ -261,7 +261,7 @@ describe('a handshake of net', () => {
   takeTurns('net')
 
   it('is forgotten with its connection', async () => {
-    const ends = new TlsEnds(good)
+    const ends = new MutualTls(good)
     const remembered = () => (Reflect.get(ends, 'handshakes') as Map<string, unknown>).size
     const accepted: Socket[] = []
     const outcomes: string[] = []
@@ -271,12 +271,12 @@ describe('a handshake of net', () => {
       ends.accept(socket, {
         onSecure: (secure) => {
           outcomes.push('secure')
-          played.push(secure)
+          cleanups.push(secure)
         },
         onFault: (fault) => outcomes.push(fault),
       })
     })
-    played.push({ destroy: () => server.close() })
+    cleanups.push({ destroy: () => server.close() })
     await new Promise<void>((resolve) => server.listen(0, LOCAL, resolve))
     const address = { host: LOCAL, port: (server.address() as { port: number }).port }
     const [gone, strange] = [plainTo(address), plainTo(address)]
@@ -287,7 +287,7 @@ describe('a handshake of net', () => {
     await harness.waitFor(() => remembered() === 0, 'nothing to be remembered')
     expect(outcomes).toEqual(['badMagic'])
     const client = tls.connect({ ...address, ca: ours.pem, servername: '' })
-    played.push(client)
+    cleanups.push(client)
     await harness.waitFor(() => outcomes.length === 2, 'the client')
     expect([remembered(), outcomes[1]]).toEqual([0, 'secure'])
   })

@@ -5,6 +5,7 @@ import { isSame, openLane, pattern } from './contract/lane-probe.js'
 import { hasOpenssl, revocationsBy } from './openssl.js'
 import {
   badInputs,
+  cleanups,
   elsewhere,
   expired,
   good,
@@ -14,7 +15,6 @@ import {
   open,
   ours,
   PAIRS,
-  played,
   secured,
   showing,
   stranger,
@@ -48,7 +48,7 @@ describe.each(PAIRS)('TLS between nodes, %s and %s', (first, second) => {
     const seen: Buffer[] = []
     const relay = createServer((from) => {
       const to = connectPlain(b.address)
-      played.push(from, to)
+      cleanups.push(from, to)
       for (const [one, other] of [
         [from, to],
         [to, from],
@@ -60,7 +60,7 @@ describe.each(PAIRS)('TLS between nodes, %s and %s', (first, second) => {
         one.on('error', () => {})
       }
     })
-    played.push({ destroy: () => relay.close() })
+    cleanups.push({ destroy: () => relay.close() })
     await new Promise<void>((resolve) => relay.listen(0, LOCAL, resolve))
     const { port } = relay.address() as { port: number }
     a.transport.connect({ host: LOCAL, port }, b.uid)

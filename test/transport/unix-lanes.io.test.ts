@@ -10,7 +10,7 @@ import { createNativeTransport } from '../../src/transport/native/native-transpo
 import { createNetTransport } from '../../src/transport/net/net-transport.js'
 import type { TransportOptions } from '../../src/transport/transport.js'
 import { pathOf } from '../../src/transport/unix/meeting-point.js'
-import { comesFromHere, endsDigest, hostTag } from '../../src/transport/unix/same-host.js'
+import { endsDigest, hostTag, isLocalConnection } from '../../src/transport/unix/same-host.js'
 import { Lane } from '../../src/wire/frame.js'
 import { decodeMove, encodeMove, type MoveOffer } from '../../src/wire/lane-move.js'
 import { concat } from './contract/fake-admission.js'
@@ -38,14 +38,14 @@ const onLinux = describe.runIf(process.platform === 'linux')
 
 let harness: Harness
 let open: Node[]
-let played: (() => unknown)[]
+let cleanups: (() => unknown)[]
 beforeEach(() => {
   harness = realHarness(createNetTransport, false)
   open = []
-  played = []
+  cleanups = []
 })
 afterEach(async () => {
-  for (const end of played) end()
+  for (const end of cleanups) end()
   await harness.dispose()
   await closeNodes(harness, open)
 })
@@ -116,12 +116,12 @@ onLinux.each(PAIRS)('a lane from %s to %s', (dialler, acceptor) => {
       const far = connect({ host: LOCAL, port, allowHalfOpen: true })
       for (const socket of [near, far]) {
         socket.on('error', () => {}).on('data', (chunk) => (bytes += chunk.length))
-        played.push(() => socket.destroy())
+        cleanups.push(() => socket.destroy())
       }
       near.pipe(far).pipe(near)
     })
     await once(proxy.listen(0, LOCAL), 'listening')
-    played.push(() => proxy.close())
+    cleanups.push(() => proxy.close())
     const advertise = { host: LOCAL, port: (proxy.address() as AddressInfo).port }
     const listen = await harness.deadAddress()
     port = listen.port
@@ -150,12 +150,12 @@ async function playDialler(node: Node, tag = hostTag()!): Promise<{ peer: FakePe
 async function holdName(offer: MoveOffer, answer: (socket: Socket) => void): Promise<Buffer[]> {
   const heard: Buffer[] = []
   const server = createServer((socket) => {
-    played.push(() => socket.destroy())
+    cleanups.push(() => socket.destroy())
     socket.on('error', () => {}).on('data', (chunk: Buffer) => heard.push(chunk))
     socket.once('data', () => answer(socket))
   })
   await once(server.listen(pathOf(offer.name)), 'listening')
-  played.push(() => server.close())
+  cleanups.push(() => server.close())
   return heard
 }
 
@@ -248,7 +248,7 @@ function call(offer: MoveOffer, ticket: Uint8Array): { socket: Socket; heard: ()
   const socket = connect(pathOf(offer.name))
   socket.on('error', () => {}).on('data', (chunk: Buffer) => heard.push(chunk))
   socket.write(ticket)
-  played.push(() => socket.destroy())
+  cleanups.push(() => socket.destroy())
   return { socket, heard: () => Buffer.concat(heard) }
 }
 
@@ -295,7 +295,7 @@ onLinux.each(KINDS)('%s, offering a Unix socket,', (kind) => {
 
   it('times out', async () => {
     const timers = vi.spyOn(globalThis, 'setTimeout')
-    played.push(() => timers.mockRestore())
+    cleanups.push(() => timers.mockRestore())
     const { node, offer } = await playAcceptor(kind)
     const due = timers.mock.calls.filter(([, delayMs]) => delayMs === UNIX_LIMITS.moveTimeoutMs)
     for (const [run] of due) run()
@@ -325,7 +325,7 @@ describe('the addresses of a connection', () => {
   })
 
   it('show whether it comes from this host', () => {
-    const from = (host: string) => comesFromHere({ local: at('198.51.100.1'), remote: at(host) })
+    const from = (host: string) => isLocalConnection({ local: at('198.51.100.1'), remote: at(host) })
     expect(['198.51.100.1', '::ffff:127.0.0.2', '::1', '198.51.100.2'].map(from)).toEqual([
       true,
       true,

@@ -1,4 +1,7 @@
-/** Whole messages as the core may build them: every list, every enum value, names of any script, counters at their edges. */
+/**
+ * Whole messages as the core may build them: every list, every enum value, names of any script, counters at
+ * their edges.
+ */
 import fc from 'fast-check'
 import { NO_UID, type Uid } from '../../src/core/model/address.js'
 import { CORE_LIMITS } from '../../src/core/model/limits.js'

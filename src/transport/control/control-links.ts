@@ -84,7 +84,7 @@ export class ControlLinks {
   }
 
   /** Closes a link deliberately, with a goodbye frame. */
-  sayGoodbye(connection: Connection, goodbye: GoodbyeReason, reason: LinkDownReason): void {
+  closeWithGoodbye(connection: Connection, goodbye: GoodbyeReason, reason: LinkDownReason): void {
     this.context.write(connection, encodeGoodbye(goodbye))
     this.context.closeGracefully(connection, 'closing')
     this.down(connection, reason, false)
@@ -94,7 +94,7 @@ export class ControlLinks {
   closeIfUnwanted(peer: PeerRecord): void {
     const { link } = peer
     if (link === undefined || !peer.unwanted || peer.watch !== undefined || link.beatIntervalMs !== 0) return
-    this.sayGoodbye(link, GoodbyeReason.unwanted, 'disconnected')
+    this.closeWithGoodbye(link, GoodbyeReason.unwanted, 'disconnected')
   }
 
   /** Closes a link that was held open for a replacement whose handshake has failed. */
@@ -106,7 +106,7 @@ export class ControlLinks {
   }
 
   /** Notifies the peer that this node has quarantined it, and closes the connection. */
-  sayQuarantined(connection: Connection, uid: Uid, reason: QuarantineReason): void {
+  closeAsQuarantined(connection: Connection, uid: Uid, reason: QuarantineReason): void {
     this.context.write(connection, encodeQuarantined(uid, WireQuarantineReason[reason]))
     this.context.closeGracefully(connection, 'closing')
     this.down(connection, 'quarantined', false)

@@ -35,7 +35,7 @@ export class ControlPlane implements ControlEngine {
   private readonly sockets: SocketInputs
   private lastTurnMs = 0
   /** Set after a local pause. No deadline fires until the adapter has read the sockets. */
-  private held = false
+  private deadlinesDeferred = false
 
   constructor(options: ControlPlaneOptions) {
     const context = new PlaneContext(options)
@@ -48,7 +48,7 @@ export class ControlPlane implements ControlEngine {
     this.watcher = new Watcher(
       context,
       (target) => this.dialler.schedule(target),
-      () => this.dialler.hasten(),
+      () => this.dialler.redialSilentPeers(),
     )
     this.links = new ControlLinks(
       context,
@@ -87,15 +87,15 @@ export class ControlPlane implements ControlEngine {
   }
 
   private get nextTurnMs(): number {
-    if (this.held) return this.context.nowMs
+    if (this.deadlinesDeferred) return this.context.nowMs
     return Math.min(this.context.deadlines.firstMs, this.lastTurnMs + CONTROL_LINK_LIMITS.tickMs)
   }
 
   handle(input: Input, nowMs: number): readonly Effect[] {
     const { context } = this
-    const meantMs = this.nextTurnMs
+    const plannedMs = this.nextTurnMs
     context.nowMs = Math.max(context.nowMs, nowMs)
-    const paused = this.observeAbsence(meantMs)
+    const paused = this.discountLocalPause(plannedMs)
     if (input.type === 'deadline') this.onDeadline(paused)
     else this.dispatch(input)
     return context.takeEffects()
@@ -134,7 +134,12 @@ export class ControlPlane implements ControlEngine {
       .filter((peer) => peer.link !== undefined || peer.watch !== undefined)
       .sort((a, b) => (a.uid < b.uid ? -1 : 1))
       .map((peer) =>
-        statusOf(peer, detectorMs, context.patienceWith(peer.watch?.detector), context.heartbeat.intervalMs),
+        statusOf(
+          peer,
+          detectorMs,
+          context.healthMultiplier(peer.watch?.detector),
+          context.heartbeat.intervalMs,
+        ),
       )
   }
 
@@ -154,11 +159,11 @@ export class ControlPlane implements ControlEngine {
    * Discounts the time since the planned wake-up, so that no peer is blamed for a local pause. Returns true
    * if this process was late or paused.
    */
-  private observeAbsence(meantMs: number): boolean {
+  private discountLocalPause(plannedMs: number): boolean {
     const { context } = this
     const { nowMs } = context
     const gapMs = nowMs - this.lastTurnMs
-    const lateMs = nowMs - Math.max(meantMs, this.lastTurnMs)
+    const lateMs = nowMs - Math.max(plannedMs, this.lastTurnMs)
     this.lastTurnMs = nowMs
     if (!context.started) return false
     const isPause = gapMs > TRANSPORT_LIMITS.selfPauseMs
@@ -167,21 +172,21 @@ export class ControlPlane implements ControlEngine {
       if (context.uses('ownPauses')) context.pausedMs += lateMs
       context.health.noteLate(lateMs, context.detectorMs)
       context.counters.selfPausedMs += Math.floor(lateMs)
-      this.watcher.onAbsence()
+      this.watcher.onPauseDiscounted()
     }
     if (isPause) {
       context.counters.selfPauses += 1
       this.watcher.onPause()
       context.emit({ type: 'paused', gapMs })
     }
-    this.held ||= isLate || isPause
+    this.deadlinesDeferred ||= isLate || isPause
     return isLate || isPause
   }
 
   private onDeadline(justPaused: boolean): void {
     // Heartbeats may be waiting in the sockets. The adapter reads them before the next deadline input.
     if (justPaused) return
-    this.held = false
+    this.deadlinesDeferred = false
     const { deadlines, nowMs } = this.context
     // Bound the loop, because a callback may set another deadline that is already due.
     for (let left = deadlines.size; left > 0; left -= 1) {
@@ -305,7 +310,7 @@ export class ControlPlane implements ControlEngine {
       if (connection.hello?.uid !== uid) continue
       // A superseded socket is already shut down. Just stop delivering its messages.
       if (connection.phase === 'superseded') connection.phase = 'closing'
-      else if (connection.phase !== 'closing') this.links.sayQuarantined(connection, uid, reason)
+      else if (connection.phase !== 'closing') this.links.closeAsQuarantined(connection, uid, reason)
     }
   }
 
@@ -323,7 +328,7 @@ export class ControlPlane implements ControlEngine {
           this.handshake.refuse(connection, 'shuttingDown')
           break
         case 'linked':
-          this.links.sayGoodbye(connection, GoodbyeReason.shutdown, 'goodbye')
+          this.links.closeWithGoodbye(connection, GoodbyeReason.shutdown, 'goodbye')
           break
         default:
           this.context.closeGracefully(connection, 'closing')
@@ -340,17 +345,17 @@ export class ControlPlane implements ControlEngine {
   }
 }
 
-function statusOf(peer: PeerRecord, detectorMs: number, patience: number, intervalMs: number): PeerStatus {
+function statusOf(peer: PeerRecord, detectorMs: number, multiplier: number, intervalMs: number): PeerStatus {
   return {
     uid: peer.uid,
     address: peer.watch?.target.address ?? peer.address!,
     linked: peer.link !== undefined,
     watched: peer.watch !== undefined,
-    phi: peer.watch?.detector?.phi(detectorMs, patience) ?? 0,
+    phi: peer.watch?.detector?.phi(detectorMs, multiplier) ?? 0,
     silentMs: peer.watch?.detector?.silentMs(detectorMs) ?? 0,
     loopAgeMs: peer.loopAgeMs,
     rttMs: peer.rttMs,
     outboxBytes: peer.link?.unsentBytes ?? 0,
-    detection: detectionOf(peer.watch, detectorMs, patience, intervalMs),
+    detection: detectionOf(peer.watch, detectorMs, multiplier, intervalMs),
   }
 }

@@ -14,14 +14,14 @@ import { type Probe, Target } from './targets.js'
 import type { Watch } from './watch.js'
 
 /** The next dial of a target: the expected incarnation and the earliest start time. */
-interface Want {
+interface DialPlan {
   readonly expected: Uid | undefined
   readonly notBeforeMs: number
 }
 
 export class Dialler {
   private readonly targets = new Map<string, Target>()
-  private hastenedMs = Number.NEGATIVE_INFINITY
+  private lastEarlyRedialMs = Number.NEGATIVE_INFINITY
 
   constructor(
     private readonly context: PlaneContext,
@@ -121,21 +121,21 @@ export class Dialler {
   /** Dials the target if it is due, or sets its deadline. Deletes a target that is no longer needed. */
   schedule(target: Target): void {
     const { context } = this
-    const want = context.started && !context.closing ? this.nextWant(target) : undefined
+    const plan = context.started && !context.closing ? this.nextDialPlan(target) : undefined
     if (target.dialing !== undefined) {
       // Do not abandon a dial after its hello is sent: the peer may be about to make it the link.
-      if (target.dialing.phase !== 'connecting' || want !== undefined) return
+      if (target.dialing.phase !== 'connecting' || plan !== undefined) return
       this.abandon(target, target.dialing)
     }
-    if (want === undefined) {
+    if (plan === undefined) {
       context.deadlines.clear(target.deadline)
       if (target.isIdle) this.targets.delete(target.key)
       return
     }
     const spacedMs = target.lastDialMs + CONTROL_LINK_LIMITS.backoffFloorMs
-    const atMs = Math.max(want.notBeforeMs, spacedMs)
+    const atMs = Math.max(plan.notBeforeMs, spacedMs)
     if (atMs > context.nowMs) context.deadlines.set(target.deadline, atMs)
-    else this.dial(target, want.expected)
+    else this.dial(target, plan.expected)
   }
 
   /**
@@ -143,10 +143,10 @@ export class Dialler {
    * backoff and restarts connects whose SYN was probably lost. This is for speed only. Every recovery calls
    * it, so it runs at most once per `backoffWatchedMaxMs`.
    */
-  hasten(): void {
+  redialSilentPeers(): void {
     const { nowMs, options } = this.context
-    if (nowMs < this.hastenedMs + options.dial.backoffWatchedMaxMs) return
-    this.hastenedMs = nowMs
+    if (nowMs < this.lastEarlyRedialMs + options.dial.backoffWatchedMaxMs) return
+    this.lastEarlyRedialMs = nowMs
     for (const target of this.targets.values()) {
       if (
         ![...target.watches.values()].some(
@@ -193,7 +193,7 @@ export class Dialler {
     const confirmMs = reason === 'refused' ? this.onRefusedConnection(target) : undefined
     const retryInMs = confirmMs ?? this.nextDelayMs(target)
     target.notBeforeMs = context.nowMs + retryInMs
-    if (this.nextWant(target) !== undefined) {
+    if (this.nextDialPlan(target) !== undefined) {
       const { address, attempts } = target
       context.emit({ type: 'gated', address, reason, attempts, retryInMs })
     }
@@ -210,7 +210,7 @@ export class Dialler {
     this.peers.get(uid)?.noteDial(dial)
     target.supersededInRow += 1
     const isEndless = target.supersededInRow > CONTROL_LINK_LIMITS.supersededRetriesMax
-    if (isEndless && this.nextWant(target) !== undefined) return this.onFailure(connection, 'handshake')
+    if (isEndless && this.nextDialPlan(target) !== undefined) return this.onFailure(connection, 'handshake')
     target.dialing = undefined
     target.notBeforeMs = Number.NEGATIVE_INFINITY
     this.schedule(target)
@@ -304,20 +304,20 @@ export class Dialler {
   /** Cancels a dial in mid-handshake if it is no longer needed. */
   private dropUnwantedDial(target: Target): void {
     const dialing = target.dialing
-    if (dialing?.phase !== 'helloSent' || this.nextWant(target) !== undefined) return
+    if (dialing?.phase !== 'helloSent' || this.nextDialPlan(target) !== undefined) return
     target.dialing = undefined
     this.context.counters.dialsAbandoned += 1
     this.context.closeGracefully(dialing, 'closing')
   }
 
-  private nextWant(target: Target): Want | undefined {
+  private nextDialPlan(target: Target): DialPlan | undefined {
     const probe = target.probes.entries().next().value as [Uid, Probe] | undefined
     // A probe is an explicit, one-off request. It ignores the backoff and `blockedBy`.
     if (probe !== undefined) return { expected: probe[0], notBeforeMs: probe[1].notBeforeMs }
     if (target.blockedBy !== undefined) return undefined
     const { notBeforeMs } = target
     // Liveness: dials for a dead incarnation must not starve the one that now has its address.
-    const met = target.metInstead === undefined ? undefined : target.watches.get(target.metInstead)
+    const met = target.unexpectedUid === undefined ? undefined : target.watches.get(target.unexpectedUid)
     if (met?.wantsDial) return { expected: met.uid, notBeforeMs }
     if (target.connectWanted && !this.isConnected(target)) return { expected: target.expected, notBeforeMs }
     const watch = this.watchToDial(target)
@@ -357,13 +357,13 @@ export class Dialler {
     const confirmed = target.firstRefusedMs !== undefined && nowMs - target.firstRefusedMs >= confirmGoneMs
     target.firstRefusedMs ??= nowMs
     // A watched peer that was never linked is not reported as gone: it may not have started yet.
-    let owed = this.onRefusedProbes(target)
+    let needsConfirmation = this.onRefusedProbes(target)
     for (const watch of target.watches.values()) {
-      if (!watch.wantsDial || !watch.peer.heard || watch.goneRaised) continue
+      if (!watch.wantsDial || !watch.peer.wasEverLinked || watch.goneRaised) continue
       if (confirmed) this.onGone(watch)
-      else owed = true
+      else needsConfirmation = true
     }
-    return owed ? confirmGoneMs : undefined
+    return needsConfirmation ? confirmGoneMs : undefined
   }
 
   /** Returns whether a probe waits for its second refusal. */

@@ -164,7 +164,7 @@ export class ControlDriver {
     return new Promise((resolve) => {
       this.onDrained = resolve
       this.command({ type: 'shutdown' })
-      this.settleShutdown()
+      this.finishShutdownIfDrained()
     })
   }
 
@@ -181,7 +181,7 @@ export class ControlDriver {
 
   private run(input: Input): void {
     this.applyAll(this.engine.handle(input, this.ports.nowMs()))
-    if (this.onDrained !== undefined) this.settleShutdown()
+    if (this.onDrained !== undefined) this.finishShutdownIfDrained()
     if (!this.stopped) this.ports.arm(this.engine.nextDeadline())
   }
 
@@ -196,9 +196,9 @@ export class ControlDriver {
   private handOver(effect: HandOver): void {
     const { connection, peer, lane, dial, dialler, unread, isSameHost } = effect
     const socket = this.ports.handOver(connection, unread)
-    const place = isSameHost === undefined ? {} : { isSameHost }
+    const locality = isSameHost === undefined ? {} : { isSameHost }
     if (socket !== undefined)
-      this.enqueue({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...place })
+      this.enqueue({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...locality })
     // Only the dialler waits for an outcome. A remote dialler sees the socket close and retries.
     else if (dialler === this.uid)
       this.enqueue({ type: 'laneFailed', uid: peer.uid, lane, dial, reason: 'handshake' })
@@ -251,7 +251,7 @@ export class ControlDriver {
     }
   }
 
-  private settleShutdown(): void {
+  private finishShutdownIfDrained(): void {
     if (this.onDrained !== undefined && this.engine.connectionCount === 0) this.stop()
   }
 }

@@ -41,7 +41,7 @@ import type { PlaneContext } from './plane-context.js'
 type HelloFault = 'versionUnsupported' | 'clusterMismatch' | 'sameUid' | 'unauthenticated' | 'quarantined'
 
 /** A received hello, decoded and as raw bytes. */
-interface Asked {
+interface ReceivedHello {
   readonly hello: Hello
   readonly body: Uint8Array
 }
@@ -65,7 +65,7 @@ export class Handshake {
   /** Dialler: sends the hello once the socket has connected. */
   onOpened(connection: Connection): void {
     const { context } = this
-    if (connection.lane === undefined) this.drawDial(connection)
+    if (connection.lane === undefined) this.assignDialNumber(connection)
     connection.phase = 'helloSent'
     const hello = encodeHelloBody(context.ownHello(connection, connection.address!))
     if (context.admission !== undefined) connection.transcript = { hello, ack: NO_BYTES }
@@ -80,7 +80,7 @@ export class Handshake {
       this.context.countBadInput(connection, 'badHello')
       return this.refuse(connection, 'malformed')
     }
-    const asked = { hello, body: frame.body }
+    const received = { hello, body: frame.body }
     const canProve = this.context.admission === undefined || hello.nonce !== undefined
     const fault = this.faultOf(connection, hello, () => canProve)
     if (fault !== undefined) {
@@ -90,12 +90,12 @@ export class Handshake {
         fault,
         isStranger ? { peer: identityOf(hello), secrets: 'onlyHere' } : undefined,
       )
-      return this.refuse(connection, fault, asked)
+      return this.refuse(connection, fault, received)
     }
     // Create no peer state yet: unauthenticated hellos could fill the table or exhaust dial numbers.
     const isLink = hello.lane === undefined
     if (isLink && !this.links.wouldWin(this.peers.get(hello.uid), hello.dial, hello.uid)) {
-      return this.refuse(connection, 'superseded', asked)
+      return this.refuse(connection, 'superseded', received)
     }
     connection.hello = hello
     connection.lane = hello.lane
@@ -115,8 +115,8 @@ export class Handshake {
         return this.onReady(connection, frame)
       case FrameKind.quarantined: {
         // With secrets, the dialler is not authenticated yet, so its notice cannot be trusted.
-        const isAmiss = this.context.admission !== undefined || connection.lane !== undefined
-        if (isAmiss) return this.closeForBadInput(connection, 'unexpectedFrame')
+        const isUntrusted = this.context.admission !== undefined || connection.lane !== undefined
+        if (isUntrusted) return this.closeForBadInput(connection, 'unexpectedFrame')
         const outcome = this.links.onQuarantined(connection, frame)
         return outcome === 'ok' ? undefined : this.closeForBadInput(connection, outcome)
       }
@@ -147,9 +147,9 @@ export class Handshake {
    * Sends a refusal and closes. The refusal is authenticated if both ends use secrets. A `superseded` refusal
    * carries the highest dial number, so that the dialler can outrank the existing link.
    */
-  refuse(connection: Connection, name: RefusalName, asked?: Asked): void {
+  refuse(connection: Connection, name: RefusalName, received?: ReceivedHello): void {
     const { context } = this
-    const uid = asked?.hello.uid
+    const uid = received?.hello.uid
     const quarantine = uid === undefined ? undefined : this.peers.quarantineReason(uid)
     const refusal = {
       uid: context.uid,
@@ -160,15 +160,16 @@ export class Handshake {
       dial: name === 'superseded' && uid !== undefined ? (this.peers.get(uid)?.dialMax ?? 0) : 0,
     }
     const { admission } = context
-    const isProven = admission !== undefined && asked?.hello.nonce !== undefined
-    const prove = (struct: Uint8Array) => appendProofs(struct, admission!.refusalProofs(asked!.body, struct))
+    const isProven = admission !== undefined && received?.hello.nonce !== undefined
+    const prove = (struct: Uint8Array) =>
+      appendProofs(struct, admission!.refusalProofs(received!.body, struct))
     context.counters.refusedOut += 1
     context.write(connection, encodeRefusal(refusal, isProven ? prove : undefined))
     context.closeGracefully(connection, 'closing')
   }
 
   /** Assigns the dial number of a control connection. */
-  private drawDial(connection: Connection): void {
+  private assignDialNumber(connection: Connection): void {
     const dial = nextDial(this.dialler.dialMaxFor(connection))
     connection.dial = dial
     // Record it now: the peer may see the number even if the handshake fails.
@@ -228,22 +229,23 @@ export class Handshake {
     const isAnswer = hello?.dial === connection.dial && hello.lane === connection.lane
     const answer = hello?.nonce === undefined ? undefined : decodeAckProofs(frame.body)
     // A node without secrets ignores the proofs.
-    const isCutShort =
+    const isTruncated =
       this.context.admission !== undefined && hello?.nonce !== undefined && answer === undefined
-    if (hello === undefined || !isAnswer || isCutShort) return this.closeForBadInput(connection, 'badHello')
+    if (hello === undefined || !isAnswer || isTruncated) return this.closeForBadInput(connection, 'badHello')
     const fault = this.faultOf(connection, hello, () => this.answersProof(connection, frame.body, answer))
     if (fault === 'quarantined' && connection.target !== undefined) {
       const { target } = connection
       // A peer normally learns of its quarantine when it dials this node. A probe also notifies it, because
       // it may never dial.
-      if (connection.lane === undefined && target.probes.size > 0) this.tellQuarantined(connection, hello.uid)
+      if (connection.lane === undefined && target.probes.size > 0)
+        this.sendQuarantineNotice(connection, hello.uid)
       this.context.countBadInput(connection, fault)
       this.context.closeGracefully(connection, 'closing')
       this.dialler.onAnswer(target, hello.uid)
       return this.dialler.onFinalRefusal(connection, hello.uid)
     }
     const isStranger = fault === 'unauthenticated' && this.lacksProof(connection)
-    if (isStranger) return this.turnAway(connection, hello)
+    if (isStranger) return this.rejectAcceptor(connection, hello)
     if (fault !== undefined) return this.closeForBadInput(connection, fault)
     connection.hello = hello
     connection.transcript = undefined
@@ -258,7 +260,7 @@ export class Handshake {
   }
 
   /** Sends `ready` and a quarantine notice: with secrets, the peer trusts the notice only on a link. */
-  private tellQuarantined(connection: Connection, uid: Uid): void {
+  private sendQuarantineNotice(connection: Connection, uid: Uid): void {
     const reason = QuarantineReason[this.peers.quarantineReason(uid)!]
     this.context.write(connection, encodeFrame(FrameKind.ready, connection.proof))
     this.context.write(connection, encodeQuarantined(uid, reason))
@@ -269,7 +271,7 @@ export class Handshake {
   }
 
   /** Rejects an acceptor that shares no secret, with a goodbye so that it can log the cause. */
-  private turnAway(connection: Connection, hello: Hello): void {
+  private rejectAcceptor(connection: Connection, hello: Hello): void {
     const secrets = hello.nonce === undefined ? 'onlyHere' : 'differ'
     this.context.write(connection, encodeGoodbye(GoodbyeReason.unauthenticated))
     this.closeForBadInput(connection, 'unauthenticated', { peer: identityOf(hello), secrets })
@@ -282,7 +284,7 @@ export class Handshake {
     const actual = peerHello(connection)
     this.context.emit({ type: 'identityChanged', address: target.address, expected, actual })
     this.dialler.onAnswer(target, hello.uid)
-    target.metInstead = hello.uid
+    target.unexpectedUid = hello.uid
     this.dialler.onFailure(connection, 'handshake')
   }
 
@@ -293,7 +295,7 @@ export class Handshake {
     this.dialler.onAnswer(target, hello.uid)
     const healthy = peer.link !== undefined && peer.watch?.suspected !== true
     target.lastUid = hello.uid
-    target.metInstead = undefined
+    target.unexpectedUid = undefined
     // A probe must not replace a healthy link.
     if ((probed && healthy) || !this.links.wouldWin(peer, connection.dial, connection.dialUid)) {
       this.context.closeGracefully(connection, 'closing')

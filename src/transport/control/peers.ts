@@ -28,7 +28,7 @@ export class PeerRecord {
   constructor(readonly uid: Uid) {}
 
   /** Whether this peer has ever been linked. */
-  get heard(): boolean {
+  get wasEverLinked(): boolean {
     return this.session > 0
   }
 
@@ -45,7 +45,7 @@ export function nextDial(dialMax: number): number {
 export class PeerTable {
   private readonly peers = new Map<Uid, PeerRecord>()
   /** Peers that are neither linked nor watched, oldest first. Only these are evicted. */
-  private readonly resting = new Map<Uid, PeerRecord>()
+  private readonly inactive = new Map<Uid, PeerRecord>()
   private readonly linkedByAddress = new Map<string, PeerRecord>()
   private readonly quarantined = new Map<Uid, QuarantineReason>()
 
@@ -60,7 +60,7 @@ export class PeerTable {
     if (known !== undefined) return known
     const peer = new PeerRecord(uid)
     this.peers.set(uid, peer)
-    this.settle(peer)
+    this.updateInactive(peer)
     return peer
   }
 
@@ -84,19 +84,19 @@ export class PeerTable {
     peer.session += 1
     link.session = peer.session
     this.linkedByAddress.set(formatAddress(address), peer)
-    this.settle(peer)
+    this.updateInactive(peer)
   }
 
   clearLink(peer: PeerRecord): void {
     peer.link = undefined
     peer.unwanted = false
     this.clearAddress(peer)
-    this.settle(peer)
+    this.updateInactive(peer)
   }
 
   setWatch(peer: PeerRecord, watch: Watch | undefined): void {
     peer.watch = watch
-    this.settle(peer)
+    this.updateInactive(peer)
   }
 
   quarantine(uid: Uid, reason: QuarantineReason): void {
@@ -118,13 +118,13 @@ export class PeerTable {
     if (this.linkedByAddress.get(key) === peer) this.linkedByAddress.delete(key)
   }
 
-  private settle(peer: PeerRecord): void {
-    this.resting.delete(peer.uid)
+  private updateInactive(peer: PeerRecord): void {
+    this.inactive.delete(peer.uid)
     if (peer.link !== undefined || peer.watch !== undefined) return
-    this.resting.set(peer.uid, peer)
-    if (this.resting.size <= CONTROL_LINK_LIMITS.pairsMax) return
-    const oldest = this.resting.keys().next().value!
-    this.resting.delete(oldest)
+    this.inactive.set(peer.uid, peer)
+    if (this.inactive.size <= CONTROL_LINK_LIMITS.pairsMax) return
+    const oldest = this.inactive.keys().next().value!
+    this.inactive.delete(oldest)
     this.peers.delete(oldest)
   }
 }

@@ -78,7 +78,7 @@ export class PlaneContext {
     return this.heartbeat.without?.includes(part) !== true
   }
 
-  patienceWith(detector: { readonly hasCalmed: boolean } | undefined): number {
+  healthMultiplier(detector: { readonly hasCalmed: boolean } | undefined): number {
     return this.uses('localHealth') ? this.health.patience(this.detectorMs, detector?.hasCalmed) : 1
   }
 

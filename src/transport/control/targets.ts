@@ -34,7 +34,7 @@ export class Target {
   /** The incarnation that last completed a dial to this address. */
   lastUid: Uid | undefined
   /** The incarnation that answered the last dial instead of the expected one. */
-  metInstead: Uid | undefined
+  unexpectedUid: Uid | undefined
   /** The highest dial number reported by a `superseded` refusal from this address. */
   dialMax = 0
   readonly deadline: Deadline

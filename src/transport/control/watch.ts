@@ -17,7 +17,7 @@ export class Watch {
   /** When it was suspected, on the detectors' clock. */
   suspectedMs = 0
   /** The peer was granted one extra interval, because most other peers were late too. */
-  excused = false
+  hasExtraInterval = false
   /** `gone` has been reported since the link was last established. */
   goneRaised = false
   /** The peer is linked but silent. Dial in parallel until a new link completes or a heartbeat arrives. */
@@ -56,7 +56,7 @@ const NOT_STARTED = new DetectionTally(0)
 export function detectionOf(
   watch: Watch | undefined,
   detectorMs: number,
-  patience: number,
+  multiplier: number,
   intervalMs: number,
 ): PeerDetection {
   const detector = watch?.detector
@@ -66,7 +66,7 @@ export function detectionOf(
     beats,
     mistakes,
     mistakenMs,
-    suspectAfterMs: detector?.suspectAfterMs(patience) ?? 0,
+    suspectAfterMs: detector?.suspectAfterMs(multiplier) ?? 0,
     latenessMeanMs: detector === undefined ? 0 : detector.meanMs - intervalMs,
     latenessDeviationMs: detector?.deviationMs ?? 0,
     shadows: (watch?.tally ?? NOT_STARTED).shadows(),

@@ -17,19 +17,19 @@ import { Watch } from './watch.js'
 const ROUNDING_MS = 1e-6
 
 /** A stall is reported again if it turns out to have begun this much earlier. */
-const STALL_TOLD_MS = 1000
+const STALL_CORRECTION_MS = 1000
 
 export class Watcher {
   private readonly watches = new Map<Uid, Watch>()
 
   /**
-   * `reschedule` is called when a target's need for a dial changes. `onHeardAgain` is called when a silent
+   * `reschedule` is called when a target's need for a dial changes. `onRecovered` is called when a silent
    * peer recovers.
    */
   constructor(
     private readonly context: PlaneContext,
     private readonly reschedule: (target: Target) => void,
-    private readonly onHeardAgain: () => void,
+    private readonly onRecovered: () => void,
   ) {}
 
   get(uid: Uid): Watch | undefined {
@@ -83,12 +83,12 @@ export class Watcher {
     const wasSuspected = watch.suspected
     const wasSilent = watch.suspectedSilent
     if (wasSuspected) this.endSuspicion(watch, detector)
-    if (wasSilent) this.onHeardAgain()
+    if (wasSilent) this.onRecovered()
     detector.heartbeat(detectorMs, sequence, sentMs, !wasSuspected && !watch.awaitsFirstBeat)
     // The peer sent on time, so the delay was in the network or in this node.
     if (wasSuspected && detector.sentGapMs * 2 < silentMs) context.health.noteHeldUp(watch.uid, detectorMs)
     watch.awaitsFirstBeat = false
-    watch.excused = false
+    watch.hasExtraInterval = false
     // The existing link works again, so cancel the parallel dial.
     if (watch.redial) {
       watch.redial = false
@@ -109,7 +109,7 @@ export class Watcher {
     const stalled = loopAgeMs >= this.context.heartbeat.stalledAfterMs
     const sinceMs = this.context.nowMs - loopAgeMs
     // The first heartbeat after a silence may be old, and understate the stall. Later ones correct it.
-    const isEarlier = stalled && sinceMs + STALL_TOLD_MS <= watch.stalledSinceMs
+    const isEarlier = stalled && sinceMs + STALL_CORRECTION_MS <= watch.stalledSinceMs
     if (stalled === watch.stalled && !isEarlier) return
     watch.stalled = stalled
     watch.stalledSinceMs = sinceMs
@@ -125,7 +125,7 @@ export class Watcher {
   }
 
   /** Moves all deadlines after a local pause has been discounted. */
-  onAbsence(): void {
+  onPauseDiscounted(): void {
     for (const watch of this.watches.values()) {
       if (watch.detector !== undefined) this.rearm(watch)
     }
@@ -167,9 +167,11 @@ export class Watcher {
   /** When silence becomes suspicious, on the detectors' clock. */
   private suspectAtMs(watch: Watch, detector: PhiSentDetector): number {
     const { detectorMs, heartbeat } = this.context
-    const patience = this.context.patienceWith(detector)
+    const multiplier = this.context.healthMultiplier(detector)
     const lastBeatMs = detectorMs - detector.silentMs(detectorMs)
-    return lastBeatMs + detector.suspectAfterMs(patience) + (watch.excused ? heartbeat.intervalMs : 0)
+    return (
+      lastBeatMs + detector.suspectAfterMs(multiplier) + (watch.hasExtraInterval ? heartbeat.intervalMs : 0)
+    )
   }
 
   private rearm(watch: Watch): void {
@@ -188,8 +190,8 @@ export class Watcher {
     const { context } = this
     // Postpone the suspicion if the timeout has grown, or once if most other peers are late too.
     const early = this.suspectAtMs(watch, detector) > context.detectorMs + ROUNDING_MS
-    if (early || (!watch.excused && context.uses('sharedLateness') && this.mostAreLate())) {
-      watch.excused ||= !early
+    if (early || (!watch.hasExtraInterval && context.uses('sharedLateness') && this.mostAreLate())) {
+      watch.hasExtraInterval ||= !early
       this.rearm(watch)
       return
     }
@@ -221,7 +223,7 @@ export class Watcher {
     watch.suspectedSilent = false
     watch.suspectedGone = false
     watch.tally.noteMistake(detectorMs - watch.suspectedMs)
-    const phi = detector.phi(detectorMs, this.context.patienceWith(detector))
+    const phi = detector.phi(detectorMs, this.context.healthMultiplier(detector))
     const silentMs = detector.silentMs(detectorMs)
     this.context.emit({
       type: 'suspicion',
@@ -236,7 +238,7 @@ export class Watcher {
   private raiseSuspicion(watch: Watch, cause: 'silence' | 'gone'): void {
     const { detectorMs, heartbeat } = this.context
     if (!(watch.suspectedSilent && watch.suspectedGone)) watch.suspectedMs = detectorMs
-    const measured = watch.detector?.phi(detectorMs, this.context.patienceWith(watch.detector)) ?? 0
+    const measured = watch.detector?.phi(detectorMs, this.context.healthMultiplier(watch.detector)) ?? 0
     // Rounding must not make the reported phi fall below the threshold that triggered it.
     const phi = cause === 'silence' ? Math.max(measured, heartbeat.phiThreshold) : measured
     const silentMs = watch.detector?.silentMs(detectorMs) ?? 0

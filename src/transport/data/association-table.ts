@@ -41,13 +41,13 @@ export class AssociationTable<T, C> {
   }
 
   /** Indexes the association by its address, unless another one holds that address. */
-  settle(association: Association<T, C>): void {
+  indexByAddress(association: Association<T, C>): void {
     const name = addressKey(association.address)
     if (!this.byAddress.has(name)) this.byAddress.set(name, association)
   }
 
   /** Assigns `uid` to an association that was created by address. Undefined if it already has a uid. */
-  named(waiting: Association<T, C> | undefined, uid: Uid): Association<T, C> | undefined {
+  identify(waiting: Association<T, C> | undefined, uid: Uid): Association<T, C> | undefined {
     if (waiting === undefined || waiting.uid !== '') return undefined
     this.learn(waiting, uid)
     return waiting

@@ -25,8 +25,8 @@ import type {
   WayKeeper,
 } from './data-plane-ports.js'
 import { Lane, type LaneFault, type LaneOwner } from './lane.js'
-import { LaneUpkeep } from './lane-upkeep.js'
-import { goneForGood, tooManyPeers } from './peer-errors.js'
+import { LaneMaintenance } from './lane-upkeep.js'
+import { incarnationGone, tooManyPeers } from './peer-errors.js'
 import { PlaneTimer } from './plane-timer.js'
 import { SegmentPool } from './segments.js'
 
@@ -62,7 +62,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private dirty: Lane<T>[] = []
   private flushPosted = false
   private inBatch = false
-  private readonly upkeep: LaneUpkeep<T, C>
+  private readonly maintenance: LaneMaintenance<T, C>
   private openLanes = 0
   private dialsMade = 0
   private nextEpoch = 1
@@ -82,7 +82,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     private readonly user: DataPlaneUser<T, C>,
   ) {
     this.owner = this.makeOwner()
-    this.upkeep = this.makeUpkeep()
+    this.maintenance = this.makeMaintenance()
   }
 
   /** Returns the time, cached during a read batch or until a pending flush. */
@@ -120,7 +120,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   /** Returns or creates the association with `uid`. Throws if the peer is gone or the table is full. */
   ensure(uid: Uid, address: Address, nodeId: string): Association<T, C> {
     const association = this.ensureIfRoom(uid, address, nodeId)
-    if (association === undefined) throw this.gone.has(uid) ? goneForGood(uid) : tooManyPeers()
+    if (association === undefined) throw this.gone.has(uid) ? incarnationGone(uid) : tooManyPeers()
     return association
   }
 
@@ -128,7 +128,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     const known = this.table.get(uid)
     if (known !== undefined || this.gone.has(uid)) return known
     const waiting = this.table.at(addressKey(address))
-    const association = this.table.named(waiting, uid) ?? this.createIfRoom(uid, address)
+    const association = this.table.identify(waiting, uid) ?? this.createIfRoom(uid, address)
     if (association !== undefined) association.nodeId = nodeId
     return association
   }
@@ -159,7 +159,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     }
     if (lane.socket === undefined) {
       this.nowMs()
-      return this.want(association, lane)
+      return this.requestSocket(association, lane)
     }
     if (lane.outbox.unsentBytes >= DATA_LIMITS.flushBytes && !lane.isBlocked) lane.flush()
     else this.markDirty(lane)
@@ -168,7 +168,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   /** Dials a relayed lane directly. On success, the direct socket replaces the relayed one. */
   dialBeside(association: Association<T, C>): void {
     const lane = association.lanes().find(({ socket }) => socket?.via !== undefined)
-    if (lane !== undefined) this.want(association, lane)
+    if (lane !== undefined) this.requestSocket(association, lane)
   }
 
   /**
@@ -200,7 +200,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     }
     association.client.onEnded(reason)
     passOn?.()
-    this.settle()
+    this.stopIfDrained()
   }
 
   /** Ends the association with an incarnation, and prevents new ones. */
@@ -267,7 +267,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       for (const lane of association.lanes()) lane.isMuted = true
     }
     this.flushDirty()
-    this.settle()
+    this.stopIfDrained()
   }
 
   /** Ends all associations without waiting for acks. */
@@ -295,7 +295,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     else this.transport.connect(association.address, association.uid)
   }
 
-  private settle(): void {
+  private stopIfDrained(): void {
     if (this.onDrained === undefined) return
     for (const association of this.table.values()) {
       if (this.held && association.uid === this.selfUid) continue
@@ -321,7 +321,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     const former = this.table.at(addressKey(address))
     // A newer incarnation at the same address means that the older one is gone.
     if (former !== undefined && former.uid !== '' && uid > former.uid) this.end(former, 'peerReset')
-    this.table.settle(association)
+    this.table.indexByAddress(association)
     return association
   }
 
@@ -329,7 +329,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     this.table.linkUp(peer)
     const there = this.table.at(addressKey(peer.address))
     this.endReplaced(there, peer.uid)
-    const association = this.table.get(peer.uid) ?? this.table.named(there, peer.uid)
+    const association = this.table.get(peer.uid) ?? this.table.identify(there, peer.uid)
     if (association === undefined) return
     association.linked = true
     association.gatedUntilMs = undefined
@@ -342,7 +342,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     const association = this.table.get(uid)
     if (association === undefined) return
     association.linked = false
-    for (const lane of association.lanes()) lane.isDoubtful = true
+    for (const lane of association.lanes()) lane.mayBeHalfOpen = true
     if (association.hasWork) this.startLost(association)
   }
 
@@ -372,7 +372,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     const there = table.at(addressKey(peer.address))
     this.endReplaced(there, peer.uid)
     const association =
-      table.get(peer.uid) ?? table.named(there, peer.uid) ?? this.createIfRoom(peer.uid, peer.address)
+      table.get(peer.uid) ?? table.identify(there, peer.uid) ?? this.createIfRoom(peer.uid, peer.address)
     if (association === undefined) {
       this.counters.lanesRefused += 1
       return event.socket.destroy()
@@ -388,7 +388,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (!had) this.openLanes += 1
     lane.usedAtMs = this.turnMs
     if (association.isRetrying) this.timer.clear(association.retry)
-    this.upkeep.onOpened(this.turnMs)
+    this.maintenance.onOpened(this.turnMs)
     if (this.openLanes > this.options.lanesMax) {
       const oldest = table.laneUsedLeastRecently()
       if (oldest !== undefined) this.closeIfIdle(...oldest)
@@ -407,7 +407,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   /** Gets a socket for the lane: requests the control link, and dials the lane once the link is up. */
-  private want(association: Association<T, C>, lane: Lane<T>): void {
+  private requestSocket(association: Association<T, C>, lane: Lane<T>): void {
     if (association.ended !== undefined) return
     if (!association.wanted) {
       association.wanted = true
@@ -426,7 +426,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
 
   private openNext(association: Association<T, C>): void {
     for (const lane of association.lanes()) {
-      if (lane.socket === undefined && lane.isNeeded) this.want(association, lane)
+      if (lane.socket === undefined && lane.isNeeded) this.requestSocket(association, lane)
     }
   }
 
@@ -463,12 +463,12 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       onBatchBegin: () => this.beginBatch(),
       onBatch: (lane) => this.endBatch(lane),
       onWork: (lane) => this.markDirty(lane),
-      onOwesAck: (lane) => this.upkeep.owe(lane, this.turnMs),
+      onOwesAck: (lane) => this.maintenance.owe(lane, this.turnMs),
       onRoom: (lane) => {
         this.associationOf(lane).client.onRoom(lane)
-        if (this.onDrained !== undefined) this.settle()
+        if (this.onDrained !== undefined) this.stopIfDrained()
       },
-      onGreeted: (lane) => {
+      onResumed: (lane) => {
         const association = this.associationOf(lane)
         if (association.isLost) this.timer.clear(association.lost)
       },
@@ -498,7 +498,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       if (how === 'badPosition') this.abandon(association, lane, 'peerReset')
     }
     this.planReopen(association)
-    if (this.closing) this.settle()
+    if (this.closing) this.stopIfDrained()
   }
 
   private abandon(association: Association<T, C>, lane: Lane<T>, reason: AssociationEnd): void {
@@ -565,8 +565,8 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     }
   }
 
-  private makeUpkeep(): LaneUpkeep<T, C> {
-    return new LaneUpkeep<T, C>(this.options.laneIdleMs, {
+  private makeMaintenance(): LaneMaintenance<T, C> {
+    return new LaneMaintenance<T, C>(this.options.laneIdleMs, {
       nowMs: () => this.ports.nowMs(),
       set: (deadline, atMs) => this.set(deadline, atMs),
       associations: () => this.table.values(),

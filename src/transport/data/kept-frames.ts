@@ -25,11 +25,11 @@ export interface UnackedFrame {
   readonly sent: boolean
 }
 
-/** Visits the frames from `position` on. A frame that starts before `sentMost` counts as sent. */
+/** Visits the frames from `position` on. A frame that starts before `highestSent` counts as sent. */
 export function eachFrame(
   segments: readonly Segment[],
   position: number,
-  sentMost: number,
+  highestSent: number,
   each: (frame: UnackedFrame) => void,
 ): void {
   for (const segment of segments) {
@@ -44,7 +44,7 @@ export function eachFrame(
         bytes,
         from: at + BODY_AT,
         to,
-        sent: segment.base + at < sentMost,
+        sent: segment.base + at < highestSent,
       })
       at = to
     }

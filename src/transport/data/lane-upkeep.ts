@@ -4,7 +4,7 @@ import { DATA_LIMITS } from '../limits.js'
 import type { Association } from './association.js'
 import type { Lane } from './lane.js'
 
-export interface UpkeepPorts<T, C> {
+export interface MaintenancePorts<T, C> {
   nowMs(): number
   set(deadline: Deadline, atMs: number): void
   associations(): Iterable<Association<T, C>>
@@ -16,7 +16,7 @@ export interface UpkeepPorts<T, C> {
   queued(association: Association<T, C>, lane: Lane<T>): void
 }
 
-export class LaneUpkeep<T, C> {
+export class LaneMaintenance<T, C> {
   private owing: Lane<T>[] = []
   private readonly ackDeadline = new Deadline(() => this.sendAcks())
   private readonly stuckDeadline = new Deadline(() => this.replaceStuck())
@@ -24,7 +24,7 @@ export class LaneUpkeep<T, C> {
 
   constructor(
     private readonly laneIdleMs: number,
-    private readonly ports: UpkeepPorts<T, C>,
+    private readonly ports: MaintenancePorts<T, C>,
   ) {}
 
   onOpened(nowMs: number): void {
@@ -52,7 +52,8 @@ export class LaneUpkeep<T, C> {
   private replaceStuck(): void {
     const { ports } = this
     const nowMs = ports.nowMs()
-    for (const association of ports.associations()) if (!ports.isSelf(association)) this.look(association)
+    for (const association of ports.associations())
+      if (!ports.isSelf(association)) this.checkLanes(association)
     if (ports.hasOpenLanes()) ports.set(this.stuckDeadline, nowMs + DATA_LIMITS.ackTimeoutMs)
   }
 
@@ -62,7 +63,7 @@ export class LaneUpkeep<T, C> {
    * - A lane that is held open with no data in flight sends a probe, which the peer must acknowledge.
    * - If one lane is failing, the other is also replaced unless it has received data.
    */
-  private look(association: Association<T, C>): void {
+  private checkLanes(association: Association<T, C>): void {
     const lanes = association.lanes()
     for (const lane of lanes) {
       if (lane.held === 0 || !lane.isOpen || lane.outbox.unackedBytes > 0) continue

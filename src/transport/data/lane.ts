@@ -74,7 +74,7 @@ export interface LaneOwner<T> {
   /** Received data must be acknowledged within `ackDelayMs`. */
   onOwesAck(lane: Lane<T>): void
   /** The peer's `resume` has arrived on a new socket. */
-  onGreeted(lane: Lane<T>): void
+  onResumed(lane: Lane<T>): void
   onAcknowledged(lane: Lane<T>): void
   /** The outbox may have room, after an ack or a write. */
   onRoom(lane: Lane<T>): void
@@ -96,7 +96,7 @@ export class Lane<T> implements LaneSocketHandler {
   dialHighest = 0
   /** Stream data may be written: the resume position is known, or nothing has been sent before. */
   private streamAllowed = false
-  private greeted = false
+  private hasPeerResumed = false
   private blocked = false
 
   private inEpoch = 0
@@ -104,7 +104,7 @@ export class Lane<T> implements LaneSocketHandler {
   private receivedFrames = 0
   /** The sequence number of the next incoming frame. */
   private expected = 1
-  private told = 0
+  private acknowledged = 0
   private topicsIn: T[] = []
   private topicsOut: Map<string, number> | undefined
   private lastTopic = ''
@@ -117,7 +117,7 @@ export class Lane<T> implements LaneSocketHandler {
   /** The time of the last traffic in either direction. */
   usedAtMs = 0
   /** The acked position at the last `isStuck` call, if data was outstanding then. */
-  private owedAt: number | undefined
+  private ackedAtLastCheck: number | undefined
   /** Counts read batches across sockets. `arrivalsSeen` is its value at the last `wasSilent` call. */
   arrivals = 0
   private arrivalsSeen = 0
@@ -130,13 +130,13 @@ export class Lane<T> implements LaneSocketHandler {
   isDirty = false
   isOwing = false
   /** The control link went down, so this socket may be half-open. A socket of any rank may replace it. */
-  isDoubtful = false
+  mayBeHalfOpen = false
   /**
    * Incoming frames are neither delivered nor acknowledged, so the peer retains them. Acks are still read.
    */
   isMuted = false
   /** The last sequence number passed to `onMutedFrame`. Filters out retransmissions. */
-  private shown: number | undefined
+  private lastMutedSequence: number | undefined
 
   constructor(
     readonly name: DataLane,
@@ -197,7 +197,7 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   get owesAck(): boolean {
-    return this.received > this.told
+    return this.received > this.acknowledged
   }
 
   /** Returns the number of a topic that is already interned. */
@@ -232,18 +232,18 @@ export class Lane<T> implements LaneSocketHandler {
   /** Switches to `socket` if it outranks the current one. On false, the caller must destroy it. */
   adopt(socket: LaneSocket, dial: number, dialler: string): boolean {
     const higher = dial > this.dial || (dial === this.dial && dialler > this.dialler)
-    if (this.socket !== undefined && !higher && !this.isDoubtful) return false
+    if (this.socket !== undefined && !higher && !this.mayBeHalfOpen) return false
     this.socket?.destroy()
     this.outbox.unsend()
     this.socket = socket
     this.dial = dial
     this.dialler = dialler
     this.dialHighest = Math.max(this.dialHighest, dial)
-    this.greeted = false
-    this.isDoubtful = false
+    this.hasPeerResumed = false
+    this.mayBeHalfOpen = false
     this.blocked = false
     this.streamAllowed = this.outbox.isFresh
-    this.outbox.greet(
+    this.outbox.queueResume(
       encodeResume(this.number, {
         epoch: this.outbox.epoch,
         seenEpoch: this.inEpoch,
@@ -251,7 +251,7 @@ export class Lane<T> implements LaneSocketHandler {
         frames: this.receivedFrames,
       }),
     )
-    this.told = this.received
+    this.acknowledged = this.received
     socket.attach(this)
     this.flush()
     return true
@@ -259,14 +259,14 @@ export class Lane<T> implements LaneSocketHandler {
 
   /** Whether the peer's `resume` has arrived on the current socket. */
   get isOpen(): boolean {
-    return this.socket !== undefined && this.greeted
+    return this.socket !== undefined && this.hasPeerResumed
   }
 
   /** Whether data has been outstanding since the last call, with no ack in between. */
   isStuck(): boolean {
     const { unackedBytes, ackedPosition } = this.outbox
-    const stuck = this.socket !== undefined && unackedBytes > 0 && this.owedAt === ackedPosition
-    this.owedAt = unackedBytes > 0 ? ackedPosition : undefined
+    const stuck = this.socket !== undefined && unackedBytes > 0 && this.ackedAtLastCheck === ackedPosition
+    this.ackedAtLastCheck = unackedBytes > 0 ? ackedPosition : undefined
     return stuck
   }
 
@@ -284,10 +284,10 @@ export class Lane<T> implements LaneSocketHandler {
 
   /** Queues an ack if any received data is unacknowledged. */
   acknowledge(): void {
-    if (this.received === this.told) return
+    if (this.received === this.acknowledged) return
     const ack = encodeAck(this.number, { received: this.received, frames: this.receivedFrames })
     // A partly written ack cannot be replaced, so try again later.
-    if (this.outbox.setAside(ack)) this.told = this.received
+    if (this.outbox.queueAck(ack)) this.acknowledged = this.received
     else this.owner.onOwesAck(this)
     this.owner.onWork(this)
   }
@@ -351,7 +351,7 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   private noteReceived(): void {
-    const owed = this.received - this.told
+    const owed = this.received - this.acknowledged
     if (owed === 0) return
     if (owed >= DATA_LIMITS.ackEveryBytes) this.acknowledge()
     else this.owner.onOwesAck(this)
@@ -373,14 +373,14 @@ export class Lane<T> implements LaneSocketHandler {
       if (((head >>> 16) & 0xff) !== this.number) return 'unexpectedFrame'
       const kind = head & 0xff
       if (this.isMuted && kind > ACK) {
-        this.show(view, bytes, at, end)
+        this.passMutedFrame(view, bytes, at, end)
         if (this.socket !== socket) return to - from
         at = end
         continue
       }
       if (kind > TOPIC) {
-        if (view.getUint32(offset + at + SEQUENCE_AT, true) !== this.expected || !this.greeted)
-          return this.greeted ? 'sequenceGap' : 'unexpectedFrame'
+        if (view.getUint32(offset + at + SEQUENCE_AT, true) !== this.expected || !this.hasPeerResumed)
+          return this.hasPeerResumed ? 'sequenceGap' : 'unexpectedFrame'
         const topicNumber = view.getUint32(offset + at + TOPIC_AT, true)
         const topic = topicNumber === 0 ? undefined : this.topicsIn[topicNumber - 1]
         if (topicNumber !== 0 && topic === undefined) return 'badTopic'
@@ -398,12 +398,15 @@ export class Lane<T> implements LaneSocketHandler {
     return at - from
   }
 
-  private show(view: DataView, bytes: Uint8Array, at: number, end: number): void {
+  private passMutedFrame(view: DataView, bytes: Uint8Array, at: number, end: number): void {
     const start = bytes.byteOffset + at
     const sequence = view.getUint32(start + SEQUENCE_AT, true)
-    if (!this.greeted || sequence !== (this.shown === undefined ? this.expected : (this.shown + 1) >>> 0))
+    if (
+      !this.hasPeerResumed ||
+      sequence !== (this.lastMutedSequence === undefined ? this.expected : (this.lastMutedSequence + 1) >>> 0)
+    )
       return
-    this.shown = sequence
+    this.lastMutedSequence = sequence
     const correlation = view.getUint32(start + CORRELATION_AT, true)
     this.receiver.onMutedFrame?.(
       bytes[at + KIND_AT]!,
@@ -430,21 +433,21 @@ export class Lane<T> implements LaneSocketHandler {
     end: number,
   ): LaneFault | undefined {
     const offset = bytes.byteOffset
-    if (kind <= ACK) return this.takeAside(kind, view, offset + at + BODY_AT, offset + end)
-    if (!this.greeted) return 'unexpectedFrame'
+    if (kind <= ACK) return this.takeResumeOrAck(kind, view, offset + at + BODY_AT, offset + end)
+    if (!this.hasPeerResumed) return 'unexpectedFrame'
     if (view.getUint32(offset + at + SEQUENCE_AT, true) !== this.expected) return 'sequenceGap'
     this.count(end - at)
     const number = view.getUint32(offset + at + TOPIC_AT, true)
     return this.learnTopic(number, bytes, at + BODY_AT, end) ? undefined : 'badTopic'
   }
 
-  private takeAside(kind: number, view: DataView, at: number, end: number): LaneFault | undefined {
-    if (kind === RESUME && !this.greeted) {
-      this.greeted = true
-      this.owner.onGreeted(this)
+  private takeResumeOrAck(kind: number, view: DataView, at: number, end: number): LaneFault | undefined {
+    if (kind === RESUME && !this.hasPeerResumed) {
+      this.hasPeerResumed = true
+      this.owner.onResumed(this)
       return this.takeResume(view, at, end)
     }
-    if (kind !== ACK || !this.greeted) return 'unexpectedFrame'
+    if (kind !== ACK || !this.hasPeerResumed) return 'unexpectedFrame'
     const ack = decodeAck(view, at, end)
     if (ack === undefined) return 'frameTooShort'
     if (!this.outbox.acknowledge(ack.received, ack.frames, this.socket?.hasUnwritten === false))
@@ -460,12 +463,12 @@ export class Lane<T> implements LaneSocketHandler {
     if (resume === undefined) return 'frameTooShort'
     if (resume.epoch === 0) return 'badPosition'
     const { outbox, inEpoch } = this
-    const isAnew = inEpoch !== 0 && resume.epoch !== inEpoch
+    const hasPeerRestarted = inEpoch !== 0 && resume.epoch !== inEpoch
     if (resume.epoch !== inEpoch) this.beginPeerEpoch(resume.epoch)
     if (resume.seenEpoch === outbox.epoch) {
       // A fresh stream has already started on this socket and needs no rewind.
       if (!this.streamAllowed && !outbox.restart(resume.received, resume.frames)) return 'badPosition'
-    } else if (outbox.hasAcknowledged || (isAnew && !this.streamAllowed)) {
+    } else if (outbox.hasAcknowledged || (hasPeerRestarted && !this.streamAllowed)) {
       // Safety: the peer may have delivered some of these frames, so a resend could duplicate them.
       this.owner.onForgotten(this)
       return undefined
@@ -483,7 +486,7 @@ export class Lane<T> implements LaneSocketHandler {
     this.received = 0
     this.receivedFrames = 0
     this.expected = 1
-    this.told = 0
+    this.acknowledged = 0
     this.topicsIn = []
     if (isLoss) this.owner.onPeerReset(this)
   }

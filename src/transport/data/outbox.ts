@@ -40,11 +40,11 @@ export class Outbox {
   private acked = 0
   private ackedFrames = 0
   /** The highest position written to any socket. */
-  private sentMost = 0
+  private highestSent = 0
   /** A pending `ack` or `resume`. It is written between two frames and has no stream position. */
-  private aside: Uint8Array | undefined
-  private asideSent = 0
-  private greeting: Uint8Array | undefined
+  private controlFrame: Uint8Array | undefined
+  private controlFrameSent = 0
+  private resumeFrame: Uint8Array | undefined
 
   constructor(
     private readonly lane: Lane,
@@ -63,7 +63,7 @@ export class Outbox {
 
   /** Data after this position has never been sent. */
   get sentMostPosition(): number {
-    return this.sentMost
+    return this.highestSent
   }
 
   get unsentBytes(): number {
@@ -80,7 +80,7 @@ export class Outbox {
 
   /** Whether nothing of this epoch has been written to a socket. */
   get isFresh(): boolean {
-    return this.sentMost === 0
+    return this.highestSent === 0
   }
 
   get hasAcknowledged(): boolean {
@@ -88,7 +88,7 @@ export class Outbox {
   }
 
   get hasWork(): boolean {
-    return this.aside !== undefined || this.sent < this.end
+    return this.controlFrame !== undefined || this.sent < this.end
   }
 
   /** Whether one more frame with `bodyBytes` fits within both limits. */
@@ -131,7 +131,10 @@ export class Outbox {
     if (length > 0) this.current!.bytes.set(body, at)
   }
 
-  /** Appends a frame and encodes `text` straight into it. The caller has checked the bounds for `utf8BytesMax`. */
+  /**
+   * Appends a frame and encodes `text` straight into it. The caller has checked the bounds for
+   * `utf8BytesMax`.
+   */
   appendText(kind: number, flags: number, topic: number, correlation: number, text: string): void {
     const sizeMax = DATA_OVERHEAD_BYTES + utf8BytesMax(text)
     let segment = this.current
@@ -154,7 +157,7 @@ export class Outbox {
     bodyMax: number,
   ): boolean {
     const segment = this.current
-    if (segment === undefined || this.lastAt <= this.sentMost) return false
+    if (segment === undefined || this.lastAt <= this.highestSent) return false
     const { view, bytes, end } = segment
     const at = this.lastAt - segment.base
     const length = view.getUint32(at, true) + to - from
@@ -197,41 +200,41 @@ export class Outbox {
   }
 
   /** Queues an ack, replacing an unsent one. Returns false if the pending frame cannot be replaced. */
-  setAside(frame: Uint8Array): boolean {
-    if (this.aside !== undefined && this.asideSent > 0) return false
+  queueAck(frame: Uint8Array): boolean {
+    if (this.controlFrame !== undefined && this.controlFrameSent > 0) return false
     // Never replace a `resume` frame.
-    if (this.aside !== undefined && this.greeting === this.aside) return false
-    this.aside = frame
+    if (this.controlFrame !== undefined && this.resumeFrame === this.controlFrame) return false
+    this.controlFrame = frame
     return true
   }
 
   /** Rewinds to the peer's resume position. Returns false if the position is invalid. */
   restart(received: number, frames: number): boolean {
-    if (received > this.sentMost) return false
-    this.sent = this.sentMost
+    if (received > this.highestSent) return false
+    this.sent = this.highestSent
     if (!this.acknowledge(received, frames, true)) return false
     this.rewind(received)
     return true
   }
 
   /** Queues the `resume` frame, which must be the first on a new socket. */
-  greet(frame: Uint8Array): void {
-    this.aside = frame
-    this.greeting = frame
-    this.asideSent = 0
+  queueResume(frame: Uint8Array): void {
+    this.controlFrame = frame
+    this.resumeFrame = frame
+    this.controlFrameSent = 0
     this.boundary = this.sent
   }
 
   /** Marks all unacknowledged data as unsent, after the socket is lost. */
   unsend(): void {
-    this.aside = undefined
-    this.asideSent = 0
+    this.controlFrame = undefined
+    this.controlFrameSent = 0
     this.rewind(this.acked)
   }
 
   /** Writes pending data. Returns false if the socket buffer or the send window is full. */
   flush(socket: LaneSocket, streamAllowed: boolean): boolean {
-    if (this.aside !== undefined && !this.flushAside(socket)) return false
+    if (this.controlFrame !== undefined && !this.flushControlFrame(socket)) return false
     if (!streamAllowed) return true
     while (this.sent < this.end) {
       if (this.sent - this.acked >= DATA_LIMITS.unackedBytesMax) return false
@@ -284,7 +287,7 @@ export class Outbox {
 
   /** Visits the frames from `position` on. The position must not be before `ackedPosition`. */
   eachFrom(position: number, each: (frame: UnackedFrame) => void): void {
-    eachFrame(this.segments, position, this.sentMost, each)
+    eachFrame(this.segments, position, this.highestSent, each)
   }
 
   /** Hides the frames from a position on from `abandon`, which must follow. */
@@ -300,14 +303,14 @@ export class Outbox {
     this.epoch = epoch
     this.end = 0
     this.sent = 0
-    this.sentMost = 0
+    this.highestSent = 0
     this.boundary = 0
     this.acked = 0
     this.frames = 0
     this.lastAt = 0
     this.ackedFrames = 0
-    this.aside = undefined
-    this.asideSent = 0
+    this.controlFrame = undefined
+    this.controlFrameSent = 0
   }
 
   /**
@@ -321,7 +324,7 @@ export class Outbox {
         at + DATA_OVERHEAD_BYTES <= end;
         at = frameEnd(view, at)
       ) {
-        if (base + at < this.sentMost || view.getUint8(at + KIND_AT) !== from) continue
+        if (base + at < this.highestSent || view.getUint8(at + KIND_AT) !== from) continue
         view.setUint8(at + KIND_AT, into)
         each(view.getUint32(at + CORRELATION_AT, true))
       }
@@ -342,19 +345,19 @@ export class Outbox {
   private write(socket: LaneSocket, segment: Segment, from: number, to: number): boolean {
     const taken = socket.write(segment.bytes, from, to)
     this.sent += taken
-    if (this.sent > this.sentMost) this.sentMost = this.sent
+    if (this.sent > this.highestSent) this.highestSent = this.sent
     return taken === to - from
   }
 
-  private flushAside(socket: LaneSocket): boolean {
-    const frame = this.aside!
+  private flushControlFrame(socket: LaneSocket): boolean {
+    const frame = this.controlFrame!
     // Finish a partly written frame first.
-    if (this.asideSent === 0 && this.sent !== this.boundary && !this.finishFrame(socket)) return false
-    this.asideSent += socket.write(frame, this.asideSent, frame.length)
-    if (this.asideSent < frame.length) return false
-    this.aside = undefined
-    this.greeting = undefined
-    this.asideSent = 0
+    if (this.controlFrameSent === 0 && this.sent !== this.boundary && !this.finishFrame(socket)) return false
+    this.controlFrameSent += socket.write(frame, this.controlFrameSent, frame.length)
+    if (this.controlFrameSent < frame.length) return false
+    this.controlFrame = undefined
+    this.resumeFrame = undefined
+    this.controlFrameSent = 0
     return true
   }
 

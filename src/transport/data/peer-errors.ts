@@ -11,7 +11,7 @@ export function tooManyPeers(): SkeinError {
   )
 }
 
-export function goneForGood(uid: Uid): SkeinError {
+export function incarnationGone(uid: Uid): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_QUARANTINED',
     `incarnation ${uid} has left or is quarantined; nothing was queued. If the node has rejoined, send to its new incarnation`,

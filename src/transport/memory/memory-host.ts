@@ -48,7 +48,7 @@ export class MemoryHost {
   }
 
   /** Reserves a slot in the accept backlog. Returns false if it is full, and the SYN is then dropped. */
-  takeBacklogPlace(): boolean {
+  takeBacklogSlot(): boolean {
     if (!this.paused) return true
     if (this.unaccepted >= ACCEPT_BACKLOG) return false
     this.unaccepted += 1

@@ -10,7 +10,7 @@ import type { Transport, TransportOptions } from '../transport.js'
 import { MemoryHost } from './memory-host.js'
 import { MemoryStream, type StreamHandler } from './memory-stream.js'
 import { MemoryTransport } from './memory-transport.js'
-import { type End, isNamed, type LatencyRange, nameOf, Ways } from './ways.js'
+import { type End, isNamed, type LatencyRange, LinkFaults, nameOf } from './ways.js'
 
 /** The control plane implementation of a simulated node. `native` requires the addon. */
 export type EngineKind = 'typescript' | 'native'
@@ -39,7 +39,7 @@ export interface DialHandler extends StreamHandler {
 const EPHEMERAL_PORT_MIN = 49_152
 const PORT_MAX = 65_535
 
-export class MemoryNetwork extends Ways {
+export class MemoryNetwork extends LinkFaults {
   private readonly engine: EngineKind
   private readonly hosts = new Map<string, MemoryHost>()
   private readonly transports = new Map<string, MemoryTransport>()
@@ -138,7 +138,7 @@ export class MemoryNetwork extends Ways {
     if (stream.isDead || this.isStopped(stream.host, host)) return
     const { listener } = host
     const accepted = listener !== undefined && !host.isCrashed
-    if (accepted && !host.takeBacklogPlace()) return
+    if (accepted && !host.takeBacklogSlot()) return
     this.clock.schedule(this.travelMs(host, stream.host, 0), () => {
       if (stream.isDead || this.isStopped(host, stream.host)) return
       stream.host.whenAwake(() => {
@@ -162,8 +162,8 @@ export class MemoryNetwork extends Ways {
 
   /** Duplicates a connect and its first data. The duplicate answers any response with a reset. */
   private connectAgain(stream: MemoryStream, host: MemoryHost): void {
-    const nobody = new MemoryHost(stream.host.address, stream.host.key, this.clock, undefined)
-    const ghost = new MemoryStream(nobody, host.key, undefined)
+    const ghostHost = new MemoryHost(stream.host.address, stream.host.key, this.clock, undefined)
+    const ghost = new MemoryStream(ghostHost, host.key, undefined)
     const reset = (): void => ghost.crash(true)
     ghost.handler = { onOpened() {}, onData: reset, onEnded: reset, onClosed() {}, onWritten() {} }
     MemoryStream.connectPair(this, ghost, new MemoryStream(host, stream.host.key, host.listener))

@@ -10,7 +10,7 @@ import type { Random } from '../../time/random.js'
 import type { Clock, Timer } from '../../time/virtual-clock.js'
 import type { MemoryHost } from './memory-host.js'
 import type { Fabric, Pipe } from './memory-stream.js'
-import { ANY, WayTable } from './way-table.js'
+import { ANY, LinkTable } from './way-table.js'
 
 export interface LatencyRange {
   /** One way, in milliseconds. */
@@ -49,16 +49,16 @@ interface Flap {
   timer: Timer | undefined
 }
 
-export abstract class Ways implements Fabric {
-  private readonly cuts = new WayTable<true>()
-  private readonly flapped = new WayTable<true>()
+export abstract class LinkFaults implements Fabric {
+  private readonly cuts = new LinkTable<true>()
+  private readonly flapped = new LinkTable<true>()
   /** The end time of each clog. */
-  private readonly clogs = new WayTable<number>()
-  private readonly losses = new WayTable<number>()
-  private readonly duplicates = new WayTable<number>()
-  private readonly stragglers = new WayTable<Straggling>()
-  private readonly limits = new WayTable<Limit>()
-  private readonly latencies = new WayTable<LatencyRange>()
+  private readonly clogs = new LinkTable<number>()
+  private readonly losses = new LinkTable<number>()
+  private readonly duplicates = new LinkTable<number>()
+  private readonly stragglers = new LinkTable<Straggling>()
+  private readonly limits = new LinkTable<Limit>()
+  private readonly latencies = new LinkTable<LatencyRange>()
   private readonly flaps = new Set<Flap>()
   private readonly held = new Set<Pipe>()
 
@@ -70,7 +70,7 @@ export abstract class Ways implements Fabric {
 
   /** Partitions the link. Connects time out, and sent data waits until the link heals. */
   cut(a: End, b: End, options?: WayOptions): void {
-    eachWay(a, b, options, (from, to) => this.cuts.set(from, to, true))
+    eachDirection(a, b, options, (from, to) => this.cuts.set(from, to, true))
   }
 
   /** Cuts every link between the two groups. */
@@ -83,7 +83,7 @@ export abstract class Ways implements Fabric {
     const flap: Flap = { a: nameOf(a), b: nameOf(b), timer: undefined }
     this.flaps.add(flap)
     const turn = (down: boolean, forMs = down ? downMs : upMs): void => {
-      eachWay(a, b, {}, (from, to) => {
+      eachDirection(a, b, {}, (from, to) => {
         if (down) this.flapped.set(from, to, true)
         else this.flapped.delete(from, to)
       })
@@ -98,7 +98,7 @@ export abstract class Ways implements Fabric {
   /** Holds back data for `forMs` and then delivers it. Connects still succeed. */
   clog(a: End, b: End, forMs: number, options?: WayOptions): void {
     const untilMs = this.clock.nowMs() + forMs
-    eachWay(a, b, options, (from, to) => this.clogs.set(from, to, untilMs))
+    eachDirection(a, b, options, (from, to) => this.clogs.set(from, to, untilMs))
     this.clock.schedule(forMs, () => this.releaseHeld())
   }
 
@@ -107,12 +107,12 @@ export abstract class Ways implements Fabric {
    * ms, and then delivers in order. A lost connect times out.
    */
   loss(a: End, b: End, probability: number, options?: WayOptions): void {
-    eachWay(a, b, options, (from, to) => this.losses.set(from, to, probability))
+    eachDirection(a, b, options, (from, to) => this.losses.set(from, to, probability))
   }
 
   /** Delays some segments by up to `upToMs`. This reorders data across streams, never within one. */
   reorder(a: End, b: End, probability: number, upToMs: number, options?: WayOptions): void {
-    eachWay(a, b, options, (from, to) => this.stragglers.set(from, to, { probability, upToMs }))
+    eachDirection(a, b, options, (from, to) => this.stragglers.set(from, to, { probability, upToMs }))
   }
 
   /**
@@ -120,19 +120,19 @@ export abstract class Ways implements Fabric {
    * The duplicate has no live dialler. Bytes within a stream are never duplicated.
    */
   duplicate(a: End, b: End, probability: number, options?: WayOptions): void {
-    eachWay(a, b, options, (from, to) => this.duplicates.set(from, to, probability))
+    eachDirection(a, b, options, (from, to) => this.duplicates.set(from, to, probability))
   }
 
   /**
    * Limits the bandwidth per direction, shared by all streams. With `any`, it limits the other node's total.
    */
   limit(a: End, b: End, bytesPerSecond: number, options?: WayOptions): void {
-    eachWay(a, b, options, (from, to) => this.limits.set(from, to, { bytesPerSecond, freeAtMs: 0 }))
+    eachDirection(a, b, options, (from, to) => this.limits.set(from, to, { bytesPerSecond, freeAtMs: 0 }))
   }
 
   /** Overrides a link's latency, drawn uniformly from the range. `heal` does not reset it. */
   setLatency(a: End, b: End, latency: LatencyRange, options?: WayOptions): void {
-    eachWay(a, b, options, (from, to) => this.latencies.set(from, to, latency))
+    eachDirection(a, b, options, (from, to) => this.latencies.set(from, to, latency))
   }
 
   /**
@@ -190,7 +190,7 @@ export abstract class Ways implements Fabric {
   }
 
   /** Draws a random number only on an affected link, so that other links do not shift the sequence. */
-  private happens(probabilities: WayTable<number>, from: MemoryHost, to: MemoryHost): boolean {
+  private happens(probabilities: LinkTable<number>, from: MemoryHost, to: MemoryHost): boolean {
     const probability = probabilities.get(from.key, to.key) ?? 0
     return probability > 0 && this.random() < probability
   }
@@ -227,7 +227,7 @@ export function isNamed(wanted: string, name: string): boolean {
   return wanted === ANY || wanted === name
 }
 
-function eachWay(
+function eachDirection(
   a: End,
   b: End,
   options: WayOptions | undefined,

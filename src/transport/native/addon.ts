@@ -1,6 +1,7 @@
 /**
- * The addon's exports as TypeScript sees them. Codes and record layouts are those of `native/core/events.h` and
- * `native/io/event_record.h`; `ADDON_LAYOUT` changes with them, so that a binary of another version is not used.
+ * The addon's exports as TypeScript sees them. Codes and record layouts are those of `native/core/events.h`
+ * and `native/io/event_record.h`; `ADDON_LAYOUT` changes with them, so that a binary of another version is
+ * not used.
  */
 import type { Hello } from '../../wire/hello.js'
 import type { TcpEnds } from '../lane-socket.js'

@@ -136,7 +136,7 @@ export class EventDecoder {
       case EventCode.laneOpened: {
         const lane = this.laneAt(at)
         const dial = this.attemptsAt(at)
-        const place = this.isOn(at) ? { isSameHost: true as const } : {}
+        const locality = this.isOn(at) ? { isSameHost: true as const } : {}
         return {
           type: 'laneHandOver',
           peer: this.peerAt(at),
@@ -144,7 +144,7 @@ export class EventDecoder {
           dial,
           dialler: uid,
           handOver: ms,
-          ...place,
+          ...locality,
         }
       }
       case EventCode.probed:

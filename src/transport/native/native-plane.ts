@@ -35,7 +35,7 @@ export class NativePlane implements ControlEngine {
   private plane: NativeControlPlane | undefined
   /** Commands queued until `started` supplies the addresses. */
   private early: Input[] = []
-  private toldLoopAgeMs = 0
+  private reportedLoopAgeMs = 0
   private deadlineMs: number | undefined
   private quarantinedFrames = 0
   private closing = false
@@ -115,8 +115,8 @@ export class NativePlane implements ControlEngine {
 
   private run(plane: NativeControlPlane, input: Input, nowMs: number): readonly Effect[] {
     const loopAgeMs = Math.floor(this.loopAgeMs(nowMs))
-    if (loopAgeMs !== this.toldLoopAgeMs) plane.setLoopAge(loopAgeMs)
-    this.toldLoopAgeMs = loopAgeMs
+    if (loopAgeMs !== this.reportedLoopAgeMs) plane.setLoopAge(loopAgeMs)
+    this.reportedLoopAgeMs = loopAgeMs
     const log = callPlane(plane, input, toUs(nowMs))
     return log === undefined ? [] : this.read(log)
   }

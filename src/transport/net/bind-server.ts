@@ -10,7 +10,7 @@ import { withNamedZone } from './connector.js'
  * Errors after which the next address is tried. EADDRINUSE is not one: peers that dial the name would reach
  * the other process.
  */
-const NOT_HERE = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT'])
+const ADDRESS_NOT_LOCAL = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT'])
 
 /** Binds and listens; resolves with the bound address, rejects with `ERR_SKEIN_BIND`. */
 export async function bindServer(server: Server, listen: Address): Promise<Address> {
@@ -40,7 +40,8 @@ async function listenOnFirst(server: Server, hosts: readonly string[], port: num
       await once(server.listen({ host, port, exclusive: true }), 'listening')
       return
     } catch (error) {
-      if (at === hosts.length - 1 || !NOT_HERE.has((error as NodeJS.ErrnoException).code ?? '')) throw error
+      if (at === hosts.length - 1 || !ADDRESS_NOT_LOCAL.has((error as NodeJS.ErrnoException).code ?? ''))
+        throw error
     }
   }
 }

@@ -80,7 +80,7 @@ export class Connector {
 
 async function addressesOf(name: string): Promise<string[]> {
   try {
-    return inOrderOfTrial(await lookup(name, { all: true, verbatim: true }))
+    return interleaveFamilies(await lookup(name, { all: true, verbatim: true }))
   } catch (error) {
     // Without file descriptors, the resolver reports an unknown name. This throws the real error.
     closeSync(openSync(devNull, 'r'))
@@ -89,7 +89,7 @@ async function addressesOf(name: string): Promise<string[]> {
 }
 
 /** Removes duplicates and alternates IPv4 and IPv6, so that a broken family costs only one attempt. */
-function inOrderOfTrial(found: readonly LookupAddress[]): string[] {
+function interleaveFamilies(found: readonly LookupAddress[]): string[] {
   const [first = [], second = []] = [true, false].map((isFirst) => [
     ...new Set(
       found.filter(({ family }) => (family === found[0]?.family) === isFirst).map((one) => one.address),

@@ -37,7 +37,7 @@ export class NetLaneSocket implements LaneSocket {
     this.unsentBytesMax = Math.max(NET_LIMITS.laneUnsentBytesMax, socket.writableHighWaterMark)
     socket.pause()
     socket.setKeepAlive(true, NET_LIMITS.laneKeepAliveMs)
-    if (isUnix) this.outliveFailedWrites()
+    if (isUnix) this.ignoreWriteResets()
     socket.on('end', () => this.onEnding(this.failure === undefined ? 'ended' : 'reset'))
     socket.on('drain', () => this.onDrain())
     socket.on('error', (error) => {
@@ -108,7 +108,7 @@ export class NetLaneSocket implements LaneSocket {
    * Hides EPIPE and resets on writes from Node's stream. Unlike TCP, a Unix socket fails the first write
    * after the peer closes. Node would then destroy it, losing the peer's unread replies and acks.
    */
-  private outliveFailedWrites(): void {
+  private ignoreWriteResets(): void {
     const { socket } = this
     const write = socket._write.bind(socket)
     const writev = socket._writev!.bind(socket)
@@ -166,7 +166,7 @@ export class NetLaneSocket implements LaneSocket {
   /** Redelivers unconsumed bytes, then reports a pending end. */
   private offer(): void {
     if (this.held.length > 0) this.offerHeld()
-    this.tellEnd()
+    this.reportEnd()
   }
 
   private postOffer(): void {
@@ -198,10 +198,10 @@ export class NetLaneSocket implements LaneSocket {
     if (this.over || this.ending !== undefined) return
     this.ending = how
     // A pending redelivery must come before the end.
-    if (this.begun && !this.offerPosted) this.tellEnd()
+    if (this.begun && !this.offerPosted) this.reportEnd()
   }
 
-  private tellEnd(): void {
+  private reportEnd(): void {
     if (this.ending === undefined || !this.reading || this.over) return
     this.over = true
     this.held.clear()

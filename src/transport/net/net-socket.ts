@@ -11,7 +11,7 @@ import type { CertificateFault } from '../transport.js'
 import { Connector } from './connector.js'
 import { NetLaneSocket } from './net-lane-socket.js'
 import { certificateFault, dialFailure, isReset, type TlsFault, tlsFault } from './socket-errors.js'
-import { namesHost, type TlsEnds } from './tls-ends.js'
+import { type MutualTls, namesHost } from './tls-ends.js'
 
 export interface SocketEvents {
   onOpened(): void
@@ -58,7 +58,7 @@ export class NetSocket {
   }
 
   /** Starts a dial. For an invalid address, returns undefined and reports the failure asynchronously. */
-  static dial(address: Address, events: SocketEvents, tls: TlsEnds | undefined): NetSocket | undefined {
+  static dial(address: Address, events: SocketEvents, tls: MutualTls | undefined): NetSocket | undefined {
     // `connect` would throw for the port, and treat an empty host as localhost.
     if (address.host === '' || address.port < 1 || address.port > PORT_MAX) {
       setImmediate(() => events.onFailed('unreachable'))
@@ -79,7 +79,7 @@ export class NetSocket {
   }
 
   /** Runs the server side of the TLS handshake. Nothing is read or written until it completes. */
-  secure(tls: TlsEnds): void {
+  secure(tls: MutualTls): void {
     tls.accept(this.socket, {
       onSecure: (socket) => {
         this.unlisten()
@@ -99,7 +99,7 @@ export class NetSocket {
   }
 
   /** Whether the peer's certificate is valid for this host. */
-  isCalled(host: string): boolean {
+  certificateMatches(host: string): boolean {
     if (this.socket instanceof TLSSocket && namesHost(this.socket, host)) return true
     this.certificateFault ??= 'wrongName'
     return false

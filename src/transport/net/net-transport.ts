@@ -28,7 +28,7 @@ import { LoopTimer } from './loop-timer.js'
 import { NetLaneSocket } from './net-lane-socket.js'
 import { NetSocket, remoteOf, type SocketEvents } from './net-socket.js'
 import { nodeAuth } from './node-auth.js'
-import { TlsEnds } from './tls-ends.js'
+import { MutualTls } from './tls-ends.js'
 
 /** Creates a TCP or TLS transport. `random`, uniform in [0, 1), is used only for backoff jitter. */
 export function createNetTransport(options: TransportOptions, random: () => number = Math.random): Transport {
@@ -41,7 +41,7 @@ class NetTransport extends EngineTransport {
   protected readonly driver: ControlDriver
   private readonly sockets = new Map<ConnectionId, NetSocket>()
   private readonly timer: LoopTimer
-  private readonly tls: TlsEnds | undefined
+  private readonly tls: MutualTls | undefined
   private readonly own = new OwnCertificate()
   private readonly mover: LaneMover
   private server: Server | undefined
@@ -54,11 +54,11 @@ class NetTransport extends EngineTransport {
     super()
     this.timer = new LoopTimer(() => this.driver.onDeadline())
     const tls = options.tls === undefined ? undefined : checkTls(options.tls)
-    this.tls = tls === undefined ? undefined : new TlsEnds(tls)
+    this.tls = tls === undefined ? undefined : new MutualTls(tls)
     if (tls !== undefined) this.own.use(tls)
     const certificateFaultOf = (connection: ConnectionId) => this.sockets.get(connection)?.certificateFault
     const authorize = (connection: ConnectionId, { advertised }: Hello) =>
-      this.sockets.get(connection)?.isCalled(advertised.host) === true
+      this.sockets.get(connection)?.certificateMatches(advertised.host) === true
     this.mover = new LaneMover(options, {
       adopt: (socket) => new NetLaneSocket(socket, new Uint8Array(0), true),
     })

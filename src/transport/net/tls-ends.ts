@@ -28,7 +28,7 @@ export interface TlsHandshake {
   onFault(fault: TlsFault): void
 }
 
-export class TlsEnds {
+export class MutualTls {
   private context: SecureContext
   /** Never listens. It only runs handshakes on the sockets passed to `accept`. */
   private readonly server: Server

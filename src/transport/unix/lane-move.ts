@@ -5,12 +5,12 @@
  */
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { MOVE_PART_BYTES, type MoveOffer, type MoveWord } from '../../wire/lane-move.js'
+import { MOVE_PART_BYTES, type MoveMessage, type MoveOffer } from '../../wire/lane-move.js'
 import type { LaneSocket, TcpEnds } from '../lane-socket.js'
 import { UNIX_LIMITS } from '../limits.js'
 import type { WhyNotUnix } from '../transport.js'
-import { awaitPeer, callPeer, type Shown } from './meeting-point.js'
-import { comesFromHere, endsDigest } from './same-host.js'
+import { awaitPeer, connectToPeer, type TicketResult } from './meeting-point.js'
+import { endsDigest, isLocalConnection } from './same-host.js'
 import { TcpLeg } from './tcp-leg.js'
 
 /** The operations that differ between the `native` and `net` transports. */
@@ -39,11 +39,11 @@ export class LaneMove {
   private readonly leg: TcpLeg
   private readonly timer: NodeJS.Timeout
   /** Closes the listener, or the connection that is exchanging tickets. */
-  private endMeeting: (() => void) | undefined
+  private endRendezvous: (() => void) | undefined
   /** The dialler's Unix socket, until the decision arrives. */
   private unix: LaneSocket | undefined
   private hasOffered = false
-  private isTold = false
+  private isReported = false
   private isOver = false
 
   constructor(
@@ -54,10 +54,10 @@ export class LaneMove {
   ) {
     this.ends = socket.ends?.()
     this.leg = new TcpLeg(socket, {
-      onWord: (word) => {
+      onMessage: (message) => {
         if (this.isOver) return
-        if (isDialler) this.onDecision(word)
-        else this.onOffer(word)
+        if (isDialler) this.onDecision(message)
+        else this.onOffer(message)
       },
       onEnd: () => this.fail('ended'),
     })
@@ -70,21 +70,21 @@ export class LaneMove {
     if (this.isOver) return false
     this.leg.destroy()
     this.finish()
-    return !this.isTold
+    return !this.isReported
   }
 
   private offer(): void {
     const name = randomBytes(MOVE_PART_BYTES)
     const acceptorTicket = randomBytes(MOVE_PART_BYTES)
     const diallerTicket = randomBytes(MOVE_PART_BYTES)
-    this.endMeeting = awaitPeer(name, acceptorTicket, {
+    this.endRendezvous = awaitPeer(name, acceptorTicket, {
       // Send the name only after binding it, so that no other process can take it.
       onListening: () => {
         if (this.ends === undefined) return this.fail('ended')
         const ends = endsDigest(this.ends.local, this.ends.remote)
         const offer = { user: process.geteuid?.() ?? 0, name, acceptorTicket, diallerTicket, ends }
         this.hasOffered = true
-        if (!this.leg.say({ offer })) this.fail('ended')
+        if (!this.leg.send({ offer })) this.fail('ended')
       },
       onFailed: () => this.decideToStay('noSocket'),
       // If adoption fails, the acceptor sees the socket close and stays on TCP.
@@ -96,10 +96,10 @@ export class LaneMove {
     })
   }
 
-  private onDecision(word: MoveWord | undefined): void {
+  private onDecision(message: MoveMessage | undefined): void {
     const { unix } = this
-    if (word === undefined || !this.hasOffered) return this.fail('malformed')
-    if (word.stay !== undefined) return this.stay(word.stay)
+    if (message === undefined || !this.hasOffered) return this.fail('malformed')
+    if (message.stay !== undefined) return this.stay(message.stay)
     if (unix === undefined) return this.fail('malformed')
     this.unix = undefined
     this.leg.destroy()
@@ -107,45 +107,45 @@ export class LaneMove {
     this.outcomes.onOpened(unix)
   }
 
-  private onOffer(word: MoveWord | undefined): void {
-    if (word?.stay !== undefined) return this.stay(word.stay)
+  private onOffer(message: MoveMessage | undefined): void {
+    if (message?.stay !== undefined) return this.stay(message.stay)
     const { ends } = this
-    const offer = word?.offer
+    const offer = message?.offer
     if (offer === undefined) return this.fail('malformed')
     if (ends === undefined) return this.fail('ended')
     // Do not bypass a proxy: the operator presumably wants traffic to pass through it.
     if (Buffer.compare(offer.ends, endsDigest(ends.remote, ends.local)) !== 0)
       return this.decideToStay('proxy')
-    if (!comesFromHere(ends)) return this.decideToStay('otherHost')
+    if (!isLocalConnection(ends)) return this.decideToStay('otherHost')
     try {
-      const socket = callPeer(offer.name, offer.acceptorTicket, offer.diallerTicket, (shown) => {
-        if (!this.isOver) this.onShown(socket, shown, offer)
+      const socket = connectToPeer(offer.name, offer.acceptorTicket, offer.diallerTicket, (result) => {
+        if (!this.isOver) this.onTicket(socket, result, offer)
       })
-      this.endMeeting = () => socket.destroy()
+      this.endRendezvous = () => socket.destroy()
     } catch {
       this.decideToStay('noSocket')
     }
   }
 
-  private onShown(socket: Socket, shown: Shown, offer: MoveOffer): void {
-    if (shown === 'nothing') return this.decideToStay('noSocket')
+  private onTicket(socket: Socket, result: TicketResult, offer: MoveOffer): void {
+    if (result === 'nothing') return this.decideToStay('noSocket')
     const isOtherUser = (this.ports.userAt?.(socket) ?? offer.user) !== offer.user
-    if (shown === 'wrong' || isOtherUser) return this.decideToStay('stranger')
-    this.endMeeting = undefined
+    if (result === 'wrong' || isOtherUser) return this.decideToStay('stranger')
+    this.endRendezvous = undefined
     const unix = this.ports.adopt(socket)
     if (unix === undefined) return this.decideToStay('noSocket')
-    if (!this.leg.say({})) {
+    if (!this.leg.send({})) {
       unix.destroy()
       return this.fail('ended')
     }
     // Let the dialler close the TCP connection. Closing it here could lose the decision.
     this.leg.awaitEnd()
-    this.isTold = true
+    this.isReported = true
     this.outcomes.onOpened(unix)
   }
 
   private decideToStay(why: WhyNotUnix): void {
-    if (this.leg.say({ stay: why })) this.stay(why)
+    if (this.leg.send({ stay: why })) this.stay(why)
     else this.fail('ended')
   }
 
@@ -162,7 +162,7 @@ export class LaneMove {
   private finish(): void {
     this.isOver = true
     clearTimeout(this.timer)
-    this.endMeeting?.()
+    this.endRendezvous?.()
     this.unix?.destroy()
     this.outcomes.onOver()
   }

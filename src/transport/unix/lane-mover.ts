@@ -52,7 +52,7 @@ export class LaneMover {
 
   quarantine(uid: Uid): void {
     for (const [move, lane] of this.moves) {
-      if (lane.peer.uid === uid && move.abandon()) setImmediate(() => this.tellFailed(lane, 'handshake'))
+      if (lane.peer.uid === uid && move.abandon()) setImmediate(() => this.reportFailed(lane, 'handshake'))
     }
   }
 
@@ -72,7 +72,7 @@ export class LaneMover {
   private begin(lane: LaneOpened): void {
     if (this.sink === undefined || this.moves.size >= UNIX_LIMITS.movesMax) {
       lane.socket.destroy()
-      setImmediate(() => this.tellFailed(lane, 'unreachable'))
+      setImmediate(() => this.reportFailed(lane, 'unreachable'))
       return
     }
     const move: LaneMove = new LaneMove(lane.socket, lane.dialler === this.uid, this.ports, {
@@ -95,10 +95,10 @@ export class LaneMover {
       const remote = formatAddress(ends?.remote ?? lane.peer.address)
       this.sink?.([{ type: 'badInput', remote, reason: 'unexpectedFrame' }])
     }
-    this.tellFailed(lane, why === 'timeout' ? why : 'handshake')
+    this.reportFailed(lane, why === 'timeout' ? why : 'handshake')
   }
 
-  private tellFailed({ peer, lane, dial, dialler }: LaneOpened, reason: LaneFailed['reason']): void {
+  private reportFailed({ peer, lane, dial, dialler }: LaneOpened, reason: LaneFailed['reason']): void {
     this.count('laneMovesFailed')
     // Only the dialler waits for an outcome. A remote dialler sees the socket close and retries.
     if (dialler !== this.uid) return

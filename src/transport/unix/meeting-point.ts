@@ -18,7 +18,7 @@ export function pathOf(name: Uint8Array): string {
   return `\0skein-lane-${Buffer.from(name).toString('hex')}`.padEnd(PATH_BYTES, '-')
 }
 
-export interface Waiting {
+export interface RendezvousEvents {
   onListening(): void
   /** Listening failed. */
   onFailed(): void
@@ -28,34 +28,34 @@ export interface Waiting {
 }
 
 /** Listens until a client presents `ticket`. Returns a cancel function, after which no callback runs. */
-export function awaitPeer(name: Uint8Array, ticket: Uint8Array, waiting: Waiting): () => void {
-  const callers = new Set<Socket>()
+export function awaitPeer(name: Uint8Array, ticket: Uint8Array, events: RendezvousEvents): () => void {
+  const clients = new Set<Socket>()
   let isOver = false
   const end = () => {
     isOver = true
     server.close()
-    for (const caller of callers) caller.destroy()
-    callers.clear()
+    for (const client of clients) client.destroy()
+    clients.clear()
   }
   const server = createServer({ allowHalfOpen: true }, (socket) => {
-    callers.add(socket)
-    expectTicket(socket, ticket, (shown) => {
-      if (!callers.delete(socket)) return
-      if (shown !== 'right') {
+    clients.add(socket)
+    expectTicket(socket, ticket, (result) => {
+      if (!clients.delete(socket)) return
+      if (result !== 'right') {
         socket.destroy()
-        return waiting.onStranger()
+        return events.onStranger()
       }
       end()
-      waiting.onPeer(socket)
+      events.onPeer(socket)
     })
   })
   server.maxConnections = UNIX_LIMITS.callersMax
   // Ignore accept errors: that connection closes, and the peer stays on TCP.
   server.on('error', () => {
-    if (!isOver && !server.listening) waiting.onFailed()
+    if (!isOver && !server.listening) events.onFailed()
   })
   server.on('listening', () => {
-    if (!isOver) waiting.onListening()
+    if (!isOver) events.onListening()
   })
   try {
     // Without `exclusive`, a `node:cluster` worker would listen through its primary.
@@ -68,34 +68,34 @@ export function awaitPeer(name: Uint8Array, ticket: Uint8Array, waiting: Waiting
 }
 
 /** The result of a ticket check. `nothing` means that the connection failed or closed first. */
-export type Shown = 'right' | 'wrong' | 'nothing'
+export type TicketResult = 'right' | 'wrong' | 'nothing'
 
 /** Connects, sends `own` and verifies the reply. Throws if Node's permission model forbids the connect. */
-export function callPeer(
+export function connectToPeer(
   name: Uint8Array,
   own: Uint8Array,
   expected: Uint8Array,
-  onShown: (shown: Shown) => void,
+  onTicket: (result: TicketResult) => void,
 ): Socket {
   const socket = connect({ path: pathOf(name), allowHalfOpen: true })
-  expectTicket(socket, expected, onShown)
+  expectTicket(socket, expected, onTicket)
   socket.write(own)
   return socket
 }
 
 /** Reads and verifies a ticket. The peer sends nothing else until the socket has been adopted. */
-function expectTicket(socket: Socket, ticket: Uint8Array, onShown: (shown: Shown) => void): void {
-  let heard = Buffer.alloc(0)
-  const tell = (shown: Shown) => {
+function expectTicket(socket: Socket, ticket: Uint8Array, onTicket: (result: TicketResult) => void): void {
+  let received = Buffer.alloc(0)
+  const finish = (result: TicketResult) => {
     socket.off('data', onData).off('end', onEnd).off('close', onEnd).pause()
-    onShown(shown)
+    onTicket(result)
   }
   const onData = (chunk: Buffer) => {
-    heard = Buffer.concat([heard, chunk])
-    if (heard.length < ticket.length) return
-    tell(heard.length === ticket.length && timingSafeEqual(heard, ticket) ? 'right' : 'wrong')
+    received = Buffer.concat([received, chunk])
+    if (received.length < ticket.length) return
+    finish(received.length === ticket.length && timingSafeEqual(received, ticket) ? 'right' : 'wrong')
   }
-  const onEnd = () => tell('nothing')
+  const onEnd = () => finish('nothing')
   // An error is followed by `close`.
   socket.on('error', () => {})
   socket.on('data', onData).on('end', onEnd).on('close', onEnd)

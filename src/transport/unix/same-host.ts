@@ -7,15 +7,15 @@ import { MOVE_PART_BYTES } from '../../wire/lane-move.js'
 import type { TcpEnds } from '../lane-socket.js'
 
 /** The cached host tag. Null if it is unavailable. */
-let place: string | null | undefined
+let cachedTag: string | null | undefined
 
 /** Returns 16 hex digits that identify this boot and network namespace. Requires Linux with `/proc`. */
 export function hostTag(): string | undefined {
-  if (place === undefined) place = process.platform === 'linux' ? readPlace() : null
-  return place ?? undefined
+  if (cachedTag === undefined) cachedTag = process.platform === 'linux' ? readHostTag() : null
+  return cachedTag ?? undefined
 }
 
-function readPlace(): string | null {
+function readHostTag(): string | null {
   try {
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
     return digestOf(`${boot} ${readlinkSync('/proc/self/ns/net')}`).toString('hex', 0, 8)
@@ -31,7 +31,7 @@ export function endsDigest(dialler: Address, acceptor: Address): Uint8Array {
 }
 
 /** Whether the remote address is local. Host tags are not enough, because cloned VMs share a boot id. */
-export function comesFromHere({ local, remote }: TcpEnds): boolean {
+export function isLocalConnection({ local, remote }: TcpEnds): boolean {
   const host = plainHost(remote)
   if (host === plainHost(local) || host.startsWith('127.') || host === '::1') return true
   try {

@@ -3,14 +3,14 @@
  * on TCP, this becomes its socket and passes on the bytes after that message.
  */
 import { FRAME_LENGTH_BYTES, viewOf } from '../../wire/frame.js'
-import { decodeMove, encodeMove, type MoveWord } from '../../wire/lane-move.js'
+import { decodeMove, encodeMove, type MoveMessage } from '../../wire/lane-move.js'
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
 import { UNIX_LIMITS } from '../limits.js'
 import type { WhyNotUnix } from '../transport.js'
 
 export interface LegListener {
   /** Called once, asynchronously, with the peer's message. Undefined means that it was malformed. */
-  onWord(word: MoveWord | undefined): void
+  onMessage(message: MoveMessage | undefined): void
   onEnd(): void
 }
 
@@ -20,14 +20,15 @@ export class TcpLeg implements LaneSocket {
   private ownerReads = true
   /** The socket became writable before the owner attached. */
   private owesRoom = false
-  private hasHeard = false
+  private hasMessage = false
 
   constructor(
     private readonly socket: LaneSocket,
     private readonly listener: LegListener,
   ) {
     socket.attach({
-      onData: (bytes, from, to) => this.owner?.onData(bytes, from, to) ?? this.hear(bytes.subarray(from, to)),
+      onData: (bytes, from, to) =>
+        this.owner?.onData(bytes, from, to) ?? this.readMessage(bytes.subarray(from, to)),
       onWritable: () => this.onWritable(),
       onEnd: (how) => this.onEnd(how),
     })
@@ -38,8 +39,8 @@ export class TcpLeg implements LaneSocket {
   }
 
   /** Sends a message. False means that the connection has ended, because a new one always has room. */
-  say(word: MoveWord): boolean {
-    const bytes = encodeMove(word)
+  send(message: MoveMessage): boolean {
+    const bytes = encodeMove(message)
     return this.socket.write(bytes, 0, bytes.length) === bytes.length
   }
 
@@ -78,21 +79,21 @@ export class TcpLeg implements LaneSocket {
     this.socket.destroy()
   }
 
-  private hear(bytes: Uint8Array): number {
-    if (this.hasHeard) {
+  private readMessage(bytes: Uint8Array): number {
+    if (this.hasMessage) {
       this.listener.onEnd()
       return bytes.length
     }
     if (bytes.length < FRAME_LENGTH_BYTES) return 0
     const length = viewOf(bytes).getUint32(0, true)
-    const fits = length <= UNIX_LIMITS.wordBytesMax
+    const fits = length <= UNIX_LIMITS.messageBytesMax
     const end = fits ? FRAME_LENGTH_BYTES + length : bytes.length
     if (bytes.length < end) return 0
-    const word = fits ? decodeMove(bytes.subarray(FRAME_LENGTH_BYTES, end)) : undefined
-    this.hasHeard = true
+    const message = fits ? decodeMove(bytes.subarray(FRAME_LENGTH_BYTES, end)) : undefined
+    this.hasMessage = true
     this.socket.setReading(false)
     // Defer the callback until the socket has recorded how many bytes were consumed.
-    queueMicrotask(() => this.listener.onWord(word))
+    queueMicrotask(() => this.listener.onMessage(message))
     return end
   }
 

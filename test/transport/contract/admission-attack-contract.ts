@@ -80,14 +80,14 @@ const WRONG_PROOFS: [string, (peer: FakePeer) => Uint8Array][] = [
     (peer) => peer.diallerProof(SECRET).map((byte, at) => (at === 31 ? byte ^ 1 : byte)),
   ],
   ['by the end that accepts', (peer) => firstProof(peer)],
-  ['for another lane', (peer) => peer.diallerProof(SECRET, spoilt(peer, 36))],
-  ['for another dial', (peer) => peer.diallerProof(SECRET, spoilt(peer, 32))],
-  ['for another uid', (peer) => peer.diallerProof(SECRET, spoilt(peer, 8))],
-  ['for another name', (peer) => peer.diallerProof(SECRET, spoilt(peer, 56))],
-  ['for another nonce', (peer) => peer.diallerProof(SECRET, spoilt(peer, peer.helloBody.length - 1))],
+  ['for another lane', (peer) => peer.diallerProof(SECRET, corrupted(peer, 36))],
+  ['for another dial', (peer) => peer.diallerProof(SECRET, corrupted(peer, 32))],
+  ['for another uid', (peer) => peer.diallerProof(SECRET, corrupted(peer, 8))],
+  ['for another name', (peer) => peer.diallerProof(SECRET, corrupted(peer, 56))],
+  ['for another nonce', (peer) => peer.diallerProof(SECRET, corrupted(peer, peer.helloBody.length - 1))],
 ]
 
-function spoilt(peer: FakePeer, at: number): Uint8Array {
+function corrupted(peer: FakePeer, at: number): Uint8Array {
   return peer.helloBody.map((byte, index) => (index === at ? byte ^ 1 : byte))
 }
 
@@ -246,7 +246,7 @@ const WRONG_ACKS: [string, string, Answer][] = [
   [
     'a proof for another hello',
     'unauthenticated',
-    (peer, signed) => ackTail([proofOf('acceptor', SECRET, spoilt(peer, 40), signed)]),
+    (peer, signed) => ackTail([proofOf('acceptor', SECRET, corrupted(peer, 40), signed)]),
   ],
   [
     'a proof for another ack',

@@ -90,7 +90,8 @@ export function admissionContract(context: ContractContext): void {
       a.transport.connect(listener.address)
       const peer = await FakePeer.meet(harness, listener, 0)
       const { body } = await peer.frame(FrameKind.hello)
-      // The names of the nodes and hosts are shorter here than they may be; the ack has all the proofs besides.
+      // The names of the nodes and hosts are shorter here than they may be; the ack has all the proofs
+      // besides.
       const spare = 4 * TRANSPORT_LIMITS.hostBytesMax
       const proofs = 1 + secretsMax * TRANSPORT_LIMITS.proofBytes
       expect(FRAME_OVERHEAD_BYTES + body.length + spare + proofs).toBeLessThan(
@@ -142,7 +143,7 @@ export function admissionContract(context: ContractContext): void {
 
 function strangersContract(context: ContractContext): void {
   /** Expects one event per failed dial, with the peer's identity. */
-  const expectTold = async (node: Node, other: Node, secrets: SecretMismatch) => {
+  const expectReported = async (node: Node, other: Node, secrets: SecretMismatch) => {
     await context.harness.waitFor(() => badInputs(node).length >= 2, 'the news')
     const { uid, nodeId, address } = other
     for (const event of eventsOf(node, 'badInput')) {
@@ -172,8 +173,8 @@ function strangersContract(context: ContractContext): void {
         expect([...eventsOf(a, 'refused'), ...eventsOf(b, 'refused')]).toEqual([])
         expect([...eventsOf(a, 'linkUp'), ...eventsOf(b, 'linkUp')]).toEqual([])
         expect(eventsOf(a, 'badInput')[0]).toMatchObject({ remote: formatAddress(b.address) })
-        await expectTold(a, b, 'differ')
-        await expectTold(b, a, 'differ')
+        await expectReported(a, b, 'differ')
+        await expectReported(b, a, 'differ')
       },
     )
 
@@ -190,7 +191,7 @@ function strangersContract(context: ContractContext): void {
       await harness.waitFor(() => badInputs(b).length >= 2, 'the news')
       expect(new Set(badInputs(b))).toEqual(new Set(['unauthenticated']))
       expect(counter(b, 'badInput.unauthenticated')).toBeGreaterThanOrEqual(2)
-      await expectTold(b, a, 'onlyHere')
+      await expectReported(b, a, 'onlyHere')
       expect(badInputs(a)).toEqual([])
       expect([...eventsOf(a, 'linkUp'), ...eventsOf(b, 'linkUp')]).toEqual([])
     })
@@ -201,8 +202,8 @@ function strangersContract(context: ContractContext): void {
       await harness.waitFor(() => eventsOf(a, 'gated').length >= 2, 'two dials to fail')
       expect(new Set(badInputs(a))).toEqual(new Set(['unauthenticated']))
       expect(eventsOf(a, 'refused')).toEqual([])
-      await expectTold(a, b, 'onlyHere')
-      await expectTold(b, a, 'onlyThere')
+      await expectReported(a, b, 'onlyHere')
+      await expectReported(b, a, 'onlyThere')
       expect([...eventsOf(a, 'linkUp'), ...eventsOf(b, 'linkUp')]).toEqual([])
     })
 

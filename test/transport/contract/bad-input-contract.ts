@@ -35,7 +35,7 @@ function ofAnotherLane(): Uint8Array {
 }
 
 /** A hello that is corrupted at an offset, with a valid CRC. */
-function spoiltHello(offset: number, value: number): Uint8Array {
+function corruptHello(offset: number, value: number): Uint8Array {
   const body = hello().slice(20)
   new DataView(body.buffer).setUint16(offset, value, true)
   return encodeFrame(FrameKind.hello, body)
@@ -74,9 +74,9 @@ const FIRST_FRAMES: [string, BadInputReason, () => Uint8Array][] = [
   ['a hello ack', 'unexpectedFrame', () => ofKind(FrameKind.helloAck, hello().slice(20))],
   ['a beat', 'badMagic', () => encodeHeartbeat({ sentUs: 1, loopAgeMs: 0, intervalMs: 1 }, 1, false)],
   ['a hello cut short', 'badHello', () => ofKind(FrameKind.hello, hello().slice(20, 60))],
-  ['a cluster name above its limit', 'badHello', () => spoiltHello(38, 256)],
-  ['a node id longer than the frame', 'badHello', () => spoiltHello(40, 200)],
-  ['an unknown lane in the hello', 'badHello', () => spoiltHello(36, Lane.large + 1)],
+  ['a cluster name above its limit', 'badHello', () => corruptHello(38, 256)],
+  ['a node id longer than the frame', 'badHello', () => corruptHello(40, 200)],
+  ['an unknown lane in the hello', 'badHello', () => corruptHello(36, Lane.large + 1)],
 ]
 
 const LATER_FRAMES: [string, BadInputReason, () => Uint8Array][] = [
@@ -96,7 +96,7 @@ const LATER_FRAMES: [string, BadInputReason, () => Uint8Array][] = [
   ['ready', 'unexpectedFrame', () => ofKind(FrameKind.ready)],
   ['a refusal', 'unexpectedFrame', () => ofKind(FrameKind.refusal, new Uint8Array(24))],
   [
-    'quarantined, naming somebody else',
+    'quarantined, naming another uid',
     'unexpectedFrame',
     () => ofKind(FrameKind.quarantined, new Uint8Array(16)),
   ],

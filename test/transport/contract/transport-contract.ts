@@ -26,7 +26,9 @@ export interface ContractContext {
 
 export type ContractPart = (context: ContractContext) => void
 
-/** Declares parts of the contract, each of whose tests gets a harness of its own and leaves nothing behind. */
+/**
+ * Declares parts of the contract, each of whose tests gets a harness of its own and leaves nothing behind.
+ */
 export function contractParts(makeHarness: () => Harness, parts: readonly ContractPart[]): void {
   const context = { harness: undefined as unknown as Harness, open: [] as Node[] }
   beforeEach(() => {

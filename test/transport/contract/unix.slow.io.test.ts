@@ -1,4 +1,6 @@
-/** The parts of the contract that concern lanes between two nodes, once more with those lanes on Unix sockets. */
+/**
+ * The parts of the contract that concern lanes between two nodes, once more with those lanes on Unix sockets.
+ */
 import { describe, expect } from 'vitest'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
 import { createNativeTransport } from '../../../src/transport/native/native-transport.js'

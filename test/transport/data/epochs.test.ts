@@ -13,7 +13,7 @@ it('an abandoned outbox behaves like a new one', () => {
     for (const id of [1, 2]) outbox.append(DataKind.message, 0, 0, id, new Uint8Array(0), 0, 0)
     outbox.flush(socket, true)
     expect(outbox.acknowledge(DATA_OVERHEAD_BYTES, 1, true)).toBe(true)
-    outbox.setAside(new Uint8Array(1))
+    outbox.queueAck(new Uint8Array(1))
     const lost: number[] = []
     outbox.abandon(epoch, ({ correlation }) => lost.push(correlation))
     expect(lost).toEqual([2])

@@ -49,7 +49,7 @@ export class FakeSocket implements LaneSocket {
   attach(handler: LaneSocketHandler): void {
     this.handler = handler
     this.peer.move()
-    this.tellEnd()
+    this.reportEnd()
   }
 
   write(bytes: Uint8Array, from: number, to: number): number {
@@ -70,7 +70,7 @@ export class FakeSocket implements LaneSocket {
   setReading(on: boolean): void {
     this.isReading = on
     if (on) this.peer.move()
-    this.tellEnd()
+    this.reportEnd()
   }
 
   shutdown(): void {
@@ -95,7 +95,7 @@ export class FakeSocket implements LaneSocket {
       end.flying.length = 0
       end.flyingBytes = 0
       end.ending ??= 'reset'
-      end.tellEnd()
+      end.reportEnd()
     }
   }
 
@@ -126,7 +126,7 @@ export class FakeSocket implements LaneSocket {
     }
     if (this.isShut && peer.ending === undefined) {
       peer.ending = 'ended'
-      peer.tellEnd()
+      peer.reportEnd()
     }
   }
 
@@ -165,7 +165,7 @@ export class FakeSocket implements LaneSocket {
     })
   }
 
-  private tellEnd(): void {
+  private reportEnd(): void {
     if (this.ending === undefined || this.handler === undefined || !this.isReading) return
     this.clock.schedule(LATENCY_MS, () => {
       if (this.isOver || this.destroyed) return

@@ -170,7 +170,7 @@ describe('an outbox', () => {
     const outbox = makeOutbox()
     const socket = new Taker()
     append(outbox, 1, 10)
-    outbox.setAside(encodeAck(Lane.large, { received: 1, frames: 1 }))
+    outbox.queueAck(encodeAck(Lane.large, { received: 1, frames: 1 }))
     expect(outbox.flush(socket, false)).toBe(true)
     expect(parse(socket.taken).map(({ kind }) => kind)).toEqual([DataKind.ack])
     outbox.flush(socket, true)
@@ -181,11 +181,11 @@ describe('an outbox', () => {
     const outbox = makeOutbox()
     const socket = new Taker()
     const ack = (received: number) => encodeAck(Lane.large, { received, frames: received })
-    outbox.setAside(ack(1))
-    outbox.setAside(ack(2))
+    outbox.queueAck(ack(1))
+    outbox.queueAck(ack(2))
     socket.takes = () => 5
     outbox.flush(socket, true)
-    outbox.setAside(ack(3))
+    outbox.queueAck(ack(3))
     socket.takes = (count) => count
     outbox.flush(socket, true)
     const frames = parse(socket.taken)
@@ -254,7 +254,7 @@ describe('invalid acknowledgements', () => {
       socket.takes = () => 40 * (size + 1)
       outbox.flush(socket, true)
       expect(outbox.acknowledge(cut, 1, true)).toBe(true)
-      outbox.setAside(encodeAck(Lane.large, { received: 0, frames: 0 }))
+      outbox.queueAck(encodeAck(Lane.large, { received: 0, frames: 0 }))
       socket.takes = (count) => count
       outbox.flush(socket, true)
       expect(outbox.unsentBytes).toBe(0)
@@ -262,7 +262,7 @@ describe('invalid acknowledgements', () => {
       expect(outbox.restart(cut, 1)).toBe(true)
       socket.takes = () => 7
       outbox.flush(socket, true)
-      outbox.setAside(encodeAck(Lane.large, { received: 0, frames: 0 }))
+      outbox.queueAck(encodeAck(Lane.large, { received: 0, frames: 0 }))
       socket.takes = (count) => count
       outbox.flush(socket, true)
       expect(outbox.unsentBytes).toBe(0)
@@ -423,14 +423,14 @@ class Model {
   }
 
   aside(): void {
-    this.outbox.setAside(encodeAck(Lane.large, { received: 7, frames: 7 }))
+    this.outbox.queueAck(encodeAck(Lane.large, { received: 7, frames: 7 }))
   }
 
   die(): void {
     this.outbox.unsend()
     this.socket = new Taker()
     this.parsed = 0
-    this.outbox.greet(encodeAck(Lane.large, { received: 0, frames: 0 }))
+    this.outbox.queueResume(encodeAck(Lane.large, { received: 0, frames: 0 }))
     expect(this.outbox.restart(this.receivedBytes, this.receivedFrames)).toBe(true)
   }
 }
@@ -497,12 +497,12 @@ it('refuses an ack while another is partly written', () => {
   const outbox = makeOutbox()
   const socket = new Taker()
   const ack = (received: number) => encodeAck(Lane.large, { received, frames: 0 })
-  expect(outbox.setAside(ack(1))).toBe(true)
-  expect(outbox.setAside(ack(2))).toBe(true)
+  expect(outbox.queueAck(ack(1))).toBe(true)
+  expect(outbox.queueAck(ack(2))).toBe(true)
   socket.takes = () => 10
   outbox.flush(socket, true)
-  expect(outbox.setAside(ack(3))).toBe(false)
+  expect(outbox.queueAck(ack(3))).toBe(false)
   socket.takes = (count) => count
   outbox.flush(socket, true)
-  expect(outbox.setAside(ack(3))).toBe(true)
+  expect(outbox.queueAck(ack(3))).toBe(true)
 })

@@ -8,7 +8,10 @@ interface Census {
   rssMb: number
 }
 
-/** Noise of the allocator and of V8's heap; a leaked ring (64 KiB, two a round) adds 25 MB in 200 rounds, an environment more. */
+/**
+ * Noise of the allocator and of V8's heap; a leaked ring (64 KiB, two a round) adds 25 MB in 200 rounds, an
+ * environment more.
+ */
 const RSS_GROWTH_MB_MAX = 12
 
 async function churn(how: string, rounds: number): Promise<{ before: Census; after: Census }> {

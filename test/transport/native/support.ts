@@ -15,7 +15,9 @@ const paths = (await import(join(ROOT, 'scripts/native/paths.mjs'))) as Record<
   (root: string) => string
 >
 
-/** The binary under test, for processes that run plain JavaScript: the one built here, else the prebuilt one. */
+/**
+ * The binary under test, for processes that run plain JavaScript: the one built here, else the prebuilt one.
+ */
 export const BINARY = existsSync(paths.binaryPath(ROOT)) ? paths.binaryPath(ROOT) : paths.prebuildPath(ROOT)
 
 export function fixture(name: string): string {

@@ -40,7 +40,7 @@ const BREAKS: [string, Trick][] = [
   ['a frame without TLS', () => [message('no')]],
   ['a close_notify without encryption', () => [recordHead(Content.alert, 2), CLOSE_NOTIFY]],
   [
-    'a client hello, to negotiate anew',
+    'a client hello, to renegotiate',
     (client) => [client.seal(Uint8Array.of(1, 0, 0, 2, 3, 3), Content.handshake)],
   ],
   ['a change of ciphers', () => [recordHead(Content.changeCipherSpec, 1), Uint8Array.of(1)]],
