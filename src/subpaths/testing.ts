@@ -25,7 +25,7 @@ import type {
 import { networkSpelling, type TestNetwork, testNetwork } from '../test-cluster/test-network.js'
 import { VirtualCluster } from '../test-cluster/virtual-cluster.js'
 import { RealClock } from '../time/virtual-clock.js'
-import type { End, LatencyRange, WayOptions } from '../transport/memory/ways.js'
+import type { End, LatencyRange, WayOptions } from '../transport/memory/link-faults.js'
 
 export type { Arbiter } from '../cluster/lease/arbiter.js'
 export { memoryArbiter } from '../cluster/lease/memory-arbiter.js'

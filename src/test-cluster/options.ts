@@ -1,7 +1,7 @@
 /** The limits and option checks of a test cluster. `joinCluster` validates the options of each node. */
 import { callable, integer, real } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import type { LatencyRange } from '../transport/memory/ways.js'
+import type { LatencyRange } from '../transport/memory/link-faults.js'
 import type { OfSockets, TestClusterOptions, TestNodeOptions } from './test-cluster.js'
 
 export const TEST_LIMITS = {

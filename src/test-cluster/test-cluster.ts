@@ -1,7 +1,7 @@
 /** The public types of `testCluster`. */
 import type { JoinOptions } from '../node/join-cluster.js'
 import type { Cluster } from '../node/skein-node.js'
-import type { LatencyRange, WayOptions } from '../transport/memory/ways.js'
+import type { LatencyRange, WayOptions } from '../transport/memory/link-faults.js'
 import type { TestNetwork } from './test-network.js'
 
 /** The options that need real sockets. */

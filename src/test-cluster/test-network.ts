@@ -1,8 +1,8 @@
 /** The public interface of the in-memory network. */
 import { spellingOf } from '../options/spelling.js'
 import type { TransportFactory } from '../options/types.js'
+import type { LatencyRange, WayOptions } from '../transport/memory/link-faults.js'
 import { MemoryNetwork, type MemoryNetworkOptions } from '../transport/memory/memory-network.js'
-import type { LatencyRange, WayOptions } from '../transport/memory/ways.js'
 
 /** The methods that only transports use. */
 type Inner =

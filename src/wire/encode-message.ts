@@ -17,10 +17,10 @@ import type {
   PresenceEntry,
   RowsEntry,
 } from '../core/model/model.js'
-import { addLineage, createHalves, writeAddresses, writeClusterState } from './encode-agreement.js'
+import { addLineage, createHalves, writeAddresses, writeClusterState } from './encode-cluster-state.js'
 import { EncodeTables, halvesOf, refuse, type TableOffsets } from './encode-tables.js'
+import { writeUserData } from './encode-user-data.js'
 import { counter, entries, uid } from './encode-values.js'
-import { writeUserData } from './encode-words.js'
 import { DownReason } from './generated/down-reason.js'
 import { JoinRefusal } from './generated/join-refusal.js'
 import { MemberRecord } from './generated/member-record.js'

@@ -1,8 +1,8 @@
 /** The data plane's options, and its interfaces to the runtime and the messaging layer. */
 import type { Transport } from '../transport.js'
 import type { Association, AssociationEnd } from './association.js'
-import type { UnackedFrame } from './kept-frames.js'
 import type { FrameReceiver, Lane, LaneFault } from './lane.js'
+import type { UnackedFrame } from './unacked-frames.js'
 
 export interface DataPlaneOptions {
   /** How long queued data waits for an unreachable peer. */

@@ -25,7 +25,7 @@ import type {
   WayKeeper,
 } from './data-plane-ports.js'
 import { Lane, type LaneFault, type LaneOwner } from './lane.js'
-import { LaneMaintenance } from './lane-upkeep.js'
+import { LaneMaintenance } from './lane-maintenance.js'
 import { incarnationGone, tooManyPeers } from './peer-errors.js'
 import { PlaneTimer } from './plane-timer.js'
 import { SegmentPool } from './segments.js'

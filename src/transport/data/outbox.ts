@@ -17,8 +17,8 @@ import {
 } from '../../wire/data-frame.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { DATA_LIMITS } from '../limits.js'
-import { eachFrame, frameEnd, type UnackedFrame } from './kept-frames.js'
 import type { Segment, SegmentPool } from './segments.js'
+import { eachFrame, frameEnd, type UnackedFrame } from './unacked-frames.js'
 
 const SIZES_LAST = DATA_LIMITS.segmentBytes.length - 1
 /** Below this a loop is quicker than `TypedArray.set`. */

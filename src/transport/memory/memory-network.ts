@@ -7,10 +7,10 @@ import { SkeinError } from '../../errors.js'
 import { createRandom, forkRandom } from '../../time/random.js'
 import type { Clock } from '../../time/virtual-clock.js'
 import type { Transport, TransportOptions } from '../transport.js'
+import { type End, isNamed, type LatencyRange, LinkFaults, nameOf } from './link-faults.js'
 import { MemoryHost } from './memory-host.js'
 import { MemoryStream, type StreamHandler } from './memory-stream.js'
 import { MemoryTransport } from './memory-transport.js'
-import { type End, isNamed, type LatencyRange, LinkFaults, nameOf } from './ways.js'
 
 /** The control plane implementation of a simulated node. `native` requires the addon. */
 export type EngineKind = 'typescript' | 'native'

@@ -9,9 +9,9 @@ import type { DialFailure } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
 import type { CertificateFault } from '../transport.js'
 import { Connector } from './connector.js'
+import { type MutualTls, namesHost } from './mutual-tls.js'
 import { NetLaneSocket } from './net-lane-socket.js'
 import { certificateFault, dialFailure, isReset, type TlsFault, tlsFault } from './socket-errors.js'
-import { type MutualTls, namesHost } from './tls-ends.js'
 
 export interface SocketEvents {
   onOpened(): void

@@ -25,10 +25,10 @@ import { LaneMover } from '../unix/lane-mover.js'
 import { bindServer } from './bind-server.js'
 import { KEEP_ALIVE } from './connector.js'
 import { LoopTimer } from './loop-timer.js'
+import { MutualTls } from './mutual-tls.js'
 import { NetLaneSocket } from './net-lane-socket.js'
 import { NetSocket, remoteOf, type SocketEvents } from './net-socket.js'
 import { nodeAuth } from './node-auth.js'
-import { MutualTls } from './tls-ends.js'
 
 /** Creates a TCP or TLS transport. `random`, uniform in [0, 1), is used only for backoff jitter. */
 export function createNetTransport(options: TransportOptions, random: () => number = Math.random): Transport {

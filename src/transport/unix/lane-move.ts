@@ -9,7 +9,7 @@ import { MOVE_PART_BYTES, type MoveMessage, type MoveOffer } from '../../wire/la
 import type { LaneSocket, TcpEnds } from '../lane-socket.js'
 import { UNIX_LIMITS } from '../limits.js'
 import type { WhyNotUnix } from '../transport.js'
-import { awaitPeer, connectToPeer, type TicketResult } from './meeting-point.js'
+import { awaitPeer, connectToPeer, type TicketResult } from './rendezvous.js'
 import { endsDigest, isLocalConnection } from './same-host.js'
 import { TcpLeg } from './tcp-leg.js'
 

@@ -2,9 +2,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createRandom, randomInteger } from '../../../src/time/random.js'
-import type { UnackedFrame } from '../../../src/transport/data/kept-frames.js'
 import { Outbox } from '../../../src/transport/data/outbox.js'
 import { SegmentPool } from '../../../src/transport/data/segments.js'
+import type { UnackedFrame } from '../../../src/transport/data/unacked-frames.js'
 import type { LaneSocket } from '../../../src/transport/lane-socket.js'
 import { DATA_LIMITS } from '../../../src/transport/limits.js'
 import {

@@ -7,7 +7,7 @@
 
 import { createRandom, forkRandom, type Random } from '../../../time/random.js'
 import { type Timer, VirtualClock } from '../../../time/virtual-clock.js'
-import type { LatencyRange } from '../../../transport/memory/ways.js'
+import type { LatencyRange } from '../../../transport/memory/link-faults.js'
 import { NodeClock } from '../../sim/node-clock.js'
 import { Meter } from './meter.js'
 import { ALL, type Testbed, type TestbedOptions, type Traffic, ZONE_DELAY } from './testbed.js'

@@ -3,7 +3,7 @@
  * are numbered from 0, and times are virtual milliseconds.
  */
 import type { VirtualClock } from '../../../time/virtual-clock.js'
-import type { LatencyRange } from '../../../transport/memory/ways.js'
+import type { LatencyRange } from '../../../transport/memory/link-faults.js'
 import type { Meter } from './meter.js'
 
 /** One-way delay within a cloud zone (p5 to p95). */

@@ -8,9 +8,9 @@
 import { type Address, formatAddress } from '../../core/model/address.js'
 import type { Random } from '../../time/random.js'
 import type { Clock, Timer } from '../../time/virtual-clock.js'
+import { ANY, LinkTable } from './link-table.js'
 import type { MemoryHost } from './memory-host.js'
 import type { Fabric, Pipe } from './memory-stream.js'
-import { ANY, LinkTable } from './way-table.js'
 
 export interface LatencyRange {
   /** One way, in milliseconds. */

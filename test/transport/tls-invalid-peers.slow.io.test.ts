@@ -4,7 +4,7 @@ import { createServer, type Socket } from 'node:net'
 import * as tls from 'node:tls'
 import { describe, expect, it, vi } from 'vitest'
 import { TRANSPORT_LIMITS } from '../../src/transport/limits.js'
-import { MutualTls } from '../../src/transport/net/tls-ends.js'
+import { MutualTls } from '../../src/transport/net/mutual-tls.js'
 import type { TlsOptions } from '../../src/transport/transport.js'
 import { decodeFrame, decodeRefusal, FrameKind, RefusalReason } from '../../src/wire/frame.js'
 import {
