@@ -191,6 +191,7 @@ export type { HostedUnit, HostOptions, StandByOptions } from './services/units/h
 export type { Save, SaveReceipt } from './services/units/save.js'
 export type { Entity, EntityContext, EntityFactory } from './services/units/sharding/entity.js'
 export type { EntityInfo, EntityList } from './services/units/sharding/entity-list.js'
+export type { ShardedProxy, ShardedProxyOptions } from './services/units/sharding/proxy.js'
 export type { EntityPeer, Sharded, ShardedOptions } from './services/units/sharding/sharded.js'
 export type {
   Singleton,

@@ -9,6 +9,7 @@ import type { Messaging } from '../messaging/messaging.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
 import type { MessageTransportOptions } from '../messaging/standalone.js'
 import type { AddressInput, AddressListInput } from '../options/types.js'
+import type { ShardedProxy, ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 
 export interface ConnectOptions extends Omit<MessageTransportOptions, 'name' | 'listen' | 'heartbeat'> {
   /** The cluster name. */
@@ -53,6 +54,11 @@ export interface ClusterClient
     listener: (event: Extract<ClientEvent, { type: T }>) => void,
     options?: ListenOptions,
   ): Registration
+  /**
+   * Addresses the entities of `sharded(name)` without hosting any. Resolves once their number of shards is
+   * known. Rejects with `ERR_SKEIN_TIMEOUT`, `_INVALID_OPTION` or `_CLOSED`.
+   */
+  shardedProxy(name: string, options?: ShardedProxyOptions): Promise<ShardedProxy>
   /** Flushes queued messages and closes. Pending requests fail with `ERR_SKEIN_CLOSED`. Idempotent. */
   close(): Promise<void>
 }

@@ -10,6 +10,8 @@ export const CLIENT_LIMITS = {
   /** A search polls this many connected peers, and as many members, every `searchMs`. */
   askedMax: 3,
   searchMs: 250,
+  /** While messages wait for a shard, its location is fetched this often. */
+  locateMs: 100,
   /** A gap of `pauseMs` between two checks counts as a process pause. */
   pauseCheckMs: 500,
   pauseMs: 2000,

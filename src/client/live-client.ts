@@ -31,6 +31,7 @@ import { Reader } from '../options/reader.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { refuseUnknownEvent } from '../options/spelling.js'
 import { inCleanContext } from '../platform/async-context.js'
+import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 import { systemClock } from '../time/clock.js'
 import { Deadline } from '../time/deadlines.js'
 import { withLanes } from '../transport/data/lane-status.js'
@@ -44,6 +45,7 @@ import type {
 import type { ClientEvent, ClusterClient } from './client.js'
 import { Follower } from './follower.js'
 import { isInUse, PauseRecovery } from './pause-recovery.js'
+import { ShardRouter } from './shard-router.js'
 
 const EVENT_TYPES: readonly ClientEvent['type'][] = [
   'membersChanged',
@@ -75,6 +77,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #listeners = new Set<(event: ClientEvent) => void>()
   /** Wake the pending `until` calls when the members change or the client closes. */
   readonly #looks = new Set<() => void>()
+  readonly #shardRouters = new Map<string, ShardRouter>()
   #state: RoutedState
   /** The contact that was last reported to listeners. */
   #contact: Uid | undefined
@@ -199,6 +202,18 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   requestAll<Out>(topic: AnyTopic, value: unknown, options: RequestAllOptions = {}): Answers<Out> {
     this.#refuseIfClosed()
     return this.#everybody.ask(topic, value, options) as Answers<Out>
+  }
+
+  shardedProxy(name: string, options: ShardedProxyOptions = {}): Promise<ShardedProxy> {
+    const router =
+      this.#shardRouters.get(name) ??
+      new ShardRouter(name, this, this.#parts.log, (letter) => this.#tell(letter))
+    this.#shardRouters.set(name, router)
+    const hostedShards = () => {
+      this.#refuseIfClosed()
+      return router.hostedShards()
+    }
+    return openProxy(name, options, { post: router.post, clock: systemClock, hostedShards })
   }
 
   async until(
@@ -382,6 +397,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   }
 
   async #shutDown(): Promise<void> {
+    for (const router of this.#shardRouters.values()) router.close()
     this.#follower.stop()
     this.#recovery.stop()
     this.#certificate?.stop()

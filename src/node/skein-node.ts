@@ -47,9 +47,13 @@ import type { Storage } from '../services/storage/storage.js'
 import { Tools } from '../services/topics/lazy-services.js'
 import type { ServiceRegistry } from '../services/topics/registry.js'
 import type { TopicSource } from '../services/topics/topic.js'
+import { recordFailures } from '../services/units/delivery/failures.js'
 import type { Unit } from '../services/units/delivery/unit-proxy.js'
 import { type HostedUnit, type HostOptions, host } from '../services/units/host.js'
 import { marginsOf } from '../services/units/lease-view.js'
+import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
+import { recordedShardCount } from '../services/units/sharding/shard-count.js'
+import { serveShardLocations } from '../services/units/sharding/shard-locations.js'
 import { type Sharded, type ShardedOptions, sharded } from '../services/units/sharding/sharded.js'
 import { type SingletonDefinition, type SingletonHandle, singleton } from '../services/units/singleton.js'
 import { LiveWork } from '../services/units/unit-service.js'
@@ -89,6 +93,11 @@ export interface Cluster extends TopicSource, Membership {
   singleton(name: string, definition: SingletonDefinition): SingletonHandle
   /** Runs entities on all nodes that offer this name, each once. Throws like `host`. */
   sharded(name: string, options: ShardedOptions): Sharded
+  /**
+   * Addresses the entities of `sharded(name)` without hosting any. Resolves once their number of shards is
+   * known. Rejects with `ERR_SKEIN_TIMEOUT`, `_INVALID_OPTION` or `_CLOSED`.
+   */
+  shardedProxy(name: string, options?: ShardedProxyOptions): Promise<ShardedProxy>
   /**
    * Resolves once this node alone holds the lock of this name; those who wait get it in turn. It has no expiry: it is held until it is released, or this
    * node is gone. Rejects with `ERR_SKEIN_TIMEOUT`, `_ABORTED`, `_BUSY`, `_FENCED`, `_CLOSED`, `_INVALID_OPTION`.
@@ -205,6 +214,8 @@ export class SkeinNode extends MemberNode implements Cluster {
       identity,
     )
     this.#ownership = this.#serveOwnership()
+    recordFailures(runtime, directory, (unit) => this.#work.life(unit) !== undefined)
+    serveShardLocations(this, directory)
     this.#shortages = gauges && this.#watchShortages(gauges)
     this.#allClosed = this.#closeAll()
   }
@@ -262,7 +273,22 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   sharded(name: string, options: ShardedOptions): Sharded {
     this.refuseIfEnded()
-    return sharded(this.#work, this.#tools, name, options)
+    const { directory, snapshots } = this
+    const stored = {
+      directory,
+      snapshots,
+      isExternal: snapshots !== this.#ownSnapshots,
+      self: () => this.self,
+    }
+    return sharded(this.#work, this.#tools, name, options, stored)
+  }
+
+  shardedProxy(name: string, options: ShardedProxyOptions = {}): Promise<ShardedProxy> {
+    const hostedShards = async () => {
+      this.refuseIfEnded()
+      return recordedShardCount(this.directory, name)
+    }
+    return openProxy(name, options, { post: this.#tools, clock: this.#work.clock, hostedShards })
   }
 
   lock(name: string, options: LockOptions = {}): Promise<Lock> {

@@ -29,6 +29,11 @@ export interface HostOptions<State> {
     | ((state: State, bytes: Uint8Array, context: UnitContext) => UnitAnswer | Promise<UnitAnswer>)
     | undefined
   readonly stop?: ((state: State) => void | Promise<void>) | undefined
+  /**
+   * Stops waiting for `create`, `restore` or a stop after this time, fences the instance and emits `unitFailed`.
+   * By default the unit is waited for until the node's shutdown deadline.
+   */
+  readonly abandonAfterMs?: number | undefined
   /** Default 10_000. */
   readonly intervalMs?: number | undefined
   /** This node runs the unit only while its own node is down. Never while that cannot be reached. Default false. */
@@ -56,6 +61,7 @@ const KEYS = namesOf<HostOptions<unknown>>({
   handle: true,
   stop: true,
   intervalMs: true,
+  abandonAfterMs: true,
   standBy: true,
 })
 const isFunction = callable()
@@ -89,11 +95,16 @@ export function handleOf(work: LiveWork, name: string): HostedUnit {
   }
 }
 
+export function abandonTimeOf({ abandonAfterMs }: { readonly abandonAfterMs?: number | undefined }) {
+  return abandonAfterMs === undefined ? undefined : interval(abandonAfterMs, 'abandonAfterMs')
+}
+
 function programOf<State>(options: HostOptions<State>): UnitProgram {
   const intervalMs = interval(options.intervalMs ?? WORK_LIMITS.snapshotIntervalMs, 'intervalMs')
   return {
     isKept: true,
     intervalMs,
+    abandonAfterMs: abandonTimeOf(options),
     start: async (context, kept) => {
       const state = kept === undefined ? await options.create(context) : await options.restore(kept, context)
       const { handle, stop } = options

@@ -2,7 +2,7 @@
 import { callable } from '../../options/checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf } from '../../options/reader.js'
-import { type HostedUnit, handleOf } from './host.js'
+import { abandonTimeOf, type HostedUnit, handleOf } from './host.js'
 import { WORK_LIMITS } from './limits.js'
 import type { RunningUnit, UnitAnswer, UnitContext, UnitProgram } from './unit.js'
 import type { LiveWork } from './unit-service.js'
@@ -26,6 +26,11 @@ export interface SingletonOptions {
     | undefined
   /** Called each time it ends here, after `run` and its last message. */
   readonly stop?: (() => void | Promise<void>) | undefined
+  /**
+   * Stops waiting for a singleton that should stop after this time, fences the instance and emits `unitFailed`.
+   * By default the unit is waited for until the node's shutdown deadline.
+   */
+  readonly abandonAfterMs?: number | undefined
 }
 
 /** What `singleton` runs: `{ run }`, or a factory. */
@@ -33,7 +38,7 @@ export type SingletonDefinition = SingletonFactory | SingletonOptions
 
 export type SingletonHandle = Omit<HostedUnit, 'save'>
 
-const KEYS = namesOf<SingletonOptions>({ run: true, handle: true, stop: true })
+const KEYS = namesOf<SingletonOptions>({ run: true, handle: true, stop: true, abandonAfterMs: true })
 const isFunction = callable()
 
 export function singleton(work: LiveWork, name: string, definition: SingletonDefinition): SingletonHandle {
@@ -41,9 +46,10 @@ export function singleton(work: LiveWork, name: string, definition: SingletonDef
     typeof definition === 'function'
       ? async (context) => (await definition(context)) ?? {}
       : startOf(definition)
+  const abandonAfterMs = typeof definition === 'function' ? undefined : abandonTimeOf(definition)
   work.offer(
     { group: name, placement: 'oldest', shards: 0, standBy: undefined },
-    { isKept: false, intervalMs: WORK_LIMITS.snapshotIntervalMs, mayRunInStart: true, start },
+    { isKept: false, intervalMs: WORK_LIMITS.snapshotIntervalMs, mayRunInStart: true, abandonAfterMs, start },
   )
   return handleOf(work, name)
 }

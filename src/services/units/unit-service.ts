@@ -30,6 +30,7 @@ import { LeaseViews } from './lease-view.js'
 import { onLatecomer } from './lifecycle/late-snapshots.js'
 import { UnitLife } from './lifecycle/supervisor.js'
 import { WORK_LIMITS } from './limits.js'
+import { recordedShardCount } from './sharding/shard-count.js'
 import type { UnitProgram } from './unit.js'
 
 /** Reserved for it. */
@@ -309,11 +310,10 @@ export class LiveWork {
   async #release(): Promise<void> {
     const machine = this.#machine
     for (const group of this.#groups.keys()) void this.withdraw(group)
-    if (this.#permit.usesLease) {
-      // Whatever has not stopped by now loses its lease, and can no longer save or answer.
-      for (const unit of this.#persistedUnits()) this.#unsaved.add(unit)
-      this.#onLeaseLost()
-    } else if (!this.#isIdle && !this.#machine.isReleased)
+    for (const life of [...this.#lives.values()])
+      if (life.name !== LOCK_TABLE_UNIT) life.abandon('stop before the shutdown deadline')
+    if (this.#permit.usesLease) this.#onLeaseLost()
+    else if (!this.#isIdle && !this.#machine.isReleased)
       await new Promise<void>((resolve) => void this.#released.push(resolve))
     if (machine === this.#machine) await this.#given.authority?.release()
   }
@@ -451,7 +451,13 @@ export class LiveWork {
   /** Nothing of it runs here. */
   #tellOfDifference(group: string): void {
     const expected = `the same kind of unit with the same number of shards as on members that have offered ${group} for longer`
-    const error = new InvalidOptionError('name', group, expected)
+    const [own, theirs] = [
+      this.#groups.get(group)?.offer.shards,
+      recordedShardCount(this.#given.directory, group),
+    ]
+    const counts =
+      theirs === undefined ? '' : ` (${own} here, ${theirs} there). Restart this node with shards: ${theirs}`
+    const error = new InvalidOptionError('name', group, expected + counts)
     this.tellFailure(group, error)
   }
 

@@ -62,6 +62,10 @@ export interface UnitProgram {
   readonly intervalMs: number
   /** `start` may be the work itself, and return only when that is to stop. */
   readonly mayRunInStart?: boolean
+  /** How long it may take to start, and to stop. Undefined: it is waited for until the node shuts down. */
+  readonly abandonAfterMs?: number | undefined
+  /** Called for each message that is refused because the unit is stopping. */
+  refused?(unit: string, bytes: Uint8Array): void
   /** `keep`: for those that `save` themselves; undefined where nothing is kept. */
   start(
     context: UnitContext,

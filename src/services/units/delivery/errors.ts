@@ -15,9 +15,17 @@ export interface Hindrance {
   readonly why: string
   /** Why all units wait for a quorum, if they do. */
   readonly wait?: string | undefined
+  /** Where and why the unit keeps failing, if it does. */
+  readonly failure?: string | undefined
 }
 
 export function expired(to: Addressee, hindrance: Hindrance, maybeHandled: boolean): SkeinError {
+  const { failure, wait, why } = hindrance
+  if (failure !== undefined && wait === undefined) {
+    const cause = why === '' ? failure : `it fails on ${hindrance.owner}: ${why}`
+    const text = `${textOfAddressee(to)} did not run before the deadline: ${cause}. The unit is restarted with backoff. The message ${maybeHandled ? 'may have been' : 'was not'} handled`
+    return new SkeinError('ERR_SKEIN_REMOTE_ERROR', text, { retryable: true })
+  }
   const [code, rest]: [SkeinErrorCode, string] = maybeHandled
     ? ['ERR_SKEIN_TIMEOUT', 'An earlier attempt may have been handled; try again later']
     : ['ERR_SKEIN_UNREACHABLE', 'It was not handled; try again later, or allow more time']

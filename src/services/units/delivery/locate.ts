@@ -21,7 +21,7 @@ export function ownerOf(record: DirectoryRecord | undefined): UnitOwner | undefi
 }
 
 /** An unreachable owner still owns: only the directory says that another one does. */
-export function placeOf(record: DirectoryRecord | undefined, state: ClusterState): Place {
+export function placeOf(record: DirectoryRecord | undefined, state: Pick<ClusterState, 'members'>): Place {
   const mark = record?.version ?? 0
   const owner = ownerOf(record)
   if (owner === undefined) return { isOpen: false, obstacle: 'start', uid: undefined, mark }

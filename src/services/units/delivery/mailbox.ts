@@ -59,6 +59,16 @@ export class Mailbox {
     }
   }
 
+  /** The current turn hangs. The waiting messages go back to their senders, for the next owner. */
+  refuseWaiting(): void {
+    this.#waiting = this.#waiting?.filter((waiting) => {
+      if (waiting.bytes === undefined) return true
+      this.#giveBack(waiting)
+      waiting.refuse(new NotTaken())
+      return false
+    })
+  }
+
   #isFull(bytes: number): boolean {
     const { mailboxMessagesMax, mailboxBytesMax } = WORK_LIMITS
     if (this.#messages === 0) return false

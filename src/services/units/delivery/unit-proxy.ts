@@ -1,7 +1,9 @@
 /** Messages to a unit, wherever it runs: the waiting room decides, this carries them. */
+
 import { AsyncResource } from 'node:async_hooks'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
+import type { ClusterState } from '../../../core/model/model.js'
 import { isSkeinError } from '../../../errors.js'
 import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
 import {
@@ -13,7 +15,7 @@ import {
 } from '../../../messaging/codecs/message-type.js'
 import { about } from '../../../messaging/failures.js'
 import { checkHeaders, encodeHeaders, type MessageHeaders } from '../../../messaging/headers.js'
-import type { Sender } from '../../../messaging/messaging.js'
+import type { DeadLetter, RequestOptions, Sender } from '../../../messaging/messaging.js'
 import { retryRule } from '../../../messaging/routing/retry-rules.js'
 import { timeoutCheck } from '../../../messaging/routing/router-options.js'
 import { abortSignal, flag, text } from '../../../options/checks.js'
@@ -25,6 +27,7 @@ import { framed } from '../../topics/framed.js'
 import { TOOLS_LIMITS } from '../../topics/limits.js'
 import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
 import { aborted, broken, closed, expired, named, noRoom, refusalOf, verdictOf } from './errors.js'
+import { failureOf } from './failures.js'
 import { ownerOf, placeOf, UNIT_PREFIX } from './locate.js'
 import { type RoomEffect, type RoomInput, WaitingRoom } from './message-buffer.js'
 import { entityHead, typeHead, UNIT_TOPIC, undelivered, unitHead } from './protocol.js'
@@ -143,9 +146,29 @@ const MOVES = [
   'rejoined',
 ] as const
 
+/** The part of a member that sending needs. A client supplies it too. */
+export interface ProxyRuntime extends Pick<ServiceRuntime, 'clock' | 'logger' | 'shutdown'> {
+  readonly cluster: {
+    readonly state: Pick<ClusterState, 'members'>
+    request(
+      to: { readonly uid: Uid },
+      topic: string,
+      bytes: Uint8Array,
+      options: RequestOptions,
+    ): Promise<Uint8Array>
+    on(type: (typeof MOVES)[number] | 'closed', listener: () => void): unknown
+  }
+  publish(letter: DeadLetter): void
+  /** Called while messages wait for the owner of their unit. */
+  onWaiting?(): void
+}
+
 export class UnitMessages {
-  readonly #runtime: ServiceRuntime
-  readonly #directory: Directory
+  readonly #runtime: ProxyRuntime
+  readonly #directory: Pick<Directory, 'get' | 'onChange'>
+  /** One-way messages that are not settled yet. A leaving node waits for them. */
+  #unsettledSends = 0
+  #onSendsSettled: (() => void) | undefined
   readonly #room = new WaitingRoom()
   readonly #timer: OneTimer
   readonly #letters = new Map<number, Letter>()
@@ -153,8 +176,8 @@ export class UnitMessages {
   #isOver = false
 
   constructor(
-    runtime: ServiceRuntime,
-    directory: Directory,
+    runtime: ProxyRuntime,
+    directory: Pick<Directory, 'get' | 'onChange'>,
     /** Why units wait for a quorum, if they do. */
     private readonly waitText?: () => string | undefined,
   ) {
@@ -170,6 +193,19 @@ export class UnitMessages {
     for (const type of MOVES) runtime.cluster.on(type, moveAll)
     // `closed` resolves only when units have ended, and they may wait for an answer.
     runtime.cluster.on('closed', () => this.#end())
+    runtime.shutdown?.add('finishLocalWork', () => this.#sendsSettled())
+  }
+
+  /** Some messages are buffered here, rather than in flight. */
+  get hasWaiting(): boolean {
+    return !this.#isOver && this.#room.nextDeadline() !== undefined
+  }
+
+  #sendsSettled(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#unsettledSends === 0) resolve()
+      else this.#onSendsSettled = resolve
+    })
   }
 
   unit(name: string): Unit {
@@ -207,10 +243,12 @@ export class UnitMessages {
     let isTaken = false
     let refusal: Outcome | undefined
     const bytes = this.#take(to, payload, options, (outcome) => {
+      if (isTaken && --this.#unsettledSends === 0) this.#onSendsSettled?.()
       if (!isTaken) refusal = outcome
       else if ('error' in outcome) this.#tellLoss(to, bytes, outcome.error, outcome.maybeHandled)
     })
     isTaken = true
+    if (refusal === undefined) this.#unsettledSends += 1
     if (refusal !== undefined && 'error' in refusal) throw refusal.error
   }
 
@@ -276,6 +314,7 @@ export class UnitMessages {
     if (this.#isOver) return
     for (const effect of this.#room.handle(inputs, this.#runtime.clock.nowMs())) this.#apply(effect)
     this.#timer.arm(this.#room.nextDeadline())
+    if (this.hasWaiting) this.#runtime.onWaiting?.()
   }
 
   #apply(effect: RoomEffect): void {
@@ -293,10 +332,11 @@ export class UnitMessages {
         return this.#fail(id, (to, { fault }) => broken(to, fault))
       case 'expired':
         return this.#fail(id, (to, { fault, maybeHandled }) => {
+          const failure = failureOf(this.#directory, this.#runtime.cluster.state.members, to.unit)
           const owner = this.#ownerOf(to.unit)?.nodeId ?? ''
           return expired(
             to,
-            { what: effect.obstacle, owner, why: refusalOf(fault), wait: this.waitText?.() },
+            { what: effect.obstacle, owner, why: refusalOf(fault), wait: this.waitText?.(), failure },
             maybeHandled,
           )
         })

@@ -23,3 +23,11 @@ export function notAnswered(unit: string): SkeinError {
 export function isCode(error: unknown, code: SkeinError['code']): boolean {
   return isSkeinError(error) && error.code === code
 }
+
+/** For the `unitFailed` event of user code that is no longer waited for. */
+export function abandoned(name: string, what: string): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_TIMEOUT',
+    `${name} was abandoned, because it did not ${what}. This instance can no longer save or answer, and the next one starts from the last snapshot. Make the code return when context.signal aborts, or allow it more time`,
+  )
+}

@@ -23,7 +23,7 @@ import { withReceipt } from '../save.js'
 import { Drain } from '../sharding/handoff-drain.js'
 import type { KeepState, RefuseLate, RunningUnit, UnitContext, UnitProgram } from '../unit.js'
 import { topicOf } from '../unit-names.js'
-import { isCode, notAnswered, notKept, STARTING } from './errors.js'
+import { abandoned, isCode, notAnswered, notKept, STARTING } from './errors.js'
 import { Latecomers } from './late-snapshots.js'
 import { StateWriter, turnEnds, type UnitState } from './state-writer.js'
 
@@ -85,6 +85,7 @@ export class UnitLife {
   /** Also where it was stopping for another reason by then. */
   #isFenced = false
   #hasEnded = false
+  #markEnded = () => {}
   #isUnsaved = false
   /** Counts snapshots as they are asked for. */
   #asked = 0
@@ -95,7 +96,10 @@ export class UnitLife {
     this.#ports = ports
     this.#drain = new Drain(ports.runtime.clock)
     // A unit outlives the call that happened to start it, and must not inherit its async context.
-    this.ended = inCleanContext(() => this.#live())
+    this.ended = new Promise((resolve) => {
+      this.#markEnded = resolve
+    })
+    void inCleanContext(() => this.#live())
   }
 
   /** For operators. */
@@ -130,6 +134,7 @@ export class UnitLife {
     headers = NO_HEADERS,
   ): Promise<Payload | undefined> {
     const incarnation = this.#running
+    if (this.#reason !== undefined) this.#program.refused?.(this.name, bytes)
     if (incarnation === undefined || incarnation.isStarting || !this.isRunning)
       throw new NotTaken(this.#trouble)
     const { unit } = incarnation
@@ -179,7 +184,7 @@ export class UnitLife {
       await take(async () => {
         const asked = ++this.#asked
         const bytes = await snapshot()
-        if (!isAwaited) return
+        if (!isAwaited || this.#hasEnded) return
         if (!isBytes(bytes)) throw notBytes(bytes, `the snapshot of ${this.name}`)
         // Within its turn: the next message may change these bytes, or save later ones.
         // One that took long must not replace a later one.
@@ -221,8 +226,23 @@ export class UnitLife {
     this.#endPause?.()
     const { turnMs } = WORK_LIMITS
     const what = `still runs ${turnMs} ms after context.signal told it to stop; nobody else can have it`
-    const timer = this.#ports.runtime.clock.schedule(turnMs, () => this.#tell(order, what))
+    const { abandonAfterMs } = this.#program
+    const timer = this.#ports.runtime.clock.schedule(abandonAfterMs ?? turnMs, () => {
+      if (abandonAfterMs === undefined) this.#tell(order, what)
+      else this.abandon(`stop within abandonAfterMs (${abandonAfterMs} ms)`)
+    })
     void this.ended.then(() => timer.cancel())
+  }
+
+  /** Stops waiting for user code, and fences it. `what` says what it has failed to do. */
+  abandon(what: string): void {
+    if (this.#hasEnded) return
+    this.#stopNow('fenced')
+    this.#isUnsaved ||= this.hasStarted
+    this.#timer?.cancel()
+    this.#mailbox.refuseWaiting()
+    this.#ports.runtime.publish({ type: 'unitFailed', unit: this.name, error: abandoned(this.name, what) })
+    this.#finish(this.#reason ?? 'fenced')
   }
 
   copies(): readonly string[] | undefined {
@@ -252,9 +272,14 @@ export class UnitLife {
       await this.#end()
       if (this.#reason === undefined) await this.#pause()
     }
+    if (!this.#hasEnded) this.#finish(this.#reason)
+  }
+
+  #finish(reason: UnitStopReason): void {
     this.#hasEnded = true
-    this.#ports.runtime.publish({ type: 'unitStopped', unit: this.name, reason: this.#reason })
-    this.#ports.stopped(this.#reason, this.#isUnsaved)
+    this.#ports.runtime.publish({ type: 'unitStopped', unit: this.name, reason })
+    this.#ports.stopped(reason, this.#isUnsaved)
+    this.#markEnded()
   }
 
   async #start(): Promise<void> {
@@ -304,6 +329,7 @@ export class UnitLife {
     // Looked at later; it may fail before.
     incarnation.unit.work?.catch(() => {})
     this.#running = incarnation
+    if (this.#hasEnded) return
     this.#trouble = incarnation.isStarting ? STARTING : ''
     this.#startedMs = this.#ports.runtime.clock.nowMs()
     this.#ports.started(fence, incarnation.isStarting)
@@ -350,7 +376,11 @@ export class UnitLife {
     keep: KeepState | undefined,
   ): Promise<RunningUnit> {
     try {
-      return await this.#program.start(context, snapshot && new Uint8Array(snapshot.bytes), keep)
+      const started = this.#program.start(context, snapshot && new Uint8Array(snapshot.bytes), keep)
+      const { abandonAfterMs, mayRunInStart } = this.#program
+      if (abandonAfterMs === undefined || mayRunInStart === true) return await started
+      const late = () => abandoned(this.name, `start within abandonAfterMs (${abandonAfterMs} ms)`)
+      return await inTime(Promise.resolve(started), this.#ports.runtime.clock, abandonAfterMs, late)
     } catch (error) {
       const what = snapshot === undefined ? 'started' : `restored from its snapshot ${snapshot.version}`
       this.#trouble = `it could not be ${what}: ${textOf(error)}`

@@ -2,6 +2,7 @@
  * The entities of one shard: made when the first message comes for them, and, where they are remembered, wherever the shard goes. They end when they
  * want to, when they have been idle for long, or when nothing is left of them.
  */
+
 import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { SkeinError } from '../../../errors.js'
 import { isBytes, isThenable, notBytes, type Payload } from '../../../messaging/bytes.js'
@@ -13,6 +14,7 @@ import { inTime } from '../../../time/with-timeout.js'
 import { type InHand, withHeaders } from '../delivery/current-message.js'
 import { Mailbox } from '../delivery/mailbox.js'
 import { readEntityMessage } from '../delivery/protocol.js'
+import { abandoned } from '../lifecycle/errors.js'
 import { WORK_LIMITS } from '../limits.js'
 import { withReceipt } from '../save.js'
 import type { KeepState, RefuseLate, UnitContext } from '../unit.js'
@@ -48,6 +50,8 @@ export interface EntityPorts {
   readonly passivateAfterMs: number | undefined
   /** False: only those that were made or had a message since are asked for their state again. */
   readonly snapshotIdle: boolean
+  /** See `ShardedOptions`. */
+  readonly abandonAfterMs?: number | undefined
   /** Whether it is one of this shard. */
   isHere(id: string): boolean
   /** Something is wrong with this one; its neighbours go on. */
@@ -66,6 +70,10 @@ export class Entities {
   /** What is done from now on is not kept any more. */
   #isOver = false
   #hasStopped = false
+  #stoppingSinceMs: number | undefined
+  /** An entity that is not busy has had a message refused, because this shard is stopping. */
+  #blocksOthers = false
+  #abandonIfDue: (() => void) | undefined
 
   /** `kept`: of all of them, as it was kept last. */
   constructor(
@@ -90,7 +98,14 @@ export class Entities {
         .turn(() => this.#entityOf(resident))
         .catch((error) => this.#ports.failed(id, error))
     })
-    await Promise.all(made)
+    // A slow factory delays only its own entity.
+    if (made.length > 0) await this.#comeSoon(made)
+  }
+
+  refused(bytes: Uint8Array): void {
+    const { id = '' } = readEntityMessage(bytes)
+    this.#blocksOthers ||= this.#residents.get(id)?.mailbox.isIdle !== false
+    this.#abandonIfDue?.()
   }
 
   async handle(
@@ -120,7 +135,8 @@ export class Entities {
     if (keep === undefined) return undefined
     // The last time that they are kept here.
     const isLast = this.#context.signal.aborted
-    const turnMs = isLast ? WORK_LIMITS.turnMs : WORK_LIMITS.entityTurnMs
+    if (isLast) this.#stoppingSinceMs ??= this.#ports.clock.nowMs()
+    const turnMs = isLast ? (this.#ports.abandonAfterMs ?? WORK_LIMITS.turnMs) : WORK_LIMITS.entityTurnMs
     const slow: Promise<void>[] = []
     const asked = isLast || this.#touched === undefined ? this.#residents.values() : [...this.#touched]
     for (const resident of asked) {
@@ -136,7 +152,7 @@ export class Entities {
   }
 
   /** States that take longer are in a later write. */
-  #comeSoon(states: readonly Promise<void>[]): Promise<boolean> {
+  #comeSoon(states: readonly Promise<unknown>[]): Promise<boolean> {
     const { clock, intervalMs } = this.#ports
     const soonMs = Math.min(WORK_LIMITS.entityTurnMs, intervalMs / WORK_LIMITS.entityWaitShare)
     return new Promise((resolve) => {
@@ -154,8 +170,38 @@ export class Entities {
     const stops = [...this.#residents.values()].map((resident) =>
       resident.mailbox.turn(() => stopOne(resident)),
     )
-    await Promise.allSettled(stops)
+    await this.#stoppedOrAbandoned(Promise.allSettled(stops), stops.length)
     this.#hasStopped = true
+  }
+
+  /** A resident is removed when it has stopped, so those that remain are hanging. */
+  #stoppedOrAbandoned(stopped: Promise<unknown>, count: number): Promise<void> {
+    const { clock, abandonAfterMs, failed } = this.#ports
+    const limitMs = abandonAfterMs ?? WORK_LIMITS.turnMs
+    // A hung handler may have used up the limit during the last snapshot. The others still get time to stop.
+    const leftMs = Math.max(
+      limitMs / 10,
+      limitMs - (clock.nowMs() - (this.#stoppingSinceMs ?? clock.nowMs())),
+    )
+    return new Promise((resolve) => {
+      const finish = () => {
+        timer.cancel()
+        this.#abandonIfDue = undefined
+        resolve()
+      }
+      const timer = clock.schedule(leftMs, () => {
+        this.#abandonIfDue = () => {
+          if (abandonAfterMs === undefined && !this.#blocksOthers && this.#residents.size === count) return
+          for (const { id, mailbox } of this.#residents.values()) {
+            mailbox.refuseWaiting()
+            failed(id, abandoned(id, `stop within abandonAfterMs (${limitMs} ms) while its shard moved`))
+          }
+          finish()
+        }
+        this.#abandonIfDue()
+      })
+      void stopped.then(finish)
+    })
   }
 
   async #answer(
@@ -167,10 +213,11 @@ export class Entities {
     // It goes to whoever has the shard next.
     if (this.#context.signal.aborted) throw new NotTaken()
     const entity = resident.entity ?? (await this.#entityOf(resident))
+    if (this.#hasStopped) throw new NotTaken()
     refuseLate()
     this.#touched?.add(resident)
     const answer = await withHeaders(resident.context!, headers, () => entity.handle(message))
-    if (!this.#isOver || this.#ports.keep === undefined) return answer ?? undefined
+    if (!this.#isOver || (this.#ports.keep === undefined && !this.#hasStopped)) return answer ?? undefined
     throw new Error(
       `${resident.id} has moved to another node meanwhile, and what this message did is not kept`,
     )
@@ -204,7 +251,12 @@ export class Entities {
   async #entityOf(resident: Resident): Promise<Entity> {
     const { id } = resident
     const context = this.#contextOf(resident)
-    const made = await this.#factory(id, context, copyOf(this.#states.of(id)))
+    const { clock, abandonAfterMs } = this.#ports
+    const making = this.#factory(id, context, copyOf(this.#states.of(id)))
+    const late = () => abandoned(id, `start within abandonAfterMs (${abandonAfterMs} ms)`)
+    const made = await (abandonAfterMs === undefined
+      ? making
+      : inTime(Promise.resolve(making), clock, abandonAfterMs, late))
     if (typeof made?.handle !== 'function')
       throw new InvalidOptionError('factory', made, `to return an entity for ${id}, with a method handle`)
     resident.entity = made

@@ -1,16 +1,16 @@
 /** `sharded`: many entities, spread over all nodes that offer them. Each runs once, and messages find it by its name. */
-import { callable, flag, integer, text } from '../../../options/checks.js'
+
+import { callable, flag, integer } from '../../../options/checks.js'
 import { namesOf, Reader } from '../../../options/reader.js'
 import { TIMER_DELAY_MAX_MS } from '../../../time/clock.js'
-import { shardOf, unitsOf } from '../allocation/offer.js'
-import { hashOf } from '../allocation/placement.js'
 import type { Unit } from '../delivery/unit-proxy.js'
 import { WORK_LIMITS } from '../limits.js'
 import { pathOf } from '../unit-names.js'
 import type { LiveWork } from '../unit-service.js'
 import type { EntityFactory } from './entity.js'
-import { type EntityList, entityList } from './entity-list.js'
+import { proxyOf, type ShardedProxy, shardCount, shardOfEntity, type UnitPost } from './proxy.js'
 import { Entities } from './shard.js'
+import { ShardCount, type ShardCountPorts } from './shard-count.js'
 
 export interface ShardedOptions {
   /** Makes an entity when the first message for it comes. */
@@ -31,27 +31,22 @@ export interface ShardedOptions {
    * time, and one that changes by itself calls `context.save()`. Default true.
    */
   readonly snapshotIdle?: boolean | undefined
+  /**
+   * How long to wait for an entity's `factory`, and for its handler, `snapshot` and `stop` when its shard
+   * moves. It is then fenced and named in a `unitFailed` event. By default a moving shard abandons an entity
+   * after 10 s, and only if other entities wait for the move.
+   */
+  readonly abandonAfterMs?: number | undefined
 }
 
 /** An entity under its name, wherever it runs. */
 export type EntityPeer = Unit
 
-export interface Sharded extends AsyncDisposable {
-  readonly name: string
-  /** Throws `ERR_SKEIN_INVALID_OPTION`. */
-  entity(id: string): EntityPeer
-  /** Those of all nodes, without making any: that run now, or whose state is kept. */
-  entities(): EntityList
+export interface Sharded extends ShardedProxy, AsyncDisposable {
   /** How many shards run on this node now. */
   readonly shardsHere: number
   /** Hands the shards of this node over to others. */
   close(): Promise<void>
-}
-
-/** What carries messages. */
-export interface UnitPost {
-  unit(name: string): Unit
-  entity(shard: string, id: string): Unit
 }
 
 const KEYS = namesOf<ShardedOptions>({
@@ -61,25 +56,36 @@ const KEYS = namesOf<ShardedOptions>({
   intervalMs: true,
   passivateAfterMs: true,
   snapshotIdle: true,
+  abandonAfterMs: true,
 })
-const shardCount = integer(1, WORK_LIMITS.shardsMax)
 const interval = integer(10, 86_400_000)
 const patience = integer(1, TIMER_DELAY_MAX_MS)
-const entityName = text(WORK_LIMITS.entityBytesMax)
 
-export function sharded(work: LiveWork, post: UnitPost, name: string, options: ShardedOptions): Sharded {
+export function sharded(
+  work: LiveWork,
+  post: UnitPost,
+  name: string,
+  options: ShardedOptions,
+  stored?: ShardCountPorts,
+): Sharded {
   const reader = new Reader(options, '', KEYS, new Map())
   const factory = reader.required('factory', callable<EntityFactory>())
   const shards = reader.optional('shards', shardCount, WORK_LIMITS.shards)
   const passivateAfterMs = reader.optional('passivateAfterMs', patience, undefined)
   const snapshotIdle = reader.optional('snapshotIdle', flag, true)
   const intervalMs = reader.optional('intervalMs', interval, WORK_LIMITS.snapshotIntervalMs)
-  const shardOfEntity = (id: string) => shardOf(name, hashOf(id) % shards)
+  const abandonAfterMs = reader.optional('abandonAfterMs', interval, undefined)
+  const isKept = reader.optional('remember', flag, false)
+  const count =
+    stored && new ShardCount(name, shards, { ...stored, snapshots: isKept ? stored.snapshots : undefined })
+  const running = new Map<string, Entities>()
   const offer = { group: name, placement: 'spread', shards, standBy: undefined } as const
   work.offer(offer, {
-    isKept: reader.optional('remember', flag, false),
+    isKept,
+    refused: (shard, bytes) => running.get(shard)?.refused(bytes),
     intervalMs,
     start: async (context, kept, keep) => {
+      if (count !== undefined) await count.verify(context.name, context.fence)
       const entities = new Entities(factory, context, kept, {
         clock: work.clock,
         keep,
@@ -87,22 +93,22 @@ export function sharded(work: LiveWork, post: UnitPost, name: string, options: S
         intervalMs,
         passivateAfterMs,
         snapshotIdle,
-        isHere: (id) => shardOfEntity(id) === context.name,
+        abandonAfterMs,
+        isHere: (id) => shardOfEntity(name, shards, id) === context.name,
         failed: (id, error) => work.tellFailure(pathOf({ unit: context.name, entity: id }), error),
       })
       await entities.ready()
+      running.set(context.name, entities)
       return {
         isConcurrent: true,
         handle: (bytes, refuseLate, headers) => entities.handle(bytes, refuseLate, headers),
         save: () => entities.save(),
-        stop: () => entities.stop(),
+        stop: () => entities.stop().finally(() => running.delete(context.name)),
       }
     },
   })
   return {
-    name,
-    entity: (id) => post.entity(shardOfEntity(entityName(id, 'id')), id),
-    entities: () => entityList(unitsOf(offer), (shard) => post.unit(shard)),
+    ...proxyOf(post, name, shards),
     get shardsHere() {
       return work.countOf(name)
     },

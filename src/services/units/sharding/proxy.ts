@@ -1,0 +1,85 @@
+/** Addresses sharded entities from a member or a client that does not host them. */
+import { SkeinError } from '../../../errors.js'
+import { timeoutCheck } from '../../../messaging/routing/router-options.js'
+import { integer, text } from '../../../options/checks.js'
+import { InvalidOptionError } from '../../../options/invalid-option.js'
+import { spellingOf } from '../../../options/spelling.js'
+import type { ShellClock } from '../../../time/clock.js'
+import { shardOf } from '../allocation/offer.js'
+import { hashOf } from '../allocation/placement.js'
+import type { Unit } from '../delivery/unit-proxy.js'
+import { WORK_LIMITS } from '../limits.js'
+import { type EntityList, entityList } from './entity-list.js'
+
+export interface ShardedProxyOptions {
+  /** The number of shards on the hosts. If it is given, the proxy does not wait for a host to start. */
+  readonly shards?: number | undefined
+  /** How long to wait for the first host. Default: 60,000. */
+  readonly timeoutMs?: number | undefined
+}
+
+/** Reaches the entities of one name, wherever they run. */
+export interface ShardedProxy {
+  readonly name: string
+  /** Throws `ERR_SKEIN_INVALID_OPTION`. */
+  entity(id: string): Unit
+  /** Lists the entities that run or have saved state, on all nodes. It starts none. */
+  entities(): EntityList
+}
+
+/** Sends messages to units. */
+export interface UnitPost {
+  unit(name: string): Unit
+  entity(shard: string, id: string): Unit
+}
+
+const TIMEOUT_MS = 60_000
+const POLL_MS = 50
+
+export const shardCount = integer(1, WORK_LIMITS.shardsMax)
+const entityId = text(WORK_LIMITS.entityBytesMax)
+const checkNames = spellingOf<ShardedProxyOptions>({ shards: true, timeoutMs: true })
+
+export function shardOfEntity(name: string, shards: number, id: string): string {
+  return shardOf(name, hashOf(id) % shards)
+}
+
+export function proxyOf(post: UnitPost, name: string, shards: number): ShardedProxy {
+  const all = () => Array.from({ length: shards }, (_, shard) => shardOf(name, shard))
+  return {
+    name,
+    entity: (id) => post.entity(shardOfEntity(name, shards, entityId(id, 'id')), id),
+    entities: () => entityList(all(), (shard) => post.unit(shard)),
+  }
+}
+
+export interface ProxyPorts {
+  readonly post: UnitPost
+  readonly clock: ShellClock
+  /** The number of shards that the hosts have recorded. Throws if the caller has closed. */
+  hostedShards(): Promise<number | undefined>
+}
+
+export async function openProxy(
+  name: string,
+  options: ShardedProxyOptions,
+  ports: ProxyPorts,
+): Promise<ShardedProxy> {
+  const { clock } = ports
+  text(WORK_LIMITS.nameBytesMax)(name, 'name')
+  checkNames(options)
+  const given = options.shards === undefined ? undefined : shardCount(options.shards, 'shards')
+  const timeoutMs = timeoutCheck(options.timeoutMs ?? TIMEOUT_MS, 'timeoutMs')
+  for (const untilMs = clock.nowMs() + timeoutMs; clock.nowMs() <= untilMs; ) {
+    const shards = (await ports.hostedShards()) ?? given
+    if (given !== undefined && given !== shards)
+      throw new InvalidOptionError('shards', given, `${shards}, as on the hosts of ${name}`)
+    if (shards !== undefined) return proxyOf(ports.post, name, shards)
+    await new Promise<void>((resolve) => void clock.schedule(POLL_MS, resolve))
+  }
+  throw new SkeinError(
+    'ERR_SKEIN_TIMEOUT',
+    `no member has started a shard of ${JSON.stringify(name)} within ${timeoutMs} ms. Call sharded() with this name on a member. Pass \`shards\` to skip the wait, or if the hosts run a release before 0.3.0`,
+    { retryable: true },
+  )
+}

@@ -1,0 +1,123 @@
+/**
+ * Checks the configured number of shards against the stored entities. An entity's id and that number decide
+ * its shard, so with another number its state would not be found.
+ *
+ * The number is recorded in the directory, which is on every member's disk, and in an external snapshot
+ * store. For data of releases before 0.3.0 it is inferred from the shards in which entities are stored.
+ */
+import { InvalidOptionError } from '../../../options/invalid-option.js'
+import type { Directory } from '../../directory/directory.js'
+import type { SnapshotOwner, SnapshotStore } from '../../snapshots/snapshot-store.js'
+import { SHARD_SIGN, shardOf } from '../allocation/offer.js'
+import { hashOf } from '../allocation/placement.js'
+import { UNIT_PREFIX } from '../delivery/locate.js'
+import { WORK_LIMITS } from '../limits.js'
+import { EntityStates } from './entity-states.js'
+
+export const SHARD_COUNT_PREFIX = 'shards/'
+/** So many stored entities almost surely fit only one number of shards. */
+const SAMPLE_ENTITIES = 32
+const READS_AT_ONCE = 8
+
+export interface ShardCountPorts {
+  readonly directory: Directory
+  /** Undefined if the entities are not remembered. */
+  readonly snapshots: SnapshotStore | undefined
+  /** The snapshots outlive the members' disks, and so the directory. */
+  readonly isExternal: boolean
+  self(): SnapshotOwner
+}
+
+type Placed = { readonly shard: number; readonly hash: number }
+
+export function recordedShardCount(directory: Pick<Directory, 'get'>, name: string): number | undefined {
+  return asCount(directory.get(SHARD_COUNT_PREFIX + name)?.value)
+}
+
+function asCount(value: unknown): number | undefined {
+  return Number.isInteger(value) && Number(value) >= 1 && Number(value) <= WORK_LIMITS.shardsMax
+    ? Number(value)
+    : undefined
+}
+
+export class ShardCount {
+  #check: Promise<void> | undefined
+
+  constructor(
+    private readonly name: string,
+    private readonly shards: number,
+    private readonly ports: ShardCountPorts,
+  ) {}
+
+  /** To be awaited before a shard starts. Rejects with `ERR_SKEIN_INVALID_OPTION` on a mismatch. */
+  async verify(shard: string, fence: number): Promise<void> {
+    const { snapshots, isExternal, self } = this.ports
+    this.#check ??= this.#compare().finally(() => {
+      this.#check = undefined
+    })
+    await this.#check
+    // The owner of the first shard is the only writer of the record in the store.
+    if (!isExternal || shard !== shardOf(this.name, 0) || (await this.#readFromStore()) === this.shards)
+      return
+    const claim = await snapshots?.claim(this.#recordUnit, self(), fence)
+    await claim?.save(Buffer.from(`${this.shards}`))
+  }
+
+  get #recordUnit(): string {
+    return `${this.name}${SHARD_SIGN}shards`
+  }
+
+  async #compare(): Promise<void> {
+    const { name, shards, ports } = this
+    const known = recordedShardCount(ports.directory, name)
+    if (known === shards) return
+    const stored = ports.snapshots && (await this.#storedCount((await this.#readFromStore()) ?? known))
+    if (stored !== undefined && stored !== shards)
+      throw new InvalidOptionError(
+        'shards',
+        shards,
+        `${stored}, because the stored entities of ${name} are in ${stored} shards. Nothing was changed. Restart with shards: ${stored}, or copy the entities to a new name`,
+      )
+    ports.directory.put(SHARD_COUNT_PREFIX + name, shards)
+  }
+
+  async #readFromStore(): Promise<number | undefined> {
+    const [newest] = (this.ports.isExternal && (await this.ports.snapshots?.history(this.#recordUnit))) || []
+    return newest && asCount(Number(Buffer.from(newest.bytes).toString()))
+  }
+
+  /** Undefined if no entity is stored, or if an earlier release has already mixed two numbers. */
+  async #storedCount(recorded: number | undefined): Promise<number | undefined> {
+    const { name, shards, ports } = this
+    if (recorded === shards) return shards
+    if (recorded !== undefined) {
+      // Holders of a snapshot may be away, so the index counts as well.
+      const isIndexed = range(0, recorded).some((shard) => ports.snapshots?.holders?.(shardOf(name, shard)))
+      return isIndexed || (await this.#sample(range(0, recorded))).length > 0 ? recorded : undefined
+    }
+    const started = ports.directory.list(UNIT_PREFIX + name + SHARD_SIGN).length
+    const end = Math.max(started, ports.isExternal ? Math.max(2 * shards, WORK_LIMITS.shards) : 0)
+    const placed = [
+      ...(await this.#sample(range(0, Math.min(shards, end)))),
+      ...(await this.#sample(range(shards, end))),
+    ]
+    const fits = (count: number) => placed.every(({ shard, hash }) => hash % count === shard)
+    return [shards, started, ...range(1, WORK_LIMITS.shardsMax + 1)].find(fits)
+  }
+
+  async #sample(shards: readonly number[]): Promise<readonly Placed[]> {
+    const read = async (shard: number) => {
+      const [newest] = (await this.ports.snapshots?.history(shardOf(this.name, shard))) ?? []
+      const { running, resting } = new EntityStates(newest?.bytes)
+      return [...running, ...resting].map((id) => ({ shard, hash: hashOf(id) }))
+    }
+    let placed: readonly Placed[] = []
+    for (let at = 0; at < shards.length && placed.length < SAMPLE_ENTITIES; at += READS_AT_ONCE)
+      placed = placed.concat(...(await Promise.all(shards.slice(at, at + READS_AT_ONCE).map(read))))
+    return placed
+  }
+}
+
+function range(start: number, end: number): readonly number[] {
+  return Array.from({ length: Math.max(0, end - start) }, (_, index) => start + index)
+}
