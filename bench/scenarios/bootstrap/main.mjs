@@ -76,6 +76,8 @@ async function measure({ present, listed, required, intervalMs, isApart = false 
     })),
   )
   const shouldForm = present >= required
+  // One HTTP connection each way. Founding adds a link, and a closed socket if both ends dialled at once.
+  const socketsMax = shouldForm ? 4 : 2
   const limitMs = STABLE_MARGIN_MS + 2 * intervalMs
   try {
     let sinceMs = await agents.listening()
@@ -111,7 +113,8 @@ async function measure({ present, listed, required, intervalMs, isApart = false 
         foundedApart === 0 &&
         (formMs !== null) === shouldForm &&
         // 100 processes overload a small machine, so the time and per-peer socket targets do not apply.
-        (present > 22 || ((formMs === null || formMs <= limitMs) && figures.socketsPerPeerMax <= 2)) &&
+        (present > 22 ||
+          ((formMs === null || formMs <= limitMs) && figures.socketsPerPeerMax <= socketsMax)) &&
         figures.oldestToYoungest <= 2,
     }
   } finally {

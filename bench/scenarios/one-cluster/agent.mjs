@@ -40,7 +40,11 @@ cluster.singleton('owner', ({ fence }) => {
 })
 // Simulates an operator's decision to continue without the unreachable members.
 process.on('SIGUSR2', () => cluster.goOnWithout(cluster.state.unreachable))
-process.on('message', (message) => message === 'found' && cluster.found())
+process.on('message', (message) => message === 'found' && override())
+/** `found()` has no effect until the node knows that it lacks a quorum. */
+function override() {
+  if (!cluster.found()) setTimeout(override, 500)
+}
 process.on('SIGTERM', () => void cluster.leave().catch(() => process.exit(1)))
 const { reason } = await cluster.closed
 say('closed', { reason })
