@@ -1,9 +1,9 @@
 /**
- * The incident, replayed: a network problem of three seconds, twice. First with a bare timeout that downs whoever is silent:
- * the node is removed, quarantined, and its clients fail until somebody restarts it. Then with `keepMajority`, which waits for
- * stability: the node stays a member, and only its reachability changes.
+ * Replays a three-second partition twice. With a plain timeout, the node is removed and quarantined, and
+ * requests to it fail until it is restarted. With `keepMajority`, which waits for stability, the node stays a
+ * member and only its reachability changes.
  *
- * Run it with `npm run example -- auto-down-incident`. `--json` prints one line for each of the two.
+ * Run it with `npm run example -- auto-down-incident`. `--json` prints one line per strategy.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Cluster, type DowningStrategy, joinCluster, keepMajority, unsafeAutoDown } from 'skein'
@@ -15,13 +15,13 @@ const say = (text: string) => json || console.log(text)
 
 interface Outcome {
   readonly downing: string
-  /** What the gateway said of the node that was cut off, in order. */
+  /** The gateway's events about the partitioned node, in order. */
   readonly events: readonly string[]
   readonly stillMember: boolean
-  /** Requests to that very node, and to any of its role. */
+  /** Requests sent directly to that node, and requests sent through a router. */
   readonly direct: Calls
   readonly routed: Calls
-  /** Requests to that very node that failed after the network had healed. */
+  /** Direct requests that failed after the partition had healed. */
   readonly failedAfterHealing: number
 }
 
@@ -62,7 +62,7 @@ async function replay(downing: DowningStrategy): Promise<Outcome> {
   )
   await sleep(FAULT_MS)
   network.healAll()
-  say('  it is back')
+  say('  the network has recovered')
   await sleep(1500)
   const failedBefore = client.direct.failed
   await sleep(1500)
@@ -80,7 +80,7 @@ async function replay(downing: DowningStrategy): Promise<Outcome> {
   }
 }
 
-/** Two clients: one insists on a node, one takes whoever of the role can be reached. */
+/** Runs two clients: one addresses the node directly, and the other uses a router. */
 function askOnAndOn(gateway: Cluster, nodeId: string) {
   const direct: Calls = { answered: 0, failed: 0 }
   const routed: Calls = { answered: 0, failed: 0 }
@@ -135,11 +135,11 @@ function eventsAbout(observer: Cluster, nodeId: string): string[] {
 function report(outcome: Outcome): void {
   const { direct, routed, stillMember, failedAfterHealing } = outcome
   if (json) return console.log(JSON.stringify(outcome))
-  say(`  afterwards it is ${stillMember ? 'a member as before' : 'gone until somebody restarts it'}`)
+  say(`  afterwards it is ${stillMember ? 'still a member' : 'removed until it is restarted'}`)
   say(
-    `  asked directly: ${direct.answered} answered, ${direct.failed} failed, ${failedAfterHealing} of these after the healing`,
+    `  direct requests: ${direct.answered} answered, ${direct.failed} failed, ${failedAfterHealing} of them after recovery`,
   )
-  say(`  asked through the router: ${routed.answered} answered, ${routed.failed} failed`)
+  say(`  routed requests: ${routed.answered} answered, ${routed.failed} failed`)
 }
 
 report(await replay(unsafeAutoDown({ afterMs: 1000 })))

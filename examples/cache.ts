@@ -1,4 +1,4 @@
-// A cache on each member: GET /key reads through it, DELETE /key makes all members forget the key.
+// A read-through cache on each member. GET /key reads a key, and DELETE /key invalidates it everywhere.
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
 import { joinCluster, keepMajority, message } from 'skein'
@@ -8,13 +8,13 @@ const cluster = await joinCluster({ name: 'cache', listen, seeds: SEEDS.split(',
 const cache = new Map<string, string>()
 const forget = message<string>('cache.forget')
 cluster.handle(forget, (key) => cache.delete(key))
-setInterval(() => cache.clear(), 60_000) // a member that is unreachable misses what is sent to all
+setInterval(() => cache.clear(), 60_000) // an unreachable member misses invalidations
 
 const server = createServer(({ method, url: key = '/' }, response) => {
   if (method === 'DELETE') {
     cache.delete(key)
-    cluster.sendToAll(forget, key) // all but this one
-  } else if (!cache.has(key)) cache.set(key, randomUUID()) // stands for what a database says
+    cluster.sendToAll(forget, key) // excludes this node
+  } else if (!cache.has(key)) cache.set(key, randomUUID()) // simulates a database read
   response.end(cache.get(key))
 })
 server.listen(Number(PORT), '127.0.0.1', () => console.log('serving %j', server.address()))

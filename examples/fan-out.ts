@@ -1,4 +1,4 @@
-// A fan-out to WebSockets: what a client says to one member, the clients of all members hear.
+// WebSocket fan-out: a message from any client reaches the clients of all members.
 import { once } from 'node:events'
 import { joinCluster, keepMajority } from 'skein'
 import { WebSocketServer } from 'ws'
@@ -12,7 +12,7 @@ server.on('listening', () => console.log('serving %j', server.address()))
 server.on('connection', (ws) => ws.on('message', (data) => chat.publish(`${data}`)).on('error', console.warn))
 cluster.beforeExit(async () => {
   server.close()
-  for (const ws of server.clients) ws.close(1001) // going away: connect to another member
+  for (const ws of server.clients) ws.close(1001) // clients should reconnect to another member
   await once(server, 'close')
 })
 for (const name of ['SIGTERM', 'SIGINT']) process.on(name, () => cluster.shutdown())
@@ -21,4 +21,4 @@ cluster.closed.then(({ reason }) => process.exit(reason === 'left' ? 0 : 1))
 for await (const line of chat)
   for (const ws of server.clients)
     if (ws.bufferedAmount < 1_000_000) ws.send(line)
-    else ws.terminate() // it does not read
+    else ws.terminate() // drop a slow client

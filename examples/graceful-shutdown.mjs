@@ -1,6 +1,6 @@
 /**
- * A web service that ends well. On SIGTERM it leaves the cluster: other members send it nothing new from then on, every request that it has
- * accepted is answered, and the process ends with 0. When the cluster has removed it instead, it ends with 1, for a supervisor to start it again.
+ * A web service with a graceful shutdown. On SIGTERM it finishes its requests, leaves the cluster and exits
+ * with 0. If the cluster removes it instead, it exits with 1, so that a supervisor restarts it.
  *
  *   npm run build && node examples/graceful-shutdown.mjs
  */
@@ -10,7 +10,7 @@ import { joinCluster, keepMajority } from 'skein'
 
 const { LISTEN = '127.0.0.1:7355', SEEDS = LISTEN, PORT = '8080' } = process.env
 
-// The first signal asks, a second one ends the process at once.
+// The first signal starts the shutdown. A second one exits at once.
 const stop = new AbortController()
 const onSignal = () => (stop.signal.aborted ? process.exit(1) : stop.abort())
 for (const name of ['SIGTERM', 'SIGINT']) process.on(name, onSignal)
@@ -20,22 +20,22 @@ const cluster = await joinCluster({
   listen: LISTEN,
   seeds: SEEDS.split(','),
   downing: keepMajority(),
-  signal: stop.signal, // it may come before this node is a member
+  signal: stop.signal, // a signal may arrive during the join
 }).catch((error) => {
   console.log(error.message)
   process.exit(stop.signal.aborted ? 0 : 1)
 })
 
 const server = createServer(async (_request, response) => {
-  await sleep(500) // stands for work
+  await sleep(500) // simulates work
   response.end(`${cluster.self.nodeId}, one of ${cluster.state.members.length}\n`)
 })
 server.listen(Number(PORT), '127.0.0.1', () => console.log(`serving on ${server.address().port}`))
 
-// The cluster waits for it, at most 10 s, before this node is removed.
+// The node waits for this task before it exits, within the shutdown deadline.
 cluster.beforeExit(async () => {
   const answered = new Promise((done) => server.close(done))
-  // A browser's connection stays open after its last answer unless it is closed from here.
+  // Keep-alive connections would otherwise hold the server open.
   const sweep = setInterval(() => server.closeIdleConnections(), 100)
   await answered
   clearInterval(sweep)

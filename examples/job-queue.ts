@@ -1,5 +1,5 @@
-// A job queue: each line of the input is a job for the member WORKER, and waits while that is away. Accepted
-// jobs are done in order, at least once. One is lost only with this node's disk, or if its handler throws.
+// A job queue. Each input line is a job for the node WORKER, and waits while that node is down. Accepted jobs
+// run in order, at least once. A job is lost only with this node's disk, or if its handler throws.
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinCluster, keepMajority, message } from 'skein'
@@ -12,7 +12,7 @@ cluster.closed.then(({ reason }) => process.exit(reason === 'left' ? 0 : 1))
 
 const job = message<string>('job')
 cluster.handle(job, async (name) => {
-  await sleep(100) // stands for work
+  await sleep(100) // simulates work
   console.log('done', name)
 })
 const queue = await cluster.session(WORKER, { durable: 'jobs' })

@@ -1,4 +1,4 @@
-// Every member runs this. One leads, one at a time holds the lock, and each second of the task runs on one of them.
+// An election, a lock and a cron task. Every member runs this program, but each of the three has one holder.
 import { setTimeout as sleep } from 'node:timers/promises'
 import cron from 'node-cron'
 import { joinCluster, keepMajority } from 'skein'
@@ -12,13 +12,13 @@ for (const name of ['SIGTERM', 'SIGINT'])
 
 async function book(date: Date) {
   await using lock = await cluster.lock('account:42')
-  console.log('booked', date.toISOString(), 'with fence', lock.fence) // write it along: the database refuses a lower one
+  console.log('booked', date.toISOString(), 'with fence', lock.fence) // send this token with writes
 }
 cron.setRunCoordinator(cronCoordinator(cluster))
 cron.schedule('* * * * * *', ({ date }) => book(date), { name: 'book', distributed: true })
 
 for await (const { fence, signal } of cluster.election('auditor')) {
   console.log('leading with fence', fence)
-  while (!signal.aborted) await sleep(100) // the work of the leader
+  while (!signal.aborted) await sleep(100) // simulates the leader's work
 }
 process.exit((await cluster.closed).reason === 'left' ? 0 : 1)

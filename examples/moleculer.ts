@@ -1,4 +1,4 @@
-// A moleculer service without a message broker: each process has `greeter`, and asks any of them for what its HTTP clients want.
+// A moleculer service without a message broker. Each process serves HTTP, and calls any `greeter` instance.
 import { createServer } from 'node:http'
 import { type Context, ServiceBroker } from 'moleculer'
 import { keepMajority } from 'skein'
@@ -18,7 +18,7 @@ broker.createService({
     hello: ({ params }: Context<{ name: string }>) => `hello ${params.name}, says ${broker.nodeID}`,
   },
 })
-await broker.start() // joins; on SIGTERM the broker stops, and leaves
+await broker.start() // joins the cluster; the broker leaves it on SIGTERM
 
 const http = createServer(async ({ url = '' }, response) => {
   response.setHeader('content-type', 'text/plain; charset=utf-8')

@@ -1,4 +1,4 @@
-// A NestJS microservice: each process is an instance of `math`, and asks any of them for what its HTTP clients want.
+// A NestJS microservice. Each process is an instance of `math`, and forwards HTTP requests to any instance.
 import { createServer } from 'node:http'
 import { Controller, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'

@@ -1,4 +1,4 @@
-// Typed requests: GET /7 asks one of the members for order 7. On SIGTERM it answers what it has accepted.
+// Typed requests: GET /7 fetches order 7 from any member. On SIGTERM, accepted requests still complete.
 import { createServer } from 'node:http'
 import { type Cluster, joinCluster, keepMajority, message } from 'skein'
 import { z } from 'zod'

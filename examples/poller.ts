@@ -1,4 +1,4 @@
-// A leader that polls: one member does, and another goes on when it has gone. Any member may ask it.
+// A singleton poller. One member runs it, another takes over on failure, and any member can query it.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { dispatch, joinCluster, keepMajority, message, on } from 'skein'
 
@@ -9,8 +9,8 @@ const whoPolls = message<void, { nodeId: string; fence: number }>('poller.who')
 cluster.singleton('poller', {
   async run({ signal, fence, ready }) {
     while (!signal.aborted) {
-      await ready() // a process that stood still may have been replaced
-      console.log('polling with fence', fence) // write it along, for the database to refuse a lower one
+      await ready() // a paused process may have been replaced
+      console.log('polling with fence', fence) // send this token with writes
       await sleep(1000, undefined, { signal })
     }
   },

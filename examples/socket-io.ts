@@ -1,4 +1,4 @@
-// A chat on Socket.IO: rooms reach over all processes, with no Redis between them.
+// A Socket.IO chat whose rooms span all processes, without Redis.
 import { createServer } from 'node:http'
 import { joinCluster, keepMajority } from 'skein'
 import { createAdapter } from 'skein/socket.io'
@@ -15,7 +15,7 @@ io.on('connection', (socket) => {
   socket.join(room)
   socket.on('say', (line) => io.to(room).emit('said', socket.data.name, line))
   socket.on('who', async () => {
-    // The sockets of every process that lives. One that has died is not waited for.
+    // Returns the sockets of all reachable servers, without waiting for a crashed one.
     const sockets = await io.in(room).fetchSockets().catch(console.warn)
     if (sockets) socket.emit('present', sockets.map(({ data }) => data.name).sort())
   })

@@ -1,7 +1,7 @@
 /**
- * One process of the job: a member of the cluster that hosts one part. What it has to say is a line of JSON each.
+ * A worker process that hosts one part of the job, and reports progress as JSON lines.
  *
- * All that it takes to survive a crash is in `host`: the part belongs to this nodeId, wherever that is started next, and goes on from its last
+ * `host` ties the part to this nodeId. After a crash, the next process with that nodeId resumes from the last
  * snapshot.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -9,7 +9,7 @@ import { joinCluster, keepMajority } from 'skein'
 import type { AgentLine, AgentOptions } from './fleet.js'
 import { create, type Part, restore, snapshot, step } from './job.js'
 
-/** As if a step were more work than it is. */
+/** Slows each step down, to simulate real work. */
 const STEP_MS = 20
 
 const { nodeId, part, seed, steps, dataDir, seeds } = JSON.parse(process.argv[2] as string) as AgentOptions
@@ -26,7 +26,7 @@ const cluster = await joinCluster({
   nodeId,
   dataDir,
   ...(seeds.length > 0 && { seeds }),
-  // After 20 s. Had the others downed a node before it is back, they would also wait until its old process is sure to have stopped.
+  // The default stableAfterMs of 20 s lets a killed or paused agent return before it is downed.
   downing: keepMajority(),
   heartbeat: { intervalMs: 200, acceptablePauseMs: 800, stalledAfterMs: 600 },
 })

@@ -1,12 +1,12 @@
-/** The agents of the job, as processes: what they say, line by line, and what is done to them. */
+/** Starts and signals the agent processes, and parses their output. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 
 export type AgentLine =
-  /** It is a member, and others can join through it. */
+  /** The agent has joined, and can serve as a seed. */
   | { readonly type: 'up'; readonly address: string }
-  /** Its part begins, or goes on from a snapshot. */
+  /** The agent has started or restored its part. */
   | { readonly type: 'from'; readonly step: number }
   | { readonly type: 'step'; readonly step: number }
   | { readonly type: 'done'; readonly digest: string }
@@ -29,7 +29,7 @@ export class Agent {
 
   constructor(options: AgentOptions, onLine: (line: AgentLine) => void, onFault: (error: Error) => void) {
     const child = spawn(process.execPath, [AGENT, JSON.stringify(options)], {
-      // The agent ends when its end of stdin does: none is left behind, whatever becomes of this process.
+      // An agent exits when its stdin closes, so it cannot outlive this process.
       stdio: ['pipe', 'pipe', 'pipe'],
     })
     this.#process = child

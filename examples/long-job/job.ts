@@ -1,16 +1,16 @@
 /**
- * The job: each part works through a data set of its own, chunk after chunk, and every step builds on the one before. So a step that is left out,
- * done twice or done on the wrong data changes the result. Pure: the same seed gives the same bits on every machine.
+ * A deterministic job in independent parts. Each step builds on the previous one, so a skipped or repeated
+ * step changes the result.
  */
 import { createHash } from 'node:crypto'
 
-/** Where a part of the job stands. A snapshot has exactly this. */
+/** The state of one part, as stored in a snapshot. */
 export interface Part {
   readonly seed: number
   readonly part: number
-  /** Steps done. */
+  /** The number of completed steps. */
   readonly step: number
-  /** Of all steps so far, as hexadecimal digits. */
+  /** The hexadecimal digest of those steps. */
   readonly digest: string
 }
 
@@ -36,12 +36,12 @@ export function restore(bytes: Uint8Array): Part {
   return JSON.parse(new TextDecoder().decode(bytes)) as Part
 }
 
-/** What the job comes to, by the digests of its parts in their order. */
+/** Combines the digests of all parts, in order. */
 export function resultOf(digests: readonly string[]): string {
   return sha256(digests.join(' '))
 }
 
-/** The whole job in one go, without a cluster. */
+/** Computes the expected result without a cluster. */
 export function undisturbed(seed: number, parts: number, steps: number): string {
   const digests = Array.from({ length: parts }, (_, index) => {
     let part = create(seed, index)
@@ -51,7 +51,7 @@ export function undisturbed(seed: number, parts: number, steps: number): string 
   return resultOf(digests)
 }
 
-/** The data that one step works on: pseudo-random, so that nothing has to be kept anywhere (Steele and others, "SplitMix"). */
+/** Generates one step's input with SplitMix (Steele et al.), so that no data needs storing. */
 function chunkOf(seed: number, part: number, step: number): Uint8Array {
   const words = new Uint32Array(CHUNK_WORDS)
   let state = (seed ^ Math.imul(part + 1, 0x9e3779b1) ^ Math.imul(step + 1, 0x85ebca6b)) >>> 0

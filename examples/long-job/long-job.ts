@@ -1,9 +1,9 @@
 /**
- * The ten-hour job, in seconds: six agents work on a part each. One is killed on the way and comes back under the same nodeId on another port;
- * another one stands still for a while. Nobody else stops, and the result has the same bits as that of an undisturbed run.
+ * Six agents each compute one part of a job. One is killed and restarts on another port, and one is paused.
+ * The others keep working, and the result equals that of an undisturbed run.
  *
- * Run it with `npm run example -- long-job`. `--json` prints the summary alone, `--seed 7` takes the same data and the same times for the faults
- * again, `--steps 300` makes it shorter.
+ * Run it with `npm run example -- long-job`. `--json` prints only the summary, `--seed 7` fixes the data and
+ * the fault times, and `--steps 300` shortens the job.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,11 +14,11 @@ import { Agent, type AgentLine } from './fleet.js'
 import { resultOf, undisturbed } from './job.js'
 
 const AGENTS = 6
-/** Far more than it may take: something has gone wrong then. */
+/** A run that takes this long has failed. */
 const RUN_MS_MAX = 120_000
-/** Longer than it takes to find out, shorter than `stableAfterMs` of the agents. */
+/** Longer than failure detection, and shorter than the agents' `stableAfterMs`. */
 const PAUSE_MS = 2500
-/** Until somebody has started the killed node anew. */
+/** The delay before the killed agent restarts. */
 const ABSENCE_MS = 1000
 
 const { values } = parseArgs({
@@ -32,11 +32,11 @@ const say = (text: string) => {
   console.log(`${((performance.now() - startedMs) / 1000).toFixed(1).padStart(5)} s  ${text}`)
 }
 
-/** What is known of one part, through all processes that have worked on it. */
+/** The progress of one part, across restarts. */
 interface Progress {
   agent: Agent
   address: string
-  /** The furthest step that was ever reached, and when. */
+  /** The highest step reached, and when. */
   furthest: number
   lastMs: number
   stepsRun: number
@@ -54,14 +54,14 @@ class Run {
     for (let part = 0; part < AGENTS; part++) {
       this.#parts.push(emptyProgress())
       this.#launch(part)
-      // Whoever comes later joins through those that are there.
+      // Later agents use the earlier ones as seeds.
       if (part === 0) await this.until(() => this.#part(0).address !== '')
     }
     await this.until(() => this.#parts.every(({ stepsRun }) => stepsRun > 0))
-    say(`${AGENTS} agents are at work, on ${STEPS} steps each`)
+    say(`${AGENTS} agents are running ${STEPS} steps each`)
   }
 
-  /** The process goes without a word, and its nodeId comes back on another port. */
+  /** Kills an agent, and restarts its nodeId on another port. */
   async kill(part: number): Promise<void> {
     const progress = this.#part(part)
     const { address, furthest, lastMs } = progress
@@ -72,16 +72,16 @@ class Run {
     this.#launch(part)
     await this.until(() => progress.furthest > furthest)
     progress.lostMs = performance.now() - lastMs
-    say(`n${part} is back at ${progress.address}, before at ${address}, and further than it was`)
+    say(`n${part} is back at ${progress.address} (was ${address}), and has caught up`)
   }
 
   async pause(part: number): Promise<void> {
     const { agent } = this.#part(part)
     agent.pause()
-    say(`n${part} stands still`)
+    say(`n${part} is paused`)
     await sleep(PAUSE_MS)
     agent.resume()
-    say(`n${part} goes on`)
+    say(`n${part} resumes`)
   }
 
   async result(): Promise<string> {
@@ -97,7 +97,7 @@ class Run {
     return Math.round(Math.max(...this.#parts.map(({ lostMs }) => lostMs)))
   }
 
-  /** The longest that any part but these has stood still. */
+  /** The longest gap in the progress of all other parts. */
   othersPausedMs(disturbed: readonly number[]): number {
     const others = this.#parts.filter((_, part) => !disturbed.includes(part))
     return Math.round(Math.max(...others.map(({ longestGapMs }) => longestGapMs)))
@@ -138,7 +138,7 @@ class Run {
     if (line.type === 'up') progress.address = line.address
     else if (line.type === 'done') progress.digest = line.digest
     else if (line.type === 'from') {
-      if (line.step > 0) say(`n${part} has its part again, as it was at step ${line.step}`)
+      if (line.step > 0) say(`n${part} restored its part at step ${line.step}`)
     } else {
       const nowMs = performance.now()
       progress.stepsRun += 1
@@ -156,7 +156,7 @@ function emptyProgress(): Progress {
   return { ...numbers, agent: undefined as never, address: '', digest: undefined }
 }
 
-/** From 0 to 1: one number for each use, by the seed. */
+/** A reproducible number from 0 to 1, derived from the seed. */
 function chance(use: number): number {
   return ((Math.imul(seed + use, 0x9e3779b1) ^ Math.imul(seed, 0x85ebca6b)) >>> 0) / 2 ** 32
 }
@@ -169,14 +169,16 @@ try {
   await run.start()
   const killed = Math.floor(chance(1) * AGENTS)
   const paused = (killed + 1 + Math.floor(chance(2) * (AGENTS - 1))) % AGENTS
-  // A step takes some 20 ms: both are on the way then.
+  // A step takes about 20 ms, so both faults occur during the job.
   await sleep(chance(3) * STEPS * 7)
   await run.kill(killed)
   await sleep(chance(4) * 500)
   await run.pause(paused)
   const result = await run.result()
   isEqual = result === undisturbed(seed, AGENTS, STEPS)
-  say(`the result is ${result.slice(0, 16)}…, ${isEqual ? 'as' : 'NOT as'} that of an undisturbed run`)
+  say(
+    `the result is ${result.slice(0, 16)}…, ${isEqual ? 'equal to' : 'NOT equal to'} that of an undisturbed run`,
+  )
   const figures = {
     kills: 1,
     redoneSteps: run.redoneSteps(),
@@ -186,7 +188,7 @@ try {
   say(
     `${figures.redoneSteps} of ${AGENTS * STEPS} steps were done twice, and n${killed} lost ${figures.lostMs} ms`,
   )
-  say(`nobody else stood still for more than ${figures.othersPausedMs} ms`)
+  say(`no other agent paused for more than ${figures.othersPausedMs} ms`)
   console.log(JSON.stringify({ summary: true, bitEqual: isEqual, ...figures, seed }))
 } finally {
   await run.end()

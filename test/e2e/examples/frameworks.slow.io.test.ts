@@ -1,4 +1,4 @@
-/** The examples for frameworks, each as three processes of the built package, of which one is killed and one leaves. */
+/** Runs each framework example as three processes. One is killed, and one leaves. */
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
@@ -25,7 +25,7 @@ test.each(['socket-io', 'nestjs', 'moleculer'])('%s has at most 30 lines', (exam
   expect(sourceOf(example).trimEnd().split('\n').length).toBeLessThanOrEqual(30)
 })
 
-test('a room of Socket.IO reaches over processes, and says who is left', async () => {
+test('a Socket.IO room spans processes, and lists the remaining clients', async () => {
   const [a, b, c] = await threeOf('socket-io', 'chat')
   const join = async (service: Service, name: string) => {
     const client = io(`http://${await service.address()}`, { query: { name }, reconnection: false })

@@ -1,4 +1,4 @@
-/** The example as it runs in a container: a signal arrives while a request is being answered. */
+/** Sends SIGTERM to the graceful-shutdown example during a request. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
@@ -11,7 +11,7 @@ import { joinCluster, keepMajority } from '../../../src/index.js'
 
 const EXAMPLE = fileURLToPath(new URL('../../../examples/graceful-shutdown.mjs', import.meta.url))
 
-test('a service told to end answers what it has accepted, leaves, and exits with 0', async () => {
+test('on SIGTERM the service finishes accepted requests, leaves, and exits with 0', async () => {
   const peer = await joinCluster({ name: 'shop', listen: '127.0.0.1:0', downing: keepMajority() })
   const removal = new Promise((done) => peer.on('memberRemoved', ({ cause }) => done(cause)))
   const env = { ...process.env, LISTEN: '127.0.0.1:0', SEEDS: formatAddress(peer.self.address), PORT: '0' }
@@ -23,7 +23,7 @@ test('a service told to end answers what it has accepted, leaves, and exits with
     await once(lines, 'line')
     const port = Number(/^serving on (\d+)$/.exec(printed[0] ?? '')?.[1])
 
-    // The server says "continue" when it has the request and has yet to answer.
+    // "100 Continue" shows that the server has accepted the request.
     const asked = request({ host: '127.0.0.1', port, method: 'POST', headers: { expect: '100-continue' } })
     asked.on('continue', () => {
       child.kill('SIGTERM')

@@ -1,4 +1,4 @@
-/** The incident, as anybody can replay it. */
+/** Runs the auto-down-incident example. */
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
@@ -14,7 +14,7 @@ interface Outcome {
   readonly failedAfterHealing: number
 }
 
-it('a short network problem costs a member under a bare timeout, and nothing under keepMajority', () => {
+it('a short partition removes a member under unsafeAutoDown, but not under keepMajority', () => {
   const { status, stdout, stderr } = spawnSync(process.execPath, [SCRIPT, 'auto-down-incident', '--json'], {
     encoding: 'utf8',
     timeout: 50_000,
@@ -31,7 +31,7 @@ it('a short network problem costs a member under a bare timeout, and nothing und
 
   expect(patient).toMatchObject({ downing: 'keepMajority', stillMember: true, failedAfterHealing: 0 })
   expect(patient.events).toEqual(['unreachable', 'reachable'])
-  // Who does not insist on one node notices nothing.
+  // Routed requests are unaffected.
   expect(patient.routed.failed).toBe(0)
   expect(patient.routed.answered).toBeGreaterThan(20)
 })

@@ -1,4 +1,4 @@
-/** The long-job example: the job by itself, then all of it. */
+/** Tests the long-job example: first the computation, then the cluster. */
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
@@ -20,7 +20,7 @@ function run(part: Part, steps: number): Part {
   return part
 }
 
-it('comes to the same bits when it is interrupted anywhere and goes on from its last snapshot', () => {
+it('gives the same result when resumed from any snapshot', () => {
   const whole = run(create(SEED, 0), STEPS)
   for (let kept = 0; kept < STEPS; kept += 1) {
     const bytes = snapshot(run(create(SEED, 0), kept))
@@ -29,7 +29,7 @@ it('comes to the same bits when it is interrupted anywhere and goes on from its 
   expect(undisturbed(SEED, 1, STEPS)).toBe(resultOf([whole.digest]))
 })
 
-it('comes to other bits when a step is left out or done twice, or with another seed or part', () => {
+it('gives another result for a skipped or repeated step, or another seed or part', () => {
   const whole = run(create(SEED, 0), STEPS)
   const half = run(create(SEED, 0), STEPS / 2)
   const others = [
@@ -45,13 +45,13 @@ it('is the same on every machine', () => {
   expect(undisturbed(SEED, 6, STEPS)).toBe('2347cf39bb5e8285403fd97fe1b78b60b92203da90014642684b49b424ce8c7d')
 })
 
-it('has the same result though an agent is killed and another one stands still, and nobody else waits for them', () => {
+it('survives a killed and a paused agent without delaying the others', () => {
   const script = fileURLToPath(new URL('../../../scripts/dev/run-example.mjs', import.meta.url))
   const args = [script, 'long-job', '--json', '--steps', '250']
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 55_000 })
   expect(status, stderr).toBe(0)
   const summary = JSON.parse(stdout.trim().split('\n').at(-1) as string)
   expect(summary).toMatchObject({ summary: true, bitEqual: true, kills: 1 })
-  // All of the part would have been 250.
+  // Redoing the whole part would take 250 steps.
   expect(summary.redoneSteps).toBeLessThan(100)
 })

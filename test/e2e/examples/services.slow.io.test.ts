@@ -5,7 +5,7 @@ import { WebSocket } from 'ws'
 import { message } from '../../../src/index.js'
 import { type Service, servicesOf, sourceOf } from './services.js'
 
-/** For what one member learns of another a moment after the test's own member has. */
+/** Other members may learn of a change slightly later than the test's own member. */
 const SOON = { timeout: 30_000, interval: 50 }
 
 async function ask(service: Service, path: string, method = 'GET') {
@@ -17,7 +17,7 @@ test.each(['orders', 'job-queue', 'cache', 'poller', 'fan-out'])('%s has at most
   expect(sourceOf(example).trimEnd().split('\n').length).toBeLessThanOrEqual(25)
 })
 
-test('orders come from each member, invalid ones are refused, and none fails while a member leaves', async () => {
+test('every member serves orders and rejects invalid ones, and no request fails during a leave', async () => {
   const { start } = await servicesOf('orders', 'orders')
   const [a, b] = [await start(), await start()]
   const order = ({ nodeId }: Service) => ({ status: 200, body: JSON.stringify({ id: 7, from: nodeId }) })
@@ -33,7 +33,7 @@ test('orders come from each member, invalid ones are refused, and none fails whi
   expect([await ask(a, '/7'), await ask(a, '/7')]).toEqual([order(a), order(a)])
 })
 
-test('accepted jobs outlive the process that took them, and wait for a worker that has left', async () => {
+test('accepted jobs survive a restart of the sender, and wait for an absent worker', async () => {
   const { start } = await servicesOf('job-queue', 'jobs')
   const [front, worker] = [{ NODE_ID: 'front' }, { NODE_ID: 'a' }]
   const [firstWorker, firstFront] = [await start(worker), await start(front)]
@@ -52,13 +52,13 @@ test('accepted jobs outlive the process that took them, and wait for a worker th
   // The worker may have left before it had acknowledged the first one.
   expect(nextWorker.printed.join()).toMatch(/^(done one,)?done two,done three$/)
 
-  // Jobs that still come while it ends are refused, and do not make it fail.
+  // Jobs that arrive during the shutdown are refused without crashing the process.
   nextFront.child.stdin?.write('more\n'.repeat(2000))
   await nextFront.line(/^accepted more$/)
   await nextFront.end()
 })
 
-test('a key that is deleted at one cache is forgotten by both, and no other key is', async () => {
+test('deleting a key invalidates only that key, in both caches', async () => {
   const { start } = await servicesOf('cache', 'cache')
   const [a, b] = [await start(), await start()]
   const [pearAtA, pearAtB, plum] = [await ask(a, '/pear'), await ask(b, '/pear'), await ask(a, '/plum')]
@@ -72,7 +72,7 @@ test('a key that is deleted at one cache is forgotten by both, and no other key 
   await b.end()
 })
 
-test('one member polls, and when it leaves the other goes on with a higher fence', async () => {
+test('the poller moves with a higher fencing token when its node leaves', async () => {
   const { seed, start } = await servicesOf('poller', 'feed')
   const whoPolls = message<void, { nodeId: string; fence: number }>('poller.who')
   const fenceOf = async (service: Service) => Number((await service.line(/^polling with fence (\d+)$/))[1])
@@ -97,7 +97,7 @@ async function clientOf(service: Service) {
   return { socket, heard }
 }
 
-test('the clients of both members hear what one says, and those of one that leaves are told so', async () => {
+test('a message reaches the clients of both members, and a leaving member closes its clients', async () => {
   const { start } = await servicesOf('fan-out', 'chat')
   const [a, b] = [await start(), await start()]
   const [anna, ben] = [await clientOf(a), await clientOf(b)]

@@ -1,4 +1,4 @@
-/** Processes of an example, around a member of the test's own that is their seed and sees how they end. */
+/** Runs an example's processes around a test member, which is their seed and observes their removal. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -23,11 +23,11 @@ export interface Service {
   line(pattern: RegExp): Promise<RegExpExecArray>
   /** Host and port of its server. */
   address(): Promise<string>
-  /** Sends SIGTERM, and holds that the process ends with 0 and is seen to have left. */
+  /** Sends SIGTERM, and asserts a graceful leave and exit code 0. */
   end(): Promise<void>
 }
 
-/** A user's project with the example in it, compiled once: a compiler in each process would cost more than all else. */
+/** Compiles the example once into a temporary project, which is cheaper than compiling in each process. */
 function projectOf(example: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'skein-example-'))
   mkdirSync(join(folder, 'node_modules'))
@@ -43,7 +43,7 @@ function projectOf(example: string): string {
   return folder
 }
 
-/** Everything ends with the test. `start` resolves when the new member is up; one at a time, since it is known by that. */
+/** Cleans up after the test. Await each `start` before the next: it waits for the next member to come up. */
 export async function servicesOf(example: string, name: string) {
   const cwd = projectOf(example)
   const seed = await joinCluster({ name, listen: '127.0.0.1:0', downing: keepMajority() })

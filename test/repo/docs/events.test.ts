@@ -1,4 +1,4 @@
-/** The page of events has every event, each once, with its fields. */
+/** Checks the event reference against the public types. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
@@ -23,6 +23,6 @@ it('has one row for each event, with its fields', () => {
   expect(documented.sort()).toEqual(declared.sort())
 })
 
-it('says when each comes', () => {
+it('describes each event', () => {
   expect(rows.filter(({ when }) => when.trim().length < 10)).toEqual([])
 })

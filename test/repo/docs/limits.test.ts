@@ -1,4 +1,4 @@
-/** The sizes that the page of limits promises are those that the code keeps. */
+/** Checks the documented membership limits against the code. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'

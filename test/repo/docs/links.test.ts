@@ -1,4 +1,4 @@
-/** Links between the pages lead somewhere: to a file that exists and, with an anchor, to a heading of it. */
+/** Checks the links, anchors and source paths in Markdown pages. */
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, it } from 'vitest'
@@ -6,7 +6,7 @@ import { ROOT, sourceFiles } from '../source/tree.js'
 
 const pages = sourceFiles().filter(({ path }) => path.endsWith('.md'))
 
-/** As hosts of repositories make them of headings. */
+/** Derives anchors from headings, as GitHub does. */
 function anchorsOf(path: string): readonly string[] {
   const text = readFileSync(join(ROOT, path), 'utf8').replaceAll(/^```[\s\S]*?^```/gm, '')
   return [...text.matchAll(/^#+ (.+)$/gm)].map(([, heading]) =>
@@ -24,7 +24,7 @@ function isBroken(from: string, target: string): boolean {
   return anchor !== undefined && !anchorsOf(path).includes(anchor)
 }
 
-it('no link leads nowhere', () => {
+it('every link resolves', () => {
   const links = pages.flatMap(({ path, text }) =>
     [...text.replaceAll(/^```[\s\S]*?^```/gm, '').matchAll(/\]\((?!https?:)([^)\s]+)\)/g)].map(
       ([, target]) => ({ path, target: target! }),
@@ -43,4 +43,12 @@ it('each page of docs can be reached from the README', () => {
       reached.add(normalize(join(dirname(path), target!)))
   const docs = pages.map(({ path }) => path).filter((path) => path.startsWith('docs/'))
   expect(docs.filter((path) => !reached.has(path))).toEqual([])
+})
+
+it('every source path that the manual names exists', () => {
+  const paths = pages
+    .filter(({ path }) => path.startsWith('docs/'))
+    .flatMap(({ text }) => text.match(/(?<=`)(?:src|test|native|scripts|bench)\/[\w./-]+(?=`)/g) ?? [])
+  expect(paths).not.toEqual([])
+  expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([])
 })

@@ -1,4 +1,4 @@
-/** The page of options has every option that users can give, with its type, and with the default that the code has. */
+/** Checks the names, types and defaults in the option reference against the code. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
@@ -16,7 +16,7 @@ interface Row {
 
 interface Section {
   readonly title: string
-  /** The types that its heading names. */
+  /** The types listed below its heading. */
   readonly types: readonly string[]
   readonly rows: readonly Row[]
 }
@@ -29,8 +29,8 @@ const sections: readonly Section[] = readFileSync(join(ROOT, 'docs/reference/opt
   .map((text) => {
     const heading = text.slice(0, text.indexOf('\n'))
     return {
-      title: heading.split(/[:,]/)[0]!,
-      types: [...heading.matchAll(/`([A-Z]\w+)`/g)].map(([, name]) => name!),
+      title: heading,
+      types: [...(/^Types?: .*/m.exec(text)?.[0] ?? '').matchAll(/`([A-Z]\w+)`/g)].map(([, name]) => name!),
       rows: [...text.matchAll(ROW)].map(([, name, type, value]) => ({
         name: name!,
         type: type!.replaceAll('\\|', '|'),
@@ -41,12 +41,12 @@ const sections: readonly Section[] = readFileSync(join(ROOT, 'docs/reference/opt
 
 const types = publicTypes()
 
-/** What a transport of one's own is given; nobody gives it to skein. */
+/** skein passes these to a custom transport. Users never supply them. */
 const NOT_GIVEN = ['TransportOptions']
 
 const parts = (type: string) => type.split(' | ').sort()
 
-/** What a test cluster inherits from `joinCluster` has its row there. */
+/** Omits the options that a test cluster inherits from `joinCluster`. */
 function ownOptionsOf(name: string): readonly Property[] {
   const inherited = name.startsWith('Test') ? propertiesOf(types.get('JoinOptions')!) : []
   return propertiesOf(types.get(name)!).filter(
@@ -75,7 +75,7 @@ describe.each(sections)('$title', ({ types: names, rows }) => {
     expect(written).toEqual(rows.map(({ name }) => [name, parts(declared.get(name)!.type)]))
   })
 
-  it('calls none required that can be left out', () => {
+  it('marks no optional option as required', () => {
     const required = rows.filter((row) => row.default === 'required')
     expect(required.filter(({ name }) => declared.get(name)!.isOptional)).toEqual([])
   })
@@ -83,7 +83,7 @@ describe.each(sections)('$title', ({ types: names, rows }) => {
 
 const BYTES: Readonly<Record<string, number>> = { KiB: 1024, MiB: 1024 ** 2 }
 
-/** `1000` and `'auto'` as in code, `64 KiB` as people say it; undefined for what is told in words. */
+/** Parses a default such as `1000`, `'auto'` or 64 KiB. Returns undefined for prose. */
 function literal(text: string): unknown {
   const size = /^(\d+) ([KM]iB)$/.exec(text)
   if (size !== null) return Number(size[1]) * BYTES[size[2]!]!
@@ -108,12 +108,12 @@ it('has the defaults of joinCluster and of its groups', () => {
   const isTarget = ([path]: readonly [string, unknown]) => path.startsWith('detection.')
   const described = [
     ...Object.entries(describeOptions(given)),
-    // Only where some are wanted; heartbeats then follow from them.
+    // Targets have defaults only if `detection` is set, which also changes the heartbeat defaults.
     ...Object.entries(describeOptions({ ...given, detection: {} })).filter(isTarget),
   ]
   const groups = new Map<string, Record<string, unknown>>()
   for (const [path, { value, origin }] of described) {
-    // What follows from other options is told in words, as are strategies, certificates and signals.
+    // Derived values, strategies, certificates and signals are described in prose.
     if (origin !== 'default' || /^(downing\b|tls$|signal$)/.test(path)) continue
     const [key, group = 'joinCluster'] = path.split('.').reverse()
     groups.set(group, { ...groups.get(group), [key!]: value })
@@ -122,7 +122,7 @@ it('has the defaults of joinCluster and of its groups', () => {
   for (const [group, defaults] of groups) expectDefaults(group, defaults)
 })
 
-it('takes undefined as left out, for each option of joinCluster', () => {
+it('treats undefined as omitted, for each option of joinCluster', () => {
   const names = propertiesOf(types.get('JoinOptions')!).map(({ name }) => name)
   expect(names).toContain('snapshots')
   const given = { name: 'orders', listen: '127.0.0.1:7355' }

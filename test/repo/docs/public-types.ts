@@ -1,4 +1,4 @@
-/** The types that users meet, as the compiler sees them: what the reference pages are held against. */
+/** Reads the package's exported types through the compiler, for comparison with the reference pages. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ts from 'typescript'

@@ -1,4 +1,4 @@
-/** Does as a reader of the pages would: runs a file in a folder of their own, against the built package, under its own name. */
+/** Runs snippets as a reader would: in a separate project that imports the built package. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import {
@@ -16,22 +16,23 @@ import { expect } from 'vitest'
 import { ROOT } from '../source/tree.js'
 import { missingLine, type Snippet, scriptOf, snippetsOf } from './snippets.js'
 
-const GUIDES = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
+const MANUAL = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.md'))
   .sort()
-/** All that have something to run. */
-export const PAGES = ['README.md', ...GUIDES.map((path) => `docs/${path}`)]
-  .map((page) => ({ page, snippets: snippetsOf(readFileSync(join(ROOT, page), 'utf8')) }))
-  .filter(({ snippets }) => snippets.length > 0)
-/** Of the process; a snippet that never ends fails here. */
+export const PAGE_PATHS = ['README.md', ...MANUAL.map((path) => `docs/${path}`)]
+/** The pages that have runnable snippets. */
+export const PAGES = PAGE_PATHS.map((page) => ({
+  page,
+  snippets: snippetsOf(readFileSync(join(ROOT, page), 'utf8')),
+})).filter(({ snippets }) => snippets.length > 0)
+/** A snippet is killed after this time. */
 export const RUN_TIMEOUT_MS = 60_000
-/** Another run of these tests takes its turn first. */
+/** How long to wait for a concurrent test run to release the snippets' ports. */
 export const TURN_TIMEOUT_MS = 600_000
 
 /** A new folder with the package installed and these snippets in it. The caller removes it. */
 export function folderWith(snippets: readonly Snippet[]): string {
-  if (!existsSync(join(ROOT, 'dist/index.js')))
-    throw new Error('dist is missing: run "node scripts/build.mjs" first')
+  if (!existsSync(join(ROOT, 'dist/index.js'))) throw new Error('dist is missing: run "npm run build" first')
   const folder = mkdtempSync(join(tmpdir(), 'skein-readme-'))
   mkdirSync(join(folder, 'node_modules'))
   symlinkSync(ROOT, join(folder, 'node_modules/skein'), 'dir')

@@ -1,4 +1,4 @@
-/** Every runnable block of the README and the guides is executed as a reader would: against the built package, under its own name. */
+/** Runs every named snippet of the README and the manual, and checks its output. */
 import { rmSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { expectToRun, folderWith, PAGES, RUN_TIMEOUT_MS, TURN_TIMEOUT_MS } from './reader.js'

@@ -33,13 +33,13 @@ describe('snippets', () => {
     expect(snippets[0]?.code).toBe("// file: one.mjs\nconsole.log('one')")
   })
 
-  it('lose their types and keep their names', () => {
+  it('are transpiled under the same base name', () => {
     const [one, two] = snippetsOf(PAGE)
     expect(scriptOf(one!).file).toBe('one.mjs')
     expect(scriptOf(two!)).toMatchObject({ file: 'two.mjs', code: expect.stringContaining('const two = 2') })
   })
 
-  it('are refused when they could not be run as they stand', () => {
+  it('are rejected if they cannot be run', () => {
     const block = (info: string, name: string) => `\`\`\`${info}\n// file: ${name}\n\`\`\`\n`
     expect(() => snippetsOf(block('sh', 'a.mjs'))).toThrow('cannot be run')
     expect(() => snippetsOf(block('js', '../a.mjs'))).toThrow('cannot be run')
@@ -47,7 +47,7 @@ describe('snippets', () => {
     expect(() => snippetsOf('```text output=a.mjs\nx\n```\n')).toThrow('no block does')
   })
 
-  it('output is compared in order, with room for what varies', () => {
+  it('output is compared in order, with wildcards', () => {
     expect(missingLine(['a', 'c …'], ['a', 'b', 'c 12 ms'])).toBeUndefined()
     expect(missingLine(['c …', 'a'], ['a', 'b', 'c 12 ms'])).toBe('a')
     expect(missingLine(['a.b'], ['axb'])).toBe('a.b')

@@ -1,6 +1,6 @@
 /**
- * Runnable snippets of a Markdown page: fenced js or ts blocks that begin with `// file: name`. A text block fenced as
- * `text output=name` holds what that file prints: its lines must appear in this order, `…` matching anything.
+ * Extracts runnable snippets from Markdown: js or ts blocks that begin with `// file: name`. A block fenced
+ * as `text output=name` lists lines that the file must print in order, with `…` as a wildcard.
  */
 import ts from 'typescript'
 
@@ -52,7 +52,7 @@ export function snippetsOf(markdown: string): Snippet[] {
   return snippets
 }
 
-function fencesOf(markdown: string): Fence[] {
+export function fencesOf(markdown: string): Fence[] {
   const fences: Fence[] = []
   let open: { info: string; body: string[]; line: number } | undefined
   for (const [index, text] of markdown.split('\n').entries()) {
@@ -67,7 +67,7 @@ function fencesOf(markdown: string): Fence[] {
   return fences
 }
 
-/** What is run: TypeScript without its types. */
+/** Converts a snippet to a runnable ES module. */
 export function scriptOf({ file, language, code }: Snippet): {
   readonly file: string
   readonly code: string

@@ -1,10 +1,10 @@
-/** Documents have ports in them, as their readers do: two runs of the tests on one machine use them one after the other. */
+/** A machine-wide lock for test runs, because snippets listen on fixed ports. */
 import { connect, createServer, type Socket } from 'node:net'
 
-/** Whoever listens here has its turn, which ends with its process at the latest. */
+/** Listening on this port holds the lock, so a crashed holder releases it. */
 const PORT = 7299
 
-/** Resolves when it is this run's turn, with what ends that. */
+/** Acquires the lock, and returns a function that releases it. */
 export async function turn(): Promise<() => void> {
   for (;;) {
     const waiting = new Set<Socket>()
@@ -19,7 +19,7 @@ export async function turn(): Promise<() => void> {
       }
     await new Promise((resolve) => {
       const socket = connect(PORT, '127.0.0.1').once('close', resolve)
-      // Refused: it has ended meanwhile.
+      // A refusal means that the lock was just released.
       socket.on('error', () => {})
     })
   }

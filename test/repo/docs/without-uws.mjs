@@ -1,5 +1,5 @@
-// The copy of uWebSockets.js that these tests have has no binary for Node.js 22 and later, and says so when it is loaded. Nobody would
-// have it installed there: with this module it is not.
+// Hides uWebSockets.js from snippets. The installed copy has no binary for Node.js 22 and later, and would
+// print a warning there.
 import module from 'node:module'
 
 module.registerHooks({
