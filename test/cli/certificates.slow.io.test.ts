@@ -88,7 +88,7 @@ describe('files that change', () => {
 
   it.each<[string, () => TlsOptions]>([
     ['tls.key is the key of another certificate', () => ({ ...second, key: first.key })],
-    ['tls.crt is PEM that is cut short', () => ({ ...second, cert: second.cert.slice(0, 200) })],
+    ['tls.crt is PEM that is truncated', () => ({ ...second, cert: second.cert.slice(0, 200) })],
     ['ca.crt is empty', () => ({ ...second, ca: '' })],
     ['has expired at', () => ours.issue({ hosts: [HOST], days: -1 })],
     [`does not name ${HOST}`, () => ours.issue({ hosts: ['elsewhere.example'] })],
