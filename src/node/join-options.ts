@@ -39,7 +39,8 @@ export interface JoinOptions extends MemberOptions {
   readonly acceptOlderSnapshots?: boolean | undefined
   /**
    * A store from `skein/arbiters` that backs the leases of units, locks and elections instead of a quorum of
-   * members. Use it if nodes have no `dataDir`. It must be the same on all nodes. Default: none.
+   * members. Use it if nodes have no `dataDir`. It must be the same on all nodes. Persisted units then need
+   * `snapshots`. Default: none.
    */
   readonly arbiter?: Arbiter | undefined
   /**

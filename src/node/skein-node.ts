@@ -184,8 +184,9 @@ export class SkeinNode extends MemberNode implements Cluster {
     })
     this.#authority = authority
     this.#tools = new Tools(runtime, directory, () => authority.waitText)
+    // Safety: an arbiter grants leases without a quorum of members, so their disks could all be stale.
     this.#ownSnapshots =
-      storage && snapshots === undefined
+      storage && snapshots === undefined && arbiter === undefined
         ? copiedSnapshots(runtime, this.directory, {
             disk: shelfIn(storage.dataDir, (fault) => this.tellOf(fault)),
             storage,

@@ -183,7 +183,7 @@ export class LiveWork {
       throw new InvalidOptionError(
         'snapshot',
         group,
-        'somewhere to keep it: give joinCluster a dataDir, or snapshots',
+        'somewhere to keep it: give joinCluster a dataDir, or snapshots. With an arbiter, snapshots is required',
       )
     this.#groups.set(group, { offer, program, gone: [] })
     this.#wake()

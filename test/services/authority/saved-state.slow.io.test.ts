@@ -1,20 +1,30 @@
 /** Real nodes with real disks: no order of stops and starts loses an acknowledged write. */
+
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { type Cluster, type DowningStrategy, joinCluster, keepMajority, manual } from '../../../src/index.js'
+import {
+  type Arbiter,
+  type Cluster,
+  type DowningStrategy,
+  joinCluster,
+  keepMajority,
+  manual,
+} from '../../../src/index.js'
+import { memoryArbiter } from '../../../src/subpaths/testing.js'
 
 const text = (bytes: Uint8Array | undefined) => Buffer.from(bytes ?? []).toString()
 const eventually = (check: () => unknown) => vi.waitUntil(check, { timeout: 50_000 })
 
-async function journal(downing: DowningStrategy) {
+async function journal(downing: DowningStrategy, arbiter?: Arbiter) {
   const folder = await mkdtemp(join(tmpdir(), 'skein-authority-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   return async (nodeId: string, seed?: Cluster) => {
     const options = { name: 'journal', nodeId, listen: '127.0.0.1:0', dataDir: join(folder, nodeId), downing }
     const node = await joinCluster({
       ...options,
+      arbiter,
       seeds: seed && [seed.self.address],
       seedNodeTimeoutMs: 1000,
     })
@@ -67,4 +77,9 @@ test.each(STRATEGIES)('under $name, found() continues from the older state', asy
   const { stale } = await staleStart(downing)
   expect(stale.node.found()).toBe(true)
   expect(await stale.append('3')).toBe('13')
+})
+
+test('with an arbiter, persisted units are refused unless there is an external store', async () => {
+  const start = await journal(keepMajority(), memoryArbiter())
+  await expect(start('a')).rejects.toThrow('With an arbiter')
 })
