@@ -95,10 +95,8 @@ export function eventText(event: ShellEvent): EventText {
       return warn(
         `using the net transport instead of the native one; it cannot tell a blocked event loop from a crash: ${event.reason}`,
       )
-    case 'gated': {
-      const text = `cannot connect to ${formatAddress(event.address)} (${event.reason}, attempt ${event.attempts}); retrying in ${Math.round(event.retryInMs)} ms`
-      return { level: event.attempts === 1 ? 'info' : 'debug', text }
-    }
+    case 'gated':
+      return redialText(event)
     case 'refused':
       return warn(refusedText(event))
     case 'connectionRejected':
@@ -147,6 +145,11 @@ export function eventText(event: ShellEvent): EventText {
     default:
       return machineEventText(event)
   }
+}
+
+function redialText({ address, reason, attempts, retryInMs }: EventOf<'gated'>): EventText {
+  const text = `cannot connect to ${formatAddress(address)} (${reason}, attempt ${attempts}); retrying in ${Math.round(retryInMs)} ms`
+  return { level: attempts === 1 ? 'info' : 'debug', text }
 }
 
 function rejoiningText(event: EventOf<'rejoining'>): EventText {

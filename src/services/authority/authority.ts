@@ -207,7 +207,10 @@ export class Authority {
   force(): boolean {
     if (this.staleStart !== undefined) return this.staleStart.force()
     const reason = this.#wait?.reason
-    if (reason === undefined || reason === 'arbiter' || reason === 'members') return false
+    if (this.#machine === undefined || this.protection === 'margins' || this.#options.arbiter !== undefined)
+      return false
+    // Just after a founding there is neither a lease nor a reported wait. A commit cancels the override.
+    if (reason === 'members' || (reason === undefined && this.hasLease)) return false
     if (this.#options.runtime.cluster.state.unreachable.length > 0) return false
     this.allowOverride()
     return true

@@ -121,7 +121,7 @@ test('a unit whose state cannot be restored is not said to be without an owner',
   })
   expect((await failed).unit).toBe('orders')
   await expect(a.unit('orders').request(Buffer.from('x'), { timeoutMs: 100 })).rejects.toThrow(
-    /its owner b does not take its messages now: .*(unitFailed|bad bytes)/,
+    /it fails on b: .*bad bytes/,
   )
 })
 
