@@ -25,6 +25,7 @@ export function desk(changed: Partial<ManagementLimits> = {}, extras: Management
     self: aMember(1),
     state: aState([aMember(1), aMember(2)]),
     closed: new Promise(() => {}),
+    health: () => ({}),
     explain: vi.fn(() => ({})),
     peers: vi.fn(() => []),
     operator: { whatIf: vi.fn(() => []) },
