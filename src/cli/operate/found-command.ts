@@ -1,9 +1,11 @@
 /** `skein found`: forces a waiting node to form a cluster, or a member to continue without its quorum. */
+
 import type { Command } from 'commander'
 import { overrideObstacle } from '../../operate/control-socket/override.js'
 import type { AgentClient } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
+import { wrap } from './explain-lines.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 import { NOT_JOINED, OperatorError } from './operator-error.js'
 
@@ -45,7 +47,9 @@ export async function endWait(
   { yes }: FoundFlags,
 ): Promise<{ result: string; overrides: boolean }> {
   const { why, remedy } = await waitOf(client)
-  process.stderr.write(`${why}\n${remedy.risk}\n`)
+  const width = process.stderr.columns || Number.POSITIVE_INFINITY
+  for (const text of [why, `Warning: ${remedy.risk}`])
+    process.stderr.write(`${wrap(text, width).join('\n')}\n`)
   if (yes !== true) {
     if (!canAsk()) throw new OperatorError(`nothing changed: repeat it with --yes to ${remedy.action}`)
     await confirm(`Really ${remedy.action}?`)
