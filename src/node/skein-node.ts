@@ -1,4 +1,6 @@
-/** A member with all that stands on it. */
+/**
+ * The complete node: a cluster member with its services (directory, sessions, units, locks and snapshots).
+ */
 
 import type { AuthorityFacts } from '../cluster/diagnostics/authority-facts.js'
 import type { ClusterExplanation } from '../cluster/diagnostics/explanation.js'
@@ -59,39 +61,45 @@ import { type SingletonDefinition, type SingletonHandle, singleton } from '../se
 import { LiveWork } from '../services/units/unit-service.js'
 import type { CertificateOptions } from '../transport/transport.js'
 
-/** What `joinCluster` resolves with. */
+/** A running cluster member, as returned by `joinCluster`. */
 export interface Cluster extends TopicSource, Membership {
   /**
-   * New certificates for connections from now on; those that stand stay. With `management.tls: true` the management server shows them too;
-   * `of: 'management'` gives them to it alone. Throws `ERR_SKEIN_INVALID_OPTION`, also without `tls`, and then nothing has changed.
+   * Replaces the certificates for new connections. Existing connections stay open. With `management.tls:
+   * true` the management server uses them too; `of: 'management'` changes only that server. Throws
+   * `ERR_SKEIN_INVALID_OPTION`, and changes nothing, if they are invalid or TLS is off.
    */
   setTls(tls: CertificateOptions, of?: 'node' | 'management'): void
-  /** What the cluster knows beside its members. */
+  /** An eventually consistent key-value store that is replicated to all members. */
   readonly directory: Directory
-  /** Every nodeId that is a member, or was one and is remembered: with a `dataDir` or a `nodeSecret`. */
+  /** Lists the current members, and former members that had a `dataDir` or a `nodeSecret`. */
   knownNodes(): readonly KnownNode[]
   /**
-   * Opens a reliable session to a nodeId, whoever has it: messages arrive once, in order, across disconnects and restarts. They go to the
-   * handlers that plain messages go to. Rejects with `ERR_SKEIN_INVALID_OPTION`, `_STORAGE`, `_CLOSED`.
+   * Opens a reliable session to a nodeId. Messages arrive once and in order, across disconnects and restarts,
+   * at the same handlers as plain messages. Rejects with `ERR_SKEIN_INVALID_OPTION`, `_STORAGE` or `_CLOSED`.
    */
   session(to: SessionTarget, options?: SessionOptions): Promise<Session>
   /**
-   * Says where sessions go on that this incarnation has not seen before: after the message that `after` returns or resolves with, 0 for none. For
-   * receivers that keep what they have done together with how far they have come. Call it before `handle`.
+   * Sets where incoming sessions resume if this incarnation has not seen them before. `after` returns the
+   * number of the last processed message, or 0. Use it if the receiver stores that number together with its
+   * results. Call it before `handle`.
    */
   resumeSessions(after: ResumeAfter): void
-  /** Who offers which service. */
+  /** Registers services and finds the members that provide them. */
   readonly registry: ServiceRegistry
-  /** Sends and asks whoever runs the unit of this name, as soon as somebody does. Throws `ERR_SKEIN_INVALID_OPTION`. */
+  /**
+   * Returns a proxy that sends messages to the named unit, wherever it runs. Messages are buffered while the
+   * unit has no owner. Throws `ERR_SKEIN_INVALID_OPTION`.
+   */
   unit(name: string): Unit
   /**
-   * Runs a named unit here: from its last snapshot, wherever that was made, or from the beginning. It stays this node's while that cannot be reached, and is
-   * given back when the same nodeId returns. Throws `ERR_SKEIN_INVALID_OPTION`, `_CLOSED`.
+   * Runs a named, persisted unit on this node, from its last snapshot if there is one. The unit does not move
+   * while this node is merely unreachable. By default a standby hands it back when this node returns. Throws
+   * `ERR_SKEIN_INVALID_OPTION` or `_CLOSED`.
    */
   host<State>(name: string, options: HostOptions<State>): HostedUnit
-  /** Runs one of it in the whole cluster: on the oldest member that offers this name. Throws like `host`. */
+  /** Runs one instance in the cluster, on the oldest member that declares this name. Throws like `host`. */
   singleton(name: string, definition: SingletonDefinition): SingletonHandle
-  /** Runs entities on all nodes that offer this name, each once. Throws like `host`. */
+  /** Distributes entities over the nodes that declare this name, one instance of each. Throws like `host`. */
   sharded(name: string, options: ShardedOptions): Sharded
   /**
    * Addresses the entities of `sharded(name)` without hosting any. Resolves once their number of shards is
@@ -99,8 +107,10 @@ export interface Cluster extends TopicSource, Membership {
    */
   shardedProxy(name: string, options?: ShardedProxyOptions): Promise<ShardedProxy>
   /**
-   * Resolves once this node alone holds the lock of this name; those who wait get it in turn. It has no expiry: it is held until it is released, or this
-   * node is gone. Rejects with `ERR_SKEIN_TIMEOUT`, `_ABORTED`, `_BUSY`, `_FENCED`, `_CLOSED`, `_INVALID_OPTION`.
+   * Acquires a cluster-wide exclusive lock. Waiting callers get it in order of arrival. The node renews its
+   * lease automatically, so the lock is held until you release it. If the lease expires or the node leaves,
+   * `lock.signal` aborts. Rejects with `ERR_SKEIN_TIMEOUT`, `_ABORTED`, `_BUSY`, `_FENCED`, `_CLOSED` or
+   * `_INVALID_OPTION`.
    *
    * ```ts
    * await using lock = await cluster.lock('order:42')
@@ -108,28 +118,31 @@ export interface Cluster extends TopicSource, Membership {
    * ```
    */
   lock(name: string, options?: LockOptions): Promise<Lock>
-  /** The same, but resolves with undefined where somebody holds it. */
+  /** Like `lock`, but resolves with undefined if the lock is already held. */
   tryLock(name: string, options?: LockOptions): Promise<Lock | undefined>
-  /** Stands for leader under this name: of all that do, one leads, and goes on leading until it steps down or is gone. Throws like `host`. */
+  /**
+   * Makes this node a candidate in the named election. One candidate leads until it steps down, loses its
+   * lease or leaves the cluster. Throws like `host`.
+   */
   election(name: string): Election
-  /** What is kept of units, for inspection; undefined without `dataDir` and `snapshots`. */
+  /** The snapshot store, for inspection. Undefined if none is configured. */
   readonly snapshots: SnapshotStore | undefined
 }
 
-/** Where a node keeps things. */
+/** The storage and other resources that outlive the node's incarnations. */
 export interface Keeping {
-  /** Of its `dataDir`. Open until the node has closed. */
+  /** The store in `dataDir`. It stays open until the node has closed. */
   readonly storage?: Storage | undefined
-  /** Of units; else on the disk of the `dataDir`, and on those of other members. */
+  /** An external snapshot store. By default, snapshots go to the `dataDir` of this and other members. */
   readonly snapshots?: SnapshotStore | undefined
-  /** Units go on from older snapshots where those are away that have the last one. */
+  /** Lets a unit start from an older snapshot if all holders of its latest one are missing. */
   readonly acceptOlderSnapshots?: boolean
   readonly arbiter?: Arbiter | undefined
-  /** Of the last cluster; else only what this process has seen is remembered. */
+  /** Persists the last known members. Without it they are remembered in memory only. */
   readonly lastMembers?: LastMembersKeeper | undefined
-  /** Of the machine; a simulated node has none. */
+  /** Resource gauges of the host. A simulated node has none. */
   readonly gauges?: Gauges | undefined
-  /** The management server, as far as certificates concern it. */
+  /** The management server, for replacing its certificates. */
   readonly server?:
     | { followTls(tls: CertificateOptions): void; setTls(tls: CertificateOptions): void }
     | undefined
@@ -145,7 +158,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   readonly #ownership: OwnershipService
   readonly #work: LiveWork
   readonly #storage: Storage | undefined
-  /** Closed with this node. */
+  /** The replicated store on the members' disks. It closes with this node. */
   readonly #ownSnapshots: LeavingStore | undefined
   readonly #watch: StoreWatch | undefined
   readonly #shortages: ShortageWatch | undefined
@@ -198,7 +211,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     if (this.#ownSnapshots === undefined) witnessSnapshots(runtime, directory, authority)
     this.snapshots = snapshots ?? this.#ownSnapshots
     const own = this.#ownSnapshots
-    // The own disk tells of its faults itself.
+    // The local disk store reports its own faults.
     const onFault = own === undefined ? (fault: StorageFault) => this.tellOf(fault) : () => {}
     this.#watch = this.snapshots && new StoreWatch(this.snapshots, onFault)
     if (this.#watch !== undefined) this.on('unitStopped', ({ unit }) => this.#watch?.forget(unit))
@@ -221,7 +234,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#allClosed = this.#closeAll()
   }
 
-  /** What stands on the node has ended too. */
+  /** Resolves when the member and all its services have closed. */
   override get closed(): Promise<Closed> {
     return this.#allClosed
   }
@@ -336,7 +349,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     return this.#registry.rules(self)
   }
 
-  /** Another node may have its units as soon as this one is missed. */
+  /** Safety: once this node has ended, another node may take over its units. */
   protected override stopWork(): void {
     void this.#work.stop()
     this.#authority.stop()

@@ -1,4 +1,4 @@
-/** An election is a unit without work of its own that stays with whoever has it: its owner leads. */
+/** Leader election. An election is a unit that does nothing and stays with its owner, which is the leader. */
 import type { Member } from '../../core/model/model.js'
 import { text } from '../../options/checks.js'
 import { lastFence } from '../units/allocation/fencing-token.js'
@@ -10,7 +10,7 @@ import { LOCK_LIMITS } from './limits.js'
 import type { LockRuntime } from './live-table.js'
 import type { Election, Tenure } from './lock.js'
 
-/** The record of a unit stays when it stops. This one has the fence of the last leader that has stepped down. */
+/** Records the fencing token of the last leader that stepped down, because a unit's record outlives it. */
 const ENDED_PREFIX = 'election-ended/'
 
 const electionName = text(LOCK_LIMITS.electionBytesMax)
@@ -22,7 +22,7 @@ export class LiveElection implements Election {
   readonly #work: LiveWork
   #tenure: Tenure | undefined
   #loop: AsyncGenerator<Tenure, void> | undefined
-  /** Resolves when the turn of the loop has ended. */
+  /** Resolves when the current iteration of the user's loop has ended. */
   #turn: Promise<void> | undefined
   #endTurn: (() => void) | undefined
   #wake: (() => void) | undefined

@@ -1,4 +1,4 @@
-/** A lock in the hands of its holder. Its signal is made when it is asked for: most are released without. */
+/** A granted lock. Its abort signal is created lazily, because most holders never read it. */
 import { SkeinError } from '../../errors.js'
 import { sharedController } from '../../options/signals.js'
 import type { Tenancy } from '../units/exclusive-task.js'
@@ -26,7 +26,7 @@ export class HeldLock implements Lock {
     return this.#controller.signal
   }
 
-  /** Bound, as that of a unit is. */
+  /** Bound, so that it can be destructured like `UnitContext.ready`. */
   readonly ready = (): Promise<void> => this.#tenancy.ready(this.signal)
 
   readonly release = (): Promise<void> => {

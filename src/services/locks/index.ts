@@ -1,5 +1,5 @@
 /**
- * `skein/locks`: what stands on `cluster.lock` and `cluster.election`.
+ * `skein/locks`: types and integrations for `cluster.lock` and `cluster.election`.
  * @module skein/locks
  */
 import '../../platform/node-version.js'

@@ -1,17 +1,20 @@
-/** Every bound of locks and elections. Times in milliseconds. */
+/** Limits of locks and elections. Times are in milliseconds. */
 export const LOCK_LIMITS = {
-  /** In UTF-8. That of an election is part of the name of a unit. */
+  /** Name lengths in UTF-8. An election's name must fit into a unit name. */
   nameBytesMax: 512,
   electionBytesMax: 100,
   /** Locks that one node holds or waits for. */
   claimsMax: 65_536,
-  /** Default of how long a lock is waited for: as long as a message waits for a unit. */
+  /** The default timeout for acquiring a lock. It equals that of messages to units. */
   timeoutMs: 60_000,
-  /** How long a member and the table wait for each other's word, and after how long they try again. */
+  /** The timeout and retry delay of requests between a member and the lock table. */
   wordMs: 5000,
   retryMs: 100,
-  /** Fences that a table announces ahead. It announces more when half are given, and its successor leaves out as many again. */
+  /**
+   * The table reserves this many fencing tokens at a time, and more when half are used. Its successor skips
+   * the same number again.
+   */
   fencesAhead: 2 ** 20,
-  /** Fences of one millisecond of the date, above which each table begins. */
+  /** Each table starts its fencing tokens above the wall clock multiplied by this. */
   fencesPerMs: 1024,
 } as const

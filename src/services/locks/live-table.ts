@@ -1,6 +1,7 @@
 /**
- * The table of locks, for as long as its unit runs on this node. It keeps nothing on disk: a new one asks every member what it holds, and gives
- * nothing away before all have said it or are known to have ended. Who has ended it learns from the keeper of units, so a lock moves when a unit would.
+ * Serves the lock table while its unit runs on this node. The table is not persisted: a new one asks every
+ * member which locks it holds. Safety: it grants nothing until every possible holder has reported. The unit
+ * coordinator says which nodes those are, so locks fail over at the same time as units.
  */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
@@ -23,15 +24,15 @@ export interface LockRuntime {
 
 export class LiveTable {
   readonly #given: LockRuntime
-  /** That of its unit. */
+  /** The fencing token of the table's unit. */
   readonly #fence: number
   readonly #table: LockTable
   readonly #control = new AbortController()
   /** Members that use no locks. */
   readonly #strangers = new Set<Uid>()
-  /** To whom a notice is under way. */
+  /** Members with a notice in flight. */
   readonly #telling = new Set<Uid>()
-  /** Claimants that are no members any more. */
+  /** Claimants that were downed or removed. */
   readonly #gone = new Set<Uid>()
   #members: { readonly of: ClusterState; readonly byUid: ReadonlyMap<Uid, Member> } | undefined
   /** No token above it is given out. Where leases apply, a quorum has stored it. */
@@ -74,7 +75,8 @@ export class LiveTable {
 
   #hear(uid: Uid, bytes: Uint8Array): string {
     const member = this.#memberOf(uid)
-    // As with units: of one that is not up yet the other side of a cut may know nothing, and would not wait for it.
+    // Safety: only members that are up may claim locks. The other side of a partition may not know a joining
+    // member, and would not wait for it.
     if (member === undefined || member.status === 'down') throw new NotTaken()
     const report = readReport(bytes)
     if (report.table !== this.#fence) return this.#notice([])
@@ -138,7 +140,7 @@ export class LiveTable {
     void this.#watch()
   }
 
-  /** Runs while it waits for anybody: to report, to have ended, or to say that this node is a member still. */
+  /** Polls while a report is missing, a removed claimant may still run, or this node's permit is invalid. */
   async #watch(): Promise<void> {
     if (this.#isWatching) return
     this.#isWatching = true
@@ -174,7 +176,7 @@ export class LiveTable {
     for (const uid of this.#table.owed) void this.#tell(uid)
   }
 
-  /** Until nothing is owed to it any more; once at least. */
+  /** Sends at least one notice to the member, and continues until all its verdicts are delivered. */
   async #tell(uid: Uid): Promise<void> {
     if (this.#telling.has(uid) || this.#memberOf(uid) === undefined) return
     this.#telling.add(uid)

@@ -1,39 +1,49 @@
-/** Locks and elections, as users hold them. */
+/** Public types of locks and elections. */
 import type { Member } from '../../core/model/model.js'
 
 export interface LockOptions {
-  /** How long to wait for it. Default 60_000. */
+  /** How long to wait for the lock, in milliseconds. Default: 60,000. */
   readonly timeoutMs?: number | undefined
-  /** Gives up waiting, with `ERR_SKEIN_ABORTED`. It does not release a lock that is held. */
+  /** Cancels the wait with `ERR_SKEIN_ABORTED`. It does not release a lock that is already held. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** The time for which this node holds a lock, or leads. */
+/** The period during which this node holds a lock or leads an election. */
 export interface Tenure {
   readonly name: string
-  /** Higher than that of every earlier holder. Hand it to whatever you write to, and let that refuse a lower one. */
+  /**
+   * The fencing token, which is higher than that of every earlier holder. Pass it with each external write,
+   * and have the receiver reject lower tokens.
+   */
   readonly fence: number
-  /** Aborted when the work is to stop: this node leaves or ends, or others may have taken it for dead. */
+  /** Aborts when the work must stop: this node has lost its lease, is leaving, or has closed. */
   readonly signal: AbortSignal
-  /** Resolves at once, or, after this process stood still for long, when it is sure again that it is a member. Rejects once `signal` is aborted. */
+  /**
+   * Resolves when it is safe to continue. That is immediate, except after a process pause, when the node must
+   * first confirm its ownership. Rejects once `signal` has aborted.
+   */
   ready(): Promise<void>
 }
 
 export interface Lock extends Tenure, AsyncDisposable {
-  /** Gives it to whoever has waited longest. Resolves when the table of locks has been told, or could not be: then it is told later. Idempotent; never rejects. */
+  /**
+   * Passes the lock to the longest-waiting caller. Resolves after the first attempt to notify the lock table;
+   * a failed attempt is retried in the background. It is idempotent and never rejects.
+   */
   release(): Promise<void>
 }
 
 /**
- * This node stands for leader until `close`. A loop over it has a turn each time this node is elected: work until `signal` is aborted, and the next
- * leader begins when the turn has ended. Leaving the loop closes the election.
+ * This node's candidacy, which lasts until `close`. A `for await` loop runs once each time the node is
+ * elected, and should work until `signal` aborts. In a graceful handoff, the next leader starts after that
+ * iteration has ended. Leaving the loop closes the election.
  */
 export interface Election extends AsyncIterable<Tenure>, AsyncDisposable {
   readonly name: string
-  /** This node leads now. */
+  /** True while this node is the leader. */
   readonly isLeader: boolean
-  /** Who leads, as far as this node has heard; undefined while nobody does. */
+  /** The leader as last known to this node, or undefined if there is none. */
   readonly leader: Member | undefined
-  /** Steps down, and stands no more. A turn of the loop is not waited for. */
+  /** Steps down and ends the candidacy. It does not wait for the current iteration of the loop. */
   close(): Promise<void>
 }

@@ -1,6 +1,6 @@
 /**
- * The locks that this node holds or waits for. It knows them itself, and reports what has changed to the table, all of one round trip together.
- * After a failure, and to a new table, it reports all of them. It offers to be the table from its first lock on.
+ * Tracks the locks that this node holds or waits for, and reports changes to the lock table in batches. After
+ * a failure, or to a new table, it sends a full report. A node that uses locks also offers to host the table.
  */
 
 import type { Uid } from '../../core/model/address.js'
@@ -31,10 +31,10 @@ interface Claim {
   id: number
   readonly name: string
   readonly isTry: boolean
-  /** Ends the wait of its caller, once. */
+  /** Settles the caller's promise. */
   readonly settle: (outcome: Lock | Error | undefined) => void
   lock?: HeldLock
-  /** Who held it when this one came. */
+  /** The nodeId of the holder at the time of the claim. */
   holder?: string
 }
 
@@ -50,7 +50,7 @@ export class Locks {
   #ended: number[] = []
   /** Called when the next report has been answered, or has failed. */
   #reported: (() => void)[] = []
-  /** Whose word counts: the table with the highest fence so far. */
+  /** The current table: the one with the highest fencing token seen so far. */
   #table: { readonly fence: number; readonly uid: Uid } | undefined
   /** The last table that ran on this node. */
   #localTable: LiveTable | undefined
@@ -88,13 +88,13 @@ export class Locks {
     })
     given.directory.onChange(({ key }) => key === UNIT_PREFIX + TABLE_UNIT && this.#endPause?.())
     cluster.handle(HOLDER_TOPIC, (bytes, { from }) => {
-      // Not `NotTaken`, which would say that nothing is held here.
+      // Do not decline the request: the table would conclude that this node holds no locks.
       if (cluster.state.members.some(({ uid }) => uid === from.uid)) this.#hear(from.uid, readNotice(bytes))
     })
     cluster.on('closed', () => this.#close())
   }
 
-  /** Resolves with undefined where `isTry`, and another holds it. */
+  /** Acquires a lock. With `isTry`, resolves with undefined if it is already held. */
   take(name: string, options: LockOptions, isTry: boolean): Promise<Lock | undefined> {
     lockName(name, 'name')
     checkNames(options)
@@ -194,18 +194,18 @@ export class Locks {
     const lock = new HeldLock(claim.name, fence, tenancy, () => this.#end(claim))
     claim.lock = lock
     if (tenancy.isSure) return claim.settle(lock)
-    // This process stood still: the grant may be older than its removal.
+    // Safety: after a process pause the grant may be stale, so wait for a valid permit.
     lock.ready().then(
       () => this.#claims.has(claim.id) && claim.settle(lock),
       (error) => this.#refuse(claim, error),
     )
   }
 
-  /** One at a time, until the table knows all. */
+  /** Sends reports, one at a time, until the table is up to date. */
   async #report(): Promise<void> {
     if (this.#isReporting) return
     this.#isReporting = true
-    // What this turn claims and releases goes together.
+    // Batch the claims and releases that are made synchronously.
     await undefined
     while (this.#needsWhole || this.#fresh.size + this.#ended.length + this.#reported.length > 0) {
       const waiting = this.#reported.splice(0)
@@ -246,7 +246,7 @@ export class Locks {
       if (self === runtime.cluster.self.uid) this.#hear(uid, notice)
       if (notice.table >= table) return true
     } catch {
-      // Whatever stood in the way: whoever waits has a time of its own, and is told then.
+      // The report is retried. Each waiting caller has its own timeout.
     }
     this.#needsWhole = true
     return false
@@ -262,7 +262,10 @@ export class Locks {
     })
   }
 
-  /** Others may have its locks. While it is a member they are kept from others until their work has stopped; those that wait go on waiting. */
+  /**
+   * Aborts all held locks, because other nodes may take them. A node that is still a member keeps claiming
+   * them until their holders release them. Waiting claims continue to wait.
+   */
   #lose(isMember: boolean): void {
     const why = isMember
       ? 'this node was paused or partitioned for too long'

@@ -1,4 +1,7 @@
-/** Who holds which lock, and who waits for it. Without I/O: reports go in, verdicts come out. A name that nobody claims takes no memory. */
+/**
+ * The holders and wait queues of all locks. It has no I/O: it takes reports and produces verdicts. An
+ * unclaimed name uses no memory.
+ */
 import type { Uid } from '../../core/model/address.js'
 import { LOCK_LIMITS } from './limits.js'
 import type { ClaimWord, Report, Verdict } from './words.js'
@@ -6,10 +9,10 @@ import type { ClaimWord, Report, Verdict } from './words.js'
 interface Claimant {
   readonly uid: Uid
   readonly nodeId: string
-  /** Of its last report. */
+  /** The sequence number of its last report. */
   number: number
   readonly claims: Map<number, Claim>
-  /** Not handed out yet. */
+  /** Verdicts that are not sent yet, by claim id. */
   readonly verdicts: Map<number, Verdict[1]>
 }
 
@@ -18,16 +21,16 @@ interface Claim {
   readonly name: string
   readonly of: Claimant
   readonly isTry: boolean
-  /** 0 while it waits. */
+  /** The fencing token, or 0 while the claim waits. */
   fence: number
 }
 
 interface Queue {
-  /** Several only where an earlier table has lost sight of one. */
+  /** There are several only if an earlier table lost track of a holder. */
   readonly holders: Set<Claim>
-  /** The first come first. */
+  /** In order of arrival. */
   readonly waiting: Set<Claim>
-  /** Waiting ones that have not been told who holds it. */
+  /** Waiting claims that have not been sent the holder's nodeId. */
   readonly untold: Set<Claim>
 }
 
@@ -44,13 +47,13 @@ export class LockTable {
   readonly #queues = new Map<string, Queue>()
   /** Names whose queue has changed since `decide`. */
   readonly #changed = new Set<string>()
-  /** Those for whom there are verdicts. */
+  /** Members with unsent verdicts. */
   readonly owed = new Set<Uid>()
 
-  /** `lastFence`: all that it gives are higher. */
+  /** All granted fencing tokens are above `lastFence`. */
   constructor(public lastFence: number) {}
 
-  /** Those that have said all that they hold. */
+  /** Members that have sent a full report. */
   claimants(): IterableIterator<Uid> {
     return this.#claimants.keys()
   }
@@ -65,7 +68,7 @@ export class LockTable {
     return this.#claimants.has(uid)
   }
 
-  /** False: it cannot be taken, and a whole one is to follow. */
+  /** Applies a report. Returns false if it is out of sequence or too large; a full report must follow. */
   hear(uid: Uid, nodeId: string, report: Report): boolean {
     const known = this.#claimants.get(uid)
     if (report.isWhole ? report.number <= (known?.number ?? 0) : report.number - 1 !== known?.number)
@@ -83,21 +86,21 @@ export class LockTable {
     return true
   }
 
-  /** It is no member any more, and gets nothing. What it holds stays. */
+  /** Cancels the waiting claims of a downed member. It keeps the locks that it holds. */
   endWaits(uid: Uid): void {
     for (const claim of this.#claimants.get(uid)?.claims.values() ?? [])
       if (claim.fence === 0) this.#end(claim)
     this.owed.delete(uid)
   }
 
-  /** Nothing of it can run any more. */
+  /** Releases all locks of a member that can no longer be running. */
   forget(uid: Uid): void {
     for (const claim of this.#claimants.get(uid)?.claims.values() ?? []) this.#end(claim)
     this.#claimants.delete(uid)
     this.owed.delete(uid)
   }
 
-  /** Gives away what is free. Only once all that may hold something have reported. */
+  /** Grants the free locks. Safety: call it only after every possible holder has reported. */
   decide(): void {
     for (const name of this.#changed) {
       const queue = this.#queues.get(name)
@@ -106,7 +109,7 @@ export class LockTable {
     this.#changed.clear()
   }
 
-  /** Each is handed out once; `giveBack` takes those that may not have arrived. */
+  /** Removes and returns a member's unsent verdicts. Pass them to `requeue` if sending fails. */
   takeVerdicts(uid: Uid): Verdict[] {
     const verdicts = this.#claimants.get(uid)?.verdicts
     const taken = [...(verdicts ?? [])]
@@ -126,7 +129,7 @@ export class LockTable {
   #claim(of: Claimant, [id, name, fence, isTry]: ClaimWord): void {
     const queue = this.#queues.get(name) ?? { holders: new Set(), waiting: new Set(), untold: new Set() }
     const known = of.claims.get(id)
-    // The answer that had its verdict may have been lost.
+    // Repeat the grant if the member still waits: the response may have been lost.
     if (known !== undefined && known.fence > 0)
       return fence === 0 ? this.#tell(known, known.fence) : undefined
     this.#queues.set(name, queue)

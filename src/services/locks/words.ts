@@ -1,39 +1,39 @@
-/** What members and the table of locks say to each other, as JSON. */
+/** The JSON messages between members and the lock table. */
 
 import { jsonKeys } from '../../wire/json-keys.js'
 import { LOCK_TABLE_UNIT } from '../units/allocation/offer.js'
 import { LOCK_LIMITS } from './limits.js'
 
-/** The unit that is the table. */
+/** The unit that hosts the table. */
 export const TABLE_UNIT = LOCK_TABLE_UNIT
-/** Reserved: what members tell the table, and what it tells them. */
+/** Reserved topics: reports to the table, and notices to the members. */
 export const TABLE_TOPIC = 'skein:lock-table'
 export const HOLDER_TOPIC = 'skein:lock-holder'
 
-/** `fence` is 0 while it waits. */
+/** `fence` is 0 while the claim waits. */
 export type ClaimWord = readonly [id: number, name: string, fence: number, isTry: boolean]
 
-/** From a member, one at a time. */
+/** A member's claims. Each member has at most one report in flight. */
 export interface Report {
-  /** The fence of the unit whose word it follows; 0 for none. */
+  /** The fencing token of the table that the member follows, or 0. */
   readonly table: number
-  /** Rises with each report. */
+  /** The sequence number. */
   readonly number: number
-  /** `claims` are all that it has; else the new ones. */
+  /** True if `claims` is complete; false if it lists only new claims. */
   readonly isWhole: boolean
   readonly claims: readonly ClaimWord[]
   readonly ended: readonly number[]
-  /** No earlier table has given a higher fence, as far as it knows. */
+  /** The highest ceiling that the member has received from an earlier table. */
   readonly above: number
 }
 
-/** A claim is granted with this fence, or it is not, for the node of this name holds the lock. */
+/** The fencing token of a granted claim, or else the nodeId of the current holder. */
 export type Verdict = readonly [id: number, fenceOrHolder: number | string]
 
-/** From the table: by itself, and as the answer to a report. */
+/** Sent by the table, unsolicited or in response to a report. */
 export interface Notice {
   readonly table: number
-  /** It gives no higher fence before it has said so. */
+  /** The table announces a new ceiling before it grants a higher fencing token. */
   readonly ceiling: number
   readonly verdicts: readonly Verdict[]
 }
@@ -55,7 +55,7 @@ const isNumber = (value: unknown) => Number.isSafeInteger(value) && (value as nu
 const isName = (value: unknown) => typeof value === 'string' && value.length <= LOCK_LIMITS.nameBytesMax
 const parse = (bytes: Uint8Array) => KEYS.read(JSON.parse(Buffer.from(bytes).toString()))
 
-/** Throws for what no node would have sent. */
+/** Throws if the report is malformed. */
 export function readReport(bytes: Uint8Array): Report {
   const report = parse(bytes) as Report
   const isClaim = ([id, name, fence]: ClaimWord) => isNumber(id) && isName(name) && isNumber(fence)
@@ -67,7 +67,7 @@ export function readReport(bytes: Uint8Array): Report {
   throw new Error('a report to the table of locks is malformed')
 }
 
-/** Throws for what no node would have sent. */
+/** Throws if the notice is malformed. */
 export function readNotice(bytes: Uint8Array): Notice {
   const notice = parse(bytes) as Notice
   const isVerdict = ([id, said]: Verdict) => isNumber(id) && (isNumber(said) || isName(said))

@@ -1,4 +1,4 @@
-/** The one `handle` of a unit or entity, made of a handler for each `message()` type. */
+/** Combines handlers for `message()` types into the single `handle` of a unit or entity. */
 import { isBytes } from '../../messaging/bytes.js'
 import { refusedInput } from '../../messaging/codecs/invalid-message.js'
 import {
@@ -15,17 +15,18 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { readTyped } from './delivery/protocol.js'
 import type { UnitAnswer, UnitContext } from './unit.js'
 
-/** A message type with its handler, for `dispatch`. `Given`: what the handler gets after the value. */
+/** A message type with its handler, for `dispatch`. `Given` lists the handler's arguments after the value. */
 export interface MessageCase<Given extends unknown[] = []> {
-  /** What it takes. */
+  /** The accepted message type. */
   readonly type: MessageType
-  /** Gets only what `type` has found valid. */
+  /** Receives only values that `type` has validated. */
   readonly handler: (value: never, ...given: Given) => unknown
 }
 
 /**
- * For `dispatch`: `handler` gets the values of `type`, and answers with what it returns. In a hosted unit it gets `(value, state, context)`, in
- * `{ run, handle }` of a singleton `(value, context)`. Throws `ERR_SKEIN_INVALID_OPTION`.
+ * Pairs a message type with a handler, for `dispatch`. The handler's result is the response. It receives
+ * `(value, state, context)` in a hosted unit, and `(value, context)` in a `{ run, handle }` singleton. Throws
+ * `ERR_SKEIN_INVALID_OPTION`.
  */
 export function on<In, Answered, Given extends unknown[] = []>(
   type: Handleable<In, Answered>,
@@ -35,7 +36,7 @@ export function on<In, Answered, Given extends unknown[] = []>(
   return { type: typeOf(type), handler }
 }
 
-/** What a `handle` is called with, less the bytes. */
+/** The arguments of `handle` other than the bytes. */
 type Beside<Args extends unknown[]> = Args extends [infer State, Uint8Array, UnitContext]
   ? [state: State, context: UnitContext]
   : Args extends [Uint8Array, UnitContext]
@@ -43,8 +44,9 @@ type Beside<Args extends unknown[]> = Args extends [infer State, Uint8Array, Uni
     : []
 
 /**
- * Makes the `handle` of a unit, singleton or entity that is sent `message()` types. What is invalid, or of none of these types, reaches no handler: whoever
- * asked gets `ERR_SKEIN_INVALID_MESSAGE`, and the unit goes on. Throws `ERR_SKEIN_INVALID_OPTION`.
+ * Creates the `handle` of a unit, singleton or entity that receives `message()` types. An invalid or unknown
+ * message reaches no handler: the caller gets `ERR_SKEIN_INVALID_MESSAGE`, and the unit keeps running. Throws
+ * `ERR_SKEIN_INVALID_OPTION`.
  *
  * ```ts
  * handle: dispatch(
@@ -72,7 +74,7 @@ export function dispatch<Args extends unknown[] = [bytes: Uint8Array]>(
   }
 }
 
-/** Of a topic that is not known: long plain bytes may look like one. */
+/** Truncates an unknown topic in errors, because untyped bytes can look like a long topic. */
 const SHOWN_MAX = 128
 
 type AnyCase = MessageCase<unknown[]>
@@ -90,7 +92,7 @@ function tableOf(cases: readonly AnyCase[]): ReadonlyMap<string, AnyCase> {
   return byTopic
 }
 
-/** Not `NotTaken`: its sender would come again until the deadline, and hold up the messages behind it. */
+/** A final error. With `NotTaken` the sender would retry until the deadline, and block later messages. */
 function notTaken(topic: string | undefined, known: readonly string[]): Error {
   const what = topic === undefined ? 'plain bytes' : JSON.stringify(topic)
   const message = `it has no handler for ${what}, only for ${known.map((one) => JSON.stringify(one)).join(', ')}`

@@ -1,4 +1,6 @@
-/** What is no unit, and must be in one place only all the same: it stops when units would, and moves when they may. */
+/**
+ * Gives locks and elections the same ownership rules as units: when they must stop, and when they may move.
+ */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isUid, type Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
@@ -7,18 +9,18 @@ import type { WorkPermit } from '../authority/permit.js'
 import { holdersOf } from './lease-view.js'
 import { WORK_LIMITS } from './limits.js'
 
-/** Reserved for it: asks the keeper who may run anything. */
+/** The reserved topic for asking the coordinator which nodes may run exclusive work. */
 const TOPIC = 'skein:may-run'
 
 export interface TenancyPorts {
   readonly runtime: ServiceRuntime
   readonly permit: WorkPermit
   readonly authority: Authority | undefined
-  /** How long others wait with the units of a member that was removed. */
+  /** The removal margin of the downing strategy. */
   readonly marginMs: number
-  /** Members, and those that were removed and may run on: by the keeper, and undefined on any other node. */
+  /** All nodes that may run exclusive work. Undefined unless this node is the coordinator. */
   byKeeper(): readonly Uid[] | undefined
-  /** The same by what this node has seen itself; undefined while it has not been a member for long enough. */
+  /** The same from local knowledge. Undefined until this node has been up for `upForMs`. */
   byItself(upForMs: number): readonly Uid[] | undefined
 }
 
@@ -39,17 +41,17 @@ export class Tenancy {
     this.#ports = ports
   }
 
-  /** Something depends on it. */
+  /** True once this node uses locks. */
   get isBegun(): boolean {
     return this.#tenant !== undefined
   }
 
-  /** Nobody can have taken this node for dead. */
+  /** True while this node may do exclusive work. */
   get isSure(): boolean {
     return this.#ports.permit.isValid
   }
 
-  /** For each node that has heard of units: it may become the keeper. */
+  /** Answers `mayRun` requests. Any node that takes part in allocation may become the coordinator. */
   serve(): void {
     this.#ports.runtime.cluster.handle(TOPIC, (bytes, { from }) => {
       // Safety: a deposed coordinator does not know the holders that its successor has added.
@@ -101,7 +103,7 @@ export class Tenancy {
     return this.#ports.permit.ready(signal)
   }
 
-  /** All that may run anything; undefined where that is not known now. */
+  /** Asks the coordinator which nodes may run exclusive work. Resolves with undefined if that is unknown. */
   async mayRun(): Promise<ReadonlySet<Uid> | undefined> {
     const { cluster } = this.#ports.runtime
     const up = cluster.state.members.filter(({ status }) => status === 'up')
@@ -114,7 +116,7 @@ export class Tenancy {
       const uids: unknown = JSON.parse(Buffer.from(answer).toString())
       return Array.isArray(uids) && uids.every(isUid) ? new Set(uids) : undefined
     } catch (error) {
-      // A keeper of an earlier release does not know the question.
+      // A coordinator of an earlier release has no handler for this topic.
       if (permit.usesLease || !isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return undefined
       const uids = this.#ports.byItself(this.#ports.marginMs + WORK_LIMITS.laterMs)
       return uids && new Set(uids)

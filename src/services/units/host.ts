@@ -1,4 +1,4 @@
-/** `host`: a named unit with a state that outlives whoever runs it. */
+/** `host`: a named unit whose state is persisted across owners and restarts. */
 
 import { callable, flag, integer } from '../../options/checks.js'
 import { refuseUnknownKeys } from '../../options/invalid-option.js'
@@ -10,21 +10,31 @@ import type { UnitAnswer, UnitContext, UnitProgram } from './unit.js'
 import type { LiveWork } from './unit-service.js'
 
 export interface StandByOptions {
-  /** How long the unit must have been without an owner, from when the last one is removed and its removal margin is over. Default 10_000. */
+  /**
+   * How long the unit must be free before this standby takes it, in milliseconds. The wait starts when the
+   * previous owner's lease or removal margin has ended. Default: 10,000.
+   */
   readonly afterMs?: number | undefined
-  /** Whether it is given back when its own node returns. Default true. */
+  /** Whether to hand the unit back when its regular node returns. Default: true. */
   readonly handBack?: boolean | undefined
 }
 
-/** A unit that has its state from `create` the first time, and from `restore` ever after. */
+/**
+ * Defines a hosted unit. Its state comes from `restore` if there is a snapshot, and otherwise from `create`.
+ */
 export interface HostOptions<State> {
   create(context: UnitContext): State | Promise<State>
-  /** The whole state. Called between two messages, every `intervalMs` and when the unit moves on. */
+  /**
+   * Serializes the whole state. Called between messages every `intervalMs`, before a handoff, and by `save`.
+   */
   snapshot(state: State): Uint8Array | Promise<Uint8Array>
   restore(bytes: Uint8Array, context: UnitContext): State | Promise<State>
-  /** Its own work; is to return soon after `context.signal` is aborted. What it throws starts the unit again from its last snapshot. */
+  /**
+   * Background work. It should return soon after `context.signal` aborts. If it throws, the unit restarts
+   * from its last snapshot.
+   */
   readonly run?: ((state: State, context: UnitContext) => Promise<void>) | undefined
-  /** Answers what is sent to `cluster.unit(name)`, one message after another. `dispatch` makes one for `message()` types. */
+  /** Handles messages to `cluster.unit(name)`, one at a time. Use `dispatch` for `message()` types. */
   readonly handle?:
     | ((state: State, bytes: Uint8Array, context: UnitContext) => UnitAnswer | Promise<UnitAnswer>)
     | undefined
@@ -34,22 +44,23 @@ export interface HostOptions<State> {
    * By default the unit is waited for until the node's shutdown deadline.
    */
   readonly abandonAfterMs?: number | undefined
-  /** Default 10_000. */
+  /** The interval between automatic snapshots, in milliseconds. Default: 10,000. */
   readonly intervalMs?: number | undefined
-  /** This node runs the unit only while its own node is down. Never while that cannot be reached. Default false. */
+  /** Runs the unit here only while its regular node is down, not merely unreachable. Default: false. */
   readonly standBy?: boolean | StandByOptions | undefined
 }
 
 export interface HostedUnit extends AsyncDisposable {
   readonly name: string
-  /** It runs on this node now. */
+  /** True while the unit runs on this node. */
   readonly isRunning: boolean
   /**
-   * Keeps its state after the message that is being handled; from within one use `context.save()`. Resolves with the version; undefined where it does not
-   * run here, or nothing has changed. Rejects with `ERR_SKEIN_FENCED`, `_STORAGE`, and `_TIMEOUT` if that message takes over 10 s.
+   * Saves the state after the queued messages. Inside a handler, use `context.save()` instead. Resolves with
+   * the version, or with undefined if the unit does not run here or is unchanged. Rejects with
+   * `ERR_SKEIN_FENCED` or `_STORAGE`, or with `_TIMEOUT` after waiting 10 s for those messages.
    */
   readonly save: Save
-  /** Stops it here, and offers it no more: whoever else does has it next, with its state. */
+  /** Stops hosting the unit. Another node that declares it takes over with its state. */
   close(): Promise<void>
 }
 
@@ -72,14 +83,14 @@ export function host<State>(work: LiveWork, name: string, options: HostOptions<S
   for (const method of ['create', 'snapshot', 'restore'] as const) isFunction(options?.[method], method)
   for (const method of ['run', 'handle', 'stop'] as const)
     if (options[method] !== undefined) isFunction(options[method], method)
-  // An object of a class has whatever else it needs.
+  // A class instance may have additional properties.
   if (Object.getPrototypeOf(options) === Object.prototype) refuseUnknownKeys(options, KEYS, '')
   const standBy = standByOf(options.standBy ?? false)
   work.offer({ group: name, placement: 'home', shards: 0, standBy }, programOf(options))
   return handleOf(work, name)
 }
 
-/** What users hold on to. */
+/** Creates the public handle of a unit. */
 export function handleOf(work: LiveWork, name: string): HostedUnit {
   return {
     name,

@@ -1,27 +1,27 @@
-/** `save`, as users call it. */
+/** The public `save` function of units and entities. */
 import { isSkeinError } from '../../errors.js'
 import { spellingOf } from '../../options/spelling.js'
 
-/** Where a state is kept. */
+/** Describes where a saved state is stored. */
 export interface SaveReceipt {
-  /** Undefined where it was kept already, or nothing is. */
+  /** The snapshot version. Undefined if the state is unchanged or not persisted. */
   readonly version: number | undefined
   /**
-   * The nodeIds of the other members that have it on their disks. Empty: it is lost with this machine. Undefined where nothing of it is kept here, and with a
-   * store of `skein/snapshots`, which is as safe as that is.
+   * The nodeIds of the other members that have the snapshot on disk. If it is empty, losing this machine
+   * loses the state. Undefined if nothing is persisted here, or with a store from `skein/snapshots`.
    */
   readonly copies: readonly string[] | undefined
 }
 
 export interface Save {
-  /** Also tells whether there are copies elsewhere. */
+  /** Saves the state, and reports which members have copies. */
   (options: { readonly receipt: true }): Promise<SaveReceipt>
   (): Promise<number | undefined>
 }
 
 const spelling = spellingOf({ receipt: true })
 
-/** What a listener is given is no business of ours. */
+/** True for an object like `{ receipt: true }`. Only those are checked for misspelling. */
 function isOneFlag(given: unknown): boolean {
   if (given === undefined || given === null || Object.getPrototypeOf(given) !== Object.prototype) return false
   const values = Object.values(given)
@@ -32,13 +32,13 @@ export function withReceipt(
   save: () => Promise<number | undefined>,
   copies: () => SaveReceipt['copies'],
 ): Save {
-  // It may be a listener, and be given anything.
+  // `save` may be used as an event listener, so it must accept any argument.
   return ((options?: { readonly receipt?: unknown }) => {
     if (isOneFlag(options)) spelling(options)
     const saved: Promise<unknown> = save().then(
       (version) => (options?.receipt === true ? { version, copies: copies() } : version),
       (error) => {
-        // A timer that outlives its unit, and waits for nothing, must not end the process: `unitStopped` tells of it.
+        // An unawaited save from a leftover timer must not crash the process. `unitStopped` reports the stop.
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_FENCED') saved.catch(() => {})
         throw error
       },

@@ -1,4 +1,4 @@
-/** `singleton`: one of it in the whole cluster, on the oldest member that offers it. */
+/** `singleton`: one instance in the cluster, on the oldest member that declares it. */
 import { callable } from '../../options/checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf } from '../../options/reader.js'
@@ -7,24 +7,25 @@ import { WORK_LIMITS } from './limits.js'
 import type { RunningUnit, UnitAnswer, UnitContext, UnitProgram } from './unit.js'
 import type { LiveWork } from './unit-service.js'
 
-/** What a factory may return; `snapshot` is for units that are kept. */
+/** What a singleton factory may return. Use `host` for persisted state. */
 export type Singleton = Omit<RunningUnit, 'snapshot'>
 
-/** Called for each start. It may be the loop itself, like `run`; messages wait until it has returned. */
+/** Called on each start. It may be a long-running loop like `run`, but messages wait until it returns. */
 export type SingletonFactory = (context: UnitContext) => Singleton | void | Promise<Singleton | void>
 
-/** A singleton that is a loop, and may answer beside it. */
+/** A singleton with a background loop and an optional message handler. */
 export interface SingletonOptions {
   /**
-   * Its work; is to return soon after `context.signal` is aborted, for the next owner waits for that. If it returns before, the singleton stays here and is
-   * not run again. If it throws, there is a `unitFailed` event, and it is run again after a wait, with a higher fence.
+   * The singleton's work. It should return soon after `context.signal` aborts, because a handoff waits for
+   * it. If it returns earlier, the singleton stays on this node and does not run again. If it throws, the
+   * node emits `unitFailed` and restarts it after a backoff, with a higher fencing token.
    */
   run(context: UnitContext): void | Promise<void>
-  /** Answers what is sent to `cluster.unit(name)`, one message after another. `dispatch` makes one for `message()` types. */
+  /** Handles messages to `cluster.unit(name)`, one at a time. Use `dispatch` for `message()` types. */
   readonly handle?:
     | ((bytes: Uint8Array, context: UnitContext) => UnitAnswer | Promise<UnitAnswer>)
     | undefined
-  /** Called each time it ends here, after `run` and its last message. */
+  /** Called each time the singleton stops on this node, after `run` and the last message. */
   readonly stop?: (() => void | Promise<void>) | undefined
   /**
    * Stops waiting for a singleton that should stop after this time, fences the instance and emits `unitFailed`.
@@ -57,7 +58,7 @@ export function singleton(work: LiveWork, name: string, definition: SingletonDef
 function startOf(options: SingletonOptions): UnitProgram['start'] {
   if (typeof options !== 'object' || options === null)
     throw new InvalidOptionError('factory', options, 'a function, or an object with a method run')
-  // An object of a class has whatever else it needs.
+  // A class instance may have additional properties.
   if (Object.getPrototypeOf(options) === Object.prototype) refuseUnknownKeys(options, KEYS, '')
   const { handle, stop } = options
   isFunction(options.run, 'run')

@@ -1,11 +1,11 @@
-/** Units and entities as people read them: in errors, and in events. */
+/** Formats the names of units and entities for errors and events. */
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { SHARD_SIGN } from './allocation/offer.js'
 
-/** Whom a message is for. */
+/** The recipient of a message. */
 export interface Addressee {
   readonly unit: string
-  /** One of a shard. */
+  /** The entity id, if the unit is a shard. */
   readonly entity?: string | undefined
 }
 
@@ -16,12 +16,12 @@ export function textOfAddressee({ unit, entity }: Addressee): string {
   return `entity ${JSON.stringify(entity)} of ${JSON.stringify(group)}`
 }
 
-/** As events name it: `orders`, or `carts#3/cart-42`. */
+/** The name in events: `orders`, or `carts#3/cart-42`. */
 export function pathOf({ unit, entity }: Addressee): string {
   return entity === undefined ? unit : `${unit}/${entity}`
 }
 
-/** What events about its messages have as their topic. */
+/** The `topic` in events about messages to this recipient. */
 export function topicOf(addressee: Addressee): string {
   return `${UNIT_TOPIC}/${pathOf(addressee)}`
 }

@@ -1,4 +1,4 @@
-/** The units of a live node: the machine with a clock, messages to other members, and what it starts and stops. */
+/** Runs a node's units. It connects the allocation machine to membership, leases, I/O and the supervisors. */
 
 import type { ShellEventType, UnitStopReason } from '../../cluster/events/events.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
@@ -33,10 +33,10 @@ import { WORK_LIMITS } from './limits.js'
 import { recordedShardCount } from './sharding/shard-count.js'
 import type { UnitProgram } from './unit.js'
 
-/** Reserved for it. */
+/** The reserved topic of messages to units. */
 const UNIT_TOPIC = 'skein:unit'
 
-/** Each can change who is to run what. */
+/** Events that can change the allocation. */
 const MOVES = [
   'memberUp',
   'memberLeft',
@@ -55,20 +55,20 @@ const groupName = text(WORK_LIMITS.nameBytesMax)
 interface Group {
   readonly offer: Offer
   readonly program: UnitProgram
-  /** Called when it has been withdrawn and nothing of it runs any more. */
+  /** Called when the group is withdrawn and all its units have stopped. */
   readonly gone: (() => void)[]
 }
 
 export interface WorkRuntime {
   readonly runtime: ServiceRuntime
   readonly directory: RankedDirectory
-  /** Of the `dataDir`. */
+  /** Stores the promised term. Undefined without a `dataDir`. */
   readonly disk?: TermDisk | undefined
-  /** Undefined: there is nowhere to keep the state of units. */
+  /** Undefined if no snapshot storage is configured. */
   readonly snapshots: SnapshotStore | undefined
-  /** Where members keep them on their disks: whether that one has a state of the unit, or one `after` this. */
+  /** Whether the member's disk has a snapshot of the unit, newer than `after` if that is given. */
   readonly isKeptAt?: ((unit: string, member: Member, after?: Snapshot) => Promise<boolean>) | undefined
-  /** How long others wait with the units of a member that was removed. */
+  /** The removal margin of the downing strategy. */
   readonly removalMarginMs?: number | undefined
   /** Undefined: leases never apply. */
   readonly authority?: Authority | undefined
@@ -89,22 +89,22 @@ export class LiveWork {
   readonly #leases: LeaseViews | undefined
   readonly #groups = new Map<string, Group>()
   readonly #lives = new Map<string, UnitLife>()
-  /** The last one of each unit that this node has run. */
+  /** The last fencing token of each unit that has run on this node. */
   readonly #fences = new Map<string, number>()
-  /** What this node has told the directory of those that run here. */
+  /** The directory records of the units that run here. */
   readonly #records = new Map<string, JsonValue>()
-  /** Not told to the machine yet. */
+  /** Inputs that wait for the end of the current membership step. */
   readonly #news: WorkInput[] = []
-  /** Called when the keeper knows that nothing runs here any more. */
+  /** Called when the coordinator has acknowledged that no unit runs here. */
   readonly #released: (() => void)[] = []
   /** Units that have stopped without their last snapshot while this node was leaving. */
   readonly #unsaved = new Set<string>()
   #termSeen = 0
   #leasesLost = 0
-  /** All had to stop, and the time that this node has lost is still counted. */
+  /** All work was aborted, and the permit's pause accounting is not reset yet. */
   #hasLostAll = false
   #isAwake = false
-  /** This node is no member: nothing is begun here. */
+  /** True while this node is not a member. No unit starts then. */
   #isIdle = false
   #isOver = false
 
@@ -145,7 +145,7 @@ export class LiveWork {
     })
     cluster.on('closed', () => this.#end())
     if (given.runtime.shutdown !== undefined) this.#addShutdownTasks(given.runtime.shutdown)
-    // Whoever has never run anything still answers, and knows who was removed, should it become the oldest.
+    // Even a node without units answers and tracks removals, because it may become the coordinator.
     for (const type of ['memberRemoved', 'clusterFounded'] as const)
       cluster.on(type, (event) => this.#learn({ type: 'event', event }))
     cluster.handle(WORK_TOPIC, (bytes, { from }) => {
@@ -161,7 +161,7 @@ export class LiveWork {
     return this.#given.runtime.clock
   }
 
-  /** Before the node joins. Rejects with `ERR_SKEIN_STORAGE`. */
+  /** Loads the stored term before the node joins. Rejects with `ERR_SKEIN_STORAGE`. */
   async load(): Promise<void> {
     const term = await this.#terms?.load()
     if (term !== undefined) this.#submit([{ type: 'termRestored', term }])
@@ -190,7 +190,7 @@ export class LiveWork {
     this.#submit([{ type: 'offer', offer }])
   }
 
-  /** Resolves when nothing of the group runs here any more; another node may have it by then. */
+  /** Withdraws an offer, and resolves when its units have stopped on this node. */
   async withdraw(group: string): Promise<void> {
     const known = this.#groups.get(group)
     if (known === undefined || this.#isOver) return
@@ -200,7 +200,7 @@ export class LiveWork {
     await gone
   }
 
-  /** The unit, where it runs here. */
+  /** The unit's supervisor, if the unit is assigned to this node. */
   life(unit: string): UnitLife | undefined {
     return this.#lives.get(unit)
   }
@@ -211,21 +211,18 @@ export class LiveWork {
     return { offers, units: [...this.#lives.values()].map(({ status }) => status) }
   }
 
-  /** Units of a group that run here. */
+  /** Counts the units of a group that run here. */
   countOf(group: string): number {
     const lives = [...this.#lives.values()]
     return lives.filter(({ name, isRunning }) => isRunning && groupOf(name, this.#groups) === group).length
   }
 
-  /** Of what does not end the whole unit. */
+  /** Reports a failure that does not stop a whole unit. */
   tellFailure(unit: string, error: unknown): void {
     this.#given.runtime.publish({ type: 'unitFailed', unit, error })
   }
 
-  /**
-   * Everything stops here at once: this node is no member any more. Resolves when all that ran here has stopped; whatever does not in time is
-   * left to itself, and to the end of the process.
-   */
+  /** Aborts all units, because this node is no longer a member. Waits at most `turnMs` for them to stop. */
   async stop(): Promise<void> {
     this.#isIdle = true
     this.#timer.arm(undefined)
@@ -241,7 +238,7 @@ export class LiveWork {
     })
   }
 
-  /** After the node has closed, and before its storage does. */
+  /** Call it after the node has closed, and before its storage closes. */
   async close(): Promise<void> {
     await this.stop()
     await this.#terms?.close()
@@ -279,7 +276,7 @@ export class LiveWork {
     this.#settleWatch()
   }
 
-  /** Lost time is counted while anything depends on it, and anew once all has stopped for it. */
+  /** Keeps pause detection on while units or locks need it, and resets it once aborted work has stopped. */
   #settleWatch(): void {
     if (this.#lives.size > 0) return
     const isNeeded = this.tenancy.isBegun && !this.#isIdle
@@ -325,7 +322,7 @@ export class LiveWork {
     for (const resolve of this.#released.splice(0)) resolve()
   }
 
-  /** As in a process that has just started, and offers the same. */
+  /** Resets the allocation state after a rejoin, and repeats the current offers. */
   #goOnAs(uid: Uid): void {
     this.#self = { ...this.#self, uid }
     const restored = { type: 'termRestored', term: this.#machine.term } as const
@@ -379,13 +376,16 @@ export class LiveWork {
     this.#submit(this.#state())
   }
 
-  /** Two clusters have become one, and the other one had the higher fence: messages would go to its owner. The unit is given anew, above that. */
+  /**
+   * Fences a unit if the directory names another owner with a higher token, as after a cluster merge.
+   * Messages would go to that owner. The unit is then reassigned with a token above both.
+   */
   #giveWay(record: DirectoryRecord): void {
     const unit = record.key.slice(UNIT_PREFIX.length)
     const life = this.#lives.get(unit)
     if (life?.isRunning !== true || ownerOf(record)?.uid === this.#self.uid) return
     if (fenceIn(record) > (this.#fences.get(unit) ?? 0)) life.stop('fenced')
-    // A record is ranked above the one that it replaces, so that of another cluster may stand in spite of its lower fence.
+    // A record from another cluster can outrank ours despite its lower token, so write ours again.
     else if (this.#isOfStranger(record)) this.#record(unit)
   }
 
@@ -405,7 +405,7 @@ export class LiveWork {
     }
   }
 
-  /** Fences outlive the cluster that has given them, on disks; its next life goes on above them. */
+  /** Safety: directory records survive a full restart, and new terms must be above theirs. */
   #noteTerms(records: readonly DirectoryRecord[]): void {
     const number = records.reduce((latest, record) => Math.max(latest, termOf(fenceIn(record))), 0)
     if (number <= this.#termSeen) return
@@ -414,8 +414,8 @@ export class LiveWork {
   }
 
   /**
-   * Of one step of the membership all events are told before the state that they lead to: whoever was removed in it must be mourned before
-   * what it held is given away.
+   * Batches the events of one membership step ahead of the resulting state. Safety: the machine must start a
+   * removed member's margin before it sees that the member is gone.
    */
   #learn(...events: readonly WorkInput[]): void {
     if (this.#news.length === 0)
@@ -448,7 +448,7 @@ export class LiveWork {
     this.#permit.setInUse(true)
   }
 
-  /** Nothing of it runs here. */
+  /** Reports that this node gets no unit of the group, because its offer conflicts with an older member's. */
   #tellOfDifference(group: string): void {
     const expected = `the same kind of unit with the same number of shards as on members that have offered ${group} for longer`
     const [own, theirs] = [
@@ -461,7 +461,7 @@ export class LiveWork {
     this.tellFailure(group, error)
   }
 
-  /** What all have heard of, or this node by itself, is behind whoever begins now. */
+  /** Raises the assigned token above those in the directory and those that this node has used. */
   #firstFence(unit: string, given: number): number {
     const last = this.#fences.get(unit) ?? 0
     if (lastFence(last) === lastFence(given)) return fenceAgain(last)
@@ -493,10 +493,10 @@ export class LiveWork {
       fence: this.#firstFence(unit, given),
       started: (fence, isStarting) => {
         this.#fences.set(unit, fence)
-        // Members of earlier releases count on from here: above all that this owner can come to behind a cut.
+        // Earlier releases count up from this record, so publish the highest token that this owner can reach.
         this.#records.set(unit, { nodeId, uid, fence: lastFence(fence), ...(isStarting && { isStarting }) })
         this.#record(unit)
-        // A higher one may have come while the unit started.
+        // A record with a higher token may have arrived while the unit started.
         const standing = directory.get(key)
         if (standing !== undefined) this.#giveWay(standing)
       },
@@ -509,7 +509,7 @@ export class LiveWork {
         const tell = () => {
           if (machine === this.#machine) this.#submit([{ type: 'stopped', unit }])
         }
-        // Given to this node again at once it would only be refused again.
+        // Delay the report: if the unit were reassigned here at once, it would be fenced again.
         if (reason === 'fenced' && leasesLost === this.#leasesLost)
           runtime.clock.schedule(WORK_LIMITS.fencedMs, tell)
         else tell()
@@ -534,7 +534,7 @@ export class LiveWork {
     )
   }
 
-  /** Of the groups that were withdrawn. */
+  /** Completes the withdrawal of groups whose units have all stopped. */
   #settleGone(): void {
     for (const [group, { gone }] of this.#groups) {
       const runs = [...this.#lives.keys()].some((unit) => groupOf(unit, this.#groups) === group)
@@ -551,7 +551,7 @@ export class LiveWork {
     if (life === undefined) throw new NotTaken()
     const message = bytes.slice(2 + length)
     const machine = this.#machine
-    // It goes to the next owner.
+    // The sender retries with the next owner.
     const refuseIfDraining = () => {
       if (life.isDraining && !stopsToo(context.from.uid, this.#given.runtime.cluster.state))
         throw new NotTaken()

@@ -1,44 +1,46 @@
-/** A unit as the node sees it that runs it. `host`, `singleton` and `sharded` make theirs of what users write. */
+/** The common interface of units. `host`, `singleton` and `sharded` adapt user code to it. */
 import type { Payload } from '../../messaging/bytes.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
 import type { UnitState } from './lifecycle/state-writer.js'
 import type { Save } from './save.js'
 
-/** What a unit knows of where it runs. */
+/** The context of one running instance of a unit. */
 export interface UnitContext {
   readonly name: string
   /**
-   * Its incarnation: higher than that of any owner before. Hand it to whatever the unit writes to, and let that refuse a lower one: a process that stood
-   * still may go on for a moment after another has taken over.
+   * The fencing token, which is higher than that of every earlier owner. Pass it with each external write,
+   * and have the receiver reject lower tokens: a paused process can briefly continue after a failover.
    */
   readonly fence: number
-  /** Aborted when it is to stop. */
+  /** Aborts when the unit must stop: on a handoff, a failure, shutdown or the loss of the lease. */
   readonly signal: AbortSignal
-  /** Of the message that is being handled, so read them within `handle`; empty at other times. */
+  /** The headers of the current message. Read them inside `handle`; they are empty at other times. */
   readonly headers: MessageHeaders
   /**
-   * Resolves at once, or, after this process stood still for long, when it is sure again that it still is a member. Await it before each step of
-   * long work. Rejects with the signal's reason once that is aborted.
+   * Resolves when it is safe to continue. That is normally immediate; after a process pause, the node must
+   * first confirm its ownership. Await it before each step of long work. Rejects with the reason of `signal`
+   * once that has aborted.
    */
   ready(): Promise<void>
   /**
-   * Keeps the state as it is now, without waiting for the message that is being handled: for use in `handle` and `run`. Resolves with the
-   * version; undefined where nothing is kept, or nothing has changed. Rejects with `ERR_SKEIN_FENCED`, `_STORAGE`.
+   * Saves the current state without waiting for the handler, for use in `handle` and `run`. Resolves with the
+   * version, or with undefined if the state is unchanged or not persisted. Rejects with `ERR_SKEIN_FENCED` or
+   * `_STORAGE`.
    */
   readonly save: Save
 }
 
-/** What a message is answered with; nothing is no bytes. */
+/** A handler's response. Returning nothing sends an empty one. */
 export type UnitAnswer = Payload | undefined | void
 
-/** Keeps a state as it is when its write begins: see `UnitContext.save`. */
+/** Persists a state as it is when the write begins. See `UnitContext.save`. */
 export type KeepState = (state: UnitState) => Promise<number | undefined>
 
-/** Throws once nobody waits for the answer any more: called when a message has its turn. */
+/** Called just before a message is handled. Throws if it has expired or must not be handled here. */
 export type RefuseLate = () => void
 
 export interface RunningUnit {
-  /** One message at a time, unless it sees to that itself: then `handle` alone is told the headers, and not the context. */
+  /** If true, messages are not serialized, and headers are passed to `handle` instead of the context. */
   readonly isConcurrent?: boolean
   readonly handle?:
     | ((
@@ -47,26 +49,26 @@ export interface RunningUnit {
         headers?: MessageHeaders,
       ) => UnitAnswer | Promise<UnitAnswer>)
     | undefined
-  /** Never while a message is handled. */
+  /** Serializes the state. Called between messages, or by `context.save()`. */
   readonly snapshot?: (() => Uint8Array | Promise<Uint8Array>) | undefined
-  /** Instead of `snapshot`: takes its state when nothing changes it, and keeps it with what `start` was given. */
+  /** An alternative to `snapshot`: the unit saves itself through the `keep` argument of `start`. */
   readonly save?: (() => Promise<number | undefined>) | undefined
-  /** Resolves when its own work is done, or soon after the signal. */
+  /** The background work. It should resolve soon after the signal aborts. */
   readonly work?: Promise<void> | undefined
   readonly stop?: (() => void | Promise<void>) | undefined
 }
 
 export interface UnitProgram {
-  /** Whether `start` is to be given what was kept last. */
+  /** Whether the unit has snapshots. `start` then receives the latest one. */
   readonly isKept: boolean
   readonly intervalMs: number
-  /** `start` may be the work itself, and return only when that is to stop. */
+  /** True if `start` may be the work itself, and return only when the unit stops. */
   readonly mayRunInStart?: boolean
   /** How long it may take to start, and to stop. Undefined: it is waited for until the node shuts down. */
   readonly abandonAfterMs?: number | undefined
   /** Called for each message that is refused because the unit is stopping. */
   refused?(unit: string, bytes: Uint8Array): void
-  /** `keep`: for those that `save` themselves; undefined where nothing is kept. */
+  /** `keep` is for units that implement `save`. It is undefined if the unit is not persisted. */
   start(
     context: UnitContext,
     snapshot: Uint8Array | undefined,

@@ -1,7 +1,9 @@
 /**
- * The oldest member that is up allocates the units. It gives away only what nobody can hold: before it gives away the first one, every member has said what it
- * holds, and has promised to take no orders of an earlier keeper any more. A member that cannot be reached keeps what it holds; one that was downed does so
- * until the removal margin is over, for it may not know yet.
+ * The coordinator assigns units to members (rule A6 in docs/guarantees.md).
+ *
+ * Safety: it assigns a unit only if no node can hold it. Every member must first report its units, and
+ * promise to ignore earlier terms. An unreachable member keeps its units. A downed member keeps them until
+ * its lease and any removal margin have expired.
  */
 
 import type { Uid } from '../../../core/model/address.js'
@@ -15,20 +17,20 @@ import { LOCK_TABLE_UNIT, type Offer, unitsOf } from './offer.js'
 import { type Candidate, placeOf, type Sited, successorOf } from './placement.js'
 import { Shares } from './shard-allocation.js'
 
-/** Whoever has been up may hold something. */
+/** Members with these statuses may hold units. */
 const HOLDS: ReadonlySet<MemberStatus> = new Set(['up', 'leaving', 'exiting', 'down'])
 
-/** Somebody who was downed, and what it may still run. */
+/** A removed member that may still run units, because it may not know of its removal. */
 export interface Mourning {
   readonly nodeId: string
-  /** Its host; undefined where a member of an older release has told of it. */
+  /** Undefined if the removal was reported by a 0.1.0 member. */
   readonly host: string | undefined
-  /** Undefined also where another member has told of it. */
+  /** Undefined if it named no site, or if another member reported the removal. */
   readonly site?: Site | undefined
   readonly untilMs: number
   /** The part of that wait which leases make unnecessary. */
   readonly waivedMs?: number | undefined
-  /** Undefined: that is not known. */
+  /** The units that it may run. Undefined if they are unknown. */
   readonly units: ReadonlySet<string> | undefined
 }
 
@@ -43,17 +45,17 @@ export class Keeper {
   readonly #mourning: ReadonlyMap<Uid, Mourning>
   #term: Term | undefined
   #peers = new Map<Uid, KnownMember>()
-  /** When those were asked last that have not answered. Each has its own time: else every newcomer would have all of them asked again. */
+  /** When each silent member was last asked. It is per member, so that a join does not re-ask them all. */
   readonly #askedMs = new WeakMap<KnownMember, number>()
-  /** When somebody has come or gone last. */
+  /** When the set of members last changed. */
   #changedMs = Number.NEGATIVE_INFINITY
   /** Since when each unit has been free. */
   readonly #freeSince = new Map<string, number>()
-  /** Where each unit with a home was seen last in this term. */
+  /** The last location in this term of each unit with `home` placement. */
   readonly #lastSeen = new Map<string, Sited>()
-  /** How often each unit was given to somebody in this term. */
+  /** How often each unit was assigned in this term. */
   readonly #gifts = new Map<string, number>()
-  /** Who was asked last to let go of a shard for the sake of even shares, and until when others wait for it. */
+  /** The member that is releasing shards for rebalancing, and how long the others wait for it. */
   #giving: { readonly peer: KnownMember; readonly untilMs: number } | undefined
   /** All incarnations that may hold a lease. Undefined: leases do not apply. */
   #leaseHolders: ReadonlySet<Uid> | undefined
@@ -71,18 +73,18 @@ export class Keeper {
     return this.#term
   }
 
-  /** There is a unit that can be given away only in a later term. */
+  /** True if a unit has used up its assignment numbers, so that a new term is needed. */
   get isSpent(): boolean {
     return this.#isSpent
   }
 
-  /** What a member may hold; undefined where it has not said. */
+  /** The units that a member may hold. Undefined until it has reported. */
   unitsOf(uid: Uid): ReadonlySet<string> | undefined {
     const peer = this.#peers.get(uid)
     return peer?.hasAnswered === true ? new Set(peer.claims) : undefined
   }
 
-  /** Of those that were removed; undefined until all members have said whom they mourn. */
+  /** Lease holders and removed members that may still run. Undefined until all members have reported. */
   mayRunOn(nowMs: number): readonly Uid[] | undefined {
     if (this.#term === undefined || [...this.#peers.values()].some(({ hasAnswered }) => !hasAnswered))
       return undefined
@@ -113,7 +115,7 @@ export class Keeper {
     const peer = this.#peers.get(from)
     if (term === undefined || peer === undefined) return
     if (isSameTerm(report.term, term)) peer.hear(report, nowMs)
-    // It was asked before it knew that it is up, and has not listened.
+    // The member ignored the request because it did not know yet that it is up. Ask again now.
     else if (!peer.hasAnswered && report.term.number < term.number) this.#askedMs.delete(peer)
   }
 
@@ -126,7 +128,7 @@ export class Keeper {
     this.#meet(living, nowMs)
     const silent = [...this.#peers.values()].filter(({ hasAnswered }) => !hasAnswered)
     this.#ask(term, silent, nowMs)
-    // Its own offers are the standard for all, and its disk may be slower than those of others.
+    // Wait for this node's own report, which a slow disk can delay: other offers are compared with its own.
     if (!silent.some(({ uid }) => uid === this.#self)) this.#allocate(living, silent.length === 0, nowMs)
     for (const peer of this.#peers.values()) {
       const message = peer.orders(term, nowMs, WORK_LIMITS.repeatMs)
@@ -199,7 +201,9 @@ export class Keeper {
     this.#lastSeen.set(unit, { host: holder.address.host, site: siteOf(holder) })
   }
 
-  /** A keeper that was lost with the unit has not told its successor where that was: it may have been with any of those that were downed. */
+  /**
+   * Where the unit may have run last. A new coordinator does not know, so it considers all downed members.
+   */
   #lostWith(unit: string): readonly Sited[] {
     const seen = this.#lastSeen.get(unit)
     if (seen !== undefined) return [seen]
@@ -207,7 +211,7 @@ export class Keeper {
     return downed.map(({ host = '', site }) => ({ host, site }))
   }
 
-  /** While members are replaced by those of another version, shards go with their nodes alone: so they move once. */
+  /** Rebalances a group. During a rolling upgrade it waits, so that each shard moves only once. */
   #evenOut(units: readonly string[], shares: Shares, movesMax: number, nowMs: number): void {
     const calmMs = this.#changedMs + WORK_LIMITS.rolloutMs
     if (shares.isRollout && nowMs < calmMs) return this.#wakeAt(calmMs)
@@ -222,8 +226,8 @@ export class Keeper {
   }
 
   /**
-   * One member at a time gives shards away. Entities may wait for each other while they are handed over, which a member can resolve among its own
-   * (`drain.ts`), and two cannot. One that hangs holds up the others for a while only.
+   * The only member that may release shards now, if any. Liveness: entities may wait for each other during a
+   * handoff, which `handoff-drain.ts` resolves within one member only. The others wait at most `turnMs`.
    */
   #giver(nowMs: number): Uid | undefined {
     if (this.#giving === undefined || nowMs >= this.#giving.untilMs) return undefined
@@ -244,7 +248,7 @@ export class Keeper {
     return holders
   }
 
-  /** Of each group those who can be given a unit now, as the oldest of them offers it. */
+  /** The eligible members of each group, oldest first. Their offers must match that of the oldest. */
   #candidates(living: ReadonlyMap<Uid, Member>): ReadonlyMap<string, readonly Candidate[]> {
     const groups = new Map<string, Candidate[]>()
     const able = [...living.values()]
@@ -293,10 +297,7 @@ export class Keeper {
     return (this.#peers.get(uid)?.ordered.size ?? 0) < WORK_LIMITS.unitsMax
   }
 
-  /**
-   * Without those that crash again and again: they would take what they are given down with them. Where there is nobody else they have it all the
-   * same.
-   */
+  /** Excludes members in a crash loop, unless no other candidate remains. */
   #steady(candidates: readonly Candidate[], nowMs: number): readonly Candidate[] {
     const ends = new Map<string, number>()
     for (const { nodeId, untilMs } of this.#mourning.values())
@@ -308,8 +309,9 @@ export class Keeper {
   }
 
   /**
-   * Somebody who was downed may still run it. Who comes back under its own nodeId on its own host has its place at once: nothing cuts off the one
-   * process there and not the other. On another host it may be a copy.
+   * True if a downed member may still run the unit. A node that restarts with the same nodeId on the same
+   * host gets its `home` units at once, because no partition separates the two processes. On another host it
+   * could be a duplicate.
    */
   #isMourned(unit: string, { nodeId, host, offer }: Candidate, nowMs: number): boolean {
     let untilMs = nowMs
@@ -324,8 +326,8 @@ export class Keeper {
   }
 
   /**
-   * From when on nothing of that process can run: it was started again on its host, and the new one has said what it holds; or connections to it are
-   * refused.
+   * The time from which the process is known to have ended: its successor on the same host has reported, or
+   * its address has refused connections for `refusedMs`.
    */
   #endedMs(uid: Uid, { nodeId, host }: Mourning): number {
     let endedMs = Number.POSITIVE_INFINITY
@@ -338,7 +340,7 @@ export class Keeper {
     return endedMs
   }
 
-  /** Asks whoever holds a unit to let go of it, where somebody else should have it. True when it did. */
+  /** Revokes the unit if another member should have it. Returns true if it did. */
   #move(
     unit: string,
     holders: readonly KnownMember[],
@@ -349,10 +351,10 @@ export class Keeper {
     const ordered = holders.filter((peer) => peer.ordered.has(unit))
     const first = ordered[0]
     if (first === undefined) return false
-    // Two owners: only where two clusters were one before.
+    // Two owners exist only after a cluster merge.
     for (const other of ordered.slice(1)) other.take(unit)
     const member = living.get(first.uid)
-    // Whoever cannot be reached keeps what it has: it would let go of it when it comes back, for nothing.
+    // An unreachable member keeps its units. Otherwise it would stop them needlessly when it returns.
     if (member?.reachability !== 'reachable') return false
     const holder = candidates.find(({ uid }) => uid === first.uid)
     const successor =
@@ -363,7 +365,7 @@ export class Keeper {
   }
 }
 
-/** As they are ordered, without those whose holder cannot be reached: it keeps them. Those of one that `letsGo` count as free already. */
+/** Counts the assigned shards of each member. Shards of a member for which `letsGo` holds count as free. */
 function sharesOf(
   units: readonly string[],
   holders: ReadonlyMap<string, readonly KnownMember[]>,
@@ -380,7 +382,7 @@ function sharesOf(
   return new Shares(candidates, loads, free)
 }
 
-/** Its holder has been asked to let go of it, and has not said yet that it did. */
+/** True if the unit was revoked and its holder has not yet reported that it stopped. */
 function isMoving(unit: string, holders: readonly KnownMember[] | undefined): boolean {
   return holders !== undefined && !holders.some((peer) => peer.ordered.has(unit))
 }

@@ -1,6 +1,6 @@
 /**
- * Members that others miss, and at whose address connections are refused: in a cut there is silence, so that process has ended. Whoever ends
- * within its process closes its address too, and its units may take a moment to stop: so it counts once it has refused for a while.
+ * Tracks unreachable members whose address refuses connections. A partition usually causes silence, so a
+ * refusal suggests that the process has ended. This shortens the removal margin, but never a lease.
  */
 import { type Address, sameAddress, type Uid } from '../../../core/model/address.js'
 import type { ClusterState, Member } from '../../../core/model/model.js'
@@ -10,7 +10,7 @@ import type { Refusal } from './machine-io.js'
 export class RefusedMembers {
   readonly #sinceMs = new Map<Uid, number>()
 
-  /** A call at this address has come to nothing. True where that is news. */
+  /** Records a failed dial. Returns true if the list has changed. */
   note(address: Address, isRefused: boolean, state: ClusterState | undefined, nowMs: number): boolean {
     const missed = state?.members.find((member) => isMissed(member) && sameAddress(member.address, address))
     if (missed === undefined || isRefused === this.#sinceMs.has(missed.uid)) return false
@@ -19,7 +19,7 @@ export class RefusedMembers {
     return true
   }
 
-  /** Forgets whoever is heard again, and who is neither a member nor `mourned` any more. True where there was somebody. */
+  /** Forgets members that are reachable again, or are gone and not in `downed`. Returns true on a change. */
   see({ members }: ClusterState, mourned: ReadonlyMap<Uid, unknown>): boolean {
     if (this.#sinceMs.size === 0) return false
     const missed = new Set(members.filter(isMissed).map(({ uid }) => uid))

@@ -1,27 +1,27 @@
 /**
- * The number that tells who has a unit later than whom. It rises with the keeper's term, within that each time the unit is given to somebody, and within that
- * each time its owner starts it anew. So an owner that starts it again and again behind a cut never reaches the next one, who has not heard of it.
+ * A fencing token is term (32 bits) | assignment (8 bits) | restarts (8 bits). An owner that keeps restarting
+ * a unit behind a partition therefore never reaches the token of the next owner.
  */
 const STARTS = 2 ** 8
 const GIFTS = 2 ** 8
 const TERMS = 2 ** 32
 
-/** The unit can be given to somebody so many times in one term. */
+/** How often a unit can be assigned in one term. */
 export const GIFTS_MAX = GIFTS - 1
 
-/** A clock that is a century ahead leaves so many terms to those that follow. */
+/** Terms that remain available after a wall clock that is far ahead. */
 const TERMS_SPARE = 2 ** 24
 
-/** Where a term begins that knows of none before. */
+/** The first term and assignment number of a coordinator. */
 export interface TermStart {
   readonly number: number
-  /** As if each unit had been given to somebody so often in it. */
+  /** Each unit's assignment numbers start above this. */
   readonly gifts: number
 }
 
 /**
- * The term of a date is its second, and half of the gifts are its parts. So whoever begins when nobody is left who knew the last term is above it: a cluster
- * that was lost as a whole, disks included, and is founded anew, be it a moment later.
+ * Derives a term from the wall clock. The second is the term, and its fraction maps to the lower half of the
+ * assignment numbers. Tokens thus keep rising even if the whole cluster is lost with its disks.
  */
 export function termAt(dateMs: number): TermStart {
   const second = Math.floor(dateMs / 1000)
@@ -36,7 +36,10 @@ export function termStart(number: number, today: TermStart): TermStart {
   return { number, gifts: number < today.number ? GIFTS / 2 : 0 }
 }
 
-/** The first one of whoever has the unit by the gift of this number. 0: it was there when the term began. */
+/**
+ * Returns an owner's first fencing token. `assignment` is 0 if the owner already ran the unit when the term
+ * began. Both arguments saturate.
+ */
 export function fenceOf(term: number, gift: number): number {
   return (Math.min(term, TERMS - 1) * GIFTS + Math.min(gift, GIFTS_MAX)) * STARTS
 }
@@ -45,19 +48,19 @@ export function termOf(fence: number): number {
   return Math.floor(fence / (GIFTS * STARTS))
 }
 
-/** For the same owner, once more. The last one stands for all that follow. */
+/** The token for a restart on the same owner. It saturates at the last token of the assignment. */
 export function fenceAgain(fence: number): number {
   return fence === lastFence(fence) ? fence : fence + 1
 }
 
-/** None of the same owner is above it. */
+/** The highest token that the same assignment can reach. */
 export function lastFence(fence: number): number {
   return fence - (fence % STARTS) + STARTS - 1
 }
 
 /**
- * For an owner that was given the unit with `given`, and knows of others up to `known`: these are higher where they come from an earlier life of the cluster, or
- * where the keeper numbers no gifts.
+ * Returns `given`, or a token above `known` if that is not lower. `known` can be higher if it comes from an
+ * earlier cluster, or if the coordinator runs a release without assignment numbers.
  */
 export function firstFence(given: number, known: number): number {
   return given > known ? given : lastFence(known) + 1

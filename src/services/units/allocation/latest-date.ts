@@ -1,19 +1,19 @@
 /**
- * The date as the latest clock has it that this member knows of. An incarnation's uid tells when it was started, by its own host's clock: so one clock that is
- * behind does not matter beside others that are right.
+ * Estimates the date from the most advanced wall clock among the members. Each uid contains its start time,
+ * so one clock that is behind has no effect.
  */
 import { startOf, type Uid } from '../../../core/model/address.js'
 
 export class LatestDate {
-  /** From this process's own time to it. */
+  /** The offset from this process's monotonic clock to the date. */
   #aheadMs: number
 
-  /** `sinceMs`: when this member itself was started. */
+  /** `sinceMs`: when this member started, on the monotonic clock. */
   constructor(self: Uid, sinceMs: number) {
     this.#aheadMs = startOf(self) - sinceMs
   }
 
-  /** Somebody is there by now. */
+  /** Records that this incarnation has started by `nowMs`. */
   see(uid: Uid, nowMs: number): void {
     this.#aheadMs = Math.max(this.#aheadMs, startOf(uid) - nowMs)
   }

@@ -1,35 +1,35 @@
-/** What goes into the machine of the units and what comes out of it, and what the machines of two members say to each other. */
+/** The inputs and effects of the allocation machine, and the messages between members. */
 import type { Address, Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, ClusterState, ToldDate } from '../../../core/model/model.js'
 import type { Offer } from './offer.js'
 
-/** Who allocates, and for the how-manieth time somebody does. */
+/** A coordinator's period of office. Term numbers only rise. */
 export interface Term {
   readonly number: number
   readonly keeper: Uid
 }
 
-/** A member that was downed may run on for a while: it may not know yet. */
+/** A downed member that may keep running for another `forMs`. */
 export interface Mourned {
   readonly uid: Uid
   readonly nodeId: string
-  /** Of its address; members of 9bb8f11 and older do not say it. */
+  /** The host of its address. Release 0.1.0 does not send it. */
   readonly host?: string | undefined
   readonly forMs: number
 }
 
-/** Where a member was that is missed connections are refused, for so long already. */
+/** An unreachable member whose address has refused connections for `forMs`. */
 export interface Refusal {
   readonly uid: Uid
   readonly forMs: number
 }
 
 export type WorkMessage =
-  /** The keeper begins a term: what do you hold? */
+  /** The coordinator begins a term, and requests a report. */
   | { readonly type: 'ask'; readonly term: Term }
-  /** There is a later term. */
+  /** Rejects an `ask`, and names a later term. */
   | { readonly type: 'stale'; readonly term: Term }
-  /** All that the sender offers and holds. `order`: the last orders that it has followed. */
+  /** The sender's offers and units. `order` is the number of the last assignment that it has applied. */
   | {
       readonly type: 'report'
       readonly term: Term
@@ -38,12 +38,12 @@ export type WorkMessage =
       readonly offers: readonly Offer[]
       readonly holds: readonly string[]
       readonly mourned: readonly Mourned[]
-      /** As the sender has found; members of 9bb8f11 and older do not say it. */
+      /** Refusals that the sender has observed. Release 0.1.0 does not send them. */
       readonly refusals?: readonly Refusal[] | undefined
     }
   /**
-   * All that the receiver may hold from now on. `report`: the last one that the keeper has heard. `unlike`: groups that it offers otherwise than
-   * those before it; it gets nothing of them.
+   * An assignment: all units that the receiver may hold from now on. `report` acknowledges its last report.
+   * `mismatched` lists groups in which its offer conflicts with an older member's; it gets no unit of those.
    */
   | {
       readonly type: 'orders'
@@ -51,7 +51,10 @@ export type WorkMessage =
       readonly number: number
       readonly report: number
       readonly units: readonly string[]
-      /** For the how-manieth time in this term each of them was given to somebody; 0: the receiver had it before. Earlier keepers do not tell: none. */
+      /**
+       * How often each unit was assigned in this term; 0 if the receiver already held it. Empty from a
+       * coordinator of an older release.
+       */
       readonly gifts: readonly number[]
       readonly unlike: readonly string[]
     }
@@ -76,18 +79,18 @@ export type WorkInput =
   | { readonly type: 'event'; readonly event: ClusterEvent }
   | { readonly type: 'offer'; readonly offer: Offer }
   | { readonly type: 'withdraw'; readonly group: string }
-  /** It still runs here since this node was another incarnation, and is stopping. */
+  /** A unit of this node's previous incarnation is still stopping. */
   | { readonly type: 'held'; readonly unit: string }
-  /** It does not run here any more. Answers `stop`, or comes by itself. */
+  /** The unit has stopped, after a `stop` effect or by itself. */
   | { readonly type: 'stopped'; readonly unit: string }
   | { readonly type: 'message'; readonly from: Uid; readonly message: WorkMessage }
-  /** A call has come to nothing. `isRefused`: the host answers, and no process is there. */
+  /** A dial has failed. `isRefused`: the host refused the connection. */
   | { readonly type: 'dialFailed'; readonly address: Address; readonly isRefused: boolean }
-  /** A unit has run in this term, by what is kept of it. */
+  /** A directory record shows that a unit has run in this term. */
   | { readonly type: 'termSeen'; readonly number: number }
-  /** An earlier incarnation of this node has agreed to follow it. */
+  /** An earlier incarnation of this node promised to follow this term. */
   | { readonly type: 'termRestored'; readonly term: Term }
-  /** Answers `storeTerm`, also where the disk has refused it. */
+  /** Completes `storeTerm`, even if the write has failed. */
   | { readonly type: 'termStored'; readonly term: Term }
   | { readonly type: 'deadline' }
 

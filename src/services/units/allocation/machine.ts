@@ -1,6 +1,7 @@
 /**
- * Who runs what. Of each unit there is at most one at any time, as long as the downing strategy keeps its promise: the two sides of a cut do not both go on, and
- * whoever is downed ends within the removal margin. Pure, as the machine of membership is: inputs in, effects out, one deadline.
+ * The sans-IO state machine that decides which member runs each unit. Every member has a `Runner`, and one
+ * also acts as `Coordinator`. Leases ensure that a unit has one owner. Where they do not apply, that depends
+ * on the downing strategy and its removal margin (see docs/guarantees.md).
  */
 
 import type { Uid } from '../../../core/model/address.js'
@@ -14,10 +15,10 @@ import { LatestDate } from './latest-date.js'
 import type { LeaseView, Mourned, Term, WorkEffect, WorkInput, WorkMessage } from './machine-io.js'
 import { type Obituary, Runner } from './runner.js'
 
-/** Messages to oneself in one step; more would be a loop between the two parts. */
+/** Bounds the local exchanges between runner and coordinator in one step. */
 const ROUNDS_MAX = 16
 
-/** Between two looks at the clock while it is waited for others. */
+/** How often the clock is read during a removal margin, to detect local pauses. */
 const TICK_MS = 1000
 
 export class WorkMachine {
@@ -33,15 +34,15 @@ export class WorkMachine {
   #earlyOrders: Extract<WorkMessage, { readonly type: 'orders' }> | undefined
   /** The coordinator of the leases. Without leases, the oldest member that is up. */
   #keeperUid: Uid | undefined
-  /** The number of the latest term that anybody has told of, and of the latest one of another keeper or of an earlier life of the cluster. */
+  /** The highest term seen, and the highest of another coordinator or an earlier cluster. */
   #latest = 0
   #latestOther = 0
-  /** Of the latest one in which a unit has run, by what is kept of it. */
+  /** The highest term in the directory records of units. */
   #latestKept = 0
-  /** Members of the last cluster that are on their way into the one founded here: their disks and clocks say above what fences have to go on. */
+  /** Members of the previous cluster that are joining. Their stored terms and clocks bound the new tokens. */
   #returning: { readonly nodeIds: readonly string[]; readonly untilMs: number } | undefined
   #begunMs = Number.NEGATIVE_INFINITY
-  /** When this process last looked at the clock. */
+  /** When this process last read the clock. */
   #livedMs = Number.NEGATIVE_INFINITY
   #upSinceMs = Number.POSITIVE_INFINITY
   #isWanted = false
@@ -49,7 +50,7 @@ export class WorkMachine {
   /** Messages to this member itself. */
   #own: WorkMessage[] = []
 
-  /** `sinceMs`: when this incarnation was started, by the clock that `handle` is told. */
+  /** `sinceMs`: when this incarnation started, on the clock that is passed to `handle`. */
   constructor(self: Uid, sinceMs: number, hasDisk = false) {
     this.#self = self
     this.#date = new LatestDate(self, sinceMs)
@@ -61,7 +62,7 @@ export class WorkMachine {
     this.#keeper = new Keeper(self, emit, this.#mourning)
   }
 
-  /** The latest that this node has agreed to follow. */
+  /** The latest term that this node has promised to follow. */
   get term(): Term {
     return this.#runner.term
   }
@@ -71,25 +72,28 @@ export class WorkMachine {
     return Math.max(this.#latest + 1, termAt(this.#date.at(nowMs)).number)
   }
 
-  /** What may be running here. */
+  /** The units that may be running here. */
   get holds(): readonly string[] {
     return this.#runner.holds
   }
 
-  /** Nothing runs here, and whoever allocates knows it, if there is anybody. */
+  /** True if no unit runs here, and the coordinator needs no further report. */
   get isReleased(): boolean {
     // With leases, the coordinator learns it from the release of the lease.
     const mustReport = this.#keeperUid !== undefined && this.#leases === undefined
     return mustReport ? this.#runner.isReleased : this.#runner.holds.length === 0
   }
 
-  /** Members, and those that were removed and may run on. Undefined on all but the keeper, and until it has heard all. */
+  /** All nodes that may run exclusive work. Known only to the coordinator, once all members have reported. */
   mayRun(nowMs: number): readonly Uid[] | undefined {
     this.#live(nowMs)
     return this.#withMembers(this.#keeper.mayRunOn(nowMs))
   }
 
-  /** The same by what this member has seen itself. Undefined before it has been up for `upForMs`: it knows of no earlier removal. */
+  /**
+   * Like `mayRun`, from local knowledge. Undefined until this member has been up for `upForMs`, because it
+   * has not seen earlier removals.
+   */
   mayRunAsSeen(nowMs: number, upForMs: number): readonly Uid[] | undefined {
     this.#live(nowMs)
     if (nowMs < this.#upSinceMs + upForMs) return undefined
@@ -113,7 +117,7 @@ export class WorkMachine {
     return effects
   }
 
-  /** Infinite: nothing is due. */
+  /** Returns infinity if nothing is due. */
   nextDeadline(): number {
     const runnerMs = this.#keeperUid === undefined ? Number.POSITIVE_INFINITY : this.#runner.nextDeadline()
     const termMs =
@@ -157,7 +161,7 @@ export class WorkMachine {
         return
       case 'termSeen':
         this.#latestKept = Math.max(this.#latestKept, input.number)
-        // Units run in the present one, too.
+        // Records of the current term must not end it.
         if (input.number > this.#latest) this.#latestOther = this.#latest = input.number
         return
       case 'termRestored':
@@ -213,18 +217,18 @@ export class WorkMachine {
   #note(event: ClusterEvent, nowMs: number): void {
     if (event.type === 'clusterFounded' && event.returning !== undefined)
       this.#returning = { nodeIds: event.returning, untilMs: nowMs + WORK_LIMITS.returningMs }
-    // Its clock counts, whether or not it gets in: another process may take its name first.
+    // That node's clock counts even if it never joins: another process may take its nodeId first.
     if (event.type === 'clusterFounded' && event.newestUid !== undefined)
       this.#date.see(event.newestUid, nowMs)
     if (event.type !== 'memberRemoved') return
     const { uid, nodeId, address } = event.member
     const marginMs = (event.downRemovalMarginMs ?? 0) + WORK_LIMITS.laterMs
-    // Others may mourn a little longer, and are not to remind this one.
+    // Keep expired entries for another margin, so that late reports do not restart their wait.
     for (const [gone, { untilMs }] of this.#mourning)
       if (nowMs > untilMs + marginMs) this.#mourning.delete(gone)
     const units = this.#keeper.unitsOf(uid)
     const mayRunOn = event.cause === 'downed' || event.downRemovalMarginMs !== undefined
-    // Whoever leaves, and says that it is done, has let go of everything; unless that took too long.
+    // A member that left gracefully has stopped its units, unless its shutdown timed out.
     if (!mayRunOn && (units === undefined || units.size === 0)) return
     this.#mourning.set(uid, {
       nodeId,
@@ -240,8 +244,8 @@ export class WorkMachine {
     const { number, keeper } = message.term
     this.#latest = Math.max(this.#latest, number)
     if (keeper !== this.#self) this.#latestOther = Math.max(this.#latestOther, number)
-    // Of whom it knows nothing it takes no orders, and is asked again: another cluster may have let it in as well, or the keeper may not live to tell
-    // a newcomer that it is up, and so would nobody when that is over.
+    // Safety: follow only a known member, and only once this node is up. A joining node may have been
+    // admitted by two clusters, or may never learn of its removal. The coordinator repeats its request.
     if ((message.type === 'ask' || message.type === 'orders') && !this.#isIn(from)) return
     switch (message.type) {
       case 'ask':
@@ -259,25 +263,25 @@ export class WorkMachine {
     }
   }
 
-  /** This member is up, and the other one is in the same cluster. */
+  /** True if this node has come up and `other` is a member. */
   #isIn(other: Uid): boolean {
     const { self, members = [] } = this.#state ?? {}
     const isUp = self?.status === 'up' || self?.status === 'leaving' || self?.status === 'exiting'
     return isUp && members.some(({ uid }) => uid === other)
   }
 
-  /** Of a term with the same number the next one is named, which every keeper takes for a later one. */
+  /** Rejects a coordinator's term by naming a strictly higher one. */
   #outbid(keeper: Uid, { number }: Term): void {
     const { term } = this.#runner
     const least = Math.max(number + 1, this.#latestKept)
-    // A term needs a keeper to be read, and one that is not the asker to outbid it.
+    // A valid term needs a coordinator, and it must differ from the requester.
     const later = term.number >= least ? term : { number: least, keeper: this.#self }
     const message = { type: 'stale', term: later } as const
     if (keeper === this.#self) this.#latestOther = this.#latest = Math.max(this.#latest, later.number)
     else this.#effects.push({ type: 'send', to: keeper, message })
   }
 
-  /** Whoever has come late has not seen who was removed before. */
+  /** Learns of removals that happened before this node joined. */
   #mournWith(mourned: readonly Mourned[], nowMs: number): void {
     for (const { uid, nodeId, host, forMs } of mourned) {
       if (this.#mourning.has(uid) || this.#state?.members.some((member) => member.uid === uid)) continue
@@ -286,8 +290,8 @@ export class WorkMachine {
   }
 
   /**
-   * Time that this process has not lived through is not time that others had to end: it stood still, or its clock has jumped. So while it waits it
-   * looks at the clock each second.
+   * Safety: extends the removal margins by the length of a local pause or clock jump. The downed members may
+   * not have had that time to stop.
    */
   #live(nowMs: number): void {
     const beforeMs = this.#livedMs
@@ -333,13 +337,13 @@ export class WorkMachine {
     if (nowMs >= untilMs || nodeIds.every((nodeId) => up.has(nodeId))) this.#returning = undefined
   }
 
-  /** Two may take themselves for the keeper until their views agree; they do not outbid each other all the time. */
+  /** Two members may both act as coordinator until their views converge, so new terms are rate-limited. */
   #mustBegin(nowMs: number): boolean {
     if (this.#keeper.term === undefined) return this.#isWanted || this.#runner.offersAnything
     return this.#isOver && nowMs >= this.#begunMs + WORK_LIMITS.repeatMs
   }
 
-  /** The keeper's term is to be followed by another one of its own. */
+  /** True if this coordinator needs a new term: its own is exhausted or superseded. */
   get #isOver(): boolean {
     const { term, isSpent } = this.#keeper
     return term !== undefined && (isSpent || this.#latestOther >= term.number)

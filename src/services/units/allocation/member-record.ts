@@ -1,4 +1,4 @@
-/** What the keeper knows of one member in this term. */
+/** The coordinator's record of one member in the current term. */
 import type { Uid } from '../../../core/model/address.js'
 import type { Term, WorkMessage } from './machine-io.js'
 import type { Offer } from './offer.js'
@@ -8,21 +8,21 @@ type Message<T extends WorkMessage['type']> = Extract<WorkMessage, { readonly ty
 export class KnownMember {
   hasAnswered = false
   offers: ReadonlyMap<string, Offer> = new Map()
-  /** What it is to hold, by the last orders, with the number of the gift. */
+  /** The units that are assigned to the member, with their assignment numbers. */
   readonly ordered = new Map<string, number>()
   /**
-   * What it may hold, with the number of the last orders that had it. Orders may still be under way: so a unit stays here until the member has
-   * followed later ones, and does not hold it.
+   * The units that the member may hold, with the number of the last message that assigned each. Safety: that
+   * message may be in flight, so a unit stays until the member has applied it and reports not holding it.
    */
   readonly #claims = new Map<string, number>()
-  /** Members that have ended, as it has found: since when connections to them are refused. */
+  /** Since when this member has found the addresses of other members refusing connections. */
   refusals: ReadonlyMap<Uid, number> = new Map()
   #unlike: readonly string[] = []
-  /** Number of the last orders, of those it has followed, and of its last report. */
+  /** Sequence numbers: the last assignment sent, the last one applied, and the last report. */
   #order = 0
   #followed = 0
   #report = 0
-  /** Its last report is not answered yet. */
+  /** The last report is not acknowledged yet. */
   #isOwed = false
   #hasChanged = false
   #sentMs = Number.NEGATIVE_INFINITY
@@ -37,7 +37,7 @@ export class KnownMember {
     return this.#claims.keys()
   }
 
-  /** It may still hold something that it is not to. */
+  /** True if the member may still hold a revoked unit. */
   get isLettingGo(): boolean {
     return this.#claims.size > this.ordered.size
   }
@@ -46,7 +46,7 @@ export class KnownMember {
     return this.#claims.has(unit)
   }
 
-  /** Reports may overtake each other; an old one says nothing. */
+  /** Applies a report. One that arrives out of order is only acknowledged. */
   hear({ number, order, offers, holds, refusals = [] }: Message<'report'>, nowMs: number): void {
     this.#isOwed = true
     if (number <= this.#report) return
@@ -58,7 +58,7 @@ export class KnownMember {
     for (const [unit, inOrder] of this.#claims) {
       if (held.has(unit) || inOrder > order) continue
       this.#claims.delete(unit)
-      // It was ordered to, and does not: it does not offer it any more, or it has failed.
+      // If the unit is still assigned, the member has withdrawn its offer or the unit has failed.
       this.ordered.delete(unit)
     }
     for (const unit of held) if (!this.#claims.has(unit)) this.#claims.set(unit, order)
@@ -68,7 +68,7 @@ export class KnownMember {
 
   give(unit: string, gift: number): void {
     this.ordered.set(unit, gift)
-    // From the orders to come; `orders` gives them their number.
+    // `nextAssignment` sets the real sequence number.
     this.#claims.set(unit, Number.POSITIVE_INFINITY)
     this.#hasChanged = true
   }
@@ -78,14 +78,14 @@ export class KnownMember {
     this.#hasChanged = true
   }
 
-  /** It offers these groups otherwise than others before it. */
+  /** Sets the groups in which the member's offer conflicts with an older member's. */
   refuse(unlike: readonly string[]): void {
     if (unlike.join('\n') === this.#unlike.join('\n')) return
     this.#unlike = unlike
     this.#hasChanged = true
   }
 
-  /** Undefined where it knows all there is to know. */
+  /** The message to send now, or undefined if none is due. */
   orders(term: Term, nowMs: number, repeatMs: number): Message<'orders'> | undefined {
     if (!this.isDue(nowMs, repeatMs)) return undefined
     if (this.#hasChanged) {

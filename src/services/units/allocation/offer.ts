@@ -1,14 +1,16 @@
-/** What members can run, and what that comes to in units: things of which there must never be two. */
+/** An offer declares that a member can run a group of units. This file also derives the units' names. */
 
 export interface Offer {
-  /** Its units are named after it. */
+  /** The name that the user has declared. */
   readonly group: string
   /**
-   * `oldest`: one unit, on the oldest member that offers it. `spread`: shards, spread over all that offer them. `home`: one unit, with whoever has it; a
-   * stand-by has it only while nobody else can.
+   * Where the units run:
+   * - `oldest`: one unit, on the oldest member that offers it;
+   * - `spread`: shards, balanced over all members that offer them;
+   * - `home`: one unit, which stays with its owner. A standby gets it only if no other member can.
    */
   readonly placement: 'oldest' | 'spread' | 'home'
-  /** Of a spread group: its units are `group#0` and so on. Else 0: the group is the unit. */
+  /** The number of shards, named `group#0` and so on. If it is 0, the group is a single unit. */
   readonly shards: number
   readonly standBy: StandBy | undefined
 }
@@ -16,7 +18,7 @@ export interface Offer {
 export interface StandBy {
   /** How long the unit must have been without an owner. */
   readonly afterMs: number
-  /** Whether it is given back as soon as somebody else can have it. */
+  /** Whether the standby hands the unit back as soon as a regular owner is available. */
   readonly handsBack: boolean
 }
 
@@ -24,14 +26,14 @@ export function unitsOf({ group, shards }: Offer): readonly string[] {
   return shards === 0 ? [group] : Array.from({ length: shards }, (_, shard) => shardOf(group, shard))
 }
 
-/** Names of groups have no such sign. */
+/** Group names cannot contain this character. */
 export const SHARD_SIGN = '#'
 
 export function shardOf(group: string, shard: number): string {
   return `${group}${SHARD_SIGN}${shard}`
 }
 
-/** The group that a unit belongs to, if it is among these. */
+/** The group of a unit, if it is in `groups`. */
 export function groupOf<T>(unit: string, groups: ReadonlyMap<string, T>): string | undefined {
   if (groups.has(unit)) return unit
   const group = unit.slice(0, unit.lastIndexOf(SHARD_SIGN))

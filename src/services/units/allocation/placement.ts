@@ -1,4 +1,4 @@
-/** Who should have a unit that is no shard, by what the members offer. */
+/** Chooses the owner of an unsharded unit from the members' offers. */
 
 import type { Uid } from '../../../core/model/address.js'
 import type { Site } from '../../../core/model/site.js'
@@ -8,7 +8,7 @@ export interface Candidate {
   readonly uid: Uid
   readonly nodeId: string
   readonly host: string
-  /** Undefined where it has named neither machine nor zone. */
+  /** Undefined if the member has named neither host nor zone. */
   readonly site?: Site | undefined
   readonly appVersion: string
   /** Order of becoming up: the lowest is the oldest. */
@@ -16,10 +16,10 @@ export interface Candidate {
   readonly offer: Offer
 }
 
-/** Where a member is, or was. */
+/** The failure domains of a member. */
 export type Sited = Pick<Candidate, 'host' | 'site'>
 
-/** Who has the unit if it is free. `lost`: where it may have run last. */
+/** Chooses the owner of a free unit. `lost`: where it may have run last. */
 export function placeOf(
   candidates: readonly Candidate[],
   freeForMs: number,
@@ -32,7 +32,7 @@ export function placeOf(
   return oldest(owners.length > 0 ? owners : farthest(ready, lost))
 }
 
-/** What has ended one process may end its neighbours next: stand-bys on other machines come first, and of those the ones in other zones. */
+/** Failures are correlated, so prefer standbys on other hosts, and then those in other zones. */
 function farthest(standBys: readonly Candidate[], lost: readonly Sited[]): readonly Candidate[] {
   const named = lost.filter(({ site }) => site !== undefined)
   const nearness = ({ host, site }: Sited): number =>
@@ -42,7 +42,7 @@ function farthest(standBys: readonly Candidate[], lost: readonly Sited[]): reado
   return standBys.filter((one) => nearness(one) === least)
 }
 
-/** Whom the unit is to go to from a holder that could keep it; undefined when nobody has a better right. */
+/** The member that should take the unit from a healthy holder, if any. */
 export function successorOf(holder: Candidate, candidates: readonly Candidate[]): Candidate | undefined {
   const { placement, standBy } = holder.offer
   if (placement === 'spread' || (placement === 'home' && standBy?.handsBack !== true)) return undefined

@@ -1,4 +1,4 @@
-/** What one member holds: it starts and stops what it is ordered to, and reports until it has been heard. */
+/** The member's side of allocation: starts and stops assigned units, and reports until acknowledged. */
 import type { Uid } from '../../../core/model/address.js'
 import { WORK_LIMITS } from '../limits.js'
 import { fenceOf } from './fencing-token.js'
@@ -14,7 +14,7 @@ import { groupOf, type Offer } from './offer.js'
 
 type Message<T extends WorkMessage['type']> = Extract<WorkMessage, { readonly type: T }>
 
-/** What a member knows of those that are gone. */
+/** What a member reports about downed and unreachable members. */
 export interface Obituary {
   readonly mourned: readonly Mourned[]
   readonly refusals: readonly Refusal[]
@@ -25,24 +25,26 @@ const NO_TERM: Term = { number: 0, keeper: '' }
 export class Runner {
   readonly #emit: (effect: WorkEffect) => void
   readonly #offers = new Map<string, Offer>()
-  /** All that may be running here. */
+  /** The units that may be running here. */
   readonly #holds = new Map<string, 'running' | 'stopping'>()
   readonly #hasDisk: boolean
   #term = NO_TERM
-  /** The same, once it has been asked. Before that the last term of an earlier incarnation. */
+  /** Equals `#term` after the first `ask`. Until then it is the last term of an earlier incarnation. */
   #promised = NO_TERM
-  /** While the term is on its way to the disk nothing is reported. */
+  /** Reports are held back while the term is being persisted, at most until this time. */
   #storesUntilMs = Number.NEGATIVE_INFINITY
-  /** The last orders of this term, and what is left of them, with the fence that comes with each unit. */
+  /** The number of the last assignment in this term, and its remaining units with their fencing tokens. */
   #order = 0
   #ordered = new Map<string, number>()
-  /** Groups that others offer otherwise, as it has been told. */
+  /** Groups in which this member's offer conflicts with an older member's. */
   #unlike: readonly string[] = []
-  /** Number of the newest report, and of the last one that was heard. */
+  /** The numbers of the newest report and of the last acknowledged one. */
   #report = 0
   #heard = 0
   #sentMs = Number.NEGATIVE_INFINITY
-  /** Who has asked, and is answered whoever the keeper is in the eyes of this member. */
+  /**
+   * The sender of the last `ask`. It gets the next report, even if this member expects another coordinator.
+   */
   #asker: Uid | undefined
 
   constructor(emit: (effect: WorkEffect) => void, hasDisk: boolean) {
@@ -50,7 +52,7 @@ export class Runner {
     this.#hasDisk = hasDisk
   }
 
-  /** The latest that this node has agreed to follow. */
+  /** The latest term that this node has promised to follow. */
   get term(): Term {
     return this.#promised
   }
@@ -63,7 +65,7 @@ export class Runner {
     return [...this.#holds.keys()]
   }
 
-  /** Nothing runs here, and the keeper knows it: whoever is removed now has left nothing behind. */
+  /** True if no unit runs here and the coordinator has acknowledged that. */
   get isReleased(): boolean {
     return this.#holds.size === 0 && this.#heard === this.#report
   }
@@ -93,7 +95,7 @@ export class Runner {
     const phase = this.#holds.get(unit)
     if (phase === undefined) return
     this.#holds.delete(unit)
-    // Ordered anew while it was stopping; else it has stopped by itself, and somebody else may have it.
+    // Restart a unit that was reassigned while it stopped. One that stopped by itself becomes free.
     const fence = this.#ordered.get(unit)
     if (phase === 'stopping' && fence !== undefined) this.#start(unit, fence)
     else this.#ordered.delete(unit)
@@ -101,8 +103,8 @@ export class Runner {
   }
 
   /**
-   * False: this member has followed a later term, or one of the same number. It takes no orders of an earlier one, and of two keepers that gave units away
-   * under one number nobody could tell which owner is the later one.
+   * Promises to follow the term. Returns false if this member has promised a later term, or another one with
+   * the same number. Safety: the fencing tokens of two coordinators with one number could not be ordered.
    */
   asked(term: Term, nowMs: number): boolean {
     if (!isSameTerm(term, this.#promised) && term.number <= this.#promised.number) return false
@@ -110,7 +112,7 @@ export class Runner {
       this.#term = this.#promised = term
       if (this.#hasDisk) this.#store(term, nowMs)
       this.#order = 0
-      // What was ordered and does not run yet is void: the new keeper hears only of what does.
+      // Assignments that have not started are void: the new coordinator learns only of running units.
       this.#ordered = new Map([...this.#ordered].filter(([unit]) => this.#holds.get(unit) === 'running'))
     }
     this.#asker = term.keeper
@@ -137,7 +139,8 @@ export class Runner {
     if (number <= this.#order) return
     this.#order = number
     const ordered = units.map((unit, at) => [unit, fenceOf(term.number, gifts[at] ?? 0)] as const)
-    // What was not given, but found here, may go on and not begin again: it may be left from another cluster, and have an owner in this one.
+    // Safety: a unit with assignment number 0 may continue, but not restart. It may be left over from another
+    // cluster, and have an owner in this one.
     const isOwn = (unit: string, at: number) => gifts[at] !== 0 || this.#holds.get(unit) === 'running'
     this.#ordered = new Map(
       ordered.filter(([unit], at) => isOwn(unit, at) && groupOf(unit, this.#offers) !== undefined),
@@ -151,13 +154,13 @@ export class Runner {
     this.changed()
   }
 
-  /** The keeper must hear of it. */
+  /** Schedules a new report. */
   changed(): void {
     this.#report += 1
     this.#sentMs = Number.NEGATIVE_INFINITY
   }
 
-  /** Reports what was not heard yet. */
+  /** Sends the current report if it is unacknowledged and due. */
   settle(keeper: Uid | undefined, obituary: () => Obituary, nowMs: number): void {
     const to = this.#asker ?? keeper
     if (to === undefined || nowMs < this.nextDeadline()) return

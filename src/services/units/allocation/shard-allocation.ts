@@ -1,7 +1,7 @@
 /**
- * Shards of one group, spread evenly over all that offer it. Each stays where it is as long as that is even, so that it moves as seldom as it can: with its
- * node, or to one that has too few. Of those with equally few the hash of both names decides (Thaler and Ravishankar 1998), so that a nodeId that comes back
- * has much of what it had.
+ * Balances the shards of one group with as few moves as possible. Ties between equally loaded members are
+ * broken by rendezvous hashing (Thaler and Ravishankar 1998), so a restarted node gets many of its shards
+ * back.
  */
 
 import type { Uid } from '../../../core/model/address.js'
@@ -9,22 +9,22 @@ import { mix } from '../../../core/model/hash.js'
 import { type Candidate, hashOf } from './placement.js'
 import { zoneQuotas } from './zone-quotas.js'
 
-/** A rollout may give the first nodes of a new version up to so many times their share, since it goes on to them from all others. */
+/** In a rolling upgrade, a node of the new version gets at most this multiple of its even share. */
 const ROLLOUT_SHARE = 2
 
 export class Shares {
   readonly #loads: Map<Uid, number>
   readonly #candidates: readonly Candidate[]
-  /** Those of the version that came last. */
+  /** Members with the `appVersion` that appeared last. */
   readonly #latest: ReadonlySet<Uid>
-  /** Shards that nobody has yet. */
+  /** The number of unassigned shards. */
   #free: number
-  /** Undefined without zones: then all have the same. */
+  /** Shards per member. Undefined without zones, when all shares are equal. */
   readonly #quotas: ReadonlyMap<Uid, number> | undefined
-  /** Somebody who cannot be given any keeps those that it has. */
+  /** True if a member that is not a candidate still holds shards. */
   readonly #isAnybodyAway: boolean
 
-  /** `candidates`: the oldest first. `loads`: how many shards they have. */
+  /** `candidates` are sorted oldest first. `loads` counts their shards. */
   constructor(candidates: readonly Candidate[], loads: ReadonlyMap<Uid, number>, free: number) {
     this.#candidates = candidates
     this.#loads = new Map(candidates.map(({ uid }) => [uid, loads.get(uid) ?? 0]))
@@ -35,12 +35,12 @@ export class Shares {
     this.#latest = new Set(candidates.filter((one) => one.appVersion === version).map(({ uid }) => uid))
   }
 
-  /** Members are being replaced by others of another version. */
+  /** True if the candidates run different application versions. */
   get isRollout(): boolean {
     return this.#latest.size < this.#candidates.length
   }
 
-  /** Gives a free shard to one of `able`: to the version that stays, so that it need not move again. */
+  /** Assigns a free shard to one of `able`. It prefers the newest version, to avoid a second move. */
   give(shard: string, able: readonly Candidate[]): Candidate | undefined {
     const [, most] = this.#bounds()
     const latest = able.filter(
@@ -54,7 +54,7 @@ export class Shares {
     return place
   }
 
-  /** Takes one from whoever has too many, where others have too few. `shardsOf`: what somebody could let go of. `only`: from nobody else. */
+  /** Picks a shard to move from an overloaded member. `only` restricts the choice to one member. */
   take(
     shardsOf: (uid: Uid) => readonly string[],
     only?: Uid,
@@ -69,7 +69,7 @@ export class Shares {
     return [from.uid, shard]
   }
 
-  /** The zone of a member that is away only seems to have too few. */
+  /** Picks none while a holder is unavailable, because its zone only appears to be underloaded. */
   #overQuota(only: Uid | undefined): Candidate | undefined {
     if (this.#isAnybodyAway) return undefined
     const over = this.#candidates.filter(({ uid }) => (only ?? uid) === uid && this.#excessOf(uid) > 0)
@@ -92,7 +92,7 @@ export class Shares {
     return from
   }
 
-  /** What everybody has at least, and at most, where all is even. */
+  /** The minimum and maximum load in a balanced allocation. */
   #bounds(): readonly [least: number, most: number] {
     const share = this.#total() / Math.max(1, this.#candidates.length)
     return [Math.floor(share), Math.ceil(share)]

@@ -1,6 +1,6 @@
 /**
- * How many shards each member is to have where all are in zones. Each zone has as many as the next, so that the loss of any one takes the same share; within
- * a zone each member has. A zone that has few members left must not be crushed by that: nobody gets more than twice the mean of all.
+ * Computes shard quotas for members in zones. Zones get equal shares, and so do the members within a zone. No
+ * member gets more than twice the mean, which protects a zone with few members.
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { Candidate } from './placement.js'
@@ -12,7 +12,7 @@ interface Taker {
   readonly room: number
 }
 
-/** Undefined where somebody has no zone, or all have the same. */
+/** Returns undefined if a member has no zone, or if there is only one zone. */
 export function zoneQuotas(
   candidates: readonly Candidate[],
   loadOf: (uid: Uid) => number,
@@ -42,7 +42,7 @@ export function zoneQuotas(
   return quotas
 }
 
-/** Equal parts as far as there is room. What is left over stays with those that have it: then it need not move. */
+/** Divides `total` evenly within each capacity. The remainder stays where it is, to avoid moves. */
 function divide(total: number, takers: readonly Taker[]): readonly number[] {
   const parts = takers.map(({ room }) => room)
   const open = takers.map((taker, at) => ({ at, ...taker })).sort((a, b) => b.room - a.room)

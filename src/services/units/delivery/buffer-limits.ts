@@ -1,4 +1,4 @@
-/** What a node holds for units and entities until it is answered, and whether there is room for more. */
+/** Bounds the unanswered messages that a node buffers for units and entities. */
 import { TOOLS_LIMITS } from '../../topics/limits.js'
 
 export interface HeldLoad {
@@ -6,7 +6,10 @@ export interface HeldLoad {
   bytes: number
 }
 
-/** Undefined: there is room. `own`: what is held for this one already; `all`: for all units, or for all entities. */
+/**
+ * Returns the limit that another message would exceed, if any. `own` is the load of its recipient, and `all`
+ * that of all units or all entities.
+ */
 export function fullOf(
   own: HeldLoad,
   all: HeldLoad,
@@ -17,7 +20,7 @@ export function fullOf(
   if (own.messages >= unitMessagesMax || own.bytes + bytes > unitBytesMax) return 'unit'
   if (!isEntity)
     return all.messages >= heldMessagesMax || all.bytes + bytes > heldBytesMax ? 'all' : undefined
-  // However many are slow, each leaves as much room to its neighbours as it has taken.
+  // Fairness: each entity leaves as much capacity free as it uses.
   const messagesLeft = heldMessagesMax + unitMessagesMax - all.messages
   const bytesLeft = heldBytesMax + unitBytesMax - all.bytes
   return own.messages >= messagesLeft || own.bytes + bytes > bytesLeft ? 'all' : undefined

@@ -1,11 +1,11 @@
-/** What a context says of the message that is being handled. There is one at a time, so the context itself can say it. */
+/** Exposes the current message's headers on the context. A unit handles one message at a time. */
 import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 
 export interface InHand {
   headers: MessageHeaders
 }
 
-/** Within the turn of the message. One without headers costs no promise. */
+/** Sets the headers while `handle` runs. A message without headers allocates no promise. */
 export function withHeaders<T>(
   context: InHand,
   headers: MessageHeaders,

@@ -1,4 +1,4 @@
-/** What becomes of a message to a unit that nobody answers, as errors. */
+/** Builds the errors for undelivered or unanswered messages to units. */
 import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../../errors.js'
 import { InvalidMessageError } from '../../../messaging/codecs/invalid-message.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
@@ -8,7 +8,7 @@ import { STARTING } from '../lifecycle/errors.js'
 import { type Addressee, textOfAddressee } from '../unit-names.js'
 import type { Obstacle } from './message-buffer.js'
 
-/** What a message has waited for. `owner`: the nodeId that the directory names. `why`: what that one has said last, if it refuses them. */
+/** Why a message waited. `owner` is the nodeId in the directory, and `why` its last reason for declining. */
 export interface Hindrance {
   readonly what: Obstacle
   readonly owner: string
@@ -52,7 +52,7 @@ const WHY: Readonly<Record<Obstacle, (hindrance: Hindrance) => string>> = {
 
 const TOPIC = JSON.stringify(UNIT_TOPIC)
 
-/** What whoever refused a message has said of it; mostly nothing. */
+/** The reason why an attempt was declined, or an empty string. */
 export function refusalOf(error: unknown): string {
   if (error instanceof UnsentError)
     return 'this node gets no connection to it; check the network between the two'
@@ -61,7 +61,7 @@ export function refusalOf(error: unknown): string {
   return /^: (.*); the request was not handled$/s.exec(said)?.[1] ?? ''
 }
 
-/** An error of messaging, which knows only the topic that all units share. */
+/** Rewrites a messaging error to name the unit instead of the topic that all units share. */
 export function named(to: Addressee, error: unknown): unknown {
   if (!isSkeinError(error)) return error
   if (error instanceof InvalidMessageError)
@@ -82,7 +82,7 @@ function textFor(to: Addressee, message: string): string {
   return `${before}${aMessage(to)}${rest}`
 }
 
-/** `error`: what broke the way. Its code is kept. */
+/** The error for a message whose connection failed in flight. It keeps the code of `error`. */
 export function broken(to: Addressee, error: unknown): unknown {
   if (!isSkeinError(error)) return error
   return new SkeinError(
@@ -128,9 +128,9 @@ function fate(maybeHandled: boolean): string {
   return maybeHandled ? 'it may have been handled' : 'it was not sent'
 }
 
-/** What a failed attempt says: it was certainly not handled, it may have been, or this is its answer. */
+/** Classifies a failed attempt: not handled (`refused`), possibly handled (`broken`), or final. */
 export function verdictOf(error: unknown): 'refused' | 'broken' | 'answered' {
-  // An owner that others reach keeps the unit: nothing would come of waiting.
+  // An owner that other members can reach keeps the unit, so waiting would not help.
   if (!isSkeinError(error) || error instanceof CutOffError) return 'answered'
   if (error instanceof UnsentError) return 'refused'
   switch (error.code) {

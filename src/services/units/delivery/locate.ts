@@ -1,10 +1,10 @@
-/** Where a unit is, by what the directory says of its owner and the cluster of its members. */
+/** Locates a unit from its directory record and the membership. */
 import { isUid, type Uid } from '../../../core/model/address.js'
 import type { ClusterState } from '../../../core/model/model.js'
 import type { DirectoryRecord } from '../../directory/directory.js'
 import type { Place } from './message-buffer.js'
 
-/** The record of a unit: `unit/<name>`, written by whoever runs it, and kept when it stops. */
+/** The owner writes the record `unit/<name>`. It remains after the unit has stopped. */
 export const UNIT_PREFIX = 'unit/'
 
 export interface UnitOwner {
@@ -12,7 +12,7 @@ export interface UnitOwner {
   readonly uid: Uid
 }
 
-/** Undefined for what is no such record. */
+/** Returns undefined if the record is missing or malformed. */
 export function ownerOf(record: DirectoryRecord | undefined): UnitOwner | undefined {
   const value = record?.value
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
@@ -20,7 +20,7 @@ export function ownerOf(record: DirectoryRecord | undefined): UnitOwner | undefi
   return typeof nodeId === 'string' && isUid(uid) ? { nodeId, uid } : undefined
 }
 
-/** An unreachable owner still owns: only the directory says that another one does. */
+/** An unreachable owner remains the owner until the directory names another. */
 export function placeOf(record: DirectoryRecord | undefined, state: Pick<ClusterState, 'members'>): Place {
   const mark = record?.version ?? 0
   const owner = ownerOf(record)
@@ -41,7 +41,7 @@ export function fenceIn(record: DirectoryRecord | undefined): number {
   return Number.isSafeInteger(fence) ? Math.max(0, fence as number) : 0
 }
 
-/** Whether a member may have shards that are handed over together with those of this node: it is this node, or it leaves. */
+/** True if the member's shards may be draining together with this node's: it is this node, or is leaving. */
 export function stopsToo(uid: Uid, { self, members }: ClusterState): boolean {
   const status = members.find((member) => member.uid === uid)?.status
   return uid === self.uid || status === 'leaving' || status === 'exiting'

@@ -1,10 +1,10 @@
-/** What has its turn with one unit or entity, one after another: messages, up to a bound, and what is done between them. */
+/** Serializes the messages and maintenance tasks of one unit or entity. The message queue is bounded. */
 import { NotTaken } from '../../../messaging/failures.js'
 import { WORK_LIMITS } from '../limits.js'
 import type { RefuseLate } from '../unit.js'
 
 interface Waiting {
-  /** Of a message; undefined for anything else. */
+  /** The size of a message. Undefined for a task. */
   readonly bytes: number | undefined
   readonly refuseLate: RefuseLate
   readonly begin: () => void
@@ -16,22 +16,22 @@ const neverLate: RefuseLate = () => {}
 export class Mailbox {
   #waiting: Waiting[] | undefined
   #isBusy = false
-  /** Of the messages that wait. */
+  /** The number and total size of the queued messages. */
   #messages = 0
   #bytes = 0
   readonly #rested: () => void
 
-  /** `rested`: called whenever all have had their turn. */
+  /** `onIdle` is called each time the mailbox becomes idle. */
   constructor(rested: () => void = () => {}) {
     this.#rested = rested
   }
 
-  /** Nothing has its turn, and nothing waits. */
+  /** True if nothing is running or queued. */
   get isIdle(): boolean {
     return !this.#isBusy
   }
 
-  /** Rejects with `NotTaken` when there is no room: its sender keeps it, and comes again. */
+  /** Queues a message. Rejects with `NotTaken` if the mailbox is full; the sender then retries. */
   async message<T>(bytes: number, refuseLate: RefuseLate, handle: () => T | Promise<T>): Promise<T> {
     if (this.#isBusy) {
       if (this.#isFull(bytes)) this.#dropLate()
@@ -48,7 +48,7 @@ export class Mailbox {
     }
   }
 
-  /** `isNext`: before all that wait. */
+  /** Queues a task. `isNext` puts it at the front. */
   async turn<T>(task: () => T | Promise<T>, isNext = false): Promise<T> {
     if (this.#isBusy) await this.#wait(undefined, neverLate, isNext)
     else this.#isBusy = true
@@ -75,7 +75,7 @@ export class Mailbox {
     return this.#messages >= mailboxMessagesMax || this.#bytes + bytes > mailboxBytesMax
   }
 
-  /** Resolves when it has its turn. */
+  /** Resolves when the entry reaches the front of the queue. */
   #wait(bytes: number | undefined, refuseLate: RefuseLate, isNext: boolean): Promise<void> {
     return new Promise((begin, refuse) => {
       this.#waiting ??= []
@@ -97,7 +97,7 @@ export class Mailbox {
     next.begin()
   }
 
-  /** Those that nobody waits for any more make room for others. */
+  /** Frees capacity by rejecting messages whose callers no longer wait. */
   #dropLate(): void {
     this.#waiting = this.#waiting?.filter((waiting) => {
       try {

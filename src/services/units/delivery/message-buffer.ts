@@ -1,10 +1,9 @@
 /**
- * Messages to units, from when they are handed over until they are answered: which are sent, which wait, and for how long. A machine
- * without I/O; where a unit is comes in as a `Place`, time is an argument.
+ * The sans-IO state machine that buffers, sends and retries messages to units until they are answered.
  *
- * A message goes only to whoever the directory names as the owner, and only while that one can be reached. One that may have been
- * handled is not sent again unless it is idempotent. Those that wait for a unit, or for one entity of a shard, go in the order in which
- * they came. Each entity has its own queue: a slow one takes no room from its neighbours.
+ * A message goes only to the owner in the directory, and only while that owner is reachable. One that may
+ * have been handled is resent only if it is idempotent. Each unit and entity has its own FIFO queue, so a
+ * slow one does not block the others.
  */
 import type { Uid } from '../../../core/model/address.js'
 import { Deadline, DeadlineHeap } from '../../../time/deadlines.js'
@@ -13,12 +12,15 @@ import { WORK_LIMITS } from '../limits.js'
 import { fullOf, type HeldLoad } from './buffer-limits.js'
 
 /**
- * Why a unit cannot be sent to. `start`: nobody has ever run it. `successor`: its owner is down or no member any more, and nobody runs
- * it yet. `refused`: whoever the directory names does not take its messages. `starting`: it says that the factory has not returned.
+ * Why messages to a unit must wait, apart from its owner's reachability:
+ * - `start`: the unit has never run;
+ * - `starting`: its factory has not returned;
+ * - `successor`: its owner is down or removed, and is not replaced yet;
+ * - `refused`: its owner declines the messages.
  */
 export type Obstacle = 'start' | 'starting' | 'unreachable' | 'stalled' | 'successor' | 'refused'
 
-/** Where a unit is. `mark` differs whenever the owner has told anew that it runs there. */
+/** Where a unit runs. `mark` changes each time the owner rewrites its directory record. */
 export type Place =
   | { readonly isOpen: true; readonly uid: Uid; readonly mark: number }
   | {
@@ -32,7 +34,7 @@ export interface UnitMessage {
   /** Rises with every message. */
   readonly id: number
   readonly unit: string
-  /** The one that it is for, where the unit is a shard. */
+  /** The recipient, if the unit is a shard. */
   readonly entity?: string | undefined
   readonly bytes: number
   readonly deadlineMs: number
@@ -41,48 +43,48 @@ export interface UnitMessage {
 
 export type RoomInput =
   | { readonly type: 'handedOver'; readonly message: UnitMessage; readonly place: Place }
-  /** The directory or the members say something else of a unit that messages are held for. */
+  /** The location of a unit with buffered messages may have changed. */
   | { readonly type: 'moved'; readonly unit: string; readonly place: Place }
-  /** It reached a node that does not run the unit: it was not handled. */
+  /** The receiver declined the message without handling it. */
   | { readonly type: 'refused'; readonly id: number }
-  /** The way to the owner broke: it may have been handled. */
+  /** The connection failed, and the message may have been handled. */
   | { readonly type: 'broken'; readonly id: number }
-  /** Answered, in whatever way. */
+  /** The message got a response or a final error. */
   | { readonly type: 'answered'; readonly id: number }
   | { readonly type: 'givenUp'; readonly id: number }
 
 export type RoomEffect =
   | { readonly type: 'send'; readonly id: number; readonly uid: Uid; readonly timeoutMs: number }
-  /** There was no room for it. `of`: one unit or entity, or all. */
+  /** The buffer is full. `of` says whether for this recipient or for all. */
   | { readonly type: 'full'; readonly id: number; readonly of: 'unit' | 'all' }
-  /** Its deadline has come while it waited. */
+  /** The deadline passed while the message was queued. */
   | { readonly type: 'expired'; readonly id: number; readonly obstacle: Obstacle }
-  /** It may have been handled, and is not to be repeated. */
+  /** The message may have been handled, and must not be resent. */
   | { readonly type: 'broken'; readonly id: number }
 
 interface Held {
   readonly message: UnitMessage
-  /** To whom it was sent; undefined while it waits. */
+  /** The receiver. Undefined while the message is queued. */
   sentTo: Uid | undefined
-  /** Of the place it was sent to. */
+  /** The queue's location number when the message was sent. */
   placeNumber: number
-  /** Set while it waits: of a message under way whoever carries it keeps the time. */
+  /** Set while the message is queued. In flight, the request has its own timeout. */
   deadline: Deadline | undefined
 }
 
-/** What is held for one unit or entity; forgotten with its last message. */
+/** The messages for one unit or entity. It is deleted when it becomes empty. */
 interface Queue extends HeldLoad {
   readonly unit: string
   readonly entity: string | undefined
   place: Place
-  /** Counts the places there have been. */
+  /** Rises with each change of location. */
   placeNumber: number
   readonly waiting: Held[]
   /** Sent, and not answered yet. */
   underWay: number
-  /** Refusals by this place in a row. */
+  /** Consecutive refusals at this location. */
   refusals: number
-  /** Set until this place is tried again, or taken to run the unit since it has not refused the one on trial. */
+  /** The end of the retry backoff, or of the wait for a refusal of the `trial` message. */
   due: Deadline | undefined
   trial: number | undefined
 }
@@ -93,7 +95,7 @@ export class WaitingRoom {
   readonly #held = new Map<number, Held>()
   /** By unit, then by entity. */
   readonly #queues = new Map<string, Map<string | undefined, Queue>>()
-  /** Messages under way to each owner. */
+  /** Messages in flight to each owner. */
   readonly #underWay = new Map<Uid, number>()
   readonly #deadlines = new DeadlineHeap()
   readonly #ofUnits: HeldLoad = { messages: 0, bytes: 0 }
@@ -101,7 +103,7 @@ export class WaitingRoom {
   #nowMs = 0
   #effects: RoomEffect[] = []
 
-  /** Takes inputs, then does what is due. Without inputs it is the call for `nextDeadline`. */
+  /** Applies the inputs and runs due timers. Call it without inputs at `nextDeadline`. */
   handle(inputs: readonly RoomInput[], nowMs: number): readonly RoomEffect[] {
     this.#nowMs = nowMs
     for (const input of inputs) this.#take(input)
@@ -119,7 +121,7 @@ export class WaitingRoom {
     return this.#deadlines.size === 0 ? undefined : this.#deadlines.firstMs
   }
 
-  /** Units that messages are held for. */
+  /** The units that have buffered messages. */
   units(): Iterable<string> {
     return this.#queues.keys()
   }
@@ -199,7 +201,7 @@ export class WaitingRoom {
     this.#trust(queue)
   }
 
-  /** Into the queue again, where it stood. A refusal counts when it comes from where the unit is said to be now. */
+  /** Requeues a message in its original position. Only a refusal from the current location adds backoff. */
   #putBack(queue: Queue, held: Held): void {
     const isCurrent = held.placeNumber === queue.placeNumber
     const isTrial = queue.trial === held.message.id
@@ -215,7 +217,7 @@ export class WaitingRoom {
     this.#flush(queue)
   }
 
-  /** By id: it may have been sent before others that wait already. */
+  /** Inserts by id, because a retried message may be older than queued ones. */
   #wait(queue: Queue, held: Held): void {
     const { waiting } = queue
     let at = waiting.length
@@ -225,7 +227,7 @@ export class WaitingRoom {
     this.#deadlines.set(held.deadline, held.message.deadlineMs)
   }
 
-  /** It is not under way any more. */
+  /** Stops counting the message as in flight. */
   #comeBack(queue: Queue, held: Held): void {
     const uid = held.sentTo
     if (uid === undefined) return
@@ -248,7 +250,7 @@ export class WaitingRoom {
     else this.#comeBack(queue, held)
     if (queue.messages === 0) return this.#forget(queue)
     if (queue.trial !== id) return this.#flush(queue)
-    // Without an answer it says nothing of the place: the next one is tried at once.
+    // An unanswered trial proves nothing about the location, so try the next message at once.
     queue.trial = undefined
     if (answered) this.#trust(queue)
     else this.#setDue(queue, this.#nowMs)
@@ -295,8 +297,8 @@ export class WaitingRoom {
   }
 
   /**
-   * Whether a message can be sent now. An owner handles only so much at once for one member: whoever has much under way to it leaves as much room to the others. Everybody has
-   * some share, and so goes on by its own answers.
+   * Whether the queue may send now. An owner accepts a limited number of requests from each member, so a
+   * queue leaves as many slots free as it uses. Liveness: it may always use `ownerShareMin`.
    */
   #isOpen({ place, due, underWay }: Queue): boolean {
     if (!place.isOpen || isSet(due)) return false
@@ -316,7 +318,7 @@ export class WaitingRoom {
     this.#effects.push({ type: 'send', id, uid, timeoutMs })
   }
 
-  /** The one on trial has not been refused: the unit is there. Or it is time for another trial. */
+  /** Flushes the queue if the trial message was not refused. After a backoff, sends the next trial. */
   #tryPlace(queue: Queue): void {
     const first = queue.waiting[0]
     if (queue.trial !== undefined || first === undefined) return this.#trust(queue)

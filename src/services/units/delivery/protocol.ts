@@ -1,4 +1,4 @@
-/** What is said to whoever runs a unit, and of what did not reach it. */
+/** The wire format of messages to units, and their dead letters. */
 import { type Address, NO_UID, type Uid } from '../../../core/model/address.js'
 import { isSkeinError, type SkeinErrorCode } from '../../../errors.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
@@ -8,7 +8,7 @@ import { type Addressee, topicOf } from '../unit-names.js'
 
 export { UNIT_TOPIC }
 
-/** The name of a unit, entity or topic: its length, 16 bits, little endian, and the name in UTF-8. */
+/** Encodes a name: its length (16 bits, little endian), then its UTF-8 bytes. */
 function withLength(name: string): Uint8Array {
   const bytes = Buffer.allocUnsafe(2 + Buffer.byteLength(name))
   bytes.writeUInt16LE(bytes.length - 2)
@@ -16,22 +16,22 @@ function withLength(name: string): Uint8Array {
   return bytes
 }
 
-/** What precedes each message to a unit. */
+/** The prefix of every message to a unit. */
 export function unitHead(unit: string): Uint8Array {
   return withLength(unit)
 }
 
-/** What precedes the message itself in what is sent to the shard of an entity. */
+/** Follows the unit prefix in a message to an entity. */
 export function entityHead(id: string): Uint8Array {
   return withLength(id)
 }
 
-/** What precedes the value of a `message()` type: units have one handler, and no topics. */
+/** Precedes the value of a `message()` type, because a unit has one handler for all topics. */
 export function typeHead(topic: string): Uint8Array {
   return withLength(topic)
 }
 
-/** Undefined for bytes that begin with no topic. */
+/** Returns undefined if the bytes do not start with a topic. */
 export function readTyped(
   bytes: Uint8Array,
 ): { readonly topic: string; readonly value: Uint8Array } | undefined {
@@ -41,12 +41,12 @@ export function readTyped(
   return { topic, value: bytes.subarray(2 + length) }
 }
 
-/** Asks the shard itself: where the name of an entity would stand there is none. */
+/** Encodes a query to the shard itself, which has an empty entity id. */
 export function shardQuery(text: string): Uint8Array {
   return Buffer.concat([withLength(''), Buffer.from(text)])
 }
 
-/** What has come to a shard. Without an `id` it is a query. */
+/** Decodes a message to a shard. Without an `id` it is a query. */
 export function readEntityMessage(bytes: Uint8Array): {
   readonly id: string | undefined
   readonly message: Uint8Array
@@ -59,7 +59,7 @@ export function readEntityMessage(bytes: Uint8Array): {
   return { id: Buffer.from(bytes.buffer, bytes.byteOffset + 2, length).toString(), message }
 }
 
-/** By the code of what stood in the way; all others are `unreachable`. */
+/** Dead letter reasons by error code. The default is `unreachable`. */
 const REASONS: Partial<Record<SkeinErrorCode, DeadLetterReason>> = {
   ERR_SKEIN_QUARANTINED: 'quarantined',
   ERR_SKEIN_CLOSED: 'closed',
@@ -69,10 +69,10 @@ const REASONS: Partial<Record<SkeinErrorCode, DeadLetterReason>> = {
   ERR_SKEIN_FRAME_TOO_LARGE: 'refused',
 }
 
-/** Nobody knows where it is. */
+/** The placeholder for an unknown owner address. */
 const NOWHERE: Address = { host: '', port: 0 }
 
-/** The dead letter of a message that nobody waits for; undefined when it was handled, and its handler threw: that is told where it runs. */
+/** The dead letter of a one-way message. Undefined if its handler threw, which the owner reports. */
 export function undelivered(
   to: Addressee,
   bytes: number,

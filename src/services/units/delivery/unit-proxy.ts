@@ -1,4 +1,4 @@
-/** Messages to a unit, wherever it runs: the waiting room decides, this carries them. */
+/** Sends messages to units on any node. It performs the I/O that `MessageBuffer` decides on. */
 
 import { AsyncResource } from 'node:async_hooks'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
@@ -33,54 +33,64 @@ import { type RoomEffect, type RoomInput, WaitingRoom } from './message-buffer.j
 import { entityHead, typeHead, UNIT_TOPIC, undelivered, unitHead } from './protocol.js'
 
 export interface UnitSendOptions {
-  /** From now until it is answered, waiting included. Default 60_000. */
+  /** The time until the response, including buffering, in milliseconds. Default: 60,000. */
   readonly timeoutMs?: number | undefined
-  /** Handling it twice does the same as once: it is sent again after a failure that leaves open whether it was handled. Default false. */
+  /** Allows a resend after a failure in which the message may have been handled. Default: false. */
   readonly idempotent?: boolean | undefined
-  /** Texts that go along, for `context.headers` and for interceptors; at most 8 KiB. */
+  /** String headers for `context.headers` and interceptors, at most 8 KiB. */
   readonly headers?: MessageHeaders | undefined
 }
 
 export interface UnitRequestOptions extends UnitSendOptions {
-  /** Gives the request up, with `ERR_SKEIN_ABORTED`. */
+  /** Cancels the request with `ERR_SKEIN_ABORTED`. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** A unit under its name, whoever runs it. Messages wait here while it cannot be reached, and go on to whoever has it then. */
+/**
+ * A proxy for a named unit. It buffers messages while the unit is unavailable, and follows it when it moves.
+ */
 export interface Unit {
   readonly name: string
-  /** Asks a unit whose `handle` is made by `dispatch`, and resolves with the answer as a value. Rejects as for bytes, and with `ERR_SKEIN_INVALID_MESSAGE`. */
+  /**
+   * Sends a typed request to a unit that uses `dispatch`, and resolves with the decoded response. Rejects
+   * like the overload for bytes, or with `ERR_SKEIN_INVALID_MESSAGE`.
+   */
   request<Given, Out>(
     type: Sendable<Given, Out>,
     value: Fixed<Given>,
     options?: UnitRequestOptions,
   ): Promise<Out>
   /**
-   * Resolves with its answer. Rejects at once with `ERR_SKEIN_OUTBOX_FULL` where too many wait; at the deadline with `_UNREACHABLE` if it was not
-   * handled, with `_TIMEOUT` if it may have been; before that with `_UNREACHABLE` or `_QUARANTINED` where the way broke, it may have been
-   * handled and it is not idempotent; and with `_REMOTE_ERROR`, `_BUSY`, `_FRAME_TOO_LARGE`, `_ABORTED`, `_CLOSED`.
-   * `error.maybeHandled` says whether it may have been handled.
+   * Sends a request and resolves with the response. `error.maybeHandled` says whether a failed request may
+   * have been handled. Rejects with:
+   * - `ERR_SKEIN_OUTBOX_FULL` at once, if the buffer is full;
+   * - `_UNREACHABLE` at the deadline if it was not handled, or `_TIMEOUT` if it may have been;
+   * - `_UNREACHABLE` or `_QUARANTINED` if the connection fails in flight, unless it is `idempotent`;
+   * - `_REMOTE_ERROR` if the handler throws, or the unit keeps failing until the deadline;
+   * - `_BUSY`, `_FRAME_TOO_LARGE`, `_ABORTED` or `_CLOSED`.
    */
   request(bytes: Payload, options?: UnitRequestOptions): Promise<Uint8Array>
-  /** Sends a value of a `message()` type, and throws as for bytes. One that the unit finds invalid is a dead letter. */
+  /**
+   * Sends a typed one-way message. Throws like the overload for bytes. An invalid one becomes a dead letter.
+   */
   send<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: UnitSendOptions): void
   /**
-   * The same without an answer: of what is not delivered a `deadLetter` event tells. Throws `ERR_SKEIN_OUTBOX_FULL`, `_CLOSED`; then nothing
-   * was taken.
+   * Sends a one-way message. A `deadLetter` event reports a failed delivery. Throws `ERR_SKEIN_OUTBOX_FULL`
+   * or `_CLOSED` if the message is not accepted.
    */
   send(bytes: Payload, options?: UnitSendOptions): void
 }
 
 type Outcome = { readonly answer: Uint8Array } | { readonly error: unknown; readonly maybeHandled: boolean }
 
-/** Whom messages are for, and what precedes each of them. */
+/** A unit or entity, with the encoded prefix of its messages. */
 interface Recipient extends Addressee {
   readonly head: Uint8Array
-  /** Of a `message()` type; the head ends with it. */
+  /** The topic of a `message()` type. `head` ends with it. */
   readonly topic?: string
 }
 
-/** One message until it is settled. */
+/** A message that is not settled yet. */
 interface Letter {
   readonly to: Recipient
   readonly frame: Uint8Array
@@ -88,13 +98,13 @@ interface Letter {
   readonly signal: AbortSignal | undefined
   readonly giveUp: () => void
   readonly settle: (outcome: Outcome) => void
-  /** Whom the last attempt went to. */
+  /** The receiver of the last attempt. */
   sentTo: Uid | undefined
-  /** The asynchronous context of its caller, once it has to wait: what ends the wait is in another one, and interceptors would take that for its trace. */
+  /** The caller's async context, captured if the message is buffered, so that interceptors see its trace. */
   scope: AsyncResource | undefined
-  /** What the last attempt came to. */
+  /** The error of the last attempt. */
   fault: unknown
-  /** True from when it is sent, unless a node has said that it was not handled there. */
+  /** True once the message is sent, unless every attempt was declined. */
   maybeHandled: boolean
 }
 
@@ -117,12 +127,12 @@ function readOptions(options: UnitRequestOptions) {
     timeoutMs: reader.optional('timeoutMs', timeoutCheck, TOOLS_LIMITS.unitTimeoutMs),
     idempotent: reader.optional('idempotent', flag, false),
     signal: reader.optional('signal', abortSignal, undefined),
-    // A copy: they may be sent later, or again.
+    // Copy the headers, because they may be sent later.
     headers: reader.optional('headers', (given) => ({ ...checkHeaders(given) }), undefined),
   }
 }
 
-/** By the first argument; what is neither a type nor a payload is refused as a payload. */
+/** Selects the overload. Any other value is validated as a payload. */
 function isType(first: unknown): first is AnyMessageType {
   return typeof first === 'object' && first !== null && 'topic' in first
 }
@@ -133,7 +143,7 @@ function typed(to: Recipient, topic: string): Recipient {
 
 const SCOPE = 'skein.unit'
 
-/** Each can change whether a unit's owner can be sent to. */
+/** Events that can change whether an owner is available. */
 const MOVES = [
   'memberJoined',
   'memberDowned',
@@ -191,7 +201,7 @@ export class UnitMessages {
       if (this.#room.size > 0) this.#move([...this.#room.units()])
     }
     for (const type of MOVES) runtime.cluster.on(type, moveAll)
-    // `closed` resolves only when units have ended, and they may wait for an answer.
+    // Use the event: the `closed` promise waits for units, which may be waiting for a response.
     runtime.cluster.on('closed', () => this.#end())
     runtime.shutdown?.add('finishLocalWork', () => this.#sendsSettled())
   }
@@ -213,7 +223,7 @@ export class UnitMessages {
     return this.#peer(name, { unit: name, head: unitHead(name) })
   }
 
-  /** One of a shard, under its own name. */
+  /** Returns the proxy for one entity of a shard. */
   entity(shard: string, id: string): Unit {
     const head = framed(unitHead(shard), entityHead(id))
     return this.#peer(id, { unit: shard, entity: id, head })
@@ -238,7 +248,7 @@ export class UnitMessages {
     throw outcome.error
   }
 
-  /** What is known by the time this returns is thrown; what comes later is told. */
+  /** Throws synchronous failures, and reports later ones as dead letters. */
   #send(to: Recipient, payload: unknown, options: UnitSendOptions = NO_OPTIONS): void {
     let isTaken = false
     let refusal: Outcome | undefined
@@ -375,7 +385,7 @@ export class UnitMessages {
     this.#settle(id, { error, maybeHandled })
   }
 
-  /** Who was asked last, or else the owner that was waited for. */
+  /** The receiver of the last attempt, or else the known owner. */
   #peerOf({ to, sentTo, fault }: Letter): Sender | undefined {
     const uid = sentTo ?? this.#ownerOf(to.unit)?.uid
     const member = this.#runtime.cluster.state.members.find((one) => one.uid === uid)
@@ -383,7 +393,7 @@ export class UnitMessages {
     return { uid: member.uid, nodeId: member.nodeId, address: member.address }
   }
 
-  /** Once for each message; later words on it find nobody. */
+  /** Settles a message. Later outcomes are ignored. */
   #settle(id: number, outcome: Outcome): void {
     const letter = this.#letters.get(id)
     if (letter === undefined) return
@@ -402,7 +412,7 @@ export class UnitMessages {
     else this.#runtime.publish(letter)
   }
 
-  /** Those under way are ended by messaging, with the same word. */
+  /** Fails all pending messages with `ERR_SKEIN_CLOSED`. */
   #end(): void {
     this.#isOver = true
     this.#timer.arm(undefined)

@@ -1,4 +1,6 @@
-/** Carries the words of keeper and runners. Both repeat what is not answered, which among many members must not make a slow one slower. */
+/**
+ * Sends allocation messages. In large clusters it suppresses duplicates, to avoid overloading slow members.
+ */
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
 import { isSkeinError } from '../../../errors.js'
@@ -6,22 +8,22 @@ import type { WorkMessage } from '../allocation/machine-io.js'
 import { WORK_LIMITS } from '../limits.js'
 import { encodeWork } from './codec.js'
 
-/** Reserved for it. */
+/** The reserved topic of the allocation protocol. */
 export const WORK_TOPIC = 'skein:work'
 
 export class WorkPost {
   readonly #cluster: ServiceRuntime['cluster']
   readonly #answer: (from: Uid, message: WorkMessage) => void
-  /** What has not arrived yet, as far as is known. */
+  /** The keys of messages in flight. */
   readonly #underWay = new Set<string>()
 
-  /** `answer`: in the name of a member that cannot. */
+  /** `answer` delivers an empty report on behalf of a member that has no unit service. */
   constructor(cluster: ServiceRuntime['cluster'], answer: (from: Uid, message: WorkMessage) => void) {
     this.#cluster = cluster
     this.#answer = answer
   }
 
-  /** What does not arrive is said again; whoever cannot be reached is told later. */
+  /** Best effort: the allocation machine repeats unacknowledged messages. */
   send(to: Uid, message: WorkMessage): void {
     const { members } = this.#cluster.state
     const member = members.find(({ uid }) => uid === to)
@@ -35,7 +37,7 @@ export class WorkPost {
       (error) => {
         this.#underWay.delete(key)
         if (message.type !== 'ask' || !isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return
-        // It knows nothing of units, and so has none.
+        // A member without a unit service holds no units.
         const nothing = { number: 1, order: 0, offers: [], holds: [], mourned: [] }
         this.#answer(to, { type: 'report', term: message.term, ...nothing })
       },
@@ -43,7 +45,7 @@ export class WorkPost {
   }
 }
 
-/** The same for a message and its repetitions. */
+/** A message and its retransmissions have the same key. */
 function keyOf(to: Uid, message: WorkMessage): string {
   const { type, term } = message
   const numbers =

@@ -1,4 +1,4 @@
-/** Messages about units as JSON: they are few. Reading is total: what is no such message is undefined. */
+/** The JSON codec of allocation messages. Decoding never throws: malformed input yields undefined. */
 
 import { isUid } from '../../../core/model/address.js'
 import { jsonKeys } from '../../../wire/json-keys.js'
@@ -101,7 +101,7 @@ function readName(value: unknown): string | undefined {
 export function readTerm(value: unknown): Term | undefined {
   if (!isPlain(value)) return undefined
   const { number, keeper } = value
-  // Before the first term there is no keeper.
+  // Term 0 has no coordinator.
   const isSound =
     isCount(number) && number <= WORK_LIMITS.termMax && (isUid(keeper) || (number === 0 && keeper === ''))
   return isSound ? { number, keeper: keeper as string } : undefined

@@ -1,6 +1,6 @@
 /**
- * The last term that this node has agreed to follow, on its disk. A keeper may give units away long after all have agreed, and tell nobody who lives to
- * remember it: the next cluster has to go on above that term all the same.
+ * Persists the last term that this node has promised to follow. Safety: after a full restart, fencing tokens
+ * must rise above that term even if no record of its assignments has survived.
  */
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Term } from '../allocation/machine-io.js'
@@ -26,7 +26,7 @@ export class TermStore {
   constructor(
     private readonly disk: TermDisk,
     private readonly runtime: Pick<ServiceRuntime, 'clock' | 'logger'>,
-    /** That term has been written, or refused. */
+    /** Called after each write, whether or not it succeeded. */
     private readonly onStored: (term: Term) => void,
   ) {}
 
@@ -40,14 +40,14 @@ export class TermStore {
     return term
   }
 
-  /** Of those that come during a write only the last is written. */
+  /** Queues a write. Of the terms that arrive during a write, only the last is stored. */
   store(term: Term): void {
     this.retry?.cancel()
     this.waiting = term
     this.writing ??= this.writeAll()
   }
 
-  /** What waits is written, or the disk refuses it again. */
+  /** Makes a last attempt to write the pending term. */
   async close(): Promise<void> {
     this.isClosing = true
     if (this.waiting !== undefined) this.store(this.waiting)

@@ -1,4 +1,4 @@
-/** What a unit hears, and whoever has asked it, when it is not ready, or another node may have it. */
+/** Errors for units that are starting, fenced or abandoned. */
 import { isSkeinError, SkeinError } from '../../../errors.js'
 import { textOf } from '../../../messaging/failures.js'
 

@@ -1,7 +1,7 @@
 /**
- * A unit begins from what those know that are there: from nothing in a cluster whose founder has lost its disk, from an older state where the
- * last members of the cluster before are away. Until its first snapshot that can be made good. So where somebody comes up meanwhile
- * with a later state, the unit starts again from that one.
+ * Restarts a unit if a joining member brings a newer snapshot. A unit starts from the snapshots of the
+ * members that are present, which may be stale or missing after a full restart. That can be corrected until
+ * the unit first saves.
  */
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
@@ -9,13 +9,13 @@ import { SkeinError } from '../../../errors.js'
 import type { Snapshot, SnapshotClaim } from '../../snapshots/snapshot-store.js'
 
 export interface LatecomerPorts {
-  /** Whether that member has a state of the unit, or one `after` this. It never rejects. */
+  /** Whether the member has a snapshot of the unit, newer than `after` if that is given. Never rejects. */
   isKeptAt(member: Member, after: Snapshot | undefined): Promise<boolean>
   /** Ends the incarnation. */
   abort(error: SkeinError): void
 }
 
-/** Tells of each member that comes up, and before that of a newcomer that others keep from coming up. */
+/** Calls `meet` for each member that comes up, and earlier for joining members that cannot come up yet. */
 export function onLatecomer(cluster: ServiceRuntime['cluster'], meet: (member: Member) => void): void {
   let met: ReadonlySet<string> = new Set()
   const meetNewcomers = () => {
@@ -26,17 +26,17 @@ export function onLatecomer(cluster: ServiceRuntime['cluster'], meet: (member: M
   cluster.on('memberUp', ({ member }) => meet(member))
   cluster.on('convergenceBlocked', meetNewcomers)
   cluster.on('memberWeaklyUp', ({ member: { uid } }) => {
-    // Newcomers get there in batches, and the first event has met them all.
+    // Members become weakly up in batches, and the first event covers the whole batch.
     if (!met.has(uid)) meetNewcomers()
   })
 }
 
-/** For one incarnation, from before its claim. */
+/** The check for one incarnation of a unit. It is created before the snapshot claim. */
 export class Latecomers {
   readonly #unit: string
   readonly #ports: LatecomerPorts
   #phase: 'claiming' | 'unsaved' | 'over' = 'claiming'
-  /** They may have come too late for the claim to hear them. */
+  /** Members that joined during the claim, which may have missed them. */
   readonly #duringClaim: Member[] = []
   readonly #questions = new Set<Promise<void>>()
   #begunFrom: Snapshot | undefined
@@ -47,12 +47,12 @@ export class Latecomers {
     this.#ports = ports
   }
 
-  /** True while somebody has yet to answer. */
+  /** True while a query is unanswered. */
   get areAsked(): boolean {
     return this.#questions.size > 0
   }
 
-  /** This incarnation is over, and answers nothing more. */
+  /** True if a newer snapshot was found. The incarnation then handles no more messages. */
   get haveState(): boolean {
     return this.#error !== undefined
   }
@@ -64,7 +64,7 @@ export class Latecomers {
     this.#questions.add(question)
   }
 
-  /** The same claim, whose first write waits for the answers. */
+  /** Wraps the claim so that its first write waits for the pending queries. */
   guard(claim: SnapshotClaim | undefined): SnapshotClaim | undefined {
     const came = this.#duringClaim.splice(0)
     this.#phase = 'over'

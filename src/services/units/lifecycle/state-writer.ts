@@ -1,18 +1,21 @@
-/** Writes the state of one incarnation of a unit: one after another, and what is asked for in one turn, or while another write lasts, at once. */
+/**
+ * Serializes the snapshot writes of one incarnation of a unit. Saves in the same event loop turn, or during
+ * another write, are combined into one write.
+ */
 import { inCleanContext } from '../../../platform/async-context.js'
 import type { EventLoop } from '../../../time/clock.js'
 import type { SnapshotClaim } from '../../snapshots/snapshot-store.js'
 
-/** Looked at when its write begins. */
+/** A state that is read when its write begins. */
 export interface UnitState {
-  /** Differs whenever the state does. */
+  /** Changes whenever the state does. */
   readonly revision: number
   bytes(): Uint8Array
 }
 
 interface Write {
   state: UnitState
-  /** When it was asked for last. */
+  /** The revision at the latest save request. */
   revision: number
   readonly done: Promise<number | undefined>
 }
@@ -20,11 +23,11 @@ interface Write {
 export class StateWriter {
   readonly #claim: SnapshotClaim
   readonly #loop: EventLoop | undefined
-  /** The last one that was given as bytes. */
+  /** The last state passed to `writeBytes`. */
   #given: { readonly revision: number; readonly bytes: Uint8Array } | undefined
-  /** Of what is kept. */
+  /** The revision that is persisted. */
   #kept = 0
-  /** Has not begun yet. */
+  /** The queued write that has not started yet. */
   #next: Write | undefined
   #last: Promise<unknown> = Promise.resolve()
 
@@ -35,12 +38,12 @@ export class StateWriter {
     if (claim.snapshot !== undefined) this.#given = { revision: 0, bytes: claim.snapshot.bytes }
   }
 
-  /** Resolves when all that was asked for has been written, or has failed. */
+  /** Resolves when all requested writes have succeeded or failed. */
   get settled(): Promise<unknown> {
     return this.#last
   }
 
-  /** The bytes are the unit's own, which may go on to change them. */
+  /** Copies the bytes, because the unit may modify them afterwards. */
   writeBytes(bytes: Uint8Array): Promise<number | undefined> {
     const last = this.#given
     if (last !== undefined && Buffer.compare(last.bytes, bytes) === 0) return this.write(stateOf(last))
@@ -48,7 +51,10 @@ export class StateWriter {
     return this.write(stateOf(this.#given))
   }
 
-  /** Resolves with the version when this state or a later one is kept; with undefined when it was already, or is by an earlier call. */
+  /**
+   * Resolves when this state or a later one is persisted. The result is the version, or undefined if an
+   * earlier call covers the same revision.
+   */
   write(state: UnitState): Promise<number | undefined> {
     const next = this.#next
     if (next === undefined) return this.#begin(state)
@@ -60,7 +66,7 @@ export class StateWriter {
   }
 
   #begin(state: UnitState): Promise<number | undefined> {
-    // Messages that have come together may each ask for it.
+    // Wait for the end of the turn, so that a batch of messages shares one write.
     const done = this.#last
       .then(() => turnEnds(this.#loop))
       .then(() => {
@@ -83,7 +89,7 @@ export class StateWriter {
   }
 }
 
-/** What has come together is handled in one turn of the loop, promises included. */
+/** Resolves after the current event loop turn and its microtasks. */
 export function turnEnds(loop: EventLoop | undefined): Promise<void> {
   return new Promise((resolve) => void (loop === undefined ? setImmediate(resolve) : loop.nextTurn(resolve)))
 }

@@ -1,6 +1,6 @@
 /**
- * One unit from the moment when this node may run it until it has stopped here: claimed, started from its last snapshot, kept, stopped. What throws is
- * started again from its last snapshot.
+ * Supervises one unit while it is assigned to this node: claims its snapshot, starts it, saves it
+ * periodically and stops it. A unit that throws restarts from its last snapshot, with backoff.
  */
 
 import type { UnitStopReason } from '../../../cluster/events/events.js'
@@ -29,29 +29,29 @@ import { StateWriter, turnEnds, type UnitState } from './state-writer.js'
 
 export interface UnitPorts {
   readonly runtime: ServiceRuntime
-  /** Undefined for a unit of which nothing is kept. */
+  /** Claims the unit's snapshots. Resolves with undefined if the unit is not persisted. */
   claim(fence: number): Promise<SnapshotClaim | undefined>
   /** Other members that have its last snapshot. */
   copies?(): readonly string[] | undefined
-  /** Whether that member has a state of it on its disk, or one `after` this. */
+  /** Whether the member's disk has a snapshot of the unit, newer than `after` if that is given. */
   isKeptAt?(member: Member, after?: Snapshot): Promise<boolean>
-  /** Of its first incarnation here. */
+  /** The fencing token of the first incarnation on this node. */
   readonly fence: number
-  /** It runs here now. `isStarting`: its messages are to wait with their senders, until this is said again. */
+  /** Announces this node as the owner. With `isStarting`, senders buffer messages until the next call. */
   started(fence: number, isStarting?: boolean): void
-  /** It does not run here any more. `isUnsaved`: its last snapshot failed. */
+  /** The unit has stopped. `isUnsaved`: its final snapshot failed. */
   stopped(reason: UnitStopReason, isUnsaved: boolean): void
   ready(signal: AbortSignal): Promise<void>
 }
 
-/** So much of how long a snapshot took is remembered at the next one. */
+/** The decay factor of the estimated snapshot duration. */
 const SLOW_FADES = 0.9
 
 type TakeSnapshot = () => Promise<void>
 
 interface Incarnation {
   unit: RunningUnit
-  /** `start` has not returned: `unit` stands in for what it will. */
+  /** True until `start` returns. Meanwhile `unit` is a placeholder. */
   isStarting: boolean
   readonly context: UnitContext
   readonly writer: StateWriter | undefined
@@ -61,33 +61,33 @@ interface Incarnation {
 
 export class UnitLife {
   readonly name: string
-  /** Resolves when it does not run here any more. */
+  /** Resolves when the unit has stopped or was abandoned. */
   readonly ended: Promise<void>
   readonly #program: UnitProgram
   readonly #ports: UnitPorts
   #control = sharedController()
   #running: Incarnation | undefined
-  /** Messages and snapshots have their turn with the unit. */
+  /** Serializes messages and snapshots. */
   readonly #mailbox = new Mailbox()
   readonly #drain: Drain
-  /** Why it does not run now; empty while it does. */
+  /** Why the unit is not running, or an empty string. */
   #trouble = ''
-  /** Of its last incarnation here. */
+  /** The fencing token of the latest incarnation on this node. */
   #fence: number | undefined
   #failures = 0
-  /** Its last start has got as far as its state. */
+  /** True if the latest start has claimed its snapshot. */
   #isClaimed = false
   #latecomers: Latecomers | undefined
   #endPause: (() => void) | undefined
   #startedMs = Number.NEGATIVE_INFINITY
   #timer: { cancel(): void } | undefined
   #reason: UnitStopReason | undefined
-  /** Also where it was stopping for another reason by then. */
+  /** Set even if the unit was already stopping for another reason. */
   #isFenced = false
   #hasEnded = false
   #markEnded = () => {}
   #isUnsaved = false
-  /** Counts snapshots as they are asked for. */
+  /** The sequence number of snapshot requests. */
   #asked = 0
 
   constructor(name: string, program: UnitProgram, ports: UnitPorts) {
@@ -122,12 +122,12 @@ export class UnitLife {
     return this.#running !== undefined && this.#reason === undefined && this.#latecomers?.haveState !== true
   }
 
-  /** It is to be handed over, and goes on for those that its own handlers may wait for. */
+  /** True while a shard finishes its messages before a handoff. See `handoff-drain.ts`. */
   get isDraining(): boolean {
     return this.#drain.isOn
   }
 
-  /** Answers with what the unit does, when those before it have been handled. */
+  /** Queues a message, and resolves with the unit's response. */
   async handle(
     bytes: Uint8Array,
     refuseLate: RefuseLate = () => {},
@@ -139,7 +139,7 @@ export class UnitLife {
       throw new NotTaken(this.#trouble)
     const { unit } = incarnation
     const answer = () => {
-      // Stopped or started anew since.
+      // The unit may have stopped or restarted while the message was queued.
       if (incarnation !== this.#running || !this.isRunning) throw new NotTaken(this.#trouble)
       if (unit.handle === undefined) throw new Error(`${this.name} takes no messages`)
       if (unit.isConcurrent === true) return unit.handle(bytes, refuseLate, headers)
@@ -150,7 +150,7 @@ export class UnitLife {
       const given =
         unit.isConcurrent === true ? answer() : this.#mailbox.message(bytes.length, refuseLate, answer)
       const answered = await given
-      // Not `NotTaken`: it was handled, and must not be sent again unasked.
+      // Not `NotTaken`: the message was handled, so the sender must not retry automatically.
       if (this.#isFenced) throw notAnswered(this.name)
       return answered ?? undefined
     } catch (error) {
@@ -162,8 +162,9 @@ export class UnitLife {
   }
 
   /**
-   * Keeps its state, after the messages that wait. Resolves with the version; undefined where nothing is kept, or nothing has changed. Rejects with
-   * `ERR_SKEIN_TIMEOUT` if one message takes over `turnMs`: it may be the one that waits for this.
+   * Saves the state after the queued messages. Resolves with the version, or with undefined if the unit is
+   * unchanged or not persisted. Rejects with `ERR_SKEIN_TIMEOUT` after `turnMs`, because a handler that
+   * awaits this call would deadlock.
    */
   save(): Promise<number | undefined> {
     return this.#saveAs((snapshot) => this.#inTime(this.#mailbox.turn(snapshot)))
@@ -186,8 +187,8 @@ export class UnitLife {
         const bytes = await snapshot()
         if (!isAwaited || this.#hasEnded) return
         if (!isBytes(bytes)) throw notBytes(bytes, `the snapshot of ${this.name}`)
-        // Within its turn: the next message may change these bytes, or save later ones.
-        // One that took long must not replace a later one.
+        // Start the write before the next message can modify the bytes. A slow snapshot must not replace a
+        // later one.
         if (incarnation.newest === undefined || asked > incarnation.newest.asked)
           incarnation.newest = { asked, written: this.#written(writer.writeBytes(bytes)) }
         written = incarnation.newest.written
@@ -198,7 +199,7 @@ export class UnitLife {
     return written
   }
 
-  /** Whoever hears that another node has the unit now must not go on until the next snapshot. */
+  /** Stops the unit at once if a write shows that it is fenced. */
   async #written(write: Promise<number | undefined>): Promise<number | undefined> {
     try {
       return await write
@@ -208,7 +209,9 @@ export class UnitLife {
     }
   }
 
-  /** `closed`: at once, and nothing is kept, for another node may have it already. */
+  /**
+   * Stops the unit. For `closed` and `fenced` there is no final snapshot: another node may already own it.
+   */
   stop(reason: UnitStopReason): void {
     const isOrderly = reason !== 'closed' && reason !== 'fenced'
     if (isOrderly && this.isRunning && this.#running?.unit.isConcurrent === true)
@@ -249,14 +252,14 @@ export class UnitLife {
     return this.#ports.copies?.()
   }
 
-  /** Somebody has come who may have the state that it waits for, or somebody is waited for no more. */
+  /** Retries a failed claim now, because the set of available snapshot holders may have changed. */
   claimAgain(): void {
     if (this.#isClaimed) return
     this.#failures = 0
     this.#endPause?.()
   }
 
-  /** That member has come, and may have a state of which the claim knew nothing. */
+  /** Checks whether a new member has a snapshot that the claim has missed. */
   meet(member: Member): void {
     this.#latecomers?.came(member)
   }
@@ -294,15 +297,15 @@ export class UnitLife {
     const { loop } = this.#ports.runtime.clock
     const latecomers = this.#latecomers
     const ready = () => this.#ready(signal, latecomers)
-    // Whoever hands it over keeps its state once more. After any other end what it still does is lost.
+    // A unit may save during a graceful handoff, but not after any other kind of stop.
     const refuseIfLost = () => {
       const isLost = signal !== this.#control.signal || this.#reason === 'closed' || this.#reason === 'fenced'
       if ((isLost || this.#hasEnded) && claim !== undefined) throw notKept(this.name, signal.reason)
     }
     let incarnation: Incarnation | undefined
-    // From within: the message that is being handled waits for it.
+    // Bypasses the mailbox, because the current handler may await the save.
     const save = async () => {
-      // Its own work may ask before it has returned.
+      // `run` may call this before `start` has returned.
       if (incarnation === undefined) await turnEnds(loop)
       refuseIfLost()
       return this.#saveAs((snapshot) => snapshot(), incarnation)
@@ -326,7 +329,7 @@ export class UnitLife {
     const unit = await (this.#program.mayRunInStart === true ? Promise.race([begun, turnEnds(loop)]) : begun)
     incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer }
     if (incarnation.isStarting) incarnation.unit = { work: this.#finishStart(incarnation, begun) }
-    // Looked at later; it may fail before.
+    // Avoid an unhandled rejection before `#work` awaits it.
     incarnation.unit.work?.catch(() => {})
     this.#running = incarnation
     if (this.#hasEnded) return
@@ -344,7 +347,9 @@ export class UnitLife {
     }
   }
 
-  /** Nothing tells a loop from a start that takes long: both run from their first turn on, and have their fence recorded. */
+  /**
+   * Completes a slow start. It looks the same as a factory that is a loop, so both count as started early.
+   */
   async #finishStart(incarnation: Incarnation, begun: Promise<RunningUnit>): Promise<void> {
     incarnation.unit = await begun
     incarnation.isStarting = false
@@ -353,7 +358,7 @@ export class UnitLife {
     await incarnation.unit.work
   }
 
-  /** Where it fails the directory is not told: a fence that no store has granted would stop an owner that has the state. */
+  /** A failed claim is not announced: its token could fence an owner that has the state. */
   async #claim(fence: number): Promise<SnapshotClaim | undefined> {
     const control = this.#control
     const latecomers = new Latecomers(this.name, {
@@ -369,7 +374,7 @@ export class UnitLife {
     }
   }
 
-  /** Where it fails, messages come here all the same, and hear why they wait. */
+  /** Runs the user's start code. Ownership is announced even on failure, so that senders learn the cause. */
   async #begin(
     context: UnitContext,
     snapshot: Snapshot | undefined,
@@ -389,7 +394,7 @@ export class UnitLife {
     }
   }
 
-  /** Until it is to stop, or fails. */
+  /** Waits until the unit must stop, and takes the final snapshot. Rejects if the unit fails. */
   async #work(): Promise<void> {
     const incarnation = this.#running
     if (incarnation === undefined) return
@@ -402,7 +407,7 @@ export class UnitLife {
       this.#keep(reject, this.#ports.runtime.clock.nowMs()),
     )
     const { work } = incarnation.unit
-    // Its own work may end long before it: it still answers.
+    // The unit keeps handling messages after its background work has returned.
     const failed = work === undefined ? stopped : work.then(() => stopped)
     await Promise.race([stopped, broken, failed])
     await work?.catch((error) => {
@@ -415,11 +420,11 @@ export class UnitLife {
     this.#isUnsaved = false
   }
 
-  /** Snapshots at their interval, before the messages that wait, as long as this incarnation may write them. */
+  /** Schedules the next periodic snapshot, which goes ahead of queued messages. */
   #keep(reject: (error: unknown) => void, sinceMs: number, takesMs = 0): void {
     const { clock } = this.#ports.runtime
     const { intervalMs } = this.#program
-    // No more than the interval is to be lost: the next one is kept by its end, also if it takes twice as long as those before.
+    // Start early enough to finish within the interval, even if the write takes twice as long as before.
     const dueMs = sinceMs + Math.max(intervalMs / 2, intervalMs - 2 * takesMs)
     this.#timer = clock.schedule(Math.max(0, dueMs - clock.nowMs()), async () => {
       const startedMs = clock.nowMs()
@@ -439,7 +444,8 @@ export class UnitLife {
     this.#running = undefined
     this.#timer?.cancel()
     if (incarnation === undefined) return
-    // Messages that wait are refused in their turn, and go to the next owner. Nothing of it runs on beside the next incarnation.
+    // Wait for all activity, so that none overlaps the next incarnation. Queued messages are declined, and go
+    // to the next owner.
     await Promise.allSettled([
       this.#mailbox.turn(() => {}),
       incarnation.unit.work,
@@ -456,7 +462,7 @@ export class UnitLife {
     if (isCode(error, 'ERR_SKEIN_FENCED')) this.stop('fenced')
     else if (this.#reason !== undefined) this.#tell(error, 'failed while it stopped')
     else {
-      // What has run well for long is not failing again and again.
+      // Reset the backoff after a long healthy run.
       const { retryMaxMs } = WORK_LIMITS
       if (this.#running !== undefined && this.#ports.runtime.clock.nowMs() > this.#startedMs + retryMaxMs)
         this.#failures = 0

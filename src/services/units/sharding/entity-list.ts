@@ -1,4 +1,4 @@
-/** Which entities there are. Each shard tells of its own, in parts of bounded size, and none is made for it. */
+/** Lists entities by querying each shard in bounded pages. Listing starts no entity. */
 
 import { isSkeinError, SkeinError } from '../../../errors.js'
 import { jsonKeys } from '../../../wire/json-keys.js'
@@ -9,16 +9,19 @@ import { WORK_LIMITS } from '../limits.js'
 
 export interface EntityInfo {
   readonly id: string
-  /** It is in memory now. Else its state is kept until its next message. */
+  /** True if the entity is in memory; false if only its saved state exists. */
   readonly isRunning: boolean
 }
 
-/** Read with `for await`: each entity once, however many come and go meanwhile. Both reject like `request` where a shard does not answer. */
+/**
+ * Iterate with `for await`. No entity appears twice, even if others start or stop meanwhile. Iteration and
+ * `count` reject like `request` if a shard does not respond.
+ */
 export interface EntityList extends AsyncIterable<EntityInfo> {
   count(): Promise<number>
 }
 
-/** The part of the entities whose names fall into it; without `parts` only their number is asked for. */
+/** Selects a page by the hash of the entity ids. Without `parts`, only the count is returned. */
 interface Query {
   readonly part?: number
   readonly parts?: number
@@ -73,12 +76,12 @@ export function answerQuery(query: Uint8Array, all: Iterable<EntityInfo>, count:
   return Buffer.from(JSON.stringify(ANSWER_KEYS.write({ count, running, resting })))
 }
 
-/** The low bits of the hash are much the same in one shard: it was chosen by them. */
+/** Skips the low bits of the hash, which have already selected the shard. */
 function partOf(id: string, parts: number): number {
   return (hashOf(id) >>> 12) % parts
 }
 
-/** Members of 9bb8f11 and older take a query for a message without a name. */
+/** The error with which release 0.1.0 answers a query. */
 const UNNAMED = 'this message names no entity'
 
 function tooOld(shard: string, cause: SkeinError): SkeinError {

@@ -1,13 +1,13 @@
 /**
- * What is kept of the entities of one shard: of those that run, so that they run again wherever the shard goes, and of those that rest until
- * their next message.
+ * The snapshot of one shard. Running entities restart when the shard moves; passivated (`resting`) ones start
+ * with their next message.
  *
- * As bytes, one after another: length of the name (16 bits, little endian), length of the state (32 bits), the name, the state. Those that rest
- * come last, and the first of them stands there twice: readers of 9bb8f11 and older, which know only entities that run, read the same ones.
+ * Each entry is: id length (16 bits, little endian), state length (32 bits), id, state. Passivated entities
+ * come last, and the first of them is written twice as a marker. Release 0.1.0 reads them all as running.
  */
 import type { UnitState } from '../lifecycle/state-writer.js'
 
-/** As length: it runs, and has no state. */
+/** The state length of a running entity without state. */
 const NOTHING_KEPT = 0xffff_ffff
 const HEAD_BYTES = 6
 
@@ -43,12 +43,12 @@ export class EntityStates implements UnitState {
     return this.#resting.size
   }
 
-  /** The last state that it has told. */
+  /** The entity's last recorded state. */
   of(id: string): State {
     return this.#running.get(id) ?? this.#resting.get(id)
   }
 
-  /** It runs from now on, with the state that it had. */
+  /** Marks the entity as running, with its previous state. */
   wake(id: string): void {
     if (this.#running.has(id)) return
     this.#running.set(id, this.#resting.get(id))
@@ -56,7 +56,7 @@ export class EntityStates implements UnitState {
     this.#revision += 1
   }
 
-  /** The state of one that runs. */
+  /** Records the state of a running entity. */
   tell(id: string, state: State): void {
     const last = this.#running.get(id)
     if (this.#running.has(id) && isSame(last, state)) return
@@ -64,7 +64,7 @@ export class EntityStates implements UnitState {
     this.#revision += 1
   }
 
-  /** It does not run any more; without a state nothing is kept of it. */
+  /** Marks the entity as passivated. One without state is removed. */
   rest(id: string, state: State): void {
     const wasKnown = this.#running.delete(id)
     if (state !== undefined) this.#resting.set(id, new Uint8Array(state))

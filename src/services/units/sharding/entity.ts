@@ -1,32 +1,33 @@
-/** An entity as users write it. */
+/** Public types for defining sharded entities. */
 import type { Save } from '../save.js'
 import type { UnitAnswer, UnitContext } from '../unit.js'
 
-/** One of many things of a kind, such as a cart or a device. */
+/** An object with an id and one live instance in the cluster, such as a cart or a device. */
 export interface Entity {
-  /** One message at a time. `dispatch` makes one for `message()` types. */
+  /** Handles one message at a time. Use `dispatch` for `message()` types. */
   handle(bytes: Uint8Array): UnitAnswer | Promise<UnitAnswer>
   /**
-   * Its state, where it is remembered. Never while a message is handled, unless that asks for it with `context.save()`. `null`: nothing is left of it. Then it
-   * ends, and is made anew only for a later message.
+   * Serializes the state if `remember` is true. It is called between messages, or by `context.save()`. Return
+   * `null` to delete the state and stop the entity; a later message creates it again.
    */
   snapshot?(): Uint8Array | null | Promise<Uint8Array | null>
-  /** Called when it ends here, after its last message. */
+  /** Called when the entity stops on this node, after its last message. */
   stop?(): void | Promise<void>
 }
 
 /** `name`, `fence` and `signal` are those of the shard. */
 export interface EntityContext extends UnitContext {
   /**
-   * Keeps the state of this entity as it is now, without waiting for the message that is being handled: await it before you answer, and the change
-   * outlives this process. What several entities of a shard ask for in one turn is one write. Resolves and rejects like that of a unit.
+   * Saves this entity's current state without waiting for the handler to return. Await it before you respond,
+   * so that the change survives a crash. Saves of one shard in the same event loop turn share a write.
+   * Resolves and rejects like `UnitContext.save`.
    */
   readonly save: Save
-  /** Ends this entity after the message that is being handled. Its next message makes it anew: from its state, where it is remembered. */
+  /** Stops this entity after the current message. The next one recreates it, with its state if remembered. */
   passivate(): void
 }
 
-/** `kept`: what `snapshot` gave last, where entities are remembered. */
+/** Creates an entity. `kept` is its last snapshot, if `remember` is true and there is one. */
 export type EntityFactory = (
   id: string,
   context: EntityContext,

@@ -1,7 +1,7 @@
 /**
- * The time between the order to hand a shard over and its stop. A shard stops when the messages in hand are answered, and their handlers may wait for
- * other entities of it, or of a shard that waits in turn: were those refused until it has moved, it never would. So it goes on for whoever may have
- * such handlers, and stops in the first moment in which it has nothing in hand. Then it keeps nobody waiting.
+ * Delays the stop of a shard until no message is in progress. Liveness: a handler may await another entity of
+ * this or another draining shard, and declining that message would deadlock the handoff. So a draining shard
+ * still accepts messages from members that may run such handlers.
  */
 import type { ShellClock } from '../../../time/clock.js'
 import { WORK_LIMITS } from '../limits.js'
@@ -19,7 +19,7 @@ export class Drain {
     return this.#begun !== undefined
   }
 
-  /** One more message is in hand. */
+  /** Counts a message as in progress. */
   enter(): void {
     this.#inHand += 1
   }
@@ -29,7 +29,7 @@ export class Drain {
     if (this.#inHand === 0) this.#begun?.stop()
   }
 
-  /** Calls `stop` when nothing is in hand, and after `drainMs` at the latest: handlers may wait for the stop itself. */
+  /** Calls `stop` once idle, or after `drainMs`, because a handler may be waiting for the stop signal. */
   begin(stop: () => void): void {
     if (this.#inHand === 0) stop()
     else this.#begun ??= { timer: this.#clock.schedule(WORK_LIMITS.drainMs, stop), stop }

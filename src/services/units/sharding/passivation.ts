@@ -1,4 +1,4 @@
-/** Those that have been left alone, for longest first; one timer for all of them. */
+/** Tracks idle entities in the order in which they became idle, with one timer for all. */
 import type { ShellClock } from '../../../time/clock.js'
 
 export class IdleOnes<T> {
@@ -9,14 +9,14 @@ export class IdleOnes<T> {
   #timer: { cancel(): void } | undefined
   #isOver = false
 
-  /** `due`: called with each that has been here for `afterMs`; it is not here any more then. Undefined: nobody ever is. */
+  /** An entry is removed and passed to `due` after `afterMs`. Undefined disables the tracking. */
   constructor(clock: ShellClock, afterMs: number | undefined, due: (one: T) => void) {
     this.#clock = clock
     this.#afterMs = afterMs
     this.#due = due
   }
 
-  /** Nothing changes for one that is here already. */
+  /** Adding an existing entry does not reset its idle time. */
   add(one: T): void {
     if (this.#afterMs === undefined || this.#isOver || this.#sinceMs.has(one)) return
     this.#sinceMs.set(one, this.#clock.nowMs())

@@ -1,6 +1,6 @@
 /**
- * The entities of one shard: made when the first message comes for them, and, where they are remembered, wherever the shard goes. They end when they
- * want to, when they have been idle for long, or when nothing is left of them.
+ * Runs the entities of one shard. An entity starts with its first message or, if remembered, with the shard.
+ * It stops on `passivate()`, after an idle timeout, or when its snapshot is `null`.
  */
 
 import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
@@ -24,37 +24,37 @@ import { answerQuery, type EntityInfo } from './entity-list.js'
 import { EntityStates } from './entity-states.js'
 import { IdleOnes } from './passivation.js'
 
-/** An entity that runs, or is being made, or is about to end. */
+/** An entity that is starting, running or stopping. */
 interface Resident {
   readonly id: string
   readonly mailbox: Mailbox
   entity: Entity | undefined
-  /** What that was made with. */
+  /** The context that was passed to the factory. */
   context: InHand | undefined
-  /** How often it was asked for its state, and which answer stands: they may overtake each other. */
+  /** The numbers of the last requested and the last recorded snapshot, which may complete out of order. */
   asked: number
   noted: number
-  /** A snapshot of the shard has asked for its state, and has no answer yet. */
+  /** True while a shard snapshot waits for this entity's state. */
   isAwaited: boolean
 }
 
 export interface EntityPorts {
   readonly clock: ShellClock
-  /** Undefined: nothing of them is remembered. */
+  /** Persists the shard. Undefined unless `remember` is true. */
   readonly keep: KeepState | undefined
-  /** Other members that have what is remembered. */
+  /** Other members that have the shard's snapshot. */
   readonly copies: () => readonly string[] | undefined
-  /** How often that is kept. */
+  /** The interval between snapshots. */
   readonly intervalMs: number
-  /** Undefined: they stay. */
+  /** Undefined disables idle passivation. */
   readonly passivateAfterMs: number | undefined
-  /** False: only those that were made or had a message since are asked for their state again. */
+  /** If false, periodic snapshots skip entities that have been idle since the last one. */
   readonly snapshotIdle: boolean
   /** See `ShardedOptions`. */
   readonly abandonAfterMs?: number | undefined
-  /** Whether it is one of this shard. */
+  /** Whether the entity belongs to this shard. */
   isHere(id: string): boolean
-  /** Something is wrong with this one; its neighbours go on. */
+  /** Reports the failure of one entity. The others keep running. */
   failed(id: string, error: unknown): void
 }
 
@@ -65,9 +65,9 @@ export class Entities {
   readonly #context: UnitContext
   readonly #ports: EntityPorts
   readonly #idle: IdleOnes<Resident>
-  /** Those that may have a state which they have not told. Undefined: all may. */
+  /** Entities that may have changed since their last snapshot. Undefined means all. */
   readonly #touched: Set<Resident> | undefined
-  /** What is done from now on is not kept any more. */
+  /** Set after the final snapshot. Later changes are not saved. */
   #isOver = false
   #hasStopped = false
   #stoppingSinceMs: number | undefined
@@ -75,7 +75,7 @@ export class Entities {
   #blocksOthers = false
   #abandonIfDue: (() => void) | undefined
 
-  /** `kept`: of all of them, as it was kept last. */
+  /** `kept` is the shard's last snapshot. */
   constructor(
     factory: EntityFactory,
     context: UnitContext,
@@ -90,7 +90,7 @@ export class Entities {
     this.#idle = new IdleOnes(ports.clock, ports.passivateAfterMs, (resident) => this.#retire(resident))
   }
 
-  /** Resolves when those that ran before run again. One that cannot be made is tried again with its next message. */
+  /** Restarts the entities that were running. One that fails is retried with its next message. */
   async ready(): Promise<void> {
     const made = [...this.#states.running].map((id) => {
       const resident = this.#residentOf(id)
@@ -129,11 +129,11 @@ export class Entities {
     }
   }
 
-  /** Asks all that may have changed for their state, and keeps it: see `UnitContext.save`. */
+  /** Collects and saves the states that may have changed. See `UnitContext.save`. */
   async save(): Promise<number | undefined> {
     const { keep } = this.#ports
     if (keep === undefined) return undefined
-    // The last time that they are kept here.
+    // A stopping shard takes its final snapshot.
     const isLast = this.#context.signal.aborted
     if (isLast) this.#stoppingSinceMs ??= this.#ports.clock.nowMs()
     const turnMs = isLast ? (this.#ports.abandonAfterMs ?? WORK_LIMITS.turnMs) : WORK_LIMITS.entityTurnMs
@@ -144,14 +144,14 @@ export class Entities {
       if (learnt !== undefined) slow.push(learnt)
     }
     const hasAll = slow.length === 0 || (await this.#comeSoon(slow))
-    // This node may end before the slowest has: each is kept as it comes. What fails here is in the write below.
+    // Save each state as it arrives, because the node may exit first. The write below retries failures.
     if (isLast && !hasAll)
       await Promise.allSettled([keep(this.#states), ...slow.map((one) => one.then(() => keep(this.#states)))])
     if (isLast) this.#isOver = true
     return keep(this.#states)
   }
 
-  /** States that take longer are in a later write. */
+  /** Waits briefly for the promises. Resolves with false if some are still pending. */
   #comeSoon(states: readonly Promise<unknown>[]): Promise<boolean> {
     const { clock, intervalMs } = this.#ports
     const soonMs = Math.min(WORK_LIMITS.entityTurnMs, intervalMs / WORK_LIMITS.entityWaitShare)
@@ -210,7 +210,7 @@ export class Entities {
     refuseLate: RefuseLate,
     headers: MessageHeaders,
   ): Promise<Payload | undefined> {
-    // It goes to whoever has the shard next.
+    // The sender retries with the shard's next owner.
     if (this.#context.signal.aborted) throw new NotTaken()
     const entity = resident.entity ?? (await this.#entityOf(resident))
     if (this.#hasStopped) throw new NotTaken()
@@ -247,7 +247,7 @@ export class Entities {
     return resident
   }
 
-  /** In its turn. One that cannot be made is tried again with the next message. */
+  /** Creates the entity, within a mailbox turn. After a failure, the next message tries again. */
   async #entityOf(resident: Resident): Promise<Entity> {
     const { id } = resident
     const context = this.#contextOf(resident)
@@ -279,7 +279,7 @@ export class Entities {
     }
   }
 
-  /** From within its turn: whoever is being handled waits for it. */
+  /** Bypasses the mailbox, because the entity's handler may await the save. */
   async #saveOne(resident: Resident): Promise<number | undefined> {
     const { keep } = this.#ports
     if (keep === undefined) return undefined
@@ -291,8 +291,8 @@ export class Entities {
   }
 
   /**
-   * One that does not tell its state keeps the one before: it must not cost its neighbours theirs. Of many that are idle most have nothing new to say: they
-   * cost no promise and no timer.
+   * Collects one entity's state. On failure its previous state remains, so the others are still saved. For
+   * speed, an idle entity with a synchronous snapshot needs no promise or timer.
    */
   #learnState(resident: Resident, turnMs: number): Promise<void> | undefined {
     this.#touched?.delete(resident)
@@ -307,7 +307,7 @@ export class Entities {
     return undefined
   }
 
-  /** Before the messages that wait. `told`: what it has begun to tell. */
+  /** Collects the state ahead of queued messages. `told` is a snapshot that is already in progress. */
   async #learnInTurn(resident: Resident, turnMs: number, told?: Promise<void>): Promise<void> {
     const { id, mailbox } = resident
     resident.isAwaited = true
@@ -327,7 +327,7 @@ export class Entities {
     }
   }
 
-  /** Notes its state. Undefined where that is done at once. */
+  /** Takes and records a snapshot. Returns undefined if that was synchronous. */
   #ask(resident: Resident): Promise<void> | undefined {
     if (resident.entity === undefined) return undefined
     const asked = ++resident.asked
@@ -347,12 +347,12 @@ export class Entities {
     resident.noted = asked
   }
 
-  /** It has been idle for long. */
+  /** Passivates an entity whose idle time has expired. */
   #retire(resident: Resident): void {
     if (resident.mailbox.isIdle) void this.#end(resident)
   }
 
-  /** After the message that it handles now. Those that wait are for the one that is made next, from its state. */
+  /** Passivates the entity after its current message. Queued messages go to the next instance. */
   async #end(resident: Resident, isNext = true): Promise<void> {
     const { id, mailbox, entity } = resident
     const end = async () => {
@@ -360,7 +360,7 @@ export class Entities {
       if (this.#ports.keep !== undefined) {
         const asked = ++resident.asked
         const told = await resident.entity.snapshot?.()
-        // It has saved a later state meanwhile: it ends with that, when those that wait have had their turn.
+        // A newer state was saved meanwhile. Try again after the queued messages.
         if (asked < resident.asked) return void this.#end(resident, false)
         this.#states.rest(id, told === null ? undefined : stateOf(id, told))
         resident.noted = asked

@@ -1,4 +1,4 @@
-/** `sharded`: many entities, spread over all nodes that offer them. Each runs once, and messages find it by its name. */
+/** `sharded`: distributes entities over the nodes that declare them, and routes messages by entity id. */
 
 import { callable, flag, integer } from '../../../options/checks.js'
 import { namesOf, Reader } from '../../../options/reader.js'
@@ -13,22 +13,31 @@ import { Entities } from './shard.js'
 import { ShardCount, type ShardCountPorts } from './shard-count.js'
 
 export interface ShardedOptions {
-  /** Makes an entity when the first message for it comes. */
+  /** Creates an entity when its first message arrives. */
   readonly factory: EntityFactory
-  /** Entities move together with their shard. The same on all nodes that offer this name. Default 64, at most 4096. */
+  /**
+   * The number of shards. Entities move with their shard. It must be equal on all nodes, and cannot change
+   * once entities are stored. Default: 64; at most 4096.
+   */
   readonly shards?: number | undefined
-  /** Entities run again, with their state, wherever their shard goes. Takes a `dataDir` or `snapshots`. Default false: with their next message. */
+  /**
+   * Persists entities, and restarts them with their state when their shard moves. Requires `dataDir` or
+   * `snapshots`. Default: false, so a moved entity starts empty with its next message.
+   */
   readonly remember?: boolean | undefined
-  /** Of what is remembered. Default 10_000. */
+  /**
+   * The interval between automatic snapshots if `remember` is true, in milliseconds. A crash loses the
+   * changes since the last snapshot or `context.save()`. Default: 10,000.
+   */
   readonly intervalMs?: number | undefined
   /**
-   * An entity without messages for so long ends, and its next message makes it anew: from its state, if `remember` is true, or else from nothing. Default: entities
-   * stay, unless they call `context.passivate()`.
+   * Stops an entity after this many milliseconds without a message. The next message recreates it, with its
+   * state if `remember` is true. By default, entities run until they call `context.passivate()`.
    */
   readonly passivateAfterMs?: number | undefined
   /**
-   * Remembered entities are asked for their `snapshot` every `intervalMs` even without a message since the last one. With false idle ones cost no processor
-   * time, and one that changes by itself calls `context.save()`. Default true.
+   * Whether periodic snapshots include entities that have had no message since the last one. Set it to false
+   * to save CPU time; an entity that changes by itself must then call `context.save()`. Default: true.
    */
   readonly snapshotIdle?: boolean | undefined
   /**
@@ -39,7 +48,7 @@ export interface ShardedOptions {
   readonly abandonAfterMs?: number | undefined
 }
 
-/** An entity under its name, wherever it runs. */
+/** A proxy for one entity, wherever it runs. */
 export type EntityPeer = Unit
 
 export interface Sharded extends ShardedProxy, AsyncDisposable {
