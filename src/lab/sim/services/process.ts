@@ -49,26 +49,10 @@ export class SimProcess {
     node: SimNode,
     readonly disk: SimulatedDisk,
   ) {
-    const { sim, random } = all
+    const { sim } = all
     const member = new SimulatedMember(node, sim, all.network, (uid) => all.byUid.get(uid)?.member)
     this.shutdown = new ShutdownSequence(member.clock, logger)
-    const runtime: ServiceRuntime = {
-      // As much of it as these services use.
-      cluster: member as unknown as ServiceRuntime['cluster'],
-      clock: member.clock,
-      random,
-      logger,
-      shutdown: this.shutdown,
-      formation: formationFacts({
-        tracker: () => member.node.machine.formation,
-        submit: (input) => sim.command(member.node, input),
-        nowMs: () => member.node.clock.nowMs(),
-        explicitFoundAloneAfterMs: node.machine.formation.explicitFoundAloneAfterMs,
-      }),
-      affiliationOf: (uid) => member.node.machine.affiliationOf(uid),
-      toldDate: () => member.node.machine.toldDate(),
-      publish: (event) => this.observe(event),
-    }
+    const runtime = this.runtimeOf(member)
     const { downing } = sim
     const self = { cluster: 'simulation', nodeId: node.nodeId, uid: node.uid }
     this.member = member
@@ -90,14 +74,17 @@ export class SimProcess {
       onCommitted: (record) => all.notify((rule) => rule.committed?.(this, record)),
     })
     this.authority = authority
-    const snapshots = copiedSnapshots(runtime, directory, {
-      disk: this.open,
-      storage: this.open,
-      downing,
-      authority,
-      acceptOlder: false,
-    })
-    const { isKeptAt } = snapshots
+    // As in a live node, an arbiter rules out snapshots on the members' disks.
+    const snapshots =
+      all.arbiter !== undefined
+        ? undefined
+        : copiedSnapshots(runtime, directory, {
+            disk: this.open,
+            storage: this.open,
+            downing,
+            authority,
+            acceptOlder: false,
+          })
     this.directory = directory
     this.work = new LiveWork(
       {
@@ -105,7 +92,7 @@ export class SimProcess {
         directory,
         disk: this.open.part('units'),
         snapshots,
-        isKeptAt,
+        isKeptAt: snapshots?.isKeptAt,
         authority,
         ...marginsOf(downing),
       },
@@ -165,6 +152,27 @@ export class SimProcess {
     })
   }
 
+  private runtimeOf(member: SimulatedMember): ServiceRuntime {
+    const { sim, random } = this.all
+    return {
+      // Implements only the part that these services use.
+      cluster: member as unknown as ServiceRuntime['cluster'],
+      clock: member.clock,
+      random,
+      logger,
+      shutdown: this.shutdown,
+      formation: formationFacts({
+        tracker: () => member.node.machine.formation,
+        submit: (input) => sim.command(member.node, input),
+        nowMs: () => member.node.clock.nowMs(),
+        explicitFoundAloneAfterMs: member.node.machine.formation.explicitFoundAloneAfterMs,
+      }),
+      affiliationOf: (uid) => member.node.machine.affiliationOf(uid),
+      toldDate: () => member.node.machine.toldDate(),
+      publish: (event) => this.observe(event),
+    }
+  }
+
   private observe(event: Parameters<ServiceRuntime['publish']>[0]): void {
     const { all } = this
     if (event.type === 'snapshotMissing') this.missingSnapshots.set(event.unit, event)
@@ -178,7 +186,7 @@ export class SimProcess {
     this.member.emit({ type: 'listening' })
     for (const offer of this.all.offersOf(this.member.node))
       this.work.offer(offer, {
-        isKept: !STATELESS.has(offer.group),
+        isKept: this.all.arbiter === undefined && !STATELESS.has(offer.group),
         intervalMs: WORK_LIMITS.snapshotIntervalMs,
         start: async (context, snapshot, keep) => {
           const run = new UnitRun(this, context, snapshot, keep)
