@@ -102,9 +102,11 @@ export class StaleStart {
     const { formation } = this.runtime
     if (formation?.firstStart().isForced !== undefined) return true
     if (formation?.explicitFoundAloneAfterMs === undefined) return false
-    const allRefuse = missing.every(({ address }) => formation.absenceOf(address).refusedForMs !== undefined)
+    const allRefuse = missing.every(
+      ({ address }) => (formation.absenceOf(address).refusedForMs ?? 0) >= ALL_REFUSE_MS,
+    )
     const { waitedMs } = this.notice
-    return waitedMs >= formation.explicitFoundAloneAfterMs || (allRefuse && waitedMs >= ALL_REFUSE_MS)
+    return waitedMs >= formation.explicitFoundAloneAfterMs || allRefuse
   }
 
   #isSettled(): boolean {

@@ -62,7 +62,9 @@ export class Acceptor {
     const record = own !== undefined && isStampOf(stamp, own) ? own : patch && applyPatch(patch, own)
     if (record === undefined) return false
     const promise = { promisedTerm: stamp.term, promisedTo: from }
-    this.#change({ ...promise, record, id: changesHistory ? nextVoterId(id) : id })
+    // A history that has a coordinator has not ended, even if this voter has discarded it before.
+    const discarded = this.#state.discarded.filter((history) => history !== stamp.history)
+    this.#change({ ...promise, record, discarded, id: changesHistory ? nextVoterId(id) : id })
     return true
   }
 

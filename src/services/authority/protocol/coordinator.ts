@@ -193,7 +193,9 @@ export class Coordinator {
     const { voters } = this.#record
     const holders = voters.filter(({ uid }) => !this.#released.has(uid))
     const isWorking = ({ uid }: Voter) => context.peers.get(uid)?.member.reachability === 'reachable'
-    if (this.#isShutDown || holders.some(isWorking)) return
+    // Liveness: a member that stays, but is stalled or unreachable now, needs these votes to take over.
+    const stays = ({ member }: Peer) => member.status === 'up'
+    if (this.#isShutDown || holders.some(isWorking) || context.peers.all.some(stays)) return
     // A9: an object without voters is released, and the next cluster takes it without a wait.
     if (context.arbiter !== undefined && holders.length < voters.length)
       return this.#write(context, { voters: holders })

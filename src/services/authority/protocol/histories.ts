@@ -3,7 +3,7 @@ import { sameAddress } from '../../../core/model/address.js'
 import type { Context } from './context.js'
 import { type AnsweredPeer, idsOf } from './peers.js'
 import { isQuorum } from './quorum.js'
-import { type AuthorityRecord, allVoters, type HistoryReason, type Voter } from './record.js'
+import { type AuthorityRecord, allVoters, type HistoryReason, nextVoterId, type Voter } from './record.js'
 import { ALL_REFUSE_MS, expiryMs } from './timing.js'
 
 /** The histories that an operator has overridden, or that were discarded in a downgrade. */
@@ -24,17 +24,21 @@ export function winnerOf(
   records: readonly AuthorityRecord[],
   peers: readonly AnsweredPeer[],
 ): AuthorityRecord | undefined {
-  const ended = endedHistories(records, peers)
+  const [overridden, ended] = [endedHistories(records, []), endedHistories(records, peers)]
+  const hasQuorum = (record: AuthorityRecord) => isQuorum(rule, record, idsOf(peers))
+  // A voter that discards a record takes a new id. If the rest are still a quorum, the history continues.
+  const isAlive = (record: AuthorityRecord) =>
+    !ended.has(record.history.id) || (!overridden.has(record.history.id) && hasQuorum(record))
   const rankOf = (record: AuthorityRecord): number => {
     const durable = new Set(allVoters(record).flatMap(({ id, isDurable }) => (isDurable ? id : [])))
-    return isQuorum(rule, record, durable) ? 2 : Number(isQuorum(rule, record, idsOf(peers)))
+    return isQuorum(rule, record, durable) ? 2 : Number(hasQuorum(record))
   }
   const bestFirst = (a: AuthorityRecord, b: AuthorityRecord): number =>
     rankOf(b) - rankOf(a) ||
     b.voters.length - a.voters.length ||
     a.history.term - b.history.term ||
     (a.history.id < b.history.id ? -1 : 1)
-  return records.filter(({ history }) => !ended.has(history.id)).sort(bestFirst)[0]
+  return records.filter(isAlive).sort(bestFirst)[0]
 }
 
 export function missingVoters(record: AuthorityRecord, present: ReadonlySet<string>): readonly Voter[] {
@@ -65,17 +69,26 @@ export function reasonToStart(
   if (timeoutMs !== undefined && waitedMs >= timeoutMs) return 'timeout'
   if (record === undefined) return undefined
 
-  // Safety: silence never counts, because a silent voter may be working behind a partition.
-  const isGone = ({ nodeId, address }: Voter): boolean => {
-    const { refusedForMs, isUndiscovered } = formation.absenceOf(address)
-    const isReplaced = peers.some(
-      ({ member }) => member.nodeId === nodeId || sameAddress(member.address, address),
-    )
-    return isReplaced || isUndiscovered || refusedForMs !== undefined
-  }
   const missing = missingVoters(record, idsOf(peers))
-  if (!missing.every(isGone)) return undefined
+  // Liveness: the coordinator failed while it started this history, before the others took their new ids.
+  const nextIds = new Set(peers.map(({ status }) => nextVoterId(status.id)))
+  const isFirst = record.term === record.history.term && record.version === 0
+  if (isFirst && record.history.reason !== 'firstStart' && missing.every(({ id }) => nextIds.has(id)))
+    return record.history.reason
+
+  // Safety: silence never counts, because a silent voter may be working behind a partition.
+  const isGoneFor =
+    (forMs: number) =>
+    ({ nodeId, address }: Voter): boolean => {
+      const { refusedForMs, isUndiscovered } = formation.absenceOf(address)
+      const isReplaced = peers.some(
+        ({ member }) => member.nodeId === nodeId || sameAddress(member.address, address),
+      )
+      return isReplaced || isUndiscovered || (refusedForMs ?? -1) >= forMs
+    }
+  if (!missing.every(isGoneFor(0))) return undefined
   // Safety: a durable voter can return with newer state, so only the user may give it up.
   if (waitedMs >= expiryMs(record.leaseMs) && !missing.some(({ isDurable }) => isDurable)) return 'lostVoters'
-  return timeoutMs !== undefined && waitedMs >= ALL_REFUSE_MS ? 'timeout' : undefined
+  const areLongGone = waitedMs >= ALL_REFUSE_MS && missing.every(isGoneFor(ALL_REFUSE_MS))
+  return timeoutMs !== undefined && areLongGone ? 'timeout' : undefined
 }

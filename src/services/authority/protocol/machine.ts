@@ -38,7 +38,7 @@ export class AuthorityMachine {
   #wokeAtMs = Number.NEGATIVE_INFINITY
   #stepMs = Number.NEGATIVE_INFINITY
   #deadlineMs = Number.POSITIVE_INFINITY
-  /** By how much steps have been late in total. */
+  /** The sum of this process's pauses. */
   #pausedMs = 0
   #inputs: AuthorityInput[] = []
   #effects: AuthorityEffect[] = []
@@ -77,7 +77,10 @@ export class AuthorityMachine {
   /** A4: a leaver keeps voting until it is out of the record, or until its vote cannot help. */
   get mayExit(): boolean {
     const { record, follower } = this
-    if (record === undefined || follower.follows === undefined || follower.wait !== undefined) return true
+    if (record === undefined || follower.follows === undefined) return true
+    // A stalled member is likely to recover, and the quorum with it.
+    const isStalled = this.#view?.members.some(({ reachability }) => reachability === 'stalled')
+    if (follower.wait !== undefined && follower.wait.reason !== 'members' && !isStalled) return true
     const wasVoter =
       follower.lease.grant !== undefined || allVoters(record).some(({ id }) => id === this.voterId)
     return follower.isDismissed || !wasVoter
@@ -109,9 +112,10 @@ export class AuthorityMachine {
 
   #discountPause(nowMs: number): void {
     const { lease } = this.follower
-    const lateMs = Math.max(0, nowMs - this.#deadlineMs)
-    this.#pausedMs += lateMs
-    if (lateMs > renewalMs(this.#leaseMs) && this.#stepMs < lease.untilMs) {
+    const lateMs = nowMs - this.#deadlineMs
+    const wasPaused = lateMs > renewalMs(this.#leaseMs)
+    if (wasPaused) this.#pausedMs += lateMs
+    if (wasPaused && this.#stepMs < lease.untilMs) {
       lease.awaitRenewal(nowMs)
       this.follower.hasNews = true
     }

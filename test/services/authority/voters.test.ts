@@ -1,0 +1,40 @@
+/** Voters that are stalled, misconfigured or refusing at an awkward moment. All times are virtual. */
+import { expect, test } from 'vitest'
+import { keepMajority, manual } from '../../../src/index.js'
+import { DISKS, deploy } from './deployment.js'
+
+const downing = keepMajority({ stableAfterMs: 7000 })
+
+test('leavers keep voting for a member that stays, while its event loop is blocked', async () => {
+  await using run = await deploy(3, DISKS)
+  const [a, b, c] = run.test.nodes
+  for (const node of [a, b]) node.beforeExit(() => run.test.sleep(5000))
+  const left = Promise.all([a.shutdown(), b.shutdown()])
+  await run.test.advance(1000)
+  run.test.network.blockLoop(c.self.address)
+  await run.test.advance(12_000)
+  run.test.network.unblockLoop(c.self.address)
+  expect(await run.test.advanceUntil(left)).toMatchObject([{ reason: 'left' }, { reason: 'left' }])
+  expect(c.explain().authority).toMatchObject({ voters: 1, hasLease: true })
+})
+
+test('one voter that has discarded its record does not end the history', async () => {
+  await using run = await deploy(3, { ...DISKS, downing })
+  const [a, b, c] = run.test.nodes
+  await expect(run.test.restart(c, { downing: manual() })).rejects.toThrow()
+  await run.test.restart(run.test.nodes[2], { downing })
+  run.test.crash(a)
+  await run.failoverMs(b)
+  expect(run.histories).toEqual(['firstStart'])
+})
+
+test('with an explicit foundAloneAfterMs, missing voters must refuse connections for 15 s on end', async () => {
+  await using run = await deploy(3, { ...DISKS, downing, foundAloneAfterMs: 600_000 })
+  const [a, b, c] = run.test.nodes
+  run.test.cut(c)
+  for (const node of [a, b]) run.test.crash(node)
+  await run.test.advance(40_000)
+  run.test.heal()
+  expect(await run.failoverMs(c)).toBeGreaterThanOrEqual(15_000)
+  expect(run.histories).toEqual(['firstStart', 'timeout'])
+})
