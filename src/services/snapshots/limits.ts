@@ -22,6 +22,13 @@ export const SNAPSHOT_LIMITS = {
   unitsKnownMax: 65_536,
   /** The key prefix in a shared store. */
   prefixBytesMax: 255,
+  /** Default and maximum of a shared store's `timeoutMs`. */
+  storeTimeoutMs: 10_000,
+  storeTimeoutMaxMs: 3_600_000,
+  /** The assumed minimum upload rate, which extends that timeout. */
+  storeBytesPerMs: 1000,
+  /** The size of a snapshot is unknown before its download, which therefore gets a multiple of the timeout. */
+  storeDownloadFactor: 12,
   /** Replicas on other members. */
   copies: 2,
   /** Holders per index entry. */

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Redis } from 'ioredis'
 import { createClient, createCluster, createSentinel } from 'redis'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
@@ -22,6 +23,7 @@ test('clients of several servers take their commands otherwise, and are refused 
 describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', () => {
   let end = async (): Promise<void> => {}
   let url = ''
+  let signalServer = (_signal: NodeJS.Signals): void => {}
   let grounds = 0
 
   beforeAll(async () => {
@@ -29,6 +31,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     const [port] = await freePorts(1)
     const flags = ['--bind', '127.0.0.1', '--port', `${port}`, '--dir', folder, '--save', '']
     const server = spawn('redis-server', flags, { stdio: ['ignore', 'pipe', 'inherit'] })
+    signalServer = (signal) => void server.kill(signal)
     end = async () => {
       server.kill()
       await once(server, 'exit')
@@ -55,8 +58,38 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     return async () => redisSnapshots(await connect(), { prefix })
   })
 
-  test('keeps any bytes', async () => {
-    const store = redisSnapshots(await connect(), { prefix: 'bytes/' })
+  const connectIoRedis = async () => {
+    const client = new Redis(url, { lazyConnect: true, keyPrefix: 'app:', stringNumbers: true })
+    await client.connect()
+    onTestFinished(() => client.disconnect())
+    return client
+  }
+  const clients = [
+    ['redis', connect],
+    ['ioredis', connectIoRedis],
+  ] as const
+
+  storeContract('ioredis', async () => {
+    grounds += 1
+    const prefix = `test${grounds}/`
+    return async () => redisSnapshots(await connectIoRedis(), { prefix })
+  })
+
+  test.each(clients)('times out on a paused server with %s, and recovers', async (name, open) => {
+    const [client, prefix] = [await open(), `paused-${name}/`]
+    const store = redisSnapshots(client, { prefix, timeoutMs: 20 })
+    const owner = { nodeId: 'a', uid: '0000000000000001' }
+    signalServer('SIGSTOP')
+    onTestFinished(() => signalServer('SIGCONT'))
+    const timedOut = { code: 'ERR_SKEIN_STORAGE', message: expect.stringContaining('did not answer') }
+    await expect(store.claim('job', owner)).rejects.toMatchObject(timedOut)
+    await expect(store.history('job')).rejects.toMatchObject(timedOut)
+    signalServer('SIGCONT')
+    expect((await redisSnapshots(client, { prefix }).claim('job', owner)).fence).toBe(1)
+  })
+
+  test.each(clients)('stores binary data with %s', async (name, open) => {
+    const store = redisSnapshots(await open(), { prefix: `bytes-${name}/` })
     const all = Uint8Array.from({ length: 70_000 }, (_, i) => i)
     const owner = { nodeId: 'a', uid: '0000000000000001' }
     await (await store.claim('job', owner)).save(all)
@@ -64,9 +97,9 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     expect(Buffer.compare(snapshot!.bytes, all)).toBe(0)
   })
 
-  test('refuses a unit where any key may be evicted, as long as that is so', async () => {
+  test.each(clients)('refuses claims with %s while Redis may evict any key', async (_, open) => {
     const client = await connect()
-    const store = redisSnapshots(client, { prefix: 'evicting/' })
+    const store = redisSnapshots(await open(), { prefix: 'evicting/' })
     const configure = async (policy: string, maxmemory: string) => {
       await client.configSet({ 'maxmemory-policy': policy, maxmemory })
     }

@@ -142,3 +142,16 @@ test('a record that is gone is no new unit for whoever has seen it, and fences i
   expect(elsewhere.fence).toBeGreaterThan(current.fence)
   expect(textOf(elsewhere.snapshot?.bytes)).toBe('on')
 })
+
+test.each(['InvalidAccessKeyId', 'SignatureDoesNotMatch', 'RequestTimeTooSkewed'])(
+  'a 403 with the code %s is an error, not a missing record',
+  async (code) => {
+    const s3 = await startS3()
+    s3.fault = ({ method }) => (method === 'GET' ? [403, code] : undefined)
+    const store = objectSnapshots(s3.store)
+    const failed = { ...FAILED, message: expect.stringContaining(code) }
+    await expect(store.history('job')).rejects.toMatchObject(failed)
+    await expect(store.claim('job', owner('a', 1))).rejects.toMatchObject(failed)
+    expect(s3.objects.size).toBe(0)
+  },
+)

@@ -16,6 +16,9 @@ import { compareClaims, forbids, newestFirst, superfluous } from '../model/order
 import type { ObjectStore } from './object-store.js'
 import { UnusedObjects } from './unused-objects.js'
 
+/** The names that clients give to an error if the response has no S3 error code. */
+const NO_ERROR_CODE = new Set<unknown>([undefined, 'Error', 'Unknown', 'UnknownError', 'Forbidden', '403'])
+
 type Edit = (record: UnitRecord) => UnitRecord | ClaimMark
 
 interface Found {
@@ -180,7 +183,8 @@ export class ObjectShelf implements Shelf {
  */
 function refusalOf(error: unknown): { readonly refusal: unknown } {
   const { $metadata, name } = (error ?? {}) as { $metadata?: { httpStatusCode?: unknown }; name?: unknown }
-  if ($metadata?.httpStatusCode === 403 || name === 'AccessDenied') return { refusal: error }
+  const isBare403 = $metadata?.httpStatusCode === 403 && NO_ERROR_CODE.has(name)
+  if (name === 'AccessDenied' || isBare403) return { refusal: error }
   throw error
 }
 

@@ -1,5 +1,6 @@
 // The public snapshot store for S3 and similar object stores.
-import { text } from '../../../options/checks.js'
+
+import { integer, text } from '../../../options/checks.js'
 import { spellingOf } from '../../../options/spelling.js'
 import type { SnapshotStoreOptions } from '../disk/disk-snapshots.js'
 import { ShelfStore } from '../fenced-store.js'
@@ -7,13 +8,19 @@ import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotStore } from '../snapshot-store.js'
 import { ObjectShelf } from './object-backend.js'
 import type { ObjectStore } from './object-store.js'
+import { withTimeouts } from './request-timeouts.js'
 
 export interface ObjectSnapshotsOptions extends SnapshotStoreOptions {
   /** The prefix of all keys. Give each cluster its own. Default: `skein/`. */
   readonly prefix?: string | undefined
+  /**
+   * The timeout of each request to the store, from 10 ms to 1 hour. Uploads add 1 s per MB, and the download
+   * of a snapshot may take 12 times as long. A timeout rejects with `ERR_SKEIN_STORAGE`. Default: 10,000.
+   */
+  readonly timeoutMs?: number | undefined
 }
 
-const spelling = spellingOf<ObjectSnapshotsOptions>({ prefix: true, onConflict: true })
+const spelling = spellingOf<ObjectSnapshotsOptions>({ prefix: true, timeoutMs: true, onConflict: true })
 
 /**
  * Stores snapshots in an object store that all nodes share, such as S3. They are as durable as its objects.
@@ -22,7 +29,14 @@ export function objectSnapshots(store: ObjectStore, options: ObjectSnapshotsOpti
   spelling(options)
   const { prefix = 'skein/', onConflict = () => {} } = options
   return new ShelfStore(
-    new ObjectShelf(store, text(SNAPSHOT_LIMITS.prefixBytesMax)(prefix, 'prefix')),
+    new ObjectShelf(
+      withTimeouts(store, timeoutOf(options)),
+      text(SNAPSHOT_LIMITS.prefixBytesMax)(prefix, 'prefix'),
+    ),
     onConflict,
   )
+}
+
+export function timeoutOf({ timeoutMs = SNAPSHOT_LIMITS.storeTimeoutMs }: ObjectSnapshotsOptions): number {
+  return integer(10, SNAPSHOT_LIMITS.storeTimeoutMaxMs)(timeoutMs, 'timeoutMs')
 }

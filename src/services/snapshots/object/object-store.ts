@@ -10,14 +10,14 @@ export interface StoredObject {
 
 export interface ObjectStore {
   /** Resolves with undefined if the object does not exist. */
-  get(key: string): Promise<StoredObject | undefined>
+  get(key: string, signal?: AbortSignal): Promise<StoredObject | undefined>
   /**
    * Writes atomically. `ifMatch` requires an object with that etag, and `ifNoneMatch` requires that none
    * exists. Resolves with false if the condition fails.
    */
-  put(key: string, bytes: Uint8Array, condition: PutCondition): Promise<boolean>
+  put(key: string, bytes: Uint8Array, condition: PutCondition, signal?: AbortSignal): Promise<boolean>
   /** Also succeeds if the object does not exist. */
-  delete(key: string): Promise<void>
+  delete(key: string, signal?: AbortSignal): Promise<void>
 }
 
 export interface PutCondition {

@@ -3,16 +3,29 @@ import { randomUUID } from 'node:crypto'
 import { SkeinError } from '../../../errors.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import type { SnapshotStore } from '../snapshot-store.js'
-import { type ObjectSnapshotsOptions, objectSnapshots } from './object-snapshots.js'
+import { type ObjectSnapshotsOptions, objectSnapshots, timeoutOf } from './object-snapshots.js'
 import type { ObjectStore } from './object-store.js'
+import { timedRequest } from './request-timeouts.js'
 
 /** A connected client of the package `redis`, version 5 or later. */
 export interface RedisClient {
   sendCommand(
-    words: readonly (string | Buffer)[],
+    args: readonly (string | Buffer)[],
     options?: { readonly typeMapping?: Readonly<Record<number, unknown>> },
   ): Promise<unknown>
 }
+
+/** A client of the package `ioredis`. */
+export interface IoRedisClient {
+  callBuffer(command: string, ...args: (string | Buffer)[]): Promise<unknown>
+}
+
+/** Runs a command. Strings in the reply are Buffers. */
+type Send = (
+  signal: AbortSignal | undefined,
+  command: string,
+  ...args: (string | Buffer)[]
+) => Promise<unknown>
 
 export type RedisSnapshotsOptions = ObjectSnapshotsOptions
 
@@ -34,18 +47,15 @@ return 1`
  * Durability is that of the server. With `appendfsync always`, a saved snapshot is on its disk. With
  * `everysec`, a crash can lose the last second. A failover loses unreplicated snapshots and claims.
  */
-export function redisSnapshots(client: RedisClient, options: RedisSnapshotsOptions = {}): SnapshotStore {
-  // The cluster and sentinel clients of `redis` take the command as their third and second argument.
-  if (client?.sendCommand?.length > 2)
-    throw new InvalidOptionError(
-      'client',
-      'one of several servers',
-      'a client of one server, by createClient',
-    )
-  const store = objectSnapshots(redisObjects(client), options)
+export function redisSnapshots(
+  client: RedisClient | IoRedisClient,
+  options: RedisSnapshotsOptions = {},
+): SnapshotStore {
+  const send = senderOf(client)
+  const store = objectSnapshots(redisObjects(send), options)
   return {
     claim: async (...given) => {
-      await refuseEviction(client)
+      await refuseEviction(send, timeoutOf(options))
       return store.claim(...given)
     },
     history: (unit) => store.history(unit),
@@ -57,8 +67,10 @@ export function redisSnapshots(client: RedisClient, options: RedisSnapshotsOptio
  * Safety: if Redis evicted a claim, an earlier owner could write again. The policy can change at run time, so
  * each claim checks it. The check is skipped if the client may not run INFO.
  */
-async function refuseEviction(client: RedisClient): Promise<void> {
-  const answer = await client.sendCommand(['INFO', 'memory']).catch(() => '')
+async function refuseEviction(send: Send, timeoutMs: number): Promise<void> {
+  const answer = await timedRequest('INFO', timeoutMs, (signal) =>
+    send(signal, 'INFO', 'memory').catch(() => ''),
+  )
   const facts = new Map(
     `${answer}`.split(/\r?\n/).map((line) => line.split(':', 2) as [string, string | undefined]),
   )
@@ -71,12 +83,31 @@ async function refuseEviction(client: RedisClient): Promise<void> {
   )
 }
 
-function redisObjects(client: RedisClient): ObjectStore {
-  const ask = (...words: (string | Buffer)[]) =>
-    client.sendCommand(words, { typeMapping: { [BLOB]: Buffer } })
+function senderOf(client: RedisClient | IoRedisClient): Send {
+  // Check this first: `ioredis` also has a `sendCommand`, with other parameters.
+  if (isIoRedis(client))
+    return (_signal, command, ...args) => client.callBuffer(command.toLowerCase(), ...args)
+  // The cluster and sentinel clients of `redis` take the command as their third and second argument.
+  if (client?.sendCommand?.length > 2)
+    throw new InvalidOptionError(
+      'client',
+      'a cluster or sentinel client',
+      'a client from createClient() of redis, or a client of ioredis',
+    )
+  return (abortSignal, ...args) => {
+    const options = { typeMapping: { [BLOB]: Buffer }, abortSignal }
+    return client.sendCommand(args, options)
+  }
+}
+
+function isIoRedis(client: RedisClient | IoRedisClient): client is IoRedisClient {
+  return typeof (client as Partial<IoRedisClient> | undefined)?.callBuffer === 'function'
+}
+
+function redisObjects(send: Send): ObjectStore {
   return {
-    get: async (key) => {
-      const answer = await ask('HMGET', key, 'etag', 'bytes')
+    get: async (key, signal) => {
+      const answer = await send(signal, 'HMGET', key, 'etag', 'bytes')
       const [etag, bytes] = answer as [Buffer | null, Buffer | null]
       if (etag === null || bytes === null) return undefined
       if (Buffer.isBuffer(bytes)) return { etag: etag.toString(), bytes }
@@ -86,13 +117,15 @@ function redisObjects(client: RedisClient): ObjectStore {
         `the client gives texts for bytes: redisSnapshots takes ${need}`,
       )
     },
-    put: async (key, bytes, { ifMatch, ifNoneMatch }) => {
+    put: async (key, bytes, { ifMatch, ifNoneMatch }, signal) => {
       const condition = ifMatch !== undefined ? 'match' : ifNoneMatch !== undefined ? 'none' : 'any'
       const value = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-      return (await ask('EVAL', PUT, '1', key, condition, ifMatch ?? '', randomUUID(), value)) === 1
+      return (
+        Number(await send(signal, 'EVAL', PUT, '1', key, condition, ifMatch ?? '', randomUUID(), value)) === 1
+      )
     },
-    delete: async (key) => {
-      await ask('DEL', key)
+    delete: async (key, signal) => {
+      await send(signal, 'DEL', key)
     },
   }
 }
