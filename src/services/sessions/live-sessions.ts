@@ -7,7 +7,10 @@ import type { Handler } from '../../messaging/messaging.js'
 import { DeadLetterBox } from '../../messaging/peers/dead-letters.js'
 import type { Storage } from '../storage/storage.js'
 import { type HandledTopic, SESSION_TOPIC, type SessionPorts } from './ports.js'
+import type { Session } from './session.js'
 import { Sessions } from './sessions.js'
+
+const RECEIVER_LOST = ['unreachable', 'memberExited', 'memberDowned', 'memberRemoved'] as const
 
 export interface SessionRuntime {
   readonly runtime: ServiceRuntime
@@ -24,7 +27,39 @@ export function sessionsOn(given: SessionRuntime): Sessions {
   const sessions = new Sessions({ ...portsOf(runtime, topicOf), comesBack }, storage, messageBytesMax)
   const handler: Handler = (bytes, { from }) => sessions.onFrame(from, bytes)
   runtime.cluster.handle(SESSION_TOPIC, handler)
+  runtime.shutdown?.add('flushMessages', (signal) => flush(sessions, runtime.cluster, signal))
   return sessions
+}
+
+/**
+ * Waits until the messages sent so far are acknowledged. A receiver that is absent or unreachable does not
+ * delay the shutdown. Its messages go to `onUndelivered` on close, or stay in their durable outbox.
+ */
+function flush(sessions: Sessions, cluster: ServiceRuntime['cluster'], signal: AbortSignal): Promise<void> {
+  const pending = new Set(sessions.unflushed())
+  const canDeliver = ({ to }: Session) =>
+    cluster.state.members.some(
+      ({ nodeId, status, reachability }) =>
+        nodeId === to && status !== 'down' && status !== 'exiting' && reachability !== 'unreachable',
+    )
+  return new Promise((resolve) => {
+    const check = () => {
+      if (!signal.aborted && [...pending].some(canDeliver)) return
+      for (const type of RECEIVER_LOST) cluster.off(type, check)
+      signal.removeEventListener('abort', check)
+      resolve()
+    }
+    for (const type of RECEIVER_LOST) cluster.on(type, check)
+    signal.addEventListener('abort', check)
+    for (const session of pending) {
+      const done = () => {
+        pending.delete(session)
+        check()
+      }
+      session.flushed().then(done, done)
+    }
+    check()
+  })
 }
 
 function portsOf(

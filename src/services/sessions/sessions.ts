@@ -81,6 +81,11 @@ export class Sessions implements SessionOwner, MembershipListener {
     return { ...this.counters, ...this.inbox.counters }
   }
 
+  /** The outbound sessions that have unacknowledged messages. */
+  unflushed(): readonly Session[] {
+    return [...this.sessions.values()].filter(({ outbox }) => outbox.messages > 0)
+  }
+
   /** The number of inbound sessions. */
   get received(): number {
     return this.inbox.size
