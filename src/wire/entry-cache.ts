@@ -3,9 +3,10 @@
  * Sharing one object saves memory and CPU cache, and allows comparison by identity.
  */
 
-import type { Uid } from '../core/model/address.js'
+import { NO_UID, type Uid } from '../core/model/address.js'
 import type { MemberEntry, PresenceEntry, RowsEntry } from '../core/model/model.js'
 import { sameSite } from '../core/model/site.js'
+import { clearUidCache } from './uids.js'
 
 /** Members per cache generation. The current and the previous generation are retained. */
 const MEMBERS_MAX = 4096
@@ -28,6 +29,11 @@ class EntryCache<T> {
     for (const known of versions) if (this.isSame(known, entry)) return known
     if (versions.unshift(entry) > VERSIONS_MAX) versions.pop()
     return entry
+  }
+
+  clear(): void {
+    this.recent.clear()
+    this.older.clear()
   }
 
   private admit(uid: Uid): T[] {
@@ -89,9 +95,19 @@ export function sharedMember(entry: MemberEntry): MemberEntry {
 }
 
 export function sharedPresence(entry: PresenceEntry): PresenceEntry {
+  if (entry.floor > highestFloor) onTombstonesExpired(entry.floor)
   return presences.shared(entry.uid, entry)
 }
 
 export function sharedRows(entry: RowsEntry): RowsEntry {
   return entry.rows.length > ROWS_MAX ? entry : observers.shared(entry.observer, entry)
+}
+
+let highestFloor = NO_UID
+
+/** Empties the caches when the tombstone watermark rises, so that they do not outlast the tombstones. */
+function onTombstonesExpired(floor: Uid): void {
+  highestFloor = floor
+  for (const cache of [members, presences, observers]) cache.clear()
+  clearUidCache()
 }

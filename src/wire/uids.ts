@@ -13,6 +13,11 @@ const messages = new Float64Array(NUMBERS_MAX)
 const references = new Uint16Array(NUMBERS_MAX)
 let messageCount = 0
 
+/** Must not be called while a message is being encoded. */
+export function clearUidCache(): void {
+  numbers.clear()
+}
+
 /** Numbers the uids of one message from 1, in order of first use. Only one instance may be in use. */
 export class UidReferences {
   private readonly message = ++messageCount

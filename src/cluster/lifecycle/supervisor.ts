@@ -270,7 +270,8 @@ export class Incarnations {
       this.#closing.delete(last)
       this.#sums.add(last.counters())
     })
-    this.#before = Promise.all([this.#before, ended])
+    // Discard the results, which would otherwise nest one level deeper with each rejoin.
+    this.#before = Promise.all([this.#before, ended]).then(() => {})
     void this.#before.then(() => {
       if (next.hasEnded) return
       this.#startTimer = this.#parts.clock.schedule(delayMs, () => void next.start())

@@ -10,6 +10,9 @@ export const NODE = 'node/'
 export const KEY = 'key/'
 export const IMPOSTOR = 'impostor/'
 export const UNIT = 'unit/'
+/** A member's subscriptions and services, by nodeId. Each record names the writer's `uid`. */
+export const TOPICS = 'topics/'
+export const SERVICES = 'services/'
 
 /** A current or former member, by nodeId. */
 export interface KnownNode {

@@ -23,6 +23,8 @@ export const DIRECTORY_LIMITS = {
    * partition within minutes, and a day also covers the repair of a machine.
    */
   removedKeepMs: 24 * 3_600_000,
+  /** Former members without a `nodeSecret` that stay recorded. A larger cluster keeps one per member. */
+  formerNodesKept: 256,
   /** Pending keys of joining nodes. Above this, the oldest joiner has to publish its key itself. */
   claimsMax: 4096,
   /** The rate at which one node reports impostors to the cluster. Its own log has all of them. */

@@ -88,6 +88,10 @@ export class LiveDirectory implements HandedDirectory {
     return this.#replica.isWhole(this.#runtime.clock.nowMs())
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
   get isCompared(): boolean {
     return this.#replica.isCompared
   }
@@ -134,17 +138,17 @@ export class LiveDirectory implements HandedDirectory {
       throw new InvalidOptionError(
         'key',
         key,
-        `a text of 1 to ${keyBytesMax} bytes without control characters`,
+        `a string of 1 to ${keyBytesMax} bytes without control characters`,
       )
     const json = jsonOf(value)
     if (json === undefined)
       throw new InvalidOptionError('value', value, `JSON of at most ${valueBytesMax} bytes`)
     if (!this.#replica.hasRoom(key, json.text)) {
-      const most = `${recordsMax} records and ${bytesMax} bytes, with what was removed within a day`
+      const most = `${recordsMax} records and ${bytesMax} bytes, including those removed in the last 24 hours`
       throw new InvalidOptionError(
         'key',
         key,
-        `one that is there already: the directory is full, with ${most}`,
+        `an existing key: the directory is full, with ${most}`,
       )
     }
     this.#submit([{ type: 'write', key, ...json, rank }])
@@ -251,7 +255,7 @@ export class LiveDirectory implements HandedDirectory {
     } catch (err) {
       this.#runtime.logger.error(
         { err, key: record.key },
-        'a listener of the directory threw; it is unaffected',
+        'a directory listener threw an error; the directory is unaffected',
       )
       setImmediate(() => {
         throw err

@@ -7,6 +7,7 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { formatAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
 import type { IdentityProof, Member } from '../../core/model/model.js'
 import type { IdentityRules, IdentityVerdict } from '../../core/model/settings.js'
+import { DepartedMembers } from './departed-members.js'
 import type { JsonValue } from './directory.js'
 import {
   fieldsOf,
@@ -49,13 +50,16 @@ export class Registry {
     this.#directory = directory
     this.#settings = settings
     const { cluster } = runtime
+    const departed = new DepartedMembers(directory)
     cluster.on('memberUp', ({ member }) => {
       if (member.uid === cluster.self.uid) this.#enter(member)
       else this.#witness(member)
     })
     cluster.on('memberRemoved', ({ member }) => {
       this.#claims.delete(member.uid)
-      if (cluster.state.leader?.uid === cluster.self.uid) this.#noteEnd(member)
+      if (cluster.state.leader?.uid !== cluster.self.uid) return
+      this.#noteEnd(member)
+      if (!directory.isClosed) departed.onRemoved(member, cluster.state.members)
     })
     cluster.on('joinRejected', ({ node, reason }) => {
       if (reason === 'notTheOwner') this.#report(node)
@@ -156,7 +160,7 @@ export class Registry {
     try {
       this.#directory.put(key, value)
     } catch (error) {
-      this.#runtime.logger.warn({ key, err: error }, `the directory does not take ${key}`)
+      this.#runtime.logger.warn({ key, err: error }, `cannot write ${key} to the directory`)
     }
   }
 

@@ -9,7 +9,7 @@ import { BUCKETS, type Entry, order, precedence, type Written } from './record.j
 const { removedKeepMs, recordsMax, bytesMax, overshootMax } = DIRECTORY_LIMITS
 
 /** An expired tombstone is ignored for this long, because peers may expire theirs slightly later. */
-const IGNORE_MS = 3_600_000
+const IGNORE_MS = removedKeepMs / 24
 
 export class RecordMap {
   readonly #entries = new Map<string, Entry>()

@@ -89,7 +89,7 @@ export class RecordStore {
       this.#waiting = new Map([...batch, ...this.#waiting])
       this.#logger.warn(
         { err },
-        'the directory could not be written to disk; it is tried again while the node lives',
+        'the directory could not be written to disk; retrying until the node closes',
       )
       if (this.#isClosing) return
       this.#retry = this.#clock.schedule(RETRY_MS, () => {

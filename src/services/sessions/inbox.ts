@@ -51,7 +51,7 @@ export class Inbox implements ReceptionPorts {
     const known = this.entries.get(session)
     if (known === undefined && !this.hasRoomFor(from)) {
       this.counters.sessionsRefused += 1
-      this.ports.logger.warn({ from }, `a session of ${from.nodeId} has to wait: there are too many`)
+      this.ports.logger.warn({ from }, `a session of ${from.nodeId} must wait: this node has too many inbound sessions. Close unused sessions on the senders`)
       return
     }
     if (known !== undefined) {
@@ -106,7 +106,9 @@ export class Inbox implements ReceptionPorts {
     this.owing.delete(uid)
     for (const entry of this.entries.values()) {
       const { incoming } = entry.reception
-      if (incoming.from !== uid || incoming.isDurable) continue
+      if (incoming.from !== uid) continue
+      entry.reception.releaseBuffer()
+      if (incoming.isDurable) continue
       entry.reception.isEnding = true
       this.settle(entry)
     }

@@ -64,7 +64,7 @@ export class SessionReceiver {
   isEnding = false
   private parcel: Parcel | undefined
   private readonly reader = new EntryReader(Buffer.alloc(0), 0)
-  private readonly views = new ViewMaker()
+  private views = new ViewMaker()
   /** The sequence number of the current message. */
   private sequence = 0
   /** The current message has been read but not yet handled. */
@@ -97,6 +97,13 @@ export class SessionReceiver {
     this.begin(parcel, isLent)
     this.go()
     if (this.isLent) this.keepRest()
+  }
+
+  /** Drops the references to the last batch, which pin a whole receive buffer. */
+  releaseBuffer(): void {
+    if (!this.isIdle) return
+    this.reader.start(Buffer.alloc(0), 0)
+    this.views = new ViewMaker()
   }
 
   /** Continues after a retry delay or an asynchronous handler. */
@@ -242,7 +249,7 @@ export class SessionReceiver {
   private placeAfter(after: number): boolean {
     if (!Number.isSafeInteger(after) || after < 0) {
       this.notPlaced(
-        new InvalidOptionError('after', after, 'the number of a message, or 0, as answer to resumeSessions'),
+        new InvalidOptionError('after', after, 'a sequence number or 0 from the callback of resumeSessions'),
       )
       return false
     }
@@ -251,7 +258,7 @@ export class SessionReceiver {
     if (after >= handled) return true
     this.ports.logger.warn(
       { session, from: this.from },
-      `session ${session}: messages up to ${handled} were acknowledged, and this node goes on after ${after}; those between are not sent again. A handler should finish when its effects are kept`,
+      `session ${session}: messages up to ${handled} were acknowledged, but this node resumes after ${after}. The messages in between are not resent. Let handlers finish only after their effects are persisted`,
     )
     return true
   }

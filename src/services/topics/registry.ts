@@ -10,6 +10,7 @@ import { abortSignal, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import type { Directory, JsonValue } from '../directory/directory.js'
+import { SERVICES } from '../directory/known-node.js'
 import { TOOLS_LIMITS } from './limits.js'
 import { isReady, MemberEntries, type MemberEntry } from './member-entries.js'
 
@@ -76,7 +77,7 @@ export class Services implements ServiceRegistry {
 
   constructor(runtime: ServiceRuntime, directory: Directory) {
     this.#runtime = runtime
-    this.#entries = new MemberEntries(runtime, directory, 'services/', readMetadata)
+    this.#entries = new MemberEntries(runtime, directory, SERVICES, readMetadata)
   }
 
   register(key: string, options: RegisterOptions = {}): Registration {

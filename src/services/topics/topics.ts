@@ -14,6 +14,7 @@ import { abortSignal, flag, integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import type { Directory, JsonValue } from '../directory/directory.js'
+import { TOPICS } from '../directory/known-node.js'
 import { framed } from './framed.js'
 import { TOOLS_LIMITS } from './limits.js'
 import { MemberEntries } from './member-entries.js'
@@ -56,7 +57,7 @@ export class Topics {
 
   constructor(runtime: ServiceRuntime, directory: Directory) {
     this.#runtime = runtime
-    this.#entries = new MemberEntries(runtime, directory, 'topics/', readGroups)
+    this.#entries = new MemberEntries(runtime, directory, TOPICS, readGroups)
     this.#inbox = new TopicInbox(runtime, this.#entries)
     this.#readers = new TopicReaders(runtime, this.#inbox)
     this.#turn = Math.floor(runtime.random() * 2 ** 16)
@@ -165,7 +166,7 @@ function resolveTopic(given: string | AnyMessageType, shape: Shape<unknown> | un
 }
 
 function bytesToPublish(topic: string, value: unknown): Uint8Array {
-  return isBytes(value) ? value : bytesOfText(value, `what was to be published to ${JSON.stringify(topic)}`)
+  return isBytes(value) ? value : bytesOfText(value, `the value published to ${JSON.stringify(topic)}`)
 }
 
 function ofValues(handler: TopicHandler<unknown>, values: ArrivingValues): TopicHandler {

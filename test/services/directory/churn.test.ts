@@ -1,0 +1,64 @@
+/** What a member retains after other members have come and gone, and after it has rejoined. */
+import { queryObjects } from 'node:v8'
+import { expect, it } from 'vitest'
+import { Incarnation } from '../../../src/cluster/lifecycle/incarnation.js'
+import type { PresenceEntry } from '../../../src/core/model/model.js'
+import { MessagingEndpoint } from '../../../src/messaging/endpoint.js'
+import { DepartedMembers } from '../../../src/services/directory/departed-members.js'
+import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'
+import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
+import { testCluster } from '../../../src/subpaths/testing.js'
+import { sharedPresence } from '../../../src/wire/entry-cache.js'
+import { memberOf, stagedNode, uidOf } from './staged-node.js'
+
+it('does not accumulate incarnations over rejoins', async () => {
+  await using test = await testCluster(2, { rejoin: true })
+  const [first, second] = test.nodes
+  const counts = () => [Incarnation, MessagingEndpoint].map((type) => queryObjects(type, { format: 'count' }))
+  const rejoin = async () => {
+    const rejoined = new Promise((resolve) => second.once('rejoined', resolve))
+    await test.advanceUntil(Promise.all([first.down(second.self), rejoined]))
+    await test.advance(30_000)
+  }
+  await rejoin()
+  const before = counts()
+  for (let i = 0; i < 3; i++) await rejoin()
+  for (const [i, count] of counts().entries()) expect(count).toBeLessThanOrEqual(before[i]!)
+})
+
+it('keeps only the latest former members, besides current and bound ones', () => {
+  const { runtime, cluster } = stagedNode()
+  const directory = new LiveDirectory(runtime, cluster.self, undefined)
+  const departed = new DepartedMembers(directory)
+  directory.put('key/n4', 'a public key')
+  for (let number = 1; number <= 2000; number++) {
+    const member = memberOf(number)
+    directory.put(`node/n${number}`, { uid: member.uid, address: 'host:1', roles: [], seenAtMs: number })
+    if (number > 3) departed.onRemoved(member, cluster.state.members)
+  }
+  const { formerNodesKept } = DIRECTORY_LIMITS
+  expect(directory.list('node/').length).toBeLessThan(4 + formerNodesKept + 32)
+  for (const number of [1, 4, 2001 - formerNodesKept, 2000])
+    expect(directory.get(`node/n${number}`)).toBeDefined()
+})
+
+it('deletes the subscriptions and services of a removed member if no other member has any', async () => {
+  await using test = await testCluster(2)
+  const [staying, leaving] = test.nodes
+  leaving.topic('t').subscribe(() => {})
+  leaving.registry.register('api')
+  const records = () => ['topics/', 'services/'].flatMap((prefix) => staying.directory.list(prefix))
+  await test.advanceUntil(() => records().length === 2)
+  await test.advanceUntil(leaving.leave())
+  await test.advance(1000)
+  expect(records()).toEqual([])
+})
+
+it('drops cached gossip entries when tombstones expire', () => {
+  const presence = (uid: number, floor: number) =>
+    ({ uid: uidOf(uid), seq: 1, floor: uidOf(floor) }) as PresenceEntry
+  const cached = sharedPresence(presence(1, 0))
+  expect(sharedPresence(presence(1, 0))).toBe(cached)
+  sharedPresence(presence(2, 2 ** 64 - 2 ** 11))
+  expect(sharedPresence(presence(1, 0))).not.toBe(cached)
+})
