@@ -145,11 +145,7 @@ export class LiveDirectory implements HandedDirectory {
       throw new InvalidOptionError('value', value, `JSON of at most ${valueBytesMax} bytes`)
     if (!this.#replica.hasRoom(key, json.text)) {
       const most = `${recordsMax} records and ${bytesMax} bytes, including those removed in the last 24 hours`
-      throw new InvalidOptionError(
-        'key',
-        key,
-        `an existing key: the directory is full, with ${most}`,
-      )
+      throw new InvalidOptionError('key', key, `an existing key: the directory is full, with ${most}`)
     }
     this.#submit([{ type: 'write', key, ...json, rank }])
   }

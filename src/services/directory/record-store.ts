@@ -87,10 +87,7 @@ export class RecordStore {
       )
     } catch (err) {
       this.#waiting = new Map([...batch, ...this.#waiting])
-      this.#logger.warn(
-        { err },
-        'the directory could not be written to disk; retrying until the node closes',
-      )
+      this.#logger.warn({ err }, 'the directory could not be written to disk; retrying until the node closes')
       if (this.#isClosing) return
       this.#retry = this.#clock.schedule(RETRY_MS, () => {
         this.#retry = undefined

@@ -51,7 +51,10 @@ export class Inbox implements ReceptionPorts {
     const known = this.entries.get(session)
     if (known === undefined && !this.hasRoomFor(from)) {
       this.counters.sessionsRefused += 1
-      this.ports.logger.warn({ from }, `a session of ${from.nodeId} must wait: this node has too many inbound sessions. Close unused sessions on the senders`)
+      this.ports.logger.warn(
+        { from },
+        `a session of ${from.nodeId} must wait: this node has too many inbound sessions. Close unused sessions on the senders`,
+      )
       return
     }
     if (known !== undefined) {

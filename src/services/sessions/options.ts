@@ -59,7 +59,7 @@ export function resolveSessionOptions(options: SessionOptions): ResolvedSessionO
   const reader = new Reader(options, '', KEYS, new Map())
   const limits = SESSION_LIMITS
   if (!reader.optional('reliable', flag, true))
-    throw new InvalidOptionError('reliable', false, 'true: `send` is there for what may be lost')
+    throw new InvalidOptionError('reliable', false, 'true. For at-most-once delivery, use cluster.send()')
   const listener = (value: unknown, path: string) => {
     if (typeof value !== 'function') throw new InvalidOptionError(path, value, 'a function')
     return value as (message: Undelivered) => void

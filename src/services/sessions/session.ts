@@ -193,7 +193,7 @@ export class ReliableSession implements Session, StoreOwner {
   stored(): Promise<void> {
     if (this.store === undefined)
       return Promise.reject(
-        new InvalidOptionError('durable', undefined, 'a name, to wait for what is on disk'),
+        new InvalidOptionError('durable', undefined, 'a name: stored() requires a durable session'),
       )
     // Check this first: a failed write also empties the outbox.
     if (this.error?.code === 'ERR_SKEIN_STORAGE') return Promise.reject(this.error)
@@ -289,7 +289,7 @@ export class ReliableSession implements Session, StoreOwner {
   onStoreFailed(error: unknown): void {
     this.error ??= new SkeinError(
       'ERR_SKEIN_STORAGE',
-      `the outbox of the session to ${this.to} cannot be written: ${String(error)}. The session has ended; what was on disk is kept`,
+      `the outbox of the session to ${this.to} cannot be written: ${String(error)}. The session has ended; earlier messages stay on disk. Repair the disk, and reopen the session`,
       { cause: error },
     )
     this.handle([{ type: 'close', loss: 'closed' }])
@@ -382,7 +382,7 @@ export class ReliableSession implements Session, StoreOwner {
     if (bytes <= bytesMax) return
     throw new SkeinError(
       'ERR_SKEIN_FRAME_TOO_LARGE',
-      `a message of ${bytes} bytes is longer than this session takes (${bytesMax}); nothing was queued. Use a stream`,
+      `a message of ${bytes} bytes exceeds the limit of this session (${bytesMax}); nothing was queued. Use a stream`,
     )
   }
 

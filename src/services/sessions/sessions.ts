@@ -245,7 +245,7 @@ export class Sessions implements SessionOwner, MembershipListener {
       throw new InvalidOptionError(
         'durable',
         name,
-        'nothing on a node without `dataDir`, where it would be kept',
+        'no value on a node without `dataDir`. Pass `dataDir` to joinCluster() for durable sessions',
       )
     if (this.names.has(name))
       throw new InvalidOptionError('durable', name, 'the name of an outbox that no open session has')

@@ -60,7 +60,7 @@ export class ShelfStore implements SnapshotStore {
       const standing = await this.#shelf.claim(unit, claim)
       if (compareClaims(standing, claim) === 0) return this.#begin(unit, claim)
     }
-    const why = 'others claim it all the time; it is theirs'
+    const why = 'other nodes keep claiming it first'
     throw new SkeinError('ERR_SKEIN_FENCED', `unit ${unit} was not claimed: ${why}`, { retryable: true })
   }
 
@@ -167,7 +167,7 @@ class ShelfClaim implements SnapshotClaim {
 
   async #alone<T>(task: () => Promise<T>): Promise<T> {
     if (this.#isBusy)
-      throw new InvalidOptionError('save', this.#unit, 'one call at a time: await the one before')
+      throw new InvalidOptionError('save', this.#unit, 'one call at a time: await the previous save')
     this.#isBusy = true
     try {
       return await task()
@@ -187,10 +187,10 @@ function refuseEarlier(unit: string, owner: SnapshotOwner, standing: ClaimMark |
 
 function olderOnly(unit: string, { missing, snapshots: [found] }: UnitRecord): SkeinError {
   const last = `snapshot ${missing?.version} or a later one, on ${missing?.at.join(' and ')}`
-  const here = found === undefined ? 'nothing of it' : `only snapshot ${found.version}`
+  const here = found === undefined ? 'no snapshot' : `only snapshot ${found.version}`
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
-    `the last state of unit ${unit} is ${last}; those who answer have ${here}. It waits for them. If they are lost, allow the older state with acceptOlderSnapshots`,
+    `the last state of unit ${unit} is ${last}; the reachable members have ${here}. The unit waits for those holders. If they are lost, allow the older state with acceptOlderSnapshots`,
     { retryable: true },
   )
 }
@@ -198,7 +198,7 @@ function olderOnly(unit: string, { missing, snapshots: [found] }: UnitRecord): S
 function fenced(unit: string, { fence, owner }: ClaimMark): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_FENCED',
-    `unit ${unit} belongs to ${owner.nodeId} (${owner.uid}) since its incarnation ${fence}: nothing was written, and it must stop here`,
+    `unit ${unit} belongs to ${owner.nodeId} (${owner.uid}) with fencing token ${fence}. Nothing was written, and this instance must stop`,
   )
 }
 

@@ -41,15 +41,16 @@ export class StoreWatch {
     const [fault] = this.#failing.values()
     const why =
       fault === undefined
-        ? 'the store of this node takes snapshots'
-        : `the store of this node takes none: ${fault}; units go on, and lose what they do if this node is lost before it does again`
+        ? 'the store of this node accepts snapshots'
+        : `the store of this node cannot save snapshots: ${fault}; units keep running, but lose their unsaved changes if this node fails`
     return { fault, elsewhere: 0, uncopied: 0, why }
   }
 
   #watch(unit: string, claim: SnapshotClaim): SnapshotClaim {
     const { fence, snapshot, damaged } = claim
     if (damaged !== undefined) {
-      const from = snapshot === undefined ? 'begins anew' : `goes on from snapshot ${snapshot.version}`
+      const from =
+        snapshot === undefined ? 'starts without state' : `resumes from snapshot ${snapshot.version}`
       this.#tell(`snapshot ${damaged} of unit ${unit} is damaged; the unit ${from}`)
     }
     return {
@@ -72,7 +73,8 @@ export class StoreWatch {
       const reason = reasonOf(error)
       this.#failed += 1
       this.#failing.set(unit, reason)
-      if (isNews) this.#tell(`the state of ${unit} cannot be written, and the last one stays: ${reason}`)
+      if (isNews)
+        this.#tell(`the state of ${unit} cannot be written, and the previous snapshot remains: ${reason}`)
       throw error
     }
   }

@@ -59,7 +59,7 @@ export class Database {
     if (this.#level.status === 'open' && bavail * bsize < reopenBytesMin)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
-        `the disk under ${this.#path} is full; nothing was changed. Writing goes on once ${reopenBytesMin / 2 ** 20} MiB are free`,
+        `the disk under ${this.#path} is full; nothing was changed. Writes resume once ${reopenBytesMin / 2 ** 20} MiB are free`,
         { retryable: true },
       )
     await this.#level.close()

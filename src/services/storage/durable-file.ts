@@ -54,7 +54,7 @@ async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
   while (at < bytes.length) {
     const length = Math.min(CHUNK_BYTES, bytes.length - at)
     const { bytesWritten } = await file.write(bytes, at, length)
-    if (bytesWritten === 0) throw new Error('the disk took nothing: is it full?')
+    if (bytesWritten === 0) throw new Error('the disk accepted no data: is it full?')
     at += bytesWritten
   }
 }

@@ -31,7 +31,7 @@ export async function lockFolder(folder: string): Promise<FolderLock> {
   const real = await realpath(folder).catch((error: unknown) => {
     throw storageError(`${folder} cannot be used; nothing was started`, error)
   })
-  if (held.has(real)) throw await inUse(folder, new Error('this very process has it open'))
+  if (held.has(real)) throw await inUse(folder, new Error('this process already has it open'))
   held.add(real)
   try {
     const lock = await takeLock(folder)
@@ -45,7 +45,7 @@ export async function lockFolder(folder: string): Promise<FolderLock> {
 }
 
 async function inUse(folder: string, cause: unknown): Promise<SkeinError> {
-  const holder = await readFile(noteIn(folder), 'utf8').catch(() => 'a process that has left no name')
+  const holder = await readFile(noteIn(folder), 'utf8').catch(() => 'an unknown process')
   const error = new SkeinError(
     'ERR_SKEIN_STORAGE',
     `${folder} is in use by ${holder}. One process at a time can have it: end that one, or give this node a folder of its own`,

@@ -122,7 +122,7 @@ export class LevelStorage implements Storage {
     if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > STORAGE_LIMITS.queuedBytesMax)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
-        `the disk under ${this.dataDir} is slower than what is written: ${this.#waitingBytes} bytes wait; this write was refused`,
+        `the disk under ${this.dataDir} cannot keep up: ${this.#waitingBytes} bytes are queued; this write was refused`,
         { retryable: true },
       )
     this.#waitingBytes += bytes
@@ -141,7 +141,7 @@ export class LevelStorage implements Storage {
         await this.#writes.over(() => this.#database.write(group.flatMap(({ operations }) => operations)))
         for (const write of group) write.resolve()
       } catch (error) {
-        const refused = storageError(`${this.dataDir} took no write; what it had before is kept`, error)
+        const refused = storageError(`${this.dataDir} cannot be written; its earlier data is intact`, error)
         for (const write of group) write.reject(refused)
       }
       for (const { bytes } of group) this.#waitingBytes -= bytes

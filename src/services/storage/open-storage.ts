@@ -11,7 +11,7 @@ import type { Storage } from './storage.js'
 export async function openStorage(dataDir: string, onFault: OnFault): Promise<Storage> {
   const folder = resolve(dataDir)
   await makeFolder(folder).catch((error: unknown) => {
-    throw storageError(`${folder} cannot be made; nothing was started`, error)
+    throw storageError(`${folder} cannot be created; nothing was started`, error)
   })
   const lock = await lockFolder(folder)
   try {

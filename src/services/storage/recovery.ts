@@ -46,7 +46,7 @@ export async function rescue(
   await rename(path, setAside)
   await rename(rescued, path)
   await syncFolder(dirname(path))
-  const outcome = `${operations.length} entries could be read and are gone on with; the last changes to others may be missing`
+  const outcome = `${operations.length} entries were recovered, and recent changes may be missing`
   onFault({ path, fault: `${fault}; ${outcome}`, setAside })
 }
 

@@ -89,7 +89,7 @@ export class MemberEntries<T extends JsonValue> {
     if (isFull || this.#ownBytes + bytes > entriesBytesMax) {
       throw new SkeinError(
         'ERR_SKEIN_INVALID_OPTION',
-        `${JSON.stringify(name)} is too much: of ${this.#prefix.slice(0, -1)} a node may have ${entriesMax}, and ${entriesBytesMax} bytes. Nothing changed; take others away first`,
+        `${JSON.stringify(name)} was not added: a node may have ${entriesMax} ${this.#prefix.slice(0, -1)} with ${entriesBytesMax} bytes in total. Remove others first`,
       )
     }
     this.#ownBytes += bytes
@@ -153,7 +153,10 @@ export class MemberEntries<T extends JsonValue> {
         else if (this.#directory.get(key) !== undefined) this.#directory.remove(key)
       } catch (error) {
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_CLOSED') return
-        this.#runtime.logger.error({ err: error, key }, 'the other members do not know what this node says')
+        this.#runtime.logger.error(
+          { err: error, key },
+          'cannot publish the subscriptions or services of this node to the directory',
+        )
       }
     })
   }

@@ -34,7 +34,11 @@ export class TopicInbox {
     const { groupsMax } = TOOLS_LIMITS
     const groups = subscribers.groups()
     if (groups.length >= groupsMax && !groups.includes(group))
-      throw new InvalidOptionError('group', group, `one of the ${groupsMax} that this node has in this topic`)
+      throw new InvalidOptionError(
+        'group',
+        group,
+        `one of the ${groupsMax} groups that this node already has in this topic, which is the limit`,
+      )
     const remove = subscribers.add(group, handler)
     try {
       this.#entries.set(topic, subscribers.groups())

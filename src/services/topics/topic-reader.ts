@@ -58,7 +58,7 @@ export class TopicReader<Value> implements TopicMessages<Value> {
     this.#failure = new SkeinError(
       'ERR_SKEIN_EVENTS_OVERFLOW',
       `a reader of topic ${JSON.stringify(topic)} had ${count} unread messages of ${this.#bytes} bytes (bufferMax ${bufferMax}, bufferBytesMax ` +
-        `${bufferBytesMax}) and was unsubscribed at the next; it has missed all since. Read faster or raise the bounds, and call messages() again`,
+        `${bufferBytesMax}) and was unsubscribed, so it has missed all later ones. Read faster or raise these limits, and call messages() again`,
       { retryable: true },
     )
     this.end()

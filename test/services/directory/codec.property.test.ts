@@ -45,7 +45,7 @@ const message: fc.Arbitrary<DirectoryMessage> = fc.oneof(
 )
 
 describe('messages of the directory', () => {
-  it('come out as they went in', () => {
+  it('round-trip', () => {
     fc.assert(
       fc.property(message, (sent) => {
         expect(decodeMessage(encodeMessage(sent))).toEqual(sent)
@@ -54,7 +54,7 @@ describe('messages of the directory', () => {
     )
   })
 
-  it('that were damaged are sound or none, and harm nobody', () => {
+  it('decode to a valid message or undefined when corrupted', () => {
     let accepted = 0
     fc.assert(
       fc.property(
@@ -76,7 +76,7 @@ describe('messages of the directory', () => {
     expect(accepted).toBeGreaterThan(0)
   })
 
-  it('that are nonsense are none', () => {
+  it('are rejected when malformed', () => {
     const records = (...plain: unknown[]) => ({
       type: 'records',
       digest: '0'.repeat(16),
@@ -102,7 +102,7 @@ describe('messages of the directory', () => {
     const read = nonsense.map((plain) => decodeMessage(Buffer.from(JSON.stringify(plain))))
     expect(read).toEqual(nonsense.map(() => undefined))
     expect(decodeMessage(Buffer.from(`"${'['.repeat(messageBytesMax)}`))).toBeUndefined()
-    // Deeper than the stack of whoever writes it again.
+    // Nested too deeply to be serialised again.
     expect(
       decodeMessage(
         Buffer.from(
@@ -120,7 +120,7 @@ describe('the bounds of the directory', () => {
   /** A value whose JSON has so many bytes. */
   const longValue = (bytes: number): JsonValue => 'v'.repeat(bytes - 2)
 
-  it('holds a value of the longest kind, in messages short enough for everybody', () => {
+  it('replicates a maximum-size value within the message limit', () => {
     expect(jsonOf(longValue(valueBytesMax + 1))).toBeUndefined()
     const replica = new Replica({ self: '1', author: '"'.repeat(255), random: () => 0 })
     replica.handle(
@@ -149,7 +149,7 @@ describe('the bounds of the directory', () => {
     expect(records).toHaveLength(20)
   })
 
-  it('takes no more from its own user than there is room for, and more from others', () => {
+  it('limits local writes, and allows replicated ones to overshoot', () => {
     const replica = new Replica({ self: '1', author: 'a', random: () => 0 })
     const json = jsonOf(longValue(valueBytesMax))
     if (json === undefined) throw new Error('a value of the longest kind was refused')

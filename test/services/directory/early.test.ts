@@ -1,4 +1,4 @@
-/** What is written before anything was heard of the others. */
+/** Writes before the first sync. */
 import { expect, it } from 'vitest'
 import { entryOf, jsonOf } from '../../../src/services/directory/record.js'
 import { Replica } from '../../../src/services/directory/replica.js'

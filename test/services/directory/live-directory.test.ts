@@ -30,7 +30,7 @@ function staged({ storage = new MemoryStorage(), isListening = true } = {}) {
 }
 
 describe('members', () => {
-  it('are asked once the node listens, those that can answer', () => {
+  it('are compared with once the node listens, if reachable', () => {
     const { directory, cluster, runFor } = staged({ isListening: false })
     cluster.change({
       members: [
@@ -54,7 +54,7 @@ describe('members', () => {
     'reachable',
     'unreachable',
     'recovered',
-  ])('are looked at after %s, together and each time', (type) => {
+  ])('are refreshed once after each burst of %s', (type) => {
     const { directory, cluster, clock, runFor, hear } = staged()
     expect(clock.nextEventMs()).toBeUndefined()
     directory.put('k', 1)
@@ -73,7 +73,7 @@ describe('members', () => {
     ['memberJoined', 1],
     ['memberUp', 1],
     ['memberUp', 2],
-  ])('are not waited for by who is alone at its own %s, of %i', (type, count) => {
+  ])('are not awaited by a lone node (%s, %i members)', (type, count) => {
     const { directory, cluster } = staged()
     cluster.change({ members: cluster.state.members.slice(0, count) })
     cluster.emit(type, { member: memberOf(1, { uid: uidOf(1) }) })
@@ -82,7 +82,7 @@ describe('members', () => {
     expect(directory.isWhole).toBe(count === 1)
   })
 
-  it('are asked by who knows nothing, a moment later and each time, until it is whole', () => {
+  it('are queried on request by an empty replica until it is synced', () => {
     const { directory, cluster, runFor, hear } = staged()
     cluster.emit('memberUp', { member: cluster.self })
     for (const number of [2, 3]) {
@@ -96,7 +96,7 @@ describe('members', () => {
     expect(runFor(10_000)).toEqual([])
   })
 
-  it('hear from the next incarnation what the last one knew', () => {
+  it("receive the previous incarnation's records after a rejoin", () => {
     const { directory, cluster, runFor } = staged()
     cluster.emit('memberUp', { member: cluster.self })
     directory.put('k', 1)
@@ -107,7 +107,7 @@ describe('members', () => {
     expect(directory.get('k')).toEqual({ key: 'k', value: 2, version: 2, author: 'n1' })
   })
 
-  it('that are gone, or take nothing, keep nobody else from hearing', () => {
+  it('receive updates although a send to another fails', () => {
     const { directory, cluster, runFor, logger } = staged()
     cluster.send.mockImplementationOnce(throwing(new Error('full')))
     directory.put('k', 1)
@@ -117,7 +117,7 @@ describe('members', () => {
   })
 })
 
-it('a stranger may only say that there is something to know, and only to who is no member', () => {
+it('a non-member may only send compare, and only before this node joins', () => {
   const { directory, cluster, hear } = staged()
   hear(compare(7n), 9)
   cluster.receive(TOPIC, Buffer.from('?'))
@@ -131,7 +131,7 @@ it('a stranger may only say that there is something to know, and only to who is 
   ])
 })
 
-it('a record is handed from member to member under its own key', () => {
+it('an exported record is imported only under its own key', () => {
   const [giver, taker] = [staged().directory, staged().directory]
   giver.put('k', null, 7)
   const record = giver.handOut('k')
@@ -148,7 +148,7 @@ it('a record is handed from member to member under its own key', () => {
   ])
 })
 
-it('what is too long is refused by name, and what finds no room is counted where others wrote it', () => {
+it('oversized writes are rejected, and replicated overflow is counted', () => {
   const { directory, hear } = staged()
   expect(() => directory.put('k'.repeat(513), 1)).toThrow('option key')
   expect(() => directory.put('k', 'x'.repeat(16_383))).toThrow('option value')
@@ -164,7 +164,7 @@ it('what is too long is refused by name, and what finds no room is counted where
 })
 
 describe('listeners', () => {
-  it('hear in order though one writes, from when they came until each is ended', () => {
+  it('are notified in order until unsubscribed, even if one writes', () => {
     const { directory } = staged()
     const heard: string[] = []
     const listener = ({ key }: { key: string }) => void heard.push(key)
@@ -180,7 +180,7 @@ describe('listeners', () => {
     expect(heard.join('')).toBe('abbccd')
   })
 
-  it('hear though one throws, which is logged and thrown apart', () => {
+  it('are notified even if one throws, whose error is logged and rethrown', () => {
     const { directory, logger } = staged()
     const [err, listener] = [new Error('no'), vi.fn()]
     directory.onChange(throwing(err))
@@ -192,7 +192,7 @@ describe('listeners', () => {
   })
 })
 
-it('a removal leaves the disk when its day is over, also after a restart', async () => {
+it('a tombstone is deleted from disk after a day, even across a restart', async () => {
   vi.spyOn(Date, 'now').mockReturnValue(2 * DAY_MS)
   const { directory, storage, hear, runFor } = staged()
   runFor(50)
@@ -210,7 +210,7 @@ it('a removal leaves the disk when its day is over, also after a restart', async
   }
 })
 
-it('a close waits for the disk, leaves no timer, and nothing is taken afterwards', async () => {
+it('close waits for the disk, leaves no timer, and rejects later writes', async () => {
   const { directory, storage, cluster, clock, hear } = staged()
   const { wait, pass } = turnstile()
   storage.part().delay = wait
@@ -236,7 +236,7 @@ it('a close waits for the disk, leaves no timer, and nothing is taken afterwards
     expect(write).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_CLOSED' }))
 })
 
-it('nothing is planned after a close', async () => {
+it('nothing is scheduled after close', async () => {
   const { directory, cluster, clock } = staged()
   directory.put('k', 1)
   await directory.close()

@@ -28,7 +28,7 @@ afterEach(async () => {
   await Promise.all(open.splice(0).map((cluster) => cluster.close()))
 })
 
-test('what one node writes every node has, newcomers too, and each is told of it once', async () => {
+test('a write reaches all members and joiners, with one notification each', async () => {
   const a = await join('a', [])
   const b = await join('b', [a])
   const heard: unknown[] = []
@@ -49,7 +49,7 @@ test('what one node writes every node has, newcomers too, and each is told of it
   ])
 })
 
-test('who is no member writes nothing', async () => {
+test('a non-member cannot write', async () => {
   const a = await join('a', [])
   a.directory.put('key/x', 'mine')
   const stranger = await createTransport({ name: 'directory', listen: '127.0.0.1:0' })
@@ -65,7 +65,7 @@ test('who is no member writes nothing', async () => {
   }
 })
 
-/** Each refusal that `clusters` have told of, as who told it of whom. */
+/** Collects the reported refusals, with reporter and impostor. */
 function refusals(clusters: readonly Cluster[]): string[] {
   const told: string[] = []
   for (const cluster of clusters)
@@ -75,7 +75,7 @@ function refusals(clusters: readonly Cluster[]): string[] {
   return told
 }
 
-test('an impostor is refused everywhere, dead or alive the owner, and the owner comes back from another address', async () => {
+test('an impostor is refused even if the owner is down, and the owner can change address', async () => {
   const nodeSecret = 'the secret of node x'
   const a = await join('a', [])
   const b = await join('b', [a])
@@ -94,7 +94,7 @@ test('an impostor is refused everywhere, dead or alive the owner, and the owner 
   expect(told.sort()).toEqual(['a: x by a', 'b: x by a', 'x: x by a'])
   expect(disturbed).toEqual([])
 
-  // The owner is gone for good; who is asked now has only just come.
+  // The owner has stopped, and the contacted member has only just joined.
   await x.close()
   a.down(x.self)
   await waitFor(() => b.state.members.length === 2)
@@ -109,7 +109,7 @@ test('an impostor is refused everywhere, dead or alive the owner, and the owner 
   await waitFor(() => a.knownNodes().some(({ uid, status }) => uid === back.self.uid && status === 'up'))
 })
 
-test('what was known is known after a restart of the whole cluster, whose nodeId is whose too', async () => {
+test('records and nodeId bindings survive a full restart', async () => {
   const dataDir = await makeFolder()
   const a = await join('a', [], { dataDir })
   const x = await join('x', [a], { nodeSecret: 'the secret of node x' })

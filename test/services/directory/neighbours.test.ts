@@ -1,4 +1,4 @@
-/** Who is a neighbour, and when each is asked. */
+/** The choice of neighbours, and the anti-entropy schedule. */
 import { expect, it } from 'vitest'
 import { ringPosition } from '../../../src/core/model/hash.js'
 import { neighboursOf } from '../../../src/services/directory/neighbours.js'
@@ -22,7 +22,7 @@ it.each([9, 10, 40])(
   },
 )
 
-it('in a stream of changes a neighbour is asked after five seconds', () => {
+it('continuous changes delay a comparison by at most five seconds', () => {
   const edges = new Edges(() => 0.5)
   edges.replace(new Set(['a']), 0)
   const deadlines = [1000, 4000, 6000].map((nowMs) => {

@@ -1,4 +1,4 @@
-/** Whose a nodeId is, and what is noted of who has been a member. */
+/** Ownership of nodeIds, and the records of former members. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
 import { isProven, proofOf } from '../../../src/services/directory/node-key.js'
@@ -49,7 +49,7 @@ describe('a proof', () => {
     expect(proofOf(SECRET, 'c', memberOf(2)).publicKey).not.toEqual(proof.publicKey)
   })
 
-  it('is asked for under a nodeId that is bound, and checked under any', () => {
+  it('is required for a bound nodeId, and verified for any', () => {
     const { rules, comeUp } = staged({ nodeSecret: SECRET })
     comeUp()
     const proofs = [
@@ -70,7 +70,7 @@ describe('a proof', () => {
     ])
   })
 
-  it('binds a nodeId where it was shown as soon as its node is up, before that says a word; not for who never comes up', () => {
+  it('is bound by the admitting member once the joiner is up, and not before', () => {
     const { rules, comeUp, cluster, keys } = staged()
     comeUp()
     const [owner, rival] = [memberOf(2), { ...memberOf(3), nodeId: 'n2' }]
@@ -81,7 +81,7 @@ describe('a proof', () => {
     expect([verdicts(), keys()]).toEqual([['owner', 'impostor'], ['key/n2']])
   })
 
-  it('is not judged by who has yet to hear the others, and asks them', () => {
+  it('is not judged before the initial sync, which it triggers', () => {
     const { rules, clock, cluster } = staged()
     expect(rules.identify?.(self, proof)).toBe('unknown')
     clock.runFor(0)
@@ -94,14 +94,14 @@ describe('a node', () => {
     [{}, []],
     [{ isDurable: true }, ['node/n1']],
     [{ nodeSecret: SECRET }, ['key/n1', 'node/n1']],
-  ])('notes itself when it is up, if it has a reason (%#)', (settings, noted) => {
+  ])('records itself once up, if it has a disk or secret (%#)', (settings, noted) => {
     const { cluster, comeUp, keys } = staged(settings)
     cluster.emit('memberUp', { member: memberOf(2) })
     comeUp()
     expect(keys()).toEqual(noted)
   })
 
-  it('insists on its note against that of another incarnation only', () => {
+  it('rewrites its record only if that names another incarnation', () => {
     const { directory, comeUp } = staged({ isDurable: true })
     comeUp()
     for (const [written, seenAtMs] of [
@@ -115,7 +115,7 @@ describe('a node', () => {
     }
   })
 
-  it('comes up though the directory takes nothing', async () => {
+  it('comes up although the directory is full', async () => {
     const { directory, comeUp, logger } = staged({ isDurable: true })
     await directory.close()
     comeUp()
@@ -126,7 +126,7 @@ describe('a node', () => {
     [1, memberOf(2), 500],
     [3, memberOf(2), 1],
     [1, memberOf(2, { uid: uidOf(5) }), 1],
-  ])('notes the end of the incarnation that was noted, if it leads (%#)', (leader, member, seenAtMs) => {
+  ])('records the removal of an incarnation if it is the leader (%#)', (leader, member, seenAtMs) => {
     const { directory, cluster } = staged()
     directory.put('node/n2', noteOf(2, 1))
     cluster.change({ leader: memberOf(leader) })
@@ -134,7 +134,7 @@ describe('a node', () => {
     expect(directory.get('node/n2')?.value).toEqual(noteOf(2, seenAtMs))
   })
 
-  it('knows members and those that are gone, in order and with their units', () => {
+  it('lists current and former members in order, with their units', () => {
     const { directory, cluster, registry } = staged()
     cluster.change({ members: [memberOf(1, { status: 'leaving', roles: ['r'] }), memberOf(3)] })
     const written = {
@@ -157,7 +157,7 @@ describe('a node', () => {
 })
 
 describe('impostors', () => {
-  it('are told of under bound nodeIds only, ten within ten seconds', () => {
+  it('are reported only for bound nodeIds, at most ten in ten seconds', () => {
     const { directory, cluster, clock, comeUp, events } = staged()
     comeUp()
     directory.put('key/n2', 'k')
@@ -177,7 +177,7 @@ describe('impostors', () => {
     })
   })
 
-  it('are told to a member that still catches up, where it was up by then in this cluster', () => {
+  it('are reported during the initial sync if the member was already up', () => {
     const { directory, cluster, events } = staged()
     cluster.change({ self: memberOf(1, { upNumber: 4 }) })
     cluster.emit('memberUp', { member: cluster.self })
@@ -194,7 +194,7 @@ describe('impostors', () => {
     expect(events).toMatchObject([{ type: 'impostorRefused', node: { nodeId: 'since' } }])
   })
 
-  it('name the member that had come up last', () => {
+  it('are recorded with the highest up number', () => {
     const { directory, cluster, comeUp } = staged()
     comeUp()
     directory.put('key/n2', 'k')
@@ -202,7 +202,7 @@ describe('impostors', () => {
     expect(directory.get('impostor/n2')?.value).toMatchObject({ upNumberMax: 3 })
   })
 
-  it('of before are nothing to a newcomer, nor is what only looks like one', () => {
+  it('are not reported from old or malformed records', () => {
     const { directory, comeUp, events } = staged()
     const node = { nodeId: 'n', uid: 'u', address: 'h:1' }
     directory.put('impostor/n', { node, by: node })

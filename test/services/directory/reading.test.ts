@@ -1,4 +1,4 @@
-/** What others have written, at the edge of each rule. */
+/** Boundary cases of the directory's parsers. */
 import { expect, it } from 'vitest'
 import { CORE_LIMITS } from '../../../src/core/model/limits.js'
 import { decodeMessage, plainRecord, readRecord } from '../../../src/services/directory/codec.js'
@@ -32,7 +32,7 @@ it('a record may be as long as its bounds say, and no longer', () => {
     for (const field of fields) expect(readRecord(sound.with(at, field))).toBeUndefined()
 })
 
-it('a removal has no value, and an age in whole milliseconds', () => {
+it('a tombstone has no value, and an age in whole milliseconds', () => {
   expect(readRecord(plainRecord(carried('k', undefined, 1, 0.4)))).toEqual(carried('k'))
   for (const rest of [[], [1, 0], [null, -1], [null, '0'], [null, 0, 0]])
     expect(readRecord(['k', 1, 'a', ...rest])).toBeUndefined()
@@ -57,19 +57,19 @@ it.each([
   for (const plain of [null, ...spoiled(sound)]) expect(decode(plain)).toBeUndefined()
 })
 
-it('one group that is none spoils the message', () => {
+it('one malformed bucket invalidates the message', () => {
   for (const bucket of [1, [256, digest], [-1, digest], [1, `${digest}0`], [1, '0'], [1, [digest]]])
     expect(decode({ type: 'buckets', buckets: [[0, digest], bucket], isAnswer: true })).toBeUndefined()
 })
 
-it('a note of a node needs each of its fields', () => {
+it('a node record needs all its fields', () => {
   const note = { uid: 'u', address: 'h:1', roles: ['r'], seenAtMs: 1 }
   expect([readNote({ ...note, more: 1 }), fieldsOf([1]), fieldsOf('text')]).toEqual([note, {}, {}])
   for (const value of [null, ...spoiled(note), { ...note, roles: ['r', 1] }])
     expect(readNote(value)).toBeUndefined()
 })
 
-it('a note of an impostor needs both nodes', () => {
+it('an impostor record needs both nodes', () => {
   const sound = { nodeId: 'n', uid: 'u', address: 'h:1' }
   for (const wrong of [...spoiled(sound), { ...sound, address: 'h' }])
     expect([readImpostor({ node: sound, by: wrong }), readImpostor({ node: wrong, by: sound })]).toEqual([

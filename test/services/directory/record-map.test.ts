@@ -1,4 +1,4 @@
-/** Records in the map of one node: which one stands, how many there may be, and for how long a removal counts. */
+/** Precedence, limits and tombstones of one replica's map. */
 import { expect, it } from 'vitest'
 import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'
 import { entryOf, precedence } from '../../../src/services/directory/record.js'
@@ -21,13 +21,13 @@ it('the version decides, then the author, then the text; each is part of the dig
   expect(new Set([...ordered, standing('l')].map(({ hash }) => hash)).size).toBe(5)
 })
 
-it('what stands is listed by the beginning of its key, in order', () => {
+it('live records are listed by prefix, in order', () => {
   const map = new RecordMap()
   for (const entry of [standing('a/2'), standing('ba/'), removal('a/3', 0), standing('a/1')]) map.merge(entry)
   expect(map.list('a/').map(({ key }) => key)).toEqual(['a/1', 'a/2'])
 })
 
-it('each removal is forgotten after its own day, and ignored for an hour more', () => {
+it('a tombstone expires after a day, and is ignored for another hour', () => {
   const map = new RecordMap()
   for (const atMs of [20, 10, 30]) map.merge(removal(`${atMs}`, atMs))
   for (const atMs of [10, 20, 30])
@@ -47,7 +47,7 @@ it('each removal is forgotten after its own day, and ignored for an hour more', 
   expect(map.nextDeadline()).toBeUndefined()
 })
 
-it('nothing is left of a removal whose key is written again, before it is forgotten or after', () => {
+it('rewriting a key clears its tombstone, expired or not', () => {
   const map = new RecordMap()
   for (const entry of [removal('late', 0), removal('early', 10)]) map.merge(entry)
   map.expire(DAY_MS)
@@ -55,7 +55,7 @@ it('nothing is left of a removal whose key is written again, before it is forgot
   expect([map.expire(DAY_MS + 10), map.size, map.nextDeadline()]).toEqual([[], 2, undefined])
 })
 
-it('room ends at a number of records, but for those that are there', () => {
+it('the record limit exempts existing keys', () => {
   const map = new RecordMap()
   const forTwo = 2 / DIRECTORY_LIMITS.recordsMax
   map.merge(standing('a'))
@@ -64,7 +64,7 @@ it('room ends at a number of records, but for those that are there', () => {
   expect([map.hasRoom('c', 1, forTwo), map.hasRoom('a', 1, forTwo)]).toEqual([false, true])
 })
 
-it('room ends at a number of bytes, without those that are replaced', () => {
+it('the byte limit excludes the replaced record', () => {
   const map = new RecordMap()
   const most = 4 * DIRECTORY_LIMITS.bytesMax
   const merge = (key: string, version: number, bytes: number) =>

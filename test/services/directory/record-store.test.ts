@@ -18,7 +18,7 @@ function onSlowDisk() {
   return { clock, logger, part, store, note, ...writes }
 }
 
-it('a turn is one write, what comes meanwhile the next one, and each is waited for', async () => {
+it('changes are batched per turn, with one write at a time', async () => {
   const { store, part, note, pass, waiting } = onSlowDisk()
   const write = vi.spyOn(part, 'write')
   for (const _ of [1, 2]) {
@@ -39,7 +39,7 @@ it('a turn is one write, what comes meanwhile the next one, and each is waited f
   expect(write.mock.calls.map(([changes]) => changes.length)).toEqual([2, 1, 2, 1])
 })
 
-it('what was refused is tried again after five seconds, under what is newer, each time', async () => {
+it('a failed write is retried after five seconds, and newer changes win', async () => {
   const { store, part, note, pass, waiting, clock, logger } = onSlowDisk()
   for (const round of [1, 2]) {
     part.fault = new Error('full')
@@ -60,26 +60,23 @@ it('what was refused is tried again after five seconds, under what is newer, eac
   }
 })
 
-it.each([true, false])(
-  'a close tries once more and leaves no timer; the disk takes it: %s',
-  async (isTaken) => {
-    const { store, part, note, pass, clock } = onSlowDisk()
-    part.fault = new Error('full')
-    note('a')
-    await pass()
-    if (isTaken) part.fault = undefined
-    const closing = store.close()
-    expect(await isSettled(closing)).toBe(false)
-    await pass()
-    expect([await isSettled(closing), part.records.has('a'), clock.nextEventMs()]).toEqual([
-      true,
-      isTaken,
-      undefined,
-    ])
-  },
-)
+it.each([true, false])('close retries once and leaves no timer (write succeeds: %s)', async (isTaken) => {
+  const { store, part, note, pass, clock } = onSlowDisk()
+  part.fault = new Error('full')
+  note('a')
+  await pass()
+  if (isTaken) part.fault = undefined
+  const closing = store.close()
+  expect(await isSettled(closing)).toBe(false)
+  await pass()
+  expect([await isSettled(closing), part.records.has('a'), clock.nextEventMs()]).toEqual([
+    true,
+    isTaken,
+    undefined,
+  ])
+})
 
-it('a close waits for the write under way, and ends though that fails again and again', async () => {
+it('close waits for the running write, even on a disk that keeps failing', async () => {
   const { store, part, note, pass } = onSlowDisk()
   part.fault = new Error('full')
   note('a')
@@ -94,7 +91,7 @@ it('a close waits for the write under way, and ends though that fails again and 
 it.each([
   [10_500, 800],
   [0, 0],
-])('a removal ages on disk, and what is no record is told: read at %i', async (wallMs, ageMs) => {
+])('a tombstone ages on disk, and malformed records are logged (read at %i)', async (wallMs, ageMs) => {
   const { store, part, note, pass, logger } = onSlowDisk()
   const now = vi.spyOn(Date, 'now').mockReturnValue(10_000)
   store.note('a', carried('a', undefined, 1, 300))
@@ -111,7 +108,7 @@ it.each([
   expect(logger.warn.mock.calls).toEqual([[{ damaged: 1 }, expect.any(String)]])
 })
 
-it('whoever waits for a write is let go when it is refused', async () => {
+it('stored() resolves when the write fails', async () => {
   const { store, part, note, pass } = onSlowDisk()
   part.fault = new Error('full')
   note('a')

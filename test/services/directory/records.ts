@@ -5,7 +5,7 @@ import type { Carried, DirectoryMessage } from '../../../src/services/directory/
 
 export const DAY_MS = DIRECTORY_LIMITS.removedKeepMs
 
-/** Without a value it was removed. */
+/** Without a value, builds a tombstone. */
 export function carried(key: string, value?: JsonValue, version = 1, removedForMs = 0): Carried {
   return { record: { key, value, version, author: 'n2' }, text: JSON.stringify(value) ?? '', removedForMs }
 }

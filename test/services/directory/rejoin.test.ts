@@ -1,4 +1,4 @@
-/** The map of one node and its neighbours, used again and again: room is given back, and who has agreed is asked anew. */
+/** Repeated use of a replica: capacity is released, and neighbours are compared again. */
 import { expect, it } from 'vitest'
 import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'
 import { entryOf, jsonOf } from '../../../src/services/directory/record.js'
@@ -7,7 +7,7 @@ import { Replica } from '../../../src/services/directory/replica.js'
 import type { ReplicaEffect } from '../../../src/services/directory/replica-io.js'
 import { Edges } from '../../../src/services/directory/sync-schedule.js'
 
-it('room for records is given back when they are replaced, and when removals are forgotten', () => {
+it('capacity is released when records are replaced and tombstones expire', () => {
   const map = new RecordMap()
   const { bytesMax, removedKeepMs } = DIRECTORY_LIMITS
   const value = 'x'.repeat(16_000)
@@ -32,7 +32,7 @@ it('room for records is given back when they are replaced, and when removals are
   }
 })
 
-it('a neighbour that does not answer is asked less and less, and as often as at first after a change', () => {
+it('retries to a silent neighbour back off, and reset after a change', () => {
   const edges = new Edges(() => 0)
   edges.replace(new Set(['a']), 0)
   let nowMs = 0
@@ -54,7 +54,7 @@ it('a neighbour that does not answer is asked less and less, and as often as at 
   expect([edges.uids(), edges.nextDeadline()]).toEqual([[], undefined])
 })
 
-it('one neighbour at a time fills the map, and the next one as soon as it has', () => {
+it('the replica pulls from one neighbour at a time', () => {
   const [a, b] = ['0000000000000002', '0000000000000003']
   const replica = new Replica({ self: '0000000000000001', author: 'n1', random: () => 0 })
   const asks = (effects: readonly ReplicaEffect[]) =>
@@ -81,7 +81,7 @@ it('one neighbour at a time fills the map, and the next one as soon as it has', 
   }
 })
 
-it('each change is told to each neighbour once', () => {
+it('each change is pushed to each neighbour once', () => {
   const others = ['0000000000000002', '0000000000000003']
   const replica = new Replica({ self: '0000000000000001', author: 'n1', random: () => 0 })
   replica.handle(

@@ -48,7 +48,7 @@ function pictures(world: World): Set<string> {
 }
 
 describe('the directory', () => {
-  it('ends as the same map everywhere, whatever was lost, repeated, cut off and restarted, and falls silent', () => {
+  it('converges and goes quiet despite loss, duplication, partitions and restarts', () => {
     fc.assert(
       fc.property(fc.nat(), fc.array(action, { maxLength: 40 }), (seed, actions) => {
         const world = new World(seed)
@@ -67,7 +67,7 @@ describe('the directory', () => {
     )
   })
 
-  it('forgets what was removed, everywhere, and does not take it for a difference', () => {
+  it('expires tombstones everywhere without causing a sync', () => {
     const world = new World(1)
     for (const name of NAMES) world.start(name)
     world.write('a', 'k', 1)
@@ -80,7 +80,7 @@ describe('the directory', () => {
     expect(world.node('e').replica.isEmpty).toBe(false)
     world.clock.runFor(DIRECTORY_LIMITS.removedKeepMs)
     expect([...world.nodes.values()].map(({ replica }) => replica.isEmpty)).toEqual(NAMES.map(() => true))
-    // A key used anew begins above what was forgotten.
+    // A reused key continues above the expired tombstone's version.
     world.write('d', 'k', 2)
     world.clock.runFor(10_000)
     expect(world.node('a').replica.get('k')).toMatchObject({ value: 2, version: 3 })
@@ -95,7 +95,7 @@ describe('the directory', () => {
     expect(world.clock.nextEventMs()).toBeUndefined()
   })
 
-  it('finds out within a round trip that there is nothing to know, when it is asked to', () => {
+  it('confirms an empty directory within one round trip on request', () => {
     const world = new World(1)
     for (const name of ['a', 'b', 'c']) world.start(name)
     const { replica } = world.node('c')
@@ -106,13 +106,13 @@ describe('the directory', () => {
     expect(world.sent).toBeLessThanOrEqual(4)
   })
 
-  it('knows that it has the whole right after the join, also where it was told before', () => {
+  it('is synced right after the join, even if contacted before it', () => {
     const member = new Replica({ self: '1', author: 'a', random: () => 0 })
     const newcomer = new Replica({ self: '2', author: 'b', random: () => 0 })
     const write = { type: 'write', key: 'k', value: 1, text: '1' } as const
     member.handle([{ type: 'joined', isAlone: true }, write, { type: 'members', others: ['2'] }], 0)
     const replicas = { 1: member, 2: newcomer }
-    /** Until nobody has anything more to say. */
+    /** Exchanges messages until both are quiet. */
     const talk = (effects: readonly ReplicaEffect[], from: '1' | '2', nowMs: number): void => {
       for (const effect of effects) {
         if (effect.type !== 'send') continue
@@ -120,7 +120,7 @@ describe('the directory', () => {
         talk(replicas[to].handle([{ type: 'message', from, message: effect.message }], nowMs), to, nowMs)
       }
     }
-    // Everything reaches the newcomer before it knows that it is a member.
+    // All messages arrive before the joiner knows that it is a member.
     talk(member.handle([], 10), '1', 10)
     for (const nowMs of [20, 2000, 4000]) {
       talk(newcomer.handle([{ type: 'members', others: ['1'] }], nowMs), '2', nowMs)
@@ -132,7 +132,7 @@ describe('the directory', () => {
     expect(newcomer.isWhole(4001)).toBe(true)
   })
 
-  it('puts what was written before the join above what the cluster has', () => {
+  it('lets writes from before the join win', () => {
     const world = new World(1)
     for (const name of ['a', 'b']) world.start(name)
     for (const value of [1, 2, 3]) world.write('a', 'k', value)
@@ -148,7 +148,7 @@ describe('the directory', () => {
 })
 
 describe('the directory of a large cluster', () => {
-  it('reaches everybody by a few neighbours each, and gives a newcomer the whole at once', () => {
+  it('spreads through a few neighbours each, and syncs a joiner at once', () => {
     const world = new World(1)
     const names = Array.from({ length: 100 }, (_, i) => `n${i}`)
     world.startAll(names)

@@ -1,4 +1,4 @@
-/** One machine of the directory: what it answers, whom it tells, and when. */
+/** The messages and timing of one replica's state machine. */
 import { describe, expect, it } from 'vitest'
 import type { JsonValue } from '../../../src/services/directory/directory.js'
 import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'
@@ -47,14 +47,14 @@ function replicaAfter(...first: ReplicaInput[]) {
 }
 
 describe('a write', () => {
-  it('is none where it says what this node has said, or removes what is not there', () => {
+  it("is skipped if it repeats this node's value or removes an absent key", () => {
     const { at } = replicaAfter({ type: 'restore', records: [carried('k', 1), carried('gone')] })
     expect(
       at(0, write('k', 1), write('k', 1), write('gone'), write('never'), write('k'), write('k')),
     ).toEqual(['changed k 2', 'changed k 3'])
   })
 
-  it('has at least its rank as version, and at most the highest', () => {
+  it('gets a version between its rank and the maximum', () => {
     const { at } = replicaAfter()
     const { versionMax } = DIRECTORY_LIMITS
     expect(at(0, write('k', 1, 5), write('k', 1, 5), write('k', 1, 6), write('k', 2, 3))).toEqual([
@@ -65,13 +65,13 @@ describe('a write', () => {
     expect(at(0, write('k', 3, versionMax + 1), write('k', 2))).toEqual([`changed k ${versionMax}`])
   })
 
-  it('is told with what follows within a millisecond of the first', () => {
+  it('is pushed together with others of the same millisecond', () => {
     const { at, replica } = replicaAfter(FOUNDED, members('a'))
     expect([at(10, write('x', 1)), replica.nextDeadline()]).toEqual([['changed x 1'], 11])
     expect([at(11, write('y', 1)), replica.nextDeadline()]).toEqual([['changed y 1', 'a news x,y'], 1011])
   })
 
-  it('from before the others were heard stands above theirs once', () => {
+  it('before the first sync overrides a received record once', () => {
     const { at, replica } = replicaAfter(write('k', 'own'), write('same', 1))
     expect(at(0, from('a', records([carried('k', 'theirs', 5), carried('same', 1, 5)])))).toEqual([
       'changed k 6',
@@ -84,7 +84,7 @@ describe('a write', () => {
     ])
   })
 
-  it('keeps that right over older records, and loses it by an agreement', () => {
+  it('keeps that priority after older records, and loses it once in sync', () => {
     const { at, replica } = replicaAfter(write('x', 1), write('x', 2), write('y', 1))
     expect(at(0, from('a', records([carried('x', 0), carried('x', 0, 5)])))).toEqual(['changed x 6'])
     at(0, from('a', compare(replica.digest)))
@@ -92,7 +92,7 @@ describe('a write', () => {
   })
 })
 
-describe('a node is whole', () => {
+describe('a node is synced', () => {
   it('five seconds after it has first joined', () => {
     const { at, replica } = replicaAfter(JOINED)
     at(100, JOINED)
@@ -104,7 +104,7 @@ describe('a node is whole', () => {
     [[], compare(0n), false],
     [[JOINED], compare(7n), false],
     [[JOINED], compare(0n, { isWhole: false }), false],
-  ])('as a member that has the same as one that is whole, and says so (%#)', (before, message, isWhole) => {
+  ])('once it is a member and matches a synced peer (%#)', (before, message, isWhole) => {
     const { at, replica } = replicaAfter(...before)
     at(1, from('a', message))
     expect(replica.handle([from('a', compare(0n, { isWhole: false }))], 1)).toMatchObject([
@@ -112,7 +112,7 @@ describe('a node is whole', () => {
     ])
   })
 
-  it('and then asks no longer for nothing', () => {
+  it('and then stops comparing an empty map', () => {
     const { at, replica } = replicaAfter(JOINED, members('a'))
     expect([at(0, { type: 'ask' }), replica.nextDeadline()]).toEqual([['a compare?'], 1000])
     expect([at(5000), replica.nextDeadline()]).toEqual([[], undefined])
@@ -120,12 +120,12 @@ describe('a node is whole', () => {
 })
 
 describe('a comparison', () => {
-  it('that is an answer gets none', () => {
+  it('gets no reply if it is a reply', () => {
     const { at } = replicaAfter(JOINED)
     for (const digest of [0n, 7n]) expect(at(0, from('a', compare(digest, { isAnswer: true })))).toEqual([])
   })
 
-  it('before the join is answered then: the first one, once', () => {
+  it('before the join is answered after it, for the first sender only', () => {
     const { at } = replicaAfter()
     expect([at(0, from('a', compare(7n)), from('b', compare(7n))), at(1, JOINED), at(2, JOINED)]).toEqual([
       [],
@@ -150,7 +150,7 @@ describe('a comparison', () => {
     expect([asks(30, first), asks(1009, second), asks(1010, second)]).toEqual([false, false, true])
   })
 
-  it('of another neighbour waits a second for the one that fills', () => {
+  it('from another neighbour waits up to a second for the running pull', () => {
     const { at } = replicaAfter(JOINED, from('a', compare(7n)))
     expect(
       at(10, from('a', compare(7n)), from('a', records([], 'more')), from('b', records([], 'last'))),
@@ -162,7 +162,7 @@ describe('a comparison', () => {
     [FOUNDED, 'news', 1010],
     [FOUNDED, 'more', 30],
     [JOINED, 'news', 30],
-  ] as const)('follows a change, soon unless all are being told: %j, %s', (joined, part, atMs) => {
+  ] as const)('follows a change, sooner if that is not pushed: %j, %s', (joined, part, atMs) => {
     const { at, replica } = replicaAfter(joined, members('a'))
     for (const nowMs of [10, 15]) at(nowMs, from('a', records([carried('k', 1)], part)))
     expect(replica.nextDeadline()).toBe(atMs)
@@ -181,7 +181,7 @@ describe('a comparison', () => {
   })
 })
 
-describe('records are handed over', () => {
+describe('records are sent', () => {
   const { bucket, hash } = entryOf(carried('k', 1).record, '1', undefined)
   const buckets = (isAnswer: boolean): DirectoryMessage => ({
     type: 'buckets',
@@ -189,7 +189,7 @@ describe('records are handed over', () => {
     isAnswer,
   })
 
-  it('of the groups that differ, and the same is asked once', () => {
+  it('for differing buckets, with one request in return', () => {
     const { at, replica } = replicaAfter(KEPT, JOINED, members('a'))
     expect(replica.handle([from('a', compare(7n))], 0)).toEqual([
       { type: 'send', to: 'a', message: buckets(false) },
@@ -215,7 +215,7 @@ describe('records are handed over', () => {
     [9, 'more', false],
     [9, 'news', true],
   ] as const)(
-    'further only as news of a large cluster, and not back: %i others, %s',
+    'onward only as updates in a large cluster, never back: %i others, %s',
     (count, part, isPassedOn) => {
       const others = Array.from({ length: count }, (_, at) => uidOf(at + 2))
       const [teller, ...rest] = neighboursOf(uidOf(1), others)
@@ -231,7 +231,7 @@ describe('records are handed over', () => {
   it.each([
     [8, 2],
     [9, 51],
-  ])('among %i others, when it has just told of something, after %i ms', (count, atMs) => {
+  ])('among %i others at least %i ms after the last push', (count, atMs) => {
     const others = Array.from({ length: count }, (_, at) => uidOf(at + 2))
     const { at } = replicaAfter(FOUNDED, members(...others), write('j', 1))
     const news = (said: readonly string[]) => said.filter((one) => one.includes('news'))
@@ -242,7 +242,7 @@ describe('records are handed over', () => {
   })
 })
 
-it('a removal keeps its age on the way, and is forgotten a day after it was made', () => {
+it('a tombstone keeps its age in transit, and expires after a day', () => {
   const { at, replica } = replicaAfter(KEPT)
   at(1000, from('a', records([carried('gone', undefined, 1, 300)])), write('k'))
   at(1001)

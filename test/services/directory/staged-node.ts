@@ -1,4 +1,4 @@
-/** What a service stands on, in virtual time: the test says who is a member, and what happens. */
+/** A service runtime in virtual time, whose members and events the test controls. */
 import { EventEmitter } from 'node:events'
 import { vi } from 'vitest'
 import type { ShellEvent } from '../../../src/cluster/events/events.js'

@@ -1,4 +1,4 @@
-/** Machines of the directory in virtual time, with a network that delays, loses, repeats and is cut. */
+/** Replicas in virtual time, on a network with delay, loss, duplication and partitions. */
 import type { Uid } from '../../../src/core/model/address.js'
 import { decodeMessage, encodeMessage } from '../../../src/services/directory/codec.js'
 import type { JsonValue } from '../../../src/services/directory/directory.js'
@@ -21,7 +21,7 @@ export class World {
   readonly nodes = new Map<string, Node>()
   readonly #random: () => number
   #uids = 0
-  /** Of 1, how many messages are lost, and how many arrive twice. */
+  /** The probabilities of loss and duplication. */
   loss = 0
   repeats = 0
   sent = 0
@@ -32,7 +32,7 @@ export class World {
     this.#random = createRandom(seed)
   }
 
-  /** Starts `name`, again if it is there, with what was `kept`. */
+  /** Starts or restarts `name` with the persisted records `kept`. */
   start(name: string, kept: readonly Carried[] = []): void {
     this.#start(name, kept)
     this.#tellMembers()
@@ -79,7 +79,7 @@ export class World {
     this.#tellMembers()
   }
 
-  /** Nothing is due and nothing under way, but for removals to be forgotten much later. */
+  /** True if nothing is pending except the expiry of tombstones. */
   isQuiet(): boolean {
     const next = this.clock.nextEventMs()
     return next === undefined || next > this.clock.nowMs() + 3_600_000

@@ -1,4 +1,4 @@
-/** What others may make this node keep. */
+/** Limits on the memory that peers can make this node use. */
 import { describe, expect, it } from 'vitest'
 import { writeEntry } from '../../../src/services/sessions/entries.js'
 import { ackFrame, readFrame } from '../../../src/services/sessions/frames.js'
@@ -24,8 +24,8 @@ function batch(first: number, length = 1): ArrivedBatch {
   }
 }
 
-describe('what waits for a gap to close', () => {
-  it('is kept up to a bound for each session, and one for all', () => {
+describe('out-of-order data', () => {
+  it('is bounded per session and in total', () => {
     const half = SESSION_LIMITS.heldBytesMax / 2
     const all = { bytes: 0 }
     const incoming = new Incoming(ID, 'a', 1, false, 1, all)
@@ -41,12 +41,12 @@ describe('what waits for a gap to close', () => {
     expect(other.takeAck().ranges, 'one may always be kept').toEqual([[3, 3]])
   })
 
-  it('is kept up to a number of batches, however short they are', () => {
+  it('is bounded by the number of batches', () => {
     const incoming = new Incoming(ID, 'a', 1, false, 1, { bytes: 0 })
     const { heldBatchesMax } = SESSION_LIMITS
     for (let first = 3; first < 2 * heldBatchesMax; first += 1) incoming.take(batch(first), 0)
     expect(incoming.takeAck().ranges).toEqual([[3, heldBatchesMax + 2]])
-    // They go on when the gap is closed.
+    // Delivery resumes when the gap closes.
     expect(incoming.take(batch(1), 0)).toMatchObject({ last: 1 })
     incoming.take(batch(2), 0)
     expect(incoming.takeAck().arrived, 'no room while a handler is busy').toBe(1)
@@ -55,7 +55,7 @@ describe('what waits for a gap to close', () => {
     expect(incoming.takeAck().arrived).toBe(heldBatchesMax + 2)
   })
 
-  it('is told of in as many ranges as an acknowledgement may have', () => {
+  it('is reported in at most the allowed number of ranges', () => {
     const incoming = new Incoming(ID, 'a', 1, false, 1, { bytes: 0 })
     for (let place = 0; place < SESSION_LIMITS.rangesMax + 5; place += 1)
       incoming.take(batch(3 + 2 * place), 0)
@@ -77,7 +77,7 @@ it('sessions of one peer are bounded: one more waits until another has ended', a
   last.send('work', numbered(0))
   await world.runUntil(() => false, 10_000)
   expect([b.sessions.received, last.waiting.messages]).toEqual([SESSION_LIMITS.sessionsPerPeerMax, 1])
-  expect(b.warnings[0]).toMatch(/there are too many/)
+  expect(b.warnings[0]).toMatch(/too many inbound sessions/)
   await first.close()
   expect(await world.runUntil(() => last.waiting.messages === 0, 10_000)).toBe(true)
 })

@@ -1,4 +1,4 @@
-/** What a peer sends can be anything: it is read or refused, and never disturbs a session. */
+/** Arbitrary input from a peer is parsed or rejected, and never corrupts a session. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isSkeinError } from '../../../src/errors.js'
@@ -65,7 +65,7 @@ test('frames are read as they were written', () => {
   )
 })
 
-test('a batch ends with the last number that an acknowledgement can say, or before', () => {
+test('a batch cannot exceed the largest sequence number of an ack', () => {
   const frame = Buffer.alloc(BATCH_HEAD_BYTES)
   const head = { session: '0'.repeat(16), epoch: 1, base: 1, first: 2 ** 48 - 1, transmission: 1 }
   writeBatchHead(frame, 0, { ...head, count: 1 })
@@ -74,7 +74,7 @@ test('a batch ends with the last number that an acknowledgement can say, or befo
   expect(readFrame(frame)).toBeUndefined()
 })
 
-test('entries are read as they were written, and recognised when they are cut or changed', () => {
+test('entries round-trip, and truncation or corruption is detected', () => {
   const entry = fc.tuple(fc.constantFrom('a', 'b', 'ü'.repeat(100)), fc.uint8Array({ maxLength: 40 }))
   fc.assert(
     fc.property(fc.array(entry, { minLength: 1, maxLength: 20 }), (entries) => {
@@ -97,7 +97,7 @@ test('entries are read as they were written, and recognised when they are cut or
   )
 })
 
-test('frames that are changed on the way, or made up, throw nothing and bring nothing in', async () => {
+test('corrupted or forged frames neither throw nor add messages', async () => {
   await fc.assert(
     fc.asyncProperty(fc.nat(0x7fffffff), async (seed) => {
       const world = new World(seed)
@@ -110,7 +110,7 @@ test('frames that are changed on the way, or made up, throw nothing and bring no
       world.carry = (from, to, frame) => {
         const target = from === a ? b : a
         const made = new Uint8Array(frame)
-        // Not what a message says: nobody could tell. Nor who sends it: lanes are its sender's own.
+        // Corrupt only headers. Payload changes are undetectable here, and the lane identifies the sender.
         const headBytes = Math.min(made.length, BATCH_HEAD_BYTES + 4)
         const cut = made.subarray(0, Math.floor(random() * made.length))
         target.sessions.onFrame(from.sender, cut)
@@ -132,7 +132,7 @@ test('frames that are changed on the way, or made up, throw nothing and bring no
 })
 
 const LAST = 2 ** 48 - 1
-/** Numbers that a session is at, and the ends of what a frame can say. */
+/** Realistic and boundary sequence numbers. */
 const ANY_SEQUENCE = fc.oneof(fc.nat(9), fc.constantFrom(LAST - 2, LAST - 1, LAST))
 const ANY_U32 = fc.constantFrom(1, 1, 1, 1, 0, 2, 0xffff_ffff)
 const ANY_RANGE = fc.tuple(ANY_SEQUENCE, ANY_SEQUENCE)
@@ -177,7 +177,7 @@ function attempt(send: () => boolean): string {
   }
 }
 
-test('whatever a peer says, nothing is thrown, neither at once nor by a timer', async () => {
+test('no input causes a throw, directly or in a timer', async () => {
   const id = '0'.repeat(16)
   const said = fc.tuple(anyFrame(id), fc.boolean(), fc.constantFrom(0, 0, 0, 7, 200))
   await fc.assert(

@@ -1,4 +1,4 @@
-/** What is no frame of a session, at the edge of each rule. */
+/** Boundary cases of frame validation. */
 import { expect, it } from 'vitest'
 import { areEntries } from '../../../src/services/sessions/entries.js'
 import {
@@ -17,7 +17,7 @@ import { upTo } from './world.js'
 
 const ranges = (count: number) => upTo(count).map((at): Range => [at + 1, at + 1])
 
-it('a frame has its length', () => {
+it('a frame of the wrong length is rejected', () => {
   const frames = [
     helloFrame(SESSION, 1, false),
     welcomeFrame(SESSION, 1, 0),
@@ -48,7 +48,7 @@ it.each<Partial<Ack>>([
     ],
   },
   { ranges: ranges(17) },
-])('an acknowledgement says nothing that cannot be (%#)', (fields) => {
+])('an inconsistent ack is rejected (%#)', (fields) => {
   expect(readFrame(ackFrame(ackOf(fields)))).toBeUndefined()
 })
 
@@ -56,7 +56,7 @@ it('an acknowledgement may have sixteen ranges', () => {
   expect(readFrame(ackFrame(ackOf({ ranges: ranges(16) })))).toMatchObject({ ranges: ranges(16) })
 })
 
-it('what rides along is passed over where it cannot be, and is gone when the batch is sent again', () => {
+it('a piggybacked ack is ignored if invalid, and cleared on retransmission', () => {
   const batch = batchOf(1, 't')
   addAck(batch, ackOf({ handled: 1, transmission: 2 ** 31 }))
   expect(readFrame(batch)).toMatchObject({ kind: 'batch', ack: undefined })

@@ -1,4 +1,4 @@
-/** Sessions of others with a node: who is answered what, what handlers get, and when a session is forgotten. */
+/** Inbound sessions: replies, delivery and cleanup. */
 import { describe, expect, it, vi } from 'vitest'
 import { helloFrame, shortFrame, welcomeFrame } from '../../../src/services/sessions/frames.js'
 import { batchOf, limitTo, loneNode, SESSION, senderOf } from './lone-node.js'
@@ -10,7 +10,7 @@ const THIRD = '00000000000000cc'
 const hello = (session = SESSION) => helloFrame(session, 1, true)
 const end = (epoch = 1) => shortFrame('end', SESSION, epoch)
 
-/** Greeted by `b`. The topic `t` is handled at once, `s` when the test lets it. */
+/** A session opened by `b`. Topic `t` is handled at once, and `s` when the test allows it. */
 function greeted({ isDurable = false, base = 1 } = {}) {
   const node = loneNode()
   const seen: number[] = []
@@ -21,7 +21,7 @@ function greeted({ isDurable = false, base = 1 } = {}) {
   return { ...node, seen, pass }
 }
 
-describe('a greeting', () => {
+describe('a hello', () => {
   it('is answered with a new epoch for each session and incarnation only', () => {
     const { hear, ports } = greeted({ base: 4 })
     expect([
@@ -53,7 +53,7 @@ describe('a greeting', () => {
     expect([sessions.allCounters()['sessionsRefused'], ports.logger.warn.mock.calls.length]).toEqual([1, 1])
   })
 
-  it('at a full node takes the place of one idle session whose sender is gone', async () => {
+  it('at the limit evicts an idle session of a former member', async () => {
     limitTo({ sessionsMax: 2 })
     const { hear, members, pass, sessions } = greeted()
     hear(hello(OTHER), c)
@@ -68,7 +68,7 @@ describe('a greeting', () => {
 })
 
 describe('a batch', () => {
-  it('counts only from its sender, in its epoch, and whole', () => {
+  it('is accepted only if intact, from its sender and in its epoch', () => {
     const { hear, seen, sessions } = greeted()
     hear(batchOf(1, 'tt'))
     expect(hear(batchOf(3, 't', { epoch: 7 }))).toMatchObject([{ kind: 'welcome', epoch: 1, handled: 2 }])
@@ -81,7 +81,7 @@ describe('a batch', () => {
     ])
   })
 
-  it('reaches its handler as of the incarnation that sends now', () => {
+  it("is attributed to the sender's current incarnation", () => {
     const { hear, handlers } = greeted()
     const handler = vi.fn()
     handlers.set('u', handler)
@@ -97,7 +97,7 @@ describe('a batch', () => {
     ])
   })
 
-  it('is acknowledged as far as its handlers have come', async () => {
+  it('is acknowledged up to the last handled message', async () => {
     const { hear, runFor, pass } = greeted()
     expect([hear(batchOf(1, 'ss')), runFor(4), runFor(1)]).toMatchObject([
       [],
@@ -120,7 +120,7 @@ describe('a batch', () => {
     expect([seen, clock.nextEventMs()]).toEqual([[], undefined])
   })
 
-  it('tells which handler has failed, and for whom', async () => {
+  it('reports a failed handler with its topic and sender', async () => {
     const { hear, handlers, ports, seen } = greeted()
     const error = new Error('no')
     handlers.set('x', () => {
@@ -152,14 +152,14 @@ describe('an acknowledgement', () => {
     return { ...node, rider }
   }
 
-  it('rides along once, with a batch only, and is not said again', async () => {
+  it('is piggybacked once, and only on a batch', async () => {
     const { hear, rider, runFor, sessions } = await bothWays()
     hear(batchOf(1, 't'))
     await sessions.open('b')
     expect([rider(), rider(), runFor(10)]).toEqual([1, undefined, []])
   })
 
-  it('does not ride when it was said, has a gap to tell of, or its session has ended', async () => {
+  it('is not piggybacked if already sent, after a gap, or after the end', async () => {
     const { hear, rider, runFor } = await bothWays()
     hear(batchOf(1, 't'))
     expect([runFor(5).length, rider()]).toEqual([1, undefined])
@@ -169,7 +169,7 @@ describe('an acknowledgement', () => {
     expect([rider(), runFor(10)]).toEqual([undefined, []])
   })
 
-  it('rides though another session of that peer was answered, or has ended', async () => {
+  it('is piggybacked although another session of the peer was acknowledged or ended', async () => {
     const { hear, rider } = await bothWays()
     for (const frame of [hello(OTHER), batchOf(1, 'tt', { session: OTHER, epoch: 2 }), batchOf(1, ''), end()])
       hear(frame)
@@ -177,8 +177,8 @@ describe('an acknowledgement', () => {
   })
 })
 
-describe('a session is forgotten', () => {
-  it('at the word of its sender in its epoch, once all that came is handled', async () => {
+describe('a session is deleted', () => {
+  it("after its sender's end frame, once all messages are handled", async () => {
     const { hear, sessions, pass, seen } = greeted()
     hear(end(), c)
     for (const frame of [end(2), batchOf(1, 's'), batchOf(2, 't'), end()]) hear(frame)
@@ -187,7 +187,7 @@ describe('a session is forgotten', () => {
     expect([sessions.received, sessions.heldBytes, seen]).toEqual([0, 0, [2]])
   })
 
-  it.each([false, true])('with its own sender, unless another may go on with it: %s', (isDurable) => {
+  it.each([false, true])('when its sender is removed, unless it can be resumed: %s', (isDurable) => {
     const { sessions } = greeted({ isDurable })
     sessions.removed('c1', 'c', 'left')
     expect(sessions.received).toBe(1)
@@ -197,7 +197,7 @@ describe('a session is forgotten', () => {
 })
 
 describe('a handler that is missing', () => {
-  it('is waited for anew with each topic, and once', () => {
+  it('is awaited once per topic', () => {
     const { hear, runFor, ports } = greeted()
     hear(batchOf(1, 'xyx'))
     const counts = [9999, 1, 9999, 1].map((ms) => {
@@ -210,7 +210,7 @@ describe('a handler that is missing', () => {
     ])
   })
 
-  it('has all its time though another one was late', () => {
+  it('gets the full wait although another was late', () => {
     const { hear, runFor, ports, handlers, seen } = greeted()
     hear(batchOf(1, 'txy'))
     runFor(9000)
@@ -221,7 +221,7 @@ describe('a handler that is missing', () => {
     expect(ports.notHandled).not.toHaveBeenCalled()
   })
 
-  it('is waited for again when too many are', () => {
+  it('is awaited again after the topic limit overflows', () => {
     limitTo({ unhandledTopicsMax: 2 })
     const { hear, runFor, ports } = greeted()
     hear(batchOf(1, 'xyzzx'))
@@ -229,7 +229,7 @@ describe('a handler that is missing', () => {
     expect(ports.notHandled).toHaveBeenCalledTimes(4)
   })
 
-  it('holds up what follows until the sender has heard of the refusal before', () => {
+  it('blocks delivery until the sender confirms the previous rejection', () => {
     const { hear, runFor, seen } = greeted()
     hear(batchOf(1, 'xtxt'))
     runFor(10_100)
@@ -239,7 +239,7 @@ describe('a handler that is missing', () => {
   })
 })
 
-describe('where to go on', () => {
+describe('the resume position', () => {
   const error = new Error('not known')
 
   it.each([
@@ -267,19 +267,19 @@ describe('where to go on', () => {
     [0, 1],
     [1, 1],
     [2, 0],
-  ])('is warned of only before what was acknowledged: after %i', (place, warnings) => {
+  ])('causes a warning only if it precedes acknowledged messages: after %i', (place, warnings) => {
     const { hear, sessions, ports, seen } = greeted({ base: 3 })
     sessions.resume(() => place)
     hear(batchOf(2, 'tt'))
     expect([seen, ports.logger.warn.mock.calls.length]).toEqual([[3], warnings])
   })
 
-  it('is told by a function', () => {
+  it('must be given by a function', () => {
     expect(() => loneNode().sessions.resume(1 as never)).toThrow('option after')
   })
 })
 
-it('nothing is owed any more to an incarnation that was removed', () => {
+it('pending acks for a removed incarnation are dropped', () => {
   const { hear, sessions, said } = greeted({ isDurable: true })
   hear(batchOf(1, 't'))
   sessions.removed('b1', 'b', 'left')
@@ -287,7 +287,7 @@ it('nothing is owed any more to an incarnation that was removed', () => {
   expect(said()).toMatchObject([{ ack: undefined }])
 })
 
-it('a receiver waits out a fence that comes between two messages, each time', async () => {
+it('delivery pauses whenever the node fences itself between messages', async () => {
   const { hear, ports, pass, seen, runFor } = greeted()
   hear(batchOf(1, 'stst'))
   for (const next of [2, 4]) {
@@ -300,7 +300,7 @@ it('a receiver waits out a fence that comes between two messages, each time', as
   }
 })
 
-it('a session that moves away and back while a handler is busy goes on', async () => {
+it('a session continues if it moves away and back while a handler is busy', async () => {
   const { hear, pass, seen } = greeted()
   for (const frame of [batchOf(1, 's'), end(), hello()]) hear(frame)
   await pass()

@@ -1,4 +1,4 @@
-/** The receiving end by itself: what is handed out, what is kept, and when its sender is told. */
+/** The receiver's state machine: delivery, buffering and acks. */
 import { expect, it } from 'vitest'
 import { type ArrivedBatch, Incoming } from '../../../src/services/sessions/incoming.js'
 import { limitTo, SESSION } from './lone-node.js'
@@ -29,7 +29,7 @@ function receiving(all = { bytes: 0 }) {
   return { incoming, take, dueAfter, all }
 }
 
-it('a question, a new gap and its filling are answered at once, all else a moment later', () => {
+it('probes, new gaps and filled gaps are acknowledged at once, the rest after a delay', () => {
   const { dueAfter } = receiving()
   expect([
     dueAfter(1),
@@ -42,7 +42,7 @@ it('a question, a new gap and its filling are answered at once, all else a momen
   ]).toEqual([5, 5, 0, 0, 5, 0, 5])
 })
 
-it('so many bytes since the last word are answered at once, each time', () => {
+it('every ackEveryBytes bytes trigger an immediate ack', () => {
   limitTo({ ackEveryBytes: 20 })
   const { incoming, take, dueAfter } = receiving()
   for (const first of [1, 3]) {
@@ -53,7 +53,7 @@ it('so many bytes since the last word are answered at once, each time', () => {
   }
 })
 
-it('the latest transmission is told, until the sender greets again', () => {
+it('acks report the latest transmission until the next hello', () => {
   const { incoming, take } = receiving()
   for (const transmission of [7, 3]) take(1, 1, { transmission })
   expect(incoming.takeAck().transmission).toBe(7)
@@ -61,7 +61,7 @@ it('the latest transmission is told, until the sender greets again', () => {
   expect([incoming.takeAck(), incoming.isDurable]).toMatchObject([{ transmission: 0, epoch: 1 }, true])
 })
 
-it('what comes twice is kept once, and ranges that touch are one', () => {
+it('duplicates are buffered once, and adjacent ranges merge', () => {
   const { incoming, take, all } = receiving()
   for (const [first, count] of [
     [9, 1],
@@ -89,7 +89,7 @@ it('what comes twice is kept once, and ranges that touch are one', () => {
   expect([incoming.heldBytes, all.bytes]).toEqual([10, 10])
 })
 
-it('of a batch that overlaps only the rest is to be handled', () => {
+it('only the new part of an overlapping batch is delivered', () => {
   const { incoming, take } = receiving()
   take(1, 2)
   take(2, 2)
@@ -103,7 +103,7 @@ it.each([
   ['a repetition', 4, 1],
   ['the next batch', 5, 1],
   ['a later batch', 7, 1],
-])('what waited for messages that were given up is handed out by %s', (_, first, count) => {
+])('batches behind dropped messages are released by %s', (_, first, count) => {
   const { incoming, take } = receiving()
   take(3)
   take(4)
@@ -111,7 +111,7 @@ it.each([
   expect([incoming.handled, incoming.heldBytes]).toEqual([3, first > 4 ? 10 * count : 0])
 })
 
-it.each([0, 1])('what was given up counts as handled, told with %i messages', (count) => {
+it.each([0, 1])('dropped messages count as handled (batch of %i)', (count) => {
   const { incoming, take } = receiving()
   take(2, count, { base: 2 })
   expect(incoming.takeAck()).toMatchObject({ handled: 1, arrived: 1 + count })
@@ -135,7 +135,7 @@ it.each([
   }
 })
 
-it('refusals in a row are told as one, at once and until the sender is past them', () => {
+it('consecutive rejections form one range, repeated until the sender passes it', () => {
   const { incoming, take } = receiving()
   take(1, 5)
   expect([2, 3, 5].map((sequence) => incoming.refuse(sequence, 1))).toEqual([true, true, false])

@@ -1,4 +1,4 @@
-/** What sessions hear of their cluster, and what they tell it. */
+/** The cluster events that sessions consume and emit. */
 import { expect, it, vi } from 'vitest'
 import { SkeinError } from '../../../src/errors.js'
 import { helloFrame, readFrame, welcomeFrame } from '../../../src/services/sessions/frames.js'
@@ -27,7 +27,7 @@ function staged(storage?: MemoryStorage) {
 }
 
 it.each(['memberJoined', 'memberWeaklyUp', 'memberUp', 'reachable'])(
-  'the newest incarnation is greeted at %s',
+  'the newest incarnation gets a hello on %s',
   async (type) => {
     const { sessions, cluster, said } = staged()
     const { id } = await sessions.open('n4')
@@ -41,7 +41,7 @@ it.each(['memberJoined', 'memberWeaklyUp', 'memberUp', 'reachable'])(
 it.each([
   ['left', 'left'],
   ['downed', 'quarantined'],
-])('what waited for a member that is %s is a dead letter', async (cause, reason) => {
+])('pending messages become dead letters when the receiver is removed (%s)', async (cause, reason) => {
   const { sessions, cluster, events, hear } = staged()
   const session = await sessions.open('n2', { onNewIncarnation: 'fail' })
   session.send('t', new Uint8Array(3))
@@ -54,7 +54,7 @@ it.each([
   ])
 })
 
-it('a node is silent while it rejoins, greets when it has, and ends its sessions when it closes', async () => {
+it('sessions pause during a rejoin, resume after it, and end on close', async () => {
   const { sessions, cluster, clock, said } = staged()
   const session = await sessions.open('n2', { onNewIncarnation: 'fail' })
   cluster.emit('rejoining')
@@ -79,7 +79,7 @@ it.each([{ fenced: true }, { members: [] }])('handlers wait while %j', (change) 
   expect(handler).toHaveBeenCalledOnce()
 })
 
-it('a handler that fails and one that is missing are events', () => {
+it('failed and missing handlers emit events', () => {
   const { cluster, clock, hear, events } = staged()
   const error = new Error('no')
   cluster.handle('t', throwing(error))
@@ -99,7 +99,7 @@ it('a handler that fails and one that is missing are events', () => {
   ])
 })
 
-it('a frame that finds no room is sent again; other errors are not hidden', async () => {
+it('a frame refused by a full outbox is resent, and other errors propagate', async () => {
   const { sessions, cluster, clock } = staged()
   cluster.send.mockImplementation(throwing(new SkeinError('ERR_SKEIN_OUTBOX_FULL', 'full')))
   await sessions.open('n2')
@@ -107,7 +107,7 @@ it('a frame that finds no room is sent again; other errors are not hidden', asyn
   expect(() => clock.runFor(200)).toThrow('a bug')
 })
 
-it('a receiver that went while this node was away is found to be gone', async () => {
+it("a receiver's removal during a rejoin is detected", async () => {
   const { sessions, cluster } = staged()
   const session = await sessions.open('n2', { onNewIncarnation: 'fail' })
   cluster.change({ members: [cluster.self] })
@@ -119,7 +119,7 @@ it.each([
   ['chosen', 0],
   ['host:1', 1],
   [`host/${uidOf(7)}`, 1],
-])('an outbox that was made as %s greets %i times under another nodeId', async (nodeId, greetings) => {
+])('an outbox created as %s sends %i hellos under another nodeId', async (nodeId, greetings) => {
   const storage = new MemoryStorage()
   const [first, next] = [staged(storage), staged(storage)]
   first.cluster.change({ self: memberOf(1, { nodeId }) })

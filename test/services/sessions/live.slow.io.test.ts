@@ -1,4 +1,4 @@
-/** Sessions between live nodes: what the lanes below lose is sent again, and what is told of a message is told once. */
+/** Sessions between real nodes: retransmission, restarts and loss reports. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
@@ -35,7 +35,7 @@ function recorded(node: Cluster): { seen: number[]; letters: DeadLetter[] } {
 }
 
 describe('a live session', () => {
-  it('outlives the association that carried it, and what was lost with that is no dead letter', async () => {
+  it('survives the end of its association without dead letters', async () => {
     const network = memoryNetwork()
     const options = { transport: network.transport, messaging: { unreachableTimeoutMs: 100 } }
     const a = await join({ nodeId: 'a', listen: '10.0.0.1:1', ...options })
@@ -48,10 +48,10 @@ describe('a live session', () => {
     await session.flushed()
 
     network.crash(b.self.address)
-    // Nothing of it can be closed any more.
+    // The crashed node cannot be closed.
     open.splice(open.indexOf(b), 1)
     for (let number = 1; number < 500; number += 1) session.send('work', numbered(number))
-    // A plain message that waits for as long tells that the association has ended.
+    // The dead letter of this plain message shows that the association has ended.
     a.send('b', 'work', numbered(500))
     await waitFor(() => letters.length > 0)
     const again = recorded(await join({ listen: '10.0.0.3:1', ...second }))
@@ -62,25 +62,22 @@ describe('a live session', () => {
     ])
   })
 
-  it.skipIf(NATIVE_MISSING)(
-    'goes on with the next incarnation of its receiver, wherever it runs',
-    async () => {
-      const a = await join({ nodeId: 'a', transport: 'native' })
-      const seeds = [a.self.address]
-      const b = await join({ nodeId: 'b', transport: 'native', seeds })
-      const { seen } = recorded(b)
-      const session = await a.session(b.self, { reliable: true })
-      for (let number = 0; number < 100; number += 1) session.send('work', numbered(number))
-      await session.flushed()
-      await b.close()
-      for (let number = 100; number < 200; number += 1) session.send('work', numbered(number))
-      const again = recorded(await join({ nodeId: 'b', transport: 'native', seeds }))
-      await session.flushed()
-      expect([...seen, ...again.seen]).toEqual(upTo(200))
-    },
-  )
+  it.skipIf(NATIVE_MISSING)("resumes with the receiver's next incarnation at any address", async () => {
+    const a = await join({ nodeId: 'a', transport: 'native' })
+    const seeds = [a.self.address]
+    const b = await join({ nodeId: 'b', transport: 'native', seeds })
+    const { seen } = recorded(b)
+    const session = await a.session(b.self, { reliable: true })
+    for (let number = 0; number < 100; number += 1) session.send('work', numbered(number))
+    await session.flushed()
+    await b.close()
+    for (let number = 100; number < 200; number += 1) session.send('work', numbered(number))
+    const again = recorded(await join({ nodeId: 'b', transport: 'native', seeds }))
+    await session.flushed()
+    expect([...seen, ...again.seen]).toEqual(upTo(200))
+  })
 
-  it('goes on from what is on disk when its sender starts again', async () => {
+  it('resumes from disk after the sender restarts', async () => {
     const dataDir = mkdtempSync(joinPath(tmpdir(), 'skein-sessions-'))
     try {
       const b = await join({ nodeId: 'b' })
@@ -111,7 +108,7 @@ describe('a live session', () => {
     }
   })
 
-  it('has all on disk when its node has closed', async () => {
+  it('is fully persisted when its node has closed', async () => {
     const dataDir = mkdtempSync(joinPath(tmpdir(), 'skein-sessions-'))
     try {
       const a = await join({ nodeId: 'a', dataDir })
@@ -133,7 +130,7 @@ describe('a live session', () => {
     }
   })
 
-  it('tells of what it gives up as of any other message', async () => {
+  it('reports dropped messages as dead letters', async () => {
     const network = memoryNetwork()
     const a = await join({ nodeId: 'a', listen: '10.0.0.1:1', transport: network.transport })
     const { letters } = recorded(a)

@@ -1,4 +1,4 @@
-/** The sessions of one node in virtual time; the test speaks for all others, frame by frame. */
+/** One node's sessions in virtual time. The test supplies the frames of all peers. */
 import { onTestFinished, vi } from 'vitest'
 import type { Handler, Sender } from '../../../src/messaging/messaging.js'
 import { writeEntry } from '../../../src/services/sessions/entries.js'
@@ -28,7 +28,7 @@ export const senderOf = (nodeId: string, incarnation = 1): Sender => ({
   address: { host: nodeId, port: 1 },
 })
 
-/** Until the test is over. */
+/** Overrides limits for the current test. */
 export function limitTo(limits: Partial<Record<keyof typeof SESSION_LIMITS, number>>): void {
   const before = { ...SESSION_LIMITS }
   Object.assign(SESSION_LIMITS, limits)
@@ -89,11 +89,11 @@ export function loneNode({ storage = new MemoryStorage(), comesBack = false } = 
     watch: vi.fn(),
   } satisfies SessionPorts
   const sessions = new Sessions(ports, storage, 100_000)
-  /** What was said since the last look. */
+  /** Takes the frames sent since the last call. */
   const said = () => frames.splice(0)
   const hear = (frame: Buffer, from = senderOf('b')) => {
     sessions.onFrame(from, frame)
-    // It was lent.
+    // Overwrite the borrowed bytes.
     frame.fill(0xdb)
     return said()
   }
@@ -109,7 +109,7 @@ export async function opened(options: SessionOptions = {}) {
   const node = loneNode()
   const session = await node.sessions.open('b', options)
   node.hear(welcomeFrame(session.id, 1, 0))
-  /** In a turn of its own; it takes up six bytes more. */
+  /** Sends in a separate turn. The entry has six bytes of overhead. */
   const send = (length = 4) => {
     const hasRoom = session.send('t', new Uint8Array(length))
     node.clock.runFor(0)

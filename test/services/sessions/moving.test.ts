@@ -1,11 +1,11 @@
-/** Work for a receiver that is gone for good, and outboxes that are in two places. */
+/** Moving a session to another receiver, and copied outboxes. */
 import { describe, expect, it } from 'vitest'
 import type { Undelivered } from '../../../src/services/sessions/ports.js'
 import { Ledger, MemoryStorage, numbered, numberOf, upTo, World } from './world.js'
 
 const options = { durable: 'jobs' } as const
 
-/** Takes part in what all workers have done. */
+/** Starts a receiver that records into a shared ledger. */
 function worker(world: World, nodeId: string, ledger = new Ledger()): Ledger {
   const node = world.start(nodeId)
   node.sessions.resume((session) => ledger.places.get(session) ?? 0)
@@ -45,7 +45,7 @@ describe('a session whose receiver is gone for good', () => {
       expect([...done.places]).toEqual([[session.id, 9]])
     })
 
-  it('is opened for that one after a restart, and moved then', async () => {
+  it('can be reopened after a restart, and then moved', async () => {
     const world = new World()
     const storage = new MemoryStorage()
     const before = await world.start('a', storage).sessions.open('gone', options)
@@ -55,13 +55,13 @@ describe('a session whose receiver is gone for good', () => {
     const { sessions } = world.start('a', storage)
     await expect(sessions.open('b', options)).rejects.toThrow(/holds 3 messages for gone.*moveTo/)
     await (await sessions.open('gone', options)).moveTo('b')
-    // The process ends right after: the disk knows who gets them.
+    // The process exits right after the move has been persisted.
     const session = await world.start('a', storage).sessions.open('b', options)
     expect(await world.runUntil(() => session.waiting.messages === 0, 10_000)).toBe(true)
     expect(done.seen).toEqual(upTo(3))
   })
 
-  it('sends nothing to the next one before the disk knows, and stays whose it was where that fails', async () => {
+  it('sends nothing until the move is persisted, and keeps its receiver if that fails', async () => {
     const world = new World()
     const storage = new MemoryStorage()
     const session = await world.start('a', storage).sessions.open('gone', options)
@@ -79,7 +79,7 @@ describe('a session whose receiver is gone for good', () => {
     expect(again.waiting.messages).toBe(3)
   })
 
-  it('leaves nothing with a receiver that still runs, and can come back to it', async () => {
+  it('ends at a former receiver that still runs, and can move back', async () => {
     const world = new World()
     const b = world.start('b')
     const seen: number[] = []
@@ -101,7 +101,7 @@ describe('a session whose receiver is gone for good', () => {
     ])
   })
 
-  it('is refused for what is no node, and when it has ended', async () => {
+  it('cannot move to an invalid target, or after it has ended', async () => {
     const world = new World()
     const session = await world.start('a').sessions.open('b')
     await expect(session.moveTo('')).rejects.toThrow(/a nodeId or a member/)

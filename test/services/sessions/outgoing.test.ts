@@ -1,4 +1,4 @@
-/** The sending end by itself: what it says to whom, and when. */
+/** The sender's state machine: its frames and their timing. */
 import { describe, expect, it } from 'vitest'
 import { type Ack, readFrame } from '../../../src/services/sessions/frames.js'
 import { SESSION_LIMITS } from '../../../src/services/sessions/limits.js'
@@ -30,7 +30,7 @@ const ack = (fields: Partial<Ack>, from = 'b'): OutgoingInput => ({ type: 'ack',
 const unknown = (epoch: number, from = 'b'): OutgoingInput => ({ type: 'unknown', from, epoch })
 const removed = (uid: string): OutgoingInput => ({ type: 'removed', uid, cause: 'left' })
 const CLOSE: OutgoingInput = { type: 'close', loss: 'closed' }
-/** What the first entry of a batch has besides its message. */
+/** The overhead of a batch's first entry. */
 const AROUND = 6
 
 function unmet(settings: Partial<OutgoingSettings> = {}) {
@@ -55,7 +55,7 @@ function unmet(settings: Partial<OutgoingSettings> = {}) {
   return { outbox, machine, at, send }
 }
 
-/** Welcomed by `b`, with so many batches of one message under way. */
+/** A session to `b` with this many one-message batches in flight. */
 function sending(batches: number, settings: Partial<OutgoingSettings> = {}) {
   const end = unmet(settings)
   end.at(0, peer())
@@ -64,8 +64,8 @@ function sending(batches: number, settings: Partial<OutgoingSettings> = {}) {
   return end
 }
 
-describe('silence', () => {
-  it('is met with greetings, twice as late each time up to a ceiling', () => {
+describe('the retransmission timer', () => {
+  it('repeats the hello with capped exponential back-off', () => {
     const { at, machine } = unmet()
     at(0, peer())
     let nowMs = 0
@@ -76,7 +76,7 @@ describe('silence', () => {
     expect([at(nowMs + 1, peer()), machine.nextDeadline()]).toEqual([['hello b from 1'], nowMs + 201])
   })
 
-  it('is none while nothing is under way', () => {
+  it('is off while nothing is in flight', () => {
     const { at, machine } = sending(0)
     expect([at(1, peer()), machine.nextDeadline()]).toEqual([[], undefined])
   })
@@ -88,7 +88,7 @@ describe('silence', () => {
     expect(machine.nextDeadline()).toBe(111)
   })
 
-  it('brings the oldest batch that is missing, or a question where none is', () => {
+  it('resends the oldest missing batch, or else a probe', () => {
     const { at } = sending(3)
     at(0, ack({ arrived: 1 }))
     expect(at(101)).toEqual(['batch 2 #4'])
@@ -96,7 +96,7 @@ describe('silence', () => {
     expect(at(202)).toEqual(['ask 1-4 #5'])
   })
 
-  it('is ended by what has arrived or was handled, not by the same word again', () => {
+  it('is reset by progress, not by a duplicate ack', () => {
     const { at, machine } = sending(2)
     const words = [{ arrived: 1 }, { arrived: 1 }, { arrived: 1, handled: 1 }, { arrived: 2, handled: 2 }]
     const deadlines = words.map((word, place) => {
@@ -106,7 +106,7 @@ describe('silence', () => {
     expect(deadlines).toEqual([111, 111, 131, undefined])
   })
 
-  it('is ended by any word when all was given up', () => {
+  it('is stopped by any ack once all messages are dropped', () => {
     const { at, machine } = sending(1)
     machine.dropOldest()
     expect([at(1), at(2, ack({})), machine.nextDeadline()]).toEqual([
@@ -150,7 +150,7 @@ describe('a gap', () => {
   it.each([
     [0, ['batch 1 #3']],
     [1, []],
-  ])('is none where a long message was overtaken: %i bytes above a batch', (more, again) => {
+  ])('is not assumed if a large message was overtaken: %i bytes above a batch', (more, again) => {
     const { at, send } = sending(0)
     send(SESSION_LIMITS.batchBytesMax - AROUND + more)
     send()
@@ -158,7 +158,7 @@ describe('a gap', () => {
   })
 })
 
-it('what was refused is told once, apart from what was handled around it, and the receiver hears so', () => {
+it('rejected messages are reported once, and confirmed to the receiver', () => {
   const { at } = sending(5)
   const word = ack({ handled: 4, arrived: 4, refused: [2, 3] })
   expect(at(1, word)).toEqual(['progress', 'unhandled 2,3', 'progress', 'progress', 'ask 5-6 #6'])
@@ -171,7 +171,7 @@ it('what was refused is told once, apart from what was handled around it, and th
 })
 
 describe('the window', () => {
-  it('takes so many bytes, and has them again after an acknowledgement or a welcome', () => {
+  it('is bounded in bytes, and reopens after an ack or a welcome', () => {
     limitTo({ windowBytes: 200 })
     const { at, send } = sending(0)
     expect([1, 2, 3].map(() => send(100 - AROUND))).toEqual([['batch 1 #1'], ['batch 2 #2'], []])
@@ -181,7 +181,7 @@ describe('the window', () => {
     expect(at(0, welcome(3, 3))).toEqual(['progress', 'batch 4 #6'])
   })
 
-  it('takes so many batches, and the next when one is given up', () => {
+  it('is bounded in batches, and advances when one is dropped', () => {
     limitTo({ windowBatches: 2 })
     const { at, send, machine } = sending(2)
     expect(send()).toEqual([])
@@ -189,7 +189,7 @@ describe('the window', () => {
     expect(at(0)).toEqual(['batch 3 #3', 'outboxFull 1', 'progress'])
   })
 
-  it('holds nothing that only the receiver before was sent', () => {
+  it('excludes batches sent only to the previous receiver', () => {
     const { at } = sending(3)
     limitTo({ windowBatches: 1 })
     expect(at(0, welcome(2))).toEqual(['batch 1 #4'])
@@ -199,14 +199,14 @@ describe('the window', () => {
 })
 
 describe('a receiver', () => {
-  it('that is new has nothing of what had arrived, and counts from 1', () => {
+  it('that is new gets all unacknowledged batches, from transmission 1', () => {
     const { at, machine } = sending(2)
     at(0, ack({ handled: 1, arrived: 2 }))
     expect([at(0, peer('c')), machine.boundTo]).toEqual([['hello c from 2'], 'c'])
     expect([at(0, welcome(1, 1, 'c')), at(101)]).toEqual([['batch 2 #1'], ['batch 2 #2']])
   })
 
-  it('that has forgotten the session is greeted again', () => {
+  it('that has lost the session gets a new hello', () => {
     expect(sending(1).at(1, unknown(1))).toEqual(['hello b from 1'])
   })
 
@@ -220,7 +220,7 @@ describe('a receiver', () => {
     expect([machine.isOver, machine.nextDeadline()]).toEqual([true, undefined])
   })
 
-  it('is the one from before the restart, or none', () => {
+  it("must be the one from before the sender's restart", () => {
     const meet = (input: OutgoingInput) => unmet({ onNewIncarnation: 'fail', boundTo: 'b' }).at(0, input)
     expect([peer(), peer('c'), removed('b')].map(meet)).toEqual([
       ['hello b from 1'],
@@ -229,12 +229,12 @@ describe('a receiver', () => {
     ])
   })
 
-  it('is greeted anew by the next incarnation of the sender', () => {
+  it("gets a new hello from the sender's next incarnation", () => {
     const { at, send } = sending(1)
     expect([at(0, { type: 'renamed' }), send(1, 500), at(500, peer())]).toEqual([[], [], ['hello b from 1']])
   })
 
-  it('hears of a move if it had answered, and binds no longer', () => {
+  it('gets an end frame on a move if it had answered, and is unbound', () => {
     const { at } = sending(1, { onNewIncarnation: 'fail' })
     expect([at(0, { type: 'moved' }), at(0, peer('c')), at(0, { type: 'moved' })]).toEqual([
       ['end b 1'],
@@ -243,7 +243,7 @@ describe('a receiver', () => {
     ])
   })
 
-  it('may know what was given up, but nothing that waits and was never sent', () => {
+  it('may be ahead by dropped messages, but not by unsent ones', () => {
     const answers = [1, 2].map((handled) => {
       const { at, send, machine } = unmet()
       send()
@@ -259,7 +259,7 @@ describe('a receiver', () => {
     expect(unmet().at(0, peer(), unknown(0))).toEqual(['ended refused'])
   })
 
-  it('is greeted when transmissions are counted anew, unless it is gone', () => {
+  it('gets a hello when the transmission counter restarts, unless removed', () => {
     limitTo({ transmissionsMax: 2 })
     const { at } = sending(2)
     expect([at(0), at(0, welcome(1, 1))]).toEqual([['hello b from 1'], ['progress', 'batch 2 #1']])
@@ -267,14 +267,14 @@ describe('a receiver', () => {
   })
 })
 
-it('batches are given up one by one at their age, and the next is sent', () => {
+it('batches expire one by one, and the next is sent', () => {
   const { at, send, machine } = sending(1, { ageMsMax: 20 })
   send(1, 5)
   expect([machine.nextDeadline(), at(21), at(22)]).toEqual([22, [], ['expired 1', 'progress']])
   expect([machine.nextDeadline(), send(1, 23)]).toEqual([27, ['batch 3 #3']])
 })
 
-it('the disk is asked for one write at a time, and only what it has is sent and kept', () => {
+it('one write runs at a time, and only persisted batches are sent', () => {
   const { at, send } = sending(0, { isDurable: true })
   expect([send(), send()]).toEqual([['store'], []])
   expect(at(0, { type: 'stored', upTo: 1 })).toEqual(['store', 'batch 1 #1'])

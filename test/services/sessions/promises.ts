@@ -1,4 +1,4 @@
-/** Promises that wait for nothing but each other, and for the test. */
+/** Helpers that let a test control the order of promises. */
 
 export async function settle(): Promise<void> {
   for (let turn = 0; turn < 100; turn += 1) await Promise.resolve()
@@ -8,7 +8,7 @@ export async function isSettled(promise: Promise<unknown>): Promise<boolean> {
   return Promise.race([promise.then(() => true), settle().then(() => false)])
 }
 
-/** Whoever waits is let through one by one. */
+/** Releases waiting callers one by one. */
 export function turnstile() {
   const waiting: (() => void)[] = []
   return {

@@ -1,4 +1,4 @@
-/** What a session has taken is given back, and what has ended is over: nobody waits for it, is asked by it, or keeps anything of it. */
+/** Sessions release their memory, timers, waiters and disk space. */
 import { describe, expect, it } from 'vitest'
 import { SESSION_LIMITS } from '../../../src/services/sessions/limits.js'
 import { Outgoing } from '../../../src/services/sessions/outgoing.js'
@@ -16,7 +16,7 @@ function worker(world: World, ledger = new Ledger()): TestNode {
 
 const isDone = (session: Session) => () => session.waiting.messages === 0
 
-describe('whoever waits for room', () => {
+describe('a caller of drain()', () => {
   for (const ending of ['closed', 'replaced'] as const)
     it(`is let go when the session is ${ending}`, async () => {
       const world = new World()
@@ -38,7 +38,7 @@ describe('whoever waits for room', () => {
     })
 })
 
-it('a receiver gives back what it has kept for a session that ends, each time', async () => {
+it('a receiver frees the buffers of each session that ends', async () => {
   const world = new World()
   const b = worker(world)
   for (let round = 0; round < 3; round += 1) {
@@ -59,7 +59,7 @@ it('a receiver gives back what it has kept for a session that ends, each time', 
   }
 })
 
-it('nothing is said to whoever is gone, and nothing is asked', async () => {
+it('nothing is sent to a removed peer', async () => {
   const world = new World()
   worker(world)
   const a = world.start('a')
@@ -77,14 +77,14 @@ it('nothing is said to whoever is gone, and nothing is asked', async () => {
   }
 })
 
-it('after a long silence it asks as soon again as after the first one', async () => {
+it('the back-off resets after a long outage', async () => {
   const world = new World()
   const ledger = new Ledger()
   const b = worker(world, ledger)
   const session = await world.start('a').sessions.open('b')
   let number = 0
   const send = () => session.send('work', numbered(number++))
-  /** A frame is lost; how long until it has come again. */
+  /** Drops a frame, and returns the time until its retransmission. */
   const repairMs = async () => {
     world.isCut = true
     send()
@@ -106,7 +106,7 @@ it('after a long silence it asks as soon again as after the first one', async ()
     if (ends === 'when it can be reached again') world.nodes.get('a')!.listener!.changed('b')
     if (ends === 'with another incarnation') worker(world, ledger)
     if (ends !== 'by itself') {
-      // The answer to its first question is lost.
+      // The reply to the first probe is lost.
       world.isCut = true
       await world.runUntil(() => false, 10)
       world.isCut = false
@@ -119,7 +119,7 @@ it('after a long silence it asks as soon again as after the first one', async ()
   expect(b.failures).toEqual([])
 })
 
-it('whoever is new, or has just answered, is not asked late for the silence before', () => {
+it('the back-off resets for a new or responding peer', () => {
   const outbox = new SessionOutbox(new SessionSegments())
   outbox.append('work', numbered(0), 0)
   const machine = new Outgoing(
@@ -134,7 +134,7 @@ it('whoever is new, or has just answered, is not asked late for the silence befo
     outbox,
   )
   let nowMs = 0
-  /** How long it then waits for an answer. */
+  /** The timeout after this input. */
   const patienceMs = (input: OutgoingInput) => {
     machine.handle([input], nowMs)
     return machine.nextDeadline()! - nowMs
@@ -153,7 +153,7 @@ it('whoever is new, or has just answered, is not asked late for the silence befo
   }
 })
 
-it('nothing of a durable session that has ended stays on disk, however much of it had been stored', async () => {
+it('an ended durable session is erased from disk', async () => {
   const world = new World()
   const storage = new MemoryStorage()
   const { sessions } = world.start('a', storage)
@@ -174,7 +174,7 @@ it('nothing of a durable session that has ended stays on disk, however much of i
   }
 })
 
-it('nothing stays on disk either of one that ends while its outbox is being written', async () => {
+it('a session that ends during a write is also erased', async () => {
   const world = new World()
   const storage = new MemoryStorage()
   worker(world)
@@ -195,7 +195,7 @@ it('nothing stays on disk either of one that ends while its outbox is being writ
   expect([...storage.sessions.records.keys()]).toEqual([])
 })
 
-it('a name whose outbox could not be opened is free again, and so is that of a session that has ended', async () => {
+it('a name is released after a failed open, and after its session ends', async () => {
   const world = new World()
   worker(world)
   const storage = new MemoryStorage()
@@ -215,7 +215,7 @@ it('a name whose outbox could not be opened is free again, and so is that of a s
   }
 })
 
-it('memory of an outbox is used again and again, whatever goes through it', async () => {
+it('an outbox reuses its memory', async () => {
   const world = new World()
   const ledger = new Ledger()
   worker(world, ledger)

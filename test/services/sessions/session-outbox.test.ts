@@ -1,4 +1,4 @@
-/** How messages lie in an outbox, and the memory under them. */
+/** The layout and memory of an outbox. */
 import { describe, expect, it } from 'vitest'
 import { SESSION_LIMITS } from '../../../src/services/sessions/limits.js'
 import { SessionSegments } from '../../../src/services/sessions/segments.js'
@@ -9,7 +9,7 @@ import { upTo } from './world.js'
 const { segmentBytes, segmentsPooledMax } = SESSION_LIMITS
 
 describe('an outbox', () => {
-  it('fills a batch to the byte and to the millisecond', () => {
+  it('seals a batch exactly at its size and age limits', () => {
     limitTo({ batchBytesMax: 20 })
     const outbox = new SessionOutbox(new SessionSegments(), 1, 10)
     const begins = (length: number, nowMs: number) => outbox.append('t', new Uint8Array(length), nowMs)
@@ -23,7 +23,7 @@ describe('an outbox', () => {
     expect(outbox.bytes).toBe(36)
   })
 
-  it('gives up copies of what came, whatever was acknowledged between, and counts nothing in the end', () => {
+  it('returns copies of dropped messages, and ends with size 0', () => {
     const outbox = new SessionOutbox(new SessionSegments())
     const messages = upTo(200).map((at) => ({
       sequence: at + 1,
@@ -49,7 +49,7 @@ describe('an outbox', () => {
     ])
   })
 
-  it('takes memory four times as large each time, up to a ceiling', () => {
+  it('grows its segments fourfold up to a maximum', () => {
     const outbox = new SessionOutbox(new SessionSegments())
     for (const _ of upTo(200)) outbox.append('t', new Uint8Array(2000), 0)
     const segments = new Set(upTo(outbox.length).map((place) => outbox.batch(place)!.segment))
@@ -60,7 +60,7 @@ describe('an outbox', () => {
     [1, true],
     [segmentBytes - 322, false],
     [segmentBytes, false],
-  ])('keeps only small memory for itself: after %i bytes %s', (length, isKept) => {
+  ])('retains only a small segment: after %i bytes %s', (length, isKept) => {
     const outbox = new SessionOutbox(new SessionSegments())
     outbox.append('t', new Uint8Array(length), 0)
     const { segment, at } = outbox.batch(0)!
@@ -69,7 +69,7 @@ describe('an outbox', () => {
     expect([outbox.batch(0)!.segment === segment, outbox.batch(0)!.at]).toEqual([isKept, at])
   })
 
-  it('counts what was read back, and neither changes nor stores it again', () => {
+  it('counts restored batches, and neither changes nor rewrites them', () => {
     const outbox = new SessionOutbox(new SessionSegments(), 5)
     outbox.restore(new Uint8Array(30), 3, 7)
     expect([outbox.bytes, outbox.next, outbox.batch(0)]).toMatchObject([
@@ -80,7 +80,7 @@ describe('an outbox', () => {
   })
 })
 
-it('so many segments of the usual size are used again, and no others', () => {
+it('the pool holds a bounded number of full-size segments', () => {
   const pool = new SessionSegments()
   const takeMany = () => upTo(segmentsPooledMax + 1).map(() => pool.take(1, segmentBytes))
   const before = [pool.take(1, 0), pool.take(segmentBytes + 1, 0), ...takeMany()]

@@ -1,4 +1,4 @@
-/** A session as its user holds it: its bounds at their edges, who waits for what, and how it ends. */
+/** The public session API: limits, waiting and closing. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { addAck, helloFrame, shortFrame } from '../../../src/services/sessions/frames.js'
 import { resolveSessionOptions } from '../../../src/services/sessions/options.js'
@@ -10,12 +10,12 @@ const DURABLE = { durable: 'box' }
 
 afterEach(() => void vi.restoreAllMocks())
 
-describe('room', () => {
+describe('backpressure', () => {
   it.each([
     [{ bytesMax: 80 }, {}],
     [{ messagesMax: 8 }, {}],
     [{}, { highWaterBytes: 40 }],
-  ])('is short above one mark and back at half of it, each time: %j %j', async (options, limits) => {
+  ])('starts at the high-water mark, and ends at half of it: %j %j', async (options, limits) => {
     limitTo(limits)
     const { session, send, acknowledge } = await opened(options)
     for (const before of [0, 5]) {
@@ -36,7 +36,7 @@ describe('room', () => {
     }
   })
 
-  it('is worth waiting for only where the message could fit', async () => {
+  it('gives a retryable error only if the message could fit', async () => {
     const { send } = await opened({ bytesMax: 100 })
     send()
     expect(() => send(96)).toThrow(errorOf('OUTBOX_FULL', { retryable: true }))
@@ -45,7 +45,7 @@ describe('room', () => {
     expect(send(86)).toBe(false)
   })
 
-  it('is made by giving up as much as it takes, and nothing for what never fits', async () => {
+  it('drops only as much as needed, and nothing for an oversized message', async () => {
     const { send, session, sessions } = await opened({ bytesMax: 30, overflow: 'dropOldest' })
     for (const length of [4, 4, 4, 16]) send(length)
     expect(() => send(27)).toThrow(errorOf('OUTBOX_FULL'))
@@ -56,7 +56,7 @@ describe('room', () => {
 })
 
 describe('a message', () => {
-  it('needs a topic and bytes, the first one and the second time too', async () => {
+  it('is validated on every send', async () => {
     const { session } = await opened()
     for (const topic of ['', 'x'.repeat(256), 'x'.repeat(256)])
       expect(() => session.send(topic, new Uint8Array(1))).toThrow(errorOf('INVALID_OPTION'))
@@ -79,7 +79,7 @@ describe('a message', () => {
     expect(defer).toHaveBeenCalledOnce()
   })
 
-  it('is flushed whatever follows it, also by a word that rides along', async () => {
+  it('is flushed independently of later ones, also by a piggybacked ack', async () => {
     const { session, send, hear } = await opened()
     expect(await isSettled(session.flushed())).toBe(true)
     const waits = [1, 2, 3].map(() => {
@@ -92,7 +92,7 @@ describe('a message', () => {
     expect(await Promise.all(waits.map(isSettled))).toEqual([true, true, false])
   })
 
-  it('has an age of its own while nobody is there', async () => {
+  it('expires by its own age while the receiver is absent', async () => {
     const { sessions, runFor } = loneNode()
     const session = await sessions.open('nobody', { ageMsMax: 160 })
     for (const ms of [11, 158]) {
@@ -115,7 +115,7 @@ describe('the end', () => {
   it.each([
     ['left', 'has left'],
     ['quarantined', 'was removed'],
-  ] as const)('says that its receiver is %s, to whoever asks from then on', async (cause, why) => {
+  ] as const)('reports to later calls that the receiver is %s', async (cause, why) => {
     const { session, sessions, send, ports } = await opened({ onNewIncarnation: 'fail' })
     send()
     const flushed = session.flushed()
@@ -137,15 +137,15 @@ describe('the end', () => {
     ])
   })
 
-  it('of a session that kept nothing speaks of no disk', async () => {
+  it('of an in-memory session does not mention the disk', async () => {
     const { sessions, hear } = loneNode()
     const session = await sessions.open('b')
     hear(shortFrame('unknown', session.id, 0))
-    await expect(session.flushed()).rejects.toThrow('onUndelivered has told')
+    await expect(session.flushed()).rejects.toThrow('passed to onUndelivered')
     await expect(session.stored()).rejects.toEqual(errorOf('INVALID_OPTION', { path: 'durable' }))
   })
 
-  it('tells of each message though the listener throws, which is thrown apart', async () => {
+  it('reports every message even if the listener throws', async () => {
     const { session, send } = await opened({
       onUndelivered: ({ sequence }) => {
         throw new Error(`of ${sequence}`)
@@ -158,7 +158,7 @@ describe('the end', () => {
     expect(apart.mock.calls[1]![0]).toThrow('of 2')
   })
 
-  it('of the node is told to the listener alone, and nothing is opened any more', async () => {
+  it('of the node is reported only to the listener, and prevents new sessions', async () => {
     const onUndelivered = vi.fn()
     const { sessions, send, ports } = await opened({ onUndelivered })
     send()
@@ -186,16 +186,13 @@ describe('members', () => {
     [false, {}, false],
     [true, {}, true],
     [false, DURABLE, true],
-  ])(
-    'hear whether a session outlives its sender: comes back %s, %j',
-    async (comesBack, options, isDurable) => {
-      const { sessions, said } = loneNode({ comesBack })
-      await sessions.open({ nodeId: 'b' }, options)
-      expect(said()).toMatchObject([{ kind: 'hello', to: 'b1', isDurable }])
-    },
-  )
+  ])('learn whether a session can be resumed: rejoin %s, %j', async (comesBack, options, isDurable) => {
+    const { sessions, said } = loneNode({ comesBack })
+    await sessions.open({ nodeId: 'b' }, options)
+    expect(said()).toMatchObject([{ kind: 'hello', to: 'b1', isDurable }])
+  })
 
-  it('concern the sessions with them only; the next incarnation is found when the last one goes', async () => {
+  it('affect only their own sessions, which switch to the next incarnation', async () => {
     const { session, sessions, members, send, said, ports } = await opened()
     send()
     members.set('b', senderOf('b', 2))
@@ -207,7 +204,7 @@ describe('members', () => {
     expect(ports.undelivered.mock.calls[0]![0]).toEqual(senderOf('b', 2))
   })
 
-  it('are greeted anew by a node that was away, or found to be gone', async () => {
+  it('get a new hello after a rejoin, unless they were removed', async () => {
     const { sessions, members, said } = await opened({ onNewIncarnation: 'fail' })
     const toC = await sessions.open('c', { onNewIncarnation: 'fail' })
     const toNobody = await sessions.open('nobody', { onNewIncarnation: 'fail' })
@@ -220,7 +217,7 @@ describe('members', () => {
     await toNobody.flushed()
   })
 
-  it('hear nothing of a move to themselves; what is lost after another one was for the new receiver', async () => {
+  it('see no move to themselves, and later losses name the new receiver', async () => {
     const { session, send, said, ports } = await opened()
     await session.moveTo('b')
     expect(said()).toEqual([])

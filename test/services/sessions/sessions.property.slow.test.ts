@@ -16,7 +16,7 @@ const FAULTS = fc.record({
   latencyMaxMs: fc.constantFrom(1, 20, 300),
 })
 
-/** At times that chance chooses, until the trouble is over. */
+/** Runs `act` at random times until the faults end. */
 function atTimes(world: World, meanMs: number, act: () => void): void {
   const next = () => {
     const delayMs = Math.ceil(-Math.log(1 - world.random()) * meanMs)
@@ -39,7 +39,7 @@ function cutsAndHeals(world: World): void {
   })
 }
 
-/** A service that keeps what it did with how far it has come. Some of its handlers take time. */
+/** A service that stores its results together with its position. Some handlers are slow. */
 function serve(node: TestNode, ledger: Ledger, isSlow: boolean): void {
   node.sessions.resume((session) => ledger.places.get(session) ?? 0)
   node.handle('work', (bytes, context) => {
@@ -55,7 +55,7 @@ function serve(node: TestNode, ledger: Ledger, isSlow: boolean): void {
   })
 }
 
-/** Who sends: its process is killed now and then, and goes on after the last message that is on disk. */
+/** A sender that is killed at random, and resumes after its last persisted message. */
 class Client {
   readonly sent: number[] = []
   readonly #world: World
@@ -79,7 +79,7 @@ class Client {
     this.#storage.sessions.crash()
     const { sessions } = this.#world.start('a', this.#storage)
     this.#session = await sessions.open('b', { durable: 'out' })
-    // The others were never sent, and what is made in their place is something else.
+    // Unpersisted messages were never sent, and new ones take their numbers.
     this.sent.length = this.#session.sequence
   }
 
@@ -98,7 +98,7 @@ class Client {
   }
 }
 
-test('everything arrives once and in order, through loss, doubling, overtaking, cuts and restarts of either end', async () => {
+test('delivery is once and in order despite loss, duplication, reordering, partitions and restarts', async () => {
   await fc.assert(
     fc.asyncProperty(SEEDS, FAULTS, fc.boolean(), fc.boolean(), async (seed, faults, isSlow, restarts) => {
       const world = new World(seed)
@@ -126,7 +126,7 @@ test('everything arrives once and in order, through loss, doubling, overtaking, 
   )
 })
 
-test('what is under way when a session ends brings nothing back', async () => {
+test('delayed frames do not revive an ended session', async () => {
   const world = new World()
   const ledger = new Ledger()
   const b = world.start('b')

@@ -48,7 +48,7 @@ describe('a session', () => {
     expect(world.clock.nextEventMs(), 'a session that waits for nothing costs nothing').toBeUndefined()
   })
 
-  it('acknowledges with what goes the other way', async () => {
+  it('piggybacks acks on traffic in the other direction', async () => {
     const { world, a, b, session } = await rig()
     a.handle('answer', () => {})
     const back = await b.sessions.open('a')
@@ -84,7 +84,7 @@ describe('a session', () => {
     expect([resolves.length, session.waiting.messages]).toEqual([2, 1])
   })
 
-  it('goes on when a handler throws or rejects, and says so at the receiver', async () => {
+  it('continues after a handler fails, and reports that at the receiver', async () => {
     const { world, b, ledger, session } = await rig()
     b.handle('throws', () => {
       throw new Error('one')
@@ -98,7 +98,7 @@ describe('a session', () => {
     expect(ledger.seen).toEqual([7])
   })
 
-  it('goes on when it has sent more frames than a frame can say', async () => {
+  it('continues after the transmission counter wraps', async () => {
     const { world, ledger, session } = await rig()
     sendAll(session, 0, 1)
     await world.runUntil(() => session.waiting.messages === 0, 1000)
@@ -112,7 +112,7 @@ describe('a session', () => {
     expect(ledger.seen).toEqual(upTo(100))
   })
 
-  it('waits while its receiver does not know whether it is still a member', async () => {
+  it('pauses while its receiver is self-fenced', async () => {
     const { world, b, ledger, session } = await rig()
     b.isFenced = true
     sendAll(session, 0, 3)
@@ -135,7 +135,7 @@ describe('a topic without a handler', () => {
     expect([seen, told]).toEqual([[1], []])
   })
 
-  it('is passed over after a while, once; both ends are told', async () => {
+  it('is skipped after one timeout, which both ends report', async () => {
     const { world, b, ledger, session, told } = await rig()
     for (let number = 0; number < 20; number += 1)
       session.send(number % 2 === 0 ? 'nobody' : 'work', numbered(number))
@@ -169,7 +169,7 @@ describe('bounds', () => {
     expect(bytes.session.waiting.bytes).toBe(200)
   })
 
-  it('gives up the oldest instead, where that is wanted', async () => {
+  it('drops the oldest messages with dropOldest', async () => {
     const { world, ledger, session, told, a } = await rig({ messagesMax: 5, overflow: 'dropOldest' })
     sendAll(session, 0, 12)
     expect(await world.runUntil(() => session.waiting.messages === 0, 1000)).toBe(true)
@@ -179,7 +179,7 @@ describe('bounds', () => {
     expect(a.undelivered).toEqual(told)
   })
 
-  it('gives up what has waited for too long, and delivers the rest', async () => {
+  it('drops expired messages, and delivers the rest', async () => {
     const { world, ledger, session, told } = await rig({ ageMsMax: 16_000 })
     world.isCut = true
     sendAll(session, 0, 3)
@@ -195,7 +195,7 @@ describe('bounds', () => {
     expect(ledger.seen).toEqual([3, 4, 5])
   })
 
-  it('asks for drain, and sends no more ahead than a slow receiver is to keep', async () => {
+  it('applies backpressure for a slow receiver', async () => {
     const { world, b, session } = await rig()
     let release = () => {}
     const busy = new Promise<void>((resolve) => {
@@ -219,7 +219,7 @@ describe('bounds', () => {
     expect(session.waiting.bytes).toBeLessThanOrEqual(SESSION_LIMITS.lowWaterBytes)
   })
 
-  it('refuses what a session never could carry', async () => {
+  it('rejects an oversized message', async () => {
     const { world, session, b } = await rig()
     const seen: number[] = []
     const topic = 't'.repeat(255)
@@ -244,7 +244,7 @@ describe('bounds', () => {
 })
 
 describe('a new incarnation of the receiver', () => {
-  it('is gone on with, from the first message that is not acknowledged', async () => {
+  it('resumes at the first unacknowledged message', async () => {
     const { world, b, session, ledger } = await rig()
     sendAll(session, 0, 3)
     await world.runUntil(() => session.waiting.messages === 0, 1000)
@@ -257,7 +257,7 @@ describe('a new incarnation of the receiver', () => {
     expect(ledger.seen).toEqual(upTo(6))
   })
 
-  it('ends the session, where that is wanted', async () => {
+  it('ends the session with onNewIncarnation: fail', async () => {
     const { world, session, told } = await rig({ onNewIncarnation: 'fail' })
     sendAll(session, 0, 3)
     await world.runUntil(() => session.waiting.messages === 0, 1000)
@@ -270,14 +270,14 @@ describe('a new incarnation of the receiver', () => {
     expect(() => session.send('work', numbered(6))).toThrow(/new incarnation|removed/)
   })
 
-  it('hears where to go on from what it has kept, and is warned of what it has lost', async () => {
+  it('resumes from its stored position, with a warning if that lost messages', async () => {
     const { world, b, session, ledger } = await rig()
     sendAll(session, 0, 10)
     await world.runUntil(() => session.waiting.messages === 0, 1000)
     b.handle('work', () => new Promise(() => {}))
     sendAll(session, 10, 20)
     await world.runUntil(() => false, 1000)
-    // It had kept 15 of them without having said so; another one remembers less than it has acknowledged.
+    // One has stored 15 without acknowledging them. Another has stored less than it acknowledged.
     for (const [kept, next] of [
       [15, 15],
       [4, 20],
@@ -295,7 +295,7 @@ describe('a new incarnation of the receiver', () => {
   })
 })
 
-describe('an answer where to go on', () => {
+describe('a result of resumeSessions', () => {
   const wrong: readonly unknown[] = [-1, Number.NaN, 1.5, 2 ** 53, undefined, null, '3']
   for (const isAsync of [false, true]) {
     it(`is refused when it is no number of a message, and asked for again: ${isAsync ? 'later' : 'at once'}`, async () => {
@@ -318,7 +318,7 @@ describe('an answer where to go on', () => {
 describe('a durable outbox', () => {
   const options = { durable: 'jobs' } as const
 
-  it('is gone on with after a restart, and empty on disk in the end', async () => {
+  it('resumes after a restart, and ends up empty on disk', async () => {
     const storage = new MemoryStorage()
     const { world, session, ledger } = await rig(options, storage)
     sendAll(session, 0, 5)
@@ -366,7 +366,7 @@ describe('a durable outbox', () => {
     expect(numbersOf(told)).toEqual(upTo(3))
   })
 
-  it('goes on after a message that was given up before the disk had time for it', async () => {
+  it('continues after a message is dropped before its write', async () => {
     const storage = new MemoryStorage()
     const { world, session, ledger, told } = await rig({ ...options, ageMsMax: 160 }, storage)
     sendAll(session, 0, 1)
@@ -391,7 +391,7 @@ describe('a durable outbox', () => {
     expect([ledger.seen, numbersOf(told)]).toEqual([[0, 2], [1]])
   })
 
-  it('refuses a message that is longer than a record on disk, and goes on', async () => {
+  it('rejects a message that exceeds a disk record, and continues', async () => {
     const world = new World()
     const a = world.start('a', new MemoryStorage(), 64 * 1024 * 1024)
     const session = await a.sessions.open('b', options)
@@ -408,7 +408,7 @@ describe('a durable outbox', () => {
     expect(await world.runUntil(() => isStored, 1000)).toBe(true)
   })
 
-  it('loses nothing silently when it was put back from an old copy', async () => {
+  it('reports its losses when restored from an old copy', async () => {
     const storage = new MemoryStorage()
     const { world, session, ledger } = await rig(options, storage)
     const copy = new MemoryStorage()
@@ -432,7 +432,7 @@ describe('a durable outbox', () => {
     expect(copy.sessions.records.size).toBe(0)
   })
 
-  it('keeps what waits when it is closed, and has one session at a time', async () => {
+  it('keeps pending messages on close, and allows one session at a time', async () => {
     const storage = new MemoryStorage()
     const { world, a, session, told } = await rig(options, storage)
     world.isCut = true
@@ -444,7 +444,7 @@ describe('a durable outbox', () => {
     expect((await a.sessions.open('b', options)).waiting.messages).toBe(3)
   })
 
-  it('brings nothing back when its name is opened again right after its session has ended', async () => {
+  it('restores no dropped messages when reopened at once', async () => {
     const storage = new MemoryStorage()
     const ending = { ...options, onNewIncarnation: 'fail' } as const
     const { world, a, session, told } = await rig(ending, storage)
@@ -458,7 +458,7 @@ describe('a durable outbox', () => {
     expect([again.waiting.messages, again.id === session.id]).toEqual([0, false])
   })
 
-  it('is refused when a part of it is missing or damaged, and without a place to keep it', async () => {
+  it('is rejected if incomplete or damaged, or without a dataDir', async () => {
     const storage = new MemoryStorage()
     const { world, session } = await rig(options, storage)
     world.isCut = true
@@ -482,7 +482,7 @@ describe('a durable outbox', () => {
 })
 
 describe('the end', () => {
-  it('tells of what still waited, and is forgotten at the receiver', async () => {
+  it('reports pending messages, and deletes the session at the receiver', async () => {
     const { world, b, session, told } = await rig()
     sendAll(session, 0, 2)
     await world.runUntil(() => session.waiting.messages === 0, 1000)
@@ -498,7 +498,7 @@ describe('the end', () => {
     expect(() => session.send('work', numbered(4))).toThrow(/closed/)
   })
 
-  it('comes with the node, too, and with that of a sender that keeps nothing', async () => {
+  it('also follows when the node closes, or a non-durable sender is removed', async () => {
     const { world, a, b, session } = await rig()
     sendAll(session, 0, 2)
     await world.runUntil(() => session.waiting.messages === 0, 1000)

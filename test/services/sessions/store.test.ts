@@ -1,4 +1,4 @@
-/** A durable session and its disk: who waits for which write, and what is believed of what is read back. */
+/** The writes of a durable session, and the validation of what it reads back. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { welcomeFrame } from '../../../src/services/sessions/frames.js'
 import type { SessionOptions } from '../../../src/services/sessions/options.js'
@@ -19,7 +19,7 @@ async function onSlowDisk(options: SessionOptions = {}) {
 }
 
 describe('the disk', () => {
-  it('is waited for as far as was sent, and is written no more than it takes', async () => {
+  it('is awaited only for the messages sent so far, without extra writes', async () => {
     const { session, send, pass, waiting } = await onSlowDisk()
     expect(await isSettled(session.stored())).toBe(true)
     const waits = [1, 2].map(() => {
@@ -32,7 +32,7 @@ describe('the disk', () => {
     expect([await isSettled(session.stored()), waiting]).toEqual([true, []])
   })
 
-  it('is not waited for by what was given up', async () => {
+  it('is not awaited for dropped messages', async () => {
     const { session, send } = await onSlowDisk({ messagesMax: 1, overflow: 'dropOldest' })
     const waits = [1, 2].map(() => {
       session.send('t', new Uint8Array(1))
@@ -43,7 +43,7 @@ describe('the disk', () => {
     expect(await Promise.all([...waits, session.stored()].map(isSettled))).toEqual([true, true, false])
   })
 
-  it('is rid of what was handled 50 ms after the first word, each time', async () => {
+  it('is cleared of handled messages 50 ms after the first ack', async () => {
     const { send, acknowledge, runFor, disk } = await opened(DURABLE)
     for (const before of [0, 2]) {
       send()
@@ -72,7 +72,7 @@ describe('the disk', () => {
     expect([...disk.records.keys()]).toEqual(['box\nsession', 'box\nbatch 000000000002'])
   })
 
-  it('is waited for by a close, during which nothing is taken', async () => {
+  it('is awaited by close, which rejects further sends', async () => {
     const { session, sessions, send, pass, disk, waiting } = await onSlowDisk()
     session.send('t', new Uint8Array(1))
     expect(session.close()).toBe(session.close())
@@ -93,7 +93,7 @@ describe('the disk', () => {
     expect(await Promise.all(closings.map(isSettled))).toEqual([true, true])
   })
 
-  it('is waited for by the same move twice, and by the greeting', async () => {
+  it('is awaited by a repeated move, and before the hello', async () => {
     const { session, sessions, pass, said } = await onSlowDisk()
     const moves = [session.moveTo('c'), session.moveTo('c')]
     sessions.changed('c')
@@ -105,7 +105,7 @@ describe('the disk', () => {
     expect(said()).toMatchObject([{ kind: 'hello', to: 'c1' }])
   })
 
-  it('that has failed is told to whoever asks then or later, and keeps what it had', async () => {
+  it('reports a failure to current and later callers, and keeps its data', async () => {
     const { session, send, disk } = await opened(DURABLE)
     send()
     await session.stored()
@@ -185,7 +185,7 @@ describe('an outbox is damaged', () => {
     ['a batch cannot be read', batch(3), new Uint8Array(10)],
     ['a batch cannot be read', batch(3), new Uint8Array(20).fill(1)],
     ['a batch cannot be read', batch(0), Buffer.from('00000000000001000000000000800174', 'hex')],
-  ])('where %s (%#)', async (why, key, value) => {
+  ])('if %s (%#)', async (why, key, value) => {
     const { session, send, disk } = await opened(DURABLE)
     for (const _ of [1, 2, 3]) {
       send()
@@ -198,7 +198,7 @@ describe('an outbox is damaged', () => {
   })
 })
 
-it('a write that fails lets everybody go who waits for it, and no other follows', async () => {
+it('a failed write releases all waiters, and no other write follows', async () => {
   const { session, sessions, send, disk, pass, waiting, runFor } = await onSlowDisk()
   disk.fault = new Error('full')
   send()
@@ -219,7 +219,7 @@ it('a write that fails lets everybody go who waits for it, and no other follows'
   ])
 })
 
-it('of two moves in a row only the last is greeted, when the disk has it', async () => {
+it('of two consecutive moves, only the last sends a hello, once persisted', async () => {
   const { session, pass, said, disk } = await onSlowDisk()
   const moves = Promise.all([session.moveTo('nobody'), session.moveTo('c')])
   await pass()
@@ -244,7 +244,7 @@ it('a batch that was read back stays on disk until its last message is handled',
   }
 })
 
-it('a name is taken from when it is asked for, and opened when the session before is erased', async () => {
+it('a name is reserved at once, and opens after the previous session is erased', async () => {
   const { session, sessions, send, pass } = await onSlowDisk({ onNewIncarnation: 'fail' })
   send()
   await pass()

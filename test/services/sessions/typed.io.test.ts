@@ -1,4 +1,4 @@
-/** Values and texts over a session between live nodes. */
+/** Values and strings over a session between real nodes. */
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { z } from 'zod'
 import { text } from '../../../src/messaging/bytes.js'
@@ -14,7 +14,7 @@ beforeAll(async () => {
 })
 afterAll(() => nodes.end())
 
-it('carries values and texts in one order, and queues nothing that cannot be encoded', async () => {
+it('carries values and strings in order, and queues nothing that cannot be encoded', async () => {
   const job = message<{ id: number }>('job')
   const heard: unknown[] = []
   using _jobs = b.handle(job, ({ id }) => heard.push(id))
@@ -35,7 +35,7 @@ it.each([
   ['synchronous', z.number().refine(isSound)],
   ['asynchronous', z.number().refine(async (number) => isSound(number))],
 ])(
-  'gives back what a %s schema refuses, and goes on; a handler that throws has had it',
+  'reports values that a %s schema rejects, but counts a throwing handler as delivery',
   async (name, input) => {
     const count = message(name, { input })
     const heard: number[] = []

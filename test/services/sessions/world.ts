@@ -1,6 +1,6 @@
 /**
- * Nodes with sessions in virtual time: the real code over a network that loses, doubles, delays and overtakes, with nodes that are restarted. A
- * receiver may keep how far it has come together with what it did, as a service would, or forget both.
+ * Real sessions in virtual time, with loss, duplication, reordering and restarts. A receiver either persists
+ * its position together with its results, or loses both.
  */
 import { makeUid } from '../../../src/core/model/address.js'
 import type { Handler, MessageContext, Sender } from '../../../src/messaging/messaging.js'
@@ -14,7 +14,7 @@ import { VirtualClock } from '../../../src/time/virtual-clock.js'
 export interface Faults {
   readonly loss: number
   readonly doubling: number
-  /** Frames take from 1 to so many milliseconds, each for itself. */
+  /** Each frame takes from 1 ms to this long. */
   readonly latencyMaxMs: number
 }
 
@@ -45,7 +45,7 @@ export class TestNode {
     this.sessions = new Sessions(this.#ports(), storage, frameBytesMax)
   }
 
-  /** In place of the one before. */
+  /** Replaces any previous handler. */
   handle(name: string, handler: Handler): void {
     const topic = this.#topics.get(name)
     if (topic === undefined) this.#topics.set(name, { handler })
@@ -59,7 +59,7 @@ export class TestNode {
     return {
       clock: {
         nowMs: () => world.clock.nowMs(),
-        // What a node had planned ends with it.
+        // A node's timers end with it.
         schedule: (delayMs, task) => world.clock.schedule(delayMs, () => this.isUp && task()),
       },
       random: world.random,
@@ -111,7 +111,7 @@ export class World {
     return node
   }
 
-  /** For good: nobody has its nodeId any more. */
+  /** Removes the node without a successor. */
   remove(nodeId: string): void {
     const node = this.nodes.get(nodeId)!
     node.isUp = false
@@ -129,10 +129,10 @@ export class World {
       const bytes = new Uint8Array(frame)
       this.clock.schedule(1 + Math.floor(this.random() * latencyMaxMs), () => {
         const target = [...this.nodes.values()].find(({ sender }) => sender.uid === to)
-        // What was under way arrives though its sender is gone by now.
+        // Frames in flight arrive even if their sender has gone.
         if (target === undefined || this.isCut) return
         target.sessions.onFrame(from.sender, bytes)
-        // Lent memory is used again.
+        // Overwrite the borrowed bytes.
         bytes.fill(0xdb)
       })
     }
@@ -158,7 +158,7 @@ export class World {
   }
 }
 
-/** What a receiver has done with messages that are numbered from 0, and how far it has come with each session, kept as one. */
+/** A receiver's handled messages and session positions, stored atomically. */
 export class Ledger {
   readonly seen: number[] = []
   readonly places = new Map<string, number>()
@@ -181,7 +181,7 @@ export function numberOf(bytes: Uint8Array): number {
 
 export const upTo = (count: number): number[] => Array.from({ length: count }, (_, number) => number)
 
-/** Writes take a turn of the promise queue, and are all there or not. */
+/** Writes are atomic, and take one microtask. */
 export class MemoryPart implements StoragePart {
   readonly records = new Map<string, Uint8Array>()
   fault: Error | undefined
@@ -189,7 +189,7 @@ export class MemoryPart implements StoragePart {
   delay: () => Promise<void> = () => Promise.resolve()
   #crashes = 0
 
-  /** The process ends: what is not written by now never will be. */
+  /** Simulates a crash: pending writes are lost. */
   crash(): void {
     this.#crashes += 1
   }

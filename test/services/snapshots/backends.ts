@@ -1,4 +1,4 @@
-/** Members that keep snapshots in memory, reach each other at once, and fail as the test says. */
+/** Members with in-memory snapshots, instant messaging and injectable faults. */
 
 import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
 import { SkeinError } from '../../../src/errors.js'
@@ -83,10 +83,10 @@ type Chunks = AsyncIterable<Uint8Array>
 export class LinkedNode extends ScriptedNode {
   readonly disk = new MemoryShelf()
   readonly streams = new Map<string, (incoming: Chunks) => Chunks>()
-  /** The types of the questions and streams that came here. */
+  /** The types of the received requests and streams. */
   readonly heard: string[] = []
   readonly signals: AbortSignal[] = []
-  /** What others get instead of its own answer, by that type. */
+  /** Overrides the reply, by request type. */
   instead: Record<string, Error | Uint8Array | 'silence'> = {}
   all: readonly LinkedNode[] = []
   store!: LeavingStore
@@ -119,7 +119,7 @@ export class LinkedNode extends ScriptedNode {
     return this.store.claim(unit, ownerOf(this.nodeId), fence)
   }
 
-  /** Its directory says that these have this snapshot of `job`. */
+  /** Writes an index entry for this snapshot of `job`. */
   believe({ fence, version, owner }: SnapshotMark, at: string): void {
     this.directory.put('kept/job', { fence, version, ...owner, at: [...at] })
   }

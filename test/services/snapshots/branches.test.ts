@@ -17,7 +17,7 @@ function saved(history: string, fence: number, from?: SnapshotMark): SnapshotMar
 
 const common = saved('winner', 1)
 
-test('the winner comes first in spite of its lower fence if both have saved', () => {
+test('the winner comes first despite a lower fencing token if both have saved', () => {
   const [own, other] = [saved('winner', 1, common), saved('loser', 2, common)]
   expect(losingSnapshots([other, own, common], 'winner')).toEqual([other])
 })

@@ -5,7 +5,7 @@ import { diskSnapshots } from '../../../src/services/snapshots/disk/disk-snapsho
 import { makeFolder } from '../storage/folder.js'
 import { bytes, owner, textOf } from './store-contract.js'
 
-test('of two who wrote side by side the later claim stands, and both are kept', async () => {
+test('of two concurrent writers the later claim wins, and both snapshots are retained', async () => {
   const folder = await makeFolder()
   const [here, there] = [join(folder, 'here'), join(folder, 'there')]
   const first = diskSnapshots(here)
@@ -14,7 +14,7 @@ test('of two who wrote side by side the later claim stands, and both are kept', 
   const [unit] = (await readdir(here)).filter((name) => name.startsWith('job'))
   await cp(join(here, unit!), join(there, unit!), { recursive: true })
 
-  // A cut: each side goes on, on a disk of its own.
+  // A partition: each side continues on its own disk.
   const conflicts: unknown[] = []
   const second = diskSnapshots(there, { onConflict: (conflict) => conflicts.push(conflict) })
   await (await second.claim('job', owner('b', 2))).save(bytes('later claim'))
@@ -31,7 +31,7 @@ test('of two who wrote side by side the later claim stands, and both are kept', 
   expect(conflicts).toEqual([{ type: 'snapshotConflict', unit: 'job', ...marks }])
   expect((await second.history('job')).map((s) => textOf(s.bytes))).toEqual(['later claim', 'c', 'both'])
 
-  // Told once: whoever goes on stands above both.
+  // The conflict is reported once, because the next save supersedes both.
   await resumed.save(bytes('on'))
   await second.claim('job', owner('c', 4))
   expect(conflicts).toHaveLength(1)

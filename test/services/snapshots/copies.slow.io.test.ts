@@ -1,4 +1,4 @@
-/** How many copies there are, and where; what happens when a disk fails or those are away that have the last one. */
+/** The number and placement of replicas, with failed disks and absent holders. */
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -20,14 +20,14 @@ async function startMany(folder: string, count: number): Promise<KeepingNode[]> 
   return [seed, ...(await Promise.all(others))]
 }
 
-/** The machine is lost, and `witness` sees to it that the others know. */
+/** Stops the node, and lets `witness` down it. */
 async function end(node: KeepingNode, witness: KeepingNode): Promise<void> {
   await node.close()
   witness.down(node.self.nodeId)
   await expect.poll(() => witness.state.members.some(({ uid }) => uid === node.self.uid)).toBe(false)
 }
 
-/** Makes the disk of a member refuse one snapshot: something stands where it is to be written. Returns what mends it. */
+/** Blocks the path of one snapshot on a member's disk. Returns a function that unblocks it. */
 async function refuse(
   folder: string,
   nodeId: string,
@@ -45,7 +45,7 @@ const holdersOf = async (folder: string, state: string) => {
   return NAMES.filter((_, i) => states[i] === state)
 }
 
-test('a snapshot is on two other disks, and where one of these fails on another one instead, each time', async () => {
+test('a snapshot has two replicas, and a failed disk is replaced by another', async () => {
   const folder = await makeFolder()
   const [owner] = await startMany(folder, 5)
   const { snapshots, self } = owner!
@@ -68,7 +68,7 @@ test('a snapshot is on two other disks, and where one of these fails on another 
   }
 })
 
-test('a state that the disk of its owner does not take goes to others, who give it to the next owner', async () => {
+test("if the owner's disk fails, the next owner restores from replicas", async () => {
   const folder = await makeFolder()
   const [owner, next] = await startMany(folder, 4)
   const faults: EventOf<'storageFault'>[] = []
@@ -85,7 +85,7 @@ test('a state that the disk of its owner does not take goes to others, who give 
   expect(faults).toHaveLength(1)
   const { snapshots } = owner!.explain()
   expect(snapshots).toMatchObject({ fault: expect.any(String), elsewhere: 1, uncopied: 0 })
-  expect(snapshots?.why).toContain('others have the state of job')
+  expect(snapshots?.why).toContain('other members hold the state of job')
   expect(owner!.counters()['snapshotsElsewhere']).toBe(2)
   expect(textOf((await next!.snapshots.claim('job', ownerOf(next!))).snapshot?.bytes)).toBe('state 3')
   // There is room again.
@@ -120,7 +120,7 @@ test('a member that leaves waits for others that do not answer at once', async (
   await claim.save(bytes('state'))
   await start({ nodeId: 'n1', dataDir: join(folder, 'n1'), seed: owner })
   let asked = 0
-  // Nobody can be so quick.
+  // Force the first requests to time out.
   const get = () => (asked++ < 3 ? 0.001 : answerTimeoutMs)
   Object.defineProperty(SNAPSHOT_LIMITS, 'answerTimeoutMs', { get, configurable: true })
   onTestFinished(() => {
@@ -131,7 +131,7 @@ test('a member that leaves waits for others that do not answer at once', async (
   expect(await holdersOf(folder, 'state')).toEqual(['n0', 'n1'])
 })
 
-test('of a unit that is done nobody is said to have a copy', async () => {
+test('a discarded unit has no holders', async () => {
   const folder = await makeFolder()
   const [owner, other] = await startMany(folder, 2)
   for (const node of [owner!, other!, owner!]) {
@@ -144,7 +144,7 @@ test('of a unit that is done nobody is said to have a copy', async () => {
   }
 })
 
-test('what nobody takes is not said to be kept', async () => {
+test('a save fails if no disk accepts it', async () => {
   const folder = await makeFolder()
   const [owner, other] = await startMany(folder, 2)
   const claim = await owner!.snapshots.claim('job', ownerOf(owner!))
@@ -154,7 +154,7 @@ test('what nobody takes is not said to be kept', async () => {
   expect(textOf((await other!.snapshots.claim('job', ownerOf(other!))).snapshot?.bytes)).toBe('kept')
 })
 
-test('a member takes copies for as long as it runs, and after it has refused one', async () => {
+test('a member keeps accepting replicas after refusing one', async () => {
   const { incomingBytesMax } = SNAPSHOT_LIMITS
   SNAPSHOT_LIMITS.incomingBytesMax = 1_000_000
   onTestFinished(() => {
@@ -177,9 +177,9 @@ test('a member takes copies for as long as it runs, and after it has refused one
   }
 })
 
-test('a new owner waits for whoever has the last state, and goes on with an older one only where it may', async () => {
+test('a new owner waits for the latest state unless older snapshots are allowed', async () => {
   const folder = await makeFolder()
-  // It keeps nothing, and remembers who does.
+  // This member has the index, but no snapshots.
   const witness = await start({ nodeId: 'witness' })
   const place = (nodeId: string) => ({ nodeId, dataDir: join(folder, nodeId), seed: witness })
   const lose = (node: KeepingNode) => end(node, witness)
@@ -201,12 +201,12 @@ test('a new owner waits for whoever has the last state, and goes on with an olde
   const facts = { unit: 'job', at: ['n0'], last: { version: 2 }, found: { version: 1 }, isAccepted: false }
   expect(missing).toMatchObject([facts, facts])
 
-  // Whoever has it comes back: it goes on.
+  // The holder returns, and the unit resumes.
   const holder = await start(place('n0'))
   const resumed = await successor.snapshots.claim('job', ownerOf(successor))
   expect(textOf(resumed.snapshot?.bytes)).toBe('last')
 
-  // Nobody does, and an option allows less.
+  // No holder returns, and the option allows older state.
   await resumed.save(bytes('on both'))
   await lose(holder)
   await resumed.save(bytes('gone'))
@@ -222,7 +222,7 @@ test('a new owner waits for whoever has the last state, and goes on with an olde
   expect(last.snapshots.holders?.('job')).toEqual(['n0'])
 })
 
-test('a unit whose disks are all lost begins anew when somebody says so', async () => {
+test('a unit whose disks are all lost starts empty when allowed', async () => {
   const folder = await makeFolder()
   const witness = await start({ nodeId: 'witness' })
   const first = await start({ nodeId: 'n0', dataDir: join(folder, 'lost'), seed: witness })

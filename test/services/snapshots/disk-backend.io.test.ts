@@ -1,4 +1,4 @@
-/** The files of a unit: which are made, which go, and what becomes of damaged ones. */
+/** Creation, deletion and damage of a unit's files. */
 import { appendFile, cp, mkdir, readdir, rm, symlink, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -50,14 +50,14 @@ async function disk(claims: SnapshotMark[] = [], marks: SnapshotMark[] = []) {
   }
 }
 
-test('the last claim stands against one of the same fence, and a higher one replaces all', async () => {
+test('a claim is replaced only by a higher fencing token', async () => {
   const { shelf, names } = await disk([markOf('a', 9), markOf('a', 10), { ...markOf('b', 10), from: 3 }])
   expect(await shelf.claim('job', markOf('c', 10))).toEqual({ fence: 10, owner: ownerOf('b'), from: 3 })
   await shelf.claim('job', markOf('a', 11))
   expect(await names()).toEqual([claimOf(markOf('a', 11))])
 })
 
-test('a snapshot brings its claim along; a copy of an earlier one is taken, and changes no claim', async () => {
+test('a snapshot implies its claim, and an older replica leaves the claim unchanged', async () => {
   const { shelf } = await disk()
   for (const fence of [2, 3]) {
     await shelf.keep('job', markOf('b', fence), BYTES)
@@ -75,7 +75,7 @@ test('the origins of a snapshot are there after a restart', async () => {
   expect((await open().look('job')).snapshots).toEqual([mark])
 })
 
-test('what is discarded goes with the claim that says so, and stays away under the next', async () => {
+test("a claim's tombstone deletes snapshots, and passes to the next claim", async () => {
   const later = markOf('a', 1, 2)
   const { shelf, names } = await disk([MARK], [MARK, later])
   await shelf.claim('job', { ...markOf('b', 2), discarded: MARK })
@@ -91,7 +91,7 @@ test('a discard leaves the claim alone', async () => {
   expect([await names(), (await shelf.look('job')).claim?.discarded]).toEqual([[claimOf(MARK)], MARK])
 })
 
-test('a snapshot that comes twice costs no other; leftovers go as far as they can', async () => {
+test('a duplicate snapshot evicts no other, and leftovers are deleted', async () => {
   const second = markOf('a', 1, 2)
   const { shelf, names, write, path } = await disk([MARK], [MARK, second])
   await write('y.unfinished', MARK)
@@ -100,33 +100,33 @@ test('a snapshot that comes twice costs no other; leftovers go as far as they ca
   expect(await names()).toEqual([fileOf(MARK), fileOf(second), claimOf(MARK), 'x.unfinished'])
 })
 
-test.each(['longer', 'foreign', 'empty'])('a file that is %s is set aside, and told of once', async (how) => {
-  const { shelf, path, write, faults } = await disk([], [MARK])
-  const file = path(fileOf(MARK))
-  if (how === 'longer') await appendFile(file, 'x')
-  else if (how === 'foreign') await write(fileOf(MARK), MARK, 'other')
-  else await writeFile(file, '')
-  for (const _ of [1, 2]) expect((await shelf.look('job')).snapshots).toEqual([])
-  expect(faults).toMatchObject([{ path: file, setAside: file + DAMAGED }])
-  expect(await shelf.read('job', MARK)).toBeUndefined()
-})
-
-test.each(['set aside', 'removed', 'one of too many'])(
-  'a file that was %s is looked at anew',
+test.each(['longer', 'foreign', 'empty'])(
+  'a file that is %s is set aside, and reported once',
   async (how) => {
-    const { shelf, path, faults } = await disk([MARK], [MARK])
-    const damage = () => writeFile(path(fileOf(MARK)), 'x')
-    if (how === 'one of too many') lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
-    await shelf.look('job')
-    await damage()
-    if (how === 'set aside') expect(await shelf.read('job', MARK)).toBeUndefined()
-    if (how === 'removed') await shelf.discard('job', MARK)
-    await damage()
-    expect([(await shelf.look('job')).snapshots, faults.length]).toEqual([[], how === 'set aside' ? 2 : 1])
+    const { shelf, path, write, faults } = await disk([], [MARK])
+    const file = path(fileOf(MARK))
+    if (how === 'longer') await appendFile(file, 'x')
+    else if (how === 'foreign') await write(fileOf(MARK), MARK, 'other')
+    else await writeFile(file, '')
+    for (const _ of [1, 2]) expect((await shelf.look('job')).snapshots).toEqual([])
+    expect(faults).toMatchObject([{ path: file, setAside: file + DAMAGED }])
+    expect(await shelf.read('job', MARK)).toBeUndefined()
   },
 )
 
-test('a damaged claim still fences, and is told of once', async () => {
+test.each(['set aside', 'removed', 'one of too many'])('a file that was %s is read again', async (how) => {
+  const { shelf, path, faults } = await disk([MARK], [MARK])
+  const damage = () => writeFile(path(fileOf(MARK)), 'x')
+  if (how === 'one of too many') lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
+  await shelf.look('job')
+  await damage()
+  if (how === 'set aside') expect(await shelf.read('job', MARK)).toBeUndefined()
+  if (how === 'removed') await shelf.discard('job', MARK)
+  await damage()
+  expect([(await shelf.look('job')).snapshots, faults.length]).toEqual([[], how === 'set aside' ? 2 : 1])
+})
+
+test('a damaged claim still fences, and is reported once', async () => {
   const later = markOf('b', 2)
   const { shelf, path, faults } = await disk([later])
   await writeFile(path(claimOf(later)), 'x')
@@ -135,7 +135,7 @@ test('a damaged claim still fences, and is told of once', async () => {
   expect(faults).toHaveLength(1)
 })
 
-test('what cannot be read is not taken for missing, and a claim that cannot be written is a fault', async () => {
+test('read errors are not treated as absence, and failed claims are reported', async () => {
   const { shelf, path } = await disk()
   for (const name of [fileOf(MARK), `${claimOf(MARK)}.unfinished`])
     await mkdir(path(name), { recursive: true })
@@ -155,7 +155,7 @@ test('units are found by any whole snapshot in their own folder', async () => {
   expect(await shelf.units()).toEqual([])
 })
 
-test('preparing makes nothing, takes a folder that is there, and never fails', async () => {
+test('prepare creates nothing, locks an existing folder, and never fails', async () => {
   const { shelf, open, parent, root } = await disk()
   await shelf.prepare?.()
   expect([await shelf.units(), await readdir(parent)]).toEqual([[], []])
@@ -166,7 +166,7 @@ test('preparing makes nothing, takes a folder that is there, and never fails', a
   await expect(second.look('job')).rejects.toThrow()
 })
 
-test('a folder that takes not even its lock has nothing of a new unit, and says why', async () => {
+test('a folder that cannot be locked reports the fault, and a new unit as empty', async () => {
   const { shelf, root, path } = await disk()
   await mkdir(join(root, 'lock', 'LOCK'), { recursive: true })
   expect(await shelf.look('job')).toEqual({ claim: undefined, snapshots: [] })
@@ -176,7 +176,7 @@ test('a folder that takes not even its lock has nothing of a new unit, and says 
   await expect(shelf.look('job')).rejects.toMatchObject(STORAGE)
 })
 
-test('a close finishes what is under way, and takes no more', async () => {
+test('close finishes running operations, and rejects new ones', async () => {
   const { shelf, open } = await disk()
   await shelf.look('job')
   const kept = vi.fn()
@@ -188,7 +188,7 @@ test('a close finishes what is under way, and takes no more', async () => {
   expect((await open().look('job')).snapshots).toEqual([MARK])
 })
 
-test('an old snapshot without a claim is no unit that is done', async () => {
+test('an old snapshot without a claim is not cleaned up', async () => {
   const { shelf, path } = await disk([], [MARK])
   await utimes(path(fileOf(MARK)), 1, 1)
   expect(await shelf.read('job', MARK)).toEqual(BYTES)

@@ -17,14 +17,14 @@ storeContract('a disk', async () => {
   return async () => store
 })
 
-test('a disk that takes no snapshots is told of once, until it takes one again', async () => {
+test('a failing disk is reported once until it recovers', async () => {
   const folder = await makeFolder()
   const faults: StorageFault[] = []
   const store = diskSnapshots(folder, { onFault: (fault) => faults.push(fault) })
   onTestFinished(() => store.close())
   const self = owner('a', 1)
   const claim = await store.claim('job', self)
-  /** What stands where a file is to be written. */
+  /** Blocks the path of a snapshot file. */
   const obstacle = (version: number) => {
     const name = snapshotFile({ fence: claim.fence, uid: self.uid, version })
     return join(folder, folderOf('job'), name + UNFINISHED)
@@ -53,7 +53,7 @@ test('a folder that another process had can be used as soon as that has gone', a
   expect((await second.claim('job', owner('a', 2))).fence).toBe(2)
 })
 
-test('a unit that is done is forgotten after a week, and one that stands never', async () => {
+test('a discarded unit is deleted after a week, and a live one never', async () => {
   const folder = await makeFolder()
   const units = ['done', 'done lately', 'stands', 'idle']
   const use = async (task: (store: SnapshotStore) => Promise<void>) => {
@@ -85,7 +85,7 @@ test('a unit that is done is forgotten after a week, and one that stands never',
     })
   const left = await readdir(folder)
   expect(units.filter((unit) => left.includes(folderOf(unit)))).toEqual(['done lately', 'stands', 'idle'])
-  // An owner from before is refused still where that is remembered.
+  // An earlier owner stays fenced while the claim is retained.
   await use(async (store) => {
     expect((await store.claim('done lately', owner('b', 1))).fence).toBe(11)
   })

@@ -1,4 +1,4 @@
-/** A store over a shelf, and a shelf over objects, where these fail or others are faster. */
+/** The store and the object backend under failures and races. */
 import { describe, expect, test, vi } from 'vitest'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import { ShelfStore } from '../../../src/services/snapshots/fenced-store.js'
@@ -22,7 +22,7 @@ describe('a store', () => {
     return { shelf, onConflict, store: new ShelfStore(shelf, onConflict) }
   }
 
-  test('refuses what is no owner, fence, unit or snapshot', async () => {
+  test('rejects an invalid owner, fencing token, unit or snapshot', async () => {
     const { store } = stored()
     const claim = await store.claim('x'.repeat(255), A)
     const calls = [
@@ -36,20 +36,20 @@ describe('a store', () => {
     expect(await claim.save(Uint8Array.of())).toBe(1)
   })
 
-  test('gives the same fence again to its owner alone', async () => {
+  test('reuses a fencing token only for its owner', async () => {
     const { store } = stored()
     const claims = await Promise.all([...'aabb'].map((nodeId) => store.claim('job', ownerOf(nodeId), 5)))
     expect(claims.map(({ fence }) => fence)).toEqual([5, 5, 6, 7])
   })
 
-  test('gives up where others are always faster', async () => {
+  test('gives up after losing every race', async () => {
     const { store, shelf } = stored()
     const claim = vi.spyOn(shelf, 'claim').mockResolvedValue(markOf('f', 9))
     await expect(store.claim('job', A)).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED', retryable: true })
     expect(claim).toHaveBeenCalledTimes(16)
   })
 
-  test('refuses a replaced owner whatever its fence, for as many units as it remembers', async () => {
+  test('rejects a replaced owner with any token, up to the cache limit', async () => {
     lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
     const { store, shelf } = stored()
     await store.claim('job', A)
@@ -59,7 +59,7 @@ describe('a store', () => {
     expect((await store.claim('job', A, 5)).fence).toBe(5)
   })
 
-  test('goes on from the newest that can be read, above all fences, and tells of the conflicts of that', async () => {
+  test('restores the newest readable snapshot with a higher token, and reports its conflicts', async () => {
     const { store, shelf, onConflict } = stored()
     const snapshots = [
       markOf('d', 7, 9),
@@ -94,7 +94,7 @@ describe('a store', () => {
     expect((await shelf.look('job')).snapshots[0]).toMatchObject({ fence: 8, version: 5, from: 9 })
   })
 
-  test('gives no version twice, and hands on only a discard that was done', async () => {
+  test('never reuses a version, and passes on only a completed discard', async () => {
     const { store, shelf } = stored()
     const keep = vi.spyOn(shelf, 'keep').mockRejectedValueOnce(boom)
     vi.spyOn(shelf, 'discard').mockRejectedValueOnce(boom)
@@ -111,7 +111,7 @@ describe('a store', () => {
   })
 })
 
-describe('a shelf of objects', () => {
+describe('the object backend', () => {
   const RECORD = `skein/${folderOf('job')}/unit.json`
   function bucket() {
     const objects = new Map<string, Uint8Array>()
@@ -142,7 +142,7 @@ describe('a shelf of objects', () => {
     expect(() => objectSnapshots(store, { prefix: 'x'.repeat(256) })).toThrow(InvalidOptionError)
   })
 
-  test('gives up where nothing is taken', async () => {
+  test('gives up if every write is refused', async () => {
     const { store, shelf } = bucket()
     store.put.mockResolvedValue(false)
     await expect(shelf.claim('job', MARK)).rejects.toMatchObject(STORAGE)
@@ -161,7 +161,7 @@ describe('a shelf of objects', () => {
   })
 
   test.each([{ name: 'AccessDenied' }, { $metadata: { httpStatusCode: 403 } }])(
-    'takes %j for no record, unless there is one',
+    'treats %j as a missing record, unless one exists',
     async (cause) => {
       const { store, shelf } = bucket()
       store.get.mockRejectedValue(cause)
@@ -173,7 +173,7 @@ describe('a shelf of objects', () => {
   )
 
   test.each([MARK, undefined])(
-    'holds on to a claim that the store has forgotten, and deletes what it refuses (%#)',
+    'enforces a claim that the store has lost, and deletes fenced uploads (%#)',
     async (claim) => {
       const { shelf, objects } = bucket()
       const later = await shelf.claim('job', markOf('b', 2))
@@ -186,7 +186,7 @@ describe('a shelf of objects', () => {
     },
   )
 
-  test('forgets the unit that it has not seen for longest', async () => {
+  test('evicts the least recently seen unit', async () => {
     lower(SNAPSHOT_LIMITS, { unitsKnownMax: 2 })
     const { shelf, objects } = bucket()
     for (const unit of 'xyxz') await shelf.claim(unit, MARK)
@@ -195,7 +195,7 @@ describe('a shelf of objects', () => {
     expect((await shelf.look('y')).claim).toBeUndefined()
   })
 
-  test('deletes what the owner before wrote and never named, and all that is discarded', async () => {
+  test('deletes uncommitted and discarded snapshots', async () => {
     const { shelf, store, objects } = bucket()
     await shelf.claim('job', MARK)
     await shelf.keep('job', MARK, BYTES)
@@ -228,17 +228,17 @@ describe('Redis', () => {
     })
   test.each([
     ['maxmemory:9\r\nmaxmemory_policy:allkeys-lfu', 'evicts'],
-    ['maxmemory:0\r\nmaxmemory_policy:allkeys-lru', 'others change it'],
-    ['maxmemory:9\r\nmaxmemory_policy:volatile-lru', 'others change it'],
-    [undefined, 'others change it'],
-  ])('that says %j and takes nothing: %s', async (info, text) => {
+    ['maxmemory:0\r\nmaxmemory_policy:allkeys-lru', 'too many concurrent updates'],
+    ['maxmemory:9\r\nmaxmemory_policy:volatile-lru', 'too many concurrent updates'],
+    [undefined, 'too many concurrent updates'],
+  ])('with INFO %j and failing writes: %s', async (info, text) => {
     await expect(redis(info).claim('job', A)).rejects.toMatchObject({
       ...STORAGE,
       message: expect.stringContaining(text),
     })
   })
 
-  test('has no half objects, and needs a client that gives bytes', async () => {
+  test('ignores partial objects, and needs binary replies', async () => {
     for (const half of [
       [null, json(1)],
       [json(1), null],

@@ -1,4 +1,4 @@
-/** Whether a member that comes up has a state of which a claim knew nothing. */
+/** Detects a joining member that has state which a claim has missed. */
 import { expect, test } from 'vitest'
 import { member, outcome } from '../units/scripted-node.js'
 import { linked, markOf } from './backends.js'
@@ -8,7 +8,7 @@ async function askSilentHolder() {
   await b.disk.add('job', markOf('b'))
   b.instead = { look: 'silence' }
   const isKept = a.store.isKeptAt('job', member('b'))
-  /** One question runs out, and the pause after it. */
+  /** Advances by one request timeout and the retry delay. */
   const round = async () => {
     await a.pass(2000)
     await a.pass(200)
@@ -62,7 +62,7 @@ test.each([
   expect([await a.store.isKeptAt('job', member('c'), begun), c.heard]).toEqual([false, []])
 })
 
-test('nobody is asked about a snapshot of this cluster', async () => {
+test('no member is asked about a snapshot of this cluster', async () => {
   const { a, b } = linked('ab')
   Object.assign(a.runtime, { affiliationOf: () => 'member' })
   expect([await a.store.isKeptAt('job', member('b'), markOf('b')), b.heard]).toEqual([false, []])

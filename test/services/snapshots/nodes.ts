@@ -1,4 +1,4 @@
-/** Nodes with disks of their own, and what is on these, looked at without asking any node. */
+/** Starts nodes with their own disks, and inspects those disks directly. */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
@@ -16,7 +16,7 @@ export type KeepingNode = SkeinNode & { readonly snapshots: SnapshotStore }
 
 export interface Place {
   readonly nodeId: string
-  /** Left out: it keeps nothing. */
+  /** Without it, the node stores no snapshots. */
   readonly dataDir?: string
   readonly downing?: DowningStrategy
   readonly seed?: SkeinNode
@@ -40,7 +40,7 @@ export async function start({ seed, host = '127.0.0.1', port = 0, ...place }: Pl
 
 export const ownerOf = ({ self }: SkeinNode): SnapshotOwner => ({ nodeId: self.nodeId, uid: self.uid })
 
-/** Of the newest snapshot on one disk, whoever has that open. */
+/** Reads the newest snapshot on a disk, without taking the lock. */
 export async function stateIn(dataDir: string, unit: string): Promise<string | undefined> {
   const folder = join(dataDir, 'snapshots', folderOf(unit))
   const names = await readdir(folder).catch(() => [])

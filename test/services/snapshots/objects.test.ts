@@ -25,7 +25,7 @@ test('a snapshot that is listed already is listed once', async () => {
   expect((await store.history('job')).map(({ version }) => version)).toEqual([2, 1])
 })
 
-test('a snapshot that is listed stays, though its owner is told of a later claim', async () => {
+test('a committed snapshot stays although its owner is then fenced', async () => {
   const objects = makeObjects()
   const store = objectSnapshots(objects)
   const resent = resendOnce(objects, () => store.claim('job', owner('b', 2)))
@@ -34,7 +34,7 @@ test('a snapshot that is listed stays, though its owner is told of a later claim
   expect((await store.history('job')).map((s) => textOf(s.bytes))).toEqual(['1'])
 })
 
-test('what was saved while another one claimed the unit is no conflict', async () => {
+test("a save during another node's claim is not a conflict", async () => {
   const objects = makeObjects()
   const before = await objectSnapshots(objects).claim('job', owner('a', 1))
   await before.save(bytes('1'))

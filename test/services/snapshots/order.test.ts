@@ -1,4 +1,4 @@
-/** What is kept, who has the last one, and how many copies are missing: decided without disks or members. */
+/** The pure rules for retention, holders and replica counts. */
 import { expect, test } from 'vitest'
 import type { SnapshotMark } from '../../../src/services/snapshots/model/backend.js'
 import { superfluous } from '../../../src/services/snapshots/model/order.js'
@@ -21,7 +21,7 @@ test('the two newest are kept, and the last one of each of the two owners before
   expect(superfluous(all.slice(0, 2))).toEqual([])
 })
 
-test('the last snapshot is found where one who has had all since has it, or a later owner has written', () => {
+test('the latest snapshot is found on an indexed holder, or from a later owner', () => {
   const holding: Holding = { ...mark(3, 5), at: ['a', 'b'] }
   const found = (...given: [string, SnapshotMark | undefined][]) => isLastFound(holding, new Map(given))
   expect(isLastFound(undefined, new Map())).toBe(true)

@@ -1,4 +1,4 @@
-/** What is noted of snapshots and their holders, and what is read as such. */
+/** The holder index, and the validation of snapshot metadata. */
 import { crc32 } from 'node:zlib'
 import { describe, expect, test, vi } from 'vitest'
 import type { Affiliation } from '../../../src/core/model/model.js'
@@ -31,7 +31,7 @@ describe('holders', () => {
     return { directory, others, holders: new Holders(directory, affiliationOf, () => {}) }
   }
 
-  test('of this cluster outlive the memory of their owner, and not this incarnation', () => {
+  test("of this cluster outlast their owner's tombstone, but not a rejoin", () => {
     const { holders, others } = noted()
     holders.note('job', markOf('a', 5), ['a'])
     holders.note('job', markOf('f', 9), ['f'])
@@ -42,7 +42,7 @@ describe('holders', () => {
     expect(holders.own('job')).toBeUndefined()
   })
 
-  test('of this cluster are awaited before those that another one has noted under a higher fence', () => {
+  test('of this cluster win over foreign ones with a higher token', () => {
     const { directory, holders } = noted()
     holders.note('job', markOf('a', 5), ['a'])
     const own = holders.of('job')
@@ -55,7 +55,7 @@ describe('holders', () => {
     expect([holders.own('job'), holders.awaited('job', [own])]).toEqual([undefined, undefined])
   })
 
-  test('are noted once each, up to a bound, ranked by the fence, and anew only for others or a later owner', () => {
+  test('are unique, bounded, ranked by token, and rewritten only on a change', () => {
     lower(SNAPSHOT_LIMITS, { holdersMax: 2 })
     const { directory, holders } = noted()
     holders.note('job', markOf('a', 5), [...'cbaa'])
@@ -66,7 +66,7 @@ describe('holders', () => {
     expect([holders.versionOf('job'), directory.lastRank]).toEqual([2, 6])
   })
 
-  test('are added to those of the same claim only, and push out those that are away', () => {
+  test('are added only under the same claim, and displace absent ones', () => {
     lower(SNAPSHOT_LIMITS, { holdersMax: 3 })
     const { holders } = noted()
     expect([holders.add('job', MARK, ['a']), holders.of('job')]).toEqual([true, undefined])
@@ -94,7 +94,7 @@ describe('holders', () => {
     expect(keptFacts(directory, 'a', undefined)).toEqual({
       elsewhere: 0,
       uncopied: 0,
-      why: 'the disk of this node takes snapshots',
+      why: 'the disk of this node accepts snapshots',
     })
     holders.note('job', MARK, ['b'])
     for (const unit of '123456') holders.note(unit, MARK, ['a'])
@@ -133,11 +133,11 @@ test.each<object>([
   { owner: { nodeId: 'a', uid: 'a' } },
   { discarded: { version: 1 } },
   { discarded: { ...MARK, version: -1 } },
-])('a record with %j is none', (wrong) => {
+])('a record with %j is invalid', (wrong) => {
   expect(readRecord({ snapshots: [MARK, { ...MARK, ...wrong }] })).toBeUndefined()
 })
 
-test('a record may count from 0, and has a whole claim or none', () => {
+test('a record allows version 0, and needs a complete claim or none', () => {
   const snapshots = [{ ...markOf('a', 1, 0), savedAtMs: 0, discarded: markOf('a', 1, 0) }]
   expect([{ snapshots }, { snapshots, claim: {} }, {}, null].map(readRecord)).toEqual([
     { snapshots },
@@ -145,7 +145,7 @@ test('a record may count from 0, and has a whole claim or none', () => {
   ])
 })
 
-test('records are merged without doubles, and without what any claim or snapshot says is discarded', () => {
+test('merging removes duplicates and discarded snapshots', () => {
   const discarded = markOf('a', 1, 2)
   const snapshots = [{ ...markOf('b', 3), discarded }, markOf('b', 2), markOf('a', 2)]
   const records = [
@@ -170,14 +170,14 @@ test('copies go to one member of each other host first, and differ by unit', () 
 describe('a file', () => {
   const fileOf = async (bytes: Uint8Array, mark = MARK, unit = 'job') =>
     Buffer.concat([await snapshotHeader(unit, mark, bytes), bytes])
-  test('is none where it is cut short or changed anywhere', async () => {
+  test('is invalid if truncated or changed anywhere', async () => {
     const file = await fileOf(BYTES)
     for (const [at, byte] of file.entries())
       for (const wrong of [file.subarray(0, at), Buffer.from(file).fill(byte ^ 1, at, at + 1)])
         expect(await readSnapshot(wrong), `at ${at}`).toBeUndefined()
   })
 
-  test('has a header of at most 4096 bytes, with sound facts', async () => {
+  test('has a valid header of at most 4096 bytes', async () => {
     const room = 4096 - (await snapshotHeader('', MARK, BYTES)).length
     const files = [
       fileOf(BYTES, MARK, 'x'.repeat(room)),
@@ -198,7 +198,7 @@ describe('a file', () => {
     expect(files.map((file) => readHeader(file) !== undefined)).toEqual([true, false, false, false, false])
   })
 
-  test('that is large has the checksum of all its bytes, and the loop turns meanwhile', async () => {
+  test('that is large is fully checksummed without blocking the event loop', async () => {
     const [bytes, turned] = [Buffer.alloc(2 ** 22 + 1, 1), vi.fn()]
     setImmediate(turned)
     expect(readHeader(await fileOf(bytes))?.facts.sum).toBe(crc32(bytes))
@@ -213,7 +213,7 @@ describe('a file', () => {
   })
 })
 
-test('a turn waits for the last one of its unit, also after the first has failed', async () => {
+test('the tasks of a unit run in sequence, even after a failure', async () => {
   const [turns, second] = [new Turns(), gate()]
   const first = turns.take('job', () => Promise.reject(new Error('boom')))
   void turns.take('job', () => second.passed)

@@ -14,7 +14,7 @@ const isMissing = spawnSync('redis-server', ['--version']).error !== undefined
 if (isMissing && process.env['CI'] === undefined)
   process.stderr.write('redis-server is not installed: snapshots in Redis are NOT TESTED\n')
 
-test('clients of several servers take their commands otherwise, and are refused at once', () => {
+test('cluster and sentinel clients of redis are rejected at once', () => {
   const sentinelRootNodes = [{ host: '127.0.0.1', port: 1 }]
   for (const client of [createCluster({ rootNodes: [] }), createSentinel({ name: 'a', sentinelRootNodes })])
     expect(() => redisSnapshots(client as never)).toThrow(/createClient/)
@@ -115,7 +115,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
       await configure(policy, '0')
       await claim()
     }
-    // Who may not ask is not refused.
+    // The check is skipped for a client that may not run INFO.
     await configure('allkeys-lru', '1gb')
     await client.sendCommand(['ACL', 'SETUSER', 'worker', 'on', '>word', '~*', '+@all', '-info'])
     const worker = createClient({ url, username: 'worker', password: 'word' })
@@ -125,7 +125,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     expect((await theirs.claim('job', { nodeId: 'b', uid: '0000000000000002' })).fence).toBeGreaterThan(4)
   })
 
-  test('takes a record that was evicted for no new unit, and lets nobody write without one', async () => {
+  test('an evicted record blocks writes instead of starting an empty unit', async () => {
     const client = await connect()
     const store = redisSnapshots(client, { prefix: 'evicted/' })
     const stale = await store.claim('job', { nodeId: 'a', uid: '0000000000000001' })

@@ -1,4 +1,4 @@
-/** What members say that could not be reached when a unit was claimed elsewhere. */
+/** Replica placement, and claims that a partitioned owner has missed. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Member, MemberStatus } from '../../../src/core/model/model.js'
@@ -36,11 +36,11 @@ test('no copy is on the host of its owner while others have members for it', () 
     ).toBe('other,other,own,own')
 })
 
-test('an owner that others have refused is refused by its own disk from then on', async () => {
+test('an owner fenced by a replica is then fenced by its own disk', async () => {
   const local = new DiskShelf(join(await makeFolder(), 'snapshots'), () => {})
   onTestFinished(() => local.close())
   const later = { fence: 5, owner: owner('b', 2), from: 0 }
-  // On the other side of a cut somebody has claimed the unit.
+  // Another node has claimed the unit during a partition.
   const peers = { places: [memberOf('b')], give: async () => ({ later }) }
   const holders = { note: () => expect.fail('nothing was kept'), of: () => undefined }
   const parts = { local, peers, holders, copies: 2, self: () => memberOf('a') }

@@ -1,4 +1,4 @@
-/** When a member looks after its copies, whom it gives them to, and what it notes of that. */
+/** Replica repair: its timing, its targets and its index updates. */
 import { describe, expect, test, vi } from 'vitest'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { failure, gate, lower, member, outcome, settled } from '../units/scripted-node.js'
@@ -56,7 +56,7 @@ describe('a round', () => {
   )
 
   test.each(['newest', 'copy'])(
-    'in which %s fails is repeated less and less often, until one succeeds',
+    'in which %s fails is retried with back-off until it succeeds',
     async (type) => {
       const { a, b } = await holding('ab')
       b.instead[type] = LATE
@@ -84,7 +84,7 @@ describe('a round', () => {
     expect([a.warnings.length, a.waitMs]).toEqual([warnings, waitMs])
   })
 
-  test('follows each snapshot that somebody did not take, and no other', async () => {
+  test('follows only an under-replicated save', async () => {
     const { a, b } = linked('ab')
     const claim = await a.claim()
     for (const version of [2, 4]) {
@@ -117,27 +117,24 @@ describe('a round', () => {
     expect(a.waitMs).toBeUndefined()
   })
 
-  test.each([false, true])(
-    'under way is waited for by the close, and goes no further (fails: %s)',
-    async (fails) => {
-      const { a, b } = await holding('ab')
-      const units = gate<string[]>()
-      const [listed, closed] = [
-        vi.spyOn(a.disk, 'units').mockReturnValue(units.passed),
-        vi.spyOn(a.disk, 'close'),
-      ]
-      await round(a)
-      await round(a)
-      a.emit('memberUp', { member: a.self })
-      const closing = a.store.close()
-      await settled()
-      expect([listed.mock.calls.length, closed.mock.calls.length]).toEqual([1, 0])
-      if (fails) units.fail(LATE)
-      else units.open(['job'])
-      await closing
-      expect([b.heard, a.warnings, a.waitMs, closed.mock.calls.length]).toEqual([[], [], undefined, 1])
-    },
-  )
+  test.each([false, true])('in progress is awaited by close, and stops early (fails: %s)', async (fails) => {
+    const { a, b } = await holding('ab')
+    const units = gate<string[]>()
+    const [listed, closed] = [
+      vi.spyOn(a.disk, 'units').mockReturnValue(units.passed),
+      vi.spyOn(a.disk, 'close'),
+    ]
+    await round(a)
+    await round(a)
+    a.emit('memberUp', { member: a.self })
+    const closing = a.store.close()
+    await settled()
+    expect([listed.mock.calls.length, closed.mock.calls.length]).toEqual([1, 0])
+    if (fails) units.fail(LATE)
+    else units.open(['job'])
+    await closing
+    expect([b.heard, a.warnings, a.waitMs, closed.mock.calls.length]).toEqual([[], [], undefined, 1])
+  })
 })
 
 describe('copies', () => {
@@ -217,7 +214,7 @@ describe('a holder that has come back with an empty disk', () => {
   test.each([
     ['f', 'a', 1000],
     ['a', 'ab', 10_000],
-  ])('may be anybody while no quorum answers: what %s wrote is at %s', async (author, at, waitMs) => {
+  ])('cannot be ruled out without a quorum: a snapshot by %s is at %s', async (author, at, waitMs) => {
     const { a, c, having } = linked('abc', { downing: { isEnough: () => false } })
     await a.disk.add('job', markOf(author))
     c.instead = { look: LATE, copy: LATE }
@@ -234,7 +231,7 @@ describe('new holders', () => {
     ['f', 'ae', 'abe'],
     ['b', 'ae', 'ae'],
     ['f', 'e', 'e'],
-  ])('of what %s wrote, noted at %s, are noted as %s', async (author, before, after) => {
+  ])('of a snapshot by %s, indexed at %s, become %s', async (author, before, after) => {
     const { a } = await holding('ab', 'a', markOf(author))
     a.believe(markOf(author), before)
     await round(a)
@@ -253,7 +250,7 @@ describe('new holders', () => {
     expect(a.store.holders?.('job')?.join('')).toBe(at)
   })
 
-  test('are noted where another one that is noted has the same', async () => {
+  test('are indexed if an indexed holder has the same snapshot', async () => {
     const { a } = await holding('ab', 'ab')
     a.believe(markOf('a'), 'b')
     await round(a)
@@ -277,7 +274,7 @@ describe('new holders', () => {
     expect(a.store.holders?.('job')?.join('')).toBe(at)
   })
 
-  test('are noted later while the directory is not whole', async () => {
+  test('are indexed only after the directory has synced', async () => {
     const { a } = await holding('ab')
     a.directory.isWhole = false
     await round(a)
@@ -286,7 +283,7 @@ describe('new holders', () => {
 })
 
 describe('a member that leaves', () => {
-  test('makes all copies without its own, on duty or not', async () => {
+  test('replicates without counting its own copy, even if not responsible', async () => {
     const { b, having } = await holding('abcde', 'ab')
     await b.store.handOver()
     expect(having()).toHaveLength(4)
@@ -345,7 +342,7 @@ describe('among many members', () => {
     }
   })
 
-  test('whoever has an older one leaves it to the holders, and goes without giving it away', async () => {
+  test('a member with an older snapshot leaves without copying it', async () => {
     const { d, all } = await holding(MANY, 'abc', markOf('a', 2))
     await d.disk.add('job', markOf('d'))
     await round(d)

@@ -1,4 +1,4 @@
-/** What members ask each other about snapshots, and what is made of each answer. */
+/** The requests and replies of the replication protocol. */
 import { describe, expect, test, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
@@ -35,7 +35,7 @@ describe('another member', () => {
     ['copyTo', (peers) => peers.copyTo({ member: B, cares: true }, 'job', MARK, BYTES), false],
     ['tellHolders', (peers) => peers.tellHolders(B, 'job', {}), true],
     ['hearAll', async (peers) => (await peers.hearAll('job'))[0], { member: B, answer: {} }],
-  ])('without a disk is found out by %s, and remembered until it is removed', async (_name, ask, result) => {
+  ])('without a disk is detected by %s, and remembered until it is removed', async (_name, ask, result) => {
     const { a, b, peers } = pair()
     const boom = new Error('no failure of messaging')
     b.instead = { look: boom, newest: boom, read: boom, copy: boom, holders: boom }
@@ -106,7 +106,7 @@ describe('another member', () => {
       [{}, MARK],
       [undefined, MARK],
     ],
-  ])('that names %j as its newest two has said %j', async (answer, read) => {
+  ])('whose reply to newest is %j yields %j', async (answer, read) => {
     const { b, peers } = pair()
     b.instead['newest'] = json(answer)
     expect(await peers.newestAt(B, ['x', 'y'])).toEqual(read)
@@ -133,7 +133,9 @@ describe('a member that is asked', () => {
     ...['x', [1], [...'123456789']].map((units) => ({ type: 'newest', units })),
   ])('refuses %j', async (question) => {
     const { b } = pair()
-    await expect(b.hear('a', WIRE_TOPICS.ask, json(question))).rejects.toThrow(/unit\b|about units|units.*1/)
+    await expect(b.hear('a', WIRE_TOPICS.ask, json(question))).rejects.toThrow(
+      /unit\b|list of units|units.*1/,
+    )
     expect(b.disk.records.size).toBe(0)
   })
 
@@ -150,7 +152,7 @@ describe('a member that is asked', () => {
   })
 
   test.each([true, false])(
-    'takes only a record of the holders, and hands it on (has a disk: %s)',
+    'accepts only index entries, and returns them (has a disk: %s)',
     async (hasDisk) => {
       const { b, peers } = pair()
       if (!hasDisk) {
@@ -167,7 +169,7 @@ describe('a member that is asked', () => {
   )
 
   test.each(['keep', 'copy'] as const)(
-    'to %s takes all facts, and nothing that is damaged',
+    'to %s stores all metadata, and rejects damaged data',
     async (topic) => {
       const { b } = pair()
       const mark = { ...markOf('b', 4, 3), from: 2, discarded: MARK }
@@ -181,7 +183,7 @@ describe('a member that is asked', () => {
     },
   )
 
-  test('has room for so many bytes of all streams together, again and again', async () => {
+  test('bounds the total size of incoming streams, and releases it', async () => {
     const { b } = pair()
     const header = await snapshotHeader('job', MARK, BYTES)
     lower(SNAPSHOT_LIMITS, { incomingBytesMax: header.length + 1 })
@@ -195,9 +197,9 @@ describe('a member that is asked', () => {
     }
   })
 
-  test('reads no more of a question than a header takes', async () => {
+  test('limits a read request to the header size', async () => {
     const { b } = pair()
-    await expect(stream(b, 'read', new Uint8Array(4096))).rejects.toThrow('no question')
+    await expect(stream(b, 'read', new Uint8Array(4096))).rejects.toThrow('malformed request')
     await expect(stream(b, 'read', new Uint8Array(4096), BYTES)).rejects.toMatchObject({
       code: 'ERR_SKEIN_REMOTE_ERROR',
     })

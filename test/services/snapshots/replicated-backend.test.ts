@@ -1,4 +1,4 @@
-/** Claims, saves and discards where this disk or other members fail, or know better. */
+/** Claims, saves and discards with failed disks, failed members and later claims. */
 import { describe, expect, test, vi } from 'vitest'
 import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
 import type { Member } from '../../../src/core/model/model.js'
@@ -18,14 +18,14 @@ const most: Partial<DowningStrategy> = {
 const told = (node: LinkedNode) => node.heard.filter((type) => type === 'holders').length
 
 describe('a claim', () => {
-  test.each([0, 1, 2])('is made again above one that member %i took meanwhile', async (at) => {
+  test.each([0, 1, 2])('is retried above one that member %i accepted meanwhile', async (at) => {
     const { a, all } = linked('abc')
     const { disk } = all[at]!
     vi.spyOn(disk, 'claim').mockImplementationOnce(() => disk.claim('job', markOf('f', 7)))
     expect((await a.claim()).fence).toBe(8)
   })
 
-  test('that its own disk does not take needs another one', async () => {
+  test('needs another disk if the local one fails', async () => {
     const { a, b } = linked('ab')
     const full = failure('ERR_SKEIN_STORAGE')
     vi.spyOn(a.disk, 'claim').mockRejectedValue(full).mockRejectedValueOnce(LATE)
@@ -35,7 +35,7 @@ describe('a claim', () => {
     await expect(a.claim()).rejects.toBe(full)
   })
 
-  test('goes on without its own disk only where it is known who has the last state', async () => {
+  test('proceeds without the local disk only if the holders are known', async () => {
     const { a, b } = linked('ab')
     a.disk.fault = 'broken'
     await b.disk.add('job', markOf('b'))
@@ -46,35 +46,32 @@ describe('a claim', () => {
     await expect(a.claim()).rejects.toThrow('broken')
   })
 
-  test.each([false, true])(
-    'tells of a state that is missing (older ones accepted: %s)',
-    async (acceptOlder) => {
-      const { a } = linked('a', { acceptOlder })
-      await a.disk.add('job', markOf('a', 1, 2))
-      a.believe(markOf('f', 7, 9), 'ef')
-      expect(await outcome(a.claim())).toMatchObject(acceptOlder ? { fence: 8 } : STORAGE)
-      expect(a.events[0]).toEqual({
-        type: 'snapshotMissing',
-        unit: 'job',
-        last: { fence: 7, version: 9 },
-        found: { fence: 1, version: 2 },
-        at: ['e', 'f'],
-        isAccepted: acceptOlder,
-      })
-      expect((await a.disk.look('job')).claim?.fence).toBe(acceptOlder ? 8 : 1)
-    },
-  )
+  test.each([false, true])('reports missing state (older ones accepted: %s)', async (acceptOlder) => {
+    const { a } = linked('a', { acceptOlder })
+    await a.disk.add('job', markOf('a', 1, 2))
+    a.believe(markOf('f', 7, 9), 'ef')
+    expect(await outcome(a.claim())).toMatchObject(acceptOlder ? { fence: 8 } : STORAGE)
+    expect(a.events[0]).toEqual({
+      type: 'snapshotMissing',
+      unit: 'job',
+      last: { fence: 7, version: 9 },
+      found: { fence: 1, version: 2 },
+      at: ['e', 'f'],
+      isAccepted: acceptOlder,
+    })
+    expect((await a.disk.look('job')).claim?.fence).toBe(acceptOlder ? 8 : 1)
+  })
 
-  test('misses what is noted while it is made', async () => {
+  test('detects an index entry written during the claim', async () => {
     const { a, b } = linked('ab')
     vi.spyOn(b.disk, 'claim').mockImplementation(async (_unit, claim) => {
       b.believe(markOf('f'), 'f')
       return claim
     })
-    await expect(a.claim()).rejects.toThrow('nothing of it')
+    await expect(a.claim()).rejects.toThrow('have no snapshot')
   })
 
-  test('does not miss what was discarded', async () => {
+  test('does not wait for discarded state', async () => {
     const { a } = linked('a')
     a.believe(markOf('f'), 'f')
     await a.disk.claim('job', { ...markOf('f'), discarded: markOf('f') })
@@ -91,7 +88,7 @@ describe('a claim', () => {
     expect((await a.claim()).snapshot?.version).toBe(1)
   })
 
-  test('does not begin anew where the holder is missed just before the reading', async () => {
+  test('does not start empty if the holder becomes unreachable before the read', async () => {
     const { a, b } = linked('ab')
     await b.disk.add('job', markOf('b'))
     vi.spyOn(a.disk, 'read').mockImplementation(
@@ -100,7 +97,7 @@ describe('a claim', () => {
     await expect(a.claim()).rejects.toMatchObject(STORAGE)
   })
 
-  test('of a member is believed against a higher uid of its name', async () => {
+  test('by a member is accepted despite a higher uid of its nodeId', async () => {
     const { a } = linked('a')
     await a.claim()
     await a.disk.claim('job', { ...markOf('a', 2), owner: { nodeId: 'a', uid: uidOf('f') } })
@@ -153,7 +150,7 @@ describe('a write', () => {
     expect(a.store.facts()).toMatchObject({ fault: 'full', elsewhere: 1, uncopied: 0 })
   })
 
-  test('counts, with a warning, where the directory is full', async () => {
+  test('succeeds with a warning if the directory is full', async () => {
     const { a } = linked('ab', { downing: most })
     a.directory.isFull = true
     expect([await outcome((await a.claim()).save(BYTES)), a.warnings.length]).toEqual([1, 1])
@@ -161,7 +158,7 @@ describe('a write', () => {
 })
 
 describe('witnesses', () => {
-  test('are told when the holders or their record change, or were forgotten, and not otherwise', async () => {
+  test('get an entry only if it has changed or left the cache', async () => {
     lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
     const { a, b } = linked('ab')
     const claim = await a.claim()
@@ -197,7 +194,7 @@ describe('witnesses', () => {
     expect(await outcome(saved)).toBe(1)
   })
 
-  test('that know it are not told again when members change, and those that do not are', async () => {
+  test('get an entry after a membership change only if they lack it', async () => {
     const { a, c, all } = linked('abcde', { downing: most, copies: 0 })
     c.instead['holders'] = LATE
     const claim = await a.claim()
@@ -210,7 +207,7 @@ describe('witnesses', () => {
     }
   })
 
-  test('that have known it and are gone do not stand for those that are left', async () => {
+  test('no longer count towards the quorum once removed', async () => {
     const { a, b, c, d, all } = linked('abcde', { downing: most, copies: 0 })
     for (const node of all.slice(3)) node.instead['holders'] = LATE
     const claim = await a.claim()
@@ -225,7 +222,7 @@ describe('witnesses', () => {
   })
 
   test.each([LATE, json(false)])(
-    'that do not take the record are asked until the time is up, for the next save too (%#)',
+    'that reject the entry are retried until the timeout, on each save (%#)',
     async (answer) => {
       const { a, b } = linked('ab', { downing: most })
       b.instead['holders'] = answer
@@ -240,7 +237,7 @@ describe('witnesses', () => {
     },
   )
 
-  test('that are too few leave nothing noted, and are not needed for the history', async () => {
+  test('without a quorum prevent the entry, but not history()', async () => {
     const { a } = linked('ab', { downing: most })
     const claim = await a.claim()
     a.change('b', { reachability: 'unreachable' })
@@ -275,7 +272,10 @@ describe('witnesses', () => {
     }
     const saved = (await a.claim()).save(BYTES).catch((error) => error)
     await a.pass(200)
-    expect(await outcome(saved)).toMatchObject({ ...STORAGE, message: expect.stringContaining('no member') })
+    expect(await outcome(saved)).toMatchObject({
+      ...STORAGE,
+      message: expect.stringContaining('no longer a member'),
+    })
   })
 
   test.each(['returning', 'holder', 'owner'])(
@@ -286,7 +286,7 @@ describe('witnesses', () => {
       if (who === 'holder') a.believe(markOf('f'), 'af')
       if (who === 'owner') a.directory.takeIn('', 'unit/x', { key: 'unit/x', version: 1, author: 'f' })
       a.emit('clusterFounded', who === 'returning' ? { returning: ['f'] } : {})
-      // One that was heard lives, and has as long as a cut takes to end.
+      // A node that answered is alive, and gets as long as downing would take.
       if (who === 'returning') await a.pass(6000)
       const claim = a.claim('other')
       await a.pass(4999)
@@ -296,7 +296,7 @@ describe('witnesses', () => {
     },
   )
 
-  test('of a node that had to wait for its cluster wait for others, where no state is known', async () => {
+  test('of a late joiner wait for others if no state is known', async () => {
     const { a } = linked('ab')
     await (await a.claim()).save(BYTES)
     for (const [unit, outsideMs, isLate] of [

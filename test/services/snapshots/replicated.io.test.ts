@@ -13,7 +13,7 @@ storeContract('copies on several members', async () => {
   return async () => nodes[opened++ % nodes.length]!.snapshots
 })
 
-test('what was discarded stays so when a member comes back that was away', async () => {
+test('a returning member does not resurrect discarded state', async () => {
   const folder = await makeFolder()
   const seed = await start({ nodeId: 'seed', dataDir: join(folder, 'seed') })
   const other = { nodeId: 'other', dataDir: join(folder, 'other'), seed }
@@ -29,14 +29,14 @@ test('what was discarded stays so when a member comes back that was away', async
   const next = await back.snapshots.claim('job', ownerOf(back))
   expect(next.snapshot).toBeUndefined()
   expect(await next.save(bytes('anew'))).toBe(1)
-  // Its disk knows by itself now.
+  // Its own disk now has the tombstone.
   await back.close()
   const disk = diskSnapshots(join(folder, 'other', 'snapshots'))
   expect((await disk.history('job')).map((s) => textOf(s.bytes))).toEqual(['anew'])
   await disk.close()
 })
 
-test('an owner that begins its unit anew clears what a member has of before that was away', async () => {
+test('restarting a discarded unit clears the old state of a returning member', async () => {
   const folder = await makeFolder()
   const seed = await start({ nodeId: 'seed', dataDir: join(folder, 'seed') })
   const other = { nodeId: 'other', dataDir: join(folder, 'other'), seed }
@@ -53,7 +53,7 @@ test('an owner that begins its unit anew clears what a member has of before that
   await disk.close()
 })
 
-test('a new machine without a disk goes on where the old one was', async () => {
+test('a new machine with an empty disk resumes from the replicas', async () => {
   const folder = await makeFolder()
   const seed = await start({ nodeId: 'seed', dataDir: join(folder, 'seed') })
   const other = await start({ nodeId: 'other', dataDir: join(folder, 'other'), seed })
@@ -75,7 +75,7 @@ test('a new machine without a disk goes on where the old one was', async () => {
 })
 
 test.each(['by others of the same names', 'by others of other names'])(
-  'machines are replaced one after another %s, and what was kept once goes on',
+  'state saved once survives the replacement of all machines %s',
   async (how) => {
     const folder = await makeFolder()
     const place = (nodeId: string, life: number) => ({
@@ -88,10 +88,10 @@ test.each(['by others of the same names', 'by others of other names'])(
     const nodes = [seed, await start({ ...place('n1', 0), seed }), await start({ ...place('n2', 0), seed })]
     for (const life of [1, 2]) {
       for (const nodeId of ['n0', 'n1', 'n2']) {
-        // The one that has been there for longest.
+        // The oldest member leaves.
         await nodes.shift()!.leave()
         const successor = await start({ ...place(nodeId, life), seed: nodes[0]! })
-        // Whoever runs it has claimed it, and changes nothing.
+        // The new owner claims the unit, but does not save.
         const { snapshot } = await successor.snapshots.claim('job', ownerOf(successor))
         expect(textOf(snapshot?.bytes)).toBe('kept while alone')
         nodes.push(successor)
@@ -103,7 +103,7 @@ test.each(['by others of the same names', 'by others of other names'])(
   },
 )
 
-test('a copy is made for whoever joins, and none of what was discarded', async () => {
+test('a joiner gets replicas, except of discarded units', async () => {
   const folder = await makeFolder()
   const seed = await start({ nodeId: 'seed', dataDir: join(folder, 'seed') })
   for (const unit of ['stands', 'done']) {
@@ -113,7 +113,7 @@ test('a copy is made for whoever joins, and none of what was discarded', async (
   }
   const other = await start({ nodeId: 'other', dataDir: join(folder, 'other'), seed })
   await expect.poll(() => stateIn(join(folder, 'other'), 'stands'), { timeout: 20_000 }).toBe('stands')
-  // Both were looked at together.
+  // One repair round has covered both units.
   await other.leave()
   expect(await stateIn(join(folder, 'other'), 'stands')).toBe('stands')
   expect(await stateIn(join(folder, 'other'), 'done')).toBeUndefined()

@@ -1,7 +1,7 @@
 /**
- * A server that answers GetObject, PutObject and DeleteObject as the documentation of S3 says: 412 where a condition does not hold, 404 for `If-Match` on what is
- * not there, 409 where another operation comes in between, 403 for what is missing where the caller may not list. And a client that does as the SDK of AWS:
- * it throws errors with a name and a status, and asks again, up to three times in all, where no answer comes.
+ * A fake S3 server and client. The server answers 412 for a failed condition, 404 for `If-Match` on a missing
+ * object, 409 for a conflict, and 403 for a missing object without s3:ListBucket. Like the AWS SDK, the
+ * client throws errors with a name and status, and makes up to three attempts.
  */
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
@@ -16,7 +16,7 @@ export interface S3 {
   mayList: boolean
   /** s3:GetObject. */
   mayGet: boolean
-  /** Asked for each request: it is refused with this status and code, or done without an answer. */
+  /** Injects a fault into a request: an error response, or a lost reply. */
   fault(request: { readonly method: string; readonly key: string }): Refusal | 'noAnswer' | undefined
   readonly url: string
   readonly store: ObjectStore
@@ -64,7 +64,7 @@ async function answer(s3: S3, request: IncomingMessage, response: ServerResponse
   response.end(method === 'GET' ? object?.bytes : undefined)
 }
 
-/** Undefined when it is done. */
+/** Returns undefined on success. */
 function perform(
   s3: S3,
   {
@@ -84,7 +84,7 @@ function perform(
   if (ifMatch !== undefined && current === undefined) return [404, 'NoSuchKey']
   if (ifMatch !== undefined && current?.etag !== ifMatch) return [412, 'PreconditionFailed']
   if (ifNoneMatch === '*' && current !== undefined) return [412, 'PreconditionFailed']
-  // That of the contents, as with S3: two writes of the same bytes have the same one.
+  // As in S3, the etag is a hash of the content.
   s3.objects.set(key, { bytes, etag: `"${createHash('md5').update(bytes).digest('hex')}"` })
   return undefined
 }

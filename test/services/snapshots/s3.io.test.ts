@@ -1,4 +1,4 @@
-/** Over HTTP, as S3 answers: also where it refuses, is asked twice, or its answer is lost. */
+/** The object store over HTTP, with S3's errors, retries and lost replies. */
 import { expect, test } from 'vitest'
 import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
 import { type S3, startS3 } from './s3-server.js'
@@ -14,7 +14,7 @@ storeContract('S3', async () => {
 const snapshotsIn = ({ objects }: S3) => [...objects.keys()].filter((key) => key.endsWith('.snapshot'))
 const isRecord = (key: string) => key.endsWith('unit.json')
 
-test('a unit begins where the bucket may not be listed, and goes on', async () => {
+test('a unit starts and resumes without s3:ListBucket', async () => {
   const s3 = await startS3()
   s3.mayList = false
   const store = objectSnapshots(s3.store)
@@ -23,7 +23,7 @@ test('a unit begins where the bucket may not be listed, and goes on', async () =
     expect(textOf(claim.snapshot?.bytes)).toBe(id === 1 ? undefined : 'state 1')
     await claim.save(bytes(`state ${id}`))
   }
-  // Another process, that may not read either, takes it for no new unit.
+  // A process without read access must not treat the unit as new.
   s3.mayGet = false
   const refused = objectSnapshots(s3.store).claim('job', owner('b', 3))
   await expect(refused).rejects.toMatchObject({ ...FAILED, message: expect.stringContaining('s3:GetObject') })
@@ -31,7 +31,7 @@ test('a unit begins where the bucket may not be listed, and goes on', async () =
   expect(textOf((await store.history('job'))[0]?.bytes)).toBe('state 2')
 })
 
-test('a snapshot that was not taken is not said to be kept', async () => {
+test('a rejected upload fails the save', async () => {
   const s3 = await startS3()
   const store = objectSnapshots(s3.store)
   const claim = await store.claim('job', owner('a', 1))
@@ -45,7 +45,7 @@ test('a snapshot that was not taken is not said to be kept', async () => {
   expect(await claim.save(bytes('next'))).toBeGreaterThan(1)
 })
 
-test('whatever answer is lost or refused once, a unit goes on from its last state, and no other object stays', async () => {
+test('after any single fault, a unit resumes from its latest state and leaves no garbage', async () => {
   // Of each kind of request the first one, the second one and so on.
   for (const method of ['GET', 'PUT', 'DELETE'])
     for (const fault of ['noAnswer', [409, 'ConditionalRequestConflict'], [500, 'InternalError']] as const)
@@ -75,7 +75,7 @@ test('whatever answer is lost or refused once, a unit goes on from its last stat
       }
 })
 
-test('each snapshot that goes is deleted once', async () => {
+test('each obsolete snapshot is deleted once', async () => {
   const s3 = await startS3()
   const claim = await objectSnapshots(s3.store).claim('job', owner('a', 1))
   const deleted: string[] = []
@@ -85,7 +85,7 @@ test('each snapshot that goes is deleted once', async () => {
   expect(new Set(deleted).size).toBe(4)
 })
 
-test('what could not be deleted goes with the next change, whoever makes it', async () => {
+test('a failed deletion is repeated by the next writer', async () => {
   const s3 = await startS3()
   const first = await objectSnapshots(s3.store).claim('job', owner('a', 1))
   s3.fault = ({ method }) => (method === 'DELETE' ? [403, 'AccessDenied'] : undefined)
@@ -95,7 +95,7 @@ test('what could not be deleted goes with the next change, whoever makes it', as
   const store = objectSnapshots(s3.store)
   await store.claim('job', owner('b', 2))
   expect(snapshotsIn(s3)).toHaveLength((await store.history('job')).length)
-  // Of an owner that ended before its snapshot was named.
+  // The owner stops before it has committed its upload.
   const second = await store.claim('job', owner('b', 3))
   s3.fault = ({ method, key }) => (method !== 'PUT' || !isRecord(key) ? undefined : [503, 'SlowDown'])
   await expect(second.save(bytes('5'))).rejects.toMatchObject(FAILED)
@@ -105,7 +105,7 @@ test('what could not be deleted goes with the next change, whoever makes it', as
   expect(snapshotsIn(s3)).toHaveLength((await after.history('job')).length)
 })
 
-test('a last snapshot that is gone is not passed over for an older one, or for none', async () => {
+test('a lost latest snapshot is an error, with no fallback', async () => {
   const s3 = await startS3()
   const claim = await objectSnapshots(s3.store).claim('job', owner('a', 1))
   for (const state of ['older', 'last']) await claim.save(bytes(state))
@@ -123,7 +123,7 @@ test('a last snapshot that is gone is not passed over for an older one, or for n
   expect(await next.history('job')).toHaveLength(1)
 })
 
-test('a record that is gone is no new unit for whoever has seen it, and fences its earlier owner still', async () => {
+test('a lost record is an error for a process that has seen it, and still fences', async () => {
   const s3 = await startS3()
   const store = objectSnapshots(s3.store)
   const stale = await store.claim('job', owner('a', 1))
@@ -134,7 +134,7 @@ test('a record that is gone is no new unit for whoever has seen it, and fences i
   const gone = { ...FAILED, message: expect.stringContaining('is gone') }
   for (const claim of [stale, current]) await expect(claim.save(bytes('late'))).rejects.toMatchObject(gone)
   await expect(store.claim('job', owner('c', 3))).rejects.toMatchObject(gone)
-  // An older one was brought back: the later claim still stands, and is written anew.
+  // An older record is restored. The later claim still applies, and is rewritten.
   s3.objects.set(...earlier)
   await expect(stale.save(bytes('late'))).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
   await current.save(bytes('on'))

@@ -1,4 +1,4 @@
-/** What a shelf refuses changes nothing. */
+/** An operation that a backend rejects changes nothing. */
 import { expect, onTestFinished, test } from 'vitest'
 import { shelfIn } from '../../../src/services/snapshots/disk/disk-backend.js'
 import type { Shelf } from '../../../src/services/snapshots/model/backend.js'
@@ -47,7 +47,7 @@ test('the present owner has two copies, three where its disk fails, and discards
   }
 })
 
-test('a member that leaves has its say on a claim, and gets no copy', async () => {
+test('a leaving member answers claims, but gets no replica', async () => {
   const { a, b, having } = linked('ab')
   a.change('b', { status: 'leaving' })
   await b.disk.claim('job', markOf('b', 4))

@@ -1,4 +1,4 @@
-/** What every `SnapshotStore` keeps to, whatever it stands on. */
+/** The contract of every `SnapshotStore`. */
 import { describe, expect, test } from 'vitest'
 import type { SnapshotOwner, SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
 
@@ -9,10 +9,10 @@ export const textOf = (given: Uint8Array | undefined) => given && new TextDecode
 
 const FENCED = { code: 'ERR_SKEIN_FENCED' }
 
-/** `open` gives another store on the same ground each time it is called within one test, all of them closed at its end. */
+/** Within a test, each call of `open` returns another store on the same data. */
 export function storeContract(name: string, ground: () => Promise<() => Promise<SnapshotStore>>): void {
   describe(name, () => {
-    test('gives the newest snapshot to whoever claims the unit, and goes on from its version', async () => {
+    test('returns the newest snapshot with a claim, and continues its versions', async () => {
       const store = await (await ground())()
       const first = await store.claim('job', owner('a', 1))
       expect(first.snapshot).toBeUndefined()
@@ -32,13 +32,13 @@ export function storeContract(name: string, ground: () => Promise<() => Promise<
       expect((await store.claim('another', owner('a', 1))).snapshot).toBeUndefined()
     })
 
-    test('lets a node whose clock was set back have what the next cluster gives it', async () => {
+    test('accepts an assigned claim from a node whose clock was set back', async () => {
       const store = await (await ground())()
       await (await store.claim('job', owner('a', 9), 256)).save(bytes('kept'))
       expect(textOf((await store.claim('job', owner('a', 1), 512)).snapshot?.bytes)).toBe('kept')
     })
 
-    test('refuses whoever had the unit before, whatever they try', async () => {
+    test('fences every operation of the previous owner', async () => {
       const store = await (await ground())()
       const stale = await store.claim('job', owner('a', 9))
       await stale.save(bytes('old'))
@@ -57,7 +57,7 @@ export function storeContract(name: string, ground: () => Promise<() => Promise<
       expect((await store.claim('job', owner('b', 4))).snapshot?.version).toBe(1)
     })
 
-    test('gives a unit to one of those who claim it at once', async () => {
+    test('lets exactly one of several concurrent claimants write', async () => {
       const open = await ground()
       const stores = [await open(), await open(), await open()]
       const claims = await Promise.all(stores.map((store, i) => store.claim('job', owner(`n${i}`, i + 1))))
@@ -67,7 +67,7 @@ export function storeContract(name: string, ground: () => Promise<() => Promise<
       expect(saved.map(({ status }) => status === 'fulfilled')).toEqual(claims.map((_, i) => i === last))
     })
 
-    test('gives one owner who claims it twice at once the unit by the later claim', async () => {
+    test("lets the later of one owner's two concurrent claims win", async () => {
       const store = await (await ground())()
       const [earlier, later] = await Promise.all([1, 2].map(() => store.claim('job', owner('a', 1))))
       expect(later!.fence).toBeGreaterThan(earlier!.fence)
@@ -75,7 +75,7 @@ export function storeContract(name: string, ground: () => Promise<() => Promise<
       expect(await later!.save(bytes('later'))).toBe(1)
     })
 
-    test('keeps a few for inspection, the newest first, and nothing of a unit that is done', async () => {
+    test('retains a few snapshots, newest first, and none after a discard', async () => {
       const store = await (await ground())()
       const first = await store.claim('job', owner('a', 1))
       for (const text of ['1', '2', '3', '4']) await first.save(bytes(text))
@@ -87,7 +87,7 @@ export function storeContract(name: string, ground: () => Promise<() => Promise<
       await second.discard()
       expect(await store.history('job')).toEqual([])
       await expect(first.save(bytes('back'))).rejects.toMatchObject(FENCED)
-      // Whoever still has the claim may begin anew.
+      // The claim can still save after a discard.
       await second.save(bytes('8'))
       const third = await store.claim('job', owner('c', 3))
       expect(third.fence).toBeGreaterThan(second.fence)
@@ -102,7 +102,7 @@ export function storeContract(name: string, ground: () => Promise<() => Promise<
       expect(await saving).toBe(1)
     })
 
-    test('has units of any name apart, and refuses what is none', async () => {
+    test('separates units of any name, and rejects invalid names', async () => {
       const store = await (await ground())()
       const names = ['a/b', 'a_b', '../up', 'ü'.repeat(127), 'A_B', ' ']
       for (const name of names) await (await store.claim(name, owner('a', 1))).save(bytes(name))

@@ -1,4 +1,4 @@
-/** A store outside that is full, or has damaged a snapshot, as a real node tells of it. */
+/** How a real node reports a full or damaged external store. */
 import { expect, onTestFinished, test } from 'vitest'
 import { joinCluster } from '../../../src/index.js'
 import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
@@ -29,7 +29,7 @@ async function start() {
   return { node, objects, store, snapshots, faults, host, count }
 }
 
-test('a full store is told once each time, explained while it lasts, and counted', async () => {
+test('a full store is reported once per outage, explained and counted', async () => {
   const { node, store, faults, host, count } = await start()
   const job = host()
   for (const times of [1, 2]) {
@@ -38,7 +38,7 @@ test('a full store is told once each time, explained while it lasts, and counted
     for (const _ of [1, 2]) await expect(job.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_STORAGE' })
     expect(faults).toEqual(
       Array(times).fill(
-        'snapshots: the state of job cannot be written, and the last one stays: out of memory',
+        'snapshots: the state of job cannot be written, and the previous snapshot remains: out of memory',
       ),
     )
     expect(node.explain().snapshots).toMatchObject({ fault: 'out of memory' })
@@ -49,7 +49,7 @@ test('a full store is told once each time, explained while it lasts, and counted
   }
 })
 
-test('one unit that fails among others that do not is told once, and forgotten when it stops', async () => {
+test('one failing unit is reported once, and cleared when it stops', async () => {
   const { node, store, faults, host, count } = await start()
   const job = host()
   const other = host('other')
@@ -77,9 +77,9 @@ test('a later claim is no fault of the store', async () => {
 })
 
 test.each([
-  [1, 'goes on from snapshot 1', 11],
-  [2, 'begins anew', 1],
-])('where %i of two snapshots are damaged it is told that the unit %s', async (damaged, what, answer) => {
+  [1, 'resumes from snapshot 1', 11],
+  [2, 'starts without state', 1],
+])('with %i of two snapshots damaged, the event says that the unit %s', async (damaged, what, answer) => {
   const { objects, snapshots, faults, host, count } = await start()
   const claim = await snapshots.claim('job', owner('before', 1))
   for (const state of ['10', '20']) await claim.save(bytes(state))

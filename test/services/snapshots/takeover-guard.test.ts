@@ -5,8 +5,8 @@ import { originsAfter, ownFirst } from '../../../src/services/snapshots/model/fo
 import { failure, uidOf } from '../units/scripted-node.js'
 import { BYTES, linked, markOf, STORAGE } from './backends.js'
 
-describe('without a quorum, whoever is given a unit', () => {
-  it('waits for its last owner, and goes on from what that one has saved alone', async () => {
+describe('without a quorum, a new owner', () => {
+  it('waits for the last owner, and restores its unreplicated state', async () => {
     const { a, b, c } = linked('abc')
     const first = await b.claim('job', 256)
     const cut = failure('ERR_SKEIN_UNREACHABLE')
@@ -18,7 +18,7 @@ describe('without a quorum, whoever is given a unit', () => {
     expect((await c.claim('job', 512)).snapshot?.version).toBe(1)
   })
 
-  it('does not begin unknown to the oldest member, but starts it again without', async () => {
+  it('needs the oldest member for a first start, but not for a restart', async () => {
     const { a, b } = linked('abc')
     const cut = failure('ERR_SKEIN_UNREACHABLE')
     a.instead = { claim: cut }
@@ -46,13 +46,13 @@ describe('a snapshot of another cluster', () => {
     return ownFirst([other, own], [{ record, strangers }], affiliationOf)[0]?.owner.nodeId
   }
 
-  it('stands behind those of the running one, whatever its fence', () => {
+  it("ranks behind this cluster's snapshots, whatever its token", () => {
     expect(firstOf(markOf('b', 9, 500))).toBe('a')
     expect(firstOf({ ...markOf('b', 9, 500), from: 50 })).toBe('a')
     expect(firstOf({ ...markOf('b', 9, 500), from: 4 }, [own])).toBe('a')
   })
 
-  it('does not stand first by its version where one that went on from it tells of another history', () => {
+  it('does not win by version if a descendant shows another origin', () => {
     const older = { ...markOf('b', 9, 7), from: 5 }
     const newer = { ...markOf('c', 10, 9), from: 7, origins: originsAfter(older, affiliationOf) }
     const finding = {
@@ -62,7 +62,7 @@ describe('a snapshot of another cluster', () => {
     expect(ownFirst([newer, older, own], [finding], affiliationOf)).toEqual([own, newer, older])
   })
 
-  it('stands first where it goes on from the last of those', () => {
+  it("wins if it continues from this cluster's latest snapshot", () => {
     expect(firstOf({ ...markOf('b', 9, 500), from: 5 })).toBe('b')
     expect(firstOf({ ...markOf('b', 9, 500), from: 50 }, [own])).toBe('b')
   })
@@ -70,18 +70,15 @@ describe('a snapshot of another cluster', () => {
   it.each([
     [0, { code: 'ERR_SKEIN_STORAGE' }],
     [5, { snapshot: { version: 6 } }],
-  ])(
-    'ends the wait for the holders only where it has gone on from theirs: from %i',
-    async (from, outcome) => {
-      const { a, b, all } = linked('ab')
-      for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
-      const other = { ...markOf('b', 9, 6), from }
-      await b.disk.keep('job', other)
-      a.believe(own, 'bc')
-      a.believe(other, 'b')
-      expect(await a.claim('job', 256).catch((error) => error)).toMatchObject(outcome)
-    },
-  )
+  ])('ends the wait for the holders only if it continues their state: from %i', async (from, outcome) => {
+    const { a, b, all } = linked('ab')
+    for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
+    const other = { ...markOf('b', 9, 6), from }
+    await b.disk.keep('job', other)
+    a.believe(own, 'bc')
+    a.believe(other, 'b')
+    expect(await a.claim('job', 256).catch((error) => error)).toMatchObject(outcome)
+  })
 
   const originOf = ({ fence, owner, version }: SnapshotMark) => ({ fence, uid: owner.uid, version })
 
@@ -102,29 +99,26 @@ describe('a snapshot of another cluster', () => {
     }
   })
 
-  it.each([5, 50])('that goes on from these, from version %i, takes no other one along', (from) => {
+  it.each([5, 50])('that continues from version %i promotes no other snapshot', (from) => {
     const [unrelated, heir] = [markOf('c', 10, 3), { ...markOf('b', 9, 60), from, origins: [originOf(own)] }]
     const record = { claim: undefined, snapshots: [unrelated, heir] }
     const findings = [{ record, strangers: [uidOf('b'), uidOf('c')] }]
     expect(ownFirst([unrelated, heir, own], findings, affiliationOf)).toEqual([heir, own, unrelated])
   })
 
-  it.each(['bc', 'cb'])(
-    'is judged by its origin where one of %s tells of it without',
-    async ([one, next]) => {
-      const { a, all } = linked('abc')
-      for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
-      const diskOf = (nodeId?: string) => all.find((node) => node.nodeId === nodeId)!.disk
-      const bare = { ...markOf('b', 9, 60), from: 50 }
-      await diskOf(one).keep('job', bare)
-      await diskOf(next).keep('job', { ...bare, origins: [originOf(markOf('a', 1, 4))] })
-      a.believe(own, 'bc')
-      a.believe(bare, 'bc')
-      await expect(a.claim('job', 256)).rejects.toMatchObject(STORAGE)
-    },
-  )
+  it.each(['bc', 'cb'])('is judged by its origin although one of %s omits that', async ([one, next]) => {
+    const { a, all } = linked('abc')
+    for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
+    const diskOf = (nodeId?: string) => all.find((node) => node.nodeId === nodeId)!.disk
+    const bare = { ...markOf('b', 9, 60), from: 50 }
+    await diskOf(one).keep('job', bare)
+    await diskOf(next).keep('job', { ...bare, origins: [originOf(markOf('a', 1, 4))] })
+    a.believe(own, 'bc')
+    a.believe(bare, 'bc')
+    await expect(a.claim('job', 256)).rejects.toMatchObject(STORAGE)
+  })
 
-  it('is the origin of all that goes on from it, with the next owner and on the copies', async () => {
+  it('is recorded as the origin of its descendants, across owners and replicas', async () => {
     const { a, b, all } = linked('ab')
     for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
     const other = markOf('c', 9, 6)
@@ -150,7 +144,7 @@ describe('a snapshot of another cluster', () => {
     expect(after?.map(({ fence }) => fence)).toEqual([5, 4, 3, 2])
   })
 
-  it('is none where its holder knows the owner', () => {
+  it('is not foreign if its holder knows the owner', () => {
     expect(firstOf(markOf('b', 9, 500), [], [])).toBe('b')
   })
 })

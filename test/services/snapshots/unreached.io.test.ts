@@ -4,13 +4,13 @@ import { expect, test } from 'vitest'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
 
-test('a store that is reached at none of its addresses is told with the reasons', async () => {
+test('a store that is unreachable at all addresses reports each reason', async () => {
   const [port] = await freePorts(1)
   const addresses = ['127.0.0.1', '::1'].map((address, i) => ({ address, family: 4 + 2 * i }))
   const lookup: LookupFunction = (_host, _options, found) => found(null, addresses)
   const fail = () => once(connect({ host: 'store', port: port!, lookup }), 'connect') as Promise<never>
   const store = objectSnapshots({ get: fail, put: fail, delete: fail })
   await expect(store.claim('job', { nodeId: 'a', uid: '0000000000000001' })).rejects.toThrow(
-    `is kept: connect ECONNREFUSED 127.0.0.1:${port}, `,
+    `are intact: connect ECONNREFUSED 127.0.0.1:${port}, `,
   )
 })

@@ -1,4 +1,4 @@
-/** When a snapshot counts as kept, and whom the next owner has to hear. */
+/** The quorums that saves and claims need. */
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -23,8 +23,8 @@ async function three(stableAfterMs: number) {
   return { a, b, c, claim, folder }
 }
 
-test('most members go on keeping without one, and know who has the snapshot when it counts', async () => {
-  // Whoever is missed is not waited for.
+test('a majority can save, and knows the holders when the save resolves', async () => {
+  // An unreachable member is not awaited.
   const { copyTimeoutMs } = SNAPSHOT_LIMITS
   SNAPSHOT_LIMITS.copyTimeoutMs = 600_000
   onTestFinished(() => void Object.assign(SNAPSHOT_LIMITS, { copyTimeoutMs }))
@@ -34,17 +34,17 @@ test('most members go on keeping without one, and know who has the snapshot when
   expect(b.snapshots.holders?.('job')).toEqual(['a', 'b'])
 })
 
-test('too few members neither keep nor claim anything: the others may go on without knowing', async () => {
+test('a minority can neither save nor claim', async () => {
   const { a, b, c, claim } = await three(1000)
   await Promise.all([new Promise((resolve) => a.once('unreachable', resolve)), b.close(), c.close()])
   await Promise.all([
-    expect(claim.save(bytes('alone'))).rejects.toThrow('snapshot 2 of unit job does not count as kept'),
+    expect(claim.save(bytes('alone'))).rejects.toThrow('snapshot 2 of unit job is not acknowledged'),
     expect(a.snapshots.claim('other', ownerOf(a))).rejects.toThrow('unit other was not claimed'),
   ])
   expect(a.snapshots.holders?.('job')).toEqual(['a', 'b', 'c'])
 })
 
-test('a disk has the last snapshot under whatever nodeId it is started, however often', async () => {
+test('a disk stays a holder across changes of nodeId', async () => {
   const dataDir = await makeFolder()
   const lives = SNAPSHOT_LIMITS.formerNames + 3
   let port = 0
@@ -61,7 +61,7 @@ test('a disk has the last snapshot under whatever nodeId it is started, however 
   }
 })
 
-test('members without a disk know who has the snapshot when it counts, and do not count unasked', async () => {
+test('members without a disk store the index, and count only if they answer', async () => {
   const downing = () => keepMajority({ stableAfterMs: 1000 })
   const a = await start({ nodeId: 'a', dataDir: await makeFolder(), downing: downing() })
   const others = await Promise.all(['b', 'c'].map((nodeId) => start({ nodeId, seed: a, downing: downing() })))
@@ -70,10 +70,10 @@ test('members without a disk know who has the snapshot when it counts, and do no
   await job?.save(bytes('first'))
   expect(others.some(({ directory }) => directory.get('kept/job') !== undefined)).toBe(true)
   for (const node of others) void node.close()
-  await expect(other?.save(bytes('alone'))).rejects.toThrow('does not count as kept')
+  await expect(other?.save(bytes('alone'))).rejects.toThrow('is not acknowledged')
 })
 
-test('members whose disks cannot be read are heard all the same', async () => {
+test('members with unreadable disks still answer from the index', async () => {
   const { a, folder } = await three(1000)
   for (const nodeId of ['b', 'c']) {
     await rm(join(folder, nodeId, 'snapshots'), { recursive: true })

@@ -1,4 +1,4 @@
-/** A store whose files were changed behind its back: nothing is lost, or older than it was, without a word. */
+/** Corrupted database files never cause a silent loss or rollback. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFile, cp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
@@ -31,7 +31,7 @@ async function valuesIn(folder: string): Promise<{ faults: StorageFault[]; value
   return { faults, values }
 }
 
-test('a byte that has changed is found wherever it is, and costs what it belonged to', async () => {
+test('any changed byte is detected, and loses only the affected data', async () => {
   const folder = await makeFolder()
   const whole = join(folder, 'whole')
   await makeStore(whole)
@@ -58,7 +58,7 @@ test('a byte that has changed is found wherever it is, and costs what it belonge
   expect(found.found).toBeGreaterThan(10 * found.harmless)
 })
 
-test('a last write that is cut short or changed is gone as a whole, and nothing else is', async () => {
+test('a torn last write is lost atomically, and nothing else is', async () => {
   const folder = await makeFolder()
   const whole = join(folder, 'whole')
   const storage = await openStorage(whole, () => expect.fail('a fault'))
@@ -84,7 +84,7 @@ test('a last write that is cut short or changed is gone as a whole, and nothing 
     }
 })
 
-test('a process that is killed while it writes leaves all that it was told is there', async () => {
+test('acknowledged writes survive a kill', async () => {
   const folder = await makeFolder()
   const script = `
     const { writeSync } = await import('node:fs')
@@ -119,7 +119,7 @@ test('a process that is killed while it writes leaves all that it was told is th
   }
 })
 
-test('what LevelDB had not finished when it was closed is no damage', async () => {
+test('an unfinished compaction is not damage', async () => {
   const folder = await makeFolder()
   // Enough for tables to be merged meanwhile.
   for (let round = 0; round < 3; round += 1) {
@@ -135,23 +135,23 @@ test('what LevelDB had not finished when it was closed is no damage', async () =
   expect(values.size).toBe(KEYS.length + 12)
 })
 
-test('a list of files whose last record was not finished is not damaged, as LevelDB has it', async () => {
+test('a manifest with an unfinished last record is not damaged', async () => {
   const folder = await makeFolder()
   const whole = join(folder, 'whole')
   const storage = await openStorage(whole, () => expect.fail('a fault'))
   const store = join(whole, 'store')
   const isLog = (name: string) => name.endsWith('.log')
-  // LevelDB makes a table of so much, notes that, and removes the log that it was in.
+  // This much data makes LevelDB write a table, update the manifest and delete the log.
   for (let round = 0; round < 7; round += 1) {
     await storage.part('p').write([{ key: `k${round}`, value: new Uint8Array(1_000_000).fill(round) }])
     const log = (await readdir(store)).find(isLog)!
     if (round === 4) await cp(join(store, log), join(folder, log))
   }
   const log = (await readdir(folder)).find(isLog)!
-  // The table is there before its note, which a close would forestall: the log goes last.
+  // Wait for the last of those steps, because closing would interrupt them.
   await expect.poll(() => readdir(store), { timeout: 30_000 }).not.toContain(log)
   await storage.close()
-  // It is there still when the process ends in the midst of the note.
+  // After a crash during the manifest write, the log would still exist.
   await cp(join(folder, log), join(store, log))
   const name = (await readdir(store)).find((other) => other.startsWith('MANIFEST'))!
   const bytes = await readFile(join(store, name))
@@ -169,24 +169,21 @@ test('a list of files whose last record was not finished is not damaged, as Leve
   const all = 'k0,k1,k2,k3,k4,k5,k6'
   for (const length of [lastAt, lastAt + 1, lastAt + 7, lastAt + 12, bytes.length - 1])
     expect(await keys(length)).toEqual({ length, faults: 0, keys: all })
-  // Without its beginning it is none, and nothing is lost either.
+  // A manifest without its start is invalid, but no data is lost.
   for (const length of [0, 5]) expect(await keys(length)).toEqual({ length, faults: 1, keys: all })
 })
 
-test.each([0, 255])(
-  'a list of files that ends in bytes of %i is not damaged, as LevelDB has it',
-  async (byte) => {
-    const folder = await makeFolder()
-    await makeStore(folder)
-    const store = join(folder, 'store')
-    const name = (await readdir(store)).find((other) => other.startsWith('MANIFEST'))!
-    await appendFile(join(store, name), Buffer.alloc(40, byte))
-    const { faults, values } = await valuesIn(folder)
-    expect([faults, values.size]).toEqual([[], KEYS.length])
-  },
-)
+test.each([0, 255])('a manifest that ends in bytes of %i is not damaged', async (byte) => {
+  const folder = await makeFolder()
+  await makeStore(folder)
+  const store = join(folder, 'store')
+  const name = (await readdir(store)).find((other) => other.startsWith('MANIFEST'))!
+  await appendFile(join(store, name), Buffer.alloc(40, byte))
+  const { faults, values } = await valuesIn(folder)
+  expect([faults, values.size]).toEqual([[], KEYS.length])
+})
 
-test('a last record of the list of files that was acted on is missed', async () => {
+test('the loss of an applied manifest record is detected', async () => {
   const folder = await makeFolder()
   await makeStore(folder)
   const store = join(folder, 'store')
@@ -198,7 +195,7 @@ test('a last record of the list of files that was acted on is missed', async () 
   expect([faults.length, values.size]).toEqual([1, KEYS.length])
 })
 
-test('a line that names the list of files and has no end is damaged, as LevelDB has it', async () => {
+test('a CURRENT file without a newline is damaged', async () => {
   const folder = await makeFolder()
   await makeStore(folder)
   const current = join(folder, 'store', 'CURRENT')

@@ -1,4 +1,4 @@
-/** What a store does after a write that the disk has refused, and what it counts meanwhile. */
+/** Recovery and accounting after a failed write. */
 import { ClassicLevel } from 'classic-level'
 import { expect, onTestFinished, test } from 'vitest'
 import { Database, type Level, type Operation } from '../../../src/services/storage/database.js'
@@ -8,7 +8,7 @@ import { makeFolder } from './folder.js'
 
 const put = (key: string, value: number): Operation => ({ type: 'put', key, value: Uint8Array.of(value) })
 
-/** Where `fails` says so, a write is in the log when the disk refuses to sync. LevelDB does not show it then, until it has read that log again. */
+/** If `fails` returns true, the write reaches the log but its sync fails. It reappears on reopening. */
 async function makeDatabase(fails: () => boolean) {
   const folder = await makeFolder()
   let opened = 0
@@ -32,13 +32,13 @@ async function makeDatabase(fails: () => boolean) {
   return { database, read, opened: () => opened }
 }
 
-test('a write that was refused when it was to be synced is taken back before the next one, each time', async () => {
+test('a write whose sync failed is rolled back before the next one', async () => {
   let isFailing = false
   const { database, read, opened } = await makeDatabase(() => isFailing)
   await database.write([put('a', 1), put('b', 1)])
   for (const round of [2, 3]) {
     isFailing = true
-    // Of `a` there was a value, of `c` there was none; `b` is to go.
+    // Overwrite `a`, create `c` and delete `b`.
     const refused = [put('a', 100), put('c', 100), { type: 'del', key: 'b' } as const]
     await expect(database.write(refused)).rejects.toThrow('does not sync')
     isFailing = false
@@ -50,7 +50,7 @@ test('a write that was refused when it was to be synced is taken back before the
   }
 })
 
-test('it is opened anew after a failure, also where nothing could be read then', async () => {
+test('the database reopens after a failure, even if reads failed too', async () => {
   let isFailing = true
   const { database, opened } = await makeDatabase(() => isFailing)
   // As without file descriptors.
@@ -62,7 +62,7 @@ test('it is opened anew after a failure, also where nothing could be read then',
   expect(opened()).toBe(2)
 })
 
-test('what waits for the disk is bounded, and counts no longer once it was written or refused', async () => {
+test('the write queue is bounded, and is released on success and failure', async () => {
   const { queuedBytesMax } = STORAGE_LIMITS
   STORAGE_LIMITS.queuedBytesMax = 10_000
   onTestFinished(() => {
@@ -81,7 +81,7 @@ test('what waits for the disk is bounded, and counts no longer once it was writt
   for (const fails of [false, true, false, false]) {
     isFailing = fails
     const writes = await Promise.allSettled(['a', 'b', 'c', 'd'].map(write))
-    const refusal = { status: 'rejected', reason: { message: expect.stringContaining('slower than') } }
+    const refusal = { status: 'rejected', reason: { message: expect.stringContaining('cannot keep up') } }
     expect(writes[3]).toMatchObject(refusal)
     expect(writes.slice(0, 3).map(({ status }) => status)).toEqual(
       Array(3).fill(fails ? 'rejected' : 'fulfilled'),

@@ -1,4 +1,4 @@
-/** Files that are to outlive the power: what is synced, and what a disk that fails leaves behind. */
+/** Durable files: what is synced, and what a failure leaves behind. */
 import { type FileHandle, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test, vi } from 'vitest'
@@ -12,7 +12,7 @@ async function watched() {
   return { folder, path: join(folder, 'file'), ...(await watchFiles()) }
 }
 
-test('a file is written to its end however little the disk takes at once, synced with its folder, and closed', async () => {
+test('a file is completed despite short writes, synced with its folder, and closed', async () => {
   const { path, files, steps, synced } = await watched()
   await writeFile(`${path}.unfinished`, 'what an earlier try has left')
   const { write } = files
@@ -27,13 +27,13 @@ test('a file is written to its end however little the disk takes at once, synced
   ])
 })
 
-test('a long file goes in pieces; a disk that takes nothing leaves what was there, and nothing open', async () => {
+test('a large file is chunked, and a failed write leaves the old file and no open handle', async () => {
   const { folder, path, files } = await watched()
   await writeFile(path, 'before')
   const piece = 8 * 1024 * 1024
   const write = vi.spyOn(files, 'write')
   for (const bytesWritten of [piece, 0]) write.mockResolvedValueOnce({ bytesWritten, buffer: '' })
-  await expect(writeDurably(path, [new Uint8Array(piece + 1)])).rejects.toThrow('took nothing')
+  await expect(writeDurably(path, [new Uint8Array(piece + 1)])).rejects.toThrow('accepted no data')
   expect(write.mock.calls.map((call) => call.slice(1))).toEqual([
     [0, piece],
     [piece, 1],
@@ -64,7 +64,7 @@ describe('the file of members', () => {
     return { file, faults, write }
   }
 
-  test('is not written as it was read, and its removal is synced', async () => {
+  test('is not rewritten unchanged, and its removal is synced', async () => {
     const { path, steps } = await watched()
     const members = [{ ...b, isJoining: true }]
     await fileAt(path).write(members)
@@ -76,7 +76,7 @@ describe('the file of members', () => {
     expect(steps).toEqual(['datasync', 'sync', 'sync'])
   })
 
-  test('gets what came during a write that failed, and what failed when it is said again', async () => {
+  test('retries after a failure on a new or repeated write', async () => {
     const { path, files } = await watched()
     const { write, faults } = fileAt(path)
     vi.mocked(files.datasync).mockRejectedValueOnce(new Error('full'))
@@ -89,7 +89,7 @@ describe('the file of members', () => {
     expect(faults).toHaveLength(2)
   })
 
-  test('need not be there to be removed; where it cannot be, or be read, that is told once', async () => {
+  test('may be absent on removal, and reports other errors once', async () => {
     const { path } = await watched()
     const [absent, knownAbsent, unread, read] = [fileAt(path), fileAt(path), fileAt(path), fileAt(path)]
     await absent.write([])

@@ -8,7 +8,7 @@ import { makeFolder } from './folder.js'
 const LISTEN = { name: 'data', listen: '127.0.0.1:0' }
 const noFault = () => expect.fail('a fault')
 
-test('a node has its folder from before it joins until it has closed', async () => {
+test('a node locks its folder from before the join until it has closed', async () => {
   const dataDir = join(await makeFolder(), 'made', 'here')
   const node = await joinCluster({ ...LISTEN, dataDir })
   await expect(joinCluster({ ...LISTEN, dataDir })).rejects.toMatchObject({ code: 'ERR_SKEIN_STORAGE' })
@@ -17,7 +17,7 @@ test('a node has its folder from before it joins until it has closed', async () 
   await storage.close()
 })
 
-test('a join that fails leaves the folder to the next one', async () => {
+test('a failed join releases the folder', async () => {
   const dataDir = await makeFolder()
   const aborted = joinCluster({ ...LISTEN, dataDir, signal: AbortSignal.abort() })
   await expect(aborted).rejects.toMatchObject({ code: 'ERR_SKEIN_ABORTED' })
@@ -26,7 +26,7 @@ test('a join that fails leaves the folder to the next one', async () => {
   await (await openStorage(dataDir, noFault)).close()
 })
 
-test('nothing is on disk after options that are wrong', async () => {
+test('invalid options create nothing on disk', async () => {
   const dataDir = join(await makeFolder(), 'none')
   const invalid = { code: 'ERR_SKEIN_INVALID_OPTION' }
   await expect(joinCluster({ ...LISTEN, dataDir, observersMax: 0 })).rejects.toMatchObject(invalid)

@@ -1,4 +1,4 @@
-/** What writes, locks and repairs leave behind that came to nothing: it is cleaned up, and stands in nobody's way. */
+/** Leftovers of interrupted writes, locks and recoveries are cleaned up. */
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -13,7 +13,7 @@ import { makeFolder } from './folder.js'
 
 const noFault = ({ fault }: StorageFault) => expect.fail(fault)
 
-test('a file that could not be put in its place leaves no draft', async () => {
+test('a failed rename leaves no temporary file', async () => {
   const folder = await makeFolder()
   await mkdir(join(folder, 'taken'))
   for (const _ of ['once', 'again'])
@@ -21,7 +21,7 @@ test('a file that could not be put in its place leaves no draft', async () => {
   expect(await readdir(folder)).toEqual(['taken'])
 })
 
-test('the draft of a snapshot whose writer was killed goes with the next one', async () => {
+test('the next save deletes the temporary file of a killed writer', async () => {
   const folder = await makeFolder()
   const store = diskSnapshots(folder)
   const claim = await store.claim('job', owner('a', 1))
@@ -34,7 +34,7 @@ test('the draft of a snapshot whose writer was killed goes with the next one', a
   await store.close()
 })
 
-test('a lock that is damaged locks nobody out', async () => {
+test('a damaged lock is recreated', async () => {
   const folder = await makeFolder()
   for (const _ of ['once', 'again']) {
     await (await lockFolder(folder)).release()
@@ -45,7 +45,7 @@ test('a lock that is damaged locks nobody out', async () => {
   await lock.release()
 })
 
-test('a repair that did not come to its end is begun anew, or forgotten', async () => {
+test('an interrupted recovery is repeated or discarded', async () => {
   const folder = await makeFolder()
   const write = async (value: string) => {
     const storage = await openStorage(folder, noFault)
@@ -61,7 +61,7 @@ test('a repair that did not come to its end is begun anew, or forgotten', async 
   expect((await readdir(folder)).sort()).toEqual(['lock', 'store'])
 })
 
-test('a fault that was found early is told once', () => {
+test('a buffered fault is reported once', () => {
   const feed = new FaultFeed()
   const told: string[] = []
   const fault = { path: 'store', fault: 'damaged', setAside: undefined }

@@ -1,4 +1,4 @@
-/** LevelDB's files at the edge of each rule. */
+/** Boundary cases of LevelDB's file formats. */
 import { describe, expect, test } from 'vitest'
 import { readBatch } from '../../../src/services/storage/level-batch.js'
 import { readLog } from '../../../src/services/storage/level-log.js'
@@ -47,7 +47,7 @@ test('the writes of a batch are numbered, and as many as it says', () => {
     expect(readBatch(Buffer.from(wrong))).toBeUndefined()
 })
 
-describe('a list of files', () => {
+describe('a manifest', () => {
   const numbers = [
     [2, 8],
     [3, 9],

@@ -1,4 +1,4 @@
-/** Small files as LevelDB writes them, made by hand. */
+/** Builds small files in LevelDB's formats. */
 
 import { sealValue } from '../../../src/services/storage/checksummed-value.js'
 import { maskedSum } from '../../../src/services/storage/level-log.js'

@@ -35,7 +35,7 @@ async function makeLog(values: readonly Uint8Array[]): Promise<{ log: Buffer; en
 
 const keysIn = (record: Buffer) => readBatch(record)?.map(({ key }) => key.toString())
 
-test('what is left of a record whose beginning is damaged is none', async () => {
+test('fragments after a damaged first fragment are skipped', async () => {
   const { log } = await makeLog(VALUES)
   const whole = readLog(log, true)
   expect(whole.isDamaged).toBe(false)
@@ -46,7 +46,7 @@ test('what is left of a record whose beginning is damaged is none', async () => 
   expect(records.map(keysIn)).toEqual(whole.records.filter((_, i) => i !== 3).map(keysIn))
 })
 
-test('a log that is cut short or changed anywhere gives what was whole before, and tells of the damage', async () => {
+test('a truncated or corrupted log yields the earlier records, and reports the damage', async () => {
   const { log, ends } = await makeLog(VALUES)
   const whole = readLog(log, true).records
   const blocks = Math.floor(log.length / BLOCK_BYTES)
@@ -84,7 +84,7 @@ test('a log within a value is read as a value only', async () => {
   }
 })
 
-test('bytes that are no batch are none', () => {
+test('a malformed batch is rejected', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       const writes = readBatch(Buffer.from(bytes))

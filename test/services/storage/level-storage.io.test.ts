@@ -1,4 +1,4 @@
-/** A store over its database: what goes to the disk together, and what is told when that fails. */
+/** Group commit, and the reporting of failures. */
 import { setImmediate } from 'node:timers/promises'
 import { ClassicLevel } from 'classic-level'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -37,7 +37,7 @@ async function makeStorage(limits: Partial<typeof STORAGE_LIMITS> = {}) {
   return { storage, database, open, faults, release, part, write, list, batches, failOnce }
 }
 
-test('writes go together up to so many bytes, a longer one alone, an empty one not at all', async () => {
+test('writes are grouped up to a size, large ones go alone, and empty ones are skipped', async () => {
   const { storage, part, write, batches } = await makeStorage({ commitBytesMax: 20 })
   await part.write([])
   await Promise.all([10, 10, 10, 11, 30, 10].map(write))
@@ -46,7 +46,7 @@ test('writes go together up to so many bytes, a longer one alone, an empty one n
   expect(storage.part('p')).toBe(part)
 })
 
-test('what waits is bounded to the byte, but one write may always', async () => {
+test('the queue has an exact byte limit, but always admits one write', async () => {
   const { write, part } = await makeStorage({ queuedBytesMax: 20 })
   await write(30)
   const outcomes = await Promise.allSettled([
@@ -85,7 +85,7 @@ test('on a full disk it stays readable, and is opened anew when there is room', 
   expect(batches().map(([, options]) => options)).toEqual([{ sync: true }, { sync: true }])
 })
 
-test('what could not be opened anew cannot be read, and is tried again with or without room', async () => {
+test('after a failed reopen, reads fail and the reopen is retried regardless of free space', async () => {
   const { write, part, list, failOnce, open } = await makeStorage({ reopenBytesMin: 0 })
   failOnce()
   open.mockRejectedValueOnce(cause)
@@ -95,7 +95,7 @@ test('what could not be opened anew cannot be read, and is tried again with or w
   await write()
 })
 
-test('a value that is not what was written is refused and told, however it is read', async () => {
+test('a corrupted value is rejected and reported on every read path', async () => {
   const { database, part, list, faults } = await makeStorage()
   await database.level.put('p\0k', sealValue('p\0other', Uint8Array.of(1)))
   for (const read of [list, () => part.get('k')])
@@ -105,7 +105,7 @@ test('a value that is not what was written is refused and told, however it is re
   )
 })
 
-test('an empty value has a checksum too, and what is shorter is none', () => {
+test('an empty value has a checksum, and shorter data is invalid', () => {
   const sealed = sealValue('k', new Uint8Array(0))
   expect([openValue('k', sealed), openValue('l', sealed), openValue('k', sealed.slice(1))]).toEqual([
     new Uint8Array(0),
@@ -121,7 +121,7 @@ test('a key is checked for a removal and for reading too', async () => {
       await expect(use()).rejects.toMatchObject({ path: 'key' })
 })
 
-test('a close that fails is told, gives the folder back once, and ends all use', async () => {
+test('a failed close is reported, releases the lock once, and ends all use', async () => {
   const { storage, database, part, list, faults, release } = await makeStorage()
   vi.spyOn(database.level, 'close').mockRejectedValueOnce(cause)
   await Promise.all([storage.close(), storage.close()])
@@ -133,7 +133,7 @@ test('a close that fails is told, gives the folder back once, and ends all use',
     await expect(use()).rejects.toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
 })
 
-test('a disk that fails is told of again after it has worked, and its last reason is known until then', async () => {
+test('a disk fault is reported again after a recovery', async () => {
   const onFault = vi.fn()
   const watch = new WriteWatch('data', onFault)
   watch.told()
@@ -145,7 +145,7 @@ test('a disk that fails is told of again after it has worked, and its last reaso
   }
 })
 
-test('faults are told in their order, those that had to wait first', () => {
+test('faults are reported in order, buffered ones first', () => {
   const feed = new FaultFeed()
   const heard: string[] = []
   for (const path of 'abc') {
@@ -155,7 +155,7 @@ test('faults are told in their order, those that had to wait first', () => {
   expect(heard).toEqual([...'abc'])
 })
 
-test('a close waits for all that was taken, written or refused, and gives the folder back last', async () => {
+test('close waits for all accepted writes, and releases the lock last', async () => {
   const { storage, database, write, failOnce, release } = await makeStorage({
     commitBytesMax: 10,
     reopenBytesMin: 0,

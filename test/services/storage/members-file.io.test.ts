@@ -15,7 +15,7 @@ async function fileIn(folder?: string, cluster = 'orders') {
   return { path, faults, file: new MembersFile(path, cluster, (fault) => faults.push(fault)) }
 }
 
-test('a node remembers the last members, and nobody where nobody remained', async () => {
+test('a node remembers its last members, or none if none remained', async () => {
   const folder = join(await makeFolder(), 'made', 'here')
   const first = await fileIn(folder)
   expect(await first.file.read()).toEqual([])
@@ -32,7 +32,7 @@ test('a node remembers the last members, and nobody where nobody remained', asyn
   expect([...first.faults, ...second.faults]).toEqual([])
 })
 
-test('what is known of a member outlasts the process', async () => {
+test('member details survive a restart', async () => {
   const { file, path } = await fileIn()
   const remembered = [
     { ...B, uid: '62f42b8e97adc906' },
@@ -43,7 +43,7 @@ test('what is known of a member outlasts the process', async () => {
   expect(await (await fileIn(join(path, '..'))).file.read()).toEqual(remembered)
 })
 
-test('those that are only to be asked stand apart, where older releases do not look', async () => {
+test('former members have their own key, which older releases ignore', async () => {
   const { file, path, faults } = await fileIn()
   const remembered = [B, { ...C, isFormer: true }]
   file.write(remembered)
@@ -56,7 +56,7 @@ test('those that are only to be asked stand apart, where older releases do not l
   expect([...faults, ...again.faults]).toEqual([])
 })
 
-test('what comes while the disk is busy is written once, and what is the same not at all', async () => {
+test('writes are coalesced, and unchanged content is skipped', async () => {
   const { file, path } = await fileIn()
   const names: unknown[] = []
   const watcher = watch(join(path, '..'), (_, name) => names.push(name))
@@ -84,7 +84,7 @@ test('a byte order mark, other line ends and unknown fields do no harm', async (
   expect(faults).toEqual([])
 })
 
-test('a file that was cut anywhere counts as none, is told of, and is replaced', async () => {
+test('a truncated file is ignored, reported and replaced', async () => {
   const { file, path, faults } = await fileIn()
   file.write([B, C])
   await file.settled()
@@ -113,14 +113,14 @@ test.each([
   ['null', /damaged/],
   ['\0\0\0', /damaged/],
   [' \r\n', /empty/],
-])('%j counts as none', async (text, why) => {
+])('%j is ignored', async (text, why) => {
   const { file, path, faults } = await fileIn()
   await writeFile(path, text)
   expect(await file.read()).toEqual([])
   expect(faults).toMatchObject([{ path, fault: expect.stringMatching(why) }])
 })
 
-test('a folder that takes nothing is told of once, and used again as soon as it does', async () => {
+test('an unwritable folder is reported once, and used again when it recovers', async () => {
   const folder = await makeFolder()
   const { file, path, faults } = await fileIn(join(folder, 'state'))
   await writeFile(join(folder, 'state'), 'in the way')
@@ -136,7 +136,7 @@ test('a folder that takes nothing is told of once, and used again as soon as it 
   expect(faults).toHaveLength(1)
 })
 
-test('catches up with what it could not write, and takes nothing away before it was given anything', async () => {
+test('catchUp retries a failed write, and deletes nothing before the first write', async () => {
   const folder = await makeFolder()
   const { file } = await fileIn(join(folder, 'state'))
   await writeFile(join(folder, 'state'), '')

@@ -1,4 +1,4 @@
-/** Which files make a store damaged, and what is gone on with. */
+/** Detection of a damaged database, and what is recovered from it. */
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
@@ -16,7 +16,7 @@ type Files = Record<string, Buffer | string | undefined>
 const written = (key: string, number: number, kind = 1) =>
   tableEntry([...Buffer.from(key), kind, number, ...Buffer.alloc(6)], sealValue(key, Uint8Array.of(number)))
 const LIST = logRecord([2, 3, 3, 9, 4, 1, 7, 0, 2, 0, 0, 0])
-/** The list counts on table 2 and log 3, and not on table 4. */
+/** The manifest lists table 2 and log 3, but not table 4. */
 const WHOLE: Files = {
   CURRENT: 'MANIFEST-1\n',
   'MANIFEST-1': LIST,
@@ -47,7 +47,7 @@ test.each<Files>([
   WHOLE,
   { LOCK: '' },
   { CURRENT: 'MANIFEST-1\n', 'MANIFEST-1': logRecord([2, 0, 3, 2, 4, 0]) },
-])('a store that is whole, or was only begun, is left alone (%#)', async (files) => {
+])('an intact or newly created database is left alone (%#)', async (files) => {
   const { run, faults, folder } = await storeOf(files)
   await run()
   expect([faults, await readdir(folder)]).toEqual([[], ['store']])
@@ -67,7 +67,7 @@ test.each<[string, Files, string[]]>([
   ['file 3 is missing', { ...WHOLE, '3.log': undefined }, ['a1', 'c3']],
   ['2.ldb is damaged', { ...WHOLE, '2.ldb': '' }, ['b2']],
   ['5.log is damaged', { ...WHOLE, '5.log': logRecord([1]) }, ['a1', 'b2']],
-])('where %s it is set aside, and what counts is kept (%#)', async (why, files, entries) => {
+])('if %s, the database is set aside and its live data recovered (%#)', async (why, files, entries) => {
   const { run, faults, path, kept, level } = await storeOf(files)
   const names = await readdir(path)
   const { steps } = await watchFiles()
@@ -80,7 +80,7 @@ test.each<[string, Files, string[]]>([
   expect([level.batch.mock.calls[0]![1], steps]).toEqual([{ sync: true }, ['sync']])
 })
 
-test('the last write to a key counts, in whichever file, if it left a sound value', async () => {
+test('the last write to a key wins across files, if its value is intact', async () => {
   const { run, kept } = await storeOf({
     '1.log': logRecord(loggedBatch(5, 'a', 'b', '-c', 'd')),
     '2.ldb': tableOf([
@@ -96,7 +96,7 @@ test('the last write to a key counts, in whichever file, if it left a sound valu
   expect(kept()).toEqual(['a5', 'b7', 'e0'])
 })
 
-test('a rescue that cannot be written closes what it opened, and moves nothing', async () => {
+test('a failed recovery closes its database, and moves nothing', async () => {
   const { run, level, path } = await storeOf({ CURRENT: '' })
   level.batch.mockRejectedValue(new Error('full'))
   await expect(run()).rejects.toThrow('full')
@@ -104,7 +104,7 @@ test('a rescue that cannot be written closes what it opened, and moves nothing',
 })
 
 test.each([
-  ['data', 'cannot be made'],
+  ['data', 'cannot be created'],
   ['data/lock', 'cannot be used'],
   ['data/lock/held-by/file', 'cannot be written to'],
   ['data/store', 'cannot be opened; nothing was changed: ENOTDIR'],
@@ -130,6 +130,6 @@ test('a folder whose holder has left no name is in use all the same', async () =
   await expect(second).rejects.toMatchObject({
     retryable: true,
     cause: expect.any(Error),
-    message: expect.stringContaining('left no name'),
+    message: expect.stringContaining('an unknown process'),
   })
 })

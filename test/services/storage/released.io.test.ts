@@ -1,4 +1,4 @@
-/** A `dataDir` as the first release has written it: a unit at 7, an entity at 5, three messages for a node that was away. All of it opens. */
+/** Opens a `dataDir` of 0.1.0 with a unit at 7, an entity at 5, and three pending session messages. */
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -20,7 +20,7 @@ const counter = {
   },
 }
 
-test('what the first release has kept goes on, and is kept by this one over the next restart', async () => {
+test('data of 0.1.0 opens, and survives another restart', async () => {
   const folder = await makeFolder()
   execFileSync('tar', ['-xzf', RELEASED, '-C', folder])
   const common = { name: 'kept', listen: '127.0.0.1:0', downing: manual() }

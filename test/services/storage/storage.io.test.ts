@@ -42,7 +42,7 @@ function patchFs(patch: Partial<typeof fs>): void {
 }
 
 describe('a store', () => {
-  test('keeps each part to itself, in the order of its keys, and over a restart', async () => {
+  test('isolates and orders its parts, across a restart', async () => {
     const folder = await makeFolder()
     await within(folder, async (storage) => {
       const [a, ab] = [storage.part('a'), storage.part('ab')]
@@ -87,7 +87,7 @@ describe('a store', () => {
     expect(Object.keys(found)).toHaveLength(121)
   })
 
-  test('refuses what is too long, at the edge', async () => {
+  test('enforces its size limits exactly', async () => {
     const folder = await makeFolder()
     await within(folder, async (storage) => {
       const { keyBytesMax, valueBytesMax, partNameBytesMax } = STORAGE_LIMITS
@@ -146,7 +146,7 @@ describe('its folder', () => {
     expect(new Set(synced)).toEqual(new Set([above, dirname(folder), folder]))
   })
 
-  test('belongs to whoever has it open, here', async () => {
+  test('cannot be opened twice in one process', async () => {
     const folder = await makeFolder()
     await within(folder, () =>
       expect(openStorage(folder, noFault)).rejects.toMatchObject({

@@ -1,4 +1,4 @@
-/** What is synced until the test is over is noted instead: a file as `datasync`, a folder as `sync`. */
+/** Records syncs instead of running them: `datasync` for a file, and `sync` for a folder. */
 import { type FileHandle, open } from 'node:fs/promises'
 import { onTestFinished, vi } from 'vitest'
 

@@ -1,4 +1,4 @@
-/** A member that nobody reaches for a moment: it is still a member, and has missed nothing. */
+/** A briefly unreachable member misses no message. */
 import { afterAll, expect, it } from 'vitest'
 import type { Cluster } from '../../../src/node/skein-node.js'
 import { waitFor } from '../../cluster/support.js'
@@ -7,7 +7,7 @@ import { bytesOf, ToolNodes, textOf } from './support.js'
 const nodes = new ToolNodes()
 afterAll(() => nodes.end())
 
-it('gets what was published and asked meanwhile, once and in order; its group goes on without it', async () => {
+it('receives queued messages once and in order, while its group uses other members', async () => {
   const [a, b, c] = (await nodes.form(3)) as [Cluster, Cluster, Cluster]
   const heard = { b: [] as string[], c: [] as string[], unit: [] as string[] }
   b.topic('news').subscribe((bytes) => void heard.b.push(textOf(bytes)))

@@ -1,4 +1,4 @@
-/** What members say of themselves: how much, when it is written, and who tidies up. */
+/** The limits, publication and cleanup of member entries. */
 import { describe, expect, it, vi } from 'vitest'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import { TOOLS_LIMITS } from '../../../src/services/topics/limits.js'
@@ -21,8 +21,8 @@ function staged(node = stagedTools('said/')) {
   return { ...node, entries, of, written }
 }
 
-describe('what this node says', () => {
-  it('holds here at once, is one write for each turn, and leaves no record', () => {
+describe('a local entry', () => {
+  it('applies at once, is written once per turn, and leaves no record', () => {
     const { entries, of, written, directory, cluster } = staged()
     const put = vi.spyOn(directory, 'put')
     for (const round of [1, 2]) {
@@ -44,7 +44,7 @@ describe('what this node says', () => {
     }
   })
 
-  it('has so many bytes, which come back when it is replaced or taken away', () => {
+  it('counts towards a byte limit until replaced or deleted', () => {
     const { entries, of } = staged()
     const longest = `ü${'x'.repeat(entriesBytesMax - 11)}`
     for (const _ of [1, 2]) {
@@ -56,7 +56,7 @@ describe('what this node says', () => {
     }
   })
 
-  it('has so many names, each of which can still be changed', ({ onTestFinished }) => {
+  it('can still be changed at the entry limit', ({ onTestFinished }) => {
     Object.assign(TOOLS_LIMITS, { entriesMax: 2 })
     onTestFinished(() => void Object.assign(TOOLS_LIMITS, { entriesMax }))
     const { entries } = staged()
@@ -64,7 +64,7 @@ describe('what this node says', () => {
     expect(() => entries.set('c', '')).toThrow(TOO_MUCH)
   })
 
-  it('is said again by its next incarnation, if it is anything', () => {
+  it('is republished after a rejoin', () => {
     const { entries, of, written, cluster, clock } = staged()
     cluster.emit('rejoining', cluster.self)
     expect(clock.nextEventMs()).toBeUndefined()
@@ -82,17 +82,14 @@ describe('what this node says', () => {
     [false, 15, undefined],
     [false, 16, undefined],
     [false, 17, 17],
-  ])(
-    'gives way to a later incarnation only: says something %s, against %i',
-    (saysSomething, other, stands) => {
-      const { entries, written, says, of } = staged()
-      if (saysSomething) entries.set('a', 'x')
-      written()
-      says(1, { b: 'y' }, uidOf(other))
-      expect([of('a').length > 0, of('b')]).toEqual([saysSomething, []])
-      expect(written()).toEqual(stands && expect.objectContaining({ uid: uidOf(stands) }))
-    },
-  )
+  ])('yields only to a later incarnation: has entries %s, against %i', (saysSomething, other, stands) => {
+    const { entries, written, says, of } = staged()
+    if (saysSomething) entries.set('a', 'x')
+    written()
+    says(1, { b: 'y' }, uidOf(other))
+    expect([of('a').length > 0, of('b')]).toEqual([saysSomething, []])
+    expect(written()).toEqual(stands && expect.objectContaining({ uid: uidOf(stands) }))
+  })
 
   it.each([true, false])('is not written after the close; a write was planned: %s', async (wasPlanned) => {
     const { entries, written, close } = staged()
@@ -117,8 +114,8 @@ describe('what this node says', () => {
   })
 })
 
-describe('what others say', () => {
-  it('counts from before, until they say otherwise or are another incarnation', () => {
+describe('a remote entry', () => {
+  it('is valid until it changes or its member restarts', () => {
     const node = stagedTools('said/')
     node.says(3, { a: 'x' })
     const { entries, says, of, cluster, directory } = staged(node)
@@ -135,7 +132,7 @@ describe('what others say', () => {
     expect(entries.malformed).toBe(0)
   })
 
-  it('is told to a listener until that is ended', () => {
+  it('notifies listeners until they unsubscribe', () => {
     const { entries, says } = staged()
     const listener = vi.fn()
     const end = entries.onChange(listener)
@@ -145,7 +142,7 @@ describe('what others say', () => {
     expect(listener).toHaveBeenCalledOnce()
   })
 
-  it('is counted where it cannot be read: a record as a whole, a value alone', () => {
+  it('is counted if the record or value is malformed', () => {
     const { entries, says, of, directory } = staged()
     const { uid } = memberOf(2)
     const sound = ['a', 'x']
@@ -171,7 +168,7 @@ describe('what others say', () => {
     ['where that one says nothing any more', memberOf(4), memberOf(3), true],
     ['where that one is who goes', memberOf(3), memberOf(3), true],
     ['not where another incarnation goes', memberOf(4), memberOf(3, { uid: uidOf(47) }), false],
-  ])('is tidied up after them: %s', (_, first, gone, isTidied) => {
+  ])("is deleted after its member's removal: %s", (_, first, gone, isTidied) => {
     const { entries, says, cluster, directory } = staged()
     entries.set('a', 'x')
     for (const number of [2, 3, 4]) says(number, { a: 'x' })

@@ -1,4 +1,4 @@
-/** The registry of one node: what it finds, and when it tells. */
+/** Lookups and notifications of the service registry. */
 import { expect, it, vi } from 'vitest'
 import { memberOf } from '../directory/staged-node.js'
 import { stagedTools } from './staged-services.js'
@@ -10,7 +10,7 @@ function staged() {
   return { ...node, registry, found }
 }
 
-it('a withdrawal is of its own offer, not of the next one or that of another', () => {
+it('unregistering affects only its own registration', () => {
   const { registry, found, says } = staged()
   says(2, { s: {} })
   const withdraw = registry.register('s')
@@ -20,7 +20,7 @@ it('a withdrawal is of its own offer, not of the next one or that of another', (
   expect(found()).toEqual(['n1', 'n2'])
 })
 
-it('who can be counted on comes first, in the same list until something changes', () => {
+it('ready providers come first, and the list is cached until a change', () => {
   const { registry, found, says, cluster } = staged()
   cluster.change({
     members: [
@@ -50,7 +50,7 @@ it.each([
   'stalled',
   'recovered',
   'rejoining',
-])('a subscriber hears what %s has changed', (type) => {
+])('a subscriber is notified after %s', (type) => {
   const { registry, says, cluster, clock } = staged()
   const listener = vi.fn()
   const before = cluster.listenerCount(type)
@@ -67,7 +67,7 @@ it.each([
 })
 
 it.each([true, false])(
-  'a subscriber hears news only, once a turn, and none after its end; some were due: %s',
+  'a subscriber gets one call per turn with changes, and none after unsubscribing (pending: %s)',
   (wereDue) => {
     const { registry, says, clock } = staged()
     const heard: number[] = []
@@ -95,7 +95,7 @@ it('a router follows offers and members, and keeps a member that is the same', (
   expect(router.members()).toMatchObject([{ nodeId: 'n3', roles: ['s'] }])
 })
 
-it('what is neither metadata nor a list of groups is counted together', () => {
+it('malformed metadata and group lists share one counter', () => {
   const { tools, says, directory, found } = staged()
   expect(tools.counters()).toEqual({})
   says(2, { a: null, b: [], c: 'text', s: { sound: 'x', wrong: 1 } })

@@ -9,7 +9,7 @@ beforeAll(async () => {
 })
 afterAll(() => nodes.end())
 
-/** As JavaScript calls it, which no compiler has looked at. */
+/** Calls from JavaScript, without type checks. */
 const CALLS: readonly (readonly [string, (options: never) => unknown, object, object])[] = [
   [
     'a subscription',
@@ -37,7 +37,7 @@ const CALLS: readonly (readonly [string, (options: never) => unknown, object, ob
   ],
 ]
 
-it.each(CALLS)('%s has no option of another name', (_, call, mistyped, valid) => {
+it.each(CALLS)('%s rejects an unknown option', (_, call, mistyped, valid) => {
   const [name] = Object.keys(mistyped)
   const refusal = { code: 'ERR_SKEIN_INVALID_OPTION', path: name }
   expect(() => call(mistyped as never)).toThrow(expect.objectContaining(refusal))
@@ -45,7 +45,7 @@ it.each(CALLS)('%s has no option of another name', (_, call, mistyped, valid) =>
   expect(() => call(valid as never)).not.toThrow()
 })
 
-it('a request to a unit has no option of another name, and its signal is one', async () => {
+it('a request to a unit rejects an unknown option or invalid signal', async () => {
   const ask = (options: object) => node.unit('u').request(bytesOf(''), options)
   await expect(ask({ idempotant: true })).rejects.toMatchObject({ path: 'idempotant' })
   await expect(ask({ signal: 'x' })).rejects.toMatchObject({ path: 'signal' })

@@ -1,4 +1,4 @@
-/** Topics of one node: to whom a message goes, who gets what comes, and what is told of the rest. */
+/** The routing, delivery and dead letters of publications. */
 import { describe, expect, it, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import { SkeinError } from '../../../src/errors.js'
@@ -39,7 +39,7 @@ function staged(groups = [''], random?: () => number) {
   return { ...node, topic: tools.topic('t'), sentTo, receive, written }
 }
 
-describe('what is published', () => {
+describe('a publication', () => {
   it.each<[Partial<Member>, number]>([
     [{ status: 'exiting' }, 0],
     [{ status: 'down' }, 0],
@@ -60,13 +60,13 @@ describe('what is published', () => {
   it.each([
     [FULL, 'outboxFull'],
     [new SkeinError('ERR_SKEIN_QUARANTINED', 'gone'), 'quarantined'],
-  ])('goes to the others where one takes nothing: %s', (error, reason) => {
+  ])('reaches the other members if one send fails: %s', (error, reason) => {
     const { topic, cluster, events } = staged()
     cluster.send.mockImplementationOnce(throwing(error))
     expect([topic.publish(BYTES), events]).toEqual([1, [lost(reason, 2, 6)]])
   })
 
-  it('is offered to each of a group once, and lost only where none takes it', () => {
+  it('tries each member of a group once, and is lost only if all fail', () => {
     const { topic, cluster, events, sentTo } = staged(['g'])
     cluster.send.mockImplementationOnce(throwing(FULL))
     expect([topic.publish(BYTES), sentTo(), events]).toEqual([1, ['n3', 'n2'], []])
@@ -79,7 +79,7 @@ describe('what is published', () => {
     ...(['INVALID_OPTION', 'FRAME_TOO_LARGE', 'CLOSED'] as const).map(
       (code) => new SkeinError(`ERR_SKEIN_${code}`, code),
     ),
-  ])('throws what would be the same for all: %s', (error) => {
+  ])('throws an error that is independent of the receiver: %s', (error) => {
     const { topic, cluster } = staged()
     cluster.send.mockImplementation(throwing(error))
     expect(() => topic.publish(BYTES)).toThrow(error)
@@ -88,7 +88,7 @@ describe('what is published', () => {
   it.each([
     [0, ['n3', 'n2']],
     [2 ** -16, ['n2', 'n3']],
-  ])('begins anywhere in a group, and goes round though the cluster changes (%#)', (random, order) => {
+  ])('uses round robin from a random start, across cluster changes (%#)', (random, order) => {
     const { topic, sentTo, cluster } = staged(['g'], () => random)
     topic.publish(BYTES)
     cluster.change({})
@@ -96,7 +96,7 @@ describe('what is published', () => {
     expect(sentTo()).toEqual(order)
   })
 
-  it('goes round in a group whatever is published in between', () => {
+  it('keeps its round-robin position across other publications', () => {
     const { tools, sentTo } = staged(['g'])
     for (const name of 'tutu') tools.topic(name).publish(BYTES)
     const [first, , second] = sentTo()
@@ -104,7 +104,7 @@ describe('what is published', () => {
   })
 })
 
-describe('what comes', () => {
+describe('an incoming message', () => {
   it('is for those outside of groups, for all, or for the next of each group', () => {
     const { topic, receive } = staged()
     const heard: string[] = []
@@ -130,7 +130,7 @@ describe('what comes', () => {
     ])
   })
 
-  it('is a dead letter where it is for nobody, or no message', () => {
+  it('is a dead letter if it is malformed or has no subscriber', () => {
     const { topic, receive, events, cluster } = staged()
     topic.subscribe(() => {})
     receive({ type: 'group', group: 'g' })
@@ -140,7 +140,7 @@ describe('what comes', () => {
 })
 
 describe('a subscription', () => {
-  it('ends by itself, once, and the others are told what is left', () => {
+  it('ends once, and the remaining ones are published', () => {
     const { topic, written, receive } = staged()
     const handler = vi.fn()
     const ends = [...'hgg'].map((group) => topic.subscribe(handler, { group }))
@@ -155,7 +155,7 @@ describe('a subscription', () => {
     expect([written(), handler.mock.calls.length]).toMatchObject([{ entries: [['t', ['']]] }, 1])
   })
 
-  it('is taken in a group that is there when no other would be', () => {
+  it('may join an existing group at the group limit', () => {
     const { topic } = staged()
     for (let at = 0; at < 65; at += 1) topic.subscribe(() => {}, { group: `${at % 64}` })
     expect(() => topic.subscribe(() => {})).toThrow('option group')

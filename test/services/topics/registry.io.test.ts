@@ -21,7 +21,7 @@ describe('the registry', () => {
   })
   afterAll(() => nodes.end())
 
-  it('tells on every node who offers what, and asks one of them', async () => {
+  it('lists providers on every node, and routes to one', async () => {
     const withdraw = b.registry.register('printer', { metadata: { paper: 'A4' } })
     c.registry.register('printer')
     await waitFor(() => [a, b, c].every((node) => named(node.registry.find('printer')) === 'n2,n3'))
@@ -44,7 +44,7 @@ describe('the registry', () => {
     expect(a.registry.find('nothing')).toEqual([])
   })
 
-  it('keeps what an unreachable member offers, after the others, until it is removed; its next incarnation inherits nothing', async () => {
+  it('lists an unreachable provider last until its removal, and not its next incarnation', async () => {
     const heard: string[] = []
     const end = a.registry.subscribe('store', (offers) => {
       heard.push(offers.map(({ member }) => `${member.nodeId} ${member.reachability}`).join())
@@ -61,7 +61,7 @@ describe('the registry', () => {
     a.down(uid)
     await waitFor(() => heard.at(-1) === `${rest.self.nodeId} reachable`)
     await waitFor(() => a.directory.get(`services/${nodeId}`) === undefined)
-    // As if nobody had tidied up.
+    // Simulate a missed cleanup.
     a.directory.put(`services/${nodeId}`, { uid, entries: [['store', {}]] })
     const next = await nodes.join(nodeId, [a])
     if (gone === b) b = next
@@ -76,7 +76,7 @@ describe('the registry', () => {
     expect(heard.at(0)).toBe('')
   })
 
-  it('says again what somebody has taken away by mistake', async () => {
+  it('rewrites a record that was deleted by mistake', async () => {
     a.registry.register('clock')
     await waitFor(() => a.directory.get('services/n1') !== undefined)
     await waitFor(() => c.directory.get('services/n1') !== undefined)
@@ -85,7 +85,7 @@ describe('the registry', () => {
     expect(named(c.registry.find('clock'))).toBe('n1')
   })
 
-  it('takes nothing from a record that is none', async () => {
+  it('ignores a malformed record', async () => {
     const records = [7, null, { uid: 1, entries: [] }, { uid: a.self.uid, entries: [['x']] }, { uid: 'u' }]
     for (const record of records) {
       a.directory.put('services/stranger', record as never)

@@ -1,4 +1,4 @@
-/** The tools of one node over a real directory, into which the test writes what the others say. */
+/** One node's topics and registry on a real directory, into which the test writes its peers' records. */
 import type { JsonValue } from '../../../src/services/directory/directory.js'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
 import { Tools } from '../../../src/services/topics/lazy-services.js'

@@ -1,4 +1,4 @@
-/** Members in one process, with all that stands on them. */
+/** Starts complete nodes in one process. */
 import { joinCluster } from '../../../src/node/join-cluster.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
 import { Nodes, statuses, waitFor } from '../../cluster/support.js'

@@ -28,7 +28,7 @@ describe('a message to a topic on the wire', () => {
     }
   })
 
-  it('is refused when it is cut within its names, or says what cannot be', () => {
+  it('is rejected if truncated or inconsistent', () => {
     for (const audience of AUDIENCES) {
       const frame = frameOf(audience, 'topic', '')
       for (let length = 0; length < frame.length; length += 1)
@@ -79,7 +79,7 @@ describe('topics across nodes', () => {
     expect(a().topic('news').publish(bytesOf('nobody'))).toBe(0)
   })
 
-  it('go to exactly one of each group, and each has its turn; or to all, when asked', async () => {
+  it('go to one of each group in turn, or to all on request', async () => {
     const groups = [
       [a(), 'x'],
       [b(), 'x'],
@@ -111,7 +111,7 @@ describe('topics across nodes', () => {
     await known('work', 0)
   })
 
-  it('tell of a subscriber that throws, of one that has gone, and of what is no such message', async () => {
+  it('report failed subscribers, missing subscribers and malformed messages', async () => {
     const events: ShellEvent[] = []
     for (const type of ['handlerFailed', 'deadLetter'] as const) b().on(type, (event) => events.push(event))
     const topic = b().topic('odd')
@@ -142,7 +142,7 @@ describe('topics across nodes', () => {
     ])
   })
 
-  it('have room for so many topics and groups of one node', () => {
+  it('limit the topics and groups of one node', () => {
     const { entriesMax, groupsMax, nameBytesMax } = TOOLS_LIMITS
     const node = b()
     const ends = Array.from({ length: groupsMax }, (_, at) =>

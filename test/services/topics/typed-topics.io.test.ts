@@ -1,4 +1,4 @@
-/** Topics as they are written from memory: values, loops, signals, and messages that were sent and not published. */
+/** Typed topics, iterators, signals and direct messages. */
 import { getEventListeners } from 'node:events'
 import { afterAll, beforeAll, describe, expect, expectTypeOf, it, onTestFinished } from 'vitest'
 import { z } from 'zod'
@@ -26,7 +26,7 @@ beforeAll(async () => {
 afterAll(() => nodes.end())
 
 const known = (topic: string, count = 1) => waitFor(() => a.topic(topic).members().length === count)
-/** What `a` has sent before has been handed out on `b`. */
+/** Resolves once `b` has delivered the earlier messages of `a`. */
 const arrived = () => a.request(b.self, 'ping', '')
 
 function told<T extends 'handlerFailed' | 'deadLetter'>(type: T): EventOf<T>[] {
@@ -38,7 +38,7 @@ function told<T extends 'handlerFailed' | 'deadLetter'>(type: T): EventOf<T>[] {
 }
 
 describe('a topic of values', () => {
-  it('is made of a schema, a codec or a message type, which understand each other', async () => {
+  it('accepts a schema, a codec or a message type, interchangeably', async () => {
     const heard: unknown[] = []
     using _schema = b.topic('chat', Line).subscribe((line) => {
       expectTypeOf(line).toEqualTypeOf<{ says: string; loud: boolean }>()
@@ -52,7 +52,7 @@ describe('a topic of values', () => {
     expect(heard).toEqual([{ says: 'hi', loud: false }, 'hi', '{"says":"hi"}a'])
   })
 
-  it('hands what does not fit to no subscriber, tells of it, and goes on', async () => {
+  it('reports and skips invalid values', async () => {
     const failed = told('handlerFailed')
     const heard: string[] = []
     using _ = b.topic('strict', Line).subscribe(({ says }) => heard.push(says))
@@ -69,7 +69,7 @@ describe('a topic of values', () => {
     expect(failed[0]?.error).toMatchObject({ issues: [{ path: ['says'] }] })
   })
 
-  it('keeps the order under an asynchronous schema, and only so many behind it', async () => {
+  it('preserves order under an asynchronous schema, with a bounded queue', async () => {
     const failed = told('handlerFailed')
     const first = new Deferred<boolean>()
     const Slow = z.number().refine(async (number) => (number === 0 ? first.promise : number !== 2))
@@ -86,7 +86,7 @@ describe('a topic of values', () => {
     expect(failed[1]?.error).toMatchObject({ code: 'ERR_SKEIN_INVALID_MESSAGE' })
   })
 
-  it('tells of a subscriber whose promise rejects, whoever made that', async () => {
+  it('reports a subscriber that returns a rejecting thenable', async () => {
     const failed = told('handlerFailed')
     // biome-ignore lint/suspicious/noThenProperty: the promise of another library
     const foreign = { then: (_: unknown, no: (why: string) => void) => no('no') }
@@ -96,7 +96,7 @@ describe('a topic of values', () => {
     expect(failed).toMatchObject([{ topic: 'fails', error: 'no' }])
   })
 
-  it('is refused for what is no shape, and with wrong options', () => {
+  it('rejects an invalid shape or options', () => {
     expect(() => b.topic('t', {} as never)).toThrow('option shape')
     expect(() => b.topic(message('t') as never, Line)).toThrow('has its own')
     expect(() => b.topic('t').messages({ bufferMax: 0 })).toThrow('option bufferMax')
@@ -130,7 +130,7 @@ describe('a loop over a topic', () => {
     [{ bufferMax: 2 }, ['aaaa', 'bb']],
     [{ bufferBytesMax: 6 }, ['aaaa', 'bb']],
     [{ bufferBytesMax: 1 }, ['aaaa']],
-  ])('that falls behind %j gets what was kept, then an error', async (bounds, kept) => {
+  ])('that overflows %j yields its buffer, then throws', async (bounds, kept) => {
     const topic = `behind ${JSON.stringify(bounds)}`
     const messages = b.topic(topic).messages(bounds)
     await known(topic)
@@ -155,7 +155,7 @@ describe('a loop over a topic', () => {
     }
   })
 
-  it('in a group tells of the work that it leaves unread', async () => {
+  it('in a group reports its unread messages', async () => {
     const letters = told('deadLetter')
     const messages = b.topic('jobs').messages({ group: 'workers' })
     await known('jobs')
@@ -165,7 +165,7 @@ describe('a loop over a topic', () => {
     expect(letters).toMatchObject([{ topic: 'skein:topic/jobs', count: 2, bytes: 2, peer: { nodeId: 'n1' } }])
   })
 
-  it('ends when its node closes, after what was kept', async () => {
+  it('yields its buffer, and ends when its node closes', async () => {
     const lone = await nodes.join('lone')
     const topic = lone.topic('last', z.string())
     const [waiting, behind] = [topic.messages(), topic.messages()]
@@ -205,7 +205,7 @@ describe('a signal', () => {
     expect([standing(), (await late.messages.next()).done]).toEqual([[0, 0], true])
   })
 
-  it('is let go by what is disposed of', () => {
+  it('loses its listener when the subscription is disposed', () => {
     const { signal } = new AbortController()
     const { messages, others } = registerAll(signal)
     for (const registration of [messages, ...others]) registration[Symbol.dispose]()
@@ -213,7 +213,7 @@ describe('a signal', () => {
   })
 })
 
-describe('what is sent to a topic', () => {
+describe('a direct message to a topic', () => {
   it('reaches all outside of groups and one of each group on that node', async () => {
     const heard: string[] = []
     const stop = new AbortController()
@@ -226,7 +226,7 @@ describe('what is sent to a topic', () => {
     expect(heard.sort().join(' ')).toMatch(/^0x 0y 1x 1y (2x 3y|2y 3x) 4x 4y$/)
   })
 
-  it('goes to its handler while there is one, and to nobody after the last subscriber; no request is answered', async () => {
+  it('prefers the handler, is lost without subscribers, and is never answered by them', async () => {
     const letters = told('deadLetter')
     const heard: string[] = []
     const unsubscribe = b.topic('both').subscribe((bytes) => heard.push(`subscriber ${text(bytes)}`))
@@ -240,7 +240,7 @@ describe('what is sent to a topic', () => {
     expect([heard, letters]).toMatchObject([['handler 0', 'subscriber 1'], [{ reason: 'noHandler' }]])
   })
 
-  it('by a session waits for each subscriber, and comes back where none could take it', async () => {
+  it('by a session waits for all subscribers, and is rejected if none accepts it', async () => {
     const failed = told('handlerFailed')
     const back: Undelivered[] = []
     const steps: string[] = []
@@ -256,7 +256,7 @@ describe('what is sent to a topic', () => {
     expect([back, failed]).toMatchObject([[{ sequence: 2, reason: 'unhandled' }], [{ topic: 'orders' }]])
   })
 
-  it('by a session does not overrun a loop, and comes back where that is left', async () => {
+  it('by a session waits for an iterator, and is rejected if that ends', async () => {
     const back: Undelivered[] = []
     const messages = b.topic('paced').messages({ bufferMax: 1 })
     await using session = await a.session('n2', { onUndelivered: (lost) => back.push(lost) })

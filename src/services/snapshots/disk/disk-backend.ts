@@ -78,7 +78,7 @@ export class DiskShelf implements OwnShelf {
   }
 
   claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
-    return this.#inTurn(unit, 'took no claim', async (folder) => {
+    return this.#inTurn(unit, 'cannot store the claim', async (folder) => {
       const names = await namesIn(folder)
       const standing = await this.#standing(folder, names)
       if (standing !== undefined && standing.fence >= claim.fence) return standing
@@ -120,7 +120,7 @@ export class DiskShelf implements OwnShelf {
     bytes: Uint8Array,
     isRefused: (standing: ClaimMark) => boolean,
   ): Promise<ClaimMark | undefined> {
-    return this.#inTurn(unit, 'took no snapshot', async (folder) => {
+    return this.#inTurn(unit, 'cannot store the snapshot', async (folder) => {
       const names = await namesIn(folder)
       const standing = await this.#standing(folder, names)
       if (standing !== undefined && isRefused(standing)) return standing
@@ -207,7 +207,7 @@ export class DiskShelf implements OwnShelf {
         return task(folder)
       })
     } catch (error) {
-      throw storageError(`${folder} ${failed}; what it had before is kept`, error)
+      throw storageError(`${folder} ${failed}; earlier snapshots are intact`, error)
     }
   }
 

@@ -70,7 +70,7 @@ export class ObjectShelf implements Shelf {
     if (!(await this.#tell(() => this.#store.put(key, whole, {}))))
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
-        `the store did not take ${key}, though no condition was set; what it had before is kept`,
+        `the store rejected an unconditional write of ${key}; earlier snapshots are intact`,
         { retryable: true },
       )
     return this.#edit(unit, (record) => {
@@ -123,7 +123,7 @@ export class ObjectShelf implements Shelf {
       }
       if (refusal !== undefined) throw mayNotRead(this.#recordKey(unit), refusal)
     }
-    const why = 'others change it all the time; nothing was changed'
+    const why = 'too many concurrent updates; nothing was changed. Try again'
     throw new SkeinError('ERR_SKEIN_STORAGE', `${this.#recordKey(unit)}: ${why}`, { retryable: true })
   }
 
@@ -139,7 +139,7 @@ export class ObjectShelf implements Shelf {
     if (record === undefined)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
-        `${key} is damaged, or not skein's; it was not touched. Restore an earlier version of it, or delete it to begin anew`,
+        `${key} is damaged, or was not written by skein. Restore an earlier version, or delete it to start the unit without state`,
       )
     const { unused } = plain as Partial<StoredRecord>
     const listed = Array.isArray(unused) ? unused.filter(isPlace) : []
@@ -170,7 +170,7 @@ export class ObjectShelf implements Shelf {
       return await task()
     } catch (error) {
       throw storageError(
-        `the store of ${this.#prefix}* does not do as it is asked; what it had before is kept`,
+        `a request to the snapshot store for ${this.#prefix}* failed; earlier snapshots are intact`,
         error,
       )
     }
@@ -191,25 +191,24 @@ function refusalOf(error: unknown): { readonly refusal: unknown } {
 function mayNotRead(key: string, cause: unknown): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
-    `${key} is refused to this node, or is gone; nothing was changed. Allow it s3:GetObject`,
+    `access to ${key} is denied, or it is gone; nothing was changed. Check the credentials, and allow s3:GetObject`,
     { cause, retryable: true },
   )
 }
 
-const NO_EVICTION =
-  'What deletes or evicts by itself keeps no snapshots: Redis needs maxmemory-policy noeviction'
+const NO_EVICTION = 'The store must not expire or evict objects: Redis needs maxmemory-policy noeviction'
 
 function lastIsGone(key: string, recordKey: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
-    `${key} is gone, and was the last state of its unit; nobody goes on from an older one. ${NO_EVICTION}. Bring it back from a backup, or delete ${recordKey} and restart all nodes to begin the unit anew`,
+    `${key} is gone. It held the latest state of its unit, which will not start from an older one. ${NO_EVICTION}. Restore the object from a backup, or delete ${recordKey} and restart all nodes to start the unit without state`,
   )
 }
 
 function isGone(key: string): SkeinError {
-  const what = `${key} was there and is gone, and with it who has the unit; nothing was changed`
+  const what = `${key} is gone. It recorded the owner of its unit, so writes are refused`
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
-    `${what}. ${NO_EVICTION}. Bring it back from a backup, or restart all nodes to begin the unit anew`,
+    `${what}. ${NO_EVICTION}. Restore the object from a backup, or restart all nodes to start the unit without state`,
   )
 }

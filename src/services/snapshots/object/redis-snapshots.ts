@@ -78,7 +78,7 @@ async function refuseEviction(send: Send, timeoutMs: number): Promise<void> {
   if (policy?.startsWith('allkeys-') !== true || facts.get('maxmemory') === '0') return
   throw new SkeinError(
     'ERR_SKEIN_STORAGE',
-    `Redis evicts any key when its memory is full (maxmemory-policy ${policy}), and would forget who has which unit; nothing was claimed. Set maxmemory-policy to noeviction, or use a Redis that is no cache`,
+    `Redis evicts any key when its memory is full (maxmemory-policy ${policy}), and could lose the ownership of units; nothing was claimed. Set maxmemory-policy to noeviction, or use a Redis that is not a cache`,
     { retryable: true },
   )
 }
@@ -111,10 +111,10 @@ function redisObjects(send: Send): ObjectStore {
       const [etag, bytes] = answer as [Buffer | null, Buffer | null]
       if (etag === null || bytes === null) return undefined
       if (Buffer.isBuffer(bytes)) return { etag: etag.toString(), bytes }
-      const need = 'a client of the package redis, version 5 or later'
+      const need = 'a client of the package redis, version 5 or later, or of ioredis'
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
-        `the client gives texts for bytes: redisSnapshots takes ${need}`,
+        `the client returns strings instead of bytes: redisSnapshots requires ${need}`,
       )
     },
     put: async (key, bytes, { ifMatch, ifNoneMatch }, signal) => {

@@ -15,12 +15,12 @@ export function keptFacts(
   const uncopied = holdings.filter(([, { at }]) => at.length === 1 && at[0] === nodeId)
   const sentences = [
     fault === undefined
-      ? 'the disk of this node takes snapshots'
-      : `the disk of this node takes none: ${fault}`,
-    ...(elsewhere.length === 0 ? [] : [`others have the state of ${namesOf(elsewhere)} instead`]),
+      ? 'the disk of this node accepts snapshots'
+      : `the disk of this node cannot save snapshots: ${fault}`,
+    ...(elsewhere.length === 0 ? [] : [`other members hold the state of ${namesOf(elsewhere)} instead`]),
     ...(uncopied.length === 0
       ? []
-      : [`no other member has a copy of ${namesOf(uncopied)}: one more with a dataDir would`]),
+      : [`no other member has a copy of ${namesOf(uncopied)}: add a member with a dataDir`]),
   ]
   return { fault, elsewhere: elsewhere.length, uncopied: uncopied.length, why: sentences.join('; ') }
 }

@@ -134,7 +134,7 @@ export class CopyCare {
       } catch (err) {
         if (this.#isOver) return true
         const { logger } = this.#parts.runtime
-        logger.warn({ err }, 'copies of snapshots could not be looked after; it is tried again')
+        logger.warn({ err }, 'cannot repair the replicas of snapshots; retrying')
         if (!isLeaving) this.#lookAgain()
         return false
       }

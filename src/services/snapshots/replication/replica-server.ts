@@ -126,7 +126,7 @@ export function keepCopies(cluster: Membership, parts: KeeperParts): void {
           ownBytes += chunk.length
           incomingBytes += chunk.length
           if (incomingBytes > SNAPSHOT_LIMITS.incomingBytesMax)
-            throw new Error('too many snapshots are on their way here')
+            throw new Error('too many snapshots are being received')
           chunks.push(chunk)
         }
         yield encodeReply(await keep(Buffer.concat(chunks)))
@@ -152,7 +152,7 @@ export function keepCopies(cluster: Membership, parts: KeeperParts): void {
   cluster.handleStream(WIRE_TOPICS.read, async function* (incoming) {
     const { unit, mark } = (decodeRequest(await collect(incoming, SNAPSHOT_LIMITS.headerBytesMax)) ??
       {}) as Partial<ReadQuestion>
-    if (!isMark(mark)) throw new Error('no question about a snapshot')
+    if (!isMark(mark)) throw new Error('malformed request for a snapshot')
     const bytes = await shelf.read(checkUnit(unit, 'unit'), mark)
     if (bytes === undefined) return
     yield await snapshotHeader(checkUnit(unit, 'unit'), mark, bytes)
@@ -194,15 +194,15 @@ async function answer(
     return { ...found, ...(await testimony(name)), ...(strangers.length > 0 && { strangers }) }
   }
   if (type === 'holders') return holders.learn(from, name, record) && holders.stored().then(() => true)
-  if (!isClaim(claim)) throw new Error('no question about a unit')
+  if (!isClaim(claim)) throw new Error('malformed request for a unit')
   if (type === 'claim') return shelf.claim(name, claim)
   if (type === 'discard') return { later: await shelf.discard(name, claim) } satisfies Verdict
-  throw new Error('no question about a unit')
+  throw new Error('malformed request for a unit')
 }
 
 async function newest(shelf: Shelf, units: unknown): Promise<readonly (SnapshotMark | null)[]> {
   if (!Array.isArray(units) || units.length > SNAPSHOT_LIMITS.careUnits)
-    throw new Error('no question about units')
+    throw new Error('malformed list of units')
   const records = units.map(async (unit) => shelf.look(checkUnit(unit, 'units')))
   return (await Promise.all(records)).map(({ snapshots }) => snapshots[0] ?? null)
 }
@@ -220,7 +220,10 @@ export async function collect(incoming: AsyncIterable<Uint8Array>, bytesMax: num
   for await (const chunk of incoming) {
     length += chunk.length
     if (length > bytesMax)
-      throw new SkeinError('ERR_SKEIN_REMOTE_ERROR', `more than ${bytesMax} bytes came; they were not used`)
+      throw new SkeinError(
+        'ERR_SKEIN_REMOTE_ERROR',
+        `received more than ${bytesMax} bytes, and discarded them`,
+      )
     chunks.push(chunk)
   }
   return Buffer.concat(chunks)

@@ -231,7 +231,7 @@ export class CopiedShelf implements Shelf {
     if (silent.length > 0)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
-        `${silent.join()} did not give the last snapshot of ${unit}, and may have it; it is asked again`,
+        `${silent.join()} may hold the latest snapshot of ${unit}, but did not send it. The read will be retried`,
         { retryable: true },
       )
     return undefined

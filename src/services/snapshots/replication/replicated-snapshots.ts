@@ -131,7 +131,7 @@ function affiliationsIn(runtime: ServiceRuntime): AffiliationOf {
 function holdersIn(runtime: ServiceRuntime, directory: HandedDirectory): Holders {
   const { cluster, logger } = runtime
   const holders = new Holders(directory, affiliationsIn(runtime), (err) =>
-    logger.warn({ err }, 'the directory does not take who has copies of a unit'),
+    logger.warn({ err }, 'cannot record the holders of a snapshot in the directory'),
   )
   cluster.on('memberUp', ({ member }) => {
     if (member.uid === cluster.self.uid) holders.rememberOwn()

@@ -89,7 +89,7 @@ export class Succession {
 function unheard(unit: string, { nodeId }: Member): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
-    `unit ${unit} was not claimed: ${nodeId} does not answer, and may be the only one that knows of its last state. It is tried again; if ${nodeId} is lost, down it`,
+    `unit ${unit} was not claimed: ${nodeId} does not answer, and may be the only node that knows its latest state. The claim will be retried; if ${nodeId} is lost, down it`,
     { retryable: true },
   )
 }

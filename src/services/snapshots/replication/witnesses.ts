@@ -249,7 +249,7 @@ export class Witnesses {
   async tell(unit: string, place: SnapshotPlace, at: readonly string[]): Promise<void> {
     const holders = this.#holders
     if (holders.says(unit, place, at) && this.#known.get(unit) === holders.versionOf(unit)) return
-    await this.#until(`snapshot ${place.version} of unit ${unit} does not count as kept`, async () => {
+    await this.#until(`snapshot ${place.version} of unit ${unit} is not acknowledged`, async () => {
       // Write no entry without a reachable quorum: the next owner would wait for an unacknowledged save.
       const quorum = this.#authority?.indexQuorum()
       if (
@@ -321,11 +321,11 @@ export class Witnesses {
     }
     const why = isMember()
       ? (this.#authority?.waitText ??
-        `too few members answer for ${this.#downing.name}, and the others may go on without this node`)
-      : 'this node is no member any more'
+        `too few members answer for ${this.#downing.name}, and the others may continue without this node`)
+      : 'this node is no longer a member'
     throw new SkeinError(
       'ERR_SKEIN_STORAGE',
-      `${failed}: ${why}. What was kept before still is; try again when the cluster is whole`,
+      `${failed}: ${why}. Earlier snapshots are intact. Try again when a quorum is reachable`,
       { retryable: true },
     )
   }
