@@ -3,7 +3,7 @@ import { CORE_LIMITS } from '../../core/model/limits.js'
 import type { DirectoryRecord } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 import { BUCKETS, isName, jsonOf } from './record.js'
-import type { Carried, DirectoryMessage } from './replica-io.js'
+import type { DirectoryMessage, WireRecord } from './replica-io.js'
 
 const { keyBytesMax, messageBytesMax, versionMax } = DIRECTORY_LIMITS
 
@@ -24,7 +24,7 @@ function plainOf(message: DirectoryMessage): object {
 }
 
 /** `[key, version, author, value]`, or for a tombstone `[key, version, author, null, age in ms]`. */
-export function plainRecord({ record, text, removedForMs }: Carried): unknown[] {
+export function plainRecord({ record, text, removedForMs }: WireRecord): unknown[] {
   const { key, version, author, value } = record
   return text === '' ? [key, version, author, null, Math.round(removedForMs)] : [key, version, author, value]
 }
@@ -41,8 +41,8 @@ export function decodeMessage(bytes: Uint8Array): DirectoryMessage | undefined {
   const hash = readHash(digest)
   if (hash === undefined) return undefined
   if (type === 'compare') {
-    const isSound = typeof isWhole === 'boolean' && typeof isAnswer === 'boolean'
-    return isSound ? { type, digest: hash, isWhole, isAnswer } : undefined
+    const isValid = typeof isWhole === 'boolean' && typeof isAnswer === 'boolean'
+    return isValid ? { type, digest: hash, isWhole, isAnswer } : undefined
   }
   if (type !== 'records' || (part !== 'news' && part !== 'more' && part !== 'last')) return undefined
   const read = readAll(records, readRecord)
@@ -71,7 +71,7 @@ function readBucket(plain: unknown): [number, bigint] | undefined {
   return isCount(at, BUCKETS - 1) && hash !== undefined ? [at, hash] : undefined
 }
 
-export function readRecord(plain: unknown): Carried | undefined {
+export function readRecord(plain: unknown): WireRecord | undefined {
   if (!Array.isArray(plain) || plain.length < 4 || plain.length > 5) return undefined
   const [key, version, author, given, removedForMs] = plain
   if (!isName(key, keyBytesMax) || !isName(author, CORE_LIMITS.nodeIdBytesMax)) return undefined

@@ -36,17 +36,17 @@ export interface KnownNode {
 }
 
 /** The record that a node writes about itself. The leader updates `seenAtMs` on its removal. */
-export type NodeNote = Pick<KnownNode, 'uid' | 'address' | 'roles' | 'seenAtMs'>
+export type NodeRecord = Pick<KnownNode, 'uid' | 'address' | 'roles' | 'seenAtMs'>
 
-export function readNote(value: JsonValue | undefined): NodeNote | undefined {
+export function readNote(value: JsonValue | undefined): NodeRecord | undefined {
   const { uid, address, roles, seenAtMs } = fieldsOf(value)
-  const isSound =
+  const isValid =
     typeof uid === 'string' &&
     typeof address === 'string' &&
     Array.isArray(roles) &&
     roles.every((role) => typeof role === 'string') &&
     typeof seenAtMs === 'number'
-  return isSound ? { uid, address, roles, seenAtMs } : undefined
+  return isValid ? { uid, address, roles, seenAtMs } : undefined
 }
 
 export interface RefusedImpostor {

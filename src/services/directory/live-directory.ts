@@ -26,8 +26,8 @@ export class LiveDirectory implements HandedDirectory {
   readonly #timer: OneTimer
   readonly #listeners = new Set<Listener>()
   /** Queued notifications. The queue preserves their order if a listener writes. */
-  #untold: DirectoryRecord[] = []
-  #isTelling = false
+  #pendingChanges: DirectoryRecord[] = []
+  #isNotifying = false
   /** The membership has changed since it was last passed to the replica. */
   #isStale = true
   #isListening = false
@@ -50,7 +50,7 @@ export class LiveDirectory implements HandedDirectory {
     cluster.handle(TOPIC, (bytes, { from }) => {
       const message = decodeMessage(bytes)
       if (message === undefined) this.#malformed += 1
-      else if (!this.#mayTell(from.uid, message)) this.#refused += 1
+      else if (!this.#accepts(from.uid, message)) this.#refused += 1
       else this.#submit([{ type: 'message', from: from.uid, message }])
     })
     // Coalesce membership events, because a thousand may arrive at once.
@@ -165,7 +165,7 @@ export class LiveDirectory implements HandedDirectory {
     if (carried?.record.key !== key) return false
     // The digest -1 never matches, so the sender is not marked as in sync.
     const message = { type: 'records', digest: -1n, records: [carried], part: 'news' } as const
-    if (this.#isClosed || !this.#mayTell(from, message)) return false
+    if (this.#isClosed || !this.#accepts(from, message)) return false
     this.#submit([{ type: 'message', from, message }])
     return true
   }
@@ -197,11 +197,11 @@ export class LiveDirectory implements HandedDirectory {
     }
     for (const effect of effects) this.#apply(effect)
     this.#timer.arm(this.#replica.nextDeadline())
-    this.#tell()
+    this.#notify()
   }
 
   /** Accepts messages only from members. Before this node has joined, it accepts `compare` from any node. */
-  #mayTell(from: Uid, { type }: DirectoryMessage): boolean {
+  #accepts(from: Uid, { type }: DirectoryMessage): boolean {
     const { members, self } = this.#runtime.cluster.state
     const isKnown = (uid: Uid) => members.some((member) => member.uid === uid)
     return isKnown(from) || (type === 'compare' && !isKnown(self.uid))
@@ -222,7 +222,7 @@ export class LiveDirectory implements HandedDirectory {
       const { record, text, removedAtMs } = effect.entry
       const removedForMs = removedAtMs === undefined ? 0 : this.#runtime.clock.nowMs() - removedAtMs
       this.#store?.note(record.key, { record, text, removedForMs })
-      this.#untold.push(record)
+      this.#pendingChanges.push(record)
     }
   }
 
@@ -237,12 +237,16 @@ export class LiveDirectory implements HandedDirectory {
     }
   }
 
-  #tell(): void {
-    if (this.#isTelling) return
-    this.#isTelling = true
-    for (let record = this.#untold.shift(); record !== undefined; record = this.#untold.shift())
+  #notify(): void {
+    if (this.#isNotifying) return
+    this.#isNotifying = true
+    for (
+      let record = this.#pendingChanges.shift();
+      record !== undefined;
+      record = this.#pendingChanges.shift()
+    )
       for (const listener of [...this.#listeners]) this.#call(listener, record)
-    this.#isTelling = false
+    this.#isNotifying = false
   }
 
   #call(listener: Listener, record: DirectoryRecord): void {

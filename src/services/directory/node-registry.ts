@@ -15,7 +15,7 @@ import {
   KEY,
   type KnownNode,
   NODE,
-  type NodeNote,
+  type NodeRecord,
   readImpostor,
   readNote,
   UNIT,
@@ -39,7 +39,7 @@ export class Registry {
   readonly #settings: RegistrySettings
   #proof: IdentityProof | undefined
   /** This node's own record. */
-  #noted: { readonly key: string; readonly note: NodeNote } | undefined
+  #noted: { readonly key: string; readonly note: NodeRecord } | undefined
   /** The keys of joiners that this node admitted under an unbound nodeId, until they are up. */
   readonly #claims = new Map<Uid, { readonly nodeId: string; readonly key: string }>()
   /** The times of this node's recent impostor reports. */
@@ -53,7 +53,7 @@ export class Registry {
     const departed = new DepartedMembers(directory)
     cluster.on('memberUp', ({ member }) => {
       if (member.uid === cluster.self.uid) this.#enter(member)
-      else this.#witness(member)
+      else this.#bindKey(member)
     })
     cluster.on('memberRemoved', ({ member }) => {
       this.#claims.delete(member.uid)
@@ -65,8 +65,8 @@ export class Registry {
       if (reason === 'notTheOwner') this.#report(node)
     })
     directory.onChange(({ key, value }) => {
-      if (key === this.#noted?.key) this.#insist(value)
-      if (key.startsWith(IMPOSTOR)) this.#tellOfImpostor(value)
+      if (key === this.#noted?.key) this.#repairOwnRecord(value)
+      if (key.startsWith(IMPOSTOR)) this.#emitImpostor(value)
     })
   }
 
@@ -122,7 +122,7 @@ export class Registry {
    * Binds the key on behalf of a new member. The member's own write needs a lane that is not yet open, and
    * would be lost if the member crashed first.
    */
-  #witness({ nodeId, uid }: Member): void {
+  #bindKey({ nodeId, uid }: Member): void {
     const claim = this.#claims.get(uid)
     this.#claims.delete(uid)
     if (claim?.nodeId === nodeId && this.#keyOf(nodeId) === undefined) this.#put(KEY + nodeId, claim.key)
@@ -145,7 +145,7 @@ export class Registry {
   }
 
   /** Rewrites this node's record if, for example, the removal of its predecessor has overwritten it. */
-  #insist(value: JsonValue | undefined): void {
+  #repairOwnRecord(value: JsonValue | undefined): void {
     if (this.#noted === undefined || readNote(value)?.uid === this.#noted.note.uid) return
     this.#put(this.#noted.key, this.#noted.note)
   }
@@ -180,7 +180,7 @@ export class Registry {
   }
 
   /** Emits `impostorRefused`, except for old refusals that arrive during the initial sync. */
-  #tellOfImpostor(value: JsonValue | undefined): void {
+  #emitImpostor(value: JsonValue | undefined): void {
     const refusal = readImpostor(value)
     if (refusal === undefined) return
     const { node, by, upNumberMax } = refusal

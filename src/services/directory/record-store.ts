@@ -3,7 +3,7 @@ import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Change, StoragePart } from '../storage/storage.js'
 import { parse, plainRecord, readRecord } from './codec.js'
-import type { Carried } from './replica-io.js'
+import type { WireRecord } from './replica-io.js'
 
 /** The delay after a failed write. */
 const RETRY_MS = 5000
@@ -12,7 +12,7 @@ export class RecordStore {
   readonly #part: StoragePart
   readonly #clock: ShellClock
   readonly #logger: Logger
-  #waiting = new Map<string, Carried | undefined>()
+  #waiting = new Map<string, WireRecord | undefined>()
   #writing: Promise<void> | undefined
   /** The latest write. */
   #batch: Promise<void> | undefined
@@ -26,8 +26,8 @@ export class RecordStore {
   }
 
   /** Skips malformed records with a warning. Rejects with `ERR_SKEIN_STORAGE`. */
-  async load(): Promise<Carried[]> {
-    const records: Carried[] = []
+  async load(): Promise<WireRecord[]> {
+    const records: WireRecord[] = []
     let damaged = 0
     for await (const [, bytes] of this.#part.entries()) {
       const stored = parse(bytes)
@@ -44,7 +44,7 @@ export class RecordStore {
   }
 
   /** Queues a write. Undefined deletes the key. */
-  note(key: string, carried: Carried | undefined): void {
+  note(key: string, carried: WireRecord | undefined): void {
     this.#waiting.set(key, carried)
     this.#start()
   }
@@ -98,6 +98,6 @@ export class RecordStore {
 }
 
 /** Includes the wall-clock time of a removal, because the monotonic clock restarts with the process. */
-function bytesOf(carried: Carried): Uint8Array {
+function bytesOf(carried: WireRecord): Uint8Array {
   return Buffer.from(JSON.stringify([Date.now() - carried.removedForMs, plainRecord(carried)]))
 }

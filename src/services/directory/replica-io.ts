@@ -4,7 +4,7 @@ import type { DirectoryRecord } from './directory.js'
 import type { Entry, Written } from './record.js'
 
 /** A record as it is sent or persisted. */
-export interface Carried extends Written {
+export interface WireRecord extends Written {
   /** The age of a tombstone, otherwise 0. */
   readonly removedForMs: number
 }
@@ -28,7 +28,7 @@ export type DirectoryMessage =
       readonly type: 'records'
       /** The digest of the sender's whole map. */
       readonly digest: bigint
-      readonly records: readonly Carried[]
+      readonly records: readonly WireRecord[]
       /** `news` pushes recent updates. `more` and `last` are the chunks of a reply to `buckets`. */
       readonly part: 'news' | 'more' | 'last'
     }
@@ -51,7 +51,7 @@ export type ReplicaInput =
   /** Compare with the neighbours even if the local map is empty. */
   | { readonly type: 'ask' }
   /** The persisted records. This input comes first. */
-  | { readonly type: 'restore'; readonly records: readonly Carried[] }
+  | { readonly type: 'restore'; readonly records: readonly WireRecord[] }
 
 export type ReplicaEffect =
   | { readonly type: 'send'; readonly to: Uid; readonly message: DirectoryMessage }

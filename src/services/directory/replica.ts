@@ -11,8 +11,8 @@ import { DIRECTORY_LIMITS } from './limits.js'
 import { NEIGHBOURS_MAX, neighboursOf } from './neighbours.js'
 import { type Entry, entryOf } from './record.js'
 import { RecordMap } from './record-map.js'
-import type { Carried, DirectoryMessage, ReplicaEffect, ReplicaInput } from './replica-io.js'
-import { Edges } from './sync-schedule.js'
+import type { DirectoryMessage, ReplicaEffect, ReplicaInput, WireRecord } from './replica-io.js'
+import { SyncSchedule } from './sync-schedule.js'
 
 export interface ReplicaSettings {
   readonly self: Uid
@@ -26,12 +26,12 @@ const GATHER_MS = 1
 /** The minimum interval between pushes in a large cluster, where every update crosses every link. */
 const APART_MS = 50
 /** The timeout of the initial sync. By then, a neighbour that has records has offered them repeatedly. */
-const WHOLE_AFTER_MS = 5000
+const SYNC_TIMEOUT_MS = 5000
 /**
  * A replica pulls from one neighbour at a time, for at most this long. In a large cluster this is also the
  * minimum interval. Under many writes digests always differ, and continuous pulls would starve the pushes.
  */
-const FILL_MS = 1000
+const PULL_MS = 1000
 
 type RecordsMessage = Extract<DirectoryMessage, { readonly type: 'records' }>
 type BucketsMessage = Extract<DirectoryMessage, { readonly type: 'buckets' }>
@@ -41,30 +41,30 @@ export class Replica {
   isCompared = false
   readonly #settings: ReplicaSettings
   readonly #map = new RecordMap()
-  readonly #edges: Edges
+  readonly #edges: SyncSchedule
   /** The keys to push, each with the neighbour from which its update came. */
-  readonly #news = new Map<string, Uid | undefined>()
-  #newsAtMs = 0
-  #toldMs = Number.NEGATIVE_INFINITY
+  readonly #updates = new Map<string, Uid | undefined>()
+  #pushAtMs = 0
+  #pushedAtMs = Number.NEGATIVE_INFINITY
   /** False in a small cluster, where the writer reaches all members directly. */
-  #passesOn = false
-  #filling: { readonly from: Uid; readonly untilMs: number } | undefined
+  #forwards = false
+  #pull: { readonly from: Uid; readonly untilMs: number } | undefined
   /**
    * Keys written before the first sync. They win over received records of any version. Undefined after it.
    */
   #early: Set<string> | undefined = new Set()
   /** When the initial sync counts as finished. */
-  #wholeAtMs = Number.POSITIVE_INFINITY
+  #syncedAtMs = Number.POSITIVE_INFINITY
   #isAsking = false
   #isMember = false
   /** A node that offered records before this node had joined. The replica pulls from it after the join. */
-  #knocked: Uid | undefined
+  #earlyPeer: Uid | undefined
   #effects: ReplicaEffect[] = []
   #nowMs = 0
 
   constructor(settings: ReplicaSettings) {
     this.#settings = settings
-    this.#edges = new Edges(settings.random)
+    this.#edges = new SyncSchedule(settings.random)
   }
 
   /** True if there are neither records nor tombstones. */
@@ -74,7 +74,7 @@ export class Replica {
 
   /** True once the initial sync has finished or timed out. A missing key then counts as absent everywhere. */
   isWhole(nowMs: number): boolean {
-    return nowMs >= this.#wholeAtMs
+    return nowMs >= this.#syncedAtMs
   }
 
   get digest(): bigint {
@@ -91,8 +91,8 @@ export class Replica {
   }
 
   /** All records, including tombstones. */
-  records(nowMs: number): readonly Carried[] {
-    return [...this.#map.entries()].map((entry) => carriedOf(entry, nowMs))
+  records(nowMs: number): readonly WireRecord[] {
+    return [...this.#map.entries()].map((entry) => wireRecordOf(entry, nowMs))
   }
 
   /** Whether a local write fits the limits. */
@@ -104,7 +104,7 @@ export class Replica {
     this.#nowMs = nowMs
     for (const input of inputs) this.#take(input)
     for (const key of this.#map.expire(nowMs)) this.#effects.push({ type: 'forgotten', key })
-    if (this.#news.size > 0 && nowMs >= this.#newsAtMs) this.#tellNews()
+    if (this.#updates.size > 0 && nowMs >= this.#pushAtMs) this.#pushUpdates()
     if (this.#isAsking && this.isWhole(nowMs)) this.#isAsking = false
     if (!this.isEmpty || this.#isAsking)
       for (const to of this.#edges.due(nowMs)) this.#send(to, this.#comparison(false))
@@ -116,7 +116,7 @@ export class Replica {
   nextDeadline(): number | undefined {
     const all = [
       this.#map.nextDeadline(),
-      this.#news.size > 0 ? this.#newsAtMs : undefined,
+      this.#updates.size > 0 ? this.#pushAtMs : undefined,
       this.isEmpty && !this.#isAsking ? undefined : this.#edges.nextDeadline(),
     ].filter((at) => at !== undefined)
     return all.length === 0 ? undefined : Math.min(...all)
@@ -125,7 +125,7 @@ export class Replica {
   #take(input: ReplicaInput): void {
     switch (input.type) {
       case 'members':
-        this.#passesOn = input.others.length > NEIGHBOURS_MAX
+        this.#forwards = input.others.length > NEIGHBOURS_MAX
         return this.#edges.replace(neighboursOf(this.#settings.self, input.others), this.#nowMs)
       case 'write':
         return this.#write(input)
@@ -138,41 +138,41 @@ export class Replica {
         for (const carried of input.records) this.#map.merge(this.#received(carried))
         return
       case 'message':
-        return this.#hear(input.from, input.message)
+        return this.#onMessage(input.from, input.message)
     }
   }
 
-  #hear(from: Uid, message: DirectoryMessage): void {
+  #onMessage(from: Uid, message: DirectoryMessage): void {
     if (message.type === 'records') this.#learn(from, message)
     else if (message.type === 'buckets') this.#fill(from, message)
     else if (message.digest === this.digest) {
       this.#agree(from)
       // Before the join, the sender may not be a member. The replica compares again after the join.
       if (message.isWhole && this.#isMember) {
-        this.#wholeAtMs = Math.min(this.#wholeAtMs, this.#nowMs)
+        this.#syncedAtMs = Math.min(this.#syncedAtMs, this.#nowMs)
         this.isCompared = true
       }
       if (!message.isAnswer) this.#send(from, this.#comparison(true))
-    } else if (!message.isAnswer) this.#askToFill(from)
+    } else if (!message.isAnswer) this.#pullFrom(from)
   }
 
   #join(isAlone: boolean): void {
     this.#isMember = true
-    this.#wholeAtMs = Math.min(this.#wholeAtMs, this.#nowMs + (isAlone ? 0 : WHOLE_AFTER_MS))
-    if (this.#knocked !== undefined) this.#askToFill(this.#knocked)
-    this.#knocked = undefined
+    this.#syncedAtMs = Math.min(this.#syncedAtMs, this.#nowMs + (isAlone ? 0 : SYNC_TIMEOUT_MS))
+    if (this.#earlyPeer !== undefined) this.#pullFrom(this.#earlyPeer)
+    this.#earlyPeer = undefined
     this.#edges.askAll(this.#nowMs)
   }
 
   /** Pulls from one neighbour. Others wait, because this pull may already repair the difference. */
-  #askToFill(from: Uid): void {
+  #pullFrom(from: Uid): void {
     if (!this.#isMember) {
-      this.#knocked ??= from
+      this.#earlyPeer ??= from
       return
     }
-    const isBusy = this.#filling !== undefined && this.#filling.untilMs > this.#nowMs
-    if (isBusy && (this.#passesOn || this.#filling?.from !== from)) return
-    this.#filling = { from, untilMs: this.#nowMs + FILL_MS }
+    const isBusy = this.#pull !== undefined && this.#pull.untilMs > this.#nowMs
+    if (isBusy && (this.#forwards || this.#pull?.from !== from)) return
+    this.#pull = { from, untilMs: this.#nowMs + PULL_MS }
     this.#send(from, { type: 'buckets', buckets: this.#buckets(), isAnswer: false })
   }
 
@@ -192,22 +192,22 @@ export class Replica {
   }
 
   #learn(from: Uid, { digest, records, part }: RecordsMessage): void {
-    const isNews = part === 'news'
+    const isPush = part === 'news'
     let changes = 0
     for (const carried of records) {
       // Optimisation: in a large cluster most records are duplicates, so skip hashing them.
       if (this.#map.knows(carried)) continue
       const entry = this.#received(carried)
-      if (this.#standsByEarly(entry)) continue
+      if (this.#repeatsEarlyWrite(entry)) continue
       const outcome = this.#map.merge(entry)
       if (outcome === 'full') this.#effects.push({ type: 'refused', key: entry.record.key, from })
       if (outcome !== 'changed') continue
       changes += 1
       this.#effects.push({ type: 'changed', entry })
-      if (isNews && this.#passesOn) this.#noteNews(entry.record.key, from)
+      if (isPush && this.#forwards) this.#queueUpdate(entry.record.key, from)
     }
-    if (changes > 0) this.#changed(isNews)
-    if (part === 'last' && this.#filling?.from === from && !this.#passesOn) this.#filling = undefined
+    if (changes > 0) this.#changed(isPush)
+    if (part === 'last' && this.#pull?.from === from && !this.#forwards) this.#pull = undefined
     if (digest !== this.digest) return
     this.#agree(from)
     // The reply confirms the initial sync.
@@ -218,7 +218,7 @@ export class Replica {
    * Repeats a write from before the first sync, above the received version. It does so only once, because two
    * nodes could otherwise outbid each other forever.
    */
-  #standsByEarly(theirs: Entry): boolean {
+  #repeatsEarlyWrite(theirs: Entry): boolean {
     const { key, version } = theirs.record
     const own = this.#map.get(key)
     if (own === undefined || this.#early?.has(key) !== true) return false
@@ -256,33 +256,33 @@ export class Replica {
   #put(entry: Entry): void {
     if (this.#map.merge(entry) !== 'changed') return
     this.#effects.push({ type: 'changed', entry })
-    this.#noteNews(entry.record.key, undefined)
+    this.#queueUpdate(entry.record.key, undefined)
     this.#changed(true)
   }
 
   /** During the initial sync, compare again soon, because each change can spoil a comparison in flight. */
-  #changed(byNews: boolean): void {
-    this.#edges.changed(byNews && this.isWhole(this.#nowMs), this.#nowMs)
+  #changed(isPushed: boolean): void {
+    this.#edges.changed(isPushed && this.isWhole(this.#nowMs), this.#nowMs)
   }
 
-  #noteNews(key: string, from: Uid | undefined): void {
-    if (this.#news.size === 0)
-      this.#newsAtMs = Math.max(this.#nowMs + GATHER_MS, this.#passesOn ? this.#toldMs + APART_MS : 0)
-    this.#news.set(key, from)
+  #queueUpdate(key: string, from: Uid | undefined): void {
+    if (this.#updates.size === 0)
+      this.#pushAtMs = Math.max(this.#nowMs + GATHER_MS, this.#forwards ? this.#pushedAtMs + APART_MS : 0)
+    this.#updates.set(key, from)
   }
 
-  #tellNews(): void {
+  #pushUpdates(): void {
     for (const to of this.#edges.uids()) {
-      const keys = [...this.#news].filter(([, from]) => from !== to)
+      const keys = [...this.#updates].filter(([, from]) => from !== to)
       const entries = keys.map(([key]) => this.#map.get(key)).filter((entry) => entry !== undefined)
       if (entries.length > 0) this.#sendRecords(to, entries, 'news')
     }
-    this.#news.clear()
-    this.#toldMs = this.#nowMs
+    this.#updates.clear()
+    this.#pushedAtMs = this.#nowMs
   }
 
   #sendRecords(to: Uid, entries: readonly Entry[], end: 'news' | 'last'): void {
-    let records: Carried[] = []
+    let records: WireRecord[] = []
     let bytes = 0
     const flush = (part: RecordsMessage['part']) => {
       this.#send(to, { type: 'records', digest: this.digest, records, part })
@@ -291,13 +291,13 @@ export class Replica {
     }
     for (const entry of entries) {
       if (bytes >= DIRECTORY_LIMITS.chunkBytes) flush(end === 'last' ? 'more' : end)
-      records.push(carriedOf(entry, this.#nowMs))
+      records.push(wireRecordOf(entry, this.#nowMs))
       bytes += entry.bytes
     }
     flush(end)
   }
 
-  #received({ record, text, removedForMs }: Carried): Entry {
+  #received({ record, text, removedForMs }: WireRecord): Entry {
     return entryOf(record, text, text === '' ? this.#nowMs - removedForMs : undefined)
   }
 
@@ -310,6 +310,6 @@ export class Replica {
   }
 }
 
-function carriedOf({ record, text, removedAtMs }: Entry, nowMs: number): Carried {
+function wireRecordOf({ record, text, removedAtMs }: Entry, nowMs: number): WireRecord {
   return { record, text, removedForMs: removedAtMs === undefined ? 0 : Math.max(0, nowMs - removedAtMs) }
 }

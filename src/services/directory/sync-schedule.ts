@@ -1,7 +1,7 @@
 /** Schedules anti-entropy: tracks which neighbours are in sync, and when to compare digests with the rest. */
 import type { Uid } from '../../core/model/address.js'
 
-interface Edge {
+interface Neighbour {
   /** Undefined while the neighbour is known to be in sync. */
   differsSinceMs: number | undefined
   askAtMs: number
@@ -12,19 +12,19 @@ interface Edge {
 /** Updates are pushed at once. Digests are compared after this long without a change. */
 const QUIET_MS = 1000
 /** The longest that continuous changes can postpone a comparison. */
-const IMPATIENT_MS = 5000
+const DELAY_MAX_MS = 5000
 /** The delay after a repair. It is short, because other neighbours may lack the same records. */
 const SOON_MS = 20
 const RETRY_MIN_MS = 1000
 const RETRY_MAX_MS = 60_000
 
-function unasked(nowMs: number): Edge {
+function unasked(nowMs: number): Neighbour {
   return { differsSinceMs: nowMs, askAtMs: nowMs, asked: 0 }
 }
 
-export class Edges {
+export class SyncSchedule {
   readonly #random: () => number
-  readonly #edges = new Map<Uid, Edge>()
+  readonly #edges = new Map<Uid, Neighbour>()
 
   constructor(random: () => number) {
     this.#random = random
@@ -42,13 +42,13 @@ export class Edges {
     }
   }
 
-  /** Schedules comparisons after a change. `byNews` means that the change is also being pushed. */
-  changed(byNews: boolean, nowMs: number): void {
-    for (const edge of this.#edges.values()) {
-      edge.differsSinceMs ??= nowMs
-      edge.asked = 0
-      const waitMs = Math.ceil((byNews ? QUIET_MS : SOON_MS) * (1 + this.#random()))
-      edge.askAtMs = Math.min(nowMs + waitMs, Math.max(nowMs, edge.differsSinceMs + IMPATIENT_MS))
+  /** Schedules comparisons after a change. `isPushed` means that the change is also being pushed. */
+  changed(isPushed: boolean, nowMs: number): void {
+    for (const neighbour of this.#edges.values()) {
+      neighbour.differsSinceMs ??= nowMs
+      neighbour.asked = 0
+      const waitMs = Math.ceil((isPushed ? QUIET_MS : SOON_MS) * (1 + this.#random()))
+      neighbour.askAtMs = Math.min(nowMs + waitMs, Math.max(nowMs, neighbour.differsSinceMs + DELAY_MAX_MS))
     }
   }
 
@@ -58,19 +58,19 @@ export class Edges {
   }
 
   agrees(uid: Uid): void {
-    const edge = this.#edges.get(uid)
-    if (edge !== undefined) edge.differsSinceMs = undefined
+    const neighbour = this.#edges.get(uid)
+    if (neighbour !== undefined) neighbour.differsSinceMs = undefined
   }
 
   /** Returns the neighbours that are due, and schedules their retries with exponential back-off. */
   due(nowMs: number): Uid[] {
     const due: Uid[] = []
-    for (const [uid, edge] of this.#edges) {
-      if (edge.differsSinceMs === undefined || edge.askAtMs > nowMs) continue
+    for (const [uid, neighbour] of this.#edges) {
+      if (neighbour.differsSinceMs === undefined || neighbour.askAtMs > nowMs) continue
       due.push(uid)
-      const retryMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** edge.asked)
-      edge.askAtMs = nowMs + Math.ceil(retryMs * (1 + this.#random()))
-      edge.asked = Math.min(edge.asked + 1, 10)
+      const retryMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** neighbour.asked)
+      neighbour.askAtMs = nowMs + Math.ceil(retryMs * (1 + this.#random()))
+      neighbour.asked = Math.min(neighbour.asked + 1, 10)
     }
     return due
   }

@@ -139,10 +139,10 @@ function begin(kind: number, session: string, length: number, epoch = 0): Buffer
 }
 
 /** Returns undefined for a malformed frame. Does not validate the entries. */
-export function readFrame(lent: Uint8Array): Frame | undefined {
-  const { length } = lent
+export function readFrame(borrowed: Uint8Array): Frame | undefined {
+  const { length } = borrowed
   if (length < BODY_AT) return undefined
-  const bytes = Buffer.from(lent.buffer, lent.byteOffset, length)
+  const bytes = Buffer.from(borrowed.buffer, borrowed.byteOffset, length)
   const session = bytes.toString('hex', SESSION_AT, EPOCH_AT)
   const epoch = bytes.readUInt32LE(EPOCH_AT)
   switch (bytes[0]) {

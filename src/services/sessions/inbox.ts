@@ -7,7 +7,7 @@ import { type Ack, ackFrame, type Frame, shortFrame, welcomeFrame } from './fram
 import { Incoming } from './incoming.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { SessionPorts } from './ports.js'
-import { type ReceptionPorts, type ResumeAfter, SessionReceiver } from './receiver.js'
+import { type ReceiverPorts, type ResumeAfter, SessionReceiver } from './receiver.js'
 
 interface Timers {
   set(deadline: Deadline, atMs: number): void
@@ -15,21 +15,21 @@ interface Timers {
 }
 
 interface Entry {
-  readonly reception: SessionReceiver
+  readonly receiver: SessionReceiver
   readonly ackDue: Deadline
   readonly retryDue: Deadline
 }
 
 type FrameOf<K extends Frame['kind']> = Extract<Frame, { kind: K }>
 
-export class Inbox implements ReceptionPorts {
+export class Inbox implements ReceiverPorts {
   resumeAfter: ResumeAfter | undefined
   /** Stops all handler calls. They could no longer be acknowledged, so another node might repeat them. */
   isClosed = false
   readonly counters = { sessionMessagesIn: 0, sessionFramesRefused: 0, sessionsRefused: 0 }
   private readonly entries = new Map<string, Entry>()
   /** For each peer, the latest session with a delayed ack that can be piggybacked. */
-  private readonly owing = new Map<Uid, Entry>()
+  private readonly pendingAcks = new Map<Uid, Entry>()
   private readonly held = { bytes: 0 }
   /** Epochs are unique within one incarnation. */
   private lastEpoch = 0
@@ -58,20 +58,20 @@ export class Inbox implements ReceptionPorts {
       return
     }
     if (known !== undefined) {
-      const { reception } = known
-      if (from.nodeId !== reception.from.nodeId) {
+      const { receiver } = known
+      if (from.nodeId !== receiver.from.nodeId) {
         this.counters.sessionsRefused += 1
         this.ports.send(from.uid, shortFrame('unknown', session, 0))
         return
       }
       // Ignore a delayed hello from an older incarnation.
-      if (from.uid < reception.from.uid) return
-      if (from.uid !== reception.from.uid) this.lastEpoch += 1
-      reception.from = from
-      reception.isEnding = false
-      reception.incoming.greeted(from.uid, this.lastEpoch, isDurable)
+      if (from.uid < receiver.from.uid) return
+      if (from.uid !== receiver.from.uid) this.lastEpoch += 1
+      receiver.from = from
+      receiver.isEnding = false
+      receiver.incoming.greeted(from.uid, this.lastEpoch, isDurable)
     } else this.open(from, session, base, isDurable)
-    const { epoch, handled } = this.entries.get(session)!.reception.incoming
+    const { epoch, handled } = this.entries.get(session)!.receiver.incoming
     this.ports.send(from.uid, welcomeFrame(session, epoch, handled))
   }
 
@@ -82,7 +82,7 @@ export class Inbox implements ReceptionPorts {
       this.ports.send(from.uid, shortFrame('unknown', session, epoch))
       return
     }
-    const { incoming } = entry.reception
+    const { incoming } = entry.receiver
     if (incoming.from !== from.uid) return
     if (incoming.epoch !== epoch) {
       this.ports.send(from.uid, welcomeFrame(session, incoming.epoch, incoming.handled))
@@ -92,43 +92,43 @@ export class Inbox implements ReceptionPorts {
       this.counters.sessionFramesRefused += 1
       return
     }
-    const parcel = incoming.take(batch, this.ports.clock.nowMs())
-    if (parcel !== undefined) entry.reception.run(parcel, parcel.bytes === bytes)
+    const delivery = incoming.take(batch, this.ports.clock.nowMs())
+    if (delivery !== undefined) entry.receiver.run(delivery, delivery.bytes === bytes)
     this.settle(entry)
   }
 
   onEnd(from: Sender, { session, epoch }: FrameOf<'end'>): void {
     const entry = this.entries.get(session)
-    if (entry?.reception.incoming.from !== from.uid || entry.reception.incoming.epoch !== epoch) return
-    entry.reception.isEnding = true
+    if (entry?.receiver.incoming.from !== from.uid || entry.receiver.incoming.epoch !== epoch) return
+    entry.receiver.isEnding = true
     this.settle(entry)
   }
 
   /** Ends the sessions of a removed member, except those that its next incarnation may resume. */
   onRemoved(uid: Uid): void {
-    this.owing.delete(uid)
+    this.pendingAcks.delete(uid)
     for (const entry of this.entries.values()) {
-      const { incoming } = entry.reception
+      const { incoming } = entry.receiver
       if (incoming.from !== uid) continue
-      entry.reception.releaseBuffer()
+      entry.receiver.releaseBuffer()
       if (incoming.isDurable) continue
-      entry.reception.isEnding = true
+      entry.receiver.isEnding = true
       this.settle(entry)
     }
   }
 
   /** Takes the pending ack for a peer, to piggyback it on a batch. */
   takeAckFor(uid: Uid): Ack | undefined {
-    const entry = this.owing.get(uid)
+    const entry = this.pendingAcks.get(uid)
     if (entry === undefined) return undefined
-    const { incoming } = entry.reception
-    if (!incoming.isPlain) return undefined
-    this.owing.delete(uid)
+    const { incoming } = entry.receiver
+    if (!incoming.canPiggyback) return undefined
+    this.pendingAcks.delete(uid)
     this.timers.clear(entry.ackDue)
     return incoming.takeAck()
   }
 
-  // ---- `ReceptionPorts`
+  // ---- `ReceiverPorts`
 
   get clock() {
     return this.ports.clock
@@ -167,49 +167,49 @@ export class Inbox implements ReceptionPorts {
   private open(from: Sender, session: string, base: number, isDurable: boolean): void {
     this.lastEpoch += 1
     const incoming = new Incoming(session, from.uid, this.lastEpoch, isDurable, base, this.held)
-    const reception = new SessionReceiver(incoming, from, this)
+    const receiver = new SessionReceiver(incoming, from, this)
     const entry: Entry = {
-      reception,
+      receiver,
       ackDue: new Deadline(() => this.settle(entry)),
-      retryDue: new Deadline(() => reception.resume()),
+      retryDue: new Deadline(() => receiver.resume()),
     }
     this.entries.set(session, entry)
   }
 
   /** Sends or schedules the pending ack, and deletes the session if it has ended. */
   private settle(entry: Entry): void {
-    const { reception, ackDue } = entry
-    const { incoming } = reception
+    const { receiver, ackDue } = entry
+    const { incoming } = receiver
     const { dueMs, session, from } = incoming
     if (dueMs <= this.ports.clock.nowMs()) {
       this.timers.clear(ackDue)
-      if (this.owing.get(from) === entry) this.owing.delete(from)
+      if (this.pendingAcks.get(from) === entry) this.pendingAcks.delete(from)
       this.ports.send(from, ackFrame(incoming.takeAck()))
     } else if (dueMs !== Number.POSITIVE_INFINITY) {
       if (ackDue.atMs !== dueMs) this.timers.set(ackDue, dueMs)
-      this.owing.set(from, entry)
+      this.pendingAcks.set(from, entry)
     }
-    if (!reception.isEnding || !reception.isIdle) return
+    if (!receiver.isEnding || !receiver.isIdle) return
     this.forget(entry, session)
   }
 
   private forget(entry: Entry, session: string): void {
     this.timers.clear(entry.ackDue)
     this.timers.clear(entry.retryDue)
-    this.held.bytes -= entry.reception.incoming.heldBytes
+    this.held.bytes -= entry.receiver.incoming.heldBytes
     this.entries.delete(session)
-    if (this.owing.get(entry.reception.incoming.from) === entry)
-      this.owing.delete(entry.reception.incoming.from)
+    if (this.pendingAcks.get(entry.receiver.incoming.from) === entry)
+      this.pendingAcks.delete(entry.receiver.incoming.from)
   }
 
   /** Checks the session limits. At the total limit, evicts the oldest idle session of a non-member. */
   private hasRoomFor({ uid }: Sender): boolean {
     let ofPeer = 0
-    for (const { reception } of this.entries.values()) if (reception.incoming.from === uid) ofPeer += 1
+    for (const { receiver } of this.entries.values()) if (receiver.incoming.from === uid) ofPeer += 1
     if (ofPeer >= SESSION_LIMITS.sessionsPerPeerMax) return false
     if (this.entries.size < SESSION_LIMITS.sessionsMax) return true
     for (const [session, entry] of this.entries) {
-      if (!entry.reception.isIdle || this.ports.isMember(entry.reception.incoming.from)) continue
+      if (!entry.receiver.isIdle || this.ports.isMember(entry.receiver.incoming.from)) continue
       this.forget(entry, session)
       return true
     }

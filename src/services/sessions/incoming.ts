@@ -7,7 +7,7 @@ import type { Ack, BatchHead, Range } from './frames.js'
 import { SESSION_LIMITS } from './limits.js'
 
 /** Messages in order, to be handled one after another. */
-export interface Parcel {
+export interface Delivery {
   readonly bytes: Buffer
   /** The offset of the first entry, whose sequence number is `first`. */
   readonly at: number
@@ -22,7 +22,7 @@ export interface ArrivedBatch extends BatchHead {
   readonly at: number
 }
 
-interface Held extends Parcel {
+interface Held extends Delivery {
   readonly size: number
 }
 
@@ -40,7 +40,7 @@ export class Incoming {
   private readonly stash: Held[] = []
   private isOut = false
   private refused = NOTHING
-  private unsaidBytes = 0
+  private unackedBytes = 0
   private ackAtMs = Number.POSITIVE_INFINITY
 
   constructor(
@@ -63,7 +63,7 @@ export class Incoming {
   }
 
   /** True if the ack has no ranges or refusals, so that it fits the slot of a batch. */
-  get isPlain(): boolean {
+  get canPiggyback(): boolean {
     return this.refused === NOTHING && this.stash.length === 0
   }
 
@@ -81,33 +81,33 @@ export class Incoming {
    * batch's borrowed bytes or in a buffered copy. If the buffer is full, the batch is dropped, and the sender
    * retransmits it.
    */
-  take(batch: ArrivedBatch, nowMs: number): Parcel | undefined {
+  take(batch: ArrivedBatch, nowMs: number): Delivery | undefined {
     if (batch.transmission > this.lastTransmission) this.lastTransmission = batch.transmission
     const [, refusedTo] = this.refused
     if (refusedTo > 0 && batch.base > refusedTo) this.refused = NOTHING
     if (batch.base > this.arrived + 1) this.skipTo(batch.base - 1)
     if (batch.count === 0) {
-      this.owe(nowMs)
+      this.scheduleAck(nowMs)
       return this.next()
     }
     const last = batch.first + batch.count - 1
     if (last <= this.arrived) {
-      this.owe(nowMs + SESSION_LIMITS.ackDelayMs)
+      this.scheduleAck(nowMs + SESSION_LIMITS.ackDelayMs)
       return this.next()
     }
     const size = batch.bytes.length - batch.at
     if (batch.first > this.arrived + 1) {
       const isFirstGap = this.stash.length === 0
       if (this.hasRoomFor(size)) this.hold(this.stash, batch, last, size)
-      this.owe(isFirstGap ? nowMs : nowMs + SESSION_LIMITS.ackDelayMs)
+      this.scheduleAck(isFirstGap ? nowMs : nowMs + SESSION_LIMITS.ackDelayMs)
       return this.next()
     }
     const isIdle = !this.isOut && this.queue.length === 0
     if (!isIdle && !this.hasRoomFor(size)) return this.next()
     const after = this.arrived
-    this.unsaidBytes += size
-    const dueNow = this.unsaidBytes >= SESSION_LIMITS.ackEveryBytes || this.stash.length > 0
-    this.owe(dueNow ? nowMs : nowMs + SESSION_LIMITS.ackDelayMs)
+    this.unackedBytes += size
+    const dueNow = this.unackedBytes >= SESSION_LIMITS.ackEveryBytes || this.stash.length > 0
+    this.scheduleAck(dueNow ? nowMs : nowMs + SESSION_LIMITS.ackDelayMs)
     if (!isIdle) {
       this.hold(this.queue, batch, last, size)
       this.arrived = last
@@ -122,7 +122,7 @@ export class Incoming {
   }
 
   /** Marks the current batch as handled, and returns the next one. */
-  finished(last: number, nowMs: number): Parcel | undefined {
+  finished(last: number, nowMs: number): Delivery | undefined {
     this.isOut = false
     this.progress(last, nowMs)
     return this.next()
@@ -131,7 +131,7 @@ export class Incoming {
   /** Marks the current batch as handled up to `sequence`. */
   progress(sequence: number, nowMs: number): void {
     this.handled = sequence
-    this.owe(nowMs + SESSION_LIMITS.ackDelayMs)
+    this.scheduleAck(nowMs + SESSION_LIMITS.ackDelayMs)
   }
 
   /** Rejects a message. Returns false if the sender must first confirm an earlier, separate range. */
@@ -140,19 +140,19 @@ export class Incoming {
     if (to > 0 && to !== sequence - 1) return false
     this.refused = [to > 0 ? from : sequence, sequence]
     this.handled = sequence
-    this.owe(nowMs)
+    this.scheduleAck(nowMs)
     return true
   }
 
   /** Builds an ack, and clears the ack deadline. */
   takeAck(): Ack {
     this.ackAtMs = Number.POSITIVE_INFINITY
-    this.unsaidBytes = 0
+    this.unackedBytes = 0
     const { session, epoch, handled, arrived, lastTransmission: transmission, refused } = this
     return { session, epoch, handled, arrived, transmission, refused, ranges: this.ranges() }
   }
 
-  private owe(atMs: number): void {
+  private scheduleAck(atMs: number): void {
     if (atMs < this.ackAtMs) this.ackAtMs = atMs
   }
 
@@ -174,7 +174,7 @@ export class Incoming {
     this.unstash()
   }
 
-  private next(): Parcel | undefined {
+  private next(): Delivery | undefined {
     if (this.isOut) return undefined
     const held = this.queue.shift()
     if (held === undefined) {

@@ -1,7 +1,7 @@
 /** The inputs and effects of the sender's state machine. */
 import type { Uid } from '../../core/model/address.js'
 import type { Ack } from './frames.js'
-import type { GivenUp } from './session-outbox.js'
+import type { DroppedMessage } from './session-outbox.js'
 
 /** Why a session dropped a message. If `maybeDelivered` is true, the receiver may still have handled it. */
 export type SessionLoss =
@@ -42,7 +42,7 @@ export type OutgoingEffect =
   | { readonly type: 'send'; readonly to: Uid; readonly frame: Buffer }
   /** Persist the new batches, then reply with `stored`. */
   | { readonly type: 'store' }
-  | { readonly type: 'undelivered'; readonly loss: SessionLoss; readonly messages: readonly GivenUp[] }
+  | { readonly type: 'undelivered'; readonly loss: SessionLoss; readonly messages: readonly DroppedMessage[] }
   /** Messages have left the outbox, so waiting callers may continue. */
   | { readonly type: 'progress' }
   /** The last effect. `isKept` says whether the durable outbox stays on disk. */

@@ -7,7 +7,7 @@ import type { Uid } from '../../core/model/address.js'
 import { type Ack, BATCH_HEAD_BYTES, helloFrame, shortFrame, writeBatchHead } from './frames.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { OutgoingEffect, OutgoingInput, SessionLoss } from './outgoing-io.js'
-import { type Batch, type GivenUp, lastOf, type SessionOutbox } from './session-outbox.js'
+import { type Batch, type DroppedMessage, lastOf, type SessionOutbox } from './session-outbox.js'
 
 export interface OutgoingSettings {
   readonly session: string
@@ -32,12 +32,12 @@ export class Outgoing {
   private sent = 0
   private sentBytes = 0
   private isStoring = false
-  private askAtMs = Number.POSITIVE_INFINITY
-  private silences = 0
+  private retryAtMs = Number.POSITIVE_INFINITY
+  private timeouts = 0
   private over = false
   private effects: OutgoingEffect[] = []
   /** Messages that were dropped on overflow, and are not yet reported. */
-  private dropped: GivenUp[] = []
+  private dropped: DroppedMessage[] = []
   /** The highest sequence number that any receiver can have seen. */
   private sentUpTo: number
 
@@ -58,10 +58,10 @@ export class Outgoing {
     for (const input of inputs) if (!this.over) this.take(input, nowMs)
     if (!this.over) {
       this.expire(nowMs)
-      if (this.lastTransmission >= SESSION_LIMITS.transmissionsMax) this.countAnew(nowMs)
+      if (this.lastTransmission >= SESSION_LIMITS.transmissionsMax) this.restartCounter(nowMs)
       this.store()
       this.pump(nowMs, false)
-      if (nowMs >= this.askAtMs) this.ask(nowMs)
+      if (nowMs >= this.retryAtMs) this.retransmit(nowMs)
     }
     return this.takeEffects()
   }
@@ -76,14 +76,14 @@ export class Outgoing {
     const { ageMsMax } = this.settings
     const oldest = ageMsMax === undefined ? undefined : this.outbox.batch(0)
     const expiresMs = oldest === undefined ? Number.POSITIVE_INFINITY : this.expiryOf(oldest)
-    const atMs = this.over ? Number.POSITIVE_INFINITY : Math.min(this.askAtMs, expiresMs)
+    const atMs = this.over ? Number.POSITIVE_INFINITY : Math.min(this.retryAtMs, expiresMs)
     return atMs === Number.POSITIVE_INFINITY ? undefined : atMs
   }
 
   dropOldest(): void {
     const { outbox } = this
     const { length } = outbox
-    this.dropped.push(outbox.giveUpOldest())
+    this.dropped.push(outbox.dropOldest())
     if (outbox.length < length) this.recount()
   }
 
@@ -100,7 +100,7 @@ export class Outgoing {
   private take(input: OutgoingInput, nowMs: number): void {
     switch (input.type) {
       case 'peer':
-        return this.meet(input.uid, nowMs)
+        return this.setPeer(input.uid, nowMs)
       case 'removed':
         return this.removed(input.uid, input.cause)
       case 'welcome':
@@ -124,11 +124,11 @@ export class Outgoing {
     }
   }
 
-  private meet(uid: Uid, nowMs: number): void {
+  private setPeer(uid: Uid, nowMs: number): void {
     if (uid === this.peer) {
-      if (this.askAtMs === Number.POSITIVE_INFINITY) return
-      this.silences = 0
-      this.askAtMs = nowMs
+      if (this.retryAtMs === Number.POSITIVE_INFINITY) return
+      this.timeouts = 0
+      this.retryAtMs = nowMs
       return
     }
     const { boundTo } = this
@@ -137,7 +137,7 @@ export class Outgoing {
     this.boundTo = uid
     this.peer = uid
     this.lastTransmission = 0
-    this.greet(nowMs)
+    this.startHandshake(nowMs)
   }
 
   /** Ends the session, or stops sending until the receiver's next incarnation joins. */
@@ -149,32 +149,32 @@ export class Outgoing {
   private waitForPeer(): void {
     this.peer = undefined
     this.epoch = 0
-    this.askAtMs = Number.POSITIVE_INFINITY
+    this.retryAtMs = Number.POSITIVE_INFINITY
   }
 
-  private greet(nowMs: number): void {
+  private startHandshake(nowMs: number): void {
     this.epoch = 0
-    this.silences = 0
-    this.askAtMs = nowMs
+    this.timeouts = 0
+    this.retryAtMs = nowMs
   }
 
   /** Restarts the transmission counter. The new handshake resets it at the receiver too. */
-  private countAnew(nowMs: number): void {
+  private restartCounter(nowMs: number): void {
     if (this.epoch === 0) return
     this.lastTransmission = 0
-    this.greet(nowMs)
+    this.startHandshake(nowMs)
   }
 
   private open(epoch: number, handled: number): void {
     // Safety: the receiver is ahead of this outbox, and would discard new messages as duplicates.
     if (handled >= this.outbox.base && handled > this.sentUpTo) return this.end('refused')
     this.epoch = epoch
-    this.silences = 0
-    this.askAtMs = Number.POSITIVE_INFINITY
+    this.timeouts = 0
+    this.retryAtMs = Number.POSITIVE_INFINITY
     const { outbox } = this
     this.release(handled)
-    for (let place = 0; place < outbox.length; place += 1) {
-      const batch = outbox.batch(place)!
+    for (let index = 0; index < outbox.length; index += 1) {
+      const batch = outbox.batch(index)!
       if (batch.transmission === 0 && !batch.hasArrived) break
       batch.transmission = 0
       batch.hasArrived = false
@@ -189,7 +189,7 @@ export class Outgoing {
     // The hello was refused: another node uses a copy of this outbox, with different messages.
     if (epoch === 0) return this.end('refused', this.settings.isDurable)
     if (this.settings.onNewIncarnation === 'fail') this.end('replaced')
-    else this.greet(nowMs)
+    else this.startHandshake(nowMs)
   }
 
   private acknowledged(ack: Ack, nowMs: number): void {
@@ -197,18 +197,18 @@ export class Outgoing {
     const [from, to] = ack.refused
     if (to >= base) {
       this.release(from - 1)
-      this.lose('unhandled', this.outbox.giveUp(to))
+      this.lose('unhandled', this.outbox.dropUpTo(to))
     }
     this.release(ack.handled)
     this.recount()
     // The receiver repeats the refusal until it sees the new `base`.
     if (to >= base) this.sendBatch(undefined)
     const isProgress = this.markArrived(ack) || this.outbox.base > base
-    if (isProgress) this.silences = 0
-    if (isProgress || this.sent === 0) this.askLater(nowMs)
+    if (isProgress) this.timeouts = 0
+    if (isProgress || this.sent === 0) this.armRetry(nowMs)
   }
 
-  private lose(loss: SessionLoss, messages: readonly GivenUp[]): void {
+  private lose(loss: SessionLoss, messages: readonly DroppedMessage[]): void {
     if (messages.length > 0) this.effects.push({ type: 'undelivered', loss, messages }, { type: 'progress' })
   }
 
@@ -238,8 +238,8 @@ export class Outgoing {
     // Ignore a number from before the counter restarted.
     const transmission = ack.transmission > this.lastTransmission ? 0 : ack.transmission
     let isProgress = false
-    for (let place = 0; place < this.sent; place += 1) {
-      const batch = this.outbox.batch(place)!
+    for (let index = 0; index < this.sent; index += 1) {
+      const batch = this.outbox.batch(index)!
       if (batch.hasArrived) continue
       const last = lastOf(batch)
       if (last <= arrived || ranges.some(([from, to]) => batch.first >= from && last <= to)) {
@@ -268,7 +268,7 @@ export class Outgoing {
       this.sentBytes += size
       this.sentUpTo = Math.max(this.sentUpTo, lastOf(batch))
       this.sendBatch(batch)
-      if (this.askAtMs === Number.POSITIVE_INFINITY) this.askLater(nowMs)
+      if (this.retryAtMs === Number.POSITIVE_INFINITY) this.armRetry(nowMs)
     }
   }
 
@@ -304,30 +304,30 @@ export class Outgoing {
   }
 
   /** After a timeout, resends the hello or the oldest missing batch. */
-  private ask(nowMs: number): void {
+  private retransmit(nowMs: number): void {
     const { session, outlivesSender } = this.settings
     if (this.epoch === 0) this.send(helloFrame(session, this.outbox.base, outlivesSender))
     else this.sendBatch(this.oldestMissing())
-    this.silences += 1
-    this.askLater(nowMs)
+    this.timeouts += 1
+    this.armRetry(nowMs)
   }
 
   private oldestMissing(): Batch | undefined {
-    for (let place = 0; place < this.sent; place += 1) {
-      const batch = this.outbox.batch(place)!
+    for (let index = 0; index < this.sent; index += 1) {
+      const batch = this.outbox.batch(index)!
       if (!batch.hasArrived) return batch
     }
     return undefined
   }
 
-  private askLater(nowMs: number): void {
+  private armRetry(nowMs: number): void {
     if (this.epoch !== 0 && this.sent === 0) {
-      this.askAtMs = Number.POSITIVE_INFINITY
+      this.retryAtMs = Number.POSITIVE_INFINITY
       return
     }
     const { resendMinMs, resendMaxMs, bytesPerMs } = SESSION_LIMITS
-    const pauseMs = Math.min(resendMaxMs, resendMinMs * 2 ** Math.min(this.silences, 16))
-    this.askAtMs = nowMs + pauseMs + Math.ceil(this.sentBytes / bytesPerMs)
+    const pauseMs = Math.min(resendMaxMs, resendMinMs * 2 ** Math.min(this.timeouts, 16))
+    this.retryAtMs = nowMs + pauseMs + Math.ceil(this.sentBytes / bytesPerMs)
   }
 
   /** Starts a write unless one is running. Batches added meanwhile go with the next. */
@@ -343,8 +343,8 @@ export class Outgoing {
   private stored(upTo: number): void {
     this.isStoring = false
     const { outbox } = this
-    for (let place = outbox.length - 1; place >= 0; place -= 1) {
-      const batch = outbox.batch(place)!
+    for (let index = outbox.length - 1; index >= 0; index -= 1) {
+      const batch = outbox.batch(index)!
       if (batch.isStored) return
       batch.isStored = lastOf(batch) <= upTo
     }
@@ -353,13 +353,13 @@ export class Outgoing {
   private expire(nowMs: number): void {
     if (this.settings.ageMsMax === undefined) return
     let upTo = 0
-    for (let place = 0; place < this.outbox.length; place += 1) {
-      const batch = this.outbox.batch(place)!
+    for (let index = 0; index < this.outbox.length; index += 1) {
+      const batch = this.outbox.batch(index)!
       if (this.expiryOf(batch) > nowMs) break
       upTo = lastOf(batch)
     }
     if (upTo === 0) return
-    this.lose('expired', this.outbox.giveUp(upTo))
+    this.lose('expired', this.outbox.dropUpTo(upTo))
     this.recount()
   }
 
@@ -373,7 +373,7 @@ export class Outgoing {
   private end(loss: SessionLoss, isKept = loss === 'closed' && this.settings.isDurable): void {
     this.over = true
     if (isKept) this.outbox.acknowledge(this.lastStored())
-    const messages = this.outbox.giveUp(this.outbox.next - 1)
+    const messages = this.outbox.dropUpTo(this.outbox.next - 1)
     // Emit no `progress`: callers that wait for these messages must be rejected, not resolved.
     if (messages.length > 0) this.effects.push({ type: 'undelivered', loss, messages })
     if (this.epoch !== 0 && !isKept) this.send(shortFrame('end', this.settings.session, this.epoch))
@@ -382,8 +382,8 @@ export class Outgoing {
 
   private lastStored(): number {
     let last = this.outbox.base - 1
-    for (let place = 0; this.outbox.batch(place)?.isStored === true; place += 1)
-      last = lastOf(this.outbox.batch(place)!)
+    for (let index = 0; this.outbox.batch(index)?.isStored === true; index += 1)
+      last = lastOf(this.outbox.batch(index)!)
     return last
   }
 }

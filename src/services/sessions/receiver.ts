@@ -9,7 +9,7 @@ import { ViewMaker } from '../../messaging/view-maker.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { sharedController } from '../../options/signals.js'
 import { EntryReader } from './entries.js'
-import type { Incoming, Parcel } from './incoming.js'
+import type { Delivery, Incoming } from './incoming.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { HandledTopic, SessionPorts } from './ports.js'
 
@@ -20,18 +20,18 @@ import type { HandledTopic, SessionPorts } from './ports.js'
  */
 export type ResumeAfter = (session: string, from: Sender) => number | PromiseLike<number>
 
-export interface ReceptionPorts
+export interface ReceiverPorts
   extends Pick<SessionPorts, 'clock' | 'logger' | 'topicOf' | 'isFenced' | 'notHandled' | 'handlerFailed'> {
   readonly resumeAfter: ResumeAfter | undefined
   readonly counters: { sessionMessagesIn: number }
   /** Reports asynchronous progress, which may need an ack. */
-  moved(reception: SessionReceiver): void
-  retry(reception: SessionReceiver, delayMs: number): void
+  moved(receiver: SessionReceiver): void
+  retry(receiver: SessionReceiver, delayMs: number): void
 }
 
 const NEVER = sharedController().signal
 /** `resumeAfter` has not answered yet. */
-const UNPLACED = -1
+const POSITION_UNKNOWN = -1
 const UNHANDLED: HandledTopic = { handler: undefined }
 
 class SessionContext implements MessageContext {
@@ -62,7 +62,7 @@ class SessionContext implements MessageContext {
 export class SessionReceiver {
   /** The sender has closed the session, or was removed. */
   isEnding = false
-  private parcel: Parcel | undefined
+  private delivery: Delivery | undefined
   private readonly reader = new EntryReader(Buffer.alloc(0), 0)
   private views = new ViewMaker()
   /** The sequence number of the current message. */
@@ -71,32 +71,32 @@ export class SessionReceiver {
   private isPending = false
   /** The current message is to be rejected, because it is invalid or its subscriber has gone. */
   private isDeclined = false
-  private isLent = false
+  private isBorrowed = false
   /** The promise of a handler or of `resumeAfter` is pending. */
   private isBusy = false
   private topicName = ''
   private topic = UNHANDLED
   private waitsSinceMs: number | undefined
   /** The result of `resumeAfter`. Messages up to this one are skipped. */
-  private after = UNPLACED
+  private after = POSITION_UNKNOWN
   /** Topics whose wait for a handler has timed out. Further messages are rejected at once. */
   private readonly unhandled = new Set<string>()
 
   constructor(
     readonly incoming: Incoming,
     public from: Sender,
-    private readonly ports: ReceptionPorts,
+    private readonly ports: ReceiverPorts,
   ) {}
 
   get isIdle(): boolean {
-    return this.parcel === undefined
+    return this.delivery === undefined
   }
 
-  /** If `isLent`, the bytes are valid only during this call. */
-  run(parcel: Parcel, isLent: boolean): void {
-    this.begin(parcel, isLent)
-    this.go()
-    if (this.isLent) this.keepRest()
+  /** If `isBorrowed`, the bytes are valid only during this call. */
+  run(delivery: Delivery, isBorrowed: boolean): void {
+    this.begin(delivery, isBorrowed)
+    this.deliver()
+    if (this.isBorrowed) this.keepRest()
   }
 
   /** Drops the references to the last batch, which pin a whole receive buffer. */
@@ -108,38 +108,38 @@ export class SessionReceiver {
 
   /** Continues after a retry delay or an asynchronous handler. */
   resume(): void {
-    if (this.isBusy || this.parcel === undefined) return
-    this.go()
+    if (this.isBusy || this.delivery === undefined) return
+    this.deliver()
     this.ports.moved(this)
   }
 
-  private begin(parcel: Parcel, isLent: boolean): void {
-    this.parcel = parcel
-    this.isLent = isLent
-    this.reader.start(parcel.bytes, parcel.at)
-    this.sequence = parcel.first - 1
+  private begin(delivery: Delivery, isBorrowed: boolean): void {
+    this.delivery = delivery
+    this.isBorrowed = isBorrowed
+    this.reader.start(delivery.bytes, delivery.at)
+    this.sequence = delivery.first - 1
   }
 
-  private go(): void {
+  private deliver(): void {
     if (this.ports.isFenced()) return this.ports.retry(this, SESSION_LIMITS.retryMs)
-    for (let parcel = this.parcel; parcel !== undefined; parcel = this.parcel) {
-      while (this.isPending || this.sequence < parcel.last) if (!this.step(parcel)) return
-      this.parcel = undefined
-      this.isLent = false
-      const next = this.incoming.finished(parcel.last, this.ports.clock.nowMs())
+    for (let delivery = this.delivery; delivery !== undefined; delivery = this.delivery) {
+      while (this.isPending || this.sequence < delivery.last) if (!this.step(delivery)) return
+      this.delivery = undefined
+      this.isBorrowed = false
+      const next = this.incoming.finished(delivery.last, this.ports.clock.nowMs())
       if (next !== undefined) this.begin(next, false)
     }
   }
 
   /** Processes one message. Returns false if delivery must pause. */
-  private step(parcel: Parcel): boolean {
+  private step(delivery: Delivery): boolean {
     const { reader } = this
-    if (this.isDeclined) return this.giveBack()
+    if (this.isDeclined) return this.rejectCurrent()
     if (!this.isPending) {
       reader.next()
       this.sequence += 1
     }
-    if (this.sequence <= parcel.after || this.sequence <= this.after) {
+    if (this.sequence <= delivery.after || this.sequence <= this.after) {
       this.isPending = false
       return true
     }
@@ -152,7 +152,7 @@ export class SessionReceiver {
     const { handler } = this.topic
     if (handler === undefined) return this.isRefused()
     this.waitsSinceMs = undefined
-    if (this.after === UNPLACED) return this.place()
+    if (this.after === POSITION_UNKNOWN) return this.requestPosition()
     this.isPending = false
     this.ports.counters.sessionMessagesIn += 1
     const view = this.views.view(reader.bytes, reader.from, reader.to) as BorrowedBytes
@@ -177,7 +177,7 @@ export class SessionReceiver {
   }
 
   /** Rejects the current message as `unhandled`. Returns false while an earlier rejection is unconfirmed. */
-  private giveBack(): boolean {
+  private rejectCurrent(): boolean {
     if (!this.incoming.refuse(this.sequence, this.ports.clock.nowMs())) {
       this.ports.retry(this, SESSION_LIMITS.retryMs)
       return false
@@ -189,14 +189,14 @@ export class SessionReceiver {
 
   private wait(result: PromiseLike<unknown>, context: SessionContext): void {
     this.isBusy = true
-    const goOn = () => {
+    const proceed = () => {
       this.isBusy = false
       if (!this.isDeclined) this.incoming.progress(this.sequence, this.ports.clock.nowMs())
       this.resume()
     }
-    result.then(goOn, (error) => {
+    result.then(proceed, (error) => {
       this.failed(error, context)
-      goOn()
+      proceed()
     })
   }
 
@@ -219,7 +219,7 @@ export class SessionReceiver {
   }
 
   /** Calls `resumeAfter`. Returns false if the position is not yet known. */
-  private place(): boolean {
+  private requestPosition(): boolean {
     const { resumeAfter } = this.ports
     if (resumeAfter === undefined) {
       this.after = 0
@@ -227,28 +227,28 @@ export class SessionReceiver {
     }
     try {
       const after = resumeAfter(this.incoming.session, this.from)
-      if (!isThenable(after)) return this.placeAfter(after)
+      if (!isThenable(after)) return this.setPosition(after)
       this.isBusy = true
       after.then(
         (known) => {
           this.isBusy = false
-          if (this.placeAfter(known)) this.resume()
+          if (this.setPosition(known)) this.resume()
         },
         (error) => {
           this.isBusy = false
-          this.notPlaced(error)
+          this.positionFailed(error)
         },
       )
     } catch (error) {
-      this.notPlaced(error)
+      this.positionFailed(error)
     }
     return false
   }
 
   /** Sets the resume position. For an invalid one, schedules a retry and returns false. */
-  private placeAfter(after: number): boolean {
+  private setPosition(after: number): boolean {
     if (!Number.isSafeInteger(after) || after < 0) {
-      this.notPlaced(
+      this.positionFailed(
         new InvalidOptionError('after', after, 'a sequence number or 0 from the callback of resumeSessions'),
       )
       return false
@@ -263,14 +263,14 @@ export class SessionReceiver {
     return true
   }
 
-  private notPlaced(error: unknown): void {
+  private positionFailed(error: unknown): void {
     this.ports.handlerFailed(this.reader.topic, this.from, error)
     this.ports.retry(this, SESSION_LIMITS.resendMaxMs)
   }
 
   /** Copies the unhandled rest of a borrowed batch. */
   private keepRest(): void {
-    this.isLent = false
+    this.isBorrowed = false
     const { reader } = this
     const from = this.isPending ? reader.from : reader.to
     reader.bytes = Buffer.from(reader.bytes.subarray(from))

@@ -28,7 +28,7 @@ export interface Batch {
   freed: number
 }
 
-export interface GivenUp {
+export interface DroppedMessage {
   readonly sequence: number
   readonly topic: string
   /** A copy. */
@@ -75,8 +75,8 @@ export class SessionOutbox {
   }
 
   /** Index 0 is the oldest batch. */
-  batch(place: number): Batch | undefined {
-    return this.batches[this.head + place]
+  batch(index: number): Batch | undefined {
+    return this.batches[this.head + index]
   }
 
   /** Returns true if the message starts a new batch. */
@@ -161,13 +161,13 @@ export class SessionOutbox {
   }
 
   /** Drops the messages up to and including `upTo`. */
-  giveUp(upTo: number): GivenUp[] {
-    const given: GivenUp[] = []
-    while (this.base <= upTo && this.base < this.next) given.push(this.giveUpOldest())
+  dropUpTo(upTo: number): DroppedMessage[] {
+    const given: DroppedMessage[] = []
+    while (this.base <= upTo && this.base < this.next) given.push(this.dropOldest())
     return given
   }
 
-  giveUpOldest(): GivenUp {
+  dropOldest(): DroppedMessage {
     const batch = this.batch(0)!
     const sequence = this.base
     if (this.reader === undefined || this.readerNext > sequence || this.readerNext < batch.first) {

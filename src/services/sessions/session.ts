@@ -20,7 +20,7 @@ import type { ResolvedSessionOptions } from './options.js'
 import { Outgoing } from './outgoing.js'
 import type { OutgoingEffect, OutgoingInput, SessionLoss } from './outgoing-io.js'
 import type { SessionPorts, Undelivered } from './ports.js'
-import type { GivenUp, SessionOutbox } from './session-outbox.js'
+import type { DroppedMessage, SessionOutbox } from './session-outbox.js'
 import { type OutboxStore, STORED_MESSAGE_BYTES_MAX, type StoredSession, type StoreOwner } from './store.js'
 
 /** A reliable channel to one node. Messages arrive once and in order, even across reconnects. */
@@ -78,7 +78,7 @@ export interface SessionOwner extends Pick<SessionPorts, 'clock' | 'defer' | 'un
   /** Throws if `to` is neither a nodeId nor a member. */
   peerOf(to: SessionTarget): Sender
   /** Gives the session its receiver's current incarnation, if that is a member. */
-  introduce(session: ReliableSession): void
+  resolvePeer(session: ReliableSession): void
   messageBytesMax: number
   readonly comesBack: boolean
 }
@@ -219,7 +219,7 @@ export class ReliableSession implements Session, StoreOwner {
     await this.store?.settled()
     this.moves -= 1
     if (this.error !== undefined) throw this.error
-    this.owner.introduce(this)
+    this.owner.resolvePeer(this)
   }
 
   close(): Promise<void> {
@@ -256,7 +256,7 @@ export class ReliableSession implements Session, StoreOwner {
   }
 
   /** Sets the receiver's current incarnation. */
-  meet(peer: Sender): void {
+  setPeer(peer: Sender): void {
     if (this.moves > 0 || this.isCopy) return
     this.peer = peer
     this.handle([{ type: 'peer', uid: peer.uid }])
@@ -304,7 +304,7 @@ export class ReliableSession implements Session, StoreOwner {
   private apply(effects: readonly OutgoingEffect[]): void {
     for (const effect of effects) if (effect.type === 'send') this.owner.send(effect.to, effect.frame)
     for (const effect of effects) {
-      if (effect.type === 'undelivered') this.tell(effect.loss, effect.messages)
+      if (effect.type === 'undelivered') this.reportDropped(effect.loss, effect.messages)
       else if (effect.type === 'store') this.store?.write()
       else if (effect.type === 'progress') this.progress()
       else if (effect.type === 'ended') this.end(effect.loss, effect.isKept)
@@ -329,7 +329,7 @@ export class ReliableSession implements Session, StoreOwner {
     for (const resolve of this.drainWaiters.splice(0)) resolve()
   }
 
-  private tell(reason: SessionLoss, given: readonly GivenUp[]): void {
+  private reportDropped(reason: SessionLoss, given: readonly DroppedMessage[]): void {
     if (this.machine.isOver) this.lastLoss = reason
     const messages = given.map((message): Undelivered => ({ ...message, reason }))
     this.owner.undelivered(this.peer, reason, messages)

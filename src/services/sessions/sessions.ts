@@ -67,7 +67,7 @@ export class Sessions implements SessionOwner, MembershipListener {
     this.sessions.set(session.id, session)
     this.watch()
     // Look the receiver up again: it may have restarted while the outbox was loading.
-    this.introduce(session)
+    this.resolvePeer(session)
     return session
   }
 
@@ -115,9 +115,9 @@ export class Sessions implements SessionOwner, MembershipListener {
       case 'ack':
         return this.onAck(from.uid, frame)
       case 'welcome':
-        return this.tell(frame.session, { ...frame, type: 'welcome', from: from.uid })
+        return this.dispatch(frame.session, { ...frame, type: 'welcome', from: from.uid })
       case 'unknown':
-        return this.tell(frame.session, { ...frame, type: 'unknown', from: from.uid })
+        return this.dispatch(frame.session, { ...frame, type: 'unknown', from: from.uid })
     }
   }
 
@@ -130,9 +130,9 @@ export class Sessions implements SessionOwner, MembershipListener {
     return this.ports.memberOf(nodeId) ?? { uid: NO_UID, nodeId, address: { host: 'unknown', port: 0 } }
   }
 
-  introduce(session: ReliableSession): void {
+  resolvePeer(session: ReliableSession): void {
     const peer = this.ports.memberOf(session.to)
-    if (peer !== undefined) session.meet(peer)
+    if (peer !== undefined) session.setPeer(peer)
   }
 
   send(to: Uid, frame: Buffer): void {
@@ -177,7 +177,7 @@ export class Sessions implements SessionOwner, MembershipListener {
   // ---- `MembershipListener`
 
   changed(nodeId: string): void {
-    for (const session of this.sessions.values()) if (session.to === nodeId) this.introduce(session)
+    for (const session of this.sessions.values()) if (session.to === nodeId) this.resolvePeer(session)
   }
 
   removed(uid: Uid, nodeId: string, cause: 'left' | 'quarantined'): void {
@@ -197,7 +197,7 @@ export class Sessions implements SessionOwner, MembershipListener {
       const { boundTo } = session.machine
       if (boundTo !== undefined && !this.ports.isMember(boundTo))
         session.handle([{ type: 'removed', uid: boundTo, cause: 'quarantined' }])
-      this.introduce(session)
+      this.resolvePeer(session)
     }
   }
 
@@ -256,7 +256,7 @@ export class Sessions implements SessionOwner, MembershipListener {
       const part = storage.part('sessions')
       const kept = await readOutbox(part, name)
       if (this.isClosed) throw closedError()
-      const session = this.goOn(peer, options, kept)
+      const session = this.fromStored(peer, options, kept)
       session.store = new OutboxStore(part, name, session, kept?.batches)
       const own = this.ports.chosenNodeId()
       session.from = session.id === kept?.record.session ? kept.record.from : own
@@ -268,7 +268,7 @@ export class Sessions implements SessionOwner, MembershipListener {
     }
   }
 
-  private goOn(
+  private fromStored(
     peer: Sender,
     options: ResolvedSessionOptions,
     kept: StoredOutbox | undefined,
@@ -299,10 +299,10 @@ export class Sessions implements SessionOwner, MembershipListener {
   }
 
   private onAck(from: Uid, ack: Ack): void {
-    this.tell(ack.session, { type: 'ack', from, ack })
+    this.dispatch(ack.session, { type: 'ack', from, ack })
   }
 
-  private tell(session: string, input: OutgoingInput): void {
+  private dispatch(session: string, input: OutgoingInput): void {
     this.sessions.get(session)?.handle([input])
   }
 

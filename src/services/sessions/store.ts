@@ -107,10 +107,10 @@ export class OutboxStore {
   private addBatches(changes: Change[]): number {
     const { outbox } = this.owner
     let upTo = 0
-    let place = outbox.length
-    while (place > 0 && !outbox.batch(place - 1)!.isStored) place -= 1
-    for (; place < outbox.length; place += 1) {
-      const batch = outbox.batch(place)!
+    let index = outbox.length
+    while (index > 0 && !outbox.batch(index - 1)!.isStored) index -= 1
+    for (; index < outbox.length; index += 1) {
+      const batch = outbox.batch(index)!
       if (!batch.isSealed) break
       const value = Buffer.allocUnsafe(HEAD_BYTES + batch.to - batch.at)
       value.writeUIntLE(this.owner.wallMs(batch.sinceMs), 0, SEQUENCE_BYTES)

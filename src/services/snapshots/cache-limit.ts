@@ -2,7 +2,7 @@
 import { SNAPSHOT_LIMITS } from './limits.js'
 
 /** Evicts the oldest entry if the map exceeds `unitsKnownMax`. */
-export function forgetFirst(units: Map<string, unknown>): void {
+export function evictOldest(units: Map<string, unknown>): void {
   const [first] = units.keys()
   if (first !== undefined && units.size > SNAPSHOT_LIMITS.unitsKnownMax) units.delete(first)
 }

@@ -4,9 +4,16 @@ import { isUid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { forgetFirst } from './cache-limit.js'
+import { evictOldest } from './cache-limit.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
-import type { ClaimMark, Missing, Origin, Shelf, SnapshotMark, UnitRecord } from './model/backend.js'
+import type {
+  ClaimMark,
+  Missing,
+  Origin,
+  SnapshotBackend,
+  SnapshotMark,
+  UnitRecord,
+} from './model/backend.js'
 import { compareClaims, conflictsOf } from './model/order.js'
 import type { Snapshot, SnapshotClaim, SnapshotOwner, SnapshotStore } from './snapshot-store.js'
 import { Turns } from './unit-queue.js'
@@ -20,8 +27,8 @@ const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 const checkFence = integer(0, Number.MAX_SAFE_INTEGER)
 const checkLength = integer(0, SNAPSHOT_LIMITS.snapshotBytesMax)
 
-export class ShelfStore implements SnapshotStore {
-  readonly #shelf: Shelf
+export class FencedStore implements SnapshotStore {
+  readonly #backend: SnapshotBackend
   readonly #onConflict: OnConflict
   readonly #onMissing: OnMissing
   /** Serialises claims, because two concurrent ones of the same owner would be indistinguishable. */
@@ -29,8 +36,8 @@ export class ShelfStore implements SnapshotStore {
   /** The uid that last claimed each unit through this store. */
   readonly #owners = new Map<string, string>()
 
-  constructor(shelf: Shelf, onConflict: OnConflict, onMissing: OnMissing = () => false) {
-    this.#shelf = shelf
+  constructor(backend: SnapshotBackend, onConflict: OnConflict, onMissing: OnMissing = () => false) {
+    this.#backend = backend
     this.#onConflict = onConflict
     this.#onMissing = onMissing
   }
@@ -44,12 +51,12 @@ export class ShelfStore implements SnapshotStore {
 
   async #claim(unit: string, owner: SnapshotOwner, fence: number): Promise<SnapshotClaim> {
     for (let attempt = 0; attempt < SNAPSHOT_LIMITS.claimAttemptsMax; attempt += 1) {
-      const record = await this.#shelf.look(unit, true)
+      const record = await this.#backend.look(unit, true)
       // Uids rise only within a cluster. After a clock was set back, a legitimate owner may have a lower one.
-      const mayBeReplaced = this.#owners.get(unit) === owner.uid && this.#shelf.knowsMembers !== true
+      const mayBeReplaced = this.#owners.get(unit) === owner.uid && this.#backend.knowsMembers !== true
       if (fence === 0 || mayBeReplaced) refuseEarlier(unit, owner, record.claim)
       // Check before claiming, so that a running owner is not fenced in vain.
-      if (!this.#goesOnWith(unit, record)) throw olderOnly(unit, record)
+      if (!this.#mayRestore(unit, record)) throw olderOnly(unit, record)
       const isOwn = record.claim?.fence === fence && record.claim.owner.uid === owner.uid
       const { nodeId, uid } = owner
       const claim = {
@@ -57,7 +64,7 @@ export class ShelfStore implements SnapshotStore {
         owner: { nodeId, uid },
         ...historyOf(record),
       }
-      const standing = await this.#shelf.claim(unit, claim)
+      const standing = await this.#backend.claim(unit, claim)
       if (compareClaims(standing, claim) === 0) return this.#begin(unit, claim)
     }
     const why = 'other nodes keep claiming it first'
@@ -65,20 +72,20 @@ export class ShelfStore implements SnapshotStore {
   }
 
   async history(unit: string): Promise<readonly Snapshot[]> {
-    const { snapshots } = await this.#shelf.look(checkUnit(unit, 'unit'))
+    const { snapshots } = await this.#backend.look(checkUnit(unit, 'unit'))
     const found: Snapshot[] = []
     for (const mark of snapshots) {
-      const bytes = await this.#shelf.read(unit, mark)
+      const bytes = await this.#backend.read(unit, mark)
       if (bytes !== undefined) found.push(snapshotOf(unit, mark, bytes))
     }
     return found
   }
 
   close(): Promise<void> {
-    return this.#shelf.close()
+    return this.#backend.close()
   }
 
-  #goesOnWith(unit: string, { missing, snapshots }: UnitRecord): boolean {
+  #mayRestore(unit: string, { missing, snapshots }: UnitRecord): boolean {
     return missing === undefined || this.#onMissing(unit, snapshots[0], missing)
   }
 
@@ -86,31 +93,31 @@ export class ShelfStore implements SnapshotStore {
    * Restores the state. It reads the record again, because the previous owner could write until the claim.
    */
   async #begin(unit: string, claim: ClaimMark): Promise<SnapshotClaim> {
-    const record = await this.#shelf.look(unit, true)
-    if (!this.#goesOnWith(unit, record)) throw olderOnly(unit, record)
+    const record = await this.#backend.look(unit, true)
+    if (!this.#mayRestore(unit, record)) throw olderOnly(unit, record)
     this.#owners.set(unit, claim.owner.uid)
-    forgetFirst(this.#owners)
+    evictOldest(this.#owners)
     const { snapshots } = record
     const current = { ...claim, ...historyOf(record) }
     for (const [i, mark] of snapshots.entries()) {
-      const bytes = await this.#shelf.read(unit, mark, true)
+      const bytes = await this.#backend.read(unit, mark, true)
       if (bytes === undefined) continue
       for (const other of conflictsOf(snapshots.slice(i)))
         this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
       const damaged = i === 0 ? undefined : snapshots[0]?.version
-      const held = new ShelfClaim(this.#shelf, unit, current, snapshotOf(unit, mark, bytes), damaged, mark)
+      const held = new FencedClaim(this.#backend, unit, current, snapshotOf(unit, mark, bytes), damaged, mark)
       // Save the winner under the new, highest token. Its rank depended on membership, which is forgotten.
       if (snapshots.slice(i).some((other) => compareClaims(other, mark) > 0)) await held.save(bytes)
       return held
     }
-    return new ShelfClaim(this.#shelf, unit, current, undefined, snapshots[0]?.version)
+    return new FencedClaim(this.#backend, unit, current, undefined, snapshots[0]?.version)
   }
 }
 
-class ShelfClaim implements SnapshotClaim {
+class FencedClaim implements SnapshotClaim {
   readonly snapshot: Snapshot | undefined
   readonly damaged: number | undefined
-  readonly #shelf: Shelf
+  readonly #backend: SnapshotBackend
   readonly #unit: string
   readonly #origins: readonly Origin[] | undefined
   #claim: ClaimMark
@@ -118,7 +125,7 @@ class ShelfClaim implements SnapshotClaim {
   #isBusy = false
 
   constructor(
-    shelf: Shelf,
+    backend: SnapshotBackend,
     unit: string,
     claim: ClaimMark,
     snapshot: Snapshot | undefined,
@@ -126,9 +133,9 @@ class ShelfClaim implements SnapshotClaim {
     /** The metadata of `snapshot`. */
     private readonly restored?: SnapshotMark,
   ) {
-    this.#shelf = shelf
+    this.#backend = backend
     this.#unit = unit
-    this.#origins = restored && shelf.originsAfter?.(restored)
+    this.#origins = restored && backend.originsAfter?.(restored)
     this.#claim = claim
     this.snapshot = snapshot
     this.damaged = damaged
@@ -149,9 +156,9 @@ class ShelfClaim implements SnapshotClaim {
         version: this.#version,
         savedAtMs: Date.now(),
         origins: this.#origins,
-        branch: this.#shelf.branchAfter?.(this.restored),
+        branch: this.#backend.branchAfter?.(this.restored),
       }
-      this.#refuseIf(await this.#shelf.keep(this.#unit, mark, bytes))
+      this.#refuseIf(await this.#backend.keep(this.#unit, mark, bytes))
       return mark.version
     })
   }
@@ -160,7 +167,7 @@ class ShelfClaim implements SnapshotClaim {
     return this.#alone(async () => {
       const { fence, owner } = this.#claim
       const claim = { ...this.#claim, discarded: { fence, owner, version: this.#version } }
-      this.#refuseIf(await this.#shelf.discard(this.#unit, claim))
+      this.#refuseIf(await this.#backend.discard(this.#unit, claim))
       this.#claim = claim
     })
   }

@@ -52,20 +52,20 @@ export const SNAPSHOT_LIMITS = {
   /** How long a new cluster waits for the owners and holders of the previous one. */
   foundedMs: 5000,
   /** A node that waited this long to join waits as long again before it starts a unit without state. */
-  lateEntryMs: 3000,
+  lateJoinMs: 3000,
   /** The timeout of a transfer is this base plus the time at this rate. */
   copyTimeoutMs: 10_000,
   copyBytesPerMs: 5000,
   /** The delay of a repair after a membership change, and the back-off range after a failed repair. */
-  careAfterMs: 1000,
-  careAgainMs: 10_000,
-  careAgainMaxMs: 600_000,
+  repairAfterMs: 1000,
+  repairRetryMs: 10_000,
+  repairRetryMaxMs: 600_000,
   /** A leaving member retries a failed copy after this time. */
   handOverAgainMs: 200,
   /** The minimum interval between the immediate repairs that new members trigger. */
-  careApartMs: 250,
+  repairIntervalMs: 250,
   /** Units that are repaired concurrently. */
-  careUnits: 8,
+  repairBatchUnits: 8,
   /** How long the claim of a discarded unit is retained, so that a stale owner cannot resurrect it. */
   doneKeptMs: 7 * 24 * 3_600_000,
 }

@@ -51,7 +51,7 @@ export class StoreWatch {
     if (damaged !== undefined) {
       const from =
         snapshot === undefined ? 'starts without state' : `resumes from snapshot ${snapshot.version}`
-      this.#tell(`snapshot ${damaged} of unit ${unit} is damaged; the unit ${from}`)
+      this.#report(`snapshot ${damaged} of unit ${unit} is damaged; the unit ${from}`)
     }
     return {
       fence,
@@ -74,12 +74,12 @@ export class StoreWatch {
       this.#failed += 1
       this.#failing.set(unit, reason)
       if (isNews)
-        this.#tell(`the state of ${unit} cannot be written, and the previous snapshot remains: ${reason}`)
+        this.#report(`the state of ${unit} cannot be written, and the previous snapshot remains: ${reason}`)
       throw error
     }
   }
 
-  #tell(fault: string): void {
+  #report(fault: string): void {
     this.#onFault({ path: PATH, fault, setAside: undefined })
   }
 }

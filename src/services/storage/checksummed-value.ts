@@ -3,7 +3,7 @@ import zlib from 'node:zlib'
 
 const SUM_BYTES = 4
 
-export function sealValue(key: string, value: Uint8Array): Uint8Array {
+export function addChecksum(key: string, value: Uint8Array): Uint8Array {
   const sealed = new Uint8Array(SUM_BYTES + value.length)
   sealed.set(value, SUM_BYTES)
   new DataView(sealed.buffer).setUint32(0, sum(key, value), true)
@@ -11,7 +11,7 @@ export function sealValue(key: string, value: Uint8Array): Uint8Array {
 }
 
 /** Returns undefined if the checksum does not match. */
-export function openValue(key: string, sealed: Uint8Array): Uint8Array | undefined {
+export function verifyChecksum(key: string, sealed: Uint8Array): Uint8Array | undefined {
   if (sealed.length < SUM_BYTES) return undefined
   // Return a plain Uint8Array, not LevelDB's Buffer.
   const value = new Uint8Array(sealed.buffer, sealed.byteOffset + SUM_BYTES, sealed.length - SUM_BYTES)

@@ -22,12 +22,12 @@ export function reasonOf(error: unknown): string {
   if (isSkeinError(error) && error.cause instanceof Error) return reasonOf(error.cause)
   const told = error.cause instanceof Error ? error.cause : error
   // If all addresses of a host name fail, Node throws an AggregateError without a message.
-  const isWordless = told instanceof AggregateError && told.message === ''
-  return isWordless ? told.errors.map(reasonOf).join(', ') : told.message
+  const hasNoMessage = told instanceof AggregateError && told.message === ''
+  return hasNoMessage ? told.errors.map(reasonOf).join(', ') : told.message
 }
 
 /** Reports the first failure of each series of failed writes. */
-export class WriteWatch {
+export class WriteMonitor {
   readonly #path: string
   readonly #onFault: OnFault
   #isFailing = false

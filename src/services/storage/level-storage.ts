@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { openValue, sealValue } from './checksummed-value.js'
+import { addChecksum, verifyChecksum } from './checksummed-value.js'
 import type { Database, Operation } from './database.js'
-import { type OnFault, reasonOf, storageError, WriteWatch } from './faults.js'
+import { type OnFault, reasonOf, storageError, WriteMonitor } from './faults.js'
 import { STORAGE_LIMITS } from './limits.js'
 import { RegisterFile } from './register-file.js'
 import type { Change, Register, Storage, StoragePart } from './storage.js'
@@ -23,7 +23,7 @@ export class LevelStorage implements Storage {
   readonly dataDir: string
   readonly #database: Database
   readonly #onFault: OnFault
-  readonly #writes: WriteWatch
+  readonly #writes: WriteMonitor
   readonly #release: () => Promise<void>
   readonly #parts = new Map<string, StoragePart>()
   readonly #waiting: Write[] = []
@@ -36,7 +36,7 @@ export class LevelStorage implements Storage {
     this.dataDir = dataDir
     this.#database = database
     this.#onFault = onFault
-    this.#writes = new WriteWatch(dataDir, onFault)
+    this.#writes = new WriteMonitor(dataDir, onFault)
     this.#release = release
   }
 
@@ -101,7 +101,7 @@ export class LevelStorage implements Storage {
   }
 
   #opened(key: string, sealed: Uint8Array): Uint8Array {
-    const value = openValue(key, sealed)
+    const value = verifyChecksum(key, sealed)
     if (value !== undefined) return value
     const fault = `the value of ${JSON.stringify(key.replace('\0', '/'))} does not match its checksum`
     this.#onFault({ path: this.dataDir, fault, setAside: undefined })
@@ -170,7 +170,7 @@ function operationOf(prefix: string, { key, value }: Change): Operation {
   if (value === undefined) return { type: 'del', key: full }
   if (value.length > STORAGE_LIMITS.valueBytesMax)
     throw new InvalidOptionError('value', `${value.length} bytes`, `at most ${STORAGE_LIMITS.valueBytesMax}`)
-  return { type: 'put', key: full, value: sealValue(full, value) }
+  return { type: 'put', key: full, value: addChecksum(full, value) }
 }
 
 function checkKey(key: string): string {

@@ -31,18 +31,18 @@ export function readTable(table: Buffer): TableContents {
   if (table.length < FOOTER_BYTES || !table.subarray(-MAGIC.length).equals(MAGIC)) return lost
   const footer = new TableReader(table, table.length - FOOTER_BYTES)
   const [filters, index] = [footer.place(), footer.place()]
-  if (!isBlockWhole(table, index)) return lost
+  if (!isBlockIntact(table, index)) return lost
   const blocks = placesIn(table, index)
-  const whole = blocks.filter((block) => isBlockWhole(table, block))
+  const whole = blocks.filter((block) => isBlockIntact(table, block))
   const areFiltersWhole =
-    isBlockWhole(table, filters) && placesIn(table, filters).every((block) => isBlockWhole(table, block))
+    isBlockIntact(table, filters) && placesIn(table, filters).every((block) => isBlockIntact(table, block))
   return {
     entries: whole.flatMap((block) => entriesOf(table, block)),
     isDamaged: whole.length < blocks.length || !areFiltersWhole,
   }
 }
 
-function isBlockWhole(table: Buffer, { offset, length }: Place): boolean {
+function isBlockIntact(table: Buffer, { offset, length }: Place): boolean {
   const end = offset + length
   // skein never writes compressed blocks.
   if (end + TRAILER_BYTES > table.length || table[end] !== 0) return false

@@ -3,7 +3,7 @@ import { readFile, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { formatAddress, isUid, parseAddress, type UniqueAddress } from '../../core/model/address.js'
 import { makeFolder, syncFolder, writeDurably } from './durable-file.js'
-import { type OnFault, reasonOf, WriteWatch } from './faults.js'
+import { type OnFault, reasonOf, WriteMonitor } from './faults.js'
 
 /** Raise this only if an older release would misread a new file. Added fields are ignored. */
 const FORMAT = 1
@@ -25,7 +25,7 @@ export class MembersFile {
   readonly #path: string
   readonly #cluster: string
   readonly #onFault: OnFault
-  readonly #watch: WriteWatch
+  readonly #watch: WriteMonitor
   /** The text on disk; undefined if unknown. */
   #written: string | undefined
   /** The text to write. */
@@ -37,7 +37,7 @@ export class MembersFile {
     this.#path = path
     this.#cluster = cluster
     this.#onFault = onFault
-    this.#watch = new WriteWatch(path, onFault)
+    this.#watch = new WriteMonitor(path, onFault)
   }
 
   /** Never rejects: an unreadable file is reported, and treated as empty. */

@@ -15,7 +15,7 @@ export async function openStorage(dataDir: string, onFault: OnFault): Promise<St
   })
   const lock = await lockFolder(folder)
   try {
-    const [{ ClassicLevel }, { rescue }] = await Promise.all([loadLevel(), import('./recovery.js')])
+    const [{ ClassicLevel }, { recover }] = await Promise.all([loadLevel(), import('./recovery.js')])
     const openLevel = async (path: string): Promise<Level> => {
       const level = new ClassicLevel<string, Uint8Array>(path, {
         keyEncoding: 'utf8',
@@ -27,7 +27,7 @@ export async function openStorage(dataDir: string, onFault: OnFault): Promise<St
       return level
     }
     const path = join(folder, 'store')
-    await rescue(path, openLevel, onFault)
+    await recover(path, openLevel, onFault)
     // LevelDB syncs the content of its folder, but not the folder's own entry.
     await makeFolder(path)
     const database = new Database(path, await openLevel(path), () => openLevel(path))

@@ -5,7 +5,7 @@
  */
 import { readdir, readFile, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { openValue } from './checksummed-value.js'
+import { verifyChecksum } from './checksummed-value.js'
 import type { Level, Operation } from './database.js'
 import { syncFolder } from './durable-file.js'
 import type { OnFault } from './faults.js'
@@ -22,7 +22,7 @@ const CURRENT = /^(MANIFEST-\d+)\n$/
 const MARK_BYTES = 8
 const PUT = 1n
 
-export async function rescue(
+export async function recover(
   path: string,
   open: (path: string) => Promise<Level>,
   onFault: OnFault,
@@ -73,7 +73,7 @@ async function readAll(path: string, files: readonly string[]): Promise<readonly
       if ((newest.get(key)?.number ?? -1n) < write.number) newest.set(key, write)
     }
   return [...newest].flatMap(([key, { value }]) =>
-    value === undefined || openValue(key, value) === undefined ? [] : { type: 'put', key, value },
+    value === undefined || verifyChecksum(key, value) === undefined ? [] : { type: 'put', key, value },
   )
 }
 

@@ -8,14 +8,14 @@
 import { open, readFile, rename } from 'node:fs/promises'
 import zlib from 'node:zlib'
 import { writeDurably } from './durable-file.js'
-import { type OnFault, storageError, WriteWatch } from './faults.js'
+import { type OnFault, storageError, WriteMonitor } from './faults.js'
 import type { Register } from './storage.js'
 
 const HEADER_BYTES = 8
 const HALF_BYTES_MIN = 16 * 1024
 
 export class RegisterFile implements Register {
-  readonly #watch: WriteWatch
+  readonly #watch: WriteMonitor
   /** 0 while there is no file. */
   #halfBytes = 0
   /** The halves in the order of writing. One that is damaged or outdated comes first. */
@@ -25,7 +25,7 @@ export class RegisterFile implements Register {
     private readonly path: string,
     private readonly onFault: OnFault,
   ) {
-    this.#watch = new WriteWatch(path, onFault)
+    this.#watch = new WriteMonitor(path, onFault)
   }
 
   async read(): Promise<Uint8Array | undefined> {

@@ -15,7 +15,7 @@ export interface MemberEntry<T> {
   readonly value: T
 }
 
-interface Said<T> {
+interface Published<T> {
   readonly uid: Uid
   readonly value: T
 }
@@ -39,7 +39,7 @@ export class MemberEntries<T extends JsonValue> {
   readonly #own = new Map<string, T>()
   #ownBytes = 0
   /** By name, then by nodeId. */
-  readonly #said = new Map<string, Map<string, Said<T>>>()
+  readonly #published = new Map<string, Map<string, Published<T>>>()
   /** The names that each nodeId's record has. */
   readonly #names = new Map<string, readonly string[]>()
   /** Caches the results of `of` until a record or the cluster state changes. */
@@ -104,7 +104,7 @@ export class MemberEntries<T extends JsonValue> {
 
   /** The members with this entry, by address. Returns the same array until something changes. */
   of(name: string): readonly MemberEntry<T>[] {
-    const said = this.#said.get(name)
+    const said = this.#published.get(name)
     if (said === undefined) return NONE
     const { state } = this.#runtime.cluster
     if (state !== this.#answeredFor) this.#answers.clear()
@@ -163,7 +163,7 @@ export class MemberEntries<T extends JsonValue> {
 
   #learn({ key, value }: DirectoryRecord): void {
     const nodeId = key.slice(this.#prefix.length)
-    const sheet = value === undefined ? undefined : readSheet(value)
+    const sheet = value === undefined ? undefined : readMemberRecord(value)
     if (value !== undefined && sheet === undefined) this.malformed += 1
     const { self } = this.#runtime.cluster
     if (nodeId === self.nodeId) {
@@ -185,13 +185,13 @@ export class MemberEntries<T extends JsonValue> {
 
   #replace(nodeId: string, uid: Uid, entries: ReadonlyMap<string, T>): void {
     for (const name of this.#names.get(nodeId) ?? []) {
-      const said = this.#said.get(name)
+      const said = this.#published.get(name)
       said?.delete(nodeId)
-      if (said?.size === 0) this.#said.delete(name)
+      if (said?.size === 0) this.#published.delete(name)
     }
     for (const [name, value] of entries) {
-      const said = this.#said.get(name) ?? new Map<string, Said<T>>()
-      this.#said.set(name, said.set(nodeId, { uid, value }))
+      const said = this.#published.get(name) ?? new Map<string, Published<T>>()
+      this.#published.set(name, said.set(nodeId, { uid, value }))
     }
     if (entries.size > 0) this.#names.set(nodeId, [...entries.keys()])
     else this.#names.delete(nodeId)
@@ -212,7 +212,7 @@ export class MemberEntries<T extends JsonValue> {
     if (tidy?.uid !== this.#self.uid) return
     const key = this.#prefix + gone.nodeId
     const value = this.#directory.get(key)?.value
-    if (value !== undefined && readSheet(value)?.uid === gone.uid) this.#directory.remove(key)
+    if (value !== undefined && readMemberRecord(value)?.uid === gone.uid) this.#directory.remove(key)
   }
 }
 
@@ -220,17 +220,17 @@ function bytesOf(name: string, value: JsonValue): number {
   return Buffer.byteLength(JSON.stringify([name, value])) + 1
 }
 
-interface Sheet {
+interface MemberRecord {
   readonly uid: Uid
   readonly entries: readonly (readonly [string, JsonValue])[]
 }
 
 /** Returns undefined for a malformed record. */
-function readSheet(value: JsonValue): Sheet | undefined {
+function readMemberRecord(value: JsonValue): MemberRecord | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
   const { uid, entries } = value as { uid?: unknown; entries?: unknown }
   if (!isUid(uid) || !Array.isArray(entries) || entries.length > TOOLS_LIMITS.entriesMax) return undefined
   const isEntry = (entry: unknown) =>
     Array.isArray(entry) && entry.length === 2 && typeof entry[0] === 'string' && entry[0] !== ''
-  return entries.every(isEntry) ? { uid, entries: entries as Sheet['entries'] } : undefined
+  return entries.every(isEntry) ? { uid, entries: entries as MemberRecord['entries'] } : undefined
 }

@@ -4,7 +4,7 @@ import { refusedInput } from '../../messaging/codecs/invalid-message.js'
 import type { Coding, Refuse } from '../../messaging/codecs/shape.js'
 import { TOOLS_LIMITS } from './limits.js'
 
-export class ArrivingValues {
+export class OrderedDecoder {
   readonly #topic: string
   readonly #coding: Coding<unknown>
   readonly #refuse: Refuse

@@ -77,7 +77,7 @@ export class TopicInbox {
     const handlers = this.#subscribers.get(topic)?.choose(audience) ?? []
     if (handlers.length === 0)
       return void this.#runtime.publish(lostMessage('noHandler', from, topic, bytes.length))
-    return callEach(handlers, payload, { from, topic, headers }, this.#tell)
+    return callEach(handlers, payload, { from, topic, headers }, this.#reportFailure)
   }
 
   /** Handles a message that was sent directly to this node, not published. */
@@ -85,13 +85,13 @@ export class TopicInbox {
     const handlers = this.#subscribers.get(context.topic)?.chooseHere() ?? []
     // The subscribers have unsubscribed while an asynchronous interceptor was running.
     if (handlers.length === 0) return Promise.reject(new NotTaken())
-    if (context.session === undefined) return callEach(handlers, bytes, context, this.#tell)
+    if (context.session === undefined) return callEach(handlers, bytes, context, this.#reportFailure)
     const errors: unknown[] = []
     const conclude = () => {
       // If no subscriber accepted the message, throw, so that the session reports it to the sender.
       const refusal =
         errors.length === handlers.length && errors.every(isUnhandled) ? errors.pop() : undefined
-      for (const error of errors) if (!(error instanceof NotTaken)) this.#tell(error, context)
+      for (const error of errors) if (!(error instanceof NotTaken)) this.#reportFailure(error, context)
       if (refusal !== undefined) throw refusal
     }
     return (
@@ -99,7 +99,7 @@ export class TopicInbox {
     )
   }
 
-  readonly #tell = (error: unknown, { topic, from }: TopicContext): void =>
+  readonly #reportFailure = (error: unknown, { topic, from }: TopicContext): void =>
     this.#runtime.publish({ type: 'handlerFailed', topic, from, error })
 }
 

@@ -30,7 +30,7 @@ const DONE = Object.freeze({ done: true, value: undefined })
 export class TopicReader<Value> implements TopicMessages<Value> {
   readonly #owner: ReaderOwner<Value>
   /** A queue of two stacks, because `shift` is slow on long arrays. */
-  #come: Unread<Value>[] = []
+  #incoming: Unread<Value>[] = []
   #next: Unread<Value>[] = []
   #bytes = 0
   /** Calls of `next` that wait for a message. */
@@ -49,9 +49,9 @@ export class TopicReader<Value> implements TopicMessages<Value> {
     const waiter = this.#waiters.shift()
     if (waiter !== undefined) return waiter(yielded(message))
     const { topic, bufferMax, bufferBytesMax } = this.#owner
-    const count = this.#come.length + this.#next.length
+    const count = this.#incoming.length + this.#next.length
     if (count === 0 || (count < bufferMax && this.#bytes + message.bytes <= bufferBytesMax)) {
-      this.#come.push(message)
+      this.#incoming.push(message)
       this.#bytes += message.bytes
       return
     }
@@ -76,7 +76,7 @@ export class TopicReader<Value> implements TopicMessages<Value> {
 
   /** Calls may overlap, and settle in order. An overflow rejects only one of them. */
   next(): Promise<Result<Value>> {
-    if (this.#next.length === 0) [this.#next, this.#come] = [this.#come.reverse(), this.#next]
+    if (this.#next.length === 0) [this.#next, this.#incoming] = [this.#incoming.reverse(), this.#next]
     const message = this.#next.pop()
     if (message !== undefined) {
       this.#bytes -= message.bytes
@@ -101,7 +101,7 @@ export class TopicReader<Value> implements TopicMessages<Value> {
     this.end()
     for (const waiter of this.#waiters.splice(0)) waiter(DONE)
     this.#owner.finished()
-    this.#owner.lost([...this.#next.splice(0).reverse(), ...this.#come.splice(0)])
+    this.#owner.lost([...this.#next.splice(0).reverse(), ...this.#incoming.splice(0)])
   }
 
   [Symbol.asyncIterator](): this {

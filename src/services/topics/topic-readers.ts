@@ -5,7 +5,7 @@ import type { Coding } from '../../messaging/codecs/shape.js'
 import { NotTaken } from '../../messaging/failures.js'
 import { copyBytes } from '../../messaging/messaging.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
-import { ArrivingValues } from './ordered-decoder.js'
+import { OrderedDecoder } from './ordered-decoder.js'
 import type { TopicContext, TopicHandler } from './subscribers.js'
 import { lostMessage, type TopicInbox } from './topic-inbox.js'
 import { TopicReader, type Unread } from './topic-reader.js'
@@ -61,7 +61,7 @@ export class TopicReaders {
     else {
       unsubscribe = this.#inbox.subscribe(
         topic,
-        feeder(reader, coding && new ArrivingValues(topic, coding)),
+        feeder(reader, coding && new OrderedDecoder(topic, coding)),
         group,
       )
       whenAborted(signal, dispose)
@@ -85,7 +85,7 @@ export class TopicReaders {
   }
 }
 
-function feeder(reader: TopicReader<unknown>, values: ArrivingValues | undefined): TopicHandler {
+function feeder(reader: TopicReader<unknown>, values: OrderedDecoder | undefined): TopicHandler {
   const keep = (value: unknown, bytes: number, { from, session }: TopicContext) => {
     if (session === undefined) return reader.push({ value, bytes, from, release: undefined })
     return new Promise<void>((resolve, reject) => {

@@ -18,7 +18,7 @@ import { TOPICS } from '../directory/known-node.js'
 import { framed } from './framed.js'
 import { TOOLS_LIMITS } from './limits.js'
 import { MemberEntries } from './member-entries.js'
-import { ArrivingValues } from './ordered-decoder.js'
+import { OrderedDecoder } from './ordered-decoder.js'
 import type { TopicHandler } from './subscribers.js'
 import type { PublishOptions, TopicMessagesOptions, TypedTopic } from './topic.js'
 import { lostMessage, TopicInbox } from './topic-inbox.js'
@@ -34,14 +34,14 @@ const SAME_FOR_ALL: ReadonlySet<SkeinErrorCode> = new Set([
   'ERR_SKEIN_CLOSED',
 ])
 
-const NOBODY: TopicPlan = { onePerGroup: [], toAll: [] }
+const EMPTY_PLAN: TopicPlan = { onePerGroup: [], toAll: [] }
 
 interface Publishing {
   readonly onePerGroup: boolean
   readonly sending: SendOptions | undefined
 }
 
-const PLAINLY: Publishing = { onePerGroup: true, sending: undefined }
+const DEFAULT_PUBLISHING: Publishing = { onePerGroup: true, sending: undefined }
 
 export class Topics {
   readonly #runtime: ServiceRuntime
@@ -71,11 +71,15 @@ export class Topics {
     return {
       name: topic,
       publish: (value, options) =>
-        this.#publish(topic, encode(value), options === undefined ? PLAINLY : readPublishOptions(options)),
+        this.#publish(
+          topic,
+          encode(value),
+          options === undefined ? DEFAULT_PUBLISHING : readPublishOptions(options),
+        ),
       subscribe: (handler, options = {}) => {
         if (typeof handler !== 'function') throw new InvalidOptionError('handler', handler, 'a function')
         const { group, signal } = readSubscription(new Reader(options, '', ['group', 'signal'], new Map()))
-        const ofBytes = coding === undefined ? handler : ofValues(handler, new ArrivingValues(topic, coding))
+        const ofBytes = coding === undefined ? handler : ofValues(handler, new OrderedDecoder(topic, coding))
         return registered(() => this.#inbox.subscribe(topic, ofBytes, group), signal)
       },
       messages,
@@ -105,7 +109,7 @@ export class Topics {
 
   #planOf(topic: string): TopicPlan {
     const entries = this.#entries.of(topic)
-    if (entries.length === 0) return NOBODY
+    if (entries.length === 0) return EMPTY_PLAN
     const plan = this.#plans.get(entries) ?? planOf(topic, entries)
     this.#plans.set(entries, plan)
     return plan
@@ -116,7 +120,7 @@ export class Topics {
     for (const member of members) {
       const fault = this.#send(member, frame, options)
       if (fault === undefined) sent += 1
-      else this.#tellLoss(fault, member, topic, frame.length)
+      else this.#reportLoss(fault, member, topic, frame.length)
     }
     return sent
   }
@@ -132,7 +136,7 @@ export class Topics {
       const fault = this.#send(member, frame, options)
       if (fault === undefined) return 1
       if (step + 1 < members.length) continue
-      this.#tellLoss(fault, member, topic, frame.length)
+      this.#reportLoss(fault, member, topic, frame.length)
       return 0
     }
   }
@@ -148,7 +152,7 @@ export class Topics {
     }
   }
 
-  #tellLoss(fault: SkeinErrorCode, member: Member, topic: string, bytes: number): void {
+  #reportLoss(fault: SkeinErrorCode, member: Member, topic: string, bytes: number): void {
     const reason = fault === 'ERR_SKEIN_OUTBOX_FULL' ? 'outboxFull' : 'quarantined'
     this.#runtime.publish(lostMessage(reason, member, topic, bytes))
   }
@@ -169,7 +173,7 @@ function bytesToPublish(topic: string, value: unknown): Uint8Array {
   return isBytes(value) ? value : bytesOfText(value, `the value published to ${JSON.stringify(topic)}`)
 }
 
-function ofValues(handler: TopicHandler<unknown>, values: ArrivingValues): TopicHandler {
+function ofValues(handler: TopicHandler<unknown>, values: OrderedDecoder): TopicHandler {
   return (bytes, context) => values.read(bytes, (value) => handler(value, context))
 }
 

@@ -5,7 +5,7 @@ import type { JsonValue } from '../../../src/services/directory/directory.js'
 import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'
 import { BUCKETS, isName, jsonOf } from '../../../src/services/directory/record.js'
 import { Replica } from '../../../src/services/directory/replica.js'
-import type { Carried, DirectoryMessage } from '../../../src/services/directory/replica-io.js'
+import type { DirectoryMessage, WireRecord } from '../../../src/services/directory/replica-io.js'
 
 const { keyBytesMax, valueBytesMax, messageBytesMax, chunkBytes } = DIRECTORY_LIMITS
 
@@ -15,7 +15,7 @@ const name = fc
   .filter((text) => isName(text, 255))
 const version = fc.integer({ min: 1, max: DIRECTORY_LIMITS.versionMax })
 
-const record: fc.Arbitrary<Carried> = fc
+const record: fc.Arbitrary<WireRecord> = fc
   .tuple(name, version, name, fc.option(fc.jsonValue()), fc.nat())
   .map(([key, version, author, given, removedForMs]) => {
     const json = given === null ? undefined : jsonOf(given)
@@ -160,7 +160,7 @@ describe('the bounds of the directory', () => {
     }
     expect(count).toBe(Math.floor(DIRECTORY_LIMITS.bytesMax / (valueBytesMax + 16)))
     expect(replica.hasRoom('k0', json.text)).toBe(true)
-    const theirs: Carried = {
+    const theirs: WireRecord = {
       record: { key: 'theirs', version: 1, author: 'b', value: json.value },
       text: json.text,
       removedForMs: 0,

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { ringPosition } from '../../../src/core/model/hash.js'
 import { neighboursOf } from '../../../src/services/directory/neighbours.js'
-import { Edges } from '../../../src/services/directory/sync-schedule.js'
+import { SyncSchedule } from '../../../src/services/directory/sync-schedule.js'
 import { uidOf } from './staged-node.js'
 
 it.each([9, 10, 40])(
@@ -23,7 +23,7 @@ it.each([9, 10, 40])(
 )
 
 it('continuous changes delay a comparison by at most five seconds', () => {
-  const edges = new Edges(() => 0.5)
+  const edges = new SyncSchedule(() => 0.5)
   edges.replace(new Set(['a']), 0)
   const deadlines = [1000, 4000, 6000].map((nowMs) => {
     edges.changed(true, nowMs)
@@ -33,7 +33,7 @@ it('continuous changes delay a comparison by at most five seconds', () => {
 })
 
 it('a new neighbour is asked at once, and the others as before', () => {
-  const edges = new Edges(() => 0.5)
+  const edges = new SyncSchedule(() => 0.5)
   edges.replace(new Set('ab'), 0)
   edges.due(0)
   for (const uid of 'bx') edges.agrees(uid)

@@ -4,7 +4,7 @@ import { decodeMessage, encodeMessage } from '../../../src/services/directory/co
 import type { JsonValue } from '../../../src/services/directory/directory.js'
 import { jsonOf } from '../../../src/services/directory/record.js'
 import { Replica } from '../../../src/services/directory/replica.js'
-import type { Carried, ReplicaEffect, ReplicaInput } from '../../../src/services/directory/replica-io.js'
+import type { ReplicaEffect, ReplicaInput, WireRecord } from '../../../src/services/directory/replica-io.js'
 import { createRandom } from '../../../src/time/random.js'
 import { type Timer, VirtualClock } from '../../../src/time/virtual-clock.js'
 
@@ -33,7 +33,7 @@ export class World {
   }
 
   /** Starts or restarts `name` with the persisted records `kept`. */
-  start(name: string, kept: readonly Carried[] = []): void {
+  start(name: string, kept: readonly WireRecord[] = []): void {
     this.#start(name, kept)
     this.#tellMembers()
   }
@@ -43,7 +43,7 @@ export class World {
     this.#tellMembers()
   }
 
-  #start(name: string, kept: readonly Carried[]): void {
+  #start(name: string, kept: readonly WireRecord[]): void {
     this.#uids += 1
     const uid = this.#uids.toString(16).padStart(16, '0')
     const replica = new Replica({ self: uid, author: name, random: this.#random })
@@ -56,7 +56,7 @@ export class World {
     ])
   }
 
-  kept(name: string): Carried[] {
+  kept(name: string): WireRecord[] {
     return this.node(name)
       .replica.list('')
       .map((record) => ({ record, text: JSON.stringify(record.value), removedForMs: 0 }))

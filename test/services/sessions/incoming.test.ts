@@ -71,7 +71,7 @@ it('duplicates are buffered once, and adjacent ranges merge', () => {
     [6, 2],
   ] as const)
     take(first, count)
-  expect([incoming.takeAck().ranges, all.bytes, incoming.isPlain]).toEqual([
+  expect([incoming.takeAck().ranges, all.bytes, incoming.canPiggyback]).toEqual([
     [
       [3, 7],
       [9, 9],
@@ -139,9 +139,13 @@ it('consecutive rejections form one range, repeated until the sender passes it',
   const { incoming, take } = receiving()
   take(1, 5)
   expect([2, 3, 5].map((sequence) => incoming.refuse(sequence, 1))).toEqual([true, true, false])
-  expect([incoming.dueMs, incoming.isPlain]).toEqual([1, false])
+  expect([incoming.dueMs, incoming.canPiggyback]).toEqual([1, false])
   take(6, 0, { base: 3 })
   expect(incoming.takeAck()).toMatchObject({ refused: [2, 3], handled: 3 })
   take(6, 0, { base: 4 })
-  expect([incoming.isPlain, incoming.refuse(5, 1), incoming.takeAck().refused]).toEqual([true, true, [5, 5]])
+  expect([incoming.canPiggyback, incoming.refuse(5, 1), incoming.takeAck().refused]).toEqual([
+    true,
+    true,
+    [5, 5],
+  ])
 })

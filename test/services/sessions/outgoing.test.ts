@@ -221,8 +221,8 @@ describe('a receiver', () => {
   })
 
   it("must be the one from before the sender's restart", () => {
-    const meet = (input: OutgoingInput) => unmet({ onNewIncarnation: 'fail', boundTo: 'b' }).at(0, input)
-    expect([peer(), peer('c'), removed('b')].map(meet)).toEqual([
+    const setPeer = (input: OutgoingInput) => unmet({ onNewIncarnation: 'fail', boundTo: 'b' }).at(0, input)
+    expect([peer(), peer('c'), removed('b')].map(setPeer)).toEqual([
       ['hello b from 1'],
       ['ended replaced'],
       ['ended left'],

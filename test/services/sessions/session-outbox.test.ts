@@ -33,10 +33,10 @@ describe('an outbox', () => {
     }))
     for (const { topic, bytes } of messages) outbox.append(topic, bytes, 0)
     const { bytes } = outbox
-    const given = outbox.giveUp(2)
+    const given = outbox.dropUpTo(2)
     expect(bytes - outbox.bytes).toBe(9)
     for (const handled of [4, 1]) outbox.acknowledge(handled)
-    given.push(...outbox.giveUp(1000))
+    given.push(...outbox.dropUpTo(1000))
     outbox.append('t', new Uint8Array(60_000), 0)
     outbox.acknowledge(1000)
     expect(given).toEqual(messages.toSpliced(2, 2))

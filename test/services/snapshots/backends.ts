@@ -11,9 +11,9 @@ import type {
 import { forbids, mergeRecords, newestFirst } from '../../../src/services/snapshots/model/order.js'
 import { collect } from '../../../src/services/snapshots/replication/replica-server.js'
 import {
-  type CopiedOptions,
   copiedSnapshots,
   type LeavingStore,
+  type ReplicatedOptions,
 } from '../../../src/services/snapshots/replication/replicated-snapshots.js'
 import type { Storage } from '../../../src/services/storage/storage.js'
 import { type CallOptions, failure, ScriptedNode, uidOf } from '../units/scripted-node.js'
@@ -29,7 +29,7 @@ export const markOf = (nodeId: string, fence = 1, version = 1): SnapshotMark => 
   savedAtMs: 5,
 })
 
-export class MemoryShelf implements OwnShelf {
+export class MemoryBackend implements OwnShelf {
   fault: string | undefined
   readonly records = new Map<string, UnitRecord>()
 
@@ -81,7 +81,7 @@ export class MemoryShelf implements OwnShelf {
 type Chunks = AsyncIterable<Uint8Array>
 
 export class LinkedNode extends ScriptedNode {
-  readonly disk = new MemoryShelf()
+  readonly disk = new MemoryBackend()
   readonly streams = new Map<string, (incoming: Chunks) => Chunks>()
   /** The types of the received requests and streams. */
   readonly heard: string[] = []
@@ -150,7 +150,7 @@ export class LinkedNode extends ScriptedNode {
   }
 }
 
-interface LinkOptions extends Partial<Pick<CopiedOptions, 'copies' | 'acceptOlder'>> {
+interface LinkOptions extends Partial<Pick<ReplicatedOptions, 'copies' | 'acceptOlder'>> {
   readonly downing?: Partial<DowningStrategy>
 }
 

@@ -34,12 +34,12 @@ async function disk(claims: SnapshotMark[] = [], marks: SnapshotMark[] = []) {
   for (const mark of marks) await write(fileOf(mark), mark)
   const faults: StorageFault[] = []
   const open = () => {
-    const shelf = shelfIn(parent, (fault) => faults.push(fault))
-    onTestFinished(() => shelf.close())
-    return shelf
+    const backend = shelfIn(parent, (fault) => faults.push(fault))
+    onTestFinished(() => backend.close())
+    return backend
   }
   return {
-    shelf: open(),
+    backend: open(),
     open,
     parent,
     root,
@@ -51,155 +51,155 @@ async function disk(claims: SnapshotMark[] = [], marks: SnapshotMark[] = []) {
 }
 
 test('a claim is replaced only by a higher fencing token', async () => {
-  const { shelf, names } = await disk([markOf('a', 9), markOf('a', 10), { ...markOf('b', 10), from: 3 }])
-  expect(await shelf.claim('job', markOf('c', 10))).toEqual({ fence: 10, owner: ownerOf('b'), from: 3 })
-  await shelf.claim('job', markOf('a', 11))
+  const { backend, names } = await disk([markOf('a', 9), markOf('a', 10), { ...markOf('b', 10), from: 3 }])
+  expect(await backend.claim('job', markOf('c', 10))).toEqual({ fence: 10, owner: ownerOf('b'), from: 3 })
+  await backend.claim('job', markOf('a', 11))
   expect(await names()).toEqual([claimOf(markOf('a', 11))])
 })
 
 test('a snapshot implies its claim, and an older replica leaves the claim unchanged', async () => {
-  const { shelf } = await disk()
+  const { backend } = await disk()
   for (const fence of [2, 3]) {
-    await shelf.keep('job', markOf('b', fence), BYTES)
-    expect(await shelf.keep('job', MARK, BYTES)).toMatchObject({ fence })
+    await backend.keep('job', markOf('b', fence), BYTES)
+    expect(await backend.keep('job', MARK, BYTES)).toMatchObject({ fence })
   }
-  await shelf.add('job', MARK, BYTES)
-  expect(await shelf.look('job')).toMatchObject({ claim: { fence: 3 }, snapshots: [{}, {}, MARK] })
+  await backend.add('job', MARK, BYTES)
+  expect(await backend.look('job')).toMatchObject({ claim: { fence: 3 }, snapshots: [{}, {}, MARK] })
 })
 
 test('the origins of a snapshot are there after a restart', async () => {
-  const { shelf, open } = await disk()
+  const { backend, open } = await disk()
   const mark = { ...markOf('b', 2), origins: [{ fence: 1, uid: MARK.owner.uid, version: 7 }] }
-  await shelf.keep('job', mark, BYTES)
-  await shelf.close()
+  await backend.keep('job', mark, BYTES)
+  await backend.close()
   expect((await open().look('job')).snapshots).toEqual([mark])
 })
 
 test("a claim's tombstone deletes snapshots, and passes to the next claim", async () => {
   const later = markOf('a', 1, 2)
-  const { shelf, names } = await disk([MARK], [MARK, later])
-  await shelf.claim('job', { ...markOf('b', 2), discarded: MARK })
-  await shelf.claim('job', markOf('c', 3))
-  await shelf.add('job', MARK, BYTES)
+  const { backend, names } = await disk([MARK], [MARK, later])
+  await backend.claim('job', { ...markOf('b', 2), discarded: MARK })
+  await backend.claim('job', markOf('c', 3))
+  await backend.add('job', MARK, BYTES)
   expect(await names()).toEqual([fileOf(later), claimOf(markOf('c', 3))])
 })
 
 test('a discard leaves the claim alone', async () => {
-  const { shelf, names, write } = await disk([MARK], [MARK, markOf('a', 1, 2)])
+  const { backend, names, write } = await disk([MARK], [MARK, markOf('a', 1, 2)])
   await write(fileOf(MARK) + DAMAGED, MARK)
-  await shelf.discard('job', { ...MARK, discarded: MARK })
-  expect([await names(), (await shelf.look('job')).claim?.discarded]).toEqual([[claimOf(MARK)], MARK])
+  await backend.discard('job', { ...MARK, discarded: MARK })
+  expect([await names(), (await backend.look('job')).claim?.discarded]).toEqual([[claimOf(MARK)], MARK])
 })
 
 test('a duplicate snapshot evicts no other, and leftovers are deleted', async () => {
   const second = markOf('a', 1, 2)
-  const { shelf, names, write, path } = await disk([MARK], [MARK, second])
+  const { backend, names, write, path } = await disk([MARK], [MARK, second])
   await write('y.unfinished', MARK)
   await mkdir(path('x.unfinished'))
-  await shelf.keep('job', second, BYTES)
+  await backend.keep('job', second, BYTES)
   expect(await names()).toEqual([fileOf(MARK), fileOf(second), claimOf(MARK), 'x.unfinished'])
 })
 
 test.each(['longer', 'foreign', 'empty'])(
   'a file that is %s is set aside, and reported once',
   async (how) => {
-    const { shelf, path, write, faults } = await disk([], [MARK])
+    const { backend, path, write, faults } = await disk([], [MARK])
     const file = path(fileOf(MARK))
     if (how === 'longer') await appendFile(file, 'x')
     else if (how === 'foreign') await write(fileOf(MARK), MARK, 'other')
     else await writeFile(file, '')
-    for (const _ of [1, 2]) expect((await shelf.look('job')).snapshots).toEqual([])
+    for (const _ of [1, 2]) expect((await backend.look('job')).snapshots).toEqual([])
     expect(faults).toMatchObject([{ path: file, setAside: file + DAMAGED }])
-    expect(await shelf.read('job', MARK)).toBeUndefined()
+    expect(await backend.read('job', MARK)).toBeUndefined()
   },
 )
 
 test.each(['set aside', 'removed', 'one of too many'])('a file that was %s is read again', async (how) => {
-  const { shelf, path, faults } = await disk([MARK], [MARK])
+  const { backend, path, faults } = await disk([MARK], [MARK])
   const damage = () => writeFile(path(fileOf(MARK)), 'x')
   if (how === 'one of too many') lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
-  await shelf.look('job')
+  await backend.look('job')
   await damage()
-  if (how === 'set aside') expect(await shelf.read('job', MARK)).toBeUndefined()
-  if (how === 'removed') await shelf.discard('job', MARK)
+  if (how === 'set aside') expect(await backend.read('job', MARK)).toBeUndefined()
+  if (how === 'removed') await backend.discard('job', MARK)
   await damage()
-  expect([(await shelf.look('job')).snapshots, faults.length]).toEqual([[], how === 'set aside' ? 2 : 1])
+  expect([(await backend.look('job')).snapshots, faults.length]).toEqual([[], how === 'set aside' ? 2 : 1])
 })
 
 test('a damaged claim still fences, and is reported once', async () => {
   const later = markOf('b', 2)
-  const { shelf, path, faults } = await disk([later])
+  const { backend, path, faults } = await disk([later])
   await writeFile(path(claimOf(later)), 'x')
   for (const _ of [1, 2])
-    expect(await shelf.keep('job', MARK, BYTES)).toMatchObject({ fence: 2, owner: { uid: uidOf('b') } })
+    expect(await backend.keep('job', MARK, BYTES)).toMatchObject({ fence: 2, owner: { uid: uidOf('b') } })
   expect(faults).toHaveLength(1)
 })
 
 test('read errors are not treated as absence, and failed claims are reported', async () => {
-  const { shelf, path } = await disk()
+  const { backend, path } = await disk()
   for (const name of [fileOf(MARK), `${claimOf(MARK)}.unfinished`])
     await mkdir(path(name), { recursive: true })
-  await expect(shelf.read('job', MARK)).rejects.toMatchObject(STORAGE)
-  expect(shelf.fault).toBeUndefined()
-  await expect(shelf.claim('job', MARK)).rejects.toMatchObject(STORAGE)
-  expect(shelf.fault).toBeDefined()
+  await expect(backend.read('job', MARK)).rejects.toMatchObject(STORAGE)
+  expect(backend.fault).toBeUndefined()
+  await expect(backend.claim('job', MARK)).rejects.toMatchObject(STORAGE)
+  expect(backend.fault).toBeDefined()
 })
 
 test('units are found by any whole snapshot in their own folder', async () => {
-  const { shelf, path, root } = await disk([], [MARK, markOf('a', 1, 2)])
+  const { backend, path, root } = await disk([], [MARK, markOf('a', 1, 2)])
   await writeFile(path(fileOf(MARK)), 'x')
   await cp(path(), join(root, 'backup'), { recursive: true })
   await writeFile(join(root, 'file'), '')
-  expect(await shelf.units()).toEqual(['job'])
+  expect(await backend.units()).toEqual(['job'])
   await rm(path(), { recursive: true })
-  expect(await shelf.units()).toEqual([])
+  expect(await backend.units()).toEqual([])
 })
 
 test('prepare creates nothing, locks an existing folder, and never fails', async () => {
-  const { shelf, open, parent, root } = await disk()
-  await shelf.prepare?.()
-  expect([await shelf.units(), await readdir(parent)]).toEqual([[], []])
+  const { backend, open, parent, root } = await disk()
+  await backend.prepare?.()
+  expect([await backend.units(), await readdir(parent)]).toEqual([[], []])
   await mkdir(root)
-  await shelf.prepare?.()
+  await backend.prepare?.()
   const second = open()
   await second.prepare?.()
   await expect(second.look('job')).rejects.toThrow()
 })
 
 test('a folder that cannot be locked reports the fault, and a new unit as empty', async () => {
-  const { shelf, root, path } = await disk()
+  const { backend, root, path } = await disk()
   await mkdir(join(root, 'lock', 'LOCK'), { recursive: true })
-  expect(await shelf.look('job')).toEqual({ claim: undefined, snapshots: [] })
-  expect(shelf.fault).toMatch(/Is a directory/)
-  await expect(shelf.claim('job', MARK)).rejects.toMatchObject(STORAGE)
+  expect(await backend.look('job')).toEqual({ claim: undefined, snapshots: [] })
+  expect(backend.fault).toMatch(/Is a directory/)
+  await expect(backend.claim('job', MARK)).rejects.toMatchObject(STORAGE)
   await mkdir(path())
-  await expect(shelf.look('job')).rejects.toMatchObject(STORAGE)
+  await expect(backend.look('job')).rejects.toMatchObject(STORAGE)
 })
 
 test('close finishes running operations, and rejects new ones', async () => {
-  const { shelf, open } = await disk()
-  await shelf.look('job')
+  const { backend, open } = await disk()
+  await backend.look('job')
   const kept = vi.fn()
-  void shelf.keep('job', MARK, BYTES).then(kept)
+  void backend.keep('job', MARK, BYTES).then(kept)
   await new Promise(setImmediate)
-  await shelf.close()
+  await backend.close()
   expect(kept).toHaveBeenCalled()
-  await expect(shelf.look('job')).rejects.toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
+  await expect(backend.look('job')).rejects.toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
   expect((await open().look('job')).snapshots).toEqual([MARK])
 })
 
 test('an old snapshot without a claim is not cleaned up', async () => {
-  const { shelf, path } = await disk([], [MARK])
+  const { backend, path } = await disk([], [MARK])
   await utimes(path(fileOf(MARK)), 1, 1)
-  expect(await shelf.read('job', MARK)).toEqual(BYTES)
+  expect(await backend.read('job', MARK)).toEqual(BYTES)
 })
 
 test('a folder that could not be looked through is not left locked', async () => {
   const { path, open } = await disk()
   await mkdir(path(), { recursive: true })
   await symlink(path('nowhere'), path(claimOf(MARK)))
-  const shelf = open()
-  await expect(shelf.look('job')).rejects.toMatchObject(STORAGE)
+  const backend = open()
+  await expect(backend.look('job')).rejects.toMatchObject(STORAGE)
   await rm(path(claimOf(MARK)))
-  expect((await shelf.look('job')).snapshots).toEqual([])
+  expect((await backend.look('job')).snapshots).toEqual([])
 })

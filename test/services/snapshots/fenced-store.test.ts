@@ -1,25 +1,25 @@
 /** The store and the object backend under failures and races. */
 import { describe, expect, test, vi } from 'vitest'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
-import { ShelfStore } from '../../../src/services/snapshots/fenced-store.js'
+import { FencedStore } from '../../../src/services/snapshots/fenced-store.js'
 import { folderOf } from '../../../src/services/snapshots/format/file-names.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
-import { ObjectShelf } from '../../../src/services/snapshots/object/object-backend.js'
+import { ObjectBackend } from '../../../src/services/snapshots/object/object-backend.js'
 import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
 import type { ObjectStore } from '../../../src/services/snapshots/object/object-store.js'
 import { redisSnapshots } from '../../../src/services/snapshots/object/redis-snapshots.js'
 import { UnusedObjects } from '../../../src/services/snapshots/object/unused-objects.js'
 import { json } from '../../../src/services/snapshots/replication/replica-server.js'
 import { lower, outcome, uidOf } from '../units/scripted-node.js'
-import { BYTES, MemoryShelf, markOf, ownerOf, STORAGE } from './backends.js'
+import { BYTES, MemoryBackend, markOf, ownerOf, STORAGE } from './backends.js'
 
 const [A, MARK] = [ownerOf('a'), markOf('a')]
 const boom = new Error('boom')
 
 describe('a store', () => {
   function stored() {
-    const [shelf, onConflict] = [new MemoryShelf(), vi.fn()]
-    return { shelf, onConflict, store: new ShelfStore(shelf, onConflict) }
+    const [backend, onConflict] = [new MemoryBackend(), vi.fn()]
+    return { backend, onConflict, store: new FencedStore(backend, onConflict) }
   }
 
   test('rejects an invalid owner, fencing token, unit or snapshot', async () => {
@@ -43,24 +43,24 @@ describe('a store', () => {
   })
 
   test('gives up after losing every race', async () => {
-    const { store, shelf } = stored()
-    const claim = vi.spyOn(shelf, 'claim').mockResolvedValue(markOf('f', 9))
+    const { store, backend } = stored()
+    const claim = vi.spyOn(backend, 'claim').mockResolvedValue(markOf('f', 9))
     await expect(store.claim('job', A)).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED', retryable: true })
     expect(claim).toHaveBeenCalledTimes(16)
   })
 
   test('rejects a replaced owner with any token, up to the cache limit', async () => {
     lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
-    const { store, shelf } = stored()
+    const { store, backend } = stored()
     await store.claim('job', A)
-    await shelf.claim('job', { ...markOf('a', 2), owner: { ...A, uid: uidOf('f') } })
+    await backend.claim('job', { ...markOf('a', 2), owner: { ...A, uid: uidOf('f') } })
     await expect(store.claim('job', A, 5)).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
     await store.claim('other', A)
     expect((await store.claim('job', A, 5)).fence).toBe(5)
   })
 
   test('restores the newest readable snapshot with a higher token, and reports its conflicts', async () => {
-    const { store, shelf, onConflict } = stored()
+    const { store, backend, onConflict } = stored()
     const snapshots = [
       markOf('d', 7, 9),
       { ...markOf('c', 3, 4), from: 2 },
@@ -70,8 +70,10 @@ describe('a store', () => {
       markOf('a', 2, 3),
       markOf('a', 1, 2),
     ]
-    shelf.records.set('job', { claim: undefined, snapshots })
-    vi.spyOn(shelf, 'read').mockImplementation(async (_unit, { fence }) => (fence === 7 ? undefined : BYTES))
+    backend.records.set('job', { claim: undefined, snapshots })
+    vi.spyOn(backend, 'read').mockImplementation(async (_unit, { fence }) =>
+      fence === 7 ? undefined : BYTES,
+    )
     expect(await store.history('job')).toHaveLength(6)
     const claim = await store.claim('job', A)
     expect(claim.snapshot).toEqual({
@@ -91,13 +93,13 @@ describe('a store', () => {
       })),
     )
     await claim.save(BYTES)
-    expect((await shelf.look('job')).snapshots[0]).toMatchObject({ fence: 8, version: 5, from: 9 })
+    expect((await backend.look('job')).snapshots[0]).toMatchObject({ fence: 8, version: 5, from: 9 })
   })
 
   test('never reuses a version, and passes on only a completed discard', async () => {
-    const { store, shelf } = stored()
-    const keep = vi.spyOn(shelf, 'keep').mockRejectedValueOnce(boom)
-    vi.spyOn(shelf, 'discard').mockRejectedValueOnce(boom)
+    const { store, backend } = stored()
+    const keep = vi.spyOn(backend, 'keep').mockRejectedValueOnce(boom)
+    vi.spyOn(backend, 'discard').mockRejectedValueOnce(boom)
     const claim = await store.claim('job', A)
     for (const method of ['save', 'discard', 'save', 'discard', 'save'] as const)
       await outcome(claim[method](BYTES))
@@ -122,7 +124,7 @@ describe('the object backend', () => {
       put: vi.fn<ObjectStore['put']>(async (key, bytes) => objects.set(key, bytes).has(key)),
       delete: vi.fn<ObjectStore['delete']>(async (key) => void objects.delete(key)),
     }
-    return { objects, store, shelf: new ObjectShelf(store, 'skein/') }
+    return { objects, store, backend: new ObjectBackend(store, 'skein/') }
   }
 
   test.each([
@@ -143,44 +145,44 @@ describe('the object backend', () => {
   })
 
   test('gives up if every write is refused', async () => {
-    const { store, shelf } = bucket()
+    const { store, backend } = bucket()
     store.put.mockResolvedValue(false)
-    await expect(shelf.claim('job', MARK)).rejects.toMatchObject(STORAGE)
-    await expect(shelf.keep('job', MARK, BYTES)).rejects.toMatchObject(STORAGE)
+    await expect(backend.claim('job', MARK)).rejects.toMatchObject(STORAGE)
+    await expect(backend.keep('job', MARK, BYTES)).rejects.toMatchObject(STORAGE)
     expect(store.put).toHaveBeenCalledTimes(33)
   })
 
   test('does not touch a record that is damaged, or cannot be read', async () => {
-    const { store, shelf, objects } = bucket()
+    const { store, backend, objects } = bucket()
     objects.set(RECORD, BYTES)
-    await expect(shelf.claim('job', MARK)).rejects.toMatchObject({ ...STORAGE, retryable: false })
+    await expect(backend.claim('job', MARK)).rejects.toMatchObject({ ...STORAGE, retryable: false })
     store.get.mockRejectedValue(boom)
-    await expect(shelf.claim('job', MARK)).rejects.toMatchObject({ ...STORAGE, cause: boom })
-    await expect(shelf.read('job', MARK)).rejects.toMatchObject({ ...STORAGE, cause: boom })
+    await expect(backend.claim('job', MARK)).rejects.toMatchObject({ ...STORAGE, cause: boom })
+    await expect(backend.read('job', MARK)).rejects.toMatchObject({ ...STORAGE, cause: boom })
     expect(store.put).not.toHaveBeenCalled()
   })
 
   test.each([{ name: 'AccessDenied' }, { $metadata: { httpStatusCode: 403 } }])(
     'treats %j as a missing record, unless one exists',
     async (cause) => {
-      const { store, shelf } = bucket()
+      const { store, backend } = bucket()
       store.get.mockRejectedValue(cause)
       store.put.mockResolvedValueOnce(false)
-      await expect(shelf.claim('job', MARK)).rejects.toMatchObject({ ...STORAGE, cause })
-      await shelf.claim('job', MARK)
-      await expect(shelf.look('job')).rejects.toMatchObject({ ...STORAGE, cause })
+      await expect(backend.claim('job', MARK)).rejects.toMatchObject({ ...STORAGE, cause })
+      await backend.claim('job', MARK)
+      await expect(backend.look('job')).rejects.toMatchObject({ ...STORAGE, cause })
     },
   )
 
   test.each([MARK, undefined])(
     'enforces a claim that the store has lost, and deletes fenced uploads (%#)',
     async (claim) => {
-      const { shelf, objects } = bucket()
-      const later = await shelf.claim('job', markOf('b', 2))
+      const { backend, objects } = bucket()
+      const later = await backend.claim('job', markOf('b', 2))
       objects.set(RECORD, json({ claim, snapshots: [], unused: [null] }))
       expect([
-        await shelf.claim('job', markOf('c', 2)),
-        await shelf.keep('job', MARK, BYTES),
+        await backend.claim('job', markOf('c', 2)),
+        await backend.keep('job', MARK, BYTES),
         objects.size,
       ]).toEqual([later, later, 1])
     },
@@ -188,20 +190,20 @@ describe('the object backend', () => {
 
   test('evicts the least recently seen unit', async () => {
     lower(SNAPSHOT_LIMITS, { unitsKnownMax: 2 })
-    const { shelf, objects } = bucket()
-    for (const unit of 'xyxz') await shelf.claim(unit, MARK)
+    const { backend, objects } = bucket()
+    for (const unit of 'xyxz') await backend.claim(unit, MARK)
     objects.clear()
-    await expect(shelf.look('x')).rejects.toMatchObject({ ...STORAGE, retryable: false })
-    expect((await shelf.look('y')).claim).toBeUndefined()
+    await expect(backend.look('x')).rejects.toMatchObject({ ...STORAGE, retryable: false })
+    expect((await backend.look('y')).claim).toBeUndefined()
   })
 
   test('deletes uncommitted and discarded snapshots', async () => {
-    const { shelf, store, objects } = bucket()
-    await shelf.claim('job', MARK)
-    await shelf.keep('job', MARK, BYTES)
+    const { backend, store, objects } = bucket()
+    await backend.claim('job', MARK)
+    await backend.keep('job', MARK, BYTES)
     store.get.mockRejectedValueOnce(boom)
-    await outcome(shelf.keep('job', markOf('a', 1, 2), BYTES))
-    const next = new ObjectShelf(store, 'skein/')
+    await outcome(backend.keep('job', markOf('a', 1, 2), BYTES))
+    const next = new ObjectBackend(store, 'skein/')
     await next.claim('job', markOf('b', 2))
     expect(objects.size).toBe(2)
     await next.discard('job', markOf('b', 2))

@@ -12,7 +12,7 @@ import {
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { mergeRecords } from '../../../src/services/snapshots/model/order.js'
 import { formerNames } from '../../../src/services/snapshots/replication/former-node-ids.js'
-import { keptFacts } from '../../../src/services/snapshots/replication/health.js'
+import { snapshotHealth } from '../../../src/services/snapshots/replication/health.js'
 import { Holders } from '../../../src/services/snapshots/replication/holder-index.js'
 import { copiesMissing, inOrder } from '../../../src/services/snapshots/replication/placement.js'
 import { json } from '../../../src/services/snapshots/replication/replica-server.js'
@@ -83,7 +83,7 @@ describe('holders', () => {
     (wrong) => {
       const { directory, holders } = noted()
       directory.put('kept/job', { fence: 1, version: 1, ...ownerOf('a'), at: ['a'], ...wrong })
-      expect([holders.of('job'), holders.everybody().size]).toEqual([undefined, 0])
+      expect([holders.of('job'), holders.knownNodeIds().size]).toEqual([undefined, 0])
     },
   )
 
@@ -91,14 +91,14 @@ describe('holders', () => {
     const { directory, holders } = noted()
     holders.note('copied', MARK, [...'ab'])
     holders.note('foreign', markOf('b'), ['b'])
-    expect(keptFacts(directory, 'a', undefined)).toEqual({
+    expect(snapshotHealth(directory, 'a', undefined)).toEqual({
       elsewhere: 0,
       uncopied: 0,
       why: 'the disk of this node accepts snapshots',
     })
     holders.note('job', MARK, ['b'])
     for (const unit of '123456') holders.note(unit, MARK, ['a'])
-    expect(keptFacts(directory, 'a', 'full')).toEqual({
+    expect(snapshotHealth(directory, 'a', 'full')).toEqual({
       fault: 'full',
       elsewhere: 1,
       uncopied: 6,
@@ -214,11 +214,11 @@ describe('a file', () => {
 })
 
 test('the tasks of a unit run in sequence, even after a failure', async () => {
-  const [turns, second] = [new Turns(), gate()]
-  const first = turns.take('job', () => Promise.reject(new Error('boom')))
-  void turns.take('job', () => second.passed)
+  const [queue, second] = [new Turns(), gate()]
+  const first = queue.take('job', () => Promise.reject(new Error('boom')))
+  void queue.take('job', () => second.passed)
   await outcome(first)
-  const waits = [turns.take('job', async () => 3), turns.take('other', async () => 4), turns.settled()]
+  const waits = [queue.take('job', async () => 3), queue.take('other', async () => 4), queue.settled()]
   expect(await Promise.all(waits.map(outcome))).toEqual(['pending', 4, 'pending'])
   second.open()
   expect(await Promise.all(waits)).toEqual([3, 4, undefined])

@@ -2,12 +2,12 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Member, MemberStatus } from '../../../src/core/model/model.js'
-import { DiskShelf } from '../../../src/services/snapshots/disk/disk-backend.js'
+import { DiskBackend } from '../../../src/services/snapshots/disk/disk-backend.js'
 import { inOrder } from '../../../src/services/snapshots/replication/placement.js'
-import { PeerShelves } from '../../../src/services/snapshots/replication/replica-client.js'
+import { ReplicaClient } from '../../../src/services/snapshots/replication/replica-client.js'
 import {
-  type CopiedParts,
-  CopiedShelf,
+  ReplicatedBackend,
+  type ReplicatedParts,
 } from '../../../src/services/snapshots/replication/replicated-backend.js'
 import { makeFolder } from '../storage/folder.js'
 import { bytes, owner } from './store-contract.js'
@@ -20,7 +20,7 @@ test('copies go to members that stay', () => {
   const members = [memberOf('self'), ...statuses.map((status) => memberOf(status, status))]
   const gone = { ...memberOf('gone'), reachability: 'unreachable' }
   const cluster = { on: () => {}, state: { self: members[0], members: [...members, gone] } }
-  const peers = new PeerShelves({ cluster } as never)
+  const peers = new ReplicaClient({ cluster } as never)
   expect(peers.places.map(({ uid }) => uid)).toEqual(['up', 'weaklyUp'])
   expect(peers.others.map(({ uid }) => uid)).toEqual([...statuses])
 })
@@ -37,14 +37,14 @@ test('no copy is on the host of its owner while others have members for it', () 
 })
 
 test('an owner fenced by a replica is then fenced by its own disk', async () => {
-  const local = new DiskShelf(join(await makeFolder(), 'snapshots'), () => {})
+  const local = new DiskBackend(join(await makeFolder(), 'snapshots'), () => {})
   onTestFinished(() => local.close())
   const later = { fence: 5, owner: owner('b', 2), from: 0 }
   // Another node has claimed the unit during a partition.
   const peers = { places: [memberOf('b')], give: async () => ({ later }) }
   const holders = { note: () => expect.fail('nothing was kept'), of: () => undefined }
   const parts = { local, peers, holders, copies: 2, self: () => memberOf('a') }
-  const copied = new CopiedShelf(parts as unknown as CopiedParts)
+  const copied = new ReplicatedBackend(parts as unknown as ReplicatedParts)
   const mark = { fence: 3, owner: owner('a', 1), from: 0, version: 1, savedAtMs: 0 }
   expect(await copied.keep('job', mark, bytes('late'))).toEqual(later)
   // It is cut off again.

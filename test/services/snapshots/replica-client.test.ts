@@ -4,7 +4,7 @@ import type { Member } from '../../../src/core/model/model.js'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import { snapshotHeader } from '../../../src/services/snapshots/format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
-import { PeerShelves } from '../../../src/services/snapshots/replication/replica-client.js'
+import { ReplicaClient } from '../../../src/services/snapshots/replication/replica-client.js'
 import { collect, json, WIRE_TOPICS } from '../../../src/services/snapshots/replication/replica-server.js'
 import { witnessSnapshots } from '../../../src/services/snapshots/replication/replicated-snapshots.js'
 import { failure, gate, lower, member, outcome, settled } from '../units/scripted-node.js'
@@ -15,7 +15,7 @@ const LOOK = { type: 'look', unit: 'job' } as const
 
 function pair() {
   const nodes = linked('abc')
-  return { ...nodes, peers: new PeerShelves(nodes.a.runtime) }
+  return { ...nodes, peers: new ReplicaClient(nodes.a.runtime) }
 }
 
 describe('another member', () => {
@@ -28,13 +28,13 @@ describe('another member', () => {
     },
   )
 
-  test.each<[string, (peers: PeerShelves) => Promise<unknown>, unknown]>([
+  test.each<[string, (peers: ReplicaClient) => Promise<unknown>, unknown]>([
     ['lookAt', (peers) => peers.lookAt(B, 'job'), undefined],
     ['newestAt', (peers) => peers.newestAt(B, ['job']), undefined],
     ['readAt', (peers) => peers.readAt(B, 'job', MARK), undefined],
-    ['copyTo', (peers) => peers.copyTo({ member: B, cares: true }, 'job', MARK, BYTES), false],
-    ['tellHolders', (peers) => peers.tellHolders(B, 'job', {}), true],
-    ['hearAll', async (peers) => (await peers.hearAll('job'))[0], { member: B, answer: {} }],
+    ['copyTo', (peers) => peers.copyTo({ member: B, canRepair: true }, 'job', MARK, BYTES), false],
+    ['sendIndexEntry', (peers) => peers.sendIndexEntry(B, 'job', {}), true],
+    ['queryWitnesses', async (peers) => (await peers.queryWitnesses('job'))[0], { member: B, answer: {} }],
   ])('without a disk is detected by %s, and remembered until it is removed', async (_name, ask, result) => {
     const { a, b, peers } = pair()
     const boom = new Error('no failure of messaging')
@@ -45,7 +45,7 @@ describe('another member', () => {
     b.streams.clear()
     expect(await ask(peers)).toEqual(result)
     b.heard.length = 0
-    await Promise.all([peers.askAll(LOOK), peers.hearAll('job')])
+    await Promise.all([peers.askAll(LOOK), peers.queryWitnesses('job')])
     expect([await peers.readAt(B, 'job', MARK), b.heard]).toEqual([undefined, ['look']])
     a.emit('memberRemoved', { member: B })
     expect(peers.others).toHaveLength(2)
@@ -57,7 +57,7 @@ describe('another member', () => {
   ])('among %s is waited for %i ms', async (nodeIds, waitMs) => {
     const { a, b } = linked(nodeIds)
     b.instead = { look: 'silence' }
-    const answers = new PeerShelves(a.runtime).askAll(LOOK)
+    const answers = new ReplicaClient(a.runtime).askAll(LOOK)
     await a.pass(waitMs - 1)
     expect(await outcome(answers)).toBe('pending')
     await a.pass(1)
@@ -67,8 +67,12 @@ describe('another member', () => {
   test('that fails is left out, and asked again the next time', async () => {
     const { b, peers } = pair()
     b.instead = { look: failure('ERR_SKEIN_REMOTE_ERROR'), holders: failure('ERR_SKEIN_REMOTE_ERROR') }
-    expect([await peers.askAll(LOOK), await peers.hearAll('job')].flat()).toHaveLength(2)
-    expect([await peers.tellHolders(B, 'job', {}), peers.others.length, b.heard.length]).toEqual([true, 2, 3])
+    expect([await peers.askAll(LOOK), await peers.queryWitnesses('job')].flat()).toHaveLength(2)
+    expect([await peers.sendIndexEntry(B, 'job', {}), peers.others.length, b.heard.length]).toEqual([
+      true,
+      2,
+      3,
+    ])
   })
 
   test.each(['unreachable', 'stalled'] as const)(
@@ -148,7 +152,7 @@ describe('a member that is asked', () => {
   test('is no witness once its disk is closed', async () => {
     const { b, peers } = pair()
     vi.spyOn(b.disk, 'look').mockRejectedValue(failure('ERR_SKEIN_CLOSED'))
-    expect(await peers.hearAll('job')).toHaveLength(1)
+    expect(await peers.queryWitnesses('job')).toHaveLength(1)
   })
 
   test.each([true, false])(
@@ -160,11 +164,11 @@ describe('a member that is asked', () => {
         witnessSnapshots(b.runtime, b.directory)
       }
       const holders = { key: 'kept/job', version: 1 }
-      expect([await peers.tellHolders(B, 'job', {}), await peers.tellHolders(B, 'job', holders)]).toEqual([
-        false,
-        true,
-      ])
-      expect((await peers.hearAll('job'))[0]?.answer).toMatchObject({ holders })
+      expect([
+        await peers.sendIndexEntry(B, 'job', {}),
+        await peers.sendIndexEntry(B, 'job', holders),
+      ]).toEqual([false, true])
+      expect((await peers.queryWitnesses('job'))[0]?.answer).toMatchObject({ holders })
     },
   )
 

@@ -1,15 +1,15 @@
 /** An operation that a backend rejects changes nothing. */
 import { expect, onTestFinished, test } from 'vitest'
 import { shelfIn } from '../../../src/services/snapshots/disk/disk-backend.js'
-import type { Shelf } from '../../../src/services/snapshots/model/backend.js'
-import { ObjectShelf } from '../../../src/services/snapshots/object/object-backend.js'
+import type { SnapshotBackend } from '../../../src/services/snapshots/model/backend.js'
+import { ObjectBackend } from '../../../src/services/snapshots/object/object-backend.js'
 import type { StoredObject } from '../../../src/services/snapshots/object/object-store.js'
 import { makeFolder } from '../storage/folder.js'
 import { BYTES, linked, markOf } from './backends.js'
 
-function inObjects(): Shelf {
+function inObjects(): SnapshotBackend {
   const objects = new Map<string, StoredObject>()
-  return new ObjectShelf(
+  return new ObjectBackend(
     {
       get: async (key) => objects.get(key),
       put: async (key, bytes) => objects.set(key, { bytes, etag: 'tag' }).has(key),
@@ -20,18 +20,18 @@ function inObjects(): Shelf {
 }
 
 test.each(['objects', 'files'])('an earlier owner can do nothing to the %s of the next one', async (kind) => {
-  const shelf = kind === 'objects' ? inObjects() : shelfIn(await makeFolder(), () => {})
-  onTestFinished(() => shelf.close())
+  const backend = kind === 'objects' ? inObjects() : shelfIn(await makeFolder(), () => {})
+  onTestFinished(() => backend.close())
   const [stale, next] = [markOf('a', 2), markOf('b', 2)]
-  await shelf.claim('job', next)
-  await shelf.keep('job', next, BYTES)
+  await backend.claim('job', next)
+  await backend.keep('job', next, BYTES)
   const refusals = [
-    await shelf.discard('job', { ...stale, discarded: stale }),
-    await shelf.keep('job', stale, BYTES),
-    await shelf.claim('job', stale),
+    await backend.discard('job', { ...stale, discarded: stale }),
+    await backend.keep('job', stale, BYTES),
+    await backend.claim('job', stale),
   ]
   expect(refusals.map((claim) => claim?.owner.nodeId)).toEqual([...'bbb'])
-  expect([(await shelf.look('job')).snapshots, await shelf.read('job', next)]).toEqual([[next], BYTES])
+  expect([(await backend.look('job')).snapshots, await backend.read('job', next)]).toEqual([[next], BYTES])
 })
 
 test('the present owner has two copies, three where its disk fails, and discards all', async () => {

@@ -1,6 +1,6 @@
 /** Builds small files in LevelDB's formats. */
 
-import { sealValue } from '../../../src/services/storage/checksummed-value.js'
+import { addChecksum } from '../../../src/services/storage/checksummed-value.js'
 import { maskedSum } from '../../../src/services/storage/level-log.js'
 
 type Bytes = Iterable<number>
@@ -26,7 +26,7 @@ export function loggedBatch(first: number, ...keys: string[]): Buffer {
   const writes = keys.flatMap((key) =>
     key.startsWith('-')
       ? [0, ...counted(Buffer.from(key.slice(1)))]
-      : [1, ...counted(Buffer.from(key)), ...counted(sealValue(key, Uint8Array.of(first)))],
+      : [1, ...counted(Buffer.from(key)), ...counted(addChecksum(key, Uint8Array.of(first)))],
   )
   return Buffer.of(first, ...Buffer.alloc(7), keys.length, 0, 0, 0, ...writes)
 }

@@ -2,9 +2,9 @@
 import { setImmediate } from 'node:timers/promises'
 import { ClassicLevel } from 'classic-level'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { openValue, sealValue } from '../../../src/services/storage/checksummed-value.js'
+import { addChecksum, verifyChecksum } from '../../../src/services/storage/checksummed-value.js'
 import { Database, type Level } from '../../../src/services/storage/database.js'
-import { FaultFeed, type StorageFault, WriteWatch } from '../../../src/services/storage/faults.js'
+import { FaultFeed, type StorageFault, WriteMonitor } from '../../../src/services/storage/faults.js'
 import { LevelStorage } from '../../../src/services/storage/level-storage.js'
 import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
 import { makeFolder } from './folder.js'
@@ -97,7 +97,7 @@ test('after a failed reopen, reads fail and the reopen is retried regardless of 
 
 test('a corrupted value is rejected and reported on every read path', async () => {
   const { database, part, list, faults } = await makeStorage()
-  await database.level.put('p\0k', sealValue('p\0other', Uint8Array.of(1)))
+  await database.level.put('p\0k', addChecksum('p\0other', Uint8Array.of(1)))
   for (const read of [list, () => part.get('k')])
     await expect(read()).rejects.toMatchObject({ ...REFUSED, retryable: false })
   expect(faults).toEqual(
@@ -106,12 +106,12 @@ test('a corrupted value is rejected and reported on every read path', async () =
 })
 
 test('an empty value has a checksum, and shorter data is invalid', () => {
-  const sealed = sealValue('k', new Uint8Array(0))
-  expect([openValue('k', sealed), openValue('l', sealed), openValue('k', sealed.slice(1))]).toEqual([
-    new Uint8Array(0),
-    undefined,
-    undefined,
-  ])
+  const sealed = addChecksum('k', new Uint8Array(0))
+  expect([
+    verifyChecksum('k', sealed),
+    verifyChecksum('l', sealed),
+    verifyChecksum('k', sealed.slice(1)),
+  ]).toEqual([new Uint8Array(0), undefined, undefined])
 })
 
 test('a key is checked for a removal and for reading too', async () => {
@@ -135,7 +135,7 @@ test('a failed close is reported, releases the lock once, and ends all use', asy
 
 test('a disk fault is reported again after a recovery', async () => {
   const onFault = vi.fn()
-  const watch = new WriteWatch('data', onFault)
+  const watch = new WriteMonitor('data', onFault)
   watch.told()
   for (const told of [0, 1, 2]) {
     for (const error of [cause, 'a text'])

@@ -2,11 +2,11 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
-import { sealValue } from '../../../src/services/storage/checksummed-value.js'
+import { addChecksum } from '../../../src/services/storage/checksummed-value.js'
 import type { Level, Operation } from '../../../src/services/storage/database.js'
 import type { StorageFault } from '../../../src/services/storage/faults.js'
 import { openStorage } from '../../../src/services/storage/open-storage.js'
-import { rescue } from '../../../src/services/storage/recovery.js'
+import { recover } from '../../../src/services/storage/recovery.js'
 import { makeFolder } from './folder.js'
 import { changedAt, loggedBatch, logRecord, tableEntry, tableOf } from './level-files.js'
 import { watchFiles } from './watched-files.js'
@@ -14,7 +14,7 @@ import { watchFiles } from './watched-files.js'
 type Files = Record<string, Buffer | string | undefined>
 
 const written = (key: string, number: number, kind = 1) =>
-  tableEntry([...Buffer.from(key), kind, number, ...Buffer.alloc(6)], sealValue(key, Uint8Array.of(number)))
+  tableEntry([...Buffer.from(key), kind, number, ...Buffer.alloc(6)], addChecksum(key, Uint8Array.of(number)))
 const LIST = logRecord([2, 3, 3, 9, 4, 1, 7, 0, 2, 0, 0, 0])
 /** The manifest lists table 2 and log 3, but not table 4. */
 const WHOLE: Files = {
@@ -37,7 +37,7 @@ async function storeOf(files: Files) {
     await mkdir(at)
     return level as unknown as Level
   }
-  const run = () => rescue(path, open, (fault) => faults.push(fault))
+  const run = () => recover(path, open, (fault) => faults.push(fault))
   const kept = () =>
     level.batch.mock.calls[0]![0].map((put) => `${put.key}${put.type === 'put' && put.value.at(-1)}`).sort()
   return { folder, path, level, faults, run, kept }

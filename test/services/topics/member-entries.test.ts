@@ -4,12 +4,12 @@ import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import { TOOLS_LIMITS } from '../../../src/services/topics/limits.js'
 import { MemberEntries } from '../../../src/services/topics/member-entries.js'
 import { memberOf, throwing, uidOf } from '../directory/staged-node.js'
-import { stagedTools } from './staged-services.js'
+import { stagedServices } from './staged-services.js'
 
 const { entriesMax, entriesBytesMax } = TOOLS_LIMITS
 const TOO_MUCH = expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' })
 
-function staged(node = stagedTools('said/')) {
+function staged(node = stagedServices('said/')) {
   const entries = new MemberEntries(node.runtime, node.directory, 'said/', (value) =>
     typeof value === 'string' ? value : undefined,
   )
@@ -116,7 +116,7 @@ describe('a local entry', () => {
 
 describe('a remote entry', () => {
   it('is valid until it changes or its member restarts', () => {
-    const node = stagedTools('said/')
+    const node = stagedServices('said/')
     node.says(3, { a: 'x' })
     const { entries, says, of, cluster, directory } = staged(node)
     says(2, { a: 'y', b: 'y' })

@@ -1,10 +1,10 @@
 /** Lookups and notifications of the service registry. */
 import { expect, it, vi } from 'vitest'
 import { memberOf } from '../directory/staged-node.js'
-import { stagedTools } from './staged-services.js'
+import { stagedServices } from './staged-services.js'
 
 function staged() {
-  const node = stagedTools('services/')
+  const node = stagedServices('services/')
   const { registry } = node.tools
   const found = () => registry.find('s').map(({ member }) => member.nodeId)
   return { ...node, registry, found }

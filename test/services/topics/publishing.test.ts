@@ -6,7 +6,7 @@ import { PUBLISHED_TOPIC } from '../../../src/messaging/dispatch/topics.js'
 import { framed } from '../../../src/services/topics/framed.js'
 import { type TopicAudience, topicHead } from '../../../src/services/topics/topic-frame.js'
 import { memberOf, throwing } from '../directory/staged-node.js'
-import { stagedTools } from './staged-services.js'
+import { stagedServices } from './staged-services.js'
 
 const BYTES = Uint8Array.of(1, 2)
 const FULL = new SkeinError('ERR_SKEIN_OUTBOX_FULL', 'full')
@@ -26,7 +26,7 @@ function lost(reason: string, number: number, bytes: number, topic = 'skein:topi
 
 /** `n2` and `n3` subscribe to `t` and `u` in these groups. */
 function staged(groups = [''], random?: () => number) {
-  const node = stagedTools('topics/', random)
+  const node = stagedServices('topics/', random)
   const { cluster, tools, says, clock, directory } = node
   for (const number of [2, 3]) says(number, { t: groups, u: groups })
   const sentTo = () => cluster.send.mock.calls.splice(0).map(([{ nodeId }]) => nodeId)

@@ -4,7 +4,7 @@ import { LiveDirectory } from '../../../src/services/directory/live-directory.js
 import { Tools } from '../../../src/services/topics/lazy-services.js'
 import { memberOf, stagedNode } from '../directory/staged-node.js'
 
-export function stagedTools(prefix: string, random?: () => number) {
+export function stagedServices(prefix: string, random?: () => number) {
   const node = stagedNode(random)
   const { runtime, cluster } = node
   const directory = new LiveDirectory(runtime, cluster.self, undefined)

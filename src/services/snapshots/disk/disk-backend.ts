@@ -6,9 +6,9 @@ import { open, readdir, readFile, rename, rm, stat, unlink } from 'node:fs/promi
 import { basename, join } from 'node:path'
 import { isSkeinError, SkeinError } from '../../../errors.js'
 import { makeFolder, syncFolder, UNFINISHED, writeDurably } from '../../storage/durable-file.js'
-import { type OnFault, storageError, WriteWatch } from '../../storage/faults.js'
+import { type OnFault, storageError, WriteMonitor } from '../../storage/faults.js'
 import { type FolderLock, isInUse, lockFolder } from '../../storage/folder-lock.js'
-import { forgetFirst } from '../cache-limit.js'
+import { evictOldest } from '../cache-limit.js'
 import {
   claimFile,
   DAMAGED,
@@ -17,23 +17,23 @@ import {
   parseSnapshotFile,
   snapshotFile,
 } from '../format/file-names.js'
-import { bareMark } from '../format/metadata.js'
+import { bareMeta } from '../format/metadata.js'
 import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { ClaimMark, OwnShelf, SnapshotMark, SnapshotPlace, UnitRecord } from '../model/backend.js'
+import type { ClaimMark, OwnShelf, SnapshotMark, SnapshotPosition, UnitRecord } from '../model/backend.js'
 import { forbids, isDiscarded, lastDiscarded, mergeRecords, superfluous } from '../model/order.js'
 import { Turns } from '../unit-queue.js'
 
 /** The backend in a node's `dataDir`. */
 export function shelfIn(dataDir: string, onFault: OnFault): OwnShelf {
-  return new DiskShelf(join(dataDir, 'snapshots'), onFault)
+  return new DiskBackend(join(dataDir, 'snapshots'), onFault)
 }
 
-export class DiskShelf implements OwnShelf {
+export class DiskBackend implements OwnShelf {
   readonly #folder: string
   readonly #onFault: OnFault
-  readonly #writes: WriteWatch
-  readonly #turns = new Turns()
+  readonly #writes: WriteMonitor
+  readonly #queue = new Turns()
   /** Taken on first use. */
   #lock: Promise<FolderLock> | undefined
   /** Unit names by folder name. */
@@ -45,7 +45,7 @@ export class DiskShelf implements OwnShelf {
   constructor(folder: string, onFault: OnFault) {
     this.#folder = folder
     this.#onFault = onFault
-    this.#writes = new WriteWatch(folder, onFault)
+    this.#writes = new WriteMonitor(folder, onFault)
   }
 
   get fault(): string | undefined {
@@ -64,7 +64,7 @@ export class DiskShelf implements OwnShelf {
   }
 
   #look(unit: string): Promise<UnitRecord> {
-    return this.#inTurn(unit, 'cannot be read', async (folder) => {
+    return this.#enqueue(unit, 'cannot be read', async (folder) => {
       const names = await namesIn(folder)
       const snapshots: SnapshotMark[] = []
       for (const name of names) {
@@ -78,7 +78,7 @@ export class DiskShelf implements OwnShelf {
   }
 
   claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
-    return this.#inTurn(unit, 'cannot store the claim', async (folder) => {
+    return this.#enqueue(unit, 'cannot store the claim', async (folder) => {
       const names = await namesIn(folder)
       const standing = await this.#standing(folder, names)
       if (standing !== undefined && standing.fence >= claim.fence) return standing
@@ -92,7 +92,7 @@ export class DiskShelf implements OwnShelf {
    */
   prepare(): Promise<void> {
     const openIfThere = () => stat(this.#folder).then(() => this.#open())
-    return this.#turns.take('', openIfThere).catch(() => {})
+    return this.#queue.take('', openIfThere).catch(() => {})
   }
 
   async units(): Promise<readonly string[]> {
@@ -120,7 +120,7 @@ export class DiskShelf implements OwnShelf {
     bytes: Uint8Array,
     isRefused: (standing: ClaimMark) => boolean,
   ): Promise<ClaimMark | undefined> {
-    return this.#inTurn(unit, 'cannot store the snapshot', async (folder) => {
+    return this.#enqueue(unit, 'cannot store the snapshot', async (folder) => {
       const names = await namesIn(folder)
       const standing = await this.#standing(folder, names)
       if (standing !== undefined && isRefused(standing)) return standing
@@ -140,7 +140,7 @@ export class DiskShelf implements OwnShelf {
   }
 
   read(unit: string, { fence, version, owner }: SnapshotMark): Promise<Uint8Array | undefined> {
-    return this.#inTurn(unit, 'cannot be read', async (folder) => {
+    return this.#enqueue(unit, 'cannot be read', async (folder) => {
       const path = join(folder, snapshotFile({ fence, version, uid: owner.uid }))
       const file = await orMissing(readFile(path))
       if (file === undefined) return undefined
@@ -151,7 +151,7 @@ export class DiskShelf implements OwnShelf {
   }
 
   discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined> {
-    return this.#inTurn(unit, 'could not be cleared', async (folder) => {
+    return this.#enqueue(unit, 'could not be cleared', async (folder) => {
       const names = await namesIn(folder)
       const standing = await this.#standing(folder, names)
       const later = forbids(standing, claim)
@@ -167,7 +167,7 @@ export class DiskShelf implements OwnShelf {
   /** Waits for running operations. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#turns.settled()
+    await this.#queue.settled()
     const lock = await this.#lock?.catch(() => undefined)
     await lock?.release()
   }
@@ -199,10 +199,10 @@ export class DiskShelf implements OwnShelf {
     return lock
   }
 
-  async #inTurn<T>(unit: string, failed: string, task: (folder: string) => Promise<T>): Promise<T> {
+  async #enqueue<T>(unit: string, failed: string, task: (folder: string) => Promise<T>): Promise<T> {
     const folder = join(this.#folder, folderOf(unit))
     try {
-      return await this.#turns.take(unit, async () => {
+      return await this.#queue.take(unit, async () => {
         await this.#open()
         return task(folder)
       })
@@ -251,7 +251,7 @@ export class DiskShelf implements OwnShelf {
     })
     this.#note(join(folder, name), mark)
     for (const old of names) {
-      const place = placeOf(old)
+      const place = positionOf(old)
       const isOver =
         parseClaimFile(old) !== undefined || (place !== undefined && isDiscarded(place, discarded))
       if (old !== name && isOver) await this.#remove(join(folder, old))
@@ -296,9 +296,9 @@ export class DiskShelf implements OwnShelf {
   }
 
   #note(path: string, facts: SnapshotMark): SnapshotMark {
-    const mark = bareMark(facts)
+    const mark = bareMeta(facts)
     this.#marks.set(path, mark)
-    forgetFirst(this.#marks)
+    evictOldest(this.#marks)
     return mark
   }
 
@@ -323,7 +323,7 @@ async function forgetDone(folder: string, oldestMs: number): Promise<void> {
   if ((await stat(join(folder, claim))).mtimeMs < oldestMs) await rm(folder, { recursive: true })
 }
 
-function placeOf(name: string): SnapshotPlace | undefined {
+function positionOf(name: string): SnapshotPosition | undefined {
   const parsed = parseSnapshotFile(name)
   return parsed && { fence: parsed.fence, version: parsed.version, owner: { nodeId: '', uid: parsed.uid } }
 }
@@ -352,7 +352,7 @@ async function orMissing<T>(reading: Promise<T>): Promise<T | undefined> {
 /** The files to delete after a save: obsolete snapshots and unfinished writes. */
 function oldOnes(names: readonly string[]): readonly string[] {
   const marks = names.flatMap((name) => {
-    const place = placeOf(name)
+    const place = positionOf(name)
     return place === undefined ? [] : [{ ...place, from: 0, savedAtMs: 0, name }]
   })
   const old = new Set(superfluous(marks))

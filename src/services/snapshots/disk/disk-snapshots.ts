@@ -2,9 +2,9 @@
 import { resolve } from 'node:path'
 import { spellingOf } from '../../../options/spelling.js'
 import type { OnFault } from '../../storage/faults.js'
-import { type OnConflict, ShelfStore } from '../fenced-store.js'
+import { FencedStore, type OnConflict } from '../fenced-store.js'
 import type { SnapshotStore } from '../snapshot-store.js'
-import { DiskShelf } from './disk-backend.js'
+import { DiskBackend } from './disk-backend.js'
 
 export interface SnapshotStoreOptions {
   /** Called if two owners have saved concurrently, with the winning snapshot and the retained loser. */
@@ -28,5 +28,5 @@ const spelling = spellingOf<DiskSnapshotsOptions>({ onFault: true, onConflict: t
 export function diskSnapshots(folder: string, options: DiskSnapshotsOptions = {}): SnapshotStore {
   spelling(options)
   const { onFault = () => {}, onConflict = () => {} } = options
-  return new ShelfStore(new DiskShelf(resolve(folder), onFault), onConflict)
+  return new FencedStore(new DiskBackend(resolve(folder), onFault), onConflict)
 }

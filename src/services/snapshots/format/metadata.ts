@@ -10,7 +10,7 @@ import type {
   Missing,
   Origin,
   SnapshotMark,
-  SnapshotPlace,
+  SnapshotPosition,
   UnitRecord,
 } from '../model/backend.js'
 import type { SnapshotOwner } from '../snapshot-store.js'
@@ -20,7 +20,7 @@ const ORIGIN_KEYS = jsonKeys<Origin>({ fence: 'fence', uid: 'uid', version: 'ver
 const FORK_KEYS = jsonKeys<Fork>({ history: 'history', fence: 'fence', version: 'version' })
 const BRANCH_KEYS = jsonKeys<Branch>({ history: 'history', forks: ['forks', FORK_KEYS] })
 /** Full metadata can be passed as a position. */
-export const PLACE_KEYS = jsonKeys<SnapshotPlace | Missing | Pick<SnapshotMark, 'from' | 'savedAtMs'>>({
+export const POSITION_KEYS = jsonKeys<SnapshotPosition | Missing | Pick<SnapshotMark, 'from' | 'savedAtMs'>>({
   fence: 'fence',
   owner: ['owner', OWNER_KEYS],
   version: 'version',
@@ -29,33 +29,33 @@ export const PLACE_KEYS = jsonKeys<SnapshotPlace | Missing | Pick<SnapshotMark, 
   savedAtMs: 'savedAtMs',
 })
 /** The JSON keys of claim and snapshot metadata, for tables of types that extend them. */
-export const MARK_FIELDS = {
+export const META_FIELDS = {
   fence: 'fence',
   owner: ['owner', OWNER_KEYS],
   from: 'from',
-  discarded: ['discarded', PLACE_KEYS],
+  discarded: ['discarded', POSITION_KEYS],
   version: 'version',
   savedAtMs: 'savedAtMs',
   origins: ['origins', ORIGIN_KEYS],
   branch: ['branch', BRANCH_KEYS],
 } as const
-export const MARK_KEYS = jsonKeys<ClaimMark | SnapshotMark>(MARK_FIELDS)
+export const META_KEYS = jsonKeys<ClaimMark | SnapshotMark>(META_FIELDS)
 /** The JSON keys of a `UnitRecord`. */
 export const RECORD_FIELDS = {
-  claim: ['claim', MARK_KEYS],
-  snapshots: ['snapshots', MARK_KEYS],
-  missing: ['missing', PLACE_KEYS],
+  claim: ['claim', META_KEYS],
+  snapshots: ['snapshots', META_KEYS],
+  missing: ['missing', POSITION_KEYS],
 } as const
 
 const isCount = (value: unknown, min: number) => Number.isSafeInteger(value) && (value as number) >= min
 
 export function isClaim(value: unknown): value is ClaimMark {
   const { from, discarded } = (value ?? {}) as Partial<ClaimMark>
-  return isOwned(value) && isCount(from, 0) && (discarded === undefined || isPlace(discarded))
+  return isOwned(value) && isCount(from, 0) && (discarded === undefined || isPosition(discarded))
 }
 
-export function isPlace(value: unknown): value is SnapshotPlace {
-  return isOwned(value) && isCount((value as SnapshotPlace).version, 0)
+export function isPosition(value: unknown): value is SnapshotPosition {
+  return isOwned(value) && isCount((value as SnapshotPosition).version, 0)
 }
 
 function isOwned(value: unknown): boolean {
@@ -64,7 +64,7 @@ function isOwned(value: unknown): boolean {
 }
 
 /** Allows version 0, which claim files use. */
-export function isMark(value: unknown): value is SnapshotMark {
+export function isSnapshotMeta(value: unknown): value is SnapshotMark {
   const { version, savedAtMs, origins = [], branch } = (value ?? {}) as Partial<SnapshotMark>
   return (
     isClaim(value) && isCount(version, 0) && isCount(savedAtMs, 0) && areOrigins(origins) && isBranch(branch)
@@ -85,7 +85,7 @@ function areOrigins(value: unknown): boolean {
 }
 
 /** Copies only the metadata fields. */
-export function bareMark(mark: SnapshotMark): SnapshotMark {
+export function bareMeta(mark: SnapshotMark): SnapshotMark {
   const { fence, owner, from, discarded, version, savedAtMs, origins, branch } = mark
   return {
     fence,
@@ -103,7 +103,7 @@ export function bareMark(mark: SnapshotMark): SnapshotMark {
 export function readRecord(value: unknown): UnitRecord | undefined {
   const { claim, snapshots } = (value ?? {}) as Partial<UnitRecord>
   const isWhole =
-    Array.isArray(snapshots) && snapshots.every(isMark) && (claim === undefined || isClaim(claim))
+    Array.isArray(snapshots) && snapshots.every(isSnapshotMeta) && (claim === undefined || isClaim(claim))
   return isWhole ? { claim, snapshots } : undefined
 }
 

@@ -8,7 +8,7 @@ import zlib from 'node:zlib'
 import { jsonKeys } from '../../../wire/json-keys.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotMark } from '../model/backend.js'
-import { bareMark, isMark, MARK_FIELDS, parseJson } from './metadata.js'
+import { bareMeta, isSnapshotMeta, META_FIELDS, parseJson } from './metadata.js'
 
 const MAGIC = Buffer.from('SKEINSN1')
 const FACTS_AT = MAGIC.length + 8
@@ -20,7 +20,7 @@ export interface SnapshotFacts extends SnapshotMark {
   readonly sum: number
 }
 
-const HEADER_KEYS = jsonKeys<SnapshotFacts>({ ...MARK_FIELDS, unit: 'unit', length: 'length', sum: 'sum' })
+const HEADER_KEYS = jsonKeys<SnapshotFacts>({ ...META_FIELDS, unit: 'unit', length: 'length', sum: 'sum' })
 
 /** Encodes everything that precedes the payload. */
 export async function snapshotHeader(
@@ -28,7 +28,7 @@ export async function snapshotHeader(
   mark: SnapshotMark,
   bytes: Uint8Array,
 ): Promise<Uint8Array> {
-  const about = { unit, ...bareMark(mark) }
+  const about = { unit, ...bareMeta(mark) }
   const facts = Buffer.from(
     JSON.stringify(HEADER_KEYS.write({ ...about, length: bytes.length, sum: await sumOf(bytes) })),
   )
@@ -46,7 +46,7 @@ export function readHeader(start: Buffer): { facts: SnapshotFacts; bytesAt: numb
   const json = start.subarray(FACTS_AT, bytesAt)
   if (zlib.crc32(json) !== start.readUInt32LE(MAGIC.length)) return undefined
   const facts = HEADER_KEYS.read(parseJson(json))
-  return isMark(facts) ? { facts: facts as SnapshotFacts, bytesAt } : undefined
+  return isSnapshotMeta(facts) ? { facts: facts as SnapshotFacts, bytesAt } : undefined
 }
 
 /** Returns the payload, or undefined if the file is damaged. */

@@ -15,11 +15,11 @@ export interface ClaimMark {
    * A tombstone for this snapshot and all earlier ones. Each claim passes it on, because a disk that missed
    * the discard still has them.
    */
-  readonly discarded?: SnapshotPlace | undefined
+  readonly discarded?: SnapshotPosition | undefined
 }
 
 /** Identifies a snapshot, and orders it among those of its unit. */
-export interface SnapshotPlace {
+export interface SnapshotPosition {
   readonly fence: number
   readonly owner: SnapshotOwner
   readonly version: number
@@ -66,12 +66,12 @@ export interface UnitRecord {
 }
 
 /** The nodes `at` hold this snapshot or a later one. */
-export interface Missing extends SnapshotPlace {
+export interface Missing extends SnapshotPosition {
   readonly at: readonly string[]
 }
 
 /** Methods reject with `ERR_SKEIN_STORAGE` if a read or write fails. */
-export interface Shelf {
+export interface SnapshotBackend {
   /** True if only current members can claim, so that no replaced incarnation can. */
   readonly knowsMembers?: boolean
   /** The origins of the snapshots that continue from this one. */
@@ -92,7 +92,7 @@ export interface Shelf {
 }
 
 /** A member's own disk, which also holds replicas for other members. */
-export interface OwnShelf extends Shelf {
+export interface OwnShelf extends SnapshotBackend {
   /** Why the last write failed, if it did. */
   readonly fault: string | undefined
   /** Initialises early, to speed up the first claim. Never rejects. */

@@ -6,13 +6,16 @@
 import type { Affiliation } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { Origin, SnapshotMark, SnapshotPlace, UnitRecord } from './backend.js'
+import type { Origin, SnapshotMark, SnapshotPosition, UnitRecord } from './backend.js'
 import { newestFirst } from './order.js'
 
 export type AffiliationOf = (uid: Uid) => Affiliation
 
 /** The owners of these snapshots that were never members of this cluster. */
-export function strangersIn(record: UnitRecord | undefined, affiliationOf: AffiliationOf): readonly Uid[] {
+export function foreignOwnersIn(
+  record: UnitRecord | undefined,
+  affiliationOf: AffiliationOf,
+): readonly Uid[] {
   const owners = new Set(record?.snapshots.map(({ owner }) => owner.uid))
   return [...owners].filter((uid) => affiliationOf(uid) === 'stranger')
 }
@@ -34,14 +37,14 @@ export function ownFirst(
 ): readonly SnapshotMark[] {
   const own = snapshots.findIndex(({ owner }) => affiliationOf(owner.uid) === 'member')
   if (own <= 0) return snapshots
-  const isStranger = ({ owner: { uid } }: SnapshotMark): boolean =>
+  const isForeign = ({ owner: { uid } }: SnapshotMark): boolean =>
     affiliationOf(uid) === 'stranger' &&
     findings.every(
       ({ record, strangers }) =>
         !record.snapshots.some(({ owner }) => owner.uid === uid) ||
         (Array.isArray(strangers) && strangers.includes(uid)),
     )
-  const ahead = snapshots.slice(0, own).filter(isStranger)
+  const ahead = snapshots.slice(0, own).filter(isForeign)
   const last = snapshots[own] as SnapshotMark
   const without = ahead.filter((mark) => contains(mark, last, affiliationOf) === false)
   // If a snapshot lacks that state, so do its ancestors.
@@ -49,13 +52,17 @@ export function ownFirst(
   const hasLast = (mark: SnapshotMark) =>
     contains(mark, last, affiliationOf) ?? (lacksToo(mark) ? false : undefined)
   // Without origins, fall back on versions: it may come from a later owner of the same state.
-  const seemsTaken = ahead.some((mark) => hasLast(mark) !== false && seemsToGoOn(mark, last, findings))
+  const seemsTaken = ahead.some((mark) => hasLast(mark) !== false && seemsToContinue(mark, last, findings))
   const passed = ahead.filter((mark) => !(hasLast(mark) ?? (seemsTaken && mark.from >= last.version)))
   return [...snapshots.filter((mark) => !passed.includes(mark)), ...passed]
 }
 
 /** True if the owner was in another cluster, and started from state older than `kept`. */
-export function beganWithout(mark: SnapshotMark, kept: SnapshotPlace, affiliationOf: AffiliationOf): boolean {
+export function beganWithout(
+  mark: SnapshotMark,
+  kept: SnapshotPosition,
+  affiliationOf: AffiliationOf,
+): boolean {
   if (affiliationOf(mark.owner.uid) !== 'stranger') return false
   return !(contains(mark, kept, affiliationOf) ?? mark.from >= kept.version)
 }
@@ -71,7 +78,11 @@ export function originsAfter(
 }
 
 /** Whether a foreign snapshot descends from `own` or a later one. Undefined if its origins do not show it. */
-function contains(mark: SnapshotMark, own: SnapshotPlace, affiliationOf: AffiliationOf): boolean | undefined {
+function contains(
+  mark: SnapshotMark,
+  own: SnapshotPosition,
+  affiliationOf: AffiliationOf,
+): boolean | undefined {
   const { origins = [] } = mark
   const origin = origins.find(({ uid }) => affiliationOf(uid) !== 'stranger')
   // A full list may have been truncated.
@@ -89,7 +100,7 @@ function descendsFrom({ origins = [] }: SnapshotMark, { fence, owner, version }:
 }
 
 /** A heuristic: the versions suggest that the other cluster continued from `own`. */
-function seemsToGoOn(mark: SnapshotMark, own: SnapshotMark, findings: readonly Finding[]): boolean {
+function seemsToContinue(mark: SnapshotMark, own: SnapshotMark, findings: readonly Finding[]): boolean {
   const hasBoth = ({ record }: Finding): boolean =>
     [mark, own].every((wanted) => record.snapshots.some((one) => newestFirst(one, wanted) === 0))
   return mark.from === own.version || (mark.from > own.version && findings.some(hasBoth))

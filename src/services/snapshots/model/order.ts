@@ -1,6 +1,6 @@
 /** Pure rules for the order of claims and snapshots, for conflicts and for retention. */
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { ClaimMark, SnapshotMark, SnapshotPlace, UnitRecord } from './backend.js'
+import type { ClaimMark, SnapshotMark, SnapshotPosition, UnitRecord } from './backend.js'
 
 type Claimed = Pick<ClaimMark, 'fence' | 'owner'>
 
@@ -12,7 +12,7 @@ export function compareClaims(a: Claimed, b: Claimed): number {
 }
 
 /** A comparator for sorting. */
-export function newestFirst(a: SnapshotPlace, b: SnapshotPlace): number {
+export function newestFirst(a: SnapshotPosition, b: SnapshotPosition): number {
   return compareClaims(b, a) || b.version - a.version
 }
 
@@ -36,11 +36,11 @@ export function mergeRecords(records: readonly UnitRecord[]): UnitRecord {
   return { claim: claim && { ...claim, discarded }, snapshots: [...snapshots.values()].sort(newestFirst) }
 }
 
-export function lastDiscarded(claims: readonly (ClaimMark | undefined)[]): SnapshotPlace | undefined {
+export function lastDiscarded(claims: readonly (ClaimMark | undefined)[]): SnapshotPosition | undefined {
   return claims.flatMap((claim) => claim?.discarded ?? []).sort(newestFirst)[0]
 }
 
-export function isDiscarded(mark: SnapshotPlace, last: SnapshotPlace | undefined): boolean {
+export function isDiscarded(mark: SnapshotPosition, last: SnapshotPosition | undefined): boolean {
   return last !== undefined && newestFirst(mark, last) >= 0
 }
 

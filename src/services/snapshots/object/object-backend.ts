@@ -6,12 +6,18 @@
 import { SkeinError } from '../../../errors.js'
 import { jsonKeys } from '../../../wire/json-keys.js'
 import { storageError } from '../../storage/faults.js'
-import { forgetFirst } from '../cache-limit.js'
+import { evictOldest } from '../cache-limit.js'
 import { folderOf, snapshotFile } from '../format/file-names.js'
-import { isPlace, MARK_KEYS, parseJson, RECORD_FIELDS, readRecord } from '../format/metadata.js'
+import { isPosition, META_KEYS, parseJson, RECORD_FIELDS, readRecord } from '../format/metadata.js'
 import { readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { ClaimMark, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from '../model/backend.js'
+import type {
+  ClaimMark,
+  SnapshotBackend,
+  SnapshotMark,
+  SnapshotPosition,
+  UnitRecord,
+} from '../model/backend.js'
 import { compareClaims, forbids, newestFirst, superfluous } from '../model/order.js'
 import type { ObjectStore } from './object-store.js'
 import { UnusedObjects } from './unused-objects.js'
@@ -31,12 +37,12 @@ interface Found {
 
 /** The content of `unit.json`. */
 interface StoredRecord extends UnitRecord {
-  readonly unused: readonly SnapshotPlace[]
+  readonly unused: readonly SnapshotPosition[]
 }
 
-export const STORED_RECORD_KEYS = jsonKeys<StoredRecord>({ ...RECORD_FIELDS, unused: ['unused', MARK_KEYS] })
+export const STORED_RECORD_KEYS = jsonKeys<StoredRecord>({ ...RECORD_FIELDS, unused: ['unused', META_KEYS] })
 
-export class ObjectShelf implements Shelf {
+export class ObjectBackend implements SnapshotBackend {
   readonly #store: ObjectStore
   readonly #prefix: string
   readonly #unused = new UnusedObjects((unit, place) => this.#key(unit, place))
@@ -67,7 +73,7 @@ export class ObjectShelf implements Shelf {
     const key = this.#key(unit, mark)
     const whole = Buffer.concat([await snapshotHeader(unit, mark, bytes), bytes])
     this.#unused.touch(unit, [mark])
-    if (!(await this.#tell(() => this.#store.put(key, whole, {}))))
+    if (!(await this.#request(() => this.#store.put(key, whole, {}))))
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
         `the store rejected an unconditional write of ${key}; earlier snapshots are intact`,
@@ -86,7 +92,7 @@ export class ObjectShelf implements Shelf {
 
   async read(unit: string, mark: SnapshotMark, isToClaim = false): Promise<Uint8Array | undefined> {
     const key = this.#key(unit, mark)
-    const object = await this.#tell(() => this.#store.get(key))
+    const object = await this.#request(() => this.#store.get(key))
     if (object !== undefined)
       return readSnapshot(Buffer.from(object.bytes.buffer, object.bytes.byteOffset, object.bytes.length))
     if (!isToClaim) return undefined
@@ -116,7 +122,7 @@ export class ObjectShelf implements Shelf {
       const unused = this.#unused.of(unit, edited.snapshots)
       const condition = etag === undefined ? { ifNoneMatch: '*' as const } : { ifMatch: etag }
       const json = Buffer.from(JSON.stringify(STORED_RECORD_KEYS.write({ ...edited, unused })))
-      if (await this.#tell(() => this.#store.put(this.#recordKey(unit), json, condition))) {
+      if (await this.#request(() => this.#store.put(this.#recordKey(unit), json, condition))) {
         this.#see(unit, edited.claim)
         await this.#unused.clear(unit, unused, remove)
         return undefined
@@ -129,7 +135,7 @@ export class ObjectShelf implements Shelf {
 
   async #read(unit: string): Promise<Found> {
     const key = this.#recordKey(unit)
-    const found = await this.#tell(() => this.#store.get(key).catch(refusalOf))
+    const found = await this.#request(() => this.#store.get(key).catch(refusalOf))
     if (found === undefined || 'refusal' in found) {
       if (this.#seen.has(unit)) throw found === undefined ? isGone(key) : mayNotRead(key, found.refusal)
       return { record: { claim: undefined, snapshots: [] }, ...found }
@@ -142,7 +148,7 @@ export class ObjectShelf implements Shelf {
         `${key} is damaged, or was not written by skein. Restore an earlier version, or delete it to start the unit without state`,
       )
     const { unused } = plain as Partial<StoredRecord>
-    const listed = Array.isArray(unused) ? unused.filter(isPlace) : []
+    const listed = Array.isArray(unused) ? unused.filter(isPosition) : []
     this.#unused.touch(unit, [...listed, ...record.snapshots])
     return { record: { ...record, claim: this.#see(unit, record.claim) }, etag: found.etag }
   }
@@ -153,7 +159,7 @@ export class ObjectShelf implements Shelf {
     if (claim === undefined || (seen !== undefined && compareClaims(seen, claim) > 0)) return seen
     this.#seen.delete(unit)
     this.#seen.set(unit, claim)
-    forgetFirst(this.#seen)
+    evictOldest(this.#seen)
     return claim
   }
 
@@ -161,11 +167,11 @@ export class ObjectShelf implements Shelf {
     return `${this.#prefix}${folderOf(unit)}/unit.json`
   }
 
-  #key(unit: string, { fence, version, owner }: SnapshotPlace): string {
+  #key(unit: string, { fence, version, owner }: SnapshotPosition): string {
     return `${this.#prefix}${folderOf(unit)}/${snapshotFile({ fence, version, uid: owner.uid })}`
   }
 
-  async #tell<T>(task: () => Promise<T>): Promise<T> {
+  async #request<T>(task: () => Promise<T>): Promise<T> {
     try {
       return await task()
     } catch (error) {

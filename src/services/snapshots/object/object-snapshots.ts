@@ -3,10 +3,10 @@
 import { integer, text } from '../../../options/checks.js'
 import { spellingOf } from '../../../options/spelling.js'
 import type { SnapshotStoreOptions } from '../disk/disk-snapshots.js'
-import { ShelfStore } from '../fenced-store.js'
+import { FencedStore } from '../fenced-store.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotStore } from '../snapshot-store.js'
-import { ObjectShelf } from './object-backend.js'
+import { ObjectBackend } from './object-backend.js'
 import type { ObjectStore } from './object-store.js'
 import { withTimeouts } from './request-timeouts.js'
 
@@ -28,8 +28,8 @@ const spelling = spellingOf<ObjectSnapshotsOptions>({ prefix: true, timeoutMs: t
 export function objectSnapshots(store: ObjectStore, options: ObjectSnapshotsOptions = {}): SnapshotStore {
   spelling(options)
   const { prefix = 'skein/', onConflict = () => {} } = options
-  return new ShelfStore(
-    new ObjectShelf(
+  return new FencedStore(
+    new ObjectBackend(
       withTimeouts(store, timeoutOf(options)),
       text(SNAPSHOT_LIMITS.prefixBytesMax)(prefix, 'prefix'),
     ),

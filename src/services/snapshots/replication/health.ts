@@ -5,7 +5,7 @@ import { holdingsIn } from './holder-index.js'
 
 const NAMES_MAX = 5
 
-export function keptFacts(
+export function snapshotHealth(
   directory: Directory,
   nodeId: string,
   fault: string | undefined,

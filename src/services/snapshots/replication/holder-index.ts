@@ -6,16 +6,16 @@
 import { HOLDERS_PREFIX } from '../../authority/quorum-index.js'
 import type { Directory, DirectoryRecord, HandedDirectory } from '../../directory/directory.js'
 import { UNIT } from '../../directory/known-node.js'
-import { isPlace } from '../format/metadata.js'
+import { isPosition } from '../format/metadata.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { SnapshotPlace } from '../model/backend.js'
+import type { SnapshotPosition } from '../model/backend.js'
 import type { AffiliationOf } from '../model/foreign-snapshots.js'
 import { compareClaims, newestFirst } from '../model/order.js'
 
 /** The prefix of the index's directory keys. The unit's name follows. */
 export const KEPT = HOLDERS_PREFIX
 
-export interface Holding extends SnapshotPlace {
+export interface Holding extends SnapshotPosition {
   /** The nodeIds of the holders. */
   readonly at: readonly string[]
 }
@@ -76,25 +76,25 @@ export class Holders {
   }
 
   /** Records that the members `at` hold this snapshot and its successors. */
-  note(unit: string, place: SnapshotPlace, at: readonly string[]): void {
+  note(unit: string, place: SnapshotPosition, at: readonly string[]): void {
     if (!this.says(unit, place, at) && this.after(unit, place) === undefined)
       this.#put(unit, place, listOf(at))
   }
 
   /** True if the index already has this claim and these holders. */
-  says(unit: string, place: SnapshotPlace, at: readonly string[]): boolean {
+  says(unit: string, place: SnapshotPosition, at: readonly string[]): boolean {
     const noted = this.of(unit)
     return noted !== undefined && compareClaims(place, noted) === 0 && noted.at.join() === listOf(at).join()
   }
 
   /** The entry of a later owner, if there is one. */
-  after(unit: string, place: SnapshotPlace): Holding | undefined {
+  after(unit: string, place: SnapshotPosition): Holding | undefined {
     const noted = this.of(unit)
     return noted !== undefined && compareClaims(noted, place) > 0 ? noted : undefined
   }
 
   /** The nodeIds of the recorded owners and holders of all units. */
-  everybody(): ReadonlySet<string> {
+  knownNodeIds(): ReadonlySet<string> {
     const owners = this.#directory.list(UNIT).map(({ author }) => author)
     return new Set([...owners, ...[...holdingsIn(this.#directory).values()].flatMap(({ at }) => at)])
   }
@@ -121,7 +121,7 @@ export class Holders {
    * Adds holders after a repair. Removes those that `lacked` the snapshot, because a nodeId may return with
    * an empty disk. No later snapshot may be written meanwhile. Returns false if it needs a retry.
    */
-  add(unit: string, place: SnapshotPlace, at: readonly string[], lacked: readonly string[] = []): boolean {
+  add(unit: string, place: SnapshotPosition, at: readonly string[], lacked: readonly string[] = []): boolean {
     const before = this.of(unit)
     if (before === undefined || compareClaims(place, before) !== 0) return true
     // Before the initial sync, the local entry may be stale.
@@ -140,7 +140,7 @@ export class Holders {
     return this.#affiliationOf(owner.uid) === 'member'
   }
 
-  #put(unit: string, { fence, version, owner }: SnapshotPlace, at: readonly string[]): void {
+  #put(unit: string, { fence, version, owner }: SnapshotPosition, at: readonly string[]): void {
     const { nodeId, uid } = owner
     this.#change(() => this.#directory.put(KEPT + unit, { fence, version, nodeId, uid, at }, fence))
   }
@@ -176,7 +176,7 @@ function holdingIn(record: DirectoryRecord | undefined): Holding | undefined {
 }
 
 function isHolding(value: unknown): value is Holding {
-  if (!isPlace(value)) return false
+  if (!isPosition(value)) return false
   const { at } = value as Partial<Holding>
   return Array.isArray(at) && at.every((one) => typeof one === 'string')
 }
@@ -184,7 +184,7 @@ function isHolding(value: unknown): value is Holding {
 /** Whether the latest snapshot was found. `found` has the newest snapshot of each member that answered. */
 export function isLastFound(
   holding: Holding | undefined,
-  found: Iterable<readonly [nodeId: string, newest: SnapshotPlace | undefined]>,
+  found: Iterable<readonly [nodeId: string, newest: SnapshotPosition | undefined]>,
 ): boolean {
   if (holding === undefined) return true
   for (const [nodeId, newest] of found) {

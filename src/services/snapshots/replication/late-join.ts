@@ -6,12 +6,12 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { AwakeTime } from '../../../time/awake-time.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 
-export class LateEntry {
+export class LateJoin {
   readonly #entered: AwakeTime
   #outsideSinceMs: number | undefined
 
   constructor({ cluster, clock }: ServiceRuntime) {
-    const { lateEntryMs } = SNAPSHOT_LIMITS
+    const { lateJoinMs } = SNAPSHOT_LIMITS
     this.#entered = new AwakeTime(clock)
     for (const type of ['listening', 'rejoining'] as const)
       cluster.on(type, () => {
@@ -24,7 +24,7 @@ export class LateEntry {
     for (const type of ['memberJoined', 'memberUp'] as const)
       cluster.on(type, () => {
         if (this.#outsideSinceMs === undefined) return
-        if (clock.nowMs() >= this.#outsideSinceMs + lateEntryMs) this.#entered.start(lateEntryMs)
+        if (clock.nowMs() >= this.#outsideSinceMs + lateJoinMs) this.#entered.start(lateJoinMs)
         this.#outsideSinceMs = undefined
       })
     cluster.on('closed', () => this.#entered.stop())

@@ -9,11 +9,11 @@ import type { OwnShelf, SnapshotMark } from '../model/backend.js'
 import { newestFirst } from '../model/order.js'
 import { type Holders, isLastFound } from './holder-index.js'
 import { copiesMissing, inOrder } from './placement.js'
-import type { PeerShelves } from './replica-client.js'
-import type { CopiedShelf } from './replicated-backend.js'
+import type { ReplicaClient } from './replica-client.js'
+import type { ReplicatedBackend } from './replicated-backend.js'
 
 /** Events that can remove a replica, or add a member that can hold one. */
-const MOVES = [
+const REPAIR_EVENTS = [
   'memberUp',
   'memberLeft',
   'memberDowned',
@@ -27,27 +27,27 @@ const MOVES = [
 interface Known {
   readonly member: Member
   /** False for a member of an earlier release that does not repair replicas. */
-  readonly cares: boolean
+  readonly canRepair: boolean
   readonly newest: readonly (SnapshotMark | undefined)[]
 }
 
-export interface CareParts {
+export interface RepairParts {
   readonly disk: OwnShelf
-  readonly copied: CopiedShelf
-  readonly peers: PeerShelves
+  readonly copied: ReplicatedBackend
+  readonly peers: ReplicaClient
   readonly holders: Holders
   readonly runtime: ServiceRuntime
   readonly copies: number
 }
 
-export class CopyCare {
+export class ReplicaRepair {
   /** During the handover: the units on this disk that are not known to have enough other copies. */
   unreplicated = new Set<string>()
-  readonly #parts: CareParts
+  readonly #parts: RepairParts
   #timer: { cancel(): void } | undefined
   #dueMs = 0
   /** When the last immediate round began. Infinity while it runs. */
-  #hurriedMs = Number.NEGATIVE_INFINITY
+  #immediateRoundMs = Number.NEGATIVE_INFINITY
   /** The number of consecutive failed rounds. */
   #failures = 0
   #round: Promise<unknown> = Promise.resolve()
@@ -55,30 +55,31 @@ export class CopyCare {
   #isShort = false
   #isOver = false
 
-  constructor(parts: CareParts) {
+  constructor(parts: RepairParts) {
     this.#parts = parts
     const { cluster } = parts.runtime
-    for (const type of MOVES) cluster.on(type, () => this.#lookSoon(SNAPSHOT_LIMITS.careAfterMs))
-    cluster.on('memberUp', () => this.#lookAtOnce())
+    for (const type of REPAIR_EVENTS)
+      cluster.on(type, () => this.#scheduleRound(SNAPSHOT_LIMITS.repairAfterMs))
+    cluster.on('memberUp', () => this.#repairNow())
   }
 
   /**
    * Repairs at once when a member comes up, because a rolling replacement then stops the next machine.
-   * Further members within `careApartMs` wait for the regular round.
+   * Further members within `repairIntervalMs` wait for the regular round.
    */
-  #lookAtOnce(): void {
+  #repairNow(): void {
     const nowMs = this.#parts.runtime.clock.nowMs()
-    if (this.#isOver || nowMs < this.#hurriedMs + SNAPSHOT_LIMITS.careApartMs) return
-    this.#hurriedMs = Number.POSITIVE_INFINITY
+    if (this.#isOver || nowMs < this.#immediateRoundMs + SNAPSHOT_LIMITS.repairIntervalMs) return
+    this.#immediateRoundMs = Number.POSITIVE_INFINITY
     void this.#look(false).then(() => {
-      this.#hurriedMs = nowMs
+      this.#immediateRoundMs = nowMs
     })
   }
 
   /** Schedules a repair after an under-replicated save. No other event may ever trigger one. */
   refused(): void {
     // After a failed round, a retry with back-off is already scheduled.
-    if (!this.#isShort && this.#failures === 0) this.#lookSoon(SNAPSHOT_LIMITS.careAgainMs)
+    if (!this.#isShort && this.#failures === 0) this.#scheduleRound(SNAPSHOT_LIMITS.repairRetryMs)
     this.#isShort = true
   }
 
@@ -103,7 +104,7 @@ export class CopyCare {
   }
 
   /** Schedules a round, unless an earlier one is already scheduled. */
-  #lookSoon(delayMs: number): void {
+  #scheduleRound(delayMs: number): void {
     const { clock } = this.#parts.runtime
     const atMs = clock.nowMs() + delayMs
     if (this.#isOver || (this.#timer !== undefined && this.#dueMs <= atMs)) return
@@ -116,9 +117,9 @@ export class CopyCare {
   }
 
   /** Retries with exponential back-off, because a failure such as a full disk may last long. */
-  #lookAgain(): void {
-    const { careAgainMs, careAgainMaxMs } = SNAPSHOT_LIMITS
-    this.#lookSoon(Math.min(careAgainMaxMs, careAgainMs * 2 ** Math.min(this.#failures, 16)))
+  #scheduleRetry(): void {
+    const { repairRetryMs, repairRetryMaxMs } = SNAPSHOT_LIMITS
+    this.#scheduleRound(Math.min(repairRetryMaxMs, repairRetryMs * 2 ** Math.min(this.#failures, 16)))
     this.#failures += 1
   }
 
@@ -127,15 +128,15 @@ export class CopyCare {
     const round = this.#round.then(async () => {
       this.#isShort = false
       try {
-        const isWell = await this.#lookAtAll(isLeaving)
-        if (isWell) this.#failures = 0
-        else if (!isLeaving) this.#lookAgain()
-        return isWell
+        const isHealthy = await this.#repairAll(isLeaving)
+        if (isHealthy) this.#failures = 0
+        else if (!isLeaving) this.#scheduleRetry()
+        return isHealthy
       } catch (err) {
         if (this.#isOver) return true
         const { logger } = this.#parts.runtime
         logger.warn({ err }, 'cannot repair the replicas of snapshots; retrying')
-        if (!isLeaving) this.#lookAgain()
+        if (!isLeaving) this.#scheduleRetry()
         return false
       }
     })
@@ -143,7 +144,7 @@ export class CopyCare {
     return round
   }
 
-  async #lookAtAll(isLeaving: boolean): Promise<boolean> {
+  async #repairAll(isLeaving: boolean): Promise<boolean> {
     const { disk, peers } = this.#parts
     // Leavers do not count as copies while any member stays, even if that one is stalled or unreachable.
     const absent = isLeaving ? peers.absent.length : 0
@@ -151,23 +152,23 @@ export class CopyCare {
       ({ status }) => absent === 0 || (status !== 'leaving' && status !== 'exiting'),
     )
     if (places.length + absent === 0) return true
-    const { careUnits, fewMembers } = SNAPSHOT_LIMITS
+    const { repairBatchUnits, fewMembers } = SNAPSHOT_LIMITS
     const kept = await disk.units()
     const units = places.length > fewMembers ? await this.#inDoubt(kept, isLeaving) : kept
-    let isWell = true
-    for (let at = 0; at < units.length && !this.#isOver; at += careUnits) {
-      const some = units.slice(at, at + careUnits)
+    let isHealthy = true
+    for (let at = 0; at < units.length && !this.#isOver; at += repairBatchUnits) {
+      const some = units.slice(at, at + repairBatchUnits)
       const known = await Promise.all(places.map((member) => this.#ask(member, some)))
       const there = known.filter((one) => one !== undefined)
       const silent = known.length - there.length + absent
       // A leaver needs only enough replicas, not an answer from every member.
-      isWell &&= isLeaving || silent === 0
+      isHealthy &&= isLeaving || silent === 0
       const restored = some.map((unit, i) => this.#restore(unit, { there, silent }, i, isLeaving))
-      const areWell = await Promise.all(restored)
-      isWell &&= !areWell.includes(false)
-      if (isLeaving) for (const unit of some.filter((_, i) => areWell[i])) this.unreplicated.delete(unit)
+      const areHealthy = await Promise.all(restored)
+      isHealthy &&= !areHealthy.includes(false)
+      if (isLeaving) for (const unit of some.filter((_, i) => areHealthy[i])) this.unreplicated.delete(unit)
     }
-    return isWell
+    return isHealthy
   }
 
   /**
@@ -175,18 +176,18 @@ export class CopyCare {
    * each join would make every holder open a lane to every member.
    */
   async #inDoubt(units: readonly string[], isLeaving: boolean): Promise<readonly string[]> {
-    const { careUnits } = SNAPSHOT_LIMITS
+    const { repairBatchUnits } = SNAPSHOT_LIMITS
     const doubted: string[] = []
-    for (let at = 0; at < units.length && !this.#isOver; at += careUnits) {
-      const some = units.slice(at, at + careUnits)
-      const areWell = await Promise.all(some.map((unit) => this.#isWellByItsHolders(unit, isLeaving)))
-      doubted.push(...some.filter((_, i) => !areWell[i]))
+    for (let at = 0; at < units.length && !this.#isOver; at += repairBatchUnits) {
+      const some = units.slice(at, at + repairBatchUnits)
+      const areHealthy = await Promise.all(some.map((unit) => this.#isHealthyByIndex(unit, isLeaving)))
+      doubted.push(...some.filter((_, i) => !areHealthy[i]))
     }
     return doubted
   }
 
   /** True if the indexed holders alone show that this node has nothing to repair. */
-  async #isWellByItsHolders(unit: string, isLeaving: boolean): Promise<boolean> {
+  async #isHealthyByIndex(unit: string, isLeaving: boolean): Promise<boolean> {
     const { disk, peers, holders, runtime, copies } = this.#parts
     const [mark] = (await disk.look(unit)).snapshots
     if (mark === undefined) return true
@@ -197,7 +198,7 @@ export class CopyCare {
     if (compared.some(({ order }) => order < 0)) return true
     const having = compared.filter(({ order }) => order === 0)
     const { self } = runtime.cluster.state
-    if (!isLeaving && !isOnDuty(self, mark, having)) return true
+    if (!isLeaving && !isResponsible(self, mark, having)) return true
     if (having.length < noted.length || !(isLeaving || at.includes(self.nodeId))) return false
     const own = isLeaving ? [] : [self]
     return copiesMissing([...noted, ...own], [...peers.places, ...own], copies + 1) === 0
@@ -206,9 +207,9 @@ export class CopyCare {
   async #ask(member: Member, units: readonly string[]): Promise<Known | undefined> {
     const { peers } = this.#parts
     const newest = await peers.newestAt(member, units)
-    if (newest !== 'unknown') return newest && { member, cares: true, newest }
+    if (newest !== 'unknown') return newest && { member, canRepair: true, newest }
     const records = await Promise.all(units.map((unit) => peers.lookAt(member, unit)))
-    return { member, cares: false, newest: records.map((record) => record?.snapshots[0]) }
+    return { member, canRepair: false, newest: records.map((record) => record?.snapshots[0]) }
   }
 
   async #restore(
@@ -225,7 +226,7 @@ export class CopyCare {
     if (compared.some(({ order }) => order < 0)) return true
     const holders = compared.filter(({ order }) => order === 0)
     const { self } = runtime.cluster.state
-    if (!isLeaving && !isOnDuty(self, mark, holders)) return true
+    if (!isLeaving && !isResponsible(self, mark, holders)) return true
     const taken = [...holders.map(({ member }) => member), ...(isLeaving ? [] : [self])]
     const lacking = compared.filter(({ order }) => order > 0)
     const all = [...lacking.map(({ member }) => member), ...taken]
@@ -233,7 +234,7 @@ export class CopyCare {
     const given = missing === 0 ? [] : await this.#give(unit, mark, { missing, lacking, taken })
     if (given === undefined) return true
     if (given === 'later') {
-      this.#lookSoon(SNAPSHOT_LIMITS.careAfterMs)
+      this.#scheduleRound(SNAPSHOT_LIMITS.repairAfterMs)
       return !isLeaving
     }
     const isNoted = this.#note(unit, mark, [...taken, ...given], { holders, lacking })
@@ -299,7 +300,7 @@ export class CopyCare {
       mark,
       at.map(({ nodeId }) => nodeId),
       // For an earlier release, silence looks like an empty disk.
-      lacking.filter(({ cares }) => cares).map(({ member }) => member.nodeId),
+      lacking.filter(({ canRepair }) => canRepair).map(({ member }) => member.nodeId),
     )
   }
 }
@@ -311,8 +312,8 @@ function compare(one: Known, at: number, mark: SnapshotMark): Known & { readonly
 }
 
 /** The writer repairs a snapshot while it holds it. Otherwise the capable holder with the lowest uid does. */
-function isOnDuty({ uid }: Member, { owner }: SnapshotMark, holders: readonly Known[]): boolean {
+function isResponsible({ uid }: Member, { owner }: SnapshotMark, holders: readonly Known[]): boolean {
   if (owner.uid === uid) return true
-  const others = holders.filter(({ cares }) => cares).map(({ member }) => member.uid)
+  const others = holders.filter(({ canRepair }) => canRepair).map(({ member }) => member.uid)
   return !others.includes(owner.uid) && !others.some((other) => other < uid)
 }

@@ -5,7 +5,7 @@ import type { Uid } from '../../../core/model/address.js'
 import type { Member, MemberStatus } from '../../../core/model/model.js'
 import { isSkeinError, type SkeinError } from '../../../errors.js'
 import type { Stamp } from '../../authority/protocol/record.js'
-import { isMark, readRecord } from '../format/metadata.js'
+import { isSnapshotMeta, readRecord } from '../format/metadata.js'
 import { readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotMark, UnitRecord } from '../model/backend.js'
@@ -14,33 +14,33 @@ import {
   decodeReply,
   encodeRequest,
   type Question,
-  type ReadQuestion,
+  type ReadRequest,
   type Verdict,
   WIRE_TOPICS,
 } from './replica-server.js'
 
-const GOES: ReadonlySet<MemberStatus> = new Set(['leaving', 'exiting', 'down', 'removed'])
+const DEPARTING: ReadonlySet<MemberStatus> = new Set(['leaving', 'exiting', 'down', 'removed'])
 
-const MISSES = ['unreachable', 'stalled'] as const
+const UNAVAILABLE_EVENTS = ['unreachable', 'stalled'] as const
 
 export interface Answer {
   readonly member: Member
   readonly answer: unknown
 }
 
-export class PeerShelves {
+export class ReplicaClient {
   readonly #cluster: ServiceRuntime['cluster']
   readonly #clock: ServiceRuntime['clock']
   /** Incarnations without a `dataDir`. */
-  readonly #without = new Set<string>()
+  readonly #diskless = new Set<string>()
   /** The pending requests, with their targets. */
   readonly #calls = new Map<AbortController, Uid>()
 
   constructor({ cluster, clock }: ServiceRuntime) {
     this.#clock = clock
     this.#cluster = cluster
-    for (const type of MISSES) cluster.on(type, () => this.#giveUpMissed())
-    cluster.on('memberRemoved', ({ member }) => void this.#without.delete(member.uid))
+    for (const type of UNAVAILABLE_EVENTS) cluster.on(type, () => this.#abortUnreachable())
+    cluster.on('memberRemoved', ({ member }) => void this.#diskless.delete(member.uid))
   }
 
   /** The other reachable members. */
@@ -51,14 +51,14 @@ export class PeerShelves {
 
   /** The other reachable members that may store snapshots. */
   get others(): Member[] {
-    return this.witnesses.filter(({ uid }) => !this.#without.has(uid))
+    return this.witnesses.filter(({ uid }) => !this.#diskless.has(uid))
   }
 
   /** Where copies can go: the members that stay. If all leave together, they keep copies for each other. */
   get places(): Member[] {
     const { others } = this
-    const staying = others.filter(({ status }) => !GOES.has(status))
-    if (staying.length > 0 || !GOES.has(this.#cluster.state.self.status)) return staying
+    const staying = others.filter(({ status }) => !DEPARTING.has(status))
+    if (staying.length > 0 || !DEPARTING.has(this.#cluster.state.self.status)) return staying
     return others.filter(({ status }) => status !== 'down')
   }
 
@@ -66,7 +66,7 @@ export class PeerShelves {
   get absent(): Member[] {
     return this.#cluster.state.members.filter(
       ({ uid, status, reachability }) =>
-        status === 'up' && reachability !== 'reachable' && !this.#without.has(uid),
+        status === 'up' && reachability !== 'reachable' && !this.#diskless.has(uid),
     )
   }
 
@@ -80,7 +80,7 @@ export class PeerShelves {
   }
 
   /** Sends `look` to all witnesses, and returns the replies that arrive in time. */
-  async hearAll(unit: string, stamp?: Stamp): Promise<readonly Answer[]> {
+  async queryWitnesses(unit: string, stamp?: Stamp): Promise<readonly Answer[]> {
     const answers = this.witnesses.map(async (member) => ({
       member,
       answer: await this.#askWitness(member.uid, { type: 'look', unit, stamp }).catch((error) =>
@@ -98,7 +98,7 @@ export class PeerShelves {
     try {
       const answer = await this.#ask(uid, { type: 'newest', units })
       if (!Array.isArray(answer) || answer.length !== units.length) return 'unknown'
-      return answer.map((mark) => (isMark(mark) ? mark : undefined))
+      return answer.map((mark) => (isSnapshotMeta(mark) ? mark : undefined))
     } catch (error) {
       this.#noteFailure(uid, error)
       return isSkeinError(error) && error.code === 'ERR_SKEIN_REMOTE_ERROR' ? 'unknown' : undefined
@@ -106,7 +106,7 @@ export class PeerShelves {
   }
 
   /** Sends an index entry, and returns true once it is stored. Members of 0.1.0 get it from the directory. */
-  async tellHolders({ uid }: Member, unit: string, record: unknown, stamp?: Stamp): Promise<boolean> {
+  async sendIndexEntry({ uid }: Member, unit: string, record: unknown, stamp?: Stamp): Promise<boolean> {
     try {
       return (await this.#askWitness(uid, { type: 'holders', unit, record, stamp })) === true
     } catch (error) {
@@ -123,11 +123,11 @@ export class PeerShelves {
    * Like `lookAt`, but retries for `forMs`, so that a slow member is not mistaken for an empty disk. Stops
    * early if the member is removed, or is unreachable and not up, or if this node leaves.
    */
-  async insistAt({ uid }: Member, unit: string, forMs: number): Promise<UnitRecord | undefined> {
+  async lookWithRetry({ uid }: Member, unit: string, forMs: number): Promise<UnitRecord | undefined> {
     const cluster = this.#cluster
     const asker = cluster.self.uid
     const endMs = this.#clock.nowMs() + forMs
-    const stays = () => cluster.self.uid === asker && !GOES.has(cluster.self.status)
+    const stays = () => cluster.self.uid === asker && !DEPARTING.has(cluster.self.status)
     const mayAnswer = ({ status, reachability }: Member) => status === 'up' || reachability !== 'unreachable'
     const isThere = () => cluster.state.members.some((member) => member.uid === uid && mayAnswer(member))
     do {
@@ -171,13 +171,13 @@ export class PeerShelves {
 
   /** Sends a repair, and returns true if the member has stored it. */
   async copyTo(
-    { member, cares }: { readonly member: Member; readonly cares: boolean },
+    { member, canRepair }: { readonly member: Member; readonly canRepair: boolean },
     unit: string,
     mark: SnapshotMark,
     bytes: Uint8Array,
   ): Promise<boolean> {
     const header = await snapshotHeader(unit, mark, bytes)
-    const verdict = await this.give(member, cares ? 'copy' : 'keep', [header, bytes])
+    const verdict = await this.give(member, canRepair ? 'copy' : 'keep', [header, bytes])
     return verdict !== undefined && verdict.later === undefined
   }
 
@@ -187,7 +187,7 @@ export class PeerShelves {
     unit: string,
     mark: SnapshotMark,
   ): Promise<Uint8Array | undefined | 'failed'> {
-    const question: ReadQuestion = { unit, mark }
+    const question: ReadRequest = { unit, mark }
     const timeoutMs = timeoutFor(SNAPSHOT_LIMITS.snapshotBytesMax)
     const file = await this.#exchange(uid, WIRE_TOPICS.read, [encodeRequest(question)], timeoutMs)
     return file === 'failed' ? file : readSnapshot(file)
@@ -204,17 +204,20 @@ export class PeerShelves {
 
   async #askWitness(uid: Uid, question: Question): Promise<unknown> {
     try {
-      if (!this.#without.has(uid)) return await this.#ask(uid, question)
+      if (!this.#diskless.has(uid)) return await this.#ask(uid, question)
     } catch (error) {
       this.#noteFailure(uid, error)
-      if (!this.#without.has(uid)) throw error
+      if (!this.#diskless.has(uid)) throw error
     }
     return this.#ask(uid, question, WIRE_TOPICS.witness)
   }
 
   async #ask(uid: Uid, question: Question, topic = WIRE_TOPICS.ask): Promise<unknown> {
     const control = new AbortController()
-    const options = { timeoutMs: patienceAmong(this.#cluster.state.members.length), signal: control.signal }
+    const options = {
+      timeoutMs: requestTimeoutFor(this.#cluster.state.members.length),
+      signal: control.signal,
+    }
     this.#calls.set(control, uid)
     try {
       return decodeReply(await this.#cluster.request({ uid }, topic, encodeRequest(question), options))
@@ -232,7 +235,7 @@ export class PeerShelves {
     async function* source(): AsyncGenerator<Uint8Array> {
       yield* parts
     }
-    if (this.#without.has(uid)) return Buffer.alloc(0)
+    if (this.#diskless.has(uid)) return Buffer.alloc(0)
     if (!this.#isReachable(uid)) return 'failed'
     const control = new AbortController()
     this.#calls.set(control, uid)
@@ -245,7 +248,7 @@ export class PeerShelves {
       return await collect(stream, SNAPSHOT_LIMITS.incomingBytesMax)
     } catch (error) {
       this.#noteFailure(uid, error)
-      return this.#without.has(uid) ? Buffer.alloc(0) : 'failed'
+      return this.#diskless.has(uid) ? Buffer.alloc(0) : 'failed'
     } finally {
       timer.cancel()
       this.#calls.delete(control)
@@ -257,13 +260,13 @@ export class PeerShelves {
   }
 
   /** Liveness: aborts requests to unreachable members, because a unit blocks while its save is pending. */
-  #giveUpMissed(): void {
+  #abortUnreachable(): void {
     for (const [control, uid] of this.#calls) if (!this.#isReachable(uid)) control.abort()
   }
 
   #noteFailure(uid: string, error: unknown): void {
     if (!isSkeinError(error)) throw error
-    if (error.code === 'ERR_SKEIN_NO_HANDLER') this.#without.add(uid)
+    if (error.code === 'ERR_SKEIN_NO_HANDLER') this.#diskless.add(uid)
   }
 }
 
@@ -273,7 +276,7 @@ function isRefusal(error: unknown, ...codes: readonly SkeinError['code'][]): boo
 }
 
 /** The timeout grows with the cluster. Otherwise a large one would time out and retry forever. */
-function patienceAmong(members: number): number {
+function requestTimeoutFor(members: number): number {
   const { answerTimeoutMs, answerEachMs, answerTimeoutMaxMs, fewMembers } = SNAPSHOT_LIMITS
   return Math.min(answerTimeoutMaxMs, answerTimeoutMs + answerEachMs * Math.max(0, members - 1 - fewMembers))
 }

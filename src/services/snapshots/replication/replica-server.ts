@@ -7,19 +7,19 @@ import { type JsonKeys, jsonKeys } from '../../../wire/json-keys.js'
 import type { Authority } from '../../authority/authority.js'
 import type { Stamp } from '../../authority/protocol/record.js'
 import {
-  bareMark,
+  bareMeta,
   isClaim,
-  isMark,
-  MARK_FIELDS,
-  MARK_KEYS,
-  PLACE_KEYS,
+  isSnapshotMeta,
+  META_FIELDS,
+  META_KEYS,
+  POSITION_KEYS,
   parseJson,
   RECORD_FIELDS,
 } from '../format/metadata.js'
 import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { ClaimMark, OwnShelf, Shelf, SnapshotMark, UnitRecord } from '../model/backend.js'
-import { type AffiliationOf, strangersIn } from '../model/foreign-snapshots.js'
+import type { ClaimMark, OwnShelf, SnapshotBackend, SnapshotMark, UnitRecord } from '../model/backend.js'
+import { type AffiliationOf, foreignOwnersIn } from '../model/foreign-snapshots.js'
 import type { Holders } from './holder-index.js'
 
 type StreamHandler = Parameters<Membership['handleStream']>[1]
@@ -50,7 +50,7 @@ export type Question =
   | { readonly type: 'claim' | 'discard'; readonly unit: string; readonly claim: ClaimMark }
 
 /** What a member reports about a unit besides its snapshots. Members of 0.1.0 send none of these fields. */
-export interface Testimony {
+export interface WitnessReport {
   /** Its index entry. */
   readonly holders?: unknown
   /** The latest index entry written by an owner in this cluster. */
@@ -65,7 +65,7 @@ export interface Testimony {
   readonly successors?: unknown
 }
 
-export interface ReadQuestion {
+export interface ReadRequest {
   readonly unit: string
   readonly mark: SnapshotMark
 }
@@ -75,44 +75,44 @@ export interface Verdict {
   readonly later?: ClaimMark | undefined
 }
 
-const REQUEST_KEYS = jsonKeys<Question | ReadQuestion>({
+const REQUEST_KEYS = jsonKeys<Question | ReadRequest>({
   type: 'type',
   unit: 'unit',
   units: 'units',
   record: 'record',
   stamp: 'stamp',
-  claim: ['claim', MARK_KEYS],
-  mark: ['mark', MARK_KEYS],
+  claim: ['claim', META_KEYS],
+  mark: ['mark', META_KEYS],
 })
-const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<SnapshotMark | UnitRecord | Testimony | Verdict>({
-  ...MARK_FIELDS,
+const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<SnapshotMark | UnitRecord | WitnessReport | Verdict>({
+  ...META_FIELDS,
   ...RECORD_FIELDS,
   holders: 'holders',
-  ownHolders: ['ownHolders', PLACE_KEYS],
+  ownHolders: ['ownHolders', POSITION_KEYS],
   formerly: 'formerly',
   awaits: 'awaits',
   strangers: 'strangers',
   successors: 'successors',
-  later: ['later', MARK_KEYS],
+  later: ['later', META_KEYS],
 })
 
-export const encodeRequest = (request: Question | ReadQuestion) => json(REQUEST_KEYS.write(request))
+export const encodeRequest = (request: Question | ReadRequest) => json(REQUEST_KEYS.write(request))
 export const decodeRequest = (bytes: Uint8Array) => REQUEST_KEYS.read(parseJson(bytes))
 export const encodeReply = (reply: unknown) => json(REPLY_KEYS.write(reply))
 export const decodeReply = (bytes: Uint8Array) => REPLY_KEYS.read(parseJson(bytes))
 
 const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 
-interface KeeperParts {
-  readonly shelf: OwnShelf
+interface ServerParts {
+  readonly backend: OwnShelf
   readonly holders: Holders
   readonly authority?: Authority | undefined
   readonly affiliationOf: AffiliationOf
-  testimony(unit: string): Promise<Testimony>
+  witnessReport(unit: string): Promise<WitnessReport>
 }
 
-export function keepCopies(cluster: Membership, parts: KeeperParts): void {
-  const { shelf } = parts
+export function serveReplicas(cluster: Membership, parts: ServerParts): void {
+  const { backend } = parts
   let incomingBytes = 0
   cluster.handle(WIRE_TOPICS.ask, async (bytes, { from }) =>
     encodeReply(await answer(parts, from.uid, decodeRequest(bytes))),
@@ -138,22 +138,22 @@ export function keepCopies(cluster: Membership, parts: KeeperParts): void {
     WIRE_TOPICS.keep,
     taking(async (file) => {
       const { unit, mark, bytes } = await read(file)
-      return { later: await shelf.keep(unit, mark, bytes) }
+      return { later: await backend.keep(unit, mark, bytes) }
     }),
   )
   cluster.handleStream(
     WIRE_TOPICS.copy,
     taking(async (file) => {
       const { unit, mark, bytes } = await read(file)
-      await shelf.add(unit, mark, bytes)
+      await backend.add(unit, mark, bytes)
       return {}
     }),
   )
   cluster.handleStream(WIRE_TOPICS.read, async function* (incoming) {
     const { unit, mark } = (decodeRequest(await collect(incoming, SNAPSHOT_LIMITS.headerBytesMax)) ??
-      {}) as Partial<ReadQuestion>
-    if (!isMark(mark)) throw new Error('malformed request for a snapshot')
-    const bytes = await shelf.read(checkUnit(unit, 'unit'), mark)
+      {}) as Partial<ReadRequest>
+    if (!isSnapshotMeta(mark)) throw new Error('malformed request for a snapshot')
+    const bytes = await backend.read(checkUnit(unit, 'unit'), mark)
     if (bytes === undefined) return
     yield await snapshotHeader(checkUnit(unit, 'unit'), mark, bytes)
     yield bytes
@@ -161,13 +161,16 @@ export function keepCopies(cluster: Membership, parts: KeeperParts): void {
 }
 
 /** Serves the index on a member that stores no snapshots, but still counts towards the quorum. */
-export function witnessCopies(cluster: Membership, holders: Holders, authority?: Authority): void {
+export function serveIndex(cluster: Membership, holders: Holders, authority?: Authority): void {
   cluster.handle(WIRE_TOPICS.witness, (bytes, { from }) => {
     const { type, unit, record, stamp } = (decodeRequest(bytes) ?? {}) as Readonly<Record<string, unknown>>
     const name = checkUnit(unit, 'unit')
     if (authority?.isOutdated(stamp) === true) return encodeReply(false)
     if (type === 'holders') return encodeReply(holders.learn(from.uid, name, record))
-    return encodeReply({ holders: holders.record(name), ownHolders: holders.own(name) } satisfies Testimony)
+    return encodeReply({
+      holders: holders.record(name),
+      ownHolders: holders.own(name),
+    } satisfies WitnessReport)
   })
 }
 
@@ -180,30 +183,30 @@ function nothingFromDisk(error: unknown): undefined {
 }
 
 async function answer(
-  { shelf, holders, testimony, affiliationOf, authority }: KeeperParts,
+  { backend, holders, witnessReport, affiliationOf, authority }: ServerParts,
   from: string,
   question: unknown,
 ): Promise<unknown> {
   const { type, unit, units, claim, record, stamp } = (question ?? {}) as Readonly<Record<string, unknown>>
-  if (type === 'newest') return newest(shelf, units)
+  if (type === 'newest') return newest(backend, units)
   const name = checkUnit(unit, 'unit')
   if (authority?.isOutdated(stamp) === true) return false
   if (type === 'look') {
-    const found = await shelf.look(name).catch(holders.of(name) && nothingFromDisk)
-    const strangers = strangersIn(found, affiliationOf)
-    return { ...found, ...(await testimony(name)), ...(strangers.length > 0 && { strangers }) }
+    const found = await backend.look(name).catch(holders.of(name) && nothingFromDisk)
+    const strangers = foreignOwnersIn(found, affiliationOf)
+    return { ...found, ...(await witnessReport(name)), ...(strangers.length > 0 && { strangers }) }
   }
   if (type === 'holders') return holders.learn(from, name, record) && holders.stored().then(() => true)
   if (!isClaim(claim)) throw new Error('malformed request for a unit')
-  if (type === 'claim') return shelf.claim(name, claim)
-  if (type === 'discard') return { later: await shelf.discard(name, claim) } satisfies Verdict
+  if (type === 'claim') return backend.claim(name, claim)
+  if (type === 'discard') return { later: await backend.discard(name, claim) } satisfies Verdict
   throw new Error('malformed request for a unit')
 }
 
-async function newest(shelf: Shelf, units: unknown): Promise<readonly (SnapshotMark | null)[]> {
-  if (!Array.isArray(units) || units.length > SNAPSHOT_LIMITS.careUnits)
+async function newest(backend: SnapshotBackend, units: unknown): Promise<readonly (SnapshotMark | null)[]> {
+  if (!Array.isArray(units) || units.length > SNAPSHOT_LIMITS.repairBatchUnits)
     throw new Error('malformed list of units')
-  const records = units.map(async (unit) => shelf.look(checkUnit(unit, 'units')))
+  const records = units.map(async (unit) => backend.look(checkUnit(unit, 'units')))
   return (await Promise.all(records)).map(({ snapshots }) => snapshots[0] ?? null)
 }
 
@@ -211,7 +214,7 @@ async function read(file: Buffer) {
   const bytes = await readSnapshot(file)
   const facts = readHeader(file)?.facts
   if (bytes === undefined || facts === undefined) throw new Error('the snapshot arrived damaged')
-  return { unit: checkUnit(facts.unit, 'unit'), mark: bareMark(facts), bytes }
+  return { unit: checkUnit(facts.unit, 'unit'), mark: bareMeta(facts), bytes }
 }
 
 export async function collect(incoming: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Buffer> {

@@ -6,36 +6,36 @@
 
 import type { Member } from '../../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../../errors.js'
-import { forgetFirst } from '../cache-limit.js'
+import { evictOldest } from '../cache-limit.js'
 import { isClaim, readRecord } from '../format/metadata.js'
 import { snapshotHeader } from '../format/snapshot-file.js'
 import type {
   Branch,
   ClaimMark,
   Origin,
-  Shelf,
+  SnapshotBackend,
   SnapshotMark,
-  SnapshotPlace,
+  SnapshotPosition,
   UnitRecord,
 } from '../model/backend.js'
 import { branchAfter, losingSnapshots } from '../model/branches.js'
 import {
   type AffiliationOf,
   beganWithout,
+  foreignOwnersIn,
   originsAfter,
   ownFirst,
-  strangersIn,
 } from '../model/foreign-snapshots.js'
 import { compareClaims, isDiscarded, mergeRecords, newestFirst } from '../model/order.js'
 import { type Holders, isLastFound } from './holder-index.js'
 import { inOrder } from './placement.js'
-import type { Answer, PeerShelves } from './replica-client.js'
+import type { Answer, ReplicaClient } from './replica-client.js'
 import type { Verdict } from './replica-server.js'
-import { namesOf, testimonyOf, type Witnesses } from './witnesses.js'
+import { namesOf, type Witnesses, witnessReportOf } from './witnesses.js'
 
-export interface CopiedParts {
-  readonly local: Shelf
-  readonly peers: PeerShelves
+export interface ReplicatedParts {
+  readonly local: SnapshotBackend
+  readonly peers: ReplicaClient
   readonly holders: Holders
   readonly witnesses: Witnesses
   /** The number of replicas on other members. */
@@ -56,16 +56,16 @@ export interface CopyCounts {
   readonly uncopied: number
 }
 
-export class CopiedShelf implements Shelf {
+export class ReplicatedBackend implements SnapshotBackend {
   readonly knowsMembers = true
-  readonly #parts: CopiedParts
+  readonly #parts: ReplicatedParts
   /** The latest snapshot of each unit that this node has started to write. */
-  readonly #begun = new Map<string, SnapshotPlace>()
+  readonly #begun = new Map<string, SnapshotPosition>()
   /** The members that answered the lookup. If one is silent during the read, it may still have the data. */
   readonly #foundAmong = new WeakMap<SnapshotMark, readonly Member[]>()
   #counts: CopyCounts = { elsewhere: 0, uncopied: 0 }
 
-  constructor(parts: CopiedParts) {
+  constructor(parts: ReplicatedParts) {
     this.#parts = parts
   }
 
@@ -74,7 +74,7 @@ export class CopiedShelf implements Shelf {
   }
 
   /** The latest snapshot that this node has written or is writing. */
-  begun(unit: string): SnapshotPlace | undefined {
+  begun(unit: string): SnapshotPosition | undefined {
     return this.#begun.get(unit)
   }
 
@@ -91,34 +91,34 @@ export class CopiedShelf implements Shelf {
     const { peers, witnesses } = this.#parts
     return this.#recordOf(
       unit,
-      await (isToClaim ? witnesses.hear(unit) : peers.askAll({ type: 'look', unit })),
+      await (isToClaim ? witnesses.readQuorum(unit) : peers.askAll({ type: 'look', unit })),
     )
   }
 
   /** The record that a new owner would find, or undefined if too few members answer. */
   async lookAsOwner(unit: string): Promise<UnitRecord | undefined> {
-    const answers = await this.#parts.witnesses.hearOnce(unit)
+    const answers = await this.#parts.witnesses.tryReadQuorum(unit)
     return answers && this.#recordOf(unit, answers)
   }
 
-  async isKeptAt(unit: string, member: Member, after?: SnapshotPlace): Promise<boolean> {
+  async isKeptAt(unit: string, member: Member, after?: SnapshotPosition): Promise<boolean> {
     const { local, peers, witnesses, self } = this.#parts
-    if (member.uid === self().uid || (after !== undefined && !this.#mayHaveGoneOn(unit, member, after)))
+    if (member.uid === self().uid || (after !== undefined && !this.#mayHaveContinued(unit, member, after)))
       return false
-    const theirs = await peers.insistAt(member, unit, witnesses.patienceMs)
+    const theirs = await peers.lookWithRetry(member, unit, witnesses.quorumTimeoutMs)
     if (theirs === undefined || theirs.snapshots.length === 0) return false
     // This node's claim records any discard that the member has missed.
     const own = await local.look(unit).catch(() => undefined)
     const isTheirs = (mark: SnapshotMark) => theirs.snapshots.some((one) => newestFirst(one, mark) === 0)
     const newest = own && mergeRecords([own, theirs]).snapshots.find(isTheirs)
-    return newest !== undefined && (after === undefined || goesOnFrom(newest, after))
+    return newest !== undefined && (after === undefined || continuesFrom(newest, after))
   }
 
   /**
    * Whether the member can have a snapshot that continues from this one. Within one cluster, a claim always
    * finds the latest. But the previous cluster may have shrunk to holders that were absent at formation.
    */
-  #mayHaveGoneOn(unit: string, { nodeId }: Member, { owner }: SnapshotPlace): boolean {
+  #mayHaveContinued(unit: string, { nodeId }: Member, { owner }: SnapshotPosition): boolean {
     const { holders, affiliationOf } = this.#parts
     const wasHolder = nodeId === owner.nodeId || holders.of(unit)?.at.includes(nodeId) === true
     return wasHolder && affiliationOf(owner.uid) === 'stranger'
@@ -126,23 +126,23 @@ export class CopiedShelf implements Shelf {
 
   async #recordOf(unit: string, answers: readonly Answer[]): Promise<UnitRecord> {
     const { local, holders, witnesses, self, affiliationOf } = this.#parts
-    const own = await orRefusal(local.look(unit))
+    const own = await orStorageError(local.look(unit))
     const records = answers.flatMap((one) => {
       const record = readRecord(one.answer)
       return record === undefined
         ? []
-        : [{ names: namesOf(one), record, strangers: testimonyOf(one).strangers }]
+        : [{ names: namesOf(one), record, strangers: witnessReportOf(one).strangers }]
     })
-    const names = namesOf({ member: self(), answer: await witnesses.testimony(unit) })
+    const names = namesOf({ member: self(), answer: await witnesses.witnessReport(unit) })
     if (!(own instanceof SkeinError))
-      records.push({ names, record: own, strangers: strangersIn(own, affiliationOf) })
+      records.push({ names, record: own, strangers: foreignOwnersIn(own, affiliationOf) })
     const { claim, snapshots } = mergeRecords(records.map(({ record }) => record))
     const losers = losingSnapshots(snapshots, this.#parts.history?.())
     const ranked = losers && [...snapshots.filter((mark) => !losers.includes(mark)), ...losers]
     const merged = { claim, snapshots: ranked ?? ownFirst(snapshots, records, affiliationOf) }
     const members = answers.map(({ member }) => member)
     for (const mark of merged.snapshots) this.#foundAmong.set(mark, members)
-    const owns = [holders.own(unit), ...answers.map((one) => testimonyOf(one).ownHolders)]
+    const owns = [holders.own(unit), ...answers.map((one) => witnessReportOf(one).ownHolders)]
     const holding = holders.awaited(unit, owns)
     // Safety: without an index entry, the latest snapshot may be on the unreadable local disk.
     if (own instanceof SkeinError && holding === undefined) throw own
@@ -165,7 +165,7 @@ export class CopiedShelf implements Shelf {
   async claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
     const { local, peers } = this.#parts
     const [standing, answers] = await Promise.all([
-      orRefusal(local.claim(unit, claim)),
+      orStorageError(local.claim(unit, claim)),
       peers.askAll({ type: 'claim', unit, claim }),
     ])
     if (!(standing instanceof SkeinError) && compareClaims(standing, claim) !== 0) return standing
@@ -178,7 +178,7 @@ export class CopiedShelf implements Shelf {
     const { local, peers, holders, witnesses, copies, self } = this.#parts
     this.#begun.delete(unit)
     this.#begun.set(unit, mark)
-    forgetFirst(this.#begun)
+    evictOldest(this.#begun)
     const candidates = inOrder(unit, peers.places, [self()])
     const wanted = Math.min(copies, candidates.length)
     const header = await snapshotHeader(unit, mark, bytes)
@@ -191,7 +191,7 @@ export class CopiedShelf implements Shelf {
       return undefined
     }
     const [standing, ...given] = await Promise.all([
-      orRefusal(local.keep(unit, mark, bytes)),
+      orStorageError(local.keep(unit, mark, bytes)),
       ...Array.from({ length: copies }, copy),
     ])
     const isRefused = standing instanceof SkeinError
@@ -201,12 +201,12 @@ export class CopiedShelf implements Shelf {
     const forbidding = kept.map((one) => one.later).filter(isClaim)
     if (forbidding.length > 0) {
       const last = forbidding.reduce(later)
-      await orRefusal(local.claim(unit, last))
+      await orStorageError(local.claim(unit, last))
       return last
     }
     const others = kept.map(({ nodeId }) => nodeId)
     if (isRefused && others.length === 0) throw standing
-    await witnesses.tell(unit, mark, isRefused ? others : [self().nodeId, ...others])
+    await witnesses.writeQuorum(unit, mark, isRefused ? others : [self().nodeId, ...others])
     const next = holders.after(unit, mark)
     if (next !== undefined) return { fence: next.fence, owner: next.owner, from: 0 }
     this.#count(isRefused, others.length)
@@ -216,7 +216,7 @@ export class CopiedShelf implements Shelf {
 
   async read(unit: string, mark: SnapshotMark): Promise<Uint8Array | undefined> {
     const { local, peers, holders } = this.#parts
-    const own = await orRefusal(local.read(unit, mark))
+    const own = await orStorageError(local.read(unit, mark))
     if (own !== undefined && !(own instanceof SkeinError)) return own
     const { at = [] } = holders.of(unit) ?? {}
     const isHolder = ({ nodeId }: Member) => at.includes(nodeId)
@@ -264,7 +264,7 @@ interface Kept extends Verdict {
 }
 
 /** A higher fencing token is not enough: an owner in another cluster may have started from older state. */
-function goesOnFrom(mark: SnapshotMark, earlier: SnapshotPlace): boolean {
+function continuesFrom(mark: SnapshotMark, earlier: SnapshotPosition): boolean {
   const order = compareClaims(mark, earlier)
   return order === 0 ? mark.version > earlier.version : order > 0 && mark.from >= earlier.version
 }
@@ -274,7 +274,7 @@ function later(a: ClaimMark, b: ClaimMark): ClaimMark {
 }
 
 /** Returns a storage error instead of throwing it, so that other members can stand in for a failed disk. */
-async function orRefusal<T>(task: Promise<T>): Promise<T | SkeinError> {
+async function orStorageError<T>(task: Promise<T>): Promise<T | SkeinError> {
   try {
     return await task
   } catch (error) {

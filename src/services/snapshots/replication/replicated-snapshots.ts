@@ -6,18 +6,18 @@ import type { Member } from '../../../core/model/model.js'
 import type { Authority } from '../../authority/authority.js'
 import type { HandedDirectory } from '../../directory/directory.js'
 import type { Storage } from '../../storage/storage.js'
-import { type OnMissing, ShelfStore } from '../fenced-store.js'
+import { FencedStore, type OnMissing } from '../fenced-store.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { OwnShelf, SnapshotMark, SnapshotPlace } from '../model/backend.js'
+import type { OwnShelf, SnapshotMark, SnapshotPosition } from '../model/backend.js'
 import type { AffiliationOf } from '../model/foreign-snapshots.js'
 import type { SnapshotStore } from '../snapshot-store.js'
-import { keptFacts } from './health.js'
+import { snapshotHealth } from './health.js'
 import { Holders } from './holder-index.js'
-import { CopyCare } from './repair.js'
-import { PeerShelves } from './replica-client.js'
-import { keepCopies, witnessCopies } from './replica-server.js'
-import { CopiedShelf } from './replicated-backend.js'
-import { Succession } from './takeover-guard.js'
+import { ReplicaRepair } from './repair.js'
+import { ReplicaClient } from './replica-client.js'
+import { serveIndex, serveReplicas } from './replica-server.js'
+import { ReplicatedBackend } from './replicated-backend.js'
+import { TakeoverGuard } from './takeover-guard.js'
 import { Witnesses } from './witnesses.js'
 
 /** A snapshot store on the members' disks. */
@@ -28,13 +28,13 @@ export interface LeavingStore extends SnapshotStore {
    * Whether the member has a snapshot of the unit that is not discarded. False if it does not answer. With
    * `after`, the snapshot must continue from that one, which must come from an earlier cluster.
    */
-  isKeptAt(unit: string, member: Member, after?: SnapshotPlace): Promise<boolean>
+  isKeptAt(unit: string, member: Member, after?: SnapshotPosition): Promise<boolean>
   facts(): Explained<SnapshotFacts>
   /** `snapshotsElsewhere` were saved only on other members, and `snapshotsUncopied` only on this disk. */
   counters(): Readonly<Record<string, number>>
 }
 
-export interface CopiedOptions {
+export interface ReplicatedOptions {
   readonly disk: OwnShelf
   /** The key-value store in the same `dataDir`. */
   readonly storage: Storage
@@ -51,23 +51,25 @@ export interface CopiedOptions {
 export function copiedSnapshots(
   runtime: ServiceRuntime,
   directory: HandedDirectory,
-  { disk, storage, downing, acceptOlder, authority, copies = SNAPSHOT_LIMITS.copies }: CopiedOptions,
+  { disk, storage, downing, acceptOlder, authority, copies = SNAPSHOT_LIMITS.copies }: ReplicatedOptions,
 ): LeavingStore {
   const { cluster, publish } = runtime
   cluster.once('listening', () => void disk.prepare?.())
-  const peers = new PeerShelves(runtime)
+  const peers = new ReplicaClient(runtime)
   const holders = holdersIn(runtime, directory)
   const witnesses = new Witnesses({ runtime, peers, holders, downing, storage, authority, acceptOlder })
   const affiliationOf = affiliationsIn(runtime)
-  const succession = witnesses.haveQuorum ? undefined : new Succession({ cluster, disk, peers, witnesses })
-  keepCopies(cluster, {
-    shelf: disk,
+  const takeoverGuard = witnesses.haveQuorum
+    ? undefined
+    : new TakeoverGuard({ cluster, disk, peers, witnesses })
+  serveReplicas(cluster, {
+    backend: disk,
     holders,
     authority,
     affiliationOf,
-    testimony: (unit) => witnesses.testimony(unit),
+    witnessReport: (unit) => witnesses.witnessReport(unit),
   })
-  const copied = new CopiedShelf({
+  const copied = new ReplicatedBackend({
     local: disk,
     peers,
     holders,
@@ -76,11 +78,11 @@ export function copiedSnapshots(
     affiliationOf,
     self: () => cluster.self,
     history: () => authority?.history,
-    refused: () => care.refused(),
+    refused: () => repair.refused(),
   })
-  const care: CopyCare = new CopyCare({ disk, copied, peers, holders, runtime, copies })
-  runtime.shutdown?.add('replicateState', (signal) => care.handOver(signal))
-  runtime.shutdown?.reportRisks(() => care.unreplicated)
+  const repair: ReplicaRepair = new ReplicaRepair({ disk, copied, peers, holders, runtime, copies })
+  runtime.shutdown?.add('replicateState', (signal) => repair.handOver(signal))
+  runtime.shutdown?.reportRisks(() => repair.unreplicated)
   const onMissing: OnMissing = (unit, found, { fence, version, at }) => {
     const last = { fence, version }
     publish({
@@ -88,28 +90,28 @@ export function copiedSnapshots(
       unit,
       last,
       at,
-      found: found && placeOf(found),
+      found: found && positionOf(found),
       isAccepted: acceptOlder,
     })
     return acceptOlder
   }
-  const store = new ShelfStore(copied, publish, onMissing)
+  const store = new FencedStore(copied, publish, onMissing)
   return {
     claim: (unit, owner, fence = 0) => {
       const claim = () => store.claim(unit, owner, fence)
-      return fence > 0 && succession !== undefined ? succession.follow(unit, fence, claim) : claim()
+      return fence > 0 && takeoverGuard !== undefined ? takeoverGuard.follow(unit, fence, claim) : claim()
     },
     history: (unit) => store.history(unit),
     holders: (unit) => holders.of(unit)?.at,
     isKeptAt: (unit, member, after) => copied.isKeptAt(unit, member, after),
-    handOver: (signal) => care.handOver(signal),
-    facts: () => keptFacts(directory, cluster.self.nodeId, disk.fault),
+    handOver: (signal) => repair.handOver(signal),
+    facts: () => snapshotHealth(directory, cluster.self.nodeId, disk.fault),
     counters: () => {
       const { elsewhere, uncopied } = copied.counts
       return { snapshotsElsewhere: elsewhere, snapshotsUncopied: uncopied }
     },
     close: async () => {
-      await care.close()
+      await repair.close()
       await store.close()
     },
   }
@@ -121,7 +123,7 @@ export function witnessSnapshots(
   directory: HandedDirectory,
   authority?: Authority,
 ): void {
-  witnessCopies(runtime.cluster, holdersIn(runtime, directory), authority)
+  serveIndex(runtime.cluster, holdersIn(runtime, directory), authority)
 }
 
 function affiliationsIn(runtime: ServiceRuntime): AffiliationOf {
@@ -140,6 +142,6 @@ function holdersIn(runtime: ServiceRuntime, directory: HandedDirectory): Holders
   return holders
 }
 
-function placeOf({ fence, version }: SnapshotMark): { readonly fence: number; readonly version: number } {
+function positionOf({ fence, version }: SnapshotMark): { readonly fence: number; readonly version: number } {
   return { fence, version }
 }

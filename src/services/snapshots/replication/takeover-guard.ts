@@ -6,27 +6,27 @@
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
-import { forgetFirst } from '../cache-limit.js'
+import { evictOldest } from '../cache-limit.js'
 import { readRecord } from '../format/metadata.js'
-import type { Shelf } from '../model/backend.js'
+import type { SnapshotBackend } from '../model/backend.js'
 import { mergeRecords } from '../model/order.js'
 import type { SnapshotClaim } from '../snapshot-store.js'
-import type { PeerShelves } from './replica-client.js'
+import type { ReplicaClient } from './replica-client.js'
 import type { Witnesses } from './witnesses.js'
 
-export interface SuccessionParts {
+export interface TakeoverParts {
   readonly cluster: ServiceRuntime['cluster']
-  readonly disk: Shelf
-  readonly peers: PeerShelves
+  readonly disk: SnapshotBackend
+  readonly peers: ReplicaClient
   readonly witnesses: Witnesses
 }
 
-export class Succession {
-  readonly #parts: SuccessionParts
+export class TakeoverGuard {
+  readonly #parts: TakeoverParts
   /** This node's latest claim of each unit. */
   readonly #begun = new Map<string, { readonly uid: string; readonly fence: number }>()
 
-  constructor(parts: SuccessionParts) {
+  constructor(parts: TakeoverParts) {
     this.#parts = parts
   }
 
@@ -38,24 +38,24 @@ export class Succession {
     const last = this.#begun.get(unit)
     // Consecutive tokens rule out another owner in between, so a local restart needs no other member.
     const isAgain = last?.uid === uid && fence >= last.fence && fence <= last.fence + 1
-    if (!isAgain) await this.#hearLastOwner(unit)
+    if (!isAgain) await this.#queryLastOwner(unit)
     const claimed = await claim()
-    if (!isAgain) await this.#showClaim(unit)
+    if (!isAgain) await this.#registerClaim(unit)
     this.#begun.set(unit, { uid, fence: claimed.fence })
-    forgetFirst(this.#begun)
+    evictOldest(this.#begun)
     return claimed
   }
 
-  async #hearLastOwner(unit: string): Promise<void> {
+  async #queryLastOwner(unit: string): Promise<void> {
     const { cluster, disk, peers, witnesses } = this.#parts
-    const answers = await witnesses.hear(unit)
+    const answers = await witnesses.readQuorum(unit)
     // The claim itself reports a failed disk.
     const own = await disk.look(unit).catch(() => undefined)
     const records = [own, ...answers.map(({ answer }) => readRecord(answer))]
     const last = mergeRecords(records.filter((record) => record !== undefined)).claim?.owner
     const owner = cluster.state.members.find(({ uid, status }) => uid === last?.uid && status !== 'down')
     const heard = new Set([cluster.self.uid, ...answers.map(({ member }) => member.uid)])
-    if (owner !== undefined && !heard.has(owner.uid)) throw unheard(unit, owner)
+    if (owner !== undefined && !heard.has(owner.uid)) throw noAnswerError(unit, owner)
     // The owner's next incarnation presumably has its disk.
     const restarted = cluster.state.members.find(
       ({ nodeId, status }) => nodeId === last?.nodeId && status !== 'down',
@@ -63,18 +63,19 @@ export class Succession {
     for (const member of [restarted, this.#oldest()]) {
       if (member === undefined || heard.has(member.uid)) continue
       // Liveness: a failed disk on that member must not block all units.
-      if ((await peers.outcomeAt(member, { type: 'look', unit })) !== 'refused') throw unheard(unit, member)
+      if ((await peers.outcomeAt(member, { type: 'look', unit })) !== 'refused')
+        throw noAnswerError(unit, member)
     }
   }
 
-  async #showClaim(unit: string): Promise<void> {
+  async #registerClaim(unit: string): Promise<void> {
     const { cluster, disk, peers } = this.#parts
     const oldest = this.#oldest()
     // With a failed disk, this node cannot hold the only copy.
     const claim = (await disk.look(unit).catch(() => undefined))?.claim
     if (oldest === undefined || oldest.uid === cluster.self.uid || claim === undefined) return
     if ((await peers.outcomeAt(oldest, { type: 'claim', unit, claim })) === 'silent')
-      throw unheard(unit, oldest)
+      throw noAnswerError(unit, oldest)
   }
 
   #oldest(): Member | undefined {
@@ -86,7 +87,7 @@ export class Succession {
   }
 }
 
-function unheard(unit: string, { nodeId }: Member): SkeinError {
+function noAnswerError(unit: string, { nodeId }: Member): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
     `unit ${unit} was not claimed: ${nodeId} does not answer, and may be the only node that knows its latest state. The claim will be retried; if ${nodeId} is lost, down it`,

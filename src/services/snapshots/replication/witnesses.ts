@@ -12,14 +12,14 @@ import { SkeinError } from '../../../errors.js'
 import { AwakeTime } from '../../../time/awake-time.js'
 import type { Authority, IndexQuorum } from '../../authority/authority.js'
 import type { Storage } from '../../storage/storage.js'
-import { forgetFirst } from '../cache-limit.js'
+import { evictOldest } from '../cache-limit.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { SnapshotPlace } from '../model/backend.js'
+import type { SnapshotPosition } from '../model/backend.js'
 import { formerNames, readNames } from './former-node-ids.js'
 import type { Holders } from './holder-index.js'
-import { LateEntry } from './late-join.js'
-import type { Answer, PeerShelves } from './replica-client.js'
-import type { Testimony } from './replica-server.js'
+import { LateJoin } from './late-join.js'
+import type { Answer, ReplicaClient } from './replica-client.js'
+import type { WitnessReport } from './replica-server.js'
 
 /** How often a write checks for a quorum before all replies have arrived. */
 const LOOKS_MAX = 16
@@ -29,7 +29,7 @@ const YOUNG_MS = 60_000
 
 export interface WitnessParts {
   readonly runtime: ServiceRuntime
-  readonly peers: PeerShelves
+  readonly peers: ReplicaClient
   readonly holders: Holders
   readonly downing: DowningStrategy
   readonly storage: Storage
@@ -39,7 +39,7 @@ export interface WitnessParts {
 
 export class Witnesses {
   readonly #runtime: ServiceRuntime
-  readonly #peers: PeerShelves
+  readonly #peers: ReplicaClient
   readonly #holders: Holders
   readonly #downing: DowningStrategy
   readonly #authority: Authority | undefined
@@ -48,14 +48,17 @@ export class Witnesses {
   /** For each unit, the version of its entry that a quorum has. */
   readonly #known = new Map<string, number | undefined>()
   /** The members that have stored each entry. This avoids resending it after every membership change. */
-  readonly #told = new Map<string, { readonly version: number | undefined; readonly uids: readonly Uid[] }>()
+  readonly #storedBy = new Map<
+    string,
+    { readonly version: number | undefined; readonly uids: readonly Uid[] }
+  >()
   /** How long this founder has waited for former members. Process pauses do not count. */
   readonly #founded: AwakeTime
   /** This node's uid when it formed a cluster. */
   #founder: Uid | undefined
   /** The time since each awaited node first joined. */
   readonly #came = new Map<string, AwakeTime>()
-  readonly #entry: LateEntry
+  readonly #entry: LateJoin
   #foundedAtMs = 0
   #awaited: readonly string[] = []
   /** The awaited nodes that answered during formation. */
@@ -71,14 +74,14 @@ export class Witnesses {
     this.#holders = holders
     this.#downing = downing
     this.#founded = new AwakeTime(runtime.clock)
-    this.#entry = new LateEntry(runtime)
+    this.#entry = new LateJoin(runtime)
     // With `downAll` no side survives, and any node may restart first, so all members are required.
     this.#isEnough = downing.name === 'downAll' ? () => false : downing.isEnough?.bind(downing)
     runtime.cluster.once('listening', () => {
       this.#formerly = formerNames(
         storage.part('snapshots'),
         runtime.cluster.self.nodeId,
-        holders.everybody(),
+        holders.knownNodeIds(),
       )
     })
     runtime.cluster.on('clusterFounded', ({ returning = [] }) => {
@@ -97,7 +100,7 @@ export class Witnesses {
     let wasWaiting = false
     runtime.cluster.on('selfFenced', () => {
       const waitsLonger = this.#awaited.some((nodeId) => this.#isOnItsWay(nodeId))
-      wasWaiting = this.#founded.elapsedMs <= (waitsLonger ? this.patienceMs : SNAPSHOT_LIMITS.foundedMs)
+      wasWaiting = this.#founded.elapsedMs <= (waitsLonger ? this.quorumTimeoutMs : SNAPSHOT_LIMITS.foundedMs)
     })
     runtime.cluster.on('selfConfirmed', () => {
       if (wasWaiting) this.#beginWaiting()
@@ -119,11 +122,11 @@ export class Witnesses {
   }
 
   /** Long enough for the downing strategy to resolve a partition. */
-  get patienceMs(): number {
+  get quorumTimeoutMs(): number {
     return this.#downing.stableAfterMs + SNAPSHOT_LIMITS.witnessesMs
   }
 
-  async testimony(unit: string): Promise<Testimony> {
+  async witnessReport(unit: string): Promise<WitnessReport> {
     const formerly = await this.#formerly
     const { uid, status } = this.#runtime.cluster.self
     // Other members may be up, and ask, before the founder sees itself as up.
@@ -142,8 +145,9 @@ export class Witnesses {
 
   #beginWaiting(): void {
     this.#foundedAtMs = this.#runtime.clock.nowMs()
-    this.#awaited = [...new Set([...this.#holders.everybody(), ...this.#awaited])]
-    if (this.#awaited.length > 0) this.#founded.start(Math.max(SNAPSHOT_LIMITS.foundedMs, this.patienceMs))
+    this.#awaited = [...new Set([...this.#holders.knownNodeIds(), ...this.#awaited])]
+    if (this.#awaited.length > 0)
+      this.#founded.start(Math.max(SNAPSHOT_LIMITS.foundedMs, this.quorumTimeoutMs))
   }
 
   #stopWaiting(): void {
@@ -176,7 +180,7 @@ export class Witnesses {
    * The nodes that are known to have returned. If they fall silent, wait until they can have been removed.
    */
   #overdue(): readonly string[] | undefined {
-    if (this.#founded.elapsedMs >= this.patienceMs) return undefined
+    if (this.#founded.elapsedMs >= this.quorumTimeoutMs) return undefined
     const { cluster } = this.#runtime
     const here = new Set(cluster.state.members.map(({ nodeId }) => nodeId))
     const overdue = this.#awaited.filter((nodeId) => here.has(nodeId) || this.#isOnItsWay(nodeId))
@@ -189,10 +193,10 @@ export class Witnesses {
   }
 
   /** Reads a unit's records, and retries until a quorum answers. Rejects with `ERR_SKEIN_STORAGE`. */
-  async hear(unit: string): Promise<readonly Answer[]> {
+  async readQuorum(unit: string): Promise<readonly Answer[]> {
     let answers: readonly Answer[] = []
     await this.#until(`unit ${unit} was not claimed`, async () => {
-      const heard = await this.hearOnce(unit)
+      const heard = await this.tryReadQuorum(unit)
       answers = heard ?? []
       const isTooEarly =
         !this.#isIndexComplete && this.#entry.mayOthersFollow && this.#holders.of(unit) === undefined
@@ -201,31 +205,33 @@ export class Witnesses {
     return answers
   }
 
-  /** One attempt of `hear`. Returns undefined if too few members answer. */
-  async hearOnce(unit: string): Promise<readonly Answer[] | undefined> {
+  /** One attempt of `readQuorum`. Returns undefined if too few members answer. */
+  async tryReadQuorum(unit: string): Promise<readonly Answer[] | undefined> {
     const asked = new Set(this.#peers.witnesses.map(({ uid }) => uid))
     const quorum = this.#authority?.indexQuorum()
-    let answers = await this.#peers.hearAll(unit, quorum?.stamp)
+    let answers = await this.#peers.queryWitnesses(unit, quorum?.stamp)
     // A member that has joined meanwhile may be the only remaining one with the entry.
     if (this.#peers.witnesses.some(({ uid }) => !asked.has(uid)))
-      answers = await this.#peers.hearAll(unit, quorum?.stamp)
+      answers = await this.#peers.queryWitnesses(unit, quorum?.stamp)
     if (answers.some(({ answer }) => answer === false)) return undefined
-    const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.testimony(unit) }]
-    for (const one of answers) this.#holders.learn(one.member.uid, unit, testimonyOf(one).holders)
+    const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.witnessReport(unit) }]
+    for (const one of answers) this.#holders.learn(one.member.uid, unit, witnessReportOf(one).holders)
     const heard = new Set(all.flatMap(namesOf))
     if (
-      !this.#areEnough(
+      !this.#isQuorum(
         all.map(({ member }) => member.uid),
         quorum,
       )
     )
       return undefined
     if (this.#isIndexComplete) return answers
-    const successors = all.map((one) => testimonyOf(one).successors)
+    const successors = all.map((one) => witnessReportOf(one).successors)
     if (!this.#acceptOlder && this.#authority?.staleStart?.allowsRestore(successors, heard) === false)
       return undefined
-    const awaited = all.flatMap((one) => readNames(testimonyOf(one).awaits))
-    return awaited.every((nodeId) => heard.has(nodeId)) && !this.#lacksElder(answers) ? answers : undefined
+    const awaited = all.flatMap((one) => readNames(witnessReportOf(one).awaits))
+    return awaited.every((nodeId) => heard.has(nodeId)) && !this.#lacksOlderMember(answers)
+      ? answers
+      : undefined
   }
 
   /**
@@ -238,22 +244,22 @@ export class Witnesses {
   }
 
   /** True if an older member must still answer. New members can form a quorum without knowing any entry. */
-  #lacksElder(answers: readonly Answer[]): boolean {
+  #lacksOlderMember(answers: readonly Answer[]): boolean {
     if (!this.haveQuorum || this.#holders.areHandedOver) return false
     const { members, self } = this.#runtime.cluster.state
-    const isElder = ({ upNumber }: Member) => upNumber > 0 && upNumber < self.upNumber
-    return members.some(isElder) && !answers.some(({ member }) => isElder(member))
+    const isOlder = ({ upNumber }: Member) => upNumber > 0 && upNumber < self.upNumber
+    return members.some(isOlder) && !answers.some(({ member }) => isOlder(member))
   }
 
   /** Resolves when a quorum knows the holders, at once if unchanged. Rejects with `ERR_SKEIN_STORAGE`. */
-  async tell(unit: string, place: SnapshotPlace, at: readonly string[]): Promise<void> {
+  async writeQuorum(unit: string, place: SnapshotPosition, at: readonly string[]): Promise<void> {
     const holders = this.#holders
     if (holders.says(unit, place, at) && this.#known.get(unit) === holders.versionOf(unit)) return
     await this.#until(`snapshot ${place.version} of unit ${unit} is not acknowledged`, async () => {
       // Write no entry without a reachable quorum: the next owner would wait for an unacknowledged save.
       const quorum = this.#authority?.indexQuorum()
       if (
-        !this.#areEnough(
+        !this.#isQuorum(
           this.#peers.witnesses.map(({ uid }) => uid),
           quorum,
         )
@@ -268,7 +274,7 @@ export class Witnesses {
       if (isKnown) this.#known.set(unit, version)
       return isKnown
     })
-    forgetFirst(this.#known)
+    evictOldest(this.#known)
   }
 
   /** Sends the entry, and waits for a quorum. If the strategy has none, waits for all reachable members. */
@@ -276,29 +282,29 @@ export class Witnesses {
     const record = this.#holders.record(unit)
     const { witnesses } = this.#peers
     const version = this.#holders.versionOf(unit)
-    const before = this.#told.get(unit)
+    const before = this.#storedBy.get(unit)
     const knowing = new Set(before?.version === version ? before?.uids : [])
     const told = witnesses.flatMap(({ uid }) => (knowing.has(uid) ? uid : []))
-    this.#told.set(unit, { version, uids: told })
-    forgetFirst(this.#told)
-    let isKnown = told.length > 0 && this.#isEnough !== undefined && this.#areEnough(told, quorum)
+    this.#storedBy.set(unit, { version, uids: told })
+    evictOldest(this.#storedBy)
+    let isKnown = told.length > 0 && this.#isEnough !== undefined && this.#isQuorum(told, quorum)
     return new Promise((resolve, reject) => {
       if (isKnown) resolve(true)
       const all = witnesses
         .filter(({ uid }) => !knowing.has(uid))
         .map(async (member) => {
-          if (await this.#peers.tellHolders(member, unit, record, quorum?.stamp)) told.push(member.uid)
+          if (await this.#peers.sendIndexEntry(member, unit, record, quorum?.stamp)) told.push(member.uid)
           // Optimisation: a check scans all members, so a large cluster does not run one for each reply.
           const isDue = told.length % Math.ceil(witnesses.length / LOOKS_MAX) === 0
-          isKnown ||= isDue && this.#isEnough !== undefined && this.#areEnough(told, quorum)
+          isKnown ||= isDue && this.#isEnough !== undefined && this.#isQuorum(told, quorum)
           if (isKnown) resolve(true)
         })
-      Promise.all(all).then(() => resolve(this.#areEnough(told, quorum)), reject)
+      Promise.all(all).then(() => resolve(this.#isQuorum(told, quorum)), reject)
     })
   }
 
   /** Whether these members and this node are a quorum. */
-  #areEnough(uids: readonly Uid[], quorum: IndexQuorum | undefined): boolean {
+  #isQuorum(uids: readonly Uid[], quorum: IndexQuorum | undefined): boolean {
     const { members, self } = this.#runtime.cluster.state
     const reached = new Set([self.uid, ...uids])
     if (quorum !== undefined) return quorum.isMetBy(reached)
@@ -313,7 +319,7 @@ export class Witnesses {
     const { clock, cluster } = this.#runtime
     const { witnessesAgainMs } = SNAPSHOT_LIMITS
     const { uid } = cluster.self
-    const endMs = clock.nowMs() + this.patienceMs
+    const endMs = clock.nowMs() + this.quorumTimeoutMs
     const isMember = () => !this.#isClosed && cluster.self.uid === uid && cluster.self.status !== 'down'
     while (isMember() && clock.nowMs() < endMs) {
       if ((await isDone()) && isMember()) return
@@ -333,9 +339,9 @@ export class Witnesses {
 
 /** The current and former nodeIds of the member that answered. */
 export function namesOf(one: Answer): readonly string[] {
-  return [one.member.nodeId, ...readNames(testimonyOf(one).formerly)]
+  return [one.member.nodeId, ...readNames(witnessReportOf(one).formerly)]
 }
 
-export function testimonyOf({ answer }: Answer): Testimony {
+export function witnessReportOf({ answer }: Answer): WitnessReport {
   return answer ?? {}
 }

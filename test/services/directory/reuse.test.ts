@@ -5,7 +5,7 @@ import { entryOf, jsonOf } from '../../../src/services/directory/record.js'
 import { RecordMap } from '../../../src/services/directory/record-map.js'
 import { Replica } from '../../../src/services/directory/replica.js'
 import type { ReplicaEffect } from '../../../src/services/directory/replica-io.js'
-import { Edges } from '../../../src/services/directory/sync-schedule.js'
+import { SyncSchedule } from '../../../src/services/directory/sync-schedule.js'
 
 it('capacity is released when records are replaced and tombstones expire', () => {
   const map = new RecordMap()
@@ -33,7 +33,7 @@ it('capacity is released when records are replaced and tombstones expire', () =>
 })
 
 it('retries to a silent neighbour back off, and reset after a change', () => {
-  const edges = new Edges(() => 0)
+  const edges = new SyncSchedule(() => 0)
   edges.replace(new Set(['a']), 0)
   let nowMs = 0
   for (const _ of [1, 2, 3]) {
