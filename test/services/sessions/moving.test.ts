@@ -129,7 +129,7 @@ describe('a copy of an outbox', () => {
       await world.runUntil(() => false, 1000)
       expect(await flushed).toMatchObject({
         code: 'ERR_SKEIN_SESSION_ENDED',
-        message: expect.stringMatching(/another nodeId.*copy.*kept/),
+        message: expect.stringMatching(/another nodeId.*copy.*stay on disk/),
       })
       expect(() => cloned.send('work', numbered(0))).toThrow(/another nodeId/)
       expect([told, cloned.waiting.messages]).toEqual([[], 0])
@@ -160,7 +160,7 @@ describe('a copy of an outbox', () => {
         await world.runUntil(() => false, 1000)
         expect(await Promise.race([flushed, 'waits'])).toMatchObject({
           code: 'ERR_SKEIN_SESSION_ENDED',
-          message: expect.stringMatching(/another nodeId, a,.*copy.*kept/),
+          message: expect.stringMatching(/another nodeId, a,.*copy.*stay on disk/),
         })
       }
       expect([done.seen, copy.sessions.records.size]).toEqual([[], 4])

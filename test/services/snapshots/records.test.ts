@@ -102,7 +102,9 @@ describe('holders', () => {
       fault: 'full',
       elsewhere: 1,
       uncopied: 6,
-      why: expect.stringMatching(/none: full; .* of job instead; .* of 1, 2, 3, 4, 5 and 1 more:/),
+      why: expect.stringMatching(
+        /cannot save snapshots: full; .* of job instead; .* of 1, 2, 3, 4, 5 and 1 more:/,
+      ),
     })
   })
 })

@@ -66,7 +66,7 @@ describe('the file of members', () => {
 
   test('is not rewritten unchanged, and its removal is synced', async () => {
     const { path, steps } = await watched()
-    const members = [{ ...b, isJoining: true }]
+    const members = [{ ...b }]
     await fileAt(path).write(members)
     expect(await readFile(path, 'utf8')).not.toContain('former')
     const { file, write } = fileAt(path)
