@@ -84,7 +84,7 @@ export class LiveElection implements Election {
         try {
           directory.put(ENDED_PREFIX + this.name, lastFence(fence), fence)
         } catch (error) {
-          runtime.logger.debug({ err: error }, `the directory does not take that ${this.name} has no leader`)
+          runtime.logger.debug({ err: error }, `cannot record that ${this.name} has no leader`)
         }
       },
     }

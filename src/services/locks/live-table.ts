@@ -116,7 +116,7 @@ export class LiveTable {
     try {
       directory.put(LOCK_CEILING_KEY, ceiling, this.#fence)
     } catch (error) {
-      runtime.logger.warn({ err: error }, 'the directory does not take how high the fences of locks are')
+      runtime.logger.warn({ err: error }, 'cannot record the fencing token ceiling of locks in the directory')
     }
     if (!(await this.#synchronize())) return
     this.#ceiling = ceiling

@@ -100,8 +100,8 @@ export class Locks {
     checkNames(options)
     const timeoutMs = timeoutCheck(options.timeoutMs ?? LIMITS.timeoutMs, 'timeoutMs')
     const signal = options.signal === undefined ? undefined : abortSignal(options.signal, 'signal')
-    if (signal?.aborted === true) throw notHeld('ERR_SKEIN_ABORTED', name, 'its signal has fired')
-    if (this.#isLeaving) throw notHeld('ERR_SKEIN_CLOSED', name, 'this node leaves')
+    if (signal?.aborted === true) throw notHeld('ERR_SKEIN_ABORTED', name, 'the wait was aborted')
+    if (this.#isLeaving) throw notHeld('ERR_SKEIN_CLOSED', name, 'this node is leaving')
     if (this.#claims.size >= LIMITS.claimsMax)
       throw notHeld(
         'ERR_SKEIN_BUSY',
@@ -109,7 +109,7 @@ export class Locks {
         `this node holds or waits for ${LIMITS.claimsMax} locks; release some`,
       )
     return new Promise((resolve, reject) => {
-      const onAbort = () => this.#refuse(claim, notHeld('ERR_SKEIN_ABORTED', name, 'its signal has fired'))
+      const onAbort = () => this.#refuse(claim, notHeld('ERR_SKEIN_ABORTED', name, 'the wait was aborted'))
       const timer = this.#given.runtime.clock.schedule(timeoutMs, () =>
         this.#refuse(
           claim,
@@ -145,15 +145,15 @@ export class Locks {
   #obstacleOf({ holder }: Claim): string {
     const { waitText } = this.#given.tenancy
     if (waitText !== undefined) return waitText
-    if (holder !== undefined) return `it is still held; when the wait began, by ${holder}`
+    if (holder !== undefined) return `it is still taken (held by ${holder} when the wait began)`
     const { self, unreachable } = this.#given.runtime.cluster.state
     if (self.status === 'joining' || self.status === 'weaklyUp') return 'this node is not up yet'
     const names = unreachable.slice(0, 3).map(({ nodeId }) => nodeId)
     const why =
       names.length > 0
         ? `${names.join(', ')} must be reachable or down`
-        : 'a member that is gone may still run'
-    return `the table of locks has not decided: ${why}`
+        : 'a removed member may still be running'
+    return `the lock table has not decided: ${why}`
   }
 
   #refuse(claim: Claim, outcome: Error | undefined): void {
@@ -269,7 +269,7 @@ export class Locks {
   #lose(isMember: boolean): void {
     const why = isMember
       ? 'this node was paused or partitioned for too long'
-      : 'this node is no member any more'
+      : 'this node is no longer a member'
     for (const claim of [...this.#claims.values()]) {
       claim.lock?.abort(notHeld('ERR_SKEIN_FENCED', claim.name, `${why}; stop, and release it`))
       if (!isMember && claim.lock !== undefined) void this.#end(claim)
@@ -289,7 +289,7 @@ export class Locks {
     const isEmpty = new Promise<void>((resolve) => {
       this.#onEmpty = resolve
     })
-    this.#dismiss('this node leaves')
+    this.#dismiss('this node is leaving')
     if (this.#claims.size > 0) await isEmpty
   }
 
@@ -310,5 +310,7 @@ export class Locks {
 
 function notHeld(code: SkeinError['code'], name: string, why: string): SkeinError {
   const retryable = code === 'ERR_SKEIN_TIMEOUT' || code === 'ERR_SKEIN_BUSY'
-  return new SkeinError(code, `the lock ${JSON.stringify(name)} is not yours: ${why}`, { retryable })
+  return new SkeinError(code, `the lock ${JSON.stringify(name)} is not available to this caller: ${why}`, {
+    retryable,
+  })
 }

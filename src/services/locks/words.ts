@@ -64,7 +64,7 @@ export function readReport(bytes: Uint8Array): Report {
     report.claims.every(isClaim)
   )
     return report
-  throw new Error('a report to the table of locks is malformed')
+  throw new Error('a report to the lock table is malformed')
 }
 
 /** Throws if the notice is malformed. */
@@ -72,5 +72,5 @@ export function readNotice(bytes: Uint8Array): Notice {
   const notice = parse(bytes) as Notice
   const isVerdict = ([id, said]: Verdict) => isNumber(id) && (isNumber(said) || isName(said))
   if (isNumber(notice.table) && isNumber(notice.ceiling) && notice.verdicts.every(isVerdict)) return notice
-  throw new Error('a notice of the table of locks is malformed')
+  throw new Error('a notice of the lock table is malformed')
 }

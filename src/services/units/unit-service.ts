@@ -178,12 +178,12 @@ export class LiveWork {
     if (this.#groups.size >= WORK_LIMITS.offersMax)
       throw new InvalidOptionError('name', group, `no more than ${WORK_LIMITS.offersMax} names on one node`)
     if (this.#groups.has(group))
-      throw new InvalidOptionError('name', group, 'one that this node does not offer already')
+      throw new InvalidOptionError('name', group, 'a name that this node has not declared yet')
     if (program.isKept && this.#given.snapshots === undefined)
       throw new InvalidOptionError(
         'snapshot',
         group,
-        'somewhere to keep it: give joinCluster a dataDir, or snapshots. With an arbiter, snapshots is required',
+        'storage for its state: pass dataDir or snapshots to joinCluster(). With an arbiter, snapshots is required',
       )
     this.#groups.set(group, { offer, program, gone: [] })
     this.#wake()
@@ -401,7 +401,7 @@ export class LiveWork {
     try {
       if (value !== undefined) this.#given.directory.put(UNIT_PREFIX + unit, value, this.#fences.get(unit))
     } catch (error) {
-      this.#given.runtime.logger.warn({ unit, err: error }, `the directory does not take who runs ${unit}`)
+      this.#given.runtime.logger.warn({ unit, err: error }, `cannot record the owner of ${unit}`)
     }
   }
 

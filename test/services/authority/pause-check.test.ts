@@ -1,4 +1,4 @@
-/** An owner that may have been replaced while it stood still lets nothing out, and stops when no member gives its word. */
+/** After a pause, an owner withholds its output, and stops unless a member confirms its membership. */
 import { EventEmitter } from 'node:events'
 import { describe, expect, test } from 'vitest'
 import type { ServiceRuntime } from '../../../src/cluster/service-runtime.js'
@@ -8,12 +8,12 @@ import type { ShellClock } from '../../../src/time/clock.js'
 
 const MARGIN_MS = 10_000
 const LIMIT_MS = MARGIN_MS + PAUSE_ALLOWANCE_MS
-/** Longer than any word may take. */
+/** Longer than the confirmation timeout. */
 const PATIENCE_MS = 4000
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
-/** The clock of a process whose loop does not always turn. */
+/** The clock of a process that can be paused. */
 class Loop implements ShellClock {
   #nowMs = 0
   readonly #timers = new Set<{ readonly atMs: number; readonly task: () => void }>()
@@ -59,7 +59,7 @@ const member = (nodeId: string, given = {}) => ({
 class Node extends EventEmitter {
   readonly loop = new Loop()
   state = { members: [member('a'), member('b')], self: member('a'), fenced: false }
-  /** What the other member says; undefined: nothing. */
+  /** The response of the other member. Undefined means silence. */
   word: Uint8Array | SkeinError | undefined
   asked = 0
   stops = 0
@@ -96,8 +96,8 @@ const outcome = (task: Promise<unknown>): Promise<unknown> =>
   )
 const never = () => false
 
-describe('an owner that stood still for longer than others wait', () => {
-  test('keeps nothing before a member has given its word', async () => {
+describe('an owner that was paused for longer than the removal margin', () => {
+  test('saves nothing until a member confirms it', async () => {
     for (const word of [Uint8Array.of(1), new SkeinError('ERR_SKEIN_NO_HANDLER', 'of an older release')]) {
       const node = running()
       await node.loop.turn(1000)
@@ -115,7 +115,7 @@ describe('an owner that stood still for longer than others wait', () => {
     }
   })
 
-  test('stops without a word, or when the others know of no such member; and so the second time', async () => {
+  test('stops each time that confirmation is missing or denied', async () => {
     const node = running()
     for (const [stops, word] of [undefined, Uint8Array.of(0)].entries()) {
       node.word = word
@@ -130,7 +130,7 @@ describe('an owner that stood still for longer than others wait', () => {
     }
   })
 
-  test('does not tell that something is kept that was written meanwhile', async () => {
+  test('does not acknowledge a write that overlapped the pause', async () => {
     const node = running()
     const written: number[] = []
     const claim = {
@@ -150,7 +150,7 @@ describe('an owner that stood still for longer than others wait', () => {
   })
 })
 
-test('a loop that is late again and again stops its units by its own clock', async () => {
+test('repeated event loop lag stops the units', async () => {
   const node = running()
   let passedMs = 0
   for (; node.stops === 0; passedMs += 4100) {
@@ -161,7 +161,7 @@ test('a loop that is late again and again stops its units by its own clock', asy
   expect(passedMs).toBeGreaterThan(LIMIT_MS)
 })
 
-test('whoever is late now and then, and has nobody to ask, goes on', async () => {
+test('occasional lag stops nothing, even with no member to ask', async () => {
   const node = running()
   node.state = { ...node.state, members: [member('a'), member('b', { reachability: 'unreachable' })] }
   for (let i = 0; i < 50; i++) {
@@ -172,7 +172,7 @@ test('whoever is late now and then, and has nobody to ask, goes on', async () =>
   expect(node.permit.isValid).toBe(true)
 })
 
-test('whoever is alone has nobody who could replace it', async () => {
+test('a lone member needs no confirmation', async () => {
   const node = running()
   node.state = { ...node.state, members: [member('a')] }
   node.loop.stall(LIMIT_MS + 1000)
@@ -180,7 +180,7 @@ test('whoever is alone has nobody who could replace it', async () => {
   expect([node.stops, node.permit.isValid]).toEqual([0, true])
 })
 
-test('a word ends the wait for it, though the loop stands still again before its next tick', async () => {
+test('a confirmation ends the wait, even if another pause precedes the next tick', async () => {
   const node = new Node()
   node.word = Uint8Array.of(1)
   node.permit.setInUse(true)
@@ -191,7 +191,7 @@ test('a word ends the wait for it, though the loop stands still again before its
   expect([node.stops, node.permit.isValid]).toEqual([0, true])
 })
 
-test('gives its word only to members, and only while it is sure itself', () => {
+test('confirms only members, and only while its own permit is valid', () => {
   const node = running()
   const wordFor = (uid: string) => node.handler?.(Uint8Array.of(), { from: { uid } })[0]
   expect([wordFor('b'), wordFor('stranger')]).toEqual([1, 0])
@@ -199,7 +199,7 @@ test('gives its word only to members, and only while it is sure itself', () => {
   expect(wordFor('b')).toBe(0)
 })
 
-test('where nothing runs no time is counted, and no timer is left', async () => {
+test('without units no pause is counted, and no timer is left', async () => {
   const node = running()
   node.permit.setInUse(false)
   expect(node.loop.timers).toBe(0)

@@ -1,4 +1,4 @@
-/** How lost time is counted, whom a node asks for their word, and who waits for it. */
+/** Pause accounting, membership confirmation, and the work that waits for it. */
 
 import { getEventListeners } from 'node:events'
 import { expect, test, vi } from 'vitest'
@@ -12,7 +12,7 @@ function owner(nodeIds = 'ab') {
   const lost = vi.fn()
   const permit = new WorkPermit(node.runtime, 0, lost)
   permit.setInUse(true)
-  /** Until the next look at the clock, which forgives 10 ms. */
+  /** Advances to the next tick, which tolerates 10 ms of lag. */
   const lose = (ms: number) => {
     node.stalledMs += ms + 10
     return node.pass(500)
@@ -25,7 +25,7 @@ function owner(nodeIds = 'ab') {
 }
 const FENCED = { code: 'ERR_SKEIN_FENCED' }
 
-test('a word is asked for from one lost second on, one at a time; punctual time is not saved up', async () => {
+test('requests one confirmation at a time after 1 s of pauses, and earns no credit without them', async () => {
   const { node, lose } = owner()
   await node.pass(5000)
   await lose(999)
@@ -36,7 +36,7 @@ test('a word is asked for from one lost second on, one at a time; punctual time 
   expect(node.calls).toHaveLength(1)
 })
 
-test('a word covers only what was lost before the question, and ends the wait at once', async () => {
+test('a confirmation covers only pauses before its request, and ends the wait at once', async () => {
   const { permit, lose, word } = owner()
   await lose(1000)
   await lose(5000)
@@ -48,7 +48,7 @@ test('a word covers only what was lost before the question, and ends the wait at
   expect(await outcome(sure)).toBeUndefined()
 })
 
-test('units are stopped after each three seconds without a word, counted anew after one', async () => {
+test('units stop after each 3 s without a confirmation', async () => {
   const { node, lost, lose, word } = owner()
   await lose(6000)
   await word()
@@ -62,7 +62,7 @@ test('units are stopped after each three seconds without a word, counted anew af
   }
 })
 
-test('units that start again in doubt have the whole patience', async () => {
+test('units that restart while unconfirmed get the full timeout', async () => {
   const { node, permit, lost, lose } = owner()
   await lose(6000)
   permit.setInUse(false)
@@ -73,7 +73,7 @@ test('units that start again in doubt have the whole patience', async () => {
 })
 
 test.each([false, true])(
-  'one more unit forgets lost time only if nothing ran in between: %s',
+  'a new unit resets the pause total only if none ran in between: %s',
   async (wasIdle) => {
     const { permit, lose } = owner()
     await lose(4000)
@@ -99,14 +99,14 @@ test.each<[Partial<Member>, string]>([
   expect(permit.isValid).toBe(true)
 })
 
-test('whoever reaches nobody is not alone', async () => {
+test('a node that reaches no member does not count as alone', async () => {
   const { node, permit, lose } = owner()
   node.change('b', { reachability: 'unreachable' })
   await lose(6000)
   expect(permit.isValid).toBe(false)
 })
 
-test('an earlier release gives its word by not knowing the question', async () => {
+test('a missing handler on an earlier release counts as confirmation', async () => {
   const { node, permit, lose } = owner()
   await lose(6000)
   node.calls[0]?.fail(failure('ERR_SKEIN_NO_HANDLER'))
@@ -132,7 +132,7 @@ test.each(['confirmed', 'aborted', 'idle'])(
   },
 )
 
-test('a fenced node holds things back only so long', async () => {
+test('a fenced node suspends work for a bounded time', async () => {
   const { node, permit } = owner()
   node.fenced = true
   const sure = permit.require('job', () => false)
@@ -142,7 +142,7 @@ test('a fenced node holds things back only so long', async () => {
   expect(await outcome(sure)).toMatchObject(FENCED)
 })
 
-test('a write under way is given up when too few are reached, and for no other fence', async () => {
+test('a write in flight is abandoned only if the node is fenced for lack of a quorum', async () => {
   const { node, permit, lost } = owner()
   const never = () => gate<never>().passed
   const write = permit.guard('job', never, () => false)

@@ -6,7 +6,7 @@ import { cronCoordinator } from '../../../src/services/locks/index.js'
 import { testCluster } from '../../../src/subpaths/testing.js'
 import { type Service, servicesOf, sourceOf } from '../../e2e/examples/services.js'
 
-it('runs each time of a task on one node, which knows its fence', async () => {
+it('executes each scheduled run on one node, with a fencing token', async () => {
   await using test = await testCluster(3)
   const runs: { key: string; fence: number | undefined }[] = []
   const skipped: unknown[] = []
@@ -28,7 +28,7 @@ it('runs each time of a task on one node, which knows its fence', async () => {
   expect(new Set(skipped)).toEqual(new Set(['not-elected']))
 })
 
-it('refuses a time to a node that asks late, and gives its lock back in the end', async () => {
+it('refuses a run to a late node, and eventually releases the lock', async () => {
   await using test = await testCluster(2)
   const [a, b] = [cronCoordinator(test.nodes[0]), cronCoordinator(test.nodes[1])]
   await test.advanceUntil(test.nodes[0].lock('first'))
@@ -44,7 +44,7 @@ it('refuses a time to a node that asks late, and gives its lock back in the end'
   expect(await test.advanceUntil(test.nodes[1].tryLock('cron:job:1'))).toBeDefined()
 })
 
-it('runs nothing where nothing can be decided', async () => {
+it('skips the run if the lock table cannot decide', async () => {
   await using test = await testCluster(2, { downing: manual() })
   const [a, b] = test.nodes
   await test.advanceUntil(a.lock('first'))
@@ -58,7 +58,7 @@ it('runs nothing where nothing can be decided', async () => {
   expect(() => cronCoordinator(undefined as never)).toThrow('joinCluster')
 })
 
-it('is shown by an example of 30 lines, whose work goes on when its leader leaves', async () => {
+it('has a 30-line example that continues after its leader leaves', async () => {
   expect(sourceOf('locks').trimEnd().split('\n').length).toBeLessThanOrEqual(30)
   const { start } = await servicesOf('locks', 'books')
   const fenceOf = async (service: Service) => Number((await service.line(/^leading with fence (\d+)$/))[1])

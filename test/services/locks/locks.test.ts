@@ -8,7 +8,7 @@ import { createRandom } from '../../../src/time/random.js'
 const downing = keepMajority({ stableAfterMs: 4000 })
 const code = (name: string) => ({ code: `ERR_SKEIN_${name}` })
 
-/** A wait that can be looked at. */
+/** Exposes the current state of a promise. */
 function pending<T>(promise: Promise<T>) {
   const seen: { value?: T; error?: unknown; promise: Promise<T> } = { promise }
   promise.then(
@@ -22,7 +22,7 @@ const take = (test: Pick<TestCluster, 'advanceUntil'>, node: Cluster, name = 'x'
   test.advanceUntil(node.lock(name))
 
 describe('a lock', () => {
-  it('goes to those that wait in their order, with rising fences', async () => {
+  it('is granted in FIFO order with rising fencing tokens', async () => {
     await using test = await testCluster(3)
     const [a, b, c] = test.nodes
     for (const node of test.nodes) await test.advanceUntil((await take(test, node)).release())
@@ -47,7 +47,7 @@ describe('a lock', () => {
     expect(a.directory.list('').filter(({ key }) => /x$/.test(key))).toEqual([])
   })
 
-  it('is not given to who has stopped waiting, and says why', async () => {
+  it('is not granted after a timeout or abort, and the error gives the reason', async () => {
     await using test = await testCluster(2)
     const [a, b] = test.nodes
     const lock = await take(test, a)
@@ -108,7 +108,7 @@ describe('a lock', () => {
     expect(await test.advanceUntil(b.tryLock('other'))).toBeUndefined()
   })
 
-  it('is kept from others by a new table for a holder that it has never heard', async () => {
+  it('stays reserved for a holder that has not reported to the new table', async () => {
     await using test = await testCluster(5, { downing, rejoin: true })
     const [, b, c, d] = test.nodes
     await take(test, b, 'first')
@@ -142,7 +142,7 @@ describe('a lock', () => {
     await test.advanceUntil(left)
   })
 
-  it('can be had again after all have stood still', async () => {
+  it('can be acquired again after all nodes were paused', async () => {
     await using test = await testCluster(2, { downing })
     const [a, b] = test.nodes
     await take(test, a, 'first')
@@ -155,7 +155,7 @@ describe('a lock', () => {
     expect((await take(test, a)).fence).toBeGreaterThan(lock.fence)
   })
 
-  it('waits out the margin once where the keeper is of an earlier release', async () => {
+  it('waits for the removal margin once if the coordinator runs an earlier release', async () => {
     // Like an earlier release, the coordinator has no quorum rule for leases.
     const { isEnough: _, ...withoutLeases } = downing
     const each = (index: number) => (index === 0 ? { downing: withoutLeases } : undefined)
@@ -181,7 +181,7 @@ describe('a lock', () => {
     const work = async (node: Cluster, test: Pick<TestCluster, 'sleep' | 'running'>, name: string) => {
       const lock = await node.lock(name, { timeoutMs: 20_000 })
       const before = held.get(name)
-      // One that stands still can be told nothing: the fence is for it.
+      // A paused holder cannot be notified. Its fencing token covers that case.
       if (before !== undefined && !before.lock.signal.aborted && !paused.has(before.node))
         broken.push(`two hold ${name}`)
       if (lock.fence <= (fences.get(name) ?? 0)) broken.push(`the fence of ${name} has not risen`)
@@ -220,7 +220,7 @@ describe('a lock', () => {
 })
 
 describe('an election', () => {
-  it('has one leader, who stays when older members come to stand, and whom all know', async () => {
+  it('has one leader, known to all, that stays when older members become candidates', async () => {
     await using test = await testCluster(3, { downing })
     const [a, b, c] = test.nodes
     const third = c.election('boss')
@@ -236,12 +236,12 @@ describe('an election', () => {
     await test.advance(2000)
     expect(seen().slice(0, 2)).toEqual([false, false].map((isLeader) => [isLeader, undefined]))
     const again = a.election('boss')
-    expect(() => a.election('boss')).toThrow('does not offer already')
+    expect(() => a.election('boss')).toThrow('has not declared yet')
     await test.advance(2000)
     expect([again.isLeader, all[1]!.leader?.nodeId]).toEqual([true, 'node-0'])
   })
 
-  it('gives its loop a turn for each tenure, and the next leader waits for the end of the turn', async () => {
+  it('runs the loop once per tenure, and hands over after the iteration ends', async () => {
     await using test = await testCluster(3)
     const log: string[] = []
     const tenures: Tenure[] = []

@@ -1,4 +1,4 @@
-/** Messages about units arrive as they were sent, and whatever else arrives is none. */
+/** Allocation messages survive a round trip, and malformed input is rejected. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { makeUid } from '../../../src/core/model/address.js'
@@ -47,7 +47,7 @@ test('every message is read as it was written', () => {
   )
 })
 
-test('a report of an older release, which knows of no refusals and no hosts, is read', () => {
+test('decodes a report of release 0.1.0, without refusals and hosts', () => {
   const { refusals: _, ...old } = {
     type: 'report',
     term: { number: 1, keeper: makeUid(1, 1) },
@@ -61,7 +61,7 @@ test('a report of an older release, which knows of no refusals and no hosts, is 
   expect(decodeWork(Buffer.from(JSON.stringify(old)))).toEqual({ ...old, refusals: [] })
 })
 
-test('whatever else arrives is no message, and breaks nothing', () => {
+test('decoding malformed input never throws', () => {
   const broken = fc.tuple(message, fc.string(), fc.jsonValue()).map(([sent, key, value]) => {
     const keys = Object.keys(sent)
     return { ...sent, [keys[key.length % keys.length] as string]: value }

@@ -1,4 +1,4 @@
-/** Members that run units by their own machines. Messages arrive at once, and units start and stop at once. */
+/** A cluster of allocation machines. Messages arrive, and units start and stop, without delay. */
 import { makeUid } from '../../../src/core/model/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../../src/core/model/model.js'
 import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
@@ -17,11 +17,11 @@ export class Crew {
   nowMs = 0
   /** What runs where, by nodeId. */
   readonly owners = new Map<string, string[]>()
-  /** How often each unit has begun anywhere. */
+  /** How often each unit has started on any member. */
   readonly starts = new Map<string, number>()
   readonly begun: (readonly [unit: string, nodeId: string])[] = []
   readonly fences = new Map<string, number>()
-  /** The first one that was ever given. */
+  /** The first fencing token that was assigned. */
   firstFence = 0
   readonly #places: Place[] = []
   #ups = 0
@@ -48,14 +48,14 @@ export class Crew {
     return member
   }
 
-  /** It stops all that it has, and then goes. */
+  /** Stops the member's units, and then removes it. */
   leave(member: Member): void {
     for (const group of new Set([...this.owners.keys()].map((unit) => unit.replace(/#.*/, ''))))
       this.tell(member, [{ type: 'withdraw', group }])
     this.#remove(member, { type: 'memberRemoved', member, cause: 'left' })
   }
 
-  /** Its process has ended, or is behind a cut: then what ran there runs on. */
+  /** Downs a crashed or partitioned member. The units of a partitioned one keep running. */
   lose(member: Member, downRemovalMarginMs: number, isBehindCut = false): void {
     if (!isBehindCut)
       for (const [unit, nodeIds] of this.owners)
@@ -66,7 +66,7 @@ export class Crew {
     this.#remove(member, { type: 'memberRemoved', member, cause: 'downed', downRemovalMarginMs })
   }
 
-  /** Others see it as this from now on. */
+  /** Changes how the other members see this one. */
   change(member: Member, changes: Partial<Member>): void {
     const place = this.#placeOf(member)
     Object.assign(place?.member ?? {}, changes)
@@ -81,12 +81,12 @@ export class Crew {
     }
   }
 
-  /** All stand still. */
+  /** Pauses all members. */
   stall(ms: number): void {
     this.nowMs += ms
   }
 
-  /** It runs there no more, whoever wanted that. */
+  /** Reports that the unit has stopped on the member. */
   stop({ uid, nodeId }: Member, unit: string): void {
     const owners = this.owners.get(unit) ?? []
     this.owners.set(

@@ -16,7 +16,7 @@ import { working } from './working-node.js'
 const ONE = Uint8Array.of(1)
 const start = realNodes('drain', manual)
 
-test('a node leaves while an entity asks its neighbour: both are answered, and kept', async () => {
+test('a node leaves while one entity calls another: both respond and are saved', async () => {
   const b = await start('b')
   let isInHand = false
   const offer = (node: Cluster) => {
@@ -46,7 +46,7 @@ test('a node leaves while an entity asks its neighbour: both are answered, and k
   expect([...(await shop.entity('stock').request(ONE))]).toEqual([3])
 })
 
-/** A shard whose entity `slow` has a message in hand. */
+/** A shard whose entity `slow` is handling a message. */
 async function busy() {
   const { work, node, ask } = working()
   const slow = gate<undefined>()
@@ -87,7 +87,7 @@ test.each([
   expect([await send(from), handled]).toEqual(isHandled ? [undefined, ['stock']] : [expect.any(NotTaken), []])
 })
 
-test('it stops as soon as nothing is in hand, and passes on what members that stay have queued', async () => {
+test('a draining shard stops once idle, and declines queued messages from members that stay', async () => {
   const { life, slow, handled, send, isStopped } = await busy()
   const queued = send('b', 'slow')
   life.stop('handedOver')
@@ -98,7 +98,7 @@ test('it stops as soon as nothing is in hand, and passes on what members that st
   await life.ended
 })
 
-test('one that stays busy is told to stop after a while, counted from the first order', async () => {
+test('a busy shard is stopped drainMs after the first stop request', async () => {
   const { node, life, send, isStopped } = await busy()
   life.stop('handedOver')
   await node.pass(WORK_LIMITS.drainMs - 1)

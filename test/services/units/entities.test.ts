@@ -1,4 +1,4 @@
-/** The entities of one shard: what is wrong with one is no harm to the others, and those that are done with are gone. */
+/** The entities of one shard: failure isolation, passivation and mailbox limits. */
 import { describe, expect, test } from 'vitest'
 import { GivenUp, NotTaken } from '../../../src/messaging/failures.js'
 import { WORK_LIMITS } from '../../../src/services/units/limits.js'
@@ -10,7 +10,7 @@ describe('the state of a shard', () => {
     ['throws', () => Promise.reject(new Error('no state')), 'no state'],
     ['is no bytes', () => 'text' as unknown as Uint8Array, 'the snapshot of bad is string'],
   ])(
-    'has the last one of an entity whose snapshot %s, and the newest of all others',
+    'has the previous state of an entity whose snapshot %s, and the latest of the others',
     async (_, fail, why) => {
       let isBad = false
       const factory: EntityFactory = (id, _context, kept) => {
@@ -31,7 +31,7 @@ describe('the state of a shard', () => {
     },
   )
 
-  test('does not wait for a message that is handled for ever', async () => {
+  test('does not wait for a hung handler', async () => {
     const { keep, clock, failures, add } = shard((id, _context, kept) =>
       id === 'stuck' ? { handle: () => new Promise(() => {}) } : counter(kept),
     )
@@ -44,7 +44,7 @@ describe('the state of a shard', () => {
     expect(failures).toEqual([expect.stringContaining('stuck has handled one message for')])
   })
 
-  test('outlives that one of them cannot be made again', async () => {
+  test('survives an entity that cannot be restored', async () => {
     const first = shard(counterOnly)
     await Promise.all([first.add('bad'), first.add('good')])
     const kept = await first.keep()
@@ -61,7 +61,7 @@ describe('the state of a shard', () => {
     expect(await add('bad')).toBe(2)
   })
 
-  test('is not what an entity makes of the bytes that it was given', async () => {
+  test('is unaffected when an entity modifies its restored bytes', async () => {
     const first = shard(counterOnly)
     await first.add('one')
     const kept = await first.keep()
@@ -75,7 +75,7 @@ describe('the state of a shard', () => {
     expect(await shard(counterOnly, await keep()).add('one')).toBe(2)
   })
 
-  test('has nothing of what is done after it was kept for the last time, and that is not answered', async () => {
+  test('excludes changes after the final snapshot, which are not acknowledged', async () => {
     let finish = () => {}
     const { keep, clock, control, add, entities } = shard((_id, _context, kept) => {
       const { handle, snapshot } = counter(kept)
@@ -87,7 +87,7 @@ describe('the state of a shard', () => {
         },
       }
     })
-    const slow = expect(add('slow')).rejects.toThrow('is not kept')
+    const slow = expect(add('slow')).rejects.toThrow('is not saved')
     const waiting = expect(add('slow')).rejects.toBeInstanceOf(NotTaken)
     control.abort()
     const kept = keep()
@@ -100,8 +100,8 @@ describe('the state of a shard', () => {
   })
 })
 
-describe('an entity that ends', () => {
-  /** Tells when they begin and end. */
+describe('a passivating entity', () => {
+  /** Records the starts and stops of entities. */
   function witnessed(make: (context: EntityContext, kept: Uint8Array | undefined) => Entity) {
     const told: string[] = []
     const factory: EntityFactory = (id, context, kept) => {
@@ -111,7 +111,7 @@ describe('an entity that ends', () => {
     return { told, factory }
   }
 
-  test('after an idle time goes on from its state, every time', async () => {
+  test('resumes from its state after each idle timeout', async () => {
     const { told, factory } = witnessed((_context, kept) => counter(kept))
     const { entities, add, clock, list } = shard(factory, undefined, 1000)
     expect(await add('one')).toBe(1)
@@ -134,7 +134,7 @@ describe('an entity that ends', () => {
     expect([told.at(-1), clock.nextEventMs()]).toEqual(['one ends', undefined])
   })
 
-  test('stays while a message is handled, and while its state cannot be told', async () => {
+  test('stays while it handles a message or its snapshot fails', async () => {
     let finish = () => {}
     let isBad = false
     const { told, factory } = witnessed((_context, kept) => ({
@@ -158,7 +158,7 @@ describe('an entity that ends', () => {
     expect(told.at(-1)).toBe('one ends')
   })
 
-  test('is not kept from it by the snapshots in between', async () => {
+  test('is not kept alive by periodic snapshots', async () => {
     const { told, factory } = witnessed((_context, kept) => {
       const { handle, snapshot } = counter(kept)
       return { handle, snapshot: async () => snapshot() }
@@ -174,7 +174,7 @@ describe('an entity that ends', () => {
     expect(told.at(-1)).toBe('one ends')
   })
 
-  test('by its own wish does so after the message that it handles, and what waits is for the next one', async () => {
+  test('finishes its current message, and leaves queued ones to the next instance', async () => {
     const { told, factory } = witnessed((context, kept) => {
       const { handle, snapshot } = counter(kept)
       return {
@@ -192,7 +192,7 @@ describe('an entity that ends', () => {
     expect(told).toEqual(['one begins with nothing', 'one ends', 'one begins with 1', 'one ends'])
   })
 
-  test('because nothing is left of it is not built again', async () => {
+  test('with a null snapshot is not restored', async () => {
     const { told, factory } = witnessed((_context, kept) => {
       const { handle, snapshot } = counter(kept)
       return { handle, snapshot: () => (snapshot()[0] === 2 ? null : snapshot()) }
@@ -216,7 +216,7 @@ describe('an entity that ends', () => {
     }
   })
 
-  test('is not made again by a restart, and runs on if it had not ended', async () => {
+  test('stays passive after a restart, while running entities resume', async () => {
     const { told, factory } = witnessed((context, kept) => {
       const { handle, snapshot } = counter(kept)
       return {
@@ -241,7 +241,7 @@ describe('an entity that ends', () => {
     expect(await Promise.all(['a', 'b', 'c'].map(next.add))).toEqual([2, 3, 2])
   })
 
-  test('leaves nothing behind, where it has no state', async () => {
+  test('without state leaves no entry', async () => {
     const { add, clock, list, written, keep } = shard(() => ({ handle: () => {} }), undefined, 10)
     for (let round = 0; round < 2; round += 1) {
       await Promise.all(Array.from({ length: 1000 }, (_, i) => add(`${i}`)))
@@ -255,7 +255,7 @@ describe('an entity that ends', () => {
   })
 })
 
-test('a change is kept before its answer, with the last state of its neighbours', async () => {
+test('a change is saved before the response, with the last state of the other entities', async () => {
   const { add, written } = shard((id, context, kept) => {
     const { handle, snapshot } = counter(kept)
     return {
@@ -287,7 +287,7 @@ describe('too many messages for one entity', () => {
     return { ...made, finish, handled }
   }
 
-  test('are refused, those for others are not, and there is room again when some are handled', async () => {
+  test('are declined until some are handled, without affecting other entities', async () => {
     const { ask, finish, handled } = stuck()
     const waiting = Array.from({ length: 1 + mailboxMessagesMax }, () => ask('slow'))
     await expect(ask('slow')).rejects.toThrow('mailbox is full')
@@ -306,7 +306,7 @@ describe('too many messages for one entity', () => {
     expect(handled.filter((id) => id === 'slow')).toHaveLength(2 + mailboxMessagesMax)
   })
 
-  test('are not handled when their callers have given up, and make room at once', async () => {
+  test('are dropped when their callers stop waiting, which frees capacity', async () => {
     const { ask, finish, handled } = stuck()
     let isLate = false
     const refuseLate = () => {
@@ -327,7 +327,7 @@ describe('too many messages for one entity', () => {
   })
 })
 
-test('a list in parts has each entity once', async () => {
+test('a paged listing has each entity once', async () => {
   const { add, list } = shard(counterOnly)
   const ids = Array.from({ length: 300 }, (_, i) => `${i}`)
   await Promise.all(ids.map(add))
@@ -336,7 +336,7 @@ test('a list in parts has each entity once', async () => {
   expect(parts.flatMap(({ running }) => running).sort()).toEqual(ids.sort())
 })
 
-test('a factory that makes nothing, and an entity of another shard, are refused', async () => {
+test('rejects a factory without a result, and an entity of another shard', async () => {
   const { add } = shard((id) => (id === 'nothing' ? (undefined as unknown as Entity) : counter(undefined)))
   await expect(add('nothing')).rejects.toThrow('with a method handle')
   await expect(add('elsewhere')).rejects.toThrow('the same number of shards')

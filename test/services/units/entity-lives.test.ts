@@ -1,4 +1,4 @@
-/** Entities and hosted units as users offer them, and the small parts that they stand on. */
+/** The public API of entities and hosted units, and their building blocks. */
 import { describe, expect, test, vi } from 'vitest'
 import { SkeinError } from '../../../src/errors.js'
 import { NotTaken } from '../../../src/messaging/failures.js'
@@ -90,7 +90,7 @@ describe('entities', () => {
     slow.open()
     await expect(answer).rejects.toMatchObject({
       topic: 'skein:unit/carts#0/x',
-      message: expect.stringContaining('not kept'),
+      message: expect.stringContaining('not saved'),
     })
   })
 
@@ -104,7 +104,7 @@ describe('entities', () => {
     expect([await group.entities().count(), snapshot.mock.calls]).toEqual([0, []])
   })
 
-  test('that are being made are not counted or saved, and handle nothing that is given up meanwhile', async () => {
+  test('that are starting are not counted or saved, and skip expired messages', async () => {
     const [made, handle, refuseLate] = [gate<Entity>(), vi.fn(), vi.fn()]
     const { shard, group, contexts, store } = await carts(() => made.passed)
     const answer = shard.handle(entityHead('x'), refuseLate)
@@ -123,7 +123,7 @@ describe('entities', () => {
     expect(handle).not.toHaveBeenCalled()
   })
 
-  test('are idle from their last message on, and end once', async () => {
+  test('are idle from their last message, and passivate once', async () => {
     const stop = vi.fn(fail)
     const { node, tell, failures, contexts } = await carts(() => ({ stop }), { passivateAfterMs: 1000 })
     for (const _ of [1, 2]) {
@@ -138,7 +138,7 @@ describe('entities', () => {
     expect(failures()).toEqual([{ type: 'unitFailed', unit: 'carts#0/x', error: boom }])
   })
 
-  test('may ask to end while they are made', async () => {
+  test('may call passivate in their factory', async () => {
     const { tell, contexts, group } = await carts(({ passivate }) => {
       passivate()
       return { snapshot: () => ONE }
@@ -148,7 +148,7 @@ describe('entities', () => {
     expect([contexts.length, await group.entities().count()]).toEqual([2, 1])
   })
 
-  test('that tell their state slowly are asked once, and get no message meanwhile', async () => {
+  test('with a slow snapshot are asked once, and get no message meanwhile', async () => {
     const state = gate<Uint8Array>()
     const snapshot = vi.fn(() => state.passed)
     const { shard, tell, store } = await carts(() => ({ snapshot }))
@@ -169,7 +169,7 @@ describe('entities', () => {
       expect(() => readEntityMessage(bytes)).toThrow('names no entity')
   })
 
-  test('are in the shard that all releases look in, and in no other', async () => {
+  test('hash to the same shard as in earlier releases', async () => {
     const { group, tell, contexts, ask } = await carts(() => ({}), { shards: undefined })
     await tell('a')
     expect([group.shardsHere, contexts[0]?.name]).toEqual([64, `carts#${0xe40c292c % 64}`])
@@ -195,7 +195,7 @@ describe('a list of entities', () => {
   type Request = (bytes: Uint8Array, options?: object) => Promise<Uint8Array>
   const listOf = (request: Request) =>
     entityList(['carts#0'], (name) => ({ name, request: request as Unit['request'], send: nothing }))
-  test('comes in bounded parts, which may be asked for twice', async () => {
+  test('uses bounded, idempotent pages', async () => {
     lower(WORK_LIMITS, { entitiesListed: 4 })
     const all = Array.from({ length: 9 }, (_, at) => ({ id: `${at} cart`, isRunning: at < 5 }))
     const request = vi.fn<Request>(async (bytes) => answerQuery(bytes.subarray(2), all, 9))
@@ -210,7 +210,7 @@ describe('a list of entities', () => {
     await expect(listOf(async () => answer).count()).rejects.toMatchObject({ code: 'ERR_SKEIN_REMOTE_ERROR' })
   })
 
-  test('tells an earlier release from other failures', async () => {
+  test('distinguishes an earlier release from other failures', async () => {
     const [cause, other] = [
       new SkeinError('ERR_SKEIN_REMOTE_ERROR', 'this message names no entity'),
       failure('ERR_SKEIN_TIMEOUT'),
@@ -224,7 +224,7 @@ describe('a list of entities', () => {
 })
 
 describe('the states of entities', () => {
-  test('have another revision with each change, and with nothing else', () => {
+  test('change their revision exactly when they change', () => {
     const states = new EntityStates(undefined)
     const steps = [
       ['wake', ONE, true],
@@ -248,7 +248,7 @@ describe('the states of entities', () => {
     expect([states.of('x'), states.restingCount]).toEqual([Uint8Array.of(2), 0])
   })
 
-  test('are read as they were told, whatever became of the bytes', () => {
+  test('are copied when they are recorded', () => {
     const [states, bytes] = [new EntityStates(undefined), Uint8Array.of(7)]
     states.wake('none')
     states.tell('empty', Uint8Array.of())
@@ -324,7 +324,7 @@ describe('a mailbox', () => {
     [[4, 6], 1],
     [[1, 1, 1], 0],
     [[11], 0],
-  ])('lets %j bytes wait and not %i more, each time', async (sizes, more) => {
+  ])('queues %j bytes and repeatedly rejects %i more', async (sizes, more) => {
     lower(WORK_LIMITS, { mailboxMessagesMax: 3, mailboxBytesMax: 10 })
     const mailbox = new Mailbox()
     for (const _ of [1, 2, 3]) {
@@ -336,7 +336,7 @@ describe('a mailbox', () => {
     }
   })
 
-  test('drops what is late when it needs the room, or in its turn', async () => {
+  test('drops expired messages when it is full or when they reach the front', async () => {
     lower(WORK_LIMITS, { mailboxBytesMax: 10 })
     const mailbox = new Mailbox()
     const late = () => {
@@ -349,7 +349,7 @@ describe('a mailbox', () => {
   })
 })
 
-test('idle ones are due once each, by one timer, and none after the end', () => {
+test('idle entries expire once each on one timer, and never after the end', () => {
   const { clock } = new ScriptedNode()
   const due: string[] = []
   const idle = new IdleOnes<string>(clock, 100, (one) => due.push(`${one} ${clock.nowMs()}`))
@@ -378,7 +378,7 @@ test.each([fail, settled])('a task that ends in time leaves no timer (%#)', asyn
   expect(clock.nextEventMs()).toBeUndefined()
 })
 
-test('fences stay within their parts', () => {
+test('the fields of a fencing token do not overflow', () => {
   expect([fenceOf(1, 256), fenceOf(2 ** 40, 0), fenceAgain(255), firstFence(256, 256)]).toEqual([
     fenceOf(1, 255),
     2 ** 48 - 2 ** 16,

@@ -1,4 +1,4 @@
-/** What is kept of entities that are slow, that end, or whose shard goes, just while their state is asked for. */
+/** Snapshots that race with slow handlers, passivation and handoff. */
 import { describe, expect, test, vi } from 'vitest'
 import { WORK_LIMITS } from '../../../src/services/units/limits.js'
 import type { Entity, EntityContext } from '../../../src/services/units/sharding/entity.js'
@@ -19,7 +19,7 @@ describe('a save between messages', () => {
     return { ...all, ...made[0]! }
   }
 
-  test('of an entity that is about to end is kept, and hides no later state', async () => {
+  test('of a passivating entity is persisted, and hides no later state', async () => {
     const { context, change, written, add, keep } = await one()
     context.passivate()
     change()
@@ -43,7 +43,7 @@ describe('a save between messages', () => {
     }
   })
 
-  test('of one that has ended keeps its last state', async () => {
+  test('of a passivated entity persists its last state', async () => {
     const { context, written } = await one()
     context.passivate()
     await settled()
@@ -60,7 +60,7 @@ describe('a save between messages', () => {
 })
 
 describe('a slow entity', () => {
-  /** Each message takes until it is finished, but those for `quick`. */
+  /** Handlers block until the test releases them, except those of `quick`. */
   function slowOnes() {
     const ends = new Map<string, () => void>()
     const all = shard((id, _context, kept) => {
@@ -85,7 +85,7 @@ describe('a slow entity', () => {
     }
   }
 
-  test('is kept after the message that it handles, however many wait', async () => {
+  test('is saved after its current message, ahead of the queue', async () => {
     const { add, keep, finish, written } = slowOnes()
     for (let i = 0; i < 10; i += 1) void add('slow')
     for (const count of [1, 2]) {
@@ -95,7 +95,7 @@ describe('a slow entity', () => {
     }
   })
 
-  test('lets its neighbours be kept within each interval, and is told of once', async () => {
+  test('does not delay the snapshots of others, and is reported once', async () => {
     const { add, keep, pass, written, failures } = slowOnes()
     void add('slow')
     for (const count of [1, 2, 3]) {
@@ -109,7 +109,7 @@ describe('a slow entity', () => {
     expect(failures).toHaveLength(1)
   })
 
-  test('answers and is kept for as long as a node may take to leave, beside one that never ends', async () => {
+  test('responds and is saved during a handoff, even beside a hung entity', async () => {
     const { add, keep, pass, finish, control, written, failures } = slowOnes()
     void add('stuck')
     const answer = add('slow').catch(String)
@@ -135,7 +135,7 @@ describe('a slow entity', () => {
   })
 })
 
-describe('without snapshots of idle ones an entity is asked', () => {
+describe('with snapshotIdle false, a snapshot is taken', () => {
   function watched(kept?: Uint8Array) {
     const snapshot = vi.fn<NonNullable<Entity['snapshot']>>(() => Uint8Array.of(1))
     const all = shard(() => ({ handle: () => {}, snapshot }), kept, undefined, false)
@@ -147,7 +147,7 @@ describe('without snapshots of idle ones an entity is asked', () => {
     return { ...all, snapshot, asked }
   }
 
-  test('once after a message, at a hand-over, and where it is made again', async () => {
+  test('once after a message, at a handoff, and after a restore', async () => {
     const { add, asked, control, written } = watched()
     await Promise.all(['one', 'two'].map(add))
     expect([await asked(), await asked()]).toEqual([2, 0])
@@ -167,7 +167,7 @@ describe('without snapshots of idle ones an entity is asked', () => {
     expect([await asked(), await asked()]).toEqual([1, 0])
   })
 
-  test('until it has told its state', async () => {
+  test('again until it succeeds', async () => {
     const { add, asked, snapshot } = watched()
     await add('one')
     snapshot.mockReturnValueOnce('no bytes' as never).mockRejectedValueOnce(new Error('not now'))

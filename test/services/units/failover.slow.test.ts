@@ -1,4 +1,4 @@
-/** How soon others have what a lost member ran: at once where its process is known to have ended, else when it must have found out. */
+/** Failover times under removal margins, with and without evidence that the process has ended. */
 import { describe, expect, test } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import type { Offer } from '../../../src/services/units/allocation/offer.js'
@@ -23,8 +23,8 @@ function crewOfThree(): { crew: Crew; members: [Member, Member, Member] } {
 
 const running = (crew: Crew): number => Object.values(crew.loads).reduce((sum, load) => sum + load, 0)
 
-describe('what a lost member ran', () => {
-  test('runs elsewhere after the removal margin and a while more', () => {
+describe('a unit of a downed member', () => {
+  test('moves after the removal margin plus the detection skew', () => {
     const { crew, members } = crewOfThree()
     crew.lose(members[2], MARGIN_MS)
     crew.pass(MARGIN_MS + WORK_LIMITS.laterMs - 200)
@@ -33,7 +33,7 @@ describe('what a lost member ran', () => {
     expect(crew.loads).toEqual({ a: 6, b: 6 })
   })
 
-  test('is waited for as long where nobody knows what that was: it was the one that allocates', () => {
+  test('waits equally long if the lost member was the coordinator', () => {
     const { crew, members } = crewOfThree()
     crew.lose(members[0], MARGIN_MS)
     crew.pass(MARGIN_MS + WORK_LIMITS.laterMs - 200)
@@ -42,7 +42,7 @@ describe('what a lost member ran', () => {
     expect(crew.loads).toEqual({ b: 6, c: 6 })
   })
 
-  test('runs elsewhere at once where its address has refused connections for long enough, as anybody has found', () => {
+  test('moves at once if any member has seen its address refuse connections for long enough', () => {
     for (const finder of [0, 1] as const) {
       const { crew, members } = crewOfThree()
       const [, , lost] = members
@@ -58,7 +58,7 @@ describe('what a lost member ran', () => {
     }
   })
 
-  test('is waited for where the address is silent again, or had refused somebody who hears it', () => {
+  test('waits if the address is silent again, or refused while the member was reachable', () => {
     for (const isMissed of [true, false]) {
       const { crew, members } = crewOfThree()
       const [a, , lost] = members
@@ -74,7 +74,7 @@ describe('what a lost member ran', () => {
     }
   })
 
-  test('is waited for where it had refused, and was heard again before it was lost', () => {
+  test('waits if the member became reachable again after the refusal', () => {
     const { crew, members } = crewOfThree()
     const [a, , lost] = members
     crew.change(lost, { reachability: 'unreachable' })
@@ -87,7 +87,7 @@ describe('what a lost member ran', () => {
     expect(running(crew)).toBe(8)
   })
 
-  test('runs again as soon as its node is back on the same host, and not for a copy on another one', () => {
+  test('restarts at once when its node returns on the same host, but not on another', () => {
     for (const host of ['c', 'elsewhere']) {
       const { crew, members } = crewOfThree()
       crew.lose(members[2], MARGIN_MS)
@@ -100,7 +100,7 @@ describe('what a lost member ran', () => {
   })
 })
 
-test('whoever crashes again and again gets nothing until it has lived for a while', () => {
+test('a node in a crash loop gets no units until it is stable', () => {
   const { crew, members } = crewOfThree()
   let [, , c] = members
   for (const load of [4, undefined, undefined]) {
@@ -115,7 +115,7 @@ test('whoever crashes again and again gets nothing until it has lived for a whil
   expect(crew.loads).toEqual({ a: 4, b: 4, c: 4 })
 })
 
-test('where there is nobody else, it has its units all the same', () => {
+test('a node in a crash loop gets units if it is the only candidate', () => {
   const crew = new Crew()
   crew.add('a', [])
   const offer: Offer = { group: 'orders', placement: 'home', shards: 0, standBy: undefined }

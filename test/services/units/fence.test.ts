@@ -1,4 +1,4 @@
-/** Fences only rise, whatever an owner does where its successor cannot hear of it. */
+/** Fencing tokens rise, whatever an owner does behind a partition. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { makeUid } from '../../../src/core/model/address.js'
@@ -34,7 +34,7 @@ test('an owner that starts a unit again and again stays below the next one, and 
   )
 })
 
-test('whoever begins is above all that is known, also of members that only count on', () => {
+test('a first token is above all known ones, including those of earlier releases', () => {
   fc.assert(
     fc.property(term, gift, fc.integer({ min: 0, max: 2 ** 47 }), (term, gift, known) => {
       const fence = firstFence(fenceOf(term, gift), known)
@@ -47,7 +47,7 @@ test('whoever begins is above all that is known, also of members that only count
 const DATE_MS = Date.UTC(2026, 0, 1)
 const OFFER = { group: 'one', placement: 'oldest', shards: 0, standBy: undefined } as const
 
-/** The fence of a unit in a cluster that begins at `nowMs` of the founder's time, with nothing known of any before. */
+/** The first fencing token of a new cluster without history, formed at `nowMs` on the founder's clock. */
 function fenceWhenFounded(startedMs: number, nowMs: number, ...others: readonly string[]): number {
   const self = makeUid(startedMs, 0)
   const machine = new WorkMachine(self, 0)
@@ -71,17 +71,17 @@ function fenceWhenFounded(startedMs: number, nowMs: number, ...others: readonly 
   return start?.fence ?? 0
 }
 
-test('a cluster that is founded later begins above, though nobody is left who knew the one before', () => {
+test('a later cluster starts with higher tokens, even without any history', () => {
   const first = fenceWhenFounded(DATE_MS, 40)
   expect(fenceWhenFounded(DATE_MS + 300, 40)).toBeGreaterThan(first)
-  // Started before the first one, it has waited for others.
+  // This founder started before the first one, but waited for other nodes.
   expect(fenceWhenFounded(DATE_MS - 60_000, 70_000)).toBeGreaterThan(first)
-  // Its own clock is behind; that of a newcomer is not.
+  // The founder's clock is behind, but that of a joining member is correct.
   const newcomer = makeUid(DATE_MS + 5000, 0)
   expect(fenceWhenFounded(DATE_MS - 3_600_000, 10, newcomer)).toBeGreaterThan(first)
 })
 
-test('a later date gives a higher fence, and the latest still leaves room for more', () => {
+test('a later date gives a higher token, and the latest date leaves spare terms', () => {
   const date = fc.integer({ min: 0, max: 2 ** 42 - 1 })
   fc.assert(
     fc.property(date, fc.integer({ min: 8, max: 1e6 }), (dateMs, laterMs) => {

@@ -1,4 +1,4 @@
-/** Whom a keeper asks, what it orders, and when. */
+/** The coordinator's report requests and assignments. */
 import { describe, expect, test } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import { Keeper, type Mourning } from '../../../src/services/units/allocation/coordinator.js'
@@ -54,8 +54,8 @@ function keeping(nodeIds = 'ab') {
   return { node, keeper, orders, pass, report, begin, mourn, loads }
 }
 
-describe('a keeper asks', () => {
-  test('the silent again and again, and at once whoever comes or has not listened, but nobody else', () => {
+describe('a coordinator requests reports', () => {
+  test('repeatedly from silent members, and at once from new ones or those that ignored it', () => {
     const { node, keeper, pass, report } = keeping()
     const earlier = { term: { number: 4, keeper: uidOf('f') } }
     report('a')
@@ -77,7 +77,7 @@ describe('a keeper asks', () => {
     ['leaving', 0],
     ['exiting', 0],
     ['down', 0],
-  ] as const)('first: beside a silent one that is %s it gives %i', (status, count) => {
+  ] as const)('before it assigns: with a silent member that is %s it assigns %i', (status, count) => {
     const { node, report, loads } = keeping()
     node.change('b', { status })
     report('a', JOB)
@@ -85,8 +85,8 @@ describe('a keeper asks', () => {
   })
 })
 
-describe('orders', () => {
-  test('are repeated until they are followed; an old report is answered and not believed', () => {
+describe('assignments', () => {
+  test('are repeated until applied, and a stale report is only acknowledged', () => {
     const { keeper, report, pass, orders } = keeping('a')
     report('a', JOB)
     expect([keeper.nextDeadline(), pass(499), pass(1)]).toEqual([500, [], ['orders a']])
@@ -98,7 +98,7 @@ describe('orders', () => {
     ])
   })
 
-  test('count gifts from the date, up to the last one, and anew in the next term', () => {
+  test('are numbered from the date up to the limit, and afresh in the next term', () => {
     const { keeper, report, begin, orders } = keeping('a')
     const today = { number: 9, gifts: 254 }
     const next = () => {
@@ -116,18 +116,21 @@ describe('orders', () => {
     expect(next()).toEqual([10, [1], false])
   })
 
-  test.each([HOME, { ...JOB, shards: 2 }])('tell the younger one that %j is unlike, while it is', (offer) => {
-    const { node, report, orders, pass } = keeping()
-    node.change('a', { upNumber: 9 })
-    report('a', offer)
-    report('b', JOB)
-    expect([orders['a']?.unlike, pass()]).toEqual([['job'], []])
-    report('b')
-    expect(orders['a']?.unlike).toEqual([])
-  })
+  test.each([HOME, { ...JOB, shards: 2 }])(
+    'tell the younger member that %j conflicts, for as long as it does',
+    (offer) => {
+      const { node, report, orders, pass } = keeping()
+      node.change('a', { upNumber: 9 })
+      report('a', offer)
+      report('b', JOB)
+      expect([orders['a']?.unlike, pass()]).toEqual([['job'], []])
+      report('b')
+      expect(orders['a']?.unlike).toEqual([])
+    },
+  )
 
   test.each<Partial<Member>>([{ status: 'leaving' }, { reachability: 'stalled' }, { upNumber: 9 }])(
-    'pass over a member with %j',
+    'skip a member with %j',
     (changes) => {
       const { node, report, loads } = keeping()
       node.change('a', changes)
@@ -149,7 +152,7 @@ describe('orders', () => {
     expect(loads()).toEqual([0, count])
   })
 
-  test('take a unit from one that leaves only when there is another, be it a stand-by', () => {
+  test('revoke the unit of a leaving member only if another member or a standby can take it', () => {
     const { node, report, loads } = keeping()
     node.change('b', { status: 'leaving' })
     report('b', HOME, { holds: ['job'] })
@@ -186,7 +189,7 @@ describe('orders', () => {
     },
   )
 
-  test('even nothing out among two versions until nobody has gone for a while', () => {
+  test('do not rebalance mixed versions until the membership is stable', () => {
     const { node, keeper, report, pass } = keeping('abc')
     node.change('b', { appVersion: '2' })
     report('a', SHARDS, { holds: unitsOf(SHARDS) })
@@ -202,7 +205,7 @@ describe('orders', () => {
   })
 })
 
-describe('what a downed member may run', () => {
+describe('a unit that a downed member may run', () => {
   test.each<[string, Partial<Mourning>, Offer, number]>([
     ['1', {}, JOB, 0],
     ['1', { units: new Set(['other']) }, JOB, 1],
@@ -212,7 +215,7 @@ describe('what a downed member may run', () => {
     ['f', { nodeId: 'a', host: 'a' }, JOB, 0],
     ['f', { nodeId: 'a', host: 'a' }, HOME, 1],
     ['f', { nodeId: 'a', host: undefined }, HOME, 1],
-  ])('with uid %s and %j: of %j %i are given at once', (name, mourning, offer, count) => {
+  ])('with uid %s and %j: of %j, %i are assigned at once', (name, mourning, offer, count) => {
     const { mourn, report, loads } = keeping('a')
     mourn(name, mourning)
     report('a', offer)
@@ -222,19 +225,16 @@ describe('what a downed member may run', () => {
   test.each([
     [1000, 2000],
     [3000, 3000],
-  ])(
-    'is given after the first refusal that anybody has met, and another mourning of %i ms',
-    (untilMs, dueMs) => {
-      const { keeper, mourn, report, pass } = keeping()
-      mourn('e', { untilMs })
-      mourn('f')
-      report('a', JOB, { refusals: [{ uid: uidOf('f'), forMs: 3000 }] })
-      report('b', JOB, { refusals: [{ uid: uidOf('f'), forMs: 0 }] })
-      expect([keeper.nextDeadline(), pass(dueMs - 1), pass(1)]).toEqual([dueMs, [], ['orders a']])
-    },
-  )
+  ])('is assigned after the earliest refusal, and another margin of %i ms', (untilMs, dueMs) => {
+    const { keeper, mourn, report, pass } = keeping()
+    mourn('e', { untilMs })
+    mourn('f')
+    report('a', JOB, { refusals: [{ uid: uidOf('f'), forMs: 3000 }] })
+    report('b', JOB, { refusals: [{ uid: uidOf('f'), forMs: 0 }] })
+    expect([keeper.nextDeadline(), pass(dueMs - 1), pass(1)]).toEqual([dueMs, [], ['orders a']])
+  })
 
-  test('goes back to one that has crashed twice when the first time is over', () => {
+  test('returns to a node that crashed twice once the first margin has ended', () => {
     const { keeper, mourn, report, pass } = keeping()
     for (const at of [0, 1, 2]) mourn(`${at}`, { nodeId: 'a', untilMs: at * 1000 })
     report('b', JOB, { holds: ['job'] })
@@ -243,7 +243,7 @@ describe('what a downed member may run', () => {
   })
 })
 
-test('one member at a time gives shards away, and one that hangs holds up the others for a while only', () => {
+test('members release shards one at a time, and a hung one delays the others only briefly', () => {
   const { keeper, orders, pass, report, loads } = keeping('abc')
   const offer = { ...SHARDS, shards: 40 }
   const all = unitsOf(offer)

@@ -1,4 +1,4 @@
-/** The keeper of a crew over a long time: terms that are used up, members that stood still, others that know more. */
+/** The coordinator over time: exhausted terms, pauses and cluster merges. */
 import { expect, test } from 'vitest'
 import type { ClusterState, Member } from '../../../src/core/model/model.js'
 import { lastFence } from '../../../src/services/units/allocation/fencing-token.js'
@@ -12,7 +12,7 @@ import { Crew } from './crew.js'
 const ONE: Offer = { group: 'one', placement: 'oldest', shards: 0, standBy: undefined }
 const CARTS: Offer = { group: 'carts', placement: 'spread', shards: 12, standBy: undefined }
 
-test('a unit that stops by itself a thousand times is given away each time, with a higher fence', () => {
+test('a unit that stops a thousand times is reassigned each time with a higher token', () => {
   const crew = new Crew()
   const a = crew.add('a', [ONE])
   crew.add('b', [ONE])
@@ -29,7 +29,7 @@ test('a unit that stops by itself a thousand times is given away each time, with
   expect((last - lastFence(crew.firstFence)) / 2 ** 16).toBeLessThan(1010)
 })
 
-test('goes on above the terms that are kept of an earlier cluster', () => {
+test('starts above the stored terms of an earlier cluster', () => {
   const crew = new Crew()
   const a = crew.add('a', [])
   const number = 4e9
@@ -39,7 +39,7 @@ test('goes on above the terms that are kept of an earlier cluster', () => {
   expect(crew.fences.get('one')).toBeGreaterThan((number + 1) * 2 ** 16)
 })
 
-test('time in which it stood still is not time that others had to end', () => {
+test('a local pause does not count towards the removal margin', () => {
   const crew = new Crew()
   crew.add('a', [CARTS])
   const b = crew.add('b', [CARTS])
@@ -53,7 +53,7 @@ test('time in which it stood still is not time that others had to end', () => {
   expect(crew.loads).toEqual({ a: 12 })
 })
 
-test('nobody is given more units than one member may hold', () => {
+test('no member is assigned more than unitsMax units', () => {
   const crew = new Crew()
   const groups = ['x', 'y', 'z'].map((group): Offer => ({ ...CARTS, group, shards: 4096 }))
   crew.add('a', groups)
@@ -61,7 +61,7 @@ test('nobody is given more units than one member may hold', () => {
   expect(crew.loads).toEqual({ a: WORK_LIMITS.unitsMax })
 })
 
-test('what an earlier keeper has ordered, and does not run yet, is void', () => {
+test('an unstarted assignment of an earlier coordinator is void', () => {
   const effects: WorkEffect[] = []
   const runner = new Runner((effect) => void effects.push(effect), false)
   runner.offer(ONE)
@@ -82,7 +82,7 @@ test('what an earlier keeper has ordered, and does not run yet, is void', () => 
   expect(runner.holds).toEqual([])
 })
 
-test('what is ordered again while it is stopping starts when it has stopped', () => {
+test('a unit that is reassigned while stopping restarts afterwards', () => {
   const effects: WorkEffect[] = []
   const runner = new Runner((effect) => void effects.push(effect), false)
   runner.offer(ONE)
@@ -94,7 +94,7 @@ test('what is ordered again while it is stopping starts when it has stopped', ()
   expect(effects.map(({ type }) => type)).toEqual(['start', 'stop', 'start'])
 })
 
-test('whoever cannot be reached for a while keeps what it has', () => {
+test('a briefly unreachable member keeps its units', () => {
   const crew = new Crew()
   crew.add('a', [])
   const b = crew.add('b', [ONE])
@@ -108,7 +108,7 @@ test('whoever cannot be reached for a while keeps what it has', () => {
   expect(crew.starts.get('one')).toBe(1)
 })
 
-test('of two owners, where two clusters have become one, one lets go', () => {
+test('after a cluster merge, one of two owners stops', () => {
   const [a, b, c] = ['a', 'b', 'c'].map((nodeId, index) => ({
     nodeId,
     uid: `00000000000000a${index}`,

@@ -1,4 +1,4 @@
-/** What counts while a write is under way, and around the last one. */
+/** Saves during another write, and around the final snapshot. */
 import { describe, expect, test, vi } from 'vitest'
 import { NotTaken } from '../../../src/messaging/failures.js'
 import { entityHead } from '../../../src/services/units/delivery/protocol.js'
@@ -37,7 +37,7 @@ async function carts(factory: EntityFactory, kept?: EntityStates) {
 
 describe('an entity', () => {
   test.each([0, 1, 2])(
-    'that is late for a hand-over answers only what is kept, after %i failed writes',
+    'that is late for a handoff acknowledges only saved changes, after %i failed writes',
     async (failed) => {
       const [slow, write] = [gate(), gate()]
       const { node, store, group, tell, failures } = await carts(() => ({
@@ -60,7 +60,7 @@ describe('an entity', () => {
     },
   )
 
-  test('is remembered as running before it has told any state, at the interval of its group', async () => {
+  test('is recorded as running at the snapshot interval, even without state', async () => {
     const { node, store, tell } = await carts(() => ({ handle: nothing, snapshot: () => 'text' as never }))
     await tell()
     await node.pass(59_999)
@@ -69,7 +69,7 @@ describe('an entity', () => {
     expect([...new EntityStates(store.kept[0]).running]).toEqual(['x'])
   })
 
-  test('that ran before is made before its shard counts as started, with what that knows', async () => {
+  test("that ran before is restored with the shard's context before the shard has started", async () => {
     const [kept, made] = [new EntityStates(undefined), gate<Entity>()]
     kept.wake('x')
     const factory = vi.fn<EntityFactory>(() => made.passed)
@@ -86,7 +86,7 @@ describe('an entity', () => {
     await expect(context.ready()).rejects.toBe(context.signal.reason)
   })
 
-  test('of which nothing is left is not in the write that finds it so, however slowly it ends', async () => {
+  test('with a null snapshot is deleted by that write, however slowly it stops', async () => {
     const slow = gate()
     const { store, tell } = await carts((_id, { save }) => ({
       handle: () => save().then(() => slow.passed),
@@ -109,7 +109,7 @@ describe('a hosted unit', () => {
     expect(store.kept).toEqual([])
   })
 
-  test('is kept for the last time however long its message takes', async () => {
+  test('takes its final snapshot however long its handler runs', async () => {
     const { work, store, node, ask } = working()
     const slow = gate()
     const job = host(work, 'job', { ...KEPT, handle: () => slow.passed, intervalMs: 60_000 })
@@ -122,7 +122,7 @@ describe('a hosted unit', () => {
     expect(store.kept).toEqual([ONE])
   })
 
-  test('has room for only so many bytes of messages, as an entity has', async () => {
+  test('has a mailbox that is bounded in bytes', async () => {
     lower(WORK_LIMITS, { mailboxBytesMax: 1 })
     const handle = () => gate().passed
     const { work, ask } = await carts(() => ({ handle }))
@@ -137,7 +137,7 @@ describe('a hosted unit', () => {
   })
 })
 
-test('of saves that share a write only those with news get its version, and it has the last bytes', async () => {
+test('a shared write stores the last bytes, and only saves with changes get its version', async () => {
   const save = vi.fn(async (_bytes: Uint8Array) => 7)
   const writer = new StateWriter({ fence: 1, snapshot: undefined, save, discard: async () => {} })
   const saves = [1, 1, 2, 2].map((byte) => writer.writeBytes(Uint8Array.of(byte)))

@@ -1,4 +1,4 @@
-/** A unit that has saved nothing yet, and members that come afterwards. */
+/** Members that bring a snapshot before a unit has first saved. */
 import { expect, test, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import { type Cluster, manual } from '../../../src/index.js'
@@ -52,7 +52,7 @@ function live(first?: Snapshot, isFull = () => false) {
 }
 
 test.each(['while it is claimed', 'when it runs'])(
-  'starts again from the state of one that comes %s, and keeps nothing of before',
+  'restarts from the snapshot of a member that joins %s, without saving first',
   async (when) => {
     const { node, life, log, contexts, answer } = live()
     if (when === 'when it runs') await settled()
@@ -71,7 +71,7 @@ test.each(['while it is claimed', 'when it runs'])(
   },
 )
 
-test('saves when the answer is no, and asks nobody after that', async () => {
+test('saves if the member has no snapshot, and then stops asking', async () => {
   const { life, log, answer } = live()
   await settled()
   life.meet(holder)
@@ -84,7 +84,7 @@ test('saves when the answer is no, and asks nobody after that', async () => {
   expect(log).toEqual(['from undefined', 'asked holder', 'saved'])
 })
 
-test('goes on asking where its first snapshot was not kept', async () => {
+test('keeps asking if its first save has failed', async () => {
   const { life, log } = live(undefined, () => true)
   await settled()
   await expect(life.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_STORAGE' })
@@ -92,7 +92,7 @@ test('goes on asking where its first snapshot was not kept', async () => {
   expect(log).toEqual(['from undefined', 'asked holder'])
 })
 
-test('starts again where it has begun from a state, and somebody brings a later one', async () => {
+test('restarts if a member brings a snapshot newer than the restored one', async () => {
   const { node, life, log, answer } = live({ ...KEPT, bytes: Uint8Array.of(6), version: 3 })
   await settled()
   life.meet(holder)
@@ -102,7 +102,7 @@ test('starts again where it has begun from a state, and somebody brings a later 
   expect(log).toEqual(['from 6', 'asked holder after 3', 'from 7'])
 })
 
-test('newcomers that are weakly up together are met once each, in one pass over the members', () => {
+test('members that become weakly up together are checked once each, in one pass', () => {
   const node = new ScriptedNode()
   const passes = vi.spyOn(node, 'state', 'get')
   const met: string[] = []
@@ -119,7 +119,7 @@ test('newcomers that are weakly up together are met once each, in one pass over 
 const start = realNodes('latecomers', manual)
 const startAhead = realNodes('ahead', manual)
 
-test('a founder with an empty disk goes on from the state that a member brings afterwards', async () => {
+test('a founder with an empty disk resumes from the snapshot of a later member', async () => {
   const ONE = Uint8Array.of(1)
   const stockAt = (node: Cluster) =>
     node
@@ -133,11 +133,13 @@ test('a founder with an empty disk goes on from the state that a member brings a
   const stock = stockAt(founder)
   await new Promise((resolve) => founder.once('unitStarted', resolve))
   await start('old', founder)
-  expect(await failed).toMatchObject({ error: { message: expect.stringContaining('old has come with one') } })
+  expect(await failed).toMatchObject({
+    error: { message: expect.stringContaining('old has joined with one') },
+  })
   expect([...(await stock.request(ONE))]).toEqual([2])
 })
 
-test('founders with empty disks have rising fences, also where another cluster had a clock ahead', async () => {
+test('founders with empty disks have rising tokens, even after a cluster with a fast clock', async () => {
   const date = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 10_000)
   await startAhead('ahead').finally(() => date.mockRestore())
   const fences: number[] = []

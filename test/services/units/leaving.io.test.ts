@@ -1,10 +1,10 @@
-/** Members that leave hand over what they run: nobody waits for somebody who has gone. */
+/** Leaving members hand off their units without a failover delay. */
 import { afterEach, test } from 'vitest'
 import { type Cluster, joinCluster, manual } from '../../../src/index.js'
 import type { Sharded } from '../../../src/services/units/sharding/sharded.js'
 import { waitFor } from '../../cluster/support.js'
 
-/** A tenth of what a member is waited for that was removed while it still ran something. */
+/** A tenth of the wait for a member that was removed while it still ran units. */
 const AT_ONCE_MS = 1000
 const SHARDS = 16
 
@@ -25,7 +25,7 @@ async function start(nodeId: string): Promise<{ node: Cluster; carts: Sharded }>
   return { node, carts }
 }
 
-test('two at once, the one that allocates among them', async () => {
+test('two members leave at once, including the coordinator', async () => {
   const [a, b, c, d] = [await start('a'), await start('b'), await start('c'), await start('d')]
   const all = [a, b, c, d]
   const isSpread = () =>

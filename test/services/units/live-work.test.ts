@@ -1,4 +1,4 @@
-/** What a node does for its units as members come and go, and as it ends. */
+/** The unit service during membership changes, shutdown and rejoin. */
 import { describe, expect, test } from 'vitest'
 import { NotTaken } from '../../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
@@ -34,7 +34,7 @@ function rejoin(node: ScriptedNode): void {
   node.emit('rejoining', { uid: uidOf('e') })
 }
 
-/** Node `b`, which runs `job` by order of `a`. */
+/** Node `b`, to which coordinator `a` has assigned `job`. */
 async function ordered(unit: Singleton = {}, given: Partial<WorkRuntime> = {}) {
   const made = working('abc', 'b', given)
   const job = singleton(made.work, 'job', () => unit)
@@ -51,7 +51,7 @@ describe('an offer', () => {
     expect(() => singleton(work, name, nothing)).toThrow(InvalidOptionError)
   })
 
-  test('is refused beyond the most that a node may make, until one is withdrawn', async () => {
+  test('is rejected beyond offersMax until one is withdrawn', async () => {
     lower(WORK_LIMITS, { offersMax: 2 })
     const { work } = working('ab', 'b')
     for (const name of 'xy') singleton(work, name, nothing)
@@ -60,19 +60,19 @@ describe('an offer', () => {
     singleton(work, 'x', nothing)
   })
 
-  test('needs a store only for what is kept', () => {
+  test('needs a store only if it is persisted', () => {
     const { work } = working('a', 'a', { snapshots: undefined })
     expect(() => host(work, 'job', KEPT)).toThrow('dataDir')
     singleton(work, 'job', nothing)
   })
 
-  test('that is unlike those of others is told of', async () => {
+  test('that conflicts with other members is reported', async () => {
     const { node, failures } = await ordered()
     await say(node, orders(2, [], ['job']))
     expect(failures()).toMatchObject([{ unit: 'job', error: { code: 'ERR_SKEIN_INVALID_OPTION' } }])
   })
 
-  test('is withdrawn when its own units have stopped, for all who wait', async () => {
+  test('is withdrawn for all callers once its own units have stopped', async () => {
     const { work, node } = working()
     const stop = gate()
     singleton(work, 'job', () => ({ stop: () => stop.passed }))
@@ -90,7 +90,7 @@ describe('an offer', () => {
     expect(node.waitMs).toBeUndefined()
   })
 
-  test('stands while another one is withdrawn, though nothing of it runs', async () => {
+  test('without running units survives the withdrawal of another', async () => {
     const { work, job } = await ordered()
     singleton(work, 'waits', nothing)
     await job.close()
@@ -98,8 +98,8 @@ describe('an offer', () => {
   })
 })
 
-describe('the fence of a unit', () => {
-  test('ranks its record, which names the last one that this owner can come to', async () => {
+describe('the fencing token of a unit', () => {
+  test('ranks its record, which holds the highest token that the owner can reach', async () => {
     const { node, store } = await ordered()
     expect(node.directory.get('unit/job')?.value).toEqual({
       nodeId: 'b',
@@ -110,7 +110,7 @@ describe('the fence of a unit', () => {
     expect(store.claims).toEqual([])
   })
 
-  test('rises by one under the same gift, and above whatever the directory or this node has known', async () => {
+  test('rises by one within an assignment, and exceeds all known tokens', async () => {
     const { node, fences } = await ordered()
     const changes = [
       nothing,
@@ -142,7 +142,7 @@ describe('the fence of a unit', () => {
     expect(fences().map(termOf)).toEqual([71, 91])
   })
 
-  test('gives way to a higher one of another owner only, and the keeper hears of it after a pause', async () => {
+  test('yields only to a higher token of another owner, and the report is delayed', async () => {
     const { node, job, stops } = await ordered()
     node.directory.put('unit/job', other(fenceOf(1, 1)))
     expect(job.isRunning).toBe(true)
@@ -154,7 +154,7 @@ describe('the fence of a unit', () => {
     expect(said(node)).toMatchObject({ holds: [] })
   })
 
-  test('gives way to one that came while it started, also where the directory takes nothing', async () => {
+  test('yields to a token that arrived during the start, even if directory writes fail', async () => {
     const { node, work, stops } = working()
     singleton(work, 'job', () => {
       node.directory.put('unit/job', other(fenceOf(9, 1)))
@@ -162,7 +162,7 @@ describe('the fence of a unit', () => {
     })
     await settled()
     expect(stops()).toEqual(['fenced'])
-    expect(node.warnings).toEqual(['the directory does not take who runs job'])
+    expect(node.warnings).toEqual(['cannot record the owner of job'])
   })
 })
 
@@ -178,7 +178,7 @@ describe('other members', () => {
     'recovered',
     'selfFenced',
     'selfConfirmed',
-  ])('are looked at anew with each %s', async (type) => {
+  ])('are re-evaluated on each %s', async (type) => {
     const { node } = await ordered()
     for (const [upNumber, keeper] of [
       [0, 'c'],
@@ -204,7 +204,7 @@ describe('other members', () => {
     },
   )
 
-  test.each(['memberDowned', 'memberRemoved'])('hold up no claim any more after %s', async (type) => {
+  test.each(['memberDowned', 'memberRemoved'])('no longer block a claim after %s', async (type) => {
     const { node, work, store } = working()
     store.beforeClaim = () => Promise.reject(failure('ERR_SKEIN_STORAGE'))
     host(work, 'job', KEPT)
@@ -214,7 +214,7 @@ describe('other members', () => {
     expect(store.claims).toHaveLength(2)
   })
 
-  test('are answered by a node that offers nothing; strangers and nonsense do not wake it', async () => {
+  test('get reports from a node without offers, which ignores non-members and malformed messages', async () => {
     const { node } = working('ab', 'b')
     await say(node, { type: 'ask', term }, 'f')
     await node.hear('a', 'skein:work', Uint8Array.of(1))
@@ -247,7 +247,7 @@ describe('other members', () => {
     expect(job.isRunning).toBe(isRunning)
   })
 
-  test('are said to refuse connections until there is silence; a failed handshake says nothing', async () => {
+  test('are reported as refusing until they are silent, ignoring failed handshakes', async () => {
     const { node } = await ordered()
     node.change('c', { reachability: 'unreachable' })
     node.emit('unreachable')
@@ -264,8 +264,8 @@ describe('other members', () => {
   })
 })
 
-describe('a node that is not sure to be a member', () => {
-  test('holds answers back from the removal margin and a while more on, and stops its units', async () => {
+describe('a node with unconfirmed membership', () => {
+  test('withholds responses after a pause longer than the margin, and stops its units', async () => {
     const { node, ask, stops } = await ordered({ handle: (bytes) => bytes }, { removalMarginMs: 1000 })
     await expect(ask('other')).rejects.toBeInstanceOf(NotTaken)
     node.stalledMs = 6499
@@ -278,7 +278,7 @@ describe('a node that is not sure to be a member', () => {
     expect(stops()).toEqual(['fenced'])
   })
 
-  test('claims nothing until it is', async () => {
+  test('claims no snapshot until it is confirmed', async () => {
     const { node, work, store } = working('ab', 'b')
     host(work, 'job', KEPT)
     node.fenced = true
@@ -293,7 +293,7 @@ describe('a node that is not sure to be a member', () => {
   })
 
   test.each([false, true])(
-    'tells no save and no answer that it was downed under (has rejoined: %s)',
+    'acknowledges no save or request during which it was downed (has rejoined: %s)',
     async (hasRejoined) => {
       const { node, work, store, ask } = working()
       const write = gate()
@@ -316,8 +316,8 @@ describe('a node that is not sure to be a member', () => {
   )
 })
 
-describe('a node that ends', () => {
-  test('stops all when it is downed, begins nothing, leaves no timer, and may exit', async () => {
+describe('a closing node', () => {
+  test('stops all units when downed, starts none, leaves no timer, and may exit', async () => {
     const { node, stops, fences } = await ordered()
     node.emit('memberDowned', { member: node.self })
     await settled()
@@ -327,7 +327,7 @@ describe('a node that ends', () => {
     expect([stops(), fences().length, node.waitMs]).toEqual([['closed'], 1, undefined])
   })
 
-  test('waits only so long for what does not stop', async () => {
+  test('waits a bounded time for a hung unit', async () => {
     const { node, work } = await ordered({ stop: () => gate().passed })
     const stopped = work.stop()
     await node.pass(WORK_LIMITS.turnMs - 1)
@@ -336,7 +336,7 @@ describe('a node that ends', () => {
     expect(await outcome(stopped)).toBeUndefined()
   })
 
-  test('lets go of all who wait for a withdrawal, takes no offer, and says no more', async () => {
+  test('resolves pending withdrawals, rejects offers, and sends nothing more', async () => {
     const { node, work, job } = await ordered({ stop: () => gate().passed })
     const before = job.close()
     node.emit('closed')
@@ -393,7 +393,7 @@ describe('the next incarnation', () => {
     },
   )
 
-  test('hears nothing that was meant for the last one', async () => {
+  test('ignores inputs for the previous one', async () => {
     const { node, work, fences } = working()
     singleton(work, 'job', nothing)
     await settled()

@@ -22,7 +22,7 @@ const counter: HostOptions<{ count: number }> = {
 }
 
 describe('a hosted unit', () => {
-  test('answers from everywhere, and goes on from its last state when its node comes back', async () => {
+  test('is reachable from all nodes, and resumes from its state when its node restarts', async () => {
     const a = await start('a')
     const b = await start('b', a)
     const first = b.host('counter', counter)
@@ -49,7 +49,7 @@ describe('a hosted unit', () => {
   })
 })
 
-test('a save tells whether there are copies elsewhere, of a unit and of an entity', async () => {
+test('the save receipt of a unit or entity lists its copies', async () => {
   const a = await start('a')
   const unit = a.host('counter', { ...counter, intervalMs: 86_400_000 })
   const carts = a.sharded('carts', {
@@ -96,7 +96,7 @@ test('a singleton runs once, on the oldest, and moves when that leaves', async (
   expect([...running]).toEqual(['b'])
 })
 
-test('entities are spread over all, each runs once, and are remembered where their shard goes', async () => {
+test('entities spread over all nodes, run once, and move with their state', async () => {
   const a = await start('a')
   const b = await start('b', a)
   const running = new Set<string>()

@@ -1,4 +1,4 @@
-/** One member's machine, with the test in the place of all others. */
+/** One member's allocation machine. The test plays the other members. */
 import { describe, expect, test } from 'vitest'
 import { makeUid } from '../../../src/core/model/address.js'
 import type { Member } from '../../../src/core/model/model.js'
@@ -53,7 +53,7 @@ function machineOf(self: string, offers = [JOB]) {
 const asks = (number: number) => Array(2).fill({ message: { type: 'ask', term: { number } } })
 
 describe('a member', () => {
-  test('reports until it is heard; a late word does not take that back', () => {
+  test('reports until acknowledged, and ignores a stale acknowledgement', () => {
     const { machine, pass, ask, order } = machineOf('b')
     ask()
     expect([499, 1, 499, 1].map((ms) => pass(ms).length)).toEqual([0, 1, 0, 1])
@@ -63,7 +63,7 @@ describe('a member', () => {
     expect([machine.isReleased, machine.nextDeadline()]).toEqual([true, NEVER])
   })
 
-  test('answers whoever asks once, and then the oldest again', () => {
+  test('reports once to the requester, and then to the oldest member again', () => {
     const { hear, pass } = machineOf('b')
     expect(hear({ type: 'ask', term: { number: 1, keeper: uidOf('c') } }, 'c')).toMatchObject([
       { to: uidOf('c') },
@@ -74,7 +74,7 @@ describe('a member', () => {
   test.each([
     [2, 5],
     [5, 6],
-  ])('tells another keeper of term %i that there is term %i', (number, later) => {
+  ])('rejects term %i of another coordinator with term %i', (number, later) => {
     const { ask, hear } = machineOf('b')
     ask()
     expect(hear({ type: 'ask', term: { number, keeper: uidOf('c') } }, 'c')).toMatchObject([
@@ -87,18 +87,18 @@ describe('a member', () => {
     ['down', 0],
     ['leaving', 1],
     ['exiting', 1],
-  ] as const)('that is %s follows %i orders', (status, count) => {
+  ] as const)('that is %s applies %i assignments', (status, count) => {
     const { ask, see, order } = machineOf('b')
     ask()
     see('b', { status })
     expect([ask().length, order(1, ['job']).length]).toEqual([count, count])
   })
 
-  test('does not answer a stranger', () => {
+  test('does not answer a non-member', () => {
     expect(machineOf('b').hear({ type: 'ask', term }, 'f')).toEqual([])
   })
 
-  test('follows only later orders of its term, which are counted anew in the next one', () => {
+  test('applies only newer assignments of its term, with new numbering in each term', () => {
     const { ask, order, hear } = machineOf('b')
     const next = { ...term, number: 6 }
     ask()
@@ -118,13 +118,13 @@ describe('a member', () => {
     expect(order(2, [], { term: next })).toEqual([])
   })
 
-  test('does not take a unit for one of a group whose name is a letter shorter', () => {
+  test('does not match a unit to a group whose name is its prefix', () => {
     const { ask, order } = machineOf('b')
     ask()
     expect(order(1, ['jobs'])).toEqual([])
   })
 
-  test('stops what it withdraws once, and starts it no more', () => {
+  test('stops a withdrawn unit once, and does not restart it', () => {
     const { ask, order, tell, machine } = machineOf('b')
     ask()
     for (const [at, units] of [['job'], [], ['job']].entries()) order(at + 1, units)
@@ -137,7 +137,7 @@ describe('a member', () => {
     expect(tell({ type: 'stopped', unit: 'job' }, { type: 'withdraw', group: 'job' })).toEqual([])
   })
 
-  test('tells of an unlike offer once each time that it becomes so', () => {
+  test('reports each new offer conflict once', () => {
     const { ask, order } = machineOf('b')
     ask()
     expect(
@@ -145,14 +145,14 @@ describe('a member', () => {
     ).toEqual([1, 0, 0, 1])
   })
 
-  test.each(['offers', 'holds', 'nothing'])('with %s tells a new keeper of that', (what) => {
+  test.each(['offers', 'holds', 'nothing'])('with %s reports to a new coordinator if needed', (what) => {
     const { see, tell } = machineOf('c', what === 'offers' ? [JOB] : [])
     if (what === 'holds') expect(tell({ type: 'held', unit: 'job' })).toHaveLength(1)
     expect(see()).toEqual([])
     expect(see('a', { status: 'leaving' })).toMatchObject(what === 'nothing' ? [] : [{ to: uidOf('b') }])
   })
 
-  test('without any keeper waits for nobody but its own units', () => {
+  test('without a coordinator waits only for its own units', () => {
     const { see, machine, tell } = machineOf('b')
     see('abc', { status: 'leaving' })
     expect([machine.isReleased, machine.nextDeadline()]).toEqual([true, NEVER])
@@ -162,13 +162,13 @@ describe('a member', () => {
 })
 
 describe('a term', () => {
-  test('begins only when somebody wants it', () => {
+  test('begins only when a member uses units', () => {
     const { first, report } = machineOf('a', [])
     expect(first).toEqual([])
     expect(report()).toMatchObject(asks(6))
   })
 
-  test('outbids another one of its number, after a pause', () => {
+  test('supersedes another with the same number, after a delay', () => {
     const { hear, pass } = machineOf('a')
     expect(hear({ type: 'stale', term: { number: 1, keeper: uidOf('b') } }, 'b')).toEqual([])
     hear({ type: 'stale', term: { number: 0, keeper: '' } }, 'b')
@@ -185,7 +185,7 @@ describe('a term', () => {
     expect(machine.nextDeadline()).toBe(500)
   })
 
-  test('ends while its keeper is fenced; the next one is of the latest date of any member', () => {
+  test('ends when its coordinator is fenced, and the next follows the latest clock', () => {
     const { node, see, machine, pass } = machineOf('a')
     node.fenced = true
     pass(2000)
@@ -197,7 +197,7 @@ describe('a term', () => {
   })
 })
 
-describe('fences of the last cluster', () => {
+describe('fencing tokens of the previous cluster', () => {
   function founder() {
     const made = machineOf('a', [])
     const { node, see, tell } = made
@@ -209,35 +209,35 @@ describe('fences of the last cluster', () => {
     return { ...made, all }
   }
 
-  test('are waited for until whoever comes back is up', () => {
+  test('delay assignments until the returning members are up', () => {
     const { node, see, all } = founder()
     node.members = all
     expect(see('b', { status: 'joining' })).toEqual([])
     expect(see('b', { status: 'up' })).toMatchObject(asks(1))
   })
 
-  test('are not waited for where it does not come', () => {
+  test('stop delaying assignments if those members do not join', () => {
     const { machine, pass } = founder()
     expect(pass(WORK_LIMITS.returningMs - 1)).toEqual([])
     expect(machine.nextDeadline()).toBe(WORK_LIMITS.returningMs)
     expect(pass(1)).toMatchObject([{ type: 'start', unit: 'job' }])
   })
 
-  test('are told to a keeper that would stay below them', () => {
+  test('are reported to a coordinator whose term is lower', () => {
     const { tell, ask } = machineOf('b')
     tell({ type: 'termSeen', number: 9 })
     expect(ask()).toMatchObject([{ message: { type: 'stale', term: { number: 9 } } }])
   })
 })
 
-describe('mourning', () => {
-  test('is also for whoever fell silent while it left', () => {
+describe('the tracking of downed members', () => {
+  test('includes a member that fell silent while leaving', () => {
     const { remove, told } = machineOf('b')
     remove('e', 'left', true)
     expect(told().mourned).toMatchObject([{ nodeId: 'e', forMs: 11_000 }])
   })
 
-  test('is for the downed, counts only time that was lived through, and leaves no deadline', () => {
+  test('excludes local pauses from the margin, and leaves no deadline', () => {
     const { remove, pass, told, order, machine } = machineOf('b')
     remove('e', 'left')
     remove('f')
@@ -252,7 +252,7 @@ describe('mourning', () => {
     expect([machine.nextDeadline(), told().mourned]).toEqual([NEVER, []])
   })
 
-  test('is learnt from others, but not of members, nor again until it is long forgotten', () => {
+  test('accepts reports, except about current members and recently expired entries', () => {
     const { remove, pass, told, report } = machineOf('b')
     const reminded = () => {
       remove('e', 'left')
@@ -268,7 +268,7 @@ describe('mourning', () => {
   })
 
   test.each<Partial<Member>>([{ status: 'down' }, { reachability: 'unreachable' }])(
-    'knows since when a member with %j refuses, until it is heard',
+    'records refusals of a member with %j until it is reachable',
     (changes) => {
       const { see, tell, pass, told } = machineOf('b')
       const refused = (nodeId: string) =>
@@ -283,7 +283,7 @@ describe('mourning', () => {
     },
   )
 
-  test('tells of no more refusals than others read: the last ones', () => {
+  test('reports only the latest refusals, within the codec limit', () => {
     lower(WORK_LIMITS, { mournedMax: 1 })
     const { see, tell, told } = machineOf('b')
     see('ac', { reachability: 'unreachable' })
@@ -319,7 +319,7 @@ describe('a message', () => {
     expect(read(message)).toEqual(message)
   })
 
-  test('of an earlier keeper has no gifts', () => {
+  test('of an earlier release has no assignment numbers', () => {
     expect(read({ ...orders, gifts: undefined })).toEqual({ ...orders, gifts: [] })
   })
   const wrongGone = [{ uid: 'f' }, { forMs: -1 }, { forMs: gone.forMs + 1 }]
@@ -359,7 +359,7 @@ describe('a message', () => {
       { gifts: [1, 1] },
       { unlike: ['x', 'y'] },
     ].map((wrong) => ({ ...orders, ...wrong })),
-  ])('is none with %j', (wrong) => {
+  ])('is rejected with %j', (wrong) => {
     expect(read({ ...report, ...wrong })).toBeUndefined()
   })
 })

@@ -1,4 +1,4 @@
-/** The waiting room alone, in virtual time: single cases at their edges, then everything at random. */
+/** The message buffer in virtual time: boundary cases, then random schedules. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { TOOLS_LIMITS } from '../../../src/services/topics/limits.js'
@@ -44,7 +44,7 @@ describe('a message to a unit', () => {
     expect([room.size, [...room.units()]]).toEqual([0, []])
   })
 
-  it('waits while its owner is unreachable, then goes on in order, to whoever has the unit', () => {
+  it('waits while the owner is unreachable, then goes to the next owner in order', () => {
     const { told, handOver } = roomOf()
     expect([handOver(away('a')), handOver(away('a')), handOver(away('a'))]).toEqual([[], [], []])
     expect(told([{ type: 'moved', unit: 'other', place: at('b', 2) }])).toEqual([])
@@ -80,7 +80,7 @@ describe('a message to a unit', () => {
     expect(told([{ type: 'refused', id: 1 }])).toEqual(['1 to b'])
   })
 
-  it('refused by the owner is tried again alone, later each time, and the others follow once it is taken', () => {
+  it('refused by the owner is retried alone with backoff, and the others follow once it is accepted', () => {
     const { told, handOver, pass } = roomOf()
     for (let count = 0; count < 3; count += 1) handOver(at('a'))
     expect(told([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))).toEqual([])
@@ -103,7 +103,7 @@ describe('a message to a unit', () => {
     expect([pass(TOOLS_LIMITS.trialMs - 1), pass(1)]).toEqual([[], ['2 to a']])
   })
 
-  it('on trial that is given up is followed by the next trial', () => {
+  it('on trial that is cancelled is followed by the next trial', () => {
     const { told, handOver, pass } = roomOf()
     for (let count = 0; count < 3; count += 1) handOver(at('a'))
     told([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))
@@ -112,10 +112,10 @@ describe('a message to a unit', () => {
   })
 })
 
-describe('room', () => {
+describe('the capacity', () => {
   const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = TOOLS_LIMITS
 
-  it('for one unit ends with so many messages, under way or waiting, and is there again once one is answered', () => {
+  it('of one unit counts queued and in-flight messages, and is freed by a response', () => {
     const { told, handOver } = roomOf()
     const sent = Array.from({ length: unitMessagesMax }, () => handOver(at('a'))).flat()
     expect(sent.at(-1)).toBe(`${unitMessagesMax} to a`)
@@ -125,14 +125,14 @@ describe('room', () => {
     expect(handOver(at('a'))).toEqual([`${unitMessagesMax + 3} to a`])
   })
 
-  it('for one unit ends with so many bytes', () => {
+  it('of one unit is bounded in bytes', () => {
     const { handOver } = roomOf()
     expect(handOver(away('a'), { bytes: unitBytesMax })).toEqual([])
     expect(handOver(away('a'), { bytes: 1 })).toEqual(['2 full'])
     expect(handOver(away('a'), { bytes: unitBytesMax + 1, unit: 'v' })).toEqual(['3 full'])
   })
 
-  it('for all together ends with so many messages, and with so many bytes', () => {
+  it('of all units is bounded in messages and bytes', () => {
     const many = roomOf()
     for (let id = 0; id < heldMessagesMax; id += 1)
       many.handOver(away('a'), { unit: `${id % (heldMessagesMax / unitMessagesMax)}` })
@@ -148,7 +148,7 @@ describe('entities of one shard', () => {
   const { unitMessagesMax } = TOOLS_LIMITS
   const { ownerMessagesMax, ownerShareMin } = WORK_LIMITS
 
-  it('have their own room and their own order, and move together', () => {
+  it('have separate queues, and move together', () => {
     const { told, handOver } = roomOf()
     for (let count = 0; count < unitMessagesMax; count += 1) handOver(away('a'), { entity: 'slow' })
     expect(handOver(away('a'), { entity: 'slow' })).toEqual([`${unitMessagesMax + 1} full`])
@@ -157,7 +157,7 @@ describe('entities of one shard', () => {
     expect([moved.length, moved.at(-1)]).toEqual([unitMessagesMax + 1, `${unitMessagesMax + 2} to b`])
   })
 
-  it('have room however many of the others are slow, and take none from units', () => {
+  it('keep capacity beside slow entities, and take none from units', () => {
     const { handOver } = roomOf()
     const { heldMessagesMax, heldBytesMax, unitBytesMax } = TOOLS_LIMITS
     let taken = 0
@@ -173,7 +173,7 @@ describe('entities of one shard', () => {
     expect(large.handOver(away('a'), { entity: 'quick', bytes: heldBytesMax / 16 })).toEqual([])
   })
 
-  it('refused alone leave the others be', () => {
+  it('are not delayed when another entity declines', () => {
     const { told, handOver } = roomOf()
     handOver(at('a'), { entity: 'full' })
     told([{ type: 'refused', id: 1 }])
@@ -181,7 +181,7 @@ describe('entities of one shard', () => {
     expect(handOver(at('a'), { entity: 'quick' })).toEqual(['3 to a'])
   })
 
-  it('leave each other a share of what an owner handles at once, every time', () => {
+  it('share the in-flight limit of their owner', () => {
     const { room, told, handOver } = roomOf()
     let lastId = 0
     for (let round = 0; round < 2; round += 1) {
@@ -223,7 +223,7 @@ const TIMEOUT_MS = 5000
 const TRIP_MS = 5
 const NEWS_MS = 300
 
-/** Units that move among nodes, stop and start, over links that break; the room learns of it later. */
+/** Units that move, stop and start, over failing connections. The buffer learns of changes late. */
 class RoomWorld {
   readonly clock = new VirtualClock()
   readonly room = new WaitingRoom()
@@ -233,7 +233,7 @@ class RoomWorld {
   readonly faults: string[] = []
   readonly #cut = new Set<number>()
   readonly #units = [0, 1].map(() => ({ node: 0, isRunning: true, mark: 1 }))
-  /** As this node knows it. */
+  /** The locations as this node knows them. */
   readonly #places = [at('0'), at('0')]
   #timer: { cancel(): void } | undefined
 
@@ -312,7 +312,7 @@ class RoomWorld {
     const runs = this.#units[Number(message.unit)]!
     const isLost = this.#cut.has(node)
     const isHere = runs.node === node && runs.isRunning
-    // A broken way leaves open whether it was handled: every second one was.
+    // Half of the messages on a failed connection were handled.
     if (isHere && (!isLost || id % 2 === 0)) this.handled.set(id, (this.handled.get(id) ?? 0) + 1)
     this.clock.schedule(TRIP_MS, () => {
       if (this.ends.has(id)) return
@@ -329,15 +329,15 @@ class RoomWorld {
   }
 }
 
-describe('under random moves, cuts, stops and starts', () => {
-  it('every message ends once and in time, and none is repeated that must not be', () => {
+describe('under random moves, partitions, stops and starts', () => {
+  it('every message settles once by its deadline, and only safe ones are resent', () => {
     const property = fc.property(fc.array(STEP, { minLength: 10, maxLength: 80 }), (steps) => {
       const world = new RoomWorld()
       for (const step of steps) {
         world.clock.runFor(step.afterMs)
         world.take(step)
       }
-      // Once all is well whatever still has time for it is answered.
+      // After recovery, every message with enough time left is answered.
       const late = [...world.messages.values()].filter(
         ({ id, deadlineMs }) =>
           !world.ends.has(id) && deadlineMs > world.clock.nowMs() + 2 * TOOLS_LIMITS.retryMaxMs,

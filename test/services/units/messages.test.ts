@@ -1,4 +1,4 @@
-/** What becomes of a message to a unit, and what its sender is told. */
+/** The outcomes and errors of messages to units. */
 
 import { getEventListeners } from 'node:events'
 import { describe, expect, test } from 'vitest'
@@ -89,7 +89,7 @@ describe('a request', () => {
     failure('ERR_SKEIN_NO_HANDLER'),
     new UnsentError(member('b'), 'no way'),
   ])(
-    'that was refused with $code goes again when its owner tells anew, and was not handled',
+    'that was declined with $code counts as unhandled, and is resent when the record changes',
     async (error) => {
       const { node, job, fail, moveTo } = sender()
       const answer = job.request(BYTES, { timeoutMs: 50 })
@@ -116,13 +116,13 @@ describe('a request', () => {
     moveTo('c')
     await fail(failure('ERR_SKEIN_NO_HANDLER'))
     node.clock.runFor(50)
-    expect(await outcome(answer)).toMatchObject(saying('TIMEOUT', 'it starts or stops there'))
+    expect(await outcome(answer)).toMatchObject(saying('TIMEOUT', 'the unit is starting or stopping'))
   })
 
   test.each([
     ['UNREACHABLE', true],
     ['QUARANTINED', false],
-  ] as const)('whose way breaks with %s is not sent again', async (code, retryable) => {
+  ] as const)('whose connection fails with %s is not resent', async (code, retryable) => {
     const { node, job } = sender()
     const answer = job.request(BYTES, {})
     const cause = new SkeinError(`ERR_SKEIN_${code}`, 'cut', { retryable })
@@ -134,7 +134,7 @@ describe('a request', () => {
     })
   })
 
-  test('fails under the name of its unit, and with a foreign error as that is', async () => {
+  test('names its unit in errors, and passes other errors through', async () => {
     const { node, job } = sender()
     const answers = [job.request(BYTES), job.request(BYTES)].map(outcome)
     const cause = new Error('boom')
@@ -150,7 +150,7 @@ describe('a request', () => {
     expect(await answers[1]).toBe(cause)
   })
 
-  test('is given up by its signal before, while it waits, and under way', async () => {
+  test('can be aborted before sending, while buffered, and in flight', async () => {
     const { node, job, post } = sender()
     const control = new AbortController()
     const { signal } = control
@@ -163,7 +163,7 @@ describe('a request', () => {
     expect([node.calls.map((call) => call.signal?.aborted), node.waitMs]).toEqual([[true], undefined])
   })
 
-  test.each(['answered', 'failed'])('that is %s gives back its room and its listener', async (how) => {
+  test.each(['answered', 'failed'])('that is %s releases its capacity and its listener', async (how) => {
     lower(TOOLS_LIMITS, { unitMessagesMax: 1, heldMessagesMax: 1 })
     const { node, job, post } = sender()
     const { signal } = new AbortController()
@@ -180,7 +180,7 @@ describe('a request', () => {
     expect([getEventListeners(signal, 'abort'), node.events]).toEqual([[], []])
   })
 
-  test('is refused where anything about it is wrong', async () => {
+  test('is rejected for invalid arguments', async () => {
     const { job, post, node } = sender()
     expect(() => post.unit('')).toThrow(InvalidOptionError)
     expect(() => job.send(7 as never)).toThrow('unit "job"')
@@ -199,7 +199,7 @@ describe('a dead letter', () => {
     ['OUTBOX_FULL', 'outboxFull', false],
     ['BUSY', 'refused', false],
     ['FRAME_TOO_LARGE', 'refused', expect.any(Boolean)],
-  ] as const)('tells of %s as %s', async (code, reason, maybeDelivered) => {
+  ] as const)('reports %s as %s', async (code, reason, maybeDelivered) => {
     const { node, job, fail } = sender()
     job.send(BYTES)
     await fail(failure(`ERR_SKEIN_${code}`))
@@ -218,7 +218,7 @@ describe('a dead letter', () => {
     expect(node.events).toMatchObject([{ maybeDelivered: true }])
   })
 
-  test('names an owner that is gone, or nobody', () => {
+  test('names the removed owner, if there was one', () => {
     const { node, job, post, moveTo } = sender()
     moveTo('f')
     job.send(BYTES, { timeoutMs: 1 })
@@ -230,7 +230,7 @@ describe('a dead letter', () => {
     ])
   })
 
-  test('is none where the unit has answered, or thrown', async () => {
+  test('is not emitted if the unit has responded or thrown', async () => {
     const { node, job, fail } = sender()
     job.send(BYTES)
     job.send(BYTES)
@@ -241,7 +241,7 @@ describe('a dead letter', () => {
   })
 })
 
-test('a node that closes ends all messages, logs those that nobody waits for, and leaves no timer', async () => {
+test('a closing node fails all messages, logs the one-way ones, and leaves no timer', async () => {
   const { node, job, post, fail } = sender()
   post.unit('nowhere').send(BYTES)
   const before = [job, post.unit('nowhere')].map((unit) => unit.request(BYTES))
@@ -254,7 +254,7 @@ test('a node that closes ends all messages, logs those that nobody waits for, an
   expect([node.events, node.warnings.length, node.waitMs]).toEqual([[], 1, undefined])
 })
 
-describe('the waiting room', () => {
+describe('the message buffer', () => {
   const OPEN: Place = { isOpen: true, uid: uidOf('b'), mark: 1 }
   function waiting(count: number) {
     const room = new WaitingRoom()
@@ -275,7 +275,7 @@ describe('the waiting room', () => {
     return { room, hand, tell }
   }
 
-  test('pauses up to a limit, and briefly again once a trial was answered', () => {
+  test('backs off up to a limit, and resets after an answered trial', () => {
     const { room, tell } = waiting(2)
     let nowMs = 0
     for (const pauseMs of [100, 200, 400, 800, 1600, 2000, 2000]) {
@@ -290,14 +290,14 @@ describe('the waiting room', () => {
     expect(room.nextDeadline()).toBe(nowMs + 100)
   })
 
-  test('goes on with one trial after one that broke', () => {
+  test('sends one new trial after a connection failure', () => {
     const { room, tell } = waiting(3)
     for (const id of [3, 1, 2]) tell('refused', id)
     room.handle([], 100)
     expect(tell('broken', 1, 100)).toMatchObject([{ type: 'broken' }, { type: 'send', id: 2 }])
   })
 
-  test('keeps its pause at the same place, and learns of another one from a new message', () => {
+  test('keeps its backoff at one location, and learns of a move from a new message', () => {
     const { hand, tell } = waiting(1)
     tell('refused', 1)
     expect(hand(2)).toEqual([])
@@ -317,14 +317,14 @@ describe('the waiting room', () => {
     ])
   })
 
-  test('forgets a unit and its pause with the last message', () => {
+  test('forgets a unit and its backoff with the last message', () => {
     const { room, tell } = waiting(1)
     tell('refused', 1)
     room.handle([{ type: 'givenUp', id: 1 }], 0)
     expect([room.size, [...room.units()], room.nextDeadline()]).toEqual([0, [], undefined])
   })
 
-  test.each([undefined, 'x'])('has all room again after each answer (entity: %s)', (entity) => {
+  test.each([undefined, 'x'])('regains its capacity after each response (entity: %s)', (entity) => {
     lower(TOOLS_LIMITS, { unitMessagesMax: 2, heldMessagesMax: 2, unitBytesMax: 10, heldBytesMax: 10 })
     const { hand, tell } = waiting(0)
     hand(1, { entity })

@@ -1,4 +1,4 @@
-/** What the keeper believes of a member: never that it has let go of something that it may yet be told to run. */
+/** The coordinator never treats a unit as free while an assignment of it may still arrive. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Term, WorkEffect, WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
@@ -8,7 +8,7 @@ import { Runner } from '../../../src/services/units/allocation/runner.js'
 const TERM: Term = { number: 1, keeper: '00000000000000aa' }
 const UNITS = ['a', 'b', 'c']
 
-/** One member and what the keeper knows of it, with messages both ways that are lost, doubled and late. */
+/** A member and the coordinator's record of it, over a link that loses, duplicates and delays messages. */
 class Pair {
   readonly runner = new Runner((effect) => this.effects.push(effect), false)
   readonly peer = new KnownMember('00000000000000bb', 'b')
@@ -43,7 +43,7 @@ class Pair {
   }
 }
 
-test('whatever is lost, doubled or late, it knows of all that runs there, and in the end of nothing else', () => {
+test('under message faults the record covers all running units, and converges to exactly those', () => {
   const step = fc.oneof(
     fc.record({ do: fc.constant('give' as const), unit: fc.nat(2), at: fc.nat(20) }),
     fc.record({ do: fc.constant('take' as const), unit: fc.nat(2), at: fc.nat(20) }),

@@ -1,4 +1,4 @@
-/** Real nodes of one cluster for the tests of a file, each with a disk of its own; after each test they are closed, and their disks removed. */
+/** Starts real nodes with separate data directories, and cleans them up after each test. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

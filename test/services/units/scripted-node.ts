@@ -1,4 +1,4 @@
-/** What a service stands on, in the test's hands: members, events, requests, the directory and the clock. */
+/** A service runtime that the test controls: members, events, requests, the directory and the clock. */
 
 import { EventEmitter } from 'node:events'
 import { onTestFinished } from 'vitest'
@@ -33,7 +33,7 @@ export function member(nodeId: string, given: Partial<Member> = {}): Member {
   } as Member
 }
 
-/** All that waits for no timer is done: a write takes a turn of the loop, and may lead to another. */
+/** Waits for all work that needs no timer. A write takes one event loop turn, and may trigger another. */
 export async function settled(): Promise<void> {
   for (let turn = 0; turn < 4; turn++) await new Promise(setImmediate)
 }
@@ -48,21 +48,21 @@ export function gate<T = void>() {
   return { passed, open, fail }
 }
 
-/** What it has come to by now: its value, its error, or `pending`. */
+/** The promise's value or error so far, or `pending`. */
 export function outcome(promise: Promise<unknown>): Promise<unknown> {
   return Promise.race([promise.catch((error: unknown) => error), settled().then(() => 'pending')])
 }
 
 export const failure = (code: SkeinError['code']) => new SkeinError(code, 'as the test has it')
 
-/** Until the end of the test. */
+/** Overrides limits until the end of the test. */
 export function lower<T extends object>(limits: T, lowered: Partial<Record<keyof T, number>>): void {
   const before = { ...limits }
   Object.assign(limits, lowered)
   onTestFinished(() => void Object.assign(limits, before))
 }
 
-/** Nothing spreads by itself. */
+/** A directory without replication. */
 export class MapDirectory implements HandedDirectory {
   isWhole = true
   isCompared = true
@@ -194,7 +194,7 @@ export class ScriptedNode extends EventEmitter {
     return passed
   }
 
-  /** From timer to timer. */
+  /** Advances the clock one timer at a time. */
   async pass(ms: number): Promise<void> {
     const { clock } = this
     const endMs = clock.nowMs() + ms
@@ -205,7 +205,7 @@ export class ScriptedNode extends EventEmitter {
     } while (clock.nowMs() < endMs)
   }
 
-  /** Until its next timer; undefined where it has none. */
+  /** The time until the next timer, if there is one. */
   get waitMs(): number | undefined {
     const atMs = this.clock.nextEventMs()
     return atMs === undefined ? undefined : atMs - this.clock.nowMs()

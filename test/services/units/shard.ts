@@ -1,4 +1,4 @@
-/** The entities of one shard, with a clock that the test moves and a store that takes everything. */
+/** One shard with a manual clock and a store that accepts every write. */
 import { framed } from '../../../src/services/topics/framed.js'
 import { entityHead, shardQuery } from '../../../src/services/units/delivery/protocol.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
@@ -40,7 +40,7 @@ export function shard(
   const ask = (id: string, refuseLate?: () => void) =>
     entities.handle(framed(entityHead(id), Uint8Array.of(1)), refuseLate)
   const add = async (id: string) => ((await ask(id)) as Uint8Array | undefined)?.[0]
-  /** What is kept of all of them now. */
+  /** Saves the shard and returns its snapshot. */
   const keep = async () => {
     await entities.save()
     return written
@@ -60,5 +60,5 @@ export function counter(kept: Uint8Array | undefined): { handle: Entity['handle'
 
 export const counterOnly: EntityFactory = (_id, _context, kept) => counter(kept)
 
-/** Promises that are settled by now have been heard of. */
+/** Lets pending promise callbacks run. */
 export const settled = () => new Promise((resolve) => void setImmediate(resolve))

@@ -1,4 +1,4 @@
-/** Entities and units on real nodes, as those see them who send them messages. */
+/** Entities and units on real nodes, from the sender's point of view. */
 import { expect, test } from 'vitest'
 import type { EventOf } from '../../../src/cluster/events/events.js'
 import { type Cluster, type Entity, manual, type Sharded } from '../../../src/index.js'
@@ -15,7 +15,7 @@ async function listOf(carts: Sharded): Promise<readonly string[]> {
   return all.sort()
 }
 
-test('all entities of all nodes are listed and counted, and none is made for it', async () => {
+test('lists and counts the entities of all nodes without starting any', async () => {
   const a = await start('a')
   const b = await start('b', a)
   let made = 0
@@ -45,7 +45,7 @@ test('all entities of all nodes are listed and counted, and none is made for it'
   expect(made).toBe(5)
 })
 
-test('what an entity or a unit throws is told under its name, on both sides', async () => {
+test('a handler error names the unit or entity on both nodes', async () => {
   const a = await start('a')
   const b = await start('b', a)
   const fail = () => {
@@ -72,7 +72,7 @@ test('what an entity or a unit throws is told under its name, on both sides', as
   ])
 })
 
-test('an answer that is neither bytes nor text is told under the name of who gave it', async () => {
+test('an invalid response is reported with the name of its sender', async () => {
   const a = await start('a')
   const handle = () => 7 as never
   const carts = a.sharded('carts', { shards: 1, factory: () => ({ handle }) })
@@ -86,7 +86,7 @@ test('an answer that is neither bytes nor text is told under the name of who gav
   }
 })
 
-test('a slow entity fills its own room, and not that of its neighbours', async () => {
+test('a slow entity fills only its own buffer', async () => {
   const a = await start('a')
   let finish = () => {}
   const finished = new Promise<void>((resolve) => (finish = resolve))

@@ -1,4 +1,4 @@
-/** How many shards are taken and given within one look at a group. */
+/** Bounds on the shards that move in one rebalancing pass. */
 import { expect, test } from 'vitest'
 import { unitsOf } from '../../../src/services/units/allocation/offer.js'
 import { Shares } from '../../../src/services/units/allocation/shard-allocation.js'
@@ -23,7 +23,7 @@ test.each([
   [[3, 3, 0], 2, ''],
   [[2, 4, 2], 0, '1'],
   [[5, 4, 0], 0, '001'],
-])('of %j with %i free ones these let go: %j', (loads, free, from) => {
+])('with loads %j and %i free shards, these members release one: %j', (loads, free, from) => {
   const { shares } = sharing(loads, free)
   expect([1, 2, 3, 4].map(() => shares.take(() => ['job#0'])?.[0]).join('')).toBe(from)
 })

@@ -15,7 +15,7 @@ test('four equal nodes have a quarter each', () => {
   expect(crew.loads).toEqual({ a: 16, b: 16, c: 16, d: 16 })
 })
 
-test('whoever comes and goes, all have the same but for one, each shard has one owner, and no more move than must', () => {
+test('under churn, loads differ by at most one, each shard has one owner, and moves are minimal', () => {
   const step = fc.record({ comes: fc.boolean(), which: fc.nat(9) })
   fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
@@ -65,14 +65,14 @@ function rollOut(count: number, order: 'comesFirst' | 'goesFirst'): readonly str
 }
 
 test.each([1, 2, 3, 4, 5, 7, 9, 12, 15])(
-  'while each of %i nodes goes after its successor has come, each shard moves once',
+  'each shard moves once if each of %i nodes leaves after its replacement joins',
   (count) => {
     expect(rollOut(count, 'comesFirst')).toEqual(Array(SHARDS).fill('2'))
   },
 )
 
 test.each([2, 3, 4, 5, 7, 9])(
-  'while each of %i goes first, only the shares of the first and the last one move once more',
+  'if each of %i nodes leaves first, only the shards of the first and last move twice',
   (count) => {
     const ways = rollOut(count, 'goesFirst')
     expect(ways.filter((way) => !/^1?22?$/.test(way))).toEqual([])
@@ -81,7 +81,7 @@ test.each([2, 3, 4, 5, 7, 9])(
   },
 )
 
-test('members of two versions that stay beside each other share as well, after a while', () => {
+test('members that stay on two versions are eventually rebalanced', () => {
   const crew = new Crew()
   crew.add('a', [CARTS], { appVersion: '1' })
   crew.add('b', [CARTS], { appVersion: '2' })

@@ -21,7 +21,7 @@ describe.each([
   ['the factory', (run: Loop) => run],
   ['run', (run: Loop) => ({ run })],
 ])('a loop as %s', (_form, define) => {
-  test('runs, and each owner has a higher fence than the one before', async () => {
+  test('runs with a higher fencing token on each owner', async () => {
     const a = await start('a')
     const b = await start('b', a)
     const c = await start('c', a)
@@ -44,7 +44,7 @@ describe.each([
     expect(fences).toEqual([...fences].sort((one, other) => one - other))
   })
 
-  test('has its fence recorded while it runs, and is waited for when it is to stop', async () => {
+  test('has its token recorded while it runs, and is awaited when it stops', async () => {
     const { work, node, fences, stops } = working()
     const end = gate()
     const job = singleton(
@@ -60,7 +60,7 @@ describe.each([
     expect([await outcome(closed), stops()]).toEqual([undefined, ['withdrawn']])
   })
 
-  test('starts again with a higher fence when it throws, and not when it returns', async () => {
+  test('restarts with a higher token if it throws, but not if it returns', async () => {
     const { work, node, fences, failures } = working()
     const ends = [gate(), gate()]
     const signals: AbortSignal[] = []
@@ -80,7 +80,7 @@ describe.each([
     expect([job.isRunning, fences()]).toEqual([true, [fences()[0], fences()[0]! + 1]])
   })
 
-  test('has not failed when it ends by throwing what its signal says', async () => {
+  test('does not count as failed if it throws the abort reason', async () => {
     const { work, node, failures } = working()
     const loop: Loop = ({ signal }) => once(signal, 'abort').then(() => signal.throwIfAborted())
     const job = singleton(work, 'job', define(loop))
@@ -90,7 +90,7 @@ describe.each([
   })
 })
 
-describe('a factory that takes its time', () => {
+describe('a slow factory', () => {
   async function slow() {
     const made = working()
     const factory = gate<Singleton>()
@@ -125,7 +125,7 @@ describe('a factory that takes its time', () => {
     await expect(ask('job')).rejects.toThrow('it could not be started: no database')
   })
 
-  test('has what it returns stopped, though it was to stop before', async () => {
+  test('has its result stopped if the stop came first', async () => {
     const { factory, job } = await slow()
     const unit = {
       stops: 0,

@@ -1,4 +1,4 @@
-/** What is written, and when, where several ask for it at once. */
+/** Batching of concurrent saves. */
 import { expect, test } from 'vitest'
 import type { SnapshotClaim } from '../../../src/services/snapshots/snapshot-store.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
@@ -25,7 +25,7 @@ function stateOf() {
   return state
 }
 
-test('all that is asked for in one turn is one write, with the last state', async () => {
+test('saves in one turn share one write of the last state', async () => {
   const { written, writer, next } = storeOf()
   const state = stateOf()
   for (const round of [1, 2]) {
@@ -39,7 +39,7 @@ test('all that is asked for in one turn is one write, with the last state', asyn
   expect(written).toEqual(['3', '6'])
 })
 
-test('what is asked for during a write is kept by the next one', async () => {
+test('a save during a write goes into the next write', async () => {
   const { written, writer, next } = storeOf()
   const state = stateOf()
   state.revision = 1
@@ -55,7 +55,7 @@ test('what is asked for during a write is kept by the next one', async () => {
   expect(await writer.write(state)).toBeUndefined()
 })
 
-test('a write that fails is told to all that it was for, and what it had is in the next one', async () => {
+test('a failed write rejects all its saves, and the next write includes their changes', async () => {
   const { written, writer, next } = storeOf()
   const state = stateOf()
   state.revision = 1

@@ -1,4 +1,4 @@
-/** What a member has promised a keeper outlives its process. */
+/** A member's promised term survives a restart. */
 import { describe, expect, test } from 'vitest'
 import { termOf } from '../../../src/services/units/allocation/fencing-token.js'
 import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
@@ -23,7 +23,7 @@ function machineOf(self: string, ...first: WorkInput[]) {
 }
 
 describe('a member with a disk', () => {
-  test('answers when that very term is stored', () => {
+  test('reports once that exact term is stored', () => {
     const { tell, ask } = machineOf('b')
     for (const number of [5, 6]) {
       const term = termBy('a', number)
@@ -34,14 +34,14 @@ describe('a member with a disk', () => {
     }
   })
 
-  test('answers all the same where its disk hangs', () => {
+  test('reports after a timeout if its disk hangs', () => {
     const { machine, ask } = machineOf('b')
     ask(termBy('a', 5))
     expect(machine.nextDeadline()).toBe(WORK_LIMITS.storeTermMs)
     expect(machine.handle([], WORK_LIMITS.storeTermMs)).toMatchObject([{ message: { type: 'report' } }])
   })
 
-  test('follows the same keeper again after a restart', () => {
+  test('follows the same coordinator after a restart', () => {
     const term = termBy('a', 5)
     expect(machineOf('b', { type: 'termRestored', term }).ask(term)).toEqual([{ type: 'storeTerm', term }])
   })
@@ -50,7 +50,7 @@ describe('a member with a disk', () => {
     ['has followed a later term', { type: 'termRestored', term: termBy('f', 9) }, 10],
     ['has followed another of that number', { type: 'termRestored', term: termBy('f', 1) }, 3],
     ['has followed none, and knows of a later fence', { type: 'termSeen', number: 9 }, 10],
-  ])('makes the keeper go on above, where it %s', (_, known, number) => {
+  ])('makes the coordinator use a higher term if it %s', (_, known, number) => {
     const keeper = machineOf('a', { type: 'offer', offer: JOB })
     for (const effect of machineOf('b', known).ask(keeper.machine.term))
       if (effect.type === 'send') keeper.hear('b', decodeWork(Buffer.from(encodeWork(effect.message)))!)
@@ -58,7 +58,7 @@ describe('a member with a disk', () => {
     expect(keeper.machine.term).toEqual(termBy('a', number))
   })
 
-  test('judges no offers as the keeper before it has heard its own', () => {
+  test('as coordinator compares no offers before its own report', () => {
     const shardsOf = (shards: number): Offer => ({ ...JOB, placement: 'spread', shards })
     const { machine, tell, hear } = machineOf('a', { type: 'offer', offer: shardsOf(8) })
     const { term } = machine
@@ -90,7 +90,7 @@ describe('the store', () => {
     return { node, part, told, store: new TermStore(part, node.runtime, ({ number }) => told.push(number)) }
   }
 
-  test('writes the last of those that come during a write', async () => {
+  test('writes only the last term that arrives during a write', async () => {
     const { part, told, store } = opened()
     const { passed, open } = gate()
     part.delay = () => passed
@@ -100,7 +100,7 @@ describe('the store', () => {
     expect([told, await store.load()]).toEqual([[1, 3], termBy('a', 3)])
   })
 
-  test('holds nobody up on a full disk, says so once, and writes when there is room', async () => {
+  test('does not block on a full disk, warns once, and retries', async () => {
     const { node, part, told, store } = opened()
     for (const number of [1, 2]) {
       part.fault = new Error('full')
@@ -125,7 +125,7 @@ describe('the store', () => {
     expect([await store.load(), node.waitMs]).toEqual([hasRoom ? termBy('a', 1) : undefined, undefined])
   })
 
-  test('tells of what is no term', async () => {
+  test('warns about a malformed term', async () => {
     const { node, part, store } = opened()
     part.records.set('term', Buffer.from('{"number":-1}'))
     expect([await store.load(), node.warnings.length]).toEqual([undefined, 1])

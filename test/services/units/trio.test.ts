@@ -1,4 +1,4 @@
-/** One node among three: what it runs when others go, and when they offer something else under the same name. */
+/** One node of three, when the others leave or make conflicting offers. */
 import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
 import type { ClusterState } from '../../../src/core/model/model.js'
@@ -29,13 +29,13 @@ function stateOf(nodeIds: string): ClusterState {
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
-/** Node `a`, whose work is under test, with two others that answer by their own machines. */
+/** The unit service of node `a`, with allocation machines for two other members. */
 class Trio extends EventEmitter {
   readonly clock = new VirtualClock()
   readonly others = new Map(members.slice(1).map(({ uid }) => [uid, new WorkMachine(uid, 0)]))
   readonly work: LiveWork
   readonly differing: string[] = []
-  /** As node `a` has told others last. */
+  /** The units in the last report of node `a`. */
   holds: readonly string[] = []
   state = stateOf('abc')
   #hear: ((bytes: Uint8Array, context: object) => void) | undefined
@@ -85,7 +85,7 @@ class Trio extends EventEmitter {
   }
 }
 
-test('whoever has left and still runs something is waited for', async () => {
+test('waits for a member that left with units still running', async () => {
   const trio = new Trio()
   await trio.pass(10_000)
   const held = trio.work.countOf('shards')
@@ -98,7 +98,7 @@ test('whoever has left and still runs something is waited for', async () => {
   expect(trio.work.countOf('shards')).toBeGreaterThan(held)
 })
 
-test('whoever offers a name otherwise gets nothing of it, and is told', async () => {
+test('a member with a conflicting offer gets no unit, and is notified', async () => {
   const trio = new Trio()
   const [, , { uid }] = members as [object, object, { uid: string }]
   trio.tell(uid, [{ type: 'offer', offer: { ...OFFER, shards: 4 } }])
@@ -107,7 +107,7 @@ test('whoever offers a name otherwise gets nothing of it, and is told', async ()
   expect(trio.differing).toEqual(['shards'])
 })
 
-test('of members that go together all are mourned before anything is given away', async () => {
+test('the margins of members that are removed together start before any assignment', async () => {
   const trio = new Trio()
   await trio.pass(10_000)
   const held = trio.work.countOf('shards')
@@ -129,7 +129,7 @@ test('of members that go together all are mourned before anything is given away'
   expect(trio.work.countOf('shards')).toBe(unitsOf(OFFER).length)
 })
 
-test('the next incarnation says what still stops since the last one', async () => {
+test('the next incarnation reports units that are still stopping', async () => {
   let stopped = (): void => {}
   const trio = new Trio(() => new Promise((resolve) => (stopped = resolve)))
   await trio.pass(10_000)
@@ -147,7 +147,7 @@ test('the next incarnation says what still stops since the last one', async () =
   await stop
 })
 
-test('a node that runs nothing any more does nothing', async () => {
+test('a node without units is idle', async () => {
   const trio = new Trio()
   await trio.pass(10_000)
   const done = trio.work.withdraw('shards')

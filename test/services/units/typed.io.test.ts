@@ -1,4 +1,4 @@
-/** Values, texts and headers to units and entities on real nodes. */
+/** Typed values, strings and headers sent to units and entities on real nodes. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
@@ -88,7 +88,7 @@ const CARTS: Record<string, (owner: Cluster, asker: Cluster) => Unit> = {
   },
 }
 
-test.each(Object.keys(CARTS))('%s takes values, refuses invalid ones, and goes on', async (kind) => {
+test.each(Object.keys(CARTS))('%s accepts values, rejects invalid ones, and keeps running', async (kind) => {
   const a = await start('a')
   const b = await start('b', a)
   const told: unknown[] = []
@@ -153,7 +153,7 @@ test('a state that is bytes is not taken for the message', async () => {
   expect(await a.unit('count').request(add, { item: 'fig' })).toBe(8)
 })
 
-test('dispatch refuses what is no set of handlers', () => {
+test('dispatch rejects invalid handler lists', () => {
   const one = on(list, () => [])
   const wrong = [
     () => dispatch(),

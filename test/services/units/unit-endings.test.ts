@@ -1,4 +1,4 @@
-/** How a unit pauses, stops and fails, and what is left of it then. */
+/** How the supervisor stops and restarts a unit. */
 import { describe, expect, test, vi } from 'vitest'
 import { NotTaken } from '../../../src/messaging/failures.js'
 import { UnitLife, type UnitPorts } from '../../../src/services/units/lifecycle/supervisor.js'
@@ -79,27 +79,23 @@ describe('a unit that is stopped', () => {
     expect(await outcome(life.ended)).toBeUndefined()
   })
 
-  test('and then fails to start is not said to be here', async () => {
+  test('and then fails to start is not announced', async () => {
     const start = gate<RunningUnit>()
     const { life, log, node } = await live(() => start.passed)
     life.stop('closed')
     start.fail(boom)
     await settled()
-    expect([log, node.warnings, node.events.length]).toEqual([
-      ['closed'],
-      ['job: failed while it stopped'],
-      1,
-    ])
+    expect([log, node.warnings, node.events.length]).toEqual([['closed'], ['job: failed while stopping'], 1])
   })
 
-  test('in a pause ends at once', async () => {
+  test('during a backoff ends at once', async () => {
     const { life, node } = await live(fail)
     life.stop('closed')
     await settled()
     expect([await outcome(life.ended), node.waitMs]).toEqual([undefined, undefined])
   })
 
-  test('is warned of while its work goes on, and kept after that, whatever it throws', async () => {
+  test('logs a warning while its work continues, and is then saved even if it throws', async () => {
     const work = gate()
     const { life, node, log, disk } = await live(() => ({
       work: work.passed,
@@ -113,7 +109,7 @@ describe('a unit that is stopped', () => {
     work.fail(boom)
     await life.ended
     expect(save).toHaveBeenCalledTimes(2)
-    expect(node.warnings).toEqual([expect.stringContaining('still runs'), 'job: failed while it stopped'])
+    expect(node.warnings).toEqual([expect.stringContaining('still runs'), 'job: failed while stopping'])
   })
 
   test.each(['closed', 'handedOver'] as const)(
@@ -142,7 +138,7 @@ describe('a unit that is stopped', () => {
     expect(await outcome(life.ended)).toBeUndefined()
   })
 
-  test('may ask to be saved where nothing is kept', async () => {
+  test('may call save without being persisted', async () => {
     const start = vi.fn<UnitProgram['start']>(() => ({ snapshot }))
     const { life } = await live(start, { claim: async () => undefined })
     life.stop('closed')
@@ -151,7 +147,7 @@ describe('a unit that is stopped', () => {
 })
 
 describe('a unit that fails', () => {
-  test('pauses twice as long each time up to a limit, whoever comes, and counts on from the fence of its claim', async () => {
+  test('backs off exponentially despite joins, and counts up from the token of its claim', async () => {
     const { node, life, log } = await live(fail)
     for (const pauseMs of [500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000]) {
       life.claimAgain()
@@ -162,7 +158,7 @@ describe('a unit that fails', () => {
     expect(node.events[0]).toEqual({ type: 'unitFailed', unit: 'job', error: boom })
   })
 
-  test('to be claimed again tries at once, and with short pauses, when somebody comes', async () => {
+  test('to claim its snapshot retries at once when a member joins, and resets its backoff', async () => {
     const claim = vi.fn<UnitPorts['claim']>(fail).mockResolvedValueOnce(undefined)
     const { node, life } = await live(fail, { claim })
     await node.pass(1500)
@@ -171,24 +167,24 @@ describe('a unit that fails', () => {
     expect([claim.mock.calls.length, node.waitMs]).toEqual([4, 500])
   })
 
-  test('to be claimed since another node has it stops', async () => {
+  test('to claim its snapshot stops if it is fenced', async () => {
     const { log } = await live(fail, { claim: () => Promise.reject(failure('ERR_SKEIN_FENCED')) })
     expect(log).toEqual(['fenced'])
   })
 
-  test('to start says so no more once it has started', async () => {
+  test('to start clears the reason after a successful start', async () => {
     const { node, life } = await live(vi.fn<UnitProgram['start']>(() => ({})).mockRejectedValueOnce(boom))
     await expect(life.handle(snapshot())).rejects.toThrow('could not be started')
     await node.pass(500)
     await expect(life.handle(snapshot())).rejects.toMatchObject({
       topic: 'skein:unit/job',
-      thrown: { message: 'job takes no messages' },
+      thrown: { message: 'job has no message handler' },
     })
     life.stop('closed')
     await expect(life.handle(snapshot())).rejects.toMatchObject({ message: '' })
   })
 
-  test('is told to end its work, and begins anew only after that', async () => {
+  test('has its work aborted, and restarts only after that has ended', async () => {
     const work = gate()
     const start = vi.fn<UnitProgram['start']>(() => ({ snapshot: fail, work: work.passed }))
     const { node, life } = await live(start)
@@ -203,7 +199,7 @@ describe('a unit that fails', () => {
 
 describe('snapshots', () => {
   test.each(['ERR_SKEIN_STORAGE', 'ERR_SKEIN_TIMEOUT'] as const)(
-    'that fail with %s are warned of, and go on',
+    'that fail with %s log a warning and continue',
     async (code) => {
       const { node, disk } = await live(() => ({ snapshot }))
       disk.save = () => Promise.reject(failure(code))
@@ -212,7 +208,7 @@ describe('snapshots', () => {
     },
   )
 
-  test('come earlier after a slow one, by half of the interval at most, and less so each time', async () => {
+  test('start earlier after a slow one, by a decaying lead of at most half the interval', async () => {
     const write = gate<number>()
     const { node, disk } = await live(() => ({ snapshot }))
     disk.save = () => write.passed
@@ -230,7 +226,7 @@ describe('snapshots', () => {
     expect(log).toEqual(['started 5', 'saved'])
   })
 
-  test('of a unit that keeps them itself stop it when they are fenced, and are refused from then on', async () => {
+  test('of a self-saving unit stop it when fenced, and are then rejected', async () => {
     const start = vi.fn<UnitProgram['start']>(() => ({}))
     const { disk, life } = await live(start)
     const keep = () => start.mock.calls[0]![2]!({ revision: 1, bytes: snapshot })
@@ -263,7 +259,7 @@ describe('a unit with a backlog', () => {
     return { ...unit, gates, kept }
   }
 
-  test('is kept at its interval after the message in hand, and by save() after all', async () => {
+  test('is saved periodically ahead of the queue, and by save() behind it', async () => {
     const { node, life, gates, kept } = await busy()
     const saved = life.save()
     await node.pass(1000)
@@ -283,7 +279,7 @@ describe('a unit with a backlog', () => {
     expect(kept).toEqual([2])
   })
 
-  test('writes no snapshot that was given up', async () => {
+  test('does not write a snapshot that has timed out', async () => {
     const { node, life, gates, kept } = await busy()
     const saved = life.save().catch((error) => error.code)
     life.stop('closed')
@@ -296,7 +292,7 @@ describe('a unit with a backlog', () => {
 })
 
 test.each([false, true])(
-  'a fenced owner does not answer the message in hand; it was handing over: %s',
+  'a fenced owner withholds its current response (during a handoff: %s)',
   async (isGoing) => {
     const { life, disk } = await live(({ save }) => ({
       snapshot,
@@ -309,7 +305,7 @@ test.each([false, true])(
   },
 )
 
-test('a unit that cannot be claimed says why, and is not said to be here', async () => {
+test('a unit whose claim fails gives the reason, and is not announced', async () => {
   const { life, log } = await live(() => ({}), { claim: fail })
   await expect(life.handle(snapshot())).rejects.toThrow(/could not be claimed: .*boom/)
   expect(log).toEqual([])

@@ -1,4 +1,4 @@
-/** One unit, its store and its clock in the test's hands. */
+/** One supervised unit, with a store and a clock that the test controls. */
 import { describe, expect, test } from 'vitest'
 import type { ShellEvent } from '../../../src/cluster/events/events.js'
 import type { ServiceRuntime } from '../../../src/cluster/service-runtime.js'
@@ -57,8 +57,8 @@ function snapshotOf(kept: readonly string[]): Snapshot | undefined {
   return { unit: 'unit', fence: 1, version: kept.length, owner, savedAtMs: 0, bytes: Buffer.from(last) }
 }
 
-describe('a unit that keeps its state', () => {
-  test('from within a message does not wait for that message', async () => {
+describe('a unit that saves', () => {
+  test('through its context does not wait for the current handler', async () => {
     const { life, kept } = live((context) => ({
       snapshot: () => Buffer.from('in the middle'),
       handle: async () => Uint8Array.of((await context.save()) ?? 0),
@@ -68,7 +68,7 @@ describe('a unit that keeps its state', () => {
     expect(kept).toEqual(['in the middle'])
   })
 
-  test('from without, while a message waits for just that, is told so', async () => {
+  test('through its handle times out if a handler awaits that save', async () => {
     const { life, clock } = live(() => ({
       snapshot: () => Buffer.from('never'),
       handle: async () => void (await life.save()),
@@ -80,7 +80,7 @@ describe('a unit that keeps its state', () => {
     await expect(handled).rejects.toMatchObject({ code: 'ERR_SKEIN_TIMEOUT' })
   })
 
-  test('keeps it as it was then, one write after another', async () => {
+  test('persists the state at the time of the call, one write at a time', async () => {
     const state = Buffer.from('a')
     const { life, kept } = live(() => ({ snapshot: () => state }))
     await waitFor(() => life.isRunning)
@@ -95,7 +95,7 @@ describe('a unit that keeps its state', () => {
     expect(kept).toEqual(['a', 'b'])
   })
 
-  test('writes once what is asked for in one turn, and once more what is asked for meanwhile', async () => {
+  test('batches the saves of one turn, and those during a write', async () => {
     let state = 0
     const { life, kept } = live((context) => ({
       snapshot: () => Buffer.from(`${state}`),
@@ -114,7 +114,7 @@ describe('a unit that keeps its state', () => {
     expect(kept).toEqual(['5', '10'])
   })
 
-  test('has the next one kept within the interval, the time that this takes included', async () => {
+  test('completes each snapshot within the interval', async () => {
     const spans: [takenMs: number, keptMs: number][] = []
     const { life, clock } = live(() => ({
       save: async () => {
@@ -132,7 +132,7 @@ describe('a unit that keeps its state', () => {
   })
 
   test.each(['fenced', 'closed', 'failed'] as const)(
-    'is not told that it is kept once it has ended as %s',
+    'gets no acknowledgement after it has stopped as %s',
     async (how) => {
       let fail = (_error: Error) => {}
       const { life, kept } = live((context) => ({
@@ -156,7 +156,7 @@ describe('a unit that keeps its state', () => {
     },
   )
 
-  test('keeps what it saves while it is handed over, and is refused afterwards', async () => {
+  test('succeeds during a handoff, and is rejected afterwards', async () => {
     let state = 'working'
     let save = async (): Promise<unknown> => undefined
     const { life, kept } = live((context) => {
@@ -171,7 +171,7 @@ describe('a unit that keeps its state', () => {
     life.stop('handedOver')
     await life.ended
     state = 'late'
-    // Nobody waits for this one, and nothing is left unhandled.
+    // An unawaited save must not cause an unhandled rejection.
     void save()
     await expect(save()).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
     expect(kept).toEqual(['working', 'stopping'])
@@ -193,7 +193,7 @@ describe('a unit that keeps its state', () => {
     expect(kept).toEqual(['later'])
   })
 
-  test('tries again what could not be kept', async () => {
+  test('retries a failed write', async () => {
     let isFull = true
     const { life, kept } = live(
       () => ({ snapshot: () => Buffer.from('a') }),
@@ -209,7 +209,7 @@ describe('a unit that keeps its state', () => {
     expect(kept).toEqual(['a'])
   })
 
-  test('stops as soon as it hears that another node has it', async () => {
+  test('stops as soon as a write is fenced', async () => {
     const { life, events } = live(
       (context) => ({ snapshot: () => Buffer.from('a'), handle: async () => void (await context.save()) }),
       () => {
@@ -224,7 +224,7 @@ describe('a unit that keeps its state', () => {
   })
 })
 
-test('a snapshot that is no bytes is a failure, and never kept', async () => {
+test('a snapshot that is not bytes fails, and is never stored', async () => {
   const { life, clock, events, kept } = live(() => ({ snapshot: () => 'text' as unknown as Uint8Array }))
   await waitFor(() => life.isRunning)
   await expect(life.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_INVALID_OPTION' })
@@ -234,14 +234,14 @@ test('a snapshot that is no bytes is a failure, and never kept', async () => {
 })
 
 describe('a unit that fails', () => {
-  test('again and again waits longer each time, until it has run well for long', async () => {
+  test('repeatedly backs off further, until a long healthy run', async () => {
     let starts = 0
     let fail: ((error: Error) => void) | undefined
     const { life, clock, events } = live(() => {
       starts += 1
       return { work: new Promise((_resolve, reject) => (fail = reject)) }
     })
-    /** How long it is paused after it failed at that age. */
+    /** The backoff after a failure at that age. */
     const pauseAfter = async (ageMs: number): Promise<number> => {
       await waitFor(() => life.isRunning)
       const before = starts
@@ -262,7 +262,7 @@ describe('a unit that fails', () => {
     expect(await pauseAfter(retryMaxMs + 1)).toBe(retryMs)
   })
 
-  test('takes no more messages, also of those that wait, and the next one goes on from the last state', async () => {
+  test('declines new and queued messages, and restarts from its last state', async () => {
     const fail: ((error: Error) => void)[] = []
     const finish: (() => void)[] = []
     const { life, clock, kept } = live((_context, snapshot) => {
@@ -296,7 +296,7 @@ describe('a unit that fails', () => {
     expect(kept).toEqual(['1', '2'])
   })
 
-  test('asks for no more snapshots: the next one tells its own, once in each interval', async () => {
+  test('stops its snapshot timer, and the next instance has its own', async () => {
     const fail: ((error: Error) => void)[] = []
     let asked = 0
     const { life, clock } = live(() => ({
@@ -319,7 +319,7 @@ describe('a unit that fails', () => {
     expect(asked).toBe(3)
   })
 
-  test('to start says so to whoever sends it messages, as its owner', async () => {
+  test('to start gives senders the reason', async () => {
     let isBroken = true
     let fail: ((error: Error) => void) | undefined
     const { life, clock, owned } = live((_context, snapshot) => {

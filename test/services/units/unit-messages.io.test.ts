@@ -7,7 +7,7 @@ import type { Cluster } from '../../../src/node/skein-node.js'
 import { waitFor } from '../../cluster/support.js'
 import { bytesOf, ToolNodes, textOf } from '../topics/support.js'
 
-/** What whoever runs units does with messages for them: the name is cut off, and what it does not run is refused. */
+/** A minimal unit host: strips the name prefix, and declines messages for units that it does not run. */
 function host(node: Cluster) {
   const units = new Map<string, (text: string) => string | Promise<string>>()
   const handler: Handler = async (bytes) => {
@@ -42,7 +42,7 @@ describe('messages to a unit', () => {
   const nodes = new ToolNodes()
   afterEach(() => nodes.end())
 
-  it('reach it wherever it runs, follow it when it moves, and wait while it is nowhere', async () => {
+  it('reach it on any node, follow its moves, and wait while it has no owner', async () => {
     const [a, b, c] = (await nodes.form(3)) as [Cluster, Cluster, Cluster]
     const hosts = { b: host(b), c: host(c) }
     const unit = a.unit('cart')
@@ -54,7 +54,7 @@ describe('messages to a unit', () => {
     const moving = ask('3')
     hosts.c.start('cart', (text) => `c${text}`)
     expect(await moving).toBe('c3')
-    // Stopped and started again where it was, which nobody is told.
+    // Restart it in place, without a directory update.
     hosts.c.stop('cart')
     const again = ask('4')
     await waitFor(() => c.counters()['requestsFailedIn'] !== 0)
@@ -63,7 +63,7 @@ describe('messages to a unit', () => {
     expect(await b.unit('cart').request(bytesOf('5'))).toEqual(bytesOf('C5'))
   })
 
-  it('wait for an unreachable owner, and go on to whoever takes over once it is down', async () => {
+  it('wait for an unreachable owner, and go to its successor once it is downed', async () => {
     const [a, b, c] = (await nodes.form(3)) as [Cluster, Cluster, Cluster]
     host(b).start('job', (text) => `b${text}`)
     await waitFor(() => a.directory.get('unit/job') !== undefined)
@@ -96,10 +96,10 @@ describe('messages to a unit', () => {
     await failure(a.request(b.self, 'skein:unit', bytesOf('')))
     expect(await failure(a.request(b.self, 'skein:unit', bytesOf('')))).toMatch(/was not sent/)
     const late = await failure(unit.request(bytesOf('2'), { timeoutMs: 50 }))
-    expect(late).toMatch(/^ERR_SKEIN_UNREACHABLE .*was waited for until the deadline.*was not handled/)
+    expect(late).toMatch(/^ERR_SKEIN_UNREACHABLE .*was unavailable until the deadline.*was not handled/)
   })
 
-  it('say what became of them: an error of the unit, a deadline, a signal, a node that closes', async () => {
+  it('report handler errors, deadlines, aborts and a closed node', async () => {
     const a = await nodes.join('n1')
     const { start } = host(a)
     start('bad', () => {

@@ -27,7 +27,7 @@ describe('units', () => {
     await test.advanceUntil(() => owners.length === 2)
     expect(owners.map(({ node }) => node.self.nodeId)).toEqual([a.self.nodeId, b.self.nodeId])
     expect(owners[1]!.fence).toBeGreaterThan(owners[0]!.fence)
-    // A process that stands still cannot know.
+    // A paused process cannot notice the takeover.
     expect(owners[0]!.signal.aborted).toBe(fault !== 'pause')
   })
 
@@ -47,7 +47,7 @@ describe('units', () => {
     expect(polls).toEqual(['node-0', 'node-0', 'node-0', 'node-1', 'node-1'])
   })
 
-  it('a hosted unit goes on from its last snapshot, and not from the moment of the crash', async () => {
+  it('a hosted unit resumes from its last snapshot after a crash', async () => {
     await using test = await testCluster(3, (index) =>
       index === 1 ? { setup: (node) => void counter(node) } : {},
     )
@@ -96,7 +96,7 @@ describe('sessions', () => {
   const receiving = (heard: string[]) => (node: Cluster) =>
     void node.handle('job', (bytes) => void heard.push(text(bytes)))
 
-  it('deliver once and in order across a cut', async () => {
+  it('deliver once and in order across a partition', async () => {
     const heard: string[] = []
     await using test = await testCluster(2, { setup: receiving(heard) })
     const [a, b] = test.nodes

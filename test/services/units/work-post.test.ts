@@ -1,4 +1,4 @@
-/** What keeper and runners repeat, on its way to a member that is slow. */
+/** Retransmission of allocation messages to a slow member. */
 import { expect, test } from 'vitest'
 import type { WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
 import { WorkPost } from '../../../src/services/units/io/channel.js'
@@ -21,13 +21,13 @@ function among(nodeIds: string) {
   return { calls: node.calls, post: new WorkPost(node.runtime.cluster, () => {}) }
 }
 
-test('among few members each repetition is sent', () => {
+test('a small cluster sends every retransmission', () => {
   const { calls, post } = among('abcdefghij')
   for (const _ of [1, 2]) post.send(uidOf('b'), ASK)
   expect(calls.map(({ timeoutMs }) => timeoutMs)).toEqual([500, 500])
 })
 
-test('among many it is sent only when the one before has arrived or failed, and news at once', async () => {
+test('a large cluster suppresses duplicates in flight, but sends changes at once', async () => {
   const { calls, post } = among('abcdefghijk')
   const sayAll = () => {
     for (const message of [ASK, ASK, orders(1), orders(2), orders(2)]) post.send(uidOf('b'), message)

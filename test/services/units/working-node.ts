@@ -1,4 +1,4 @@
-/** The units of one node, over a store that takes everything. */
+/** The unit service of one node, with a store that accepts every write. */
 import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
 import { unitHead } from '../../../src/services/units/delivery/protocol.js'
 import { LiveWork, type WorkRuntime } from '../../../src/services/units/unit-service.js'

@@ -31,31 +31,29 @@ export function expired(to: Addressee, hindrance: Hindrance, maybeHandled: boole
     : ['ERR_SKEIN_UNREACHABLE', 'It was not handled; try again later, or allow more time']
   return new SkeinError(
     code,
-    `${textOfAddressee(to)} was waited for until the deadline: ${hindrance.wait ?? WHY[hindrance.what](hindrance)}. ${rest}`,
+    `${textOfAddressee(to)} was unavailable until the deadline: ${hindrance.wait ?? WHY[hindrance.what](hindrance)}. ${rest}`,
     { retryable: true },
   )
 }
 
-const UNCLAIMED = 'if a node cannot get its state, a unitFailed event there says why'
+const UNCLAIMED = 'check the hosting nodes for unitFailed events'
 
 const WHY: Readonly<Record<Obstacle, (hindrance: Hindrance) => string>> = {
   start: () => `no node has started it yet; ${UNCLAIMED}`,
   starting: ({ owner }) => `on its owner ${owner} ${STARTING}`,
-  unreachable: ({ owner }) => `its owner ${owner} is unreachable, and owns it until it is down`,
+  unreachable: ({ owner }) => `its owner ${owner} is unreachable, and keeps the unit until it is downed`,
   stalled: ({ owner }) =>
-    `its owner ${owner} is stalled: the process answers, its JavaScript loop does not turn`,
-  successor: ({ owner }) =>
-    `its owner ${owner} is gone, and neither came back nor was replaced; ${UNCLAIMED}`,
+    `its owner ${owner} is stalled: the process is alive, but its event loop is blocked`,
+  successor: ({ owner }) => `its owner ${owner} is gone, and no node has taken over yet; ${UNCLAIMED}`,
   refused: ({ owner, why }) =>
-    `its owner ${owner} does not take its messages now: ${why || 'it starts or stops there; if it cannot start, a unitFailed event there says why'}`,
+    `its owner ${owner} is declining its messages: ${why || 'the unit is starting or stopping; check that node for unitFailed events'}`,
 }
 
 const TOPIC = JSON.stringify(UNIT_TOPIC)
 
 /** The reason why an attempt was declined, or an empty string. */
 export function refusalOf(error: unknown): string {
-  if (error instanceof UnsentError)
-    return 'this node gets no connection to it; check the network between the two'
+  if (error instanceof UnsentError) return 'this node cannot connect to it; check the network between the two'
   if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return ''
   const said = error.message.slice(error.message.indexOf(TOPIC) + TOPIC.length)
   return /^: (.*); the request was not handled$/s.exec(said)?.[1] ?? ''
@@ -95,16 +93,16 @@ export function broken(to: Addressee, error: unknown): unknown {
 export function noRoom(to: Addressee, of: 'unit' | 'all'): SkeinError {
   const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = TOOLS_LIMITS
   const bounds = (messages: number, bytes: number) =>
-    `may have ${messages} messages or ${bytes} bytes without an answer`
+    `may have ${messages} messages or ${bytes} bytes pending`
   const why =
     of === 'unit'
       ? `${textOfAddressee(to)} ${bounds(unitMessagesMax, unitBytesMax)}`
       : to.entity === undefined
         ? `all units together ${bounds(heldMessagesMax, heldBytesMax)}`
-        : 'so many wait for entities that each has less room than usual, and this one has filled its own'
+        : 'the buffer for entities is nearly full, and this entity has used its share'
   return new SkeinError(
     'ERR_SKEIN_OUTBOX_FULL',
-    `${aMessage(to)} was not taken: ${why}. Send when some are answered`,
+    `${aMessage(to)} was rejected: ${why}. Retry when some are answered`,
     { retryable: true },
   )
 }
@@ -112,7 +110,7 @@ export function noRoom(to: Addressee, of: 'unit' | 'all'): SkeinError {
 export function aborted(to: Addressee, maybeHandled: boolean): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_ABORTED',
-    `${aMessage(to)} was given up by its signal; ${fate(maybeHandled)}`,
+    `${aMessage(to)} was aborted by its signal; ${fate(maybeHandled)}`,
   )
 }
 

@@ -8,7 +8,8 @@ import { readTerm, TERM_KEYS } from './codec.js'
 
 const KEY = 'term'
 const RETRY_MS = 5000
-const RISK = 'units go on, but if the whole cluster restarts now, its fences may have to go by the clocks'
+const RISK =
+  'units keep running, but after a full cluster restart their fencing tokens may depend on wall clocks'
 
 /** A part of the node's storage. */
 export interface TermDisk {
@@ -36,7 +37,7 @@ export class TermStore {
     if (bytes === undefined) return undefined
     const term = termIn(bytes)
     if (term === undefined)
-      this.runtime.logger.warn({}, `the term of the units on disk could not be read; ${RISK}`)
+      this.runtime.logger.warn({}, `the stored allocation term could not be read; ${RISK}`)
     return term
   }
 
@@ -73,10 +74,7 @@ export class TermStore {
       return true
     } catch (err) {
       if (this.refused !== term)
-        this.runtime.logger.warn(
-          { err },
-          `the disk refuses the term of the units, and is tried again; ${RISK}`,
-        )
+        this.runtime.logger.warn({ err }, `cannot store the allocation term, retrying; ${RISK}`)
       this.refused = term
       return false
     }

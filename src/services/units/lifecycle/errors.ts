@@ -3,12 +3,12 @@ import { isSkeinError, SkeinError } from '../../../errors.js'
 import { textOf } from '../../../messaging/failures.js'
 
 export const STARTING =
-  'its factory has not returned; a loop that is to answer as well is written as { run, handle }'
+  'its factory has not returned; use { run, handle } for a loop that also handles messages'
 
 export function notKept(unit: string, cause: unknown): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_FENCED',
-    `${unit} has ended here (${textOf(cause)}): nothing more of it is kept. It goes on from its last snapshot, wherever the cluster has it`,
+    `${unit} has stopped on this node (${textOf(cause)}) and can no longer save. The next instance starts from the last snapshot`,
     { cause },
   )
 }
@@ -16,7 +16,7 @@ export function notKept(unit: string, cause: unknown): SkeinError {
 export function notAnswered(unit: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_FENCED',
-    `another node may have ${unit} by now: the message was handled here, but what it did may not be kept, and its answer is withheld`,
+    `another node may own ${unit} by now: the message was handled here, but its changes may not be saved, and its response is withheld`,
   )
 }
 

@@ -110,7 +110,7 @@ export class Latecomers {
       from === undefined ? ['without a state', 'one'] : [`from snapshot ${from.version}`, 'a later one']
     this.#error = new SkeinError(
       'ERR_SKEIN_ABORTED',
-      `${this.#unit} began ${began}, and ${member.nodeId} has come with ${brought}. Nothing of this start was kept; the unit starts again from that state`,
+      `${this.#unit} began ${began}, and ${member.nodeId} has joined with ${brought}. This instance has saved nothing; the unit restarts from that state`,
     )
     this.#ports.abort(this.#error)
   }

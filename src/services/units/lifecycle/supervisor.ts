@@ -141,7 +141,7 @@ export class UnitLife {
     const answer = () => {
       // The unit may have stopped or restarted while the message was queued.
       if (incarnation !== this.#running || !this.isRunning) throw new NotTaken(this.#trouble)
-      if (unit.handle === undefined) throw new Error(`${this.name} takes no messages`)
+      if (unit.handle === undefined) throw new Error(`${this.name} has no message handler`)
       if (unit.isConcurrent === true) return unit.handle(bytes, refuseLate, headers)
       return withHeaders(incarnation.context, headers, () => unit.handle?.(bytes, refuseLate))
     }
@@ -224,11 +224,11 @@ export class UnitLife {
     if (reason === 'fenced') this.#isFenced = true
     if (this.#reason !== undefined) return
     this.#reason = reason
-    const order = new SkeinError('ERR_SKEIN_ABORTED', `${this.name} is to stop here: ${reason}`)
+    const order = new SkeinError('ERR_SKEIN_ABORTED', `${this.name} must stop on this node: ${reason}`)
     this.#control.abort(order)
     this.#endPause?.()
     const { turnMs } = WORK_LIMITS
-    const what = `still runs ${turnMs} ms after context.signal told it to stop; nobody else can have it`
+    const what = `still runs ${turnMs} ms after context.signal aborted, which blocks its handoff. Make it return, or set abandonAfterMs`
     const { abandonAfterMs } = this.#program
     const timer = this.#ports.runtime.clock.schedule(abandonAfterMs ?? turnMs, () => {
       if (abandonAfterMs === undefined) this.#tell(order, what)
@@ -432,7 +432,7 @@ export class UnitLife {
         await this.#saveAs((snapshot) => this.#inTime(this.#mailbox.turn(snapshot, true)))
       } catch (error) {
         if (isCode(error, 'ERR_SKEIN_STORAGE') || isCode(error, 'ERR_SKEIN_TIMEOUT'))
-          this.#tell(error, 'its state could not be kept; the last one still is')
+          this.#tell(error, 'the snapshot failed; the previous one remains')
         else return reject(error)
       }
       if (this.isRunning) this.#keep(reject, startedMs, Math.max(SLOW_FADES * takesMs, clock.nowMs() - dueMs))
@@ -454,13 +454,13 @@ export class UnitLife {
     try {
       await incarnation.unit.stop?.()
     } catch (error) {
-      this.#tell(error, 'failed while it stopped')
+      this.#tell(error, 'failed while stopping')
     }
   }
 
   #failed(error: unknown): void {
     if (isCode(error, 'ERR_SKEIN_FENCED')) this.stop('fenced')
-    else if (this.#reason !== undefined) this.#tell(error, 'failed while it stopped')
+    else if (this.#reason !== undefined) this.#tell(error, 'failed while stopping')
     else {
       // Reset the backoff after a long healthy run.
       const { retryMaxMs } = WORK_LIMITS
@@ -487,7 +487,7 @@ export class UnitLife {
 
   #inTime<T>(turn: Promise<T>): Promise<T> {
     const { turnMs } = WORK_LIMITS
-    const why = `${this.name} has handled one message for ${turnMs} ms, and its state is not kept; within handle and run use context.save()`
+    const why = `${this.name} has handled one message for ${turnMs} ms, and its state is not saved; within handle and run use context.save()`
     return inTime(turn, this.#ports.runtime.clock, turnMs, () => new SkeinError('ERR_SKEIN_TIMEOUT', why))
   }
 

@@ -85,7 +85,7 @@ function partOf(id: string, parts: number): number {
 const UNNAMED = 'this message names no entity'
 
 function tooOld(shard: string, cause: SkeinError): SkeinError {
-  const what = `${shard} runs on a node of an earlier release, which cannot tell its entities`
+  const what = `${shard} runs on a node of an earlier release, which cannot list its entities`
   return new SkeinError('ERR_SKEIN_REMOTE_ERROR', `${what}; ask again when all nodes are upgraded`, { cause })
 }
 
@@ -93,8 +93,5 @@ function readAnswer(shard: string, bytes: Uint8Array): Answer {
   const answer = ANSWER_KEYS.read(JSON.parse(Buffer.from(bytes).toString())) as Partial<Answer> | null
   const { count, running, resting } = answer ?? {}
   if (Number.isSafeInteger(count) && Array.isArray(running) && Array.isArray(resting)) return answer as Answer
-  throw new SkeinError(
-    'ERR_SKEIN_REMOTE_ERROR',
-    `${shard} has told its entities in a way that is not known here`,
-  )
+  throw new SkeinError('ERR_SKEIN_REMOTE_ERROR', `${shard} returned a malformed entity list`)
 }

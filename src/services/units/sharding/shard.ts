@@ -219,7 +219,7 @@ export class Entities {
     const answer = await withHeaders(resident.context!, headers, () => entity.handle(message))
     if (!this.#isOver || (this.#ports.keep === undefined && !this.#hasStopped)) return answer ?? undefined
     throw new Error(
-      `${resident.id} has moved to another node meanwhile, and what this message did is not kept`,
+      `${resident.id} has moved to another node meanwhile, and what this message did is not saved`,
     )
   }
 
@@ -315,7 +315,7 @@ export class Entities {
       const late = () =>
         new SkeinError(
           'ERR_SKEIN_TIMEOUT',
-          `${id} has handled one message for ${turnMs} ms; its state is not kept`,
+          `${id} has handled one message for ${turnMs} ms; its state is not saved`,
         )
       const turn = mailbox.turn(() => told ?? this.#ask(resident), true)
       await inTime(turn, this.#ports.clock, turnMs, late)
@@ -397,7 +397,7 @@ async function stopOne(resident: Resident): Promise<void> {
 function notHere(id: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_FENCED',
-    `the shard of ${id} has ended here: nothing more of it is kept. It goes on from its last snapshot, wherever the cluster has it`,
+    `the shard of ${id} has stopped on this node and can no longer save. The next instance starts from the last snapshot`,
   )
 }
 
