@@ -15,9 +15,9 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { OneTimer, type ShellClock } from '../../time/clock.js'
 import type { Authority } from '../authority/authority.js'
 import { WorkPermit } from '../authority/permit.js'
-import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/directory.js'
+import type { DirectoryRecord, RankedDirectory } from '../directory/directory.js'
 import type { Snapshot, SnapshotClaim, SnapshotStore } from '../snapshots/snapshot-store.js'
-import { fenceAgain, firstFence, lastFence, termOf } from './allocation/fencing-token.js'
+import { termOf } from './allocation/fencing-token.js'
 import { WorkMachine } from './allocation/machine.js'
 import type { WorkEffect, WorkInput } from './allocation/machine-io.js'
 import { groupOf, LOCK_TABLE_UNIT, type Offer, SHARD_SIGN } from './allocation/offer.js'
@@ -30,6 +30,7 @@ import { LeaseViews } from './lease-view.js'
 import { onLatecomer } from './lifecycle/late-snapshots.js'
 import { UnitLife } from './lifecycle/supervisor.js'
 import { WORK_LIMITS } from './limits.js'
+import { OwnerRecords } from './owner-records.js'
 import { recordedShardCount } from './sharding/shard-count.js'
 import type { UnitProgram } from './unit.js'
 
@@ -89,10 +90,7 @@ export class LiveWork {
   readonly #leases: LeaseViews | undefined
   readonly #groups = new Map<string, Group>()
   readonly #lives = new Map<string, UnitLife>()
-  /** The last fencing token of each unit that has run on this node. */
-  readonly #fences = new Map<string, number>()
-  /** The directory records of the units that run here. */
-  readonly #records = new Map<string, JsonValue>()
+  readonly #records: OwnerRecords
   /** Inputs that wait for the end of the current membership step. */
   readonly #news: WorkInput[] = []
   /** Called when the coordinator has acknowledged that no unit runs here. */
@@ -112,6 +110,7 @@ export class LiveWork {
     const { cluster, clock } = given.runtime
     this.#given = given
     this.#self = self
+    this.#records = new OwnerRecords(given.runtime, given.directory)
     const { disk, authority } = given
     this.#terms =
       disk && new TermStore(disk, given.runtime, (term) => this.#submit([{ type: 'termStored', term }]))
@@ -384,25 +383,8 @@ export class LiveWork {
     const unit = record.key.slice(UNIT_PREFIX.length)
     const life = this.#lives.get(unit)
     if (life?.isRunning !== true || ownerOf(record)?.uid === this.#self.uid) return
-    if (fenceIn(record) > (this.#fences.get(unit) ?? 0)) life.stop('fenced')
-    // A record from another cluster can outrank ours despite its lower token, so write ours again.
-    else if (this.#isOfStranger(record)) this.#record(unit)
-  }
-
-  #isOfStranger(record: DirectoryRecord): boolean {
-    const owner = ownerOf(record)
-    return (
-      owner !== undefined && !this.#given.runtime.cluster.state.members.some(({ uid }) => uid === owner.uid)
-    )
-  }
-
-  #record(unit: string): void {
-    const value = this.#records.get(unit)
-    try {
-      if (value !== undefined) this.#given.directory.put(UNIT_PREFIX + unit, value, this.#fences.get(unit))
-    } catch (error) {
-      this.#given.runtime.logger.warn({ unit, err: error }, `cannot record the owner of ${unit}`)
-    }
+    if (this.#records.isSupersededBy(unit, record)) life.stop('fenced')
+    else this.#records.replaceIfForeign(unit, record)
   }
 
   /** Safety: directory records survive a full restart, and new terms must be above theirs. */
@@ -461,13 +443,6 @@ export class LiveWork {
     this.tellFailure(group, error)
   }
 
-  /** Raises the assigned token above those in the directory and those that this node has used. */
-  #firstFence(unit: string, given: number): number {
-    const last = this.#fences.get(unit) ?? 0
-    if (lastFence(last) === lastFence(given)) return fenceAgain(last)
-    return firstFence(given, Math.max(last, fenceIn(this.#given.directory.get(UNIT_PREFIX + unit))))
-  }
-
   #lifeOf(unit: string, program: UnitProgram, given: number): UnitLife {
     const { runtime, directory, snapshots } = this.#given
     const { nodeId, uid } = this.#self
@@ -490,12 +465,9 @@ export class LiveWork {
             (holder) =>
               holder !== nodeId && runtime.cluster.state.members.some((one) => one.nodeId === holder),
           ),
-      fence: this.#firstFence(unit, given),
+      fence: this.#records.startingFence(unit, given),
       started: (fence, isStarting) => {
-        this.#fences.set(unit, fence)
-        // Earlier releases count up from this record, so publish the highest token that this owner can reach.
-        this.#records.set(unit, { nodeId, uid, fence: lastFence(fence), ...(isStarting && { isStarting }) })
-        this.#record(unit)
+        this.#records.started(unit, { nodeId, uid }, fence, isStarting)
         // A record with a higher token may have arrived while the unit started.
         const standing = directory.get(key)
         if (standing !== undefined) this.#giveWay(standing)
@@ -504,7 +476,7 @@ export class LiveWork {
         if (isUnsaved && program.isKept && runtime.cluster.state.self.status !== 'up' && !this.#isIdle)
           this.#unsaved.add(unit)
         this.#lives.delete(unit)
-        this.#records.delete(unit)
+        this.#records.stopped(unit)
         this.#settleWatch()
         const tell = () => {
           if (machine === this.#machine) this.#submit([{ type: 'stopped', unit }])

@@ -1,0 +1,55 @@
+/** Publishes which units this node owns in the directory, and tracks their fencing tokens. */
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/directory.js'
+import { fenceAgain, firstFence, lastFence } from './allocation/fencing-token.js'
+import { fenceIn, ownerOf, UNIT_PREFIX, type UnitOwner } from './delivery/locate.js'
+
+export class OwnerRecords {
+  /** The last fencing token of each unit that has run on this node. */
+  readonly #fences = new Map<string, number>()
+  /** The directory records of the units that run here. */
+  readonly #records = new Map<string, JsonValue>()
+
+  constructor(
+    private readonly runtime: ServiceRuntime,
+    private readonly directory: RankedDirectory,
+  ) {}
+
+  /** Raises the assigned token above those in the directory and those that this node has used. */
+  startingFence(unit: string, assigned: number): number {
+    const last = this.#fences.get(unit) ?? 0
+    if (lastFence(last) === lastFence(assigned)) return fenceAgain(last)
+    return firstFence(assigned, Math.max(last, fenceIn(this.directory.get(UNIT_PREFIX + unit))))
+  }
+
+  started(unit: string, { nodeId, uid }: UnitOwner, fence: number, isStarting?: boolean): void {
+    this.#fences.set(unit, fence)
+    // Earlier releases count up from this record, so publish the highest token that this owner can reach.
+    this.#records.set(unit, { nodeId, uid, fence: lastFence(fence), ...(isStarting && { isStarting }) })
+    this.#publish(unit)
+  }
+
+  stopped(unit: string): void {
+    this.#records.delete(unit)
+  }
+
+  isSupersededBy(unit: string, record: DirectoryRecord): boolean {
+    return fenceIn(record) > (this.#fences.get(unit) ?? 0)
+  }
+
+  /** Rewrites this node's record. One from another cluster can outrank it despite a lower token. */
+  replaceIfForeign(unit: string, record: DirectoryRecord): void {
+    const owner = ownerOf(record)
+    if (owner !== undefined && !this.runtime.cluster.state.members.some(({ uid }) => uid === owner.uid))
+      this.#publish(unit)
+  }
+
+  #publish(unit: string): void {
+    const value = this.#records.get(unit)
+    try {
+      if (value !== undefined) this.directory.put(UNIT_PREFIX + unit, value, this.#fences.get(unit))
+    } catch (error) {
+      this.runtime.logger.warn({ unit, err: error }, `cannot record the owner of ${unit}`)
+    }
+  }
+}
