@@ -7,8 +7,8 @@ import { WORK_LIMITS } from '../units/limits.js'
 import type { RunningUnit, UnitContext } from '../units/unit.js'
 import type { LiveWork } from '../units/unit-service.js'
 import { LOCK_LIMITS } from './limits.js'
-import type { LockRuntime } from './live-table.js'
 import type { Election, Tenure } from './lock.js'
+import type { LockRuntime } from './table-server.js'
 
 /** Records the fencing token of the last leader that stepped down, because a unit's record outlives it. */
 const ENDED_PREFIX = 'election-ended/'

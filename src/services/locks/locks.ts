@@ -14,9 +14,7 @@ import { WORK_LIMITS } from '../units/limits.js'
 import type { LiveWork } from '../units/unit-service.js'
 import { HeldLock } from './held-lock.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
-import { LiveTable, type LockRuntime } from './live-table.js'
 import type { Lock, LockOptions } from './lock.js'
-import type { ClaimStatus } from './table.js'
 import {
   type ClaimWord,
   encode,
@@ -25,7 +23,9 @@ import {
   readNotice,
   TABLE_TOPIC,
   TABLE_UNIT,
-} from './words.js'
+} from './protocol.js'
+import type { ClaimStatus } from './table.js'
+import { LiveTable, type LockRuntime } from './table-server.js'
 
 interface Claim {
   id: number

@@ -4,7 +4,7 @@
  */
 import type { Uid } from '../../core/model/address.js'
 import { LOCK_LIMITS } from './limits.js'
-import type { ClaimWord, Report, Verdict } from './words.js'
+import type { ClaimWord, Report, Verdict } from './protocol.js'
 
 interface Claimant {
   readonly uid: Uid

@@ -2,7 +2,7 @@
 import type { UnitOwnership } from '../../cluster/diagnostics/ownership.js'
 import type { Uid } from '../../core/model/address.js'
 import type { Locks } from '../locks/locks.js'
-import { TABLE_UNIT } from '../locks/words.js'
+import { TABLE_UNIT } from '../locks/protocol.js'
 import type { Offer } from '../units/allocation/offer.js'
 import { WORK_LIMITS } from '../units/limits.js'
 import type { LiveWork } from '../units/unit-service.js'

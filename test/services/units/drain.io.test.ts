@@ -10,8 +10,8 @@ import { sharded } from '../../../src/services/units/sharding/sharded.js'
 import { waitFor } from '../../cluster/support.js'
 import { realNodes } from './real-nodes.js'
 import { gate, member } from './scripted-node.js'
+import { working } from './scripted-service.js'
 import { counter, settled } from './shard.js'
-import { working } from './working-node.js'
 
 const ONE = Uint8Array.of(1)
 const start = realNodes('drain', manual)

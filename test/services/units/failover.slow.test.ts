@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import type { Offer } from '../../../src/services/units/allocation/offer.js'
 import { WORK_LIMITS } from '../../../src/services/units/limits.js'
-import { Crew } from './crew.js'
+import { Crew } from './allocation-cluster.js'
 
 const MARGIN_MS = 20_000
 const SHARDS = 12

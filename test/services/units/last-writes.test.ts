@@ -11,7 +11,7 @@ import type { UnitPost } from '../../../src/services/units/sharding/proxy.js'
 import { sharded } from '../../../src/services/units/sharding/sharded.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
 import { failure, gate, lower, outcome, settled } from './scripted-node.js'
-import { working } from './working-node.js'
+import { working } from './scripted-service.js'
 
 const ONE = Uint8Array.of(1)
 const nothing = () => {}

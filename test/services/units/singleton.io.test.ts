@@ -11,7 +11,7 @@ import type { UnitContext } from '../../../src/services/units/unit.js'
 import { waitFor } from '../../cluster/support.js'
 import { realNodes } from './real-nodes.js'
 import { gate, outcome, settled } from './scripted-node.js'
-import { working } from './working-node.js'
+import { working } from './scripted-service.js'
 
 const start = realNodes('singleton', () => keepMajority({ stableAfterMs: 1000 }))
 

@@ -9,7 +9,7 @@ import { TermStore } from '../../../src/services/units/io/term-store.js'
 import { WORK_LIMITS } from '../../../src/services/units/limits.js'
 import { MemoryPart } from '../sessions/world.js'
 import { gate, ScriptedNode, settled, uidOf } from './scripted-node.js'
-import { working } from './working-node.js'
+import { working } from './scripted-service.js'
 
 const JOB: Offer = { group: 'job', placement: 'oldest', shards: 0, standBy: undefined }
 const termBy = (keeper: string, number: number): Term => ({ number, keeper: uidOf(keeper) })

@@ -15,7 +15,7 @@ import { decodeMessage, encodeMessage } from '../../../../src/services/directory
 import { readImpostor, readNote } from '../../../../src/services/directory/known-node.js'
 import { proofOf } from '../../../../src/services/directory/node-key.js'
 import { RecordStore } from '../../../../src/services/directory/record-store.js'
-import { encode, readNotice, readReport } from '../../../../src/services/locks/words.js'
+import { encode, readNotice, readReport } from '../../../../src/services/locks/protocol.js'
 import { decodeRecord, encodeRecord } from '../../../../src/services/sessions/store.js'
 import {
   readHeader,

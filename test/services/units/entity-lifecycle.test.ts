@@ -24,7 +24,7 @@ import { type ShardedOptions, sharded } from '../../../src/services/units/shardi
 import { singleton } from '../../../src/services/units/singleton.js'
 import { inTime } from '../../../src/time/with-timeout.js'
 import { failure, gate, lower, outcome, ScriptedNode, settled } from './scripted-node.js'
-import { working } from './working-node.js'
+import { working } from './scripted-service.js'
 
 const boom = new Error('boom')
 const fail = () => Promise.reject(boom)

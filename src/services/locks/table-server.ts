@@ -13,8 +13,8 @@ import { LOCK_CEILING_KEY } from '../authority/quorum-index.js'
 import type { RankedDirectory } from '../directory/directory.js'
 import type { Tenancy } from '../units/exclusive-task.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
+import { encode, HOLDER_TOPIC, readReport, TABLE_TOPIC, type Verdict } from './protocol.js'
 import { type ClaimStatus, LockTable } from './table.js'
-import { encode, HOLDER_TOPIC, readReport, TABLE_TOPIC, type Verdict } from './words.js'
 
 export interface LockRuntime {
   readonly runtime: ServiceRuntime

@@ -10,7 +10,7 @@ import { WORK_LIMITS } from '../../../src/services/units/limits.js'
 import { type Singleton, singleton } from '../../../src/services/units/singleton.js'
 import type { WorkRuntime } from '../../../src/services/units/unit-service.js'
 import { failure, gate, lower, member, outcome, type ScriptedNode, settled, uidOf } from './scripted-node.js'
-import { working } from './working-node.js'
+import { working } from './scripted-service.js'
 
 const KEPT = { create: () => 0, restore: () => 0, snapshot: () => Uint8Array.of(1) }
 const term = { number: 1, keeper: uidOf('a') }

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import type { Offer } from '../../../src/services/units/allocation/offer.js'
-import { Crew } from './crew.js'
+import { Crew } from './allocation-cluster.js'
 
 const SHARDS = 64
 const CARTS: Offer = { group: 'carts', placement: 'spread', shards: SHARDS, standBy: undefined }

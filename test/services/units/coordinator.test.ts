@@ -7,7 +7,7 @@ import type { Term, WorkEffect } from '../../../src/services/units/allocation/ma
 import type { Offer } from '../../../src/services/units/allocation/offer.js'
 import { Runner } from '../../../src/services/units/allocation/runner.js'
 import { WORK_LIMITS } from '../../../src/services/units/limits.js'
-import { Crew } from './crew.js'
+import { Crew } from './allocation-cluster.js'
 
 const ONE: Offer = { group: 'one', placement: 'oldest', shards: 0, standBy: undefined }
 const CARTS: Offer = { group: 'carts', placement: 'spread', shards: 12, standBy: undefined }
