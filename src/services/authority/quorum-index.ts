@@ -110,8 +110,7 @@ export class QuorumIndex {
       return { voterId, entries: this.#entriesOf(keys.slice(0, PAGE_ENTRIES)) }
     }
     if (!this.#merge(from, entries ?? [])) return undefined
-    await this.directory.stored()
-    return { voterId }
+    return (await this.directory.stored()) ? { voterId } : undefined
   }
 
   #merge(from: Uid, entries: readonly IndexEntry[]): boolean {

@@ -49,6 +49,6 @@ export interface HandedDirectory extends RankedDirectory {
   handOut(key: string): unknown
   /** Merges a record. Returns false if it is malformed or has another key, or if `from` is not a member. */
   takeIn(from: string, key: string, record: unknown): boolean
-  /** Resolves when all current records are on disk, or the write has failed. Without a disk, at once. */
-  stored(): Promise<void>
+  /** Resolves with true once all current records are on disk, or if there is no disk. False on failure. */
+  stored(): Promise<boolean>
 }

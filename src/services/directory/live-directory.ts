@@ -170,8 +170,8 @@ export class LiveDirectory implements HandedDirectory {
     return true
   }
 
-  async stored(): Promise<void> {
-    await this.#store?.stored()
+  async stored(): Promise<boolean> {
+    return this.#store?.stored() ?? true
   }
 
   onChange(listener: Listener): () => void {

@@ -49,10 +49,11 @@ export class RecordStore {
     this.#start()
   }
 
-  /** Resolves when the queued changes are written or have failed. They are in this batch or the next. */
-  async stored(): Promise<void> {
+  /** Resolves with whether the queued changes have been written. They are in this batch or the next. */
+  async stored(): Promise<boolean> {
     await this.#batch
     await this.#batch
+    return this.#retry === undefined && !this.#isClosing
   }
 
   /** Makes one last attempt to write the queued changes. */

@@ -108,11 +108,11 @@ it.each([
   expect(logger.warn.mock.calls).toEqual([[{ damaged: 1 }, expect.any(String)]])
 })
 
-it('stored() resolves when the write fails', async () => {
+it('stored() resolves with false when the write fails', async () => {
   const { store, part, note, pass } = onSlowDisk()
   part.fault = new Error('full')
   note('a')
   const stored = store.stored()
   await pass()
-  expect([await isSettled(stored), await isSettled(store.stored())]).toEqual([true, true])
+  expect([await stored, await store.stored()]).toEqual([false, false])
 })

@@ -150,7 +150,7 @@ export class LinkedNode extends ScriptedNode {
   }
 }
 
-interface LinkOptions extends Partial<Pick<ReplicatedOptions, 'copies' | 'acceptOlder'>> {
+interface LinkOptions extends Partial<Pick<ReplicatedOptions, 'copies' | 'acceptOlder' | 'authority'>> {
   readonly downing?: Partial<DowningStrategy>
 }
 

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
 import type { Member } from '../../../src/core/model/model.js'
+import type { Authority } from '../../../src/services/authority/authority.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { json } from '../../../src/services/snapshots/replication/replica-server.js'
 import { failure, gate, lower, outcome, uidOf } from '../units/scripted-node.js'
@@ -175,7 +176,7 @@ describe('witnesses', () => {
   test.each([0, 1])('count once member %i has the record on its disk', async (at) => {
     const { a, all } = linked('ab')
     const stored = gate()
-    all[at]!.directory.stored = () => stored.passed
+    all[at]!.directory.stored = () => stored.passed.then(() => true)
     const saved = (await a.claim()).save(BYTES)
     expect(await outcome(saved)).toBe('pending')
     stored.open()
@@ -379,4 +380,35 @@ test('a disk is prepared when its node first listens', () => {
   a.emit('listening')
   a.emit('listening')
   expect(prepare).toHaveBeenCalledOnce()
+})
+
+describe('with a quorum of voters, a save', () => {
+  const authority = {
+    indexQuorum: () => ({ stamp: ['history', 1, 1], isMetBy: (uids: ReadonlySet<string>) => uids.size >= 2 }),
+    isOutdated: () => false,
+  } as unknown as Authority
+
+  test.each([
+    ['a', 1],
+    ['b', 1],
+    ['ab', 'pending'],
+    ['bc', 'pending'],
+  ])('counts only durable index entries: full disks on %s give %s', async (full, result) => {
+    const { a, all } = linked('abc', { downing: most, authority })
+    let isFull = true
+    for (const node of all) node.directory.stored = async () => !(isFull && full.includes(node.nodeId))
+    const saved = (await a.claim()).save(BYTES)
+    expect(await outcome(saved)).toBe(result)
+    isFull = false
+    await a.pass(SNAPSHOT_LIMITS.witnessesAgainMs)
+    expect(await saved).toBe(1)
+  })
+
+  test('is not acknowledged if the directory refuses its index entry', async () => {
+    const { a } = linked('abc', { downing: most, authority })
+    vi.spyOn(a.directory, 'put').mockImplementation(() => {
+      throw new Error('full')
+    })
+    expect(await outcome((await a.claim()).save(BYTES))).toBe('pending')
+  })
 })

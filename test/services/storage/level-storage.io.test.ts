@@ -70,7 +70,7 @@ test('on a full disk it stays readable, and is opened anew when there is room', 
   await expect(write()).rejects.toMatchObject({
     ...REFUSED,
     cause,
-    message: expect.stringMatching(/kept: no room$/),
+    message: expect.stringMatching(/intact: no room$/),
   })
   await expect(write()).rejects.toMatchObject({
     ...REFUSED,

@@ -113,7 +113,7 @@ export class Holders {
     return this.#directory.takeIn(from, KEPT + unit, record)
   }
 
-  stored(): Promise<void> {
+  stored(): Promise<boolean> {
     return this.#directory.stored()
   }
 

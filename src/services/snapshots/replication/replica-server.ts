@@ -162,11 +162,12 @@ export function serveReplicas(cluster: Membership, parts: ServerParts): void {
 
 /** Serves the index on a member that stores no snapshots, but still counts towards the quorum. */
 export function serveIndex(cluster: Membership, holders: Holders, authority?: Authority): void {
-  cluster.handle(WIRE_TOPICS.witness, (bytes, { from }) => {
+  cluster.handle(WIRE_TOPICS.witness, async (bytes, { from }) => {
     const { type, unit, record, stamp } = (decodeRequest(bytes) ?? {}) as Readonly<Record<string, unknown>>
     const name = checkUnit(unit, 'unit')
     if (authority?.isOutdated(stamp) === true) return encodeReply(false)
-    if (type === 'holders') return encodeReply(holders.learn(from.uid, name, record))
+    if (type === 'holders')
+      return encodeReply(holders.learn(from.uid, name, record) && (await mayAcknowledge(holders, stamp)))
     return encodeReply({
       holders: holders.record(name),
       ownHolders: holders.own(name),
@@ -180,6 +181,11 @@ export function serveIndex(cluster: Membership, holders: Holders, authority?: Au
  */
 function nothingFromDisk(error: unknown): undefined {
   if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_STORAGE') throw error
+}
+
+/** Safety: a voter acknowledges only entries that survive its crash. Without voters, an attempt suffices. */
+async function mayAcknowledge(holders: Holders, stamp: unknown): Promise<boolean> {
+  return (await holders.stored()) || stamp === undefined
 }
 
 async function answer(
@@ -196,7 +202,7 @@ async function answer(
     const strangers = foreignOwnersIn(found, affiliationOf)
     return { ...found, ...(await witnessReport(name)), ...(strangers.length > 0 && { strangers }) }
   }
-  if (type === 'holders') return holders.learn(from, name, record) && holders.stored().then(() => true)
+  if (type === 'holders') return holders.learn(from, name, record) && mayAcknowledge(holders, stamp)
   if (!isClaim(claim)) throw new Error('malformed request for a unit')
   if (type === 'claim') return backend.claim(name, claim)
   if (type === 'discard') return { later: await backend.discard(name, claim) } satisfies Verdict

@@ -267,9 +267,12 @@ export class Witnesses {
         return false
       holders.note(unit, place, at)
       const version = holders.versionOf(unit)
+      const isIndexed = holders.says(unit, place, at) || holders.after(unit, place) !== undefined
+      if (quorum !== undefined && !isIndexed) return false
+      const stored = holders.stored()
       const [isKnown] = await Promise.all([
-        version === undefined || this.#spread(unit, quorum),
-        holders.stored(),
+        version === undefined || this.#spread(unit, quorum, stored),
+        stored,
       ])
       if (isKnown) this.#known.set(unit, version)
       return isKnown
@@ -278,7 +281,7 @@ export class Witnesses {
   }
 
   /** Sends the entry, and waits for a quorum. If the strategy has none, waits for all reachable members. */
-  #spread(unit: string, quorum: IndexQuorum | undefined): Promise<boolean> {
+  #spread(unit: string, quorum: IndexQuorum | undefined, stored: Promise<boolean>): Promise<boolean> {
     const record = this.#holders.record(unit)
     const { witnesses } = this.#peers
     const version = this.#holders.versionOf(unit)
@@ -287,19 +290,28 @@ export class Witnesses {
     const told = witnesses.flatMap(({ uid }) => (knowing.has(uid) ? uid : []))
     this.#storedBy.set(unit, { version, uids: told })
     evictOldest(this.#storedBy)
-    let isKnown = told.length > 0 && this.#isEnough !== undefined && this.#isQuorum(told, quorum)
+    // Safety: among voters, this node also counts only once its own disk has the entry.
+    let isStoredHere = false
+    const isMet = () =>
+      quorum === undefined || isStoredHere ? this.#isQuorum(told, quorum) : quorum.isMetBy(new Set(told))
+    let isKnown = false
     return new Promise((resolve, reject) => {
-      if (isKnown) resolve(true)
+      const check = () => {
+        isKnown ||= this.#isEnough !== undefined && isMet()
+        if (isKnown) resolve(true)
+      }
+      const own = stored.then((isStored) => {
+        isStoredHere = isStored
+        if (told.length > 0) check()
+      })
       const all = witnesses
         .filter(({ uid }) => !knowing.has(uid))
         .map(async (member) => {
           if (await this.#peers.sendIndexEntry(member, unit, record, quorum?.stamp)) told.push(member.uid)
           // Optimisation: a check scans all members, so a large cluster does not run one for each reply.
-          const isDue = told.length % Math.ceil(witnesses.length / LOOKS_MAX) === 0
-          isKnown ||= isDue && this.#isEnough !== undefined && this.#isQuorum(told, quorum)
-          if (isKnown) resolve(true)
+          if (told.length % Math.ceil(witnesses.length / LOOKS_MAX) === 0) check()
         })
-      Promise.all(all).then(() => resolve(this.#isQuorum(told, quorum)), reject)
+      Promise.all([own, ...all]).then(() => resolve(isMet()), reject)
     })
   }
 
