@@ -270,6 +270,7 @@ describe('witnesses', () => {
     a.directory.stored = async () => {
       if (what === 'closed') a.emit('closed')
       else a.change('a', what === 'down' ? { status: 'down' } : { uid: uidOf('e') })
+      return true
     }
     const saved = (await a.claim()).save(BYTES).catch((error) => error)
     await a.pass(200)

@@ -68,7 +68,7 @@ export class MapDirectory implements HandedDirectory {
   isCompared = true
   isFull = false
   lastRank: number | undefined
-  stored = async () => {}
+  stored = async () => true
   readonly #records = new Map<string, DirectoryRecord>()
   readonly #listeners = new Set<(record: DirectoryRecord) => void>()
 
