@@ -90,7 +90,7 @@ describe('skein simulate', () => {
     expect([code, lines.length]).toEqual([1, 2])
     const { violation, shrunk, replay } = JSON.parse(lines[0] ?? '')
     expect(violation).toMatchObject({ rule: 'newcomersComeIn', kind: 'liveness' })
-    expect(shrunk.plan).toMatchObject({ nodes: 2, faults: [] })
+    expect(shrunk.plan).toMatchObject({ nodes: 3, faults: [], faultsMs: 1 })
     expect(replay).toMatch(/^skein simulate --plan '\{.*\}'$/)
     const again = await simulate('--plan', JSON.stringify(shrunk.plan))
     expect(again.code).toBe(1)

@@ -104,8 +104,9 @@ it.each(PLANS)('one cluster remains when %s', async (_, plan) => {
 it('counts the time in which clusters have no address of each other', async () => {
   const faults = [1, 2].map((n) => ({ kind: 'move', atMs: 10_000, forMs: 1000, nodes: [n] }))
   const plan = readPlan(JSON.stringify({ seed: 1, nodes: 2, faults, faultsMs: 60_000 }))
-  const { clusters, excuses, excusedMs } = await runPlan(plan)
+  const { clusters, excuses, excusedMs, twoClustersMs } = await runPlan(plan)
   expect([clusters, [...excuses]]).toEqual([2, [['noAddress', excusedMs]]])
+  expect(twoClustersMs).toBe(excusedMs)
   expect(excusedMs).toBeGreaterThan(30_000)
 })
 

@@ -34,7 +34,7 @@ function expectWhole(test: Pick<TestCluster, 'running'>): void {
 }
 
 describe('data centres', () => {
-  it('discover each other through one contact, have separate leaders, and are forgotten when empty', async () => {
+  it('#76 discover each other through one contact, have separate leaders, and are forgotten when empty', async () => {
     await using test = await start('aabb')
     await test.add({ dataCenter: 'c', dataCenterContacts: [test.nodes[3]!.self.address] })
     await test.advance(2000)
@@ -47,7 +47,7 @@ describe('data centres', () => {
     expect(told).toEqual([])
   })
 
-  it('keep running in a partition, down only local members, and catch up afterwards', async () => {
+  it('#74 keep running in a partition, down only local members, and catch up afterwards', async () => {
     await using test = await start('aaabbbb')
     const told = record(test.nodes[0]!, /^(dataCenter(Unr|R)eachable|memberDowned|convergenceBlocked)/)
     test.cut(inCenter(test, 'a'))
@@ -66,7 +66,7 @@ describe('data centres', () => {
     expect(told.slice(1)).toEqual([{ type: 'dataCenterReachable', dataCenter: 'b' }])
   })
 
-  it('converge while a remote member is unreachable', async () => {
+  it('#11 converge while a remote member is unreachable', async () => {
     await using test = await start('aabb', { downing: manual() })
     test.crash(test.nodes[3]!)
     await test.advance(5000)
@@ -80,7 +80,7 @@ describe('data centres', () => {
     })
   })
 
-  it('stay reachable while their members are killed, paused and replaced in turn', async () => {
+  it('#75 stay reachable while their members are killed, paused and replaced in turn', async () => {
     await using test = await start('abbb')
     const told = record(test.nodes[0]!, /^dataCenterUnreachable/)
     for (const i of [1, 2, 3, 1, 2, 3]) {

@@ -125,7 +125,7 @@ export class OneCluster implements Rule {
     // Clusters have `MERGE_MS` to merge after they first know an address of each other.
     const noAddressMs = this.noAddressMs.get(this.nameOf(own, other)) ?? Number.NEGATIVE_INFINITY
     const lackedAddresses = this.lackAddresses(own, other) || this.sim.nowMs < noAddressMs + MERGE_MS
-    return this.exemptionOf(own, other) ?? (lackedAddresses ? 'noAddress' : undefined)
+    return lackedAddresses ? 'noAddress' : this.exemptionOf(own, other)
   }
 
   /** Whether the node started less than `MERGE_MS` ago. */
