@@ -124,7 +124,7 @@ export class SelfFence {
     const status = state.living(from)?.status
     if (!this.isChecking || status === undefined || status === 'down') return
     // A joiner cannot confirm anything: it may know only what this node told it.
-    if (formed && status !== 'up' && status !== 'leaving') return
+    if (formed && (status === 'joining' || status === 'weaklyUp')) return
     if (message.type === 'digest') this.answered ||= message.answers === this.questionNumber
     if (message.type !== 'vector' || this.stamp === undefined) return
     const known = message.vector.find(([origin]) => origin === self)?.[1] ?? 0
