@@ -58,6 +58,8 @@ export function applyInput(components: Components, input: Input): void {
       components.scheduler.requestBy(components.clusterMerge.search.unaware.nextDeadline())
       if (!components.joining.done) components.scheduler.requestNow()
       return
+    case 'recordStored':
+      return components.formation.announceRecord()
     case 'probeAddresses':
       return components.formation.probe(input.addresses)
     case 'undiscovered':

@@ -81,11 +81,15 @@ export class Views {
   }
 }
 
-/** Reads the non-voting members. Returns undefined in the common case that there are none. */
-export function readVoteless(root: Message, tables: DecodeTables): ReadonlySet<string> | undefined {
-  const length = root.votelessLength()
+/** Reads the uids of flagged presences. Returns undefined in the common case that there are none. */
+export function readFlagged(
+  root: Message,
+  tables: DecodeTables,
+  field: 'voteless' | 'recordHolders',
+): ReadonlySet<string> | undefined {
+  const length = field === 'voteless' ? root.votelessLength() : root.recordHoldersLength()
   if (length === 0) return undefined
-  return new Set(Array.from({ length }, (_, i) => tables.uid(root.voteless(i) as number, 'voteless')))
+  return new Set(Array.from({ length }, (_, i) => tables.uid(root[field](i) as number, field)))
 }
 
 function readSettled(root: Message, tables: DecodeTables): string[] {

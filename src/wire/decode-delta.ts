@@ -6,7 +6,7 @@
 import { deltaOf } from '../core/model/entry-factories.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type { Delta, MemberEntry, PresenceEntry, Row, RowsEntry } from '../core/model/model.js'
-import { readClusterState, readVoteless, Views } from './decode-cluster-state.js'
+import { readClusterState, readFlagged, Views } from './decode-cluster-state.js'
 import { nameOf } from './decode-names.js'
 import { type DecodeTables, listMarks, malformed, SeenOnce, sequence } from './decode-tables.js'
 import { readBroadcasts, readMetadata } from './decode-user-data.js'
@@ -158,7 +158,8 @@ function readPresences(root: Message, tables: DecodeTables): PresenceEntry[] {
   const record = new PresenceRecord()
   const seen = new SeenOnce()
   const views = new Views(root)
-  const voteless = readVoteless(root, tables)
+  const voteless = readFlagged(root, tables, 'voteless')
+  const recordHolders = readFlagged(root, tables, 'recordHolders')
   for (let i = 0, count = root.presencesLength(); i < count; i++) {
     root.presences(i, record)
     const uid = tables.uid(record.uid(), 'presences.uid')
@@ -179,6 +180,7 @@ function readPresences(root: Message, tables: DecodeTables): PresenceEntry[] {
     }
     if (view !== undefined) entry.view = view
     if (voteless?.has(uid)) entry.isVoteless = true
+    if (recordHolders?.has(uid)) entry.hasRecord = true
     presences.push(sharedPresence(entry))
   }
   return presences

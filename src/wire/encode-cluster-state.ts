@@ -19,13 +19,15 @@ export function writeClusterState(builder: Builder, tables: EncodeTables, delta:
           builder,
           settled.map((member) => uid(tables, member, 'settled')),
         )
-  const votelessAt = writeVoteless(builder, tables, delta)
+  const votelessAt = writeFlagged(builder, tables, delta, 'isVoteless')
+  const holdersAt = writeFlagged(builder, tables, delta, 'hasRecord')
   const views = writeViews(builder, delta)
   const addresses = writeAddresses(builder, tables, yieldsTo)
   const decider = yieldsBy === undefined ? 0 : uid(tables, yieldsBy, 'yieldsBy')
   return () => {
     Root.addSettled(builder, settledAt)
     Root.addVoteless(builder, votelessAt)
+    Root.addRecordHolders(builder, holdersAt)
     if (settledTo !== undefined) {
       Root.addSettledTo(builder, counter(settledTo.upNumber, 'settledTo', 1))
       Root.addSettledDigest(builder, createHalves(builder, settledTo.digest))
@@ -71,9 +73,15 @@ export function writeAddresses(
   }
 }
 
-function writeVoteless(builder: Builder, tables: EncodeTables, { presences }: Delta): Offset {
+/** Writes the uids of the presences that have the flag. Both vectors have the same layout. */
+function writeFlagged(
+  builder: Builder,
+  tables: EncodeTables,
+  { presences }: Delta,
+  flag: 'isVoteless' | 'hasRecord',
+): Offset {
   const references: number[] = []
-  for (const entry of presences) if (entry.isVoteless) references.push(uid(tables, entry.uid, 'voteless'))
+  for (const entry of presences) if (entry[flag]) references.push(uid(tables, entry.uid, flag))
   return references.length === 0 ? 0 : Root.createVotelessVector(builder, references)
 }
 

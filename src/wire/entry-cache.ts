@@ -73,6 +73,7 @@ const presences = new EntryCache<PresenceEntry>(
     a.reportLeader === b.reportLeader &&
     a.exitConfirmed === b.exitConfirmed &&
     a.isVoteless === b.isVoteless &&
+    a.hasRecord === b.hasRecord &&
     a.shuttingDown === b.shuttingDown &&
     a.floor === b.floor &&
     a.view?.high === b.view?.high &&

@@ -62,4 +62,5 @@ export const MESSAGE_SHAPE: TableShape = {
   settledDigest: struct(Halves.sizeOf(), 4),
   insists: scalar(1),
   voteless: vectorOf(2, 2, entriesMax),
+  recordHolders: vectorOf(2, 2, entriesMax),
 }

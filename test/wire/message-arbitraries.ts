@@ -125,8 +125,14 @@ function presence(uid: Uid, pool: readonly Uid[]): fc.Arbitrary<PresenceEntry> {
     floor: fc.constantFrom(NO_UID, ...pool),
   })
   return fc
-    .tuple(rest, report, optional('view', viewDigest), optional('isVoteless', fc.constant(true as const)))
-    .map(([own, reported, told, vote]) => ({ ...own, ...reported, ...told, ...vote }))
+    .tuple(
+      rest,
+      report,
+      optional('view', viewDigest),
+      optional('isVoteless', fc.constant(true as const)),
+      optional('hasRecord', fc.constant(true as const)),
+    )
+    .map(([own, reported, told, vote, record]) => ({ ...own, ...reported, ...told, ...vote, ...record }))
 }
 
 function metadata(uid: Uid): fc.Arbitrary<MetadataEntry> {

@@ -1,6 +1,6 @@
 /** What the authority service needs to know about seeds and absent nodes before it starts a history (A7). */
 import type { Context } from '../context/context.js'
-import { type Address, addressKey, sameAddress } from '../model/address.js'
+import { type Address, addressKey, sameAddress, type UniqueAddress } from '../model/address.js'
 import type { Input } from '../model/machine-io.js'
 import { configuredSeeds, DIAL_INTERVAL_MS } from './contacts.js'
 import type { FoundingReason } from './founding.js'
@@ -13,6 +13,8 @@ export interface FirstStart {
   readonly isAllowed: boolean
   /** Seeds that have never been members. Pass them to `probe` while waiting. */
   readonly missingSeeds: readonly Address[]
+  /** A former member that had a record on its disk. If there is one, this is no first start. */
+  readonly formerVoter?: UniqueAddress | undefined
   /** This node founded the cluster, and some members that it remembers have not joined it. */
   readonly missesRemembered: boolean
   /** This node founded the cluster through `found()`, or through an explicit `foundAloneAfterMs`. */
@@ -32,6 +34,8 @@ export interface FormationFacts {
   probe(addresses: readonly Address[]): void
   /** A4: while this is set, the node briefly delays an operator's `down` that would cost the quorum. */
   setVoting(isVoting: boolean): void
+  /** A7a: tells all present and future members that this node has a record on its disk. */
+  announceRecord(): void
   /** A7b, A7c. Only kept up to date for addresses that were passed to `probe`. */
   absenceOf(address: Address): Absence
   /** `foundAloneAfterMs`, if the user set it to a number. */
@@ -49,6 +53,9 @@ export function formationFacts(node: {
     firstStart: () => node.tracker().firstStart(node.nowMs()),
     absenceOf: (address) => node.tracker().absenceOf(address, node.nowMs()),
     setVoting: (isVoting) => node.submit({ type: 'voting', isVoting }),
+    announceRecord: () => {
+      if (!node.tracker().hasRecord) node.submit({ type: 'recordStored' })
+    },
     probe: (addresses) => {
       if (addresses.map(addressKey).join() !== node.tracker().probed.map(addressKey).join())
         node.submit({ type: 'probeAddresses', addresses })
@@ -62,6 +69,8 @@ export class FormationTracker {
   probed: readonly Address[] = []
   /** The probed addresses that the latest discovery lookup did not list. */
   undiscovered: readonly Address[] = []
+  hasRecord = false
+  private recordHolder: UniqueAddress | undefined
   private dialAtMs = 0
   private missingSeeds: readonly Address[]
   private missingNodeIds: readonly string[] = []
@@ -88,8 +97,16 @@ export class FormationTracker {
   firstStart(nowMs: number): FirstStart {
     this.noteMembers()
     const { missingSeeds, isForced } = this
-    const isAllowed = this.context.isMember && this.hasEnoughSeeds(nowMs)
-    return { isAllowed, missingSeeds, missesRemembered: this.missingNodeIds.length > 0, isForced }
+    const holder = this.recordHolder
+    const formerVoter = holder && this.context.state.living(holder.uid) === undefined ? holder : undefined
+    const isAllowed = this.context.isMember && formerVoter === undefined && this.hasEnoughSeeds(nowMs)
+    return {
+      isAllowed,
+      missingSeeds,
+      formerVoter,
+      missesRemembered: this.missingNodeIds.length > 0,
+      isForced,
+    }
   }
 
   absenceOf(address: Address, nowMs: number): Absence {
@@ -105,8 +122,14 @@ export class FormationTracker {
     this.context.dialTargets.setTargets('probe', addresses)
   }
 
+  announceRecord(): void {
+    this.hasRecord = true
+  }
+
   evaluate(): void {
     const { state, nowMs, dialTargets } = this.context
+    if (this.hasRecord && !state.ownPresence.hasRecord)
+      state.putPresence({ ...state.ownPresence, hasRecord: true })
     if (state.membersVersion !== this.membersVersion) this.noteMembers()
     if (this.probed.length === 0 || nowMs < this.dialAtMs) return
     this.dialAtMs = nowMs + DIAL_INTERVAL_MS
@@ -121,6 +144,10 @@ export class FormationTracker {
   private noteMembers(): void {
     const { state, dials } = this.context
     this.membersVersion = state.membersVersion
+    if (this.recordHolder === undefined && !this.hasRecord) {
+      const flagged = state.presences.values().find(({ hasRecord }) => hasRecord)
+      this.recordHolder = flagged && state.members.get(flagged.uid)
+    }
     if (this.missingSeeds.length + this.missingNodeIds.length === 0) return
     const members = state.members.values()
     const isMember = (at: Address) => members.some(({ address }) => sameAddress(address, at))

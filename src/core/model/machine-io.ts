@@ -82,6 +82,8 @@ export type Input =
   | { readonly type: 'goOnWithout' }
   /** This exiting node has finished its work. Used only with `holdExit`. */
   | { readonly type: 'exitReady' }
+  /** This node has an authority record on its disk (A7a). */
+  | { readonly type: 'recordStored' }
   /** Whether the authority service needs this node's vote (A4). */
   | { readonly type: 'voting'; readonly isVoting: boolean }
   /** The time from `nextDeadline` has passed. Harmless at any other time. */

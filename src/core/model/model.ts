@@ -83,6 +83,8 @@ export interface PresenceEntry {
   readonly exitConfirmed: boolean
   /** Set and read only by 0.2.0. Later releases relay it. */
   readonly isVoteless?: true
+  /** The node has had an authority record on its disk. Joiners learn it with their admission (A7a). */
+  readonly hasRecord?: true
   /** This node knows that the whole cluster is about to be shut down. */
   readonly shuttingDown: boolean
   /** This node's tombstone watermark; see `ReplicatedState.floor`. */

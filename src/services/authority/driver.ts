@@ -115,6 +115,7 @@ export class AuthorityDriver {
     this.#timer.arm(this.machine.nextDeadline())
     for (const effect of effects) this.#apply(effect)
     formation?.probe(this.machine.probed)
+    if (this.machine.hasDurableRecord) formation?.announceRecord()
     this.parts.stepped()
     if (this.#isVoting !== this.machine.mayExit) return
     this.#isVoting = !this.machine.mayExit

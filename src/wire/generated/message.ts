@@ -456,8 +456,23 @@ votelessArray():Uint16Array|null {
   return offset ? new Uint16Array(this.bb!.bytes().buffer, this.bb!.bytes().byteOffset + this.bb!.__vector(this.bb_pos + offset), this.bb!.__vector_len(this.bb_pos + offset)) : null;
 }
 
+recordHolders(index: number):number|null {
+  const offset = this.bb!.__offset(this.bb_pos, 92);
+  return offset ? this.bb!.readUint16(this.bb!.__vector(this.bb_pos + offset) + index * 2) : 0;
+}
+
+recordHoldersLength():number {
+  const offset = this.bb!.__offset(this.bb_pos, 92);
+  return offset ? this.bb!.__vector_len(this.bb_pos + offset) : 0;
+}
+
+recordHoldersArray():Uint16Array|null {
+  const offset = this.bb!.__offset(this.bb_pos, 92);
+  return offset ? new Uint16Array(this.bb!.bytes().buffer, this.bb!.bytes().byteOffset + this.bb!.__vector(this.bb_pos + offset), this.bb!.__vector_len(this.bb_pos + offset)) : null;
+}
+
 static startMessage(builder:flatbuffers.Builder) {
-  builder.startObject(44);
+  builder.startObject(45);
 }
 
 static addKind(builder:flatbuffers.Builder, kind:MessageKind) {
@@ -890,6 +905,27 @@ static createVotelessVector(builder:flatbuffers.Builder, data:number[]|Uint16Arr
 }
 
 static startVotelessVector(builder:flatbuffers.Builder, numElems:number) {
+  builder.startVector(2, numElems, 2);
+}
+
+static addRecordHolders(builder:flatbuffers.Builder, recordHoldersOffset:flatbuffers.Offset) {
+  builder.addFieldOffset(44, recordHoldersOffset, 0);
+}
+
+static createRecordHoldersVector(builder:flatbuffers.Builder, data:number[]|Uint16Array):flatbuffers.Offset;
+/**
+ * @deprecated This Uint8Array overload will be removed in the future.
+ */
+static createRecordHoldersVector(builder:flatbuffers.Builder, data:number[]|Uint8Array):flatbuffers.Offset;
+static createRecordHoldersVector(builder:flatbuffers.Builder, data:number[]|Uint16Array|Uint8Array):flatbuffers.Offset {
+  builder.startVector(2, data.length, 2);
+  for (let i = data.length - 1; i >= 0; i--) {
+    builder.addInt16(data[i]!);
+  }
+  return builder.endVector();
+}
+
+static startRecordHoldersVector(builder:flatbuffers.Builder, numElems:number) {
   builder.startVector(2, numElems, 2);
 }
 

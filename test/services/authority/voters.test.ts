@@ -1,5 +1,5 @@
 /** Voters that are stalled, misconfigured or refusing at an awkward moment. All times are virtual. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { keepMajority, manual } from '../../../src/index.js'
 import { DISKS, deploy } from './deployment.js'
 
@@ -37,4 +37,31 @@ test('with an explicit foundAloneAfterMs, missing voters must refuse connections
   run.test.heal()
   expect(await run.failoverMs(c)).toBeGreaterThanOrEqual(15_000)
   expect(run.histories).toEqual(['firstStart', 'timeout'])
+})
+
+test('a new member that outlives all voters before it has their record starts no history', async () => {
+  await using run = await deploy(1, { ...DISKS, downing })
+  const [a] = run.test.nodes
+  // All requests between the two are lost, so the new member has only what the membership has told it.
+  vi.spyOn(a, 'request').mockImplementation(() => new Promise<never>(() => {}))
+  const b = await run.test.add()
+  vi.spyOn(b, 'request').mockImplementation(() => new Promise<never>(() => {}))
+  await run.test.advanceUntil(a.shutdown())
+  await run.test.advance(20_000)
+  expect(b.explain().authority?.wait).toMatchObject({ reason: 'voters', missing: [{ nodeId: 'node-0' }] })
+  expect(run.histories).toEqual(['firstStart'])
+})
+
+test('a successor that was paused is confirmed by members that are exiting, and takes over from them', async () => {
+  await using run = await deploy(2, DISKS)
+  const [a, b] = run.test.nodes
+  a.beforeExit(() => {
+    run.test.pause(b)
+    return run.test.sleep(1000)
+  })
+  const left = a.shutdown()
+  await run.test.advance(12_000)
+  run.test.resume(b)
+  await run.test.advanceUntil(left, { timeoutMs: 4000 })
+  expect(await run.failoverMs(b)).toBeLessThan(3000)
 })

@@ -172,10 +172,11 @@ export class Candidate {
       return undefined
     }
     if (silent.length > 0) return this.#waitIfSlow(context, 'members', silent)
-    const { isAllowed, missingSeeds } = settings.formation.firstStart()
+    const { isAllowed, missingSeeds, formerVoter } = settings.formation.firstStart()
     this.probed = missingSeeds
     const seeds = missingSeeds.map((address) => ({ address }))
-    this.wait = isAllowed ? waitFor('formerMembers', []) : waitFor('seeds', seeds)
+    if (formerVoter !== undefined) this.wait = waitFor('voters', [{ ...formerVoter, isDurable: true }])
+    else this.wait = isAllowed ? waitFor('formerMembers', []) : waitFor('seeds', seeds)
     return undefined
   }
 

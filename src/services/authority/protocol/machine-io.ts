@@ -13,7 +13,7 @@ export interface AuthoritySettings {
   readonly hasArbiter: boolean
   /** How long a node without leases can go on working after it was cut off. */
   readonly marginMs: number
-  readonly formation: Omit<FormationFacts, 'probe' | 'setVoting'>
+  readonly formation: Pick<FormationFacts, 'firstStart' | 'absenceOf' | 'explicitFoundAloneAfterMs'>
   leaseMs(): number
   /** The lowest term for a new election: it follows the date, and is above all known fencing tokens. */
   termMin(): number

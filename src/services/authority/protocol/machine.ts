@@ -56,6 +56,10 @@ export class AuthorityMachine {
     return this.#acceptor.record
   }
 
+  get hasDurableRecord(): boolean {
+    return this.#settings.isDurable && this.record !== undefined
+  }
+
   get voterId(): string {
     return this.#acceptor.votes.id
   }
