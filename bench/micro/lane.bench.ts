@@ -32,6 +32,7 @@ const noOne = {
   onGreeted() {},
   onAcknowledged() {},
   onRoom() {},
+  onResumed() {},
   onPeerReset() {},
   onForgotten() {},
   onSocketEnd(_lane: unknown, how: string) {

@@ -8,7 +8,7 @@ import { RepeatSummary } from '../cluster/events/repeats.js'
 import type { Membership } from '../cluster/membership.js'
 import { formatAddress } from '../core/model/address.js'
 import { isSkeinError } from '../errors.js'
-import { type JoinOptions, joinRemembering } from '../node/join-cluster.js'
+import { type JoinOptions, joinWithDependencies } from '../node/join-cluster.js'
 import type { Cluster } from '../node/skein-node.js'
 import type { Controlled } from '../operate/control-socket/commands.js'
 import { Outsider } from '../operate/control-socket/outsider.js'
@@ -67,7 +67,7 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
     const setup = (node: Cluster) => certificates?.renewFor(node, tell)
     // The agent prints all events itself. An explicit logger prevents duplicates as process warnings.
     const all = { ...certificates.addTo(options), setup, signal: joining.signal, logger: silent }
-    cluster = await joinRemembering(all, lastMembers, made)
+    cluster = await joinWithDependencies(all, lastMembers, made)
     const closed = await cluster.closed
     control.socket?.closeWith(closed)
     return exitCode(closed)

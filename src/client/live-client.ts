@@ -2,7 +2,7 @@
 
 import { type InspectOptions, inspect } from 'node:util'
 import { CertificateMonitor } from '../cluster/diagnostics/certificate-monitor.js'
-import { LinkWishes } from '../cluster/lifecycle/link-refs.js'
+import { LinkRefs } from '../cluster/lifecycle/link-refs.js'
 import { findMember, type NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { WaitOptions } from '../cluster/waits.js'
 import type { Address, Uid } from '../core/model/address.js'
@@ -17,7 +17,7 @@ import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import { LiveEndpoint } from '../messaging/live-endpoint.js'
 import type { Peer, RequestOptions, Sender } from '../messaging/messaging.js'
 import { type AnyTopic, Messenger } from '../messaging/messenger.js'
-import { Callees } from '../messaging/peers/dial-on-demand.js'
+import { OnDemandDialer } from '../messaging/peers/dial-on-demand.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
 import type { RoutedState } from '../messaging/routing/routees.js'
@@ -66,7 +66,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #parts: PreparedTransport
   readonly #live: LiveEndpoint
   readonly #endpoint: MessagingEndpoint
-  readonly #callees: Callees
+  readonly #callees: OnDemandDialer
   readonly #everybody: AllMembers
   readonly #follower: Follower
   readonly #recovery: PauseRecovery
@@ -87,7 +87,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   constructor(parts: PreparedTransport, contacts: readonly Address[], { zone, host, tls }: ClientSettings) {
     super()
     const { transport, messaging, dial, identity } = parts
-    const wishes = new LinkWishes(transport)
+    const wishes = new LinkRefs(transport)
     const forContacts = wishes.layer()
     const dialler = {
       ...wishes.layer(),
@@ -103,7 +103,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     this.#live = new LiveEndpoint(messaging, environment, dialler, (event) => this.#tell(event))
     const { endpoint } = this.#live
     this.#endpoint = endpoint
-    this.#callees = new Callees(endpoint, transport, dial)
+    this.#callees = new OnDemandDialer(endpoint, transport, dial)
     const linkTo = (member: Sender) => this.#linkTo(member)
     this.#everybody = new AllMembers(
       { endpoint, state: () => ({ members: this.members, quarantined: [] }), linkTo },

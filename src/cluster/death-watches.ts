@@ -61,7 +61,7 @@ export class DeathWatches {
   /**
    * Restores the watches after a rejoin. Fires those of nodes that are no longer members, and returns them.
    */
-  goOnWith(members: readonly UniqueAddress[]): readonly UniqueAddress[] {
+  restoreAfterRejoin(members: readonly UniqueAddress[]): readonly UniqueAddress[] {
     const living = new Set(members.map(({ uid }) => uid))
     const ended = [...this.#nodes.values()].filter(({ uid }) => !living.has(uid))
     for (const node of ended) this.fired(node, 'downed')

@@ -15,7 +15,7 @@ import { loadAddon } from '../transport/native/load.js'
 import { decodeMessage, encodeMessage } from '../wire/messages.js'
 import { cleanClock } from './clean-clock.js'
 import { joinChannel } from './events/tracing.js'
-import type { LastMembersKeeper } from './founding/last-members.js'
+import type { LastMembersStore } from './founding/last-members.js'
 import type { MessageCodec } from './lifecycle/driver.js'
 import { joinAborted } from './lifecycle/join-failure.js'
 import type { FindSeeds, NodeParts } from './lifecycle/supervisor.js'
@@ -35,7 +35,7 @@ export interface JoinEnvironment {
   readonly findSeeds?: FindSeeds
   /** Set if `findSeeds` uses discovery. */
   readonly requiredContactPoints?: number | undefined
-  readonly lastMembers?: LastMembersKeeper | undefined
+  readonly lastMembers?: LastMembersStore | undefined
   readonly setup?: NodeParts['setup']
 }
 

@@ -1,7 +1,7 @@
 /**
  * The limits and timeouts of the node runtime, in milliseconds. The core has its own in `MACHINE_DEFAULTS`.
  */
-export const SHELL_LIMITS = {
+export const RUNTIME_LIMITS = {
   /** The default buffer size of an event iterator. */
   eventsBufferMax: 10_000,
   /** The largest `bufferMax` a caller may ask for. */

@@ -1,6 +1,6 @@
 /**
  * Implements `Membership`. It owns what survives a rejoin (listeners, handlers, watches and exit tasks), and
- * shares that with each incarnation through `StayingNode`. See `lifecycle/supervisor.ts`.
+ * shares that with each incarnation through `SupervisedNode`. See `lifecycle/supervisor.ts`.
  */
 
 import { type InspectOptions, inspect } from 'node:util'
@@ -32,7 +32,7 @@ import { CertificateMonitor } from './diagnostics/certificate-monitor.js'
 import { DEFAULT_DOWNING_ADVICE, warnOfDefaultDowning } from './diagnostics/default-downing.js'
 import { type ClusterExplanation, explanationOf } from './diagnostics/explanation.js'
 import { type Health, HealthWatch } from './diagnostics/health.js'
-import { type BeatListener, BeatRecord } from './diagnostics/heartbeat-recorder.js'
+import { type BeatListener, HeartbeatRecorder } from './diagnostics/heartbeat-recorder.js'
 import { explainLanes } from './diagnostics/lane-facts.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
 import type { Closed } from './events/events.js'
@@ -43,8 +43,8 @@ import { emitWarnings } from './events/warnings.js'
 import type { Incarnation, NodeIdentity } from './lifecycle/incarnation.js'
 import { drainOnShutdown } from './lifecycle/request-drain.js'
 import { ShutdownSequence } from './lifecycle/shutdown-sequence.js'
-import { Incarnations, type NodeParts, type StayingNode } from './lifecycle/supervisor.js'
-import { SHELL_LIMITS } from './limits.js'
+import { type NodeParts, type SupervisedNode, Supervisor } from './lifecycle/supervisor.js'
+import { RUNTIME_LIMITS } from './limits.js'
 import type { LeaveOptions, Membership, SendToAllOptions, ShutdownOptions } from './membership.js'
 import { serveView } from './messaging/client-views.js'
 import { findMember, type NodeReference, outside } from './messaging/member-lookup.js'
@@ -59,8 +59,8 @@ import type { ServiceRuntime } from './service-runtime.js'
 import { blockersText } from './text/events.js'
 
 const failAfterCheck = integer(1000, 3_600_000)
-const leaveTimeoutCheck = integer(1, SHELL_LIMITS.timerDelayMaxMs)
-const shutdownTimeoutCheck = integer(0, SHELL_LIMITS.timerDelayMaxMs)
+const leaveTimeoutCheck = integer(1, RUNTIME_LIMITS.timerDelayMaxMs)
+const shutdownTimeoutCheck = integer(0, RUNTIME_LIMITS.timerDelayMaxMs)
 
 export class MemberNode extends NodeEvents implements Membership {
   readonly operator: Operator = {
@@ -79,7 +79,7 @@ export class MemberNode extends NodeEvents implements Membership {
   readonly #options: ResolvedOptions
   readonly #parts: NodeParts
   readonly #hub: EventHub
-  readonly #beats: BeatRecord
+  readonly #beats: HeartbeatRecorder
   readonly #members: MemberMessaging
   readonly #watches = new DeathWatches((input) => this.#life.submit(input))
   readonly #shutdown: ShutdownSequence
@@ -87,7 +87,7 @@ export class MemberNode extends NodeEvents implements Membership {
   #closeAtMs: number | undefined
   #leaveByMs = 0
   readonly #removals: Removals
-  readonly #incarnations: Incarnations
+  readonly #incarnations: Supervisor
   readonly #health: HealthWatch
   readonly #certificate: CertificateMonitor | undefined
   #isSetUp = false
@@ -103,7 +103,7 @@ export class MemberNode extends NodeEvents implements Membership {
     const { clock, random, transport } = parts
     const { logger } = options
     this.#hub = hub
-    this.#beats = new BeatRecord(transport)
+    this.#beats = new HeartbeatRecorder(transport)
     const topics = new TopicTable(options.messaging.handlers, true, options.messaging.lendBytes)
     this.#shutdown = new ShutdownSequence(clock, logger)
     const isReachable = (uid: string) =>
@@ -112,7 +112,7 @@ export class MemberNode extends NodeEvents implements Membership {
     const state = () => this.state
     this.#removals = new Removals(this.#hub, clock, state)
     this.#health = new HealthWatch(this.#hub)
-    this.#incarnations = new Incarnations(options, identity, parts, this.#staying(topics))
+    this.#incarnations = new Supervisor(options, identity, parts, this.#staying(topics))
     this.#members = new MemberMessaging(this.#life.endpoint, identity.uid, state, random, logger)
     this.serve(topics, (to) => this.#linkTo(to))
     serveView(this)
@@ -233,7 +233,7 @@ export class MemberNode extends NodeEvents implements Membership {
     const named = typeof first === 'string' || (first !== undefined && ('uid' in first || 'host' in first))
     const options = named ? second : (first ?? {})
     METHOD_SPELLING.leave(options)
-    const timeoutMs = leaveTimeoutCheck(options.timeoutMs ?? SHELL_LIMITS.leaveTimeoutMs, 'timeoutMs')
+    const timeoutMs = leaveTimeoutCheck(options.timeoutMs ?? RUNTIME_LIMITS.leaveTimeoutMs, 'timeoutMs')
     if (this.#incarnations.ending !== undefined && !named) return this.#awaitOwnRemoval(timeoutMs)
     this.refuseIfEnded()
     const subject = named ? findMember(this.state.members, first) : this.self
@@ -259,7 +259,7 @@ export class MemberNode extends NodeEvents implements Membership {
   /** An arrow function, so that it can be passed directly to `process.on`. */
   readonly shutdown = (options: ShutdownOptions = {}): Promise<Closed> => {
     METHOD_SPELLING.shutdown(options)
-    const timeoutMs = shutdownTimeoutCheck(options.timeoutMs ?? SHELL_LIMITS.shutdownTimeoutMs, 'timeoutMs')
+    const timeoutMs = shutdownTimeoutCheck(options.timeoutMs ?? RUNTIME_LIMITS.shutdownTimeoutMs, 'timeoutMs')
     this.#closeAtMs = Math.min(
       this.#closeAtMs ?? Number.POSITIVE_INFINITY,
       this.#parts.clock.nowMs() + timeoutMs,
@@ -397,7 +397,7 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#incarnations.refuseIfEnded()
   }
 
-  #staying(topics: TopicTable): StayingNode {
+  #staying(topics: TopicTable): SupervisedNode {
     return {
       hub: this.#hub,
       topics,
@@ -460,7 +460,7 @@ export class MemberNode extends NodeEvents implements Membership {
   /** The time for the shutdown sequence. `leave()` never closes the node, so its timeout can only extend it. */
   #shutdownTimeMs(): number {
     const nowMs = this.#parts.clock.nowMs()
-    return (this.#closeAtMs ?? Math.max(this.#leaveByMs, nowMs + SHELL_LIMITS.shutdownTimeoutMs)) - nowMs
+    return (this.#closeAtMs ?? Math.max(this.#leaveByMs, nowMs + RUNTIME_LIMITS.shutdownTimeoutMs)) - nowMs
   }
 
   #whyNotLeft(timeoutMs: number): string {

@@ -9,7 +9,7 @@ import type { ShellClock } from '../time/clock.js'
 import type { EventOf, ShellEventType } from './events/events.js'
 import type { EventHub } from './events/hub.js'
 import { EVENT_TYPES } from './events/types.js'
-import { SHELL_LIMITS } from './limits.js'
+import { RUNTIME_LIMITS } from './limits.js'
 
 export interface WaitOptions {
   /** Rejects with `ERR_SKEIN_TIMEOUT` after this many milliseconds. Default: no timeout. */
@@ -21,7 +21,7 @@ export interface WaitOptions {
 /** Subscribes to a condition, and returns a function that unsubscribes. */
 type Subscribe<T> = (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void
 
-const timeoutCheck = integer(0, SHELL_LIMITS.timerDelayMaxMs)
+const timeoutCheck = integer(0, RUNTIME_LIMITS.timerDelayMaxMs)
 
 export class Waits {
   readonly #hub: EventHub

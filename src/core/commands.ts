@@ -9,7 +9,7 @@ import type { DeathWatch } from './leave/death-watch.js'
 import type { Leaving } from './leave/leaving.js'
 import type { Quarantine } from './leave/quarantine.js'
 import type { SystemMessages } from './leave/system-messages.js'
-import { goOnWithout, whatItTakes } from './merge/force-new-cluster.js'
+import { goOnWithout, missingQuorumWarning } from './merge/force-new-cluster.js'
 import type { Uid } from './model/address.js'
 
 export class Commands {
@@ -66,7 +66,7 @@ export class Commands {
       downOrLeave === 'down' ? { status: 'down', downReason: 'operator' } : { status: 'leaving' },
     )
     if (uid !== this.context.self) this.system.send(entry, downOrLeave)
-    const warning = downOrLeave === 'down' ? whatItTakes(this.context, entry.nodeId) : undefined
+    const warning = downOrLeave === 'down' ? missingQuorumWarning(this.context, entry.nodeId) : undefined
     const strategy = this.context.settings.downing.name
     if (warning !== undefined) this.context.publish({ type: 'downingWarning', strategy, warning })
   }

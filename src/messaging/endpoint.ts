@@ -21,7 +21,7 @@ import { refusedIssues } from './codecs/invalid-message.js'
 import { createCounters } from './counters.js'
 import type { InboundContext } from './dispatch/message-context.js'
 import { checkTopic, type Topic, TopicTable } from './dispatch/topics.js'
-import { GivenUp, NotTaken } from './failures.js'
+import { RequestDeclined, RequestExpired } from './failures.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import type { ResolvedMessagingOptions } from './options.js'
 import { PeerLink } from './peers/peer-link.js'
@@ -88,7 +88,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   }
 
   /** True while this node leaves the cluster. */
-  get isParting(): boolean {
+  get isLeaving(): boolean {
     return this.refuses !== 'none'
   }
 
@@ -165,8 +165,8 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
 
   /** Reports an error that a handler threw, and returns the failure code for the caller. */
   handlerFailed(error: unknown, context: MessageContext): FailureCode {
-    if (error instanceof GivenUp) this.requestExpired(context.from, error.topic, error.bytes)
-    if (error instanceof NotTaken) return FailureCode.noHandler
+    if (error instanceof RequestExpired) this.requestExpired(context.from, error.topic, error.bytes)
+    if (error instanceof RequestDeclined) return FailureCode.noHandler
     this.counters.handlersFailed += 1
     this.emit({ type: 'handlerFailed', topic: context.topic, from: context.from, error })
     return refusedIssues(error) === undefined ? FailureCode.remoteError : FailureCode.invalid
@@ -181,7 +181,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
 
   /** Reports the rejection of an async handler of a one-way message. */
   messageFailed(error: unknown, context: MessageContext, bytes: number): void {
-    if (error instanceof NotTaken) this.notTaken('noHandler', context.from, context.topic, bytes)
+    if (error instanceof RequestDeclined) this.notTaken('noHandler', context.from, context.topic, bytes)
     else this.handlerFailed(error, context)
   }
 
@@ -228,8 +228,8 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     return [...this.plane.associations()].some((association) => {
       const { client, uid = '' } = association
       const isUnsent =
-        client.waitingBytes > 0 || (association.hasUnackedWords && association.lanes().some(waits))
-      return isUnsent && isReachable(uid) && this.plane.keeper?.isHopeless(client) !== true
+        client.waitingBytes > 0 || (association.hasUnackedData && association.lanes().some(waits))
+      return isUnsent && isReachable(uid) && this.plane.relayMonitor?.isHopeless(client) !== true
     })
   }
 
@@ -247,14 +247,14 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   /**
    * Returns a predicate that becomes true once connected peers have acknowledged everything queued so far.
    */
-  arrival(endOf = (lane: Lane<Topic>) => lane.wordsEnd, isExcused = (_: PeerLink) => false): () => boolean {
+  arrival(endOf = (lane: Lane<Topic>) => lane.dataEnd, isExcused = (_: PeerLink) => false): () => boolean {
     const marks = [...this.plane.associations()].flatMap((association) =>
       association.lanes().map((lane) => ({ association, lane, epoch: lane.outbox.epoch, end: endOf(lane) })),
     )
     return () =>
       marks.every(
         ({ association, lane: { outbox, socket }, epoch, end }) =>
-          (socket === undefined && !association.isBetweenWays) ||
+          (socket === undefined && !association.awaitsRelay) ||
           isExcused(association.client) ||
           outbox.epoch !== epoch ||
           outbox.ackedPosition >= end,
@@ -266,9 +266,9 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
    * are acknowledged. If a link has just failed, the probe moves its lanes to a relay, which also delivers
    * the messages stuck on that link. Peers for which no relay is found are skipped.
    */
-  lastCall(): () => boolean {
-    const { keeper } = this.plane
-    if (keeper === undefined || !this.options.relay) return () => true
+  probeBeforeLeaving(): () => boolean {
+    const { relayMonitor } = this.plane
+    if (relayMonitor === undefined || !this.options.relay) return () => true
     for (const association of this.plane.associations()) {
       if (association.uid === this.self?.uid) continue
       for (const lane of association.lanes().filter(({ isOpen }) => isOpen)) {
@@ -278,7 +278,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     }
     return this.arrival(
       ({ outbox }) => outbox.endPosition,
-      (link) => keeper.isHopeless(link),
+      (link) => relayMonitor.isHopeless(link),
     )
   }
 

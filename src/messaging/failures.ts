@@ -12,10 +12,10 @@ import { remoteCause } from './remote-error.js'
 import type { MessageContext, Sender } from './types.js'
 
 /** Thrown by an internal handler to decline a request. The caller sees `ERR_SKEIN_NO_HANDLER`. */
-export class NotTaken extends Error {}
+export class RequestDeclined extends Error {}
 
 /** Declines a request whose caller no longer waits. It is reported as an expired request of `topic`. */
-export class GivenUp extends NotTaken {
+export class RequestExpired extends RequestDeclined {
   constructor(
     readonly topic: string,
     readonly bytes: number,

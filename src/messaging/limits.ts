@@ -56,7 +56,7 @@ export const MESSAGING_LIMITS = {
   backlogIdleShare: 0.1,
   backlogRequestsPerMs: 20,
   /** Interval at which a leaving node checks whether it has answered all requests. */
-  owedLookMs: 10,
+  drainPollMs: 10,
   /** How long a leaving node waits for its final probes to be acknowledged. */
   lastCallMs: 3000,
   /** Grace period for a member's last messages, which can arrive after the gossip that it has left. */

@@ -30,7 +30,7 @@ export interface LinkEndpoint<L extends Link> extends Endpoint {
 
 /** The node-wide state that the tables of a link use. */
 export interface Endpoint {
-  readonly plane: Pick<DataPlane<Topic, Link>, 'nowMs' | 'set' | 'clear' | 'keeper'>
+  readonly plane: Pick<DataPlane<Topic, Link>, 'nowMs' | 'set' | 'clear' | 'relayMonitor'>
   readonly options: ResolvedMessagingOptions
   readonly counters: MessagingCounters
   readonly topics: TopicTable

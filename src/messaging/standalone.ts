@@ -8,10 +8,10 @@ import { InvalidOptionError } from '../options/invalid-option.js'
 import {
   admissionOf,
   plainTls,
+  readAddresses,
   readAdmission,
   readDial,
   readHeartbeat,
-  readPlace,
   readTransport,
   silent,
 } from '../options/network.js'
@@ -43,7 +43,7 @@ import { LiveEndpoint } from './live-endpoint.js'
 import type { Messaging, Sender } from './messaging.js'
 import { Messenger } from './messenger.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from './options.js'
-import { Callees } from './peers/dial-on-demand.js'
+import { OnDemandDialer } from './peers/dial-on-demand.js'
 import type { PeerLink } from './peers/peer-link.js'
 import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
 
@@ -165,7 +165,7 @@ export interface PreparedTransport {
 export function prepareTransport(options: MessageTransportOptions): PreparedTransport {
   const reader = new Reader(options, '', KNOWN, new Map())
   const name = reader.optional('name', text(TRANSPORT_LIMITS.clusterNameBytesMax), 'transport')
-  const { listen, advertise, nodeId } = readPlace(reader)
+  const { listen, advertise, nodeId } = readAddresses(reader)
   const admission = readAdmission(reader)
   const wanted = readTransport(reader)
   const onLoop = wanted === 'net' || (wanted === 'auto' && !nativeAvailable())
@@ -235,7 +235,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   #closing: Promise<void> | undefined
   readonly #live: LiveEndpoint
   readonly #endpoint: MessagingEndpoint
-  readonly #dialer: Callees
+  readonly #dialer: OnDemandDialer
   #lacksDescriptors = false
 
   constructor(
@@ -252,7 +252,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     const live = make(this)
     this.#live = live
     this.#endpoint = live.endpoint
-    this.#dialer = new Callees(live.endpoint, transport, dial)
+    this.#dialer = new OnDemandDialer(live.endpoint, transport, dial)
     this.serve(this.#endpoint.topics, (to) => this.#linkTo(to))
   }
 

@@ -3,7 +3,7 @@ import { resolveBootstrapOptions } from '../bootstrap/options.js'
 import { describeOptions as describeMember, type OptionDescription } from '../cluster/options/describe.js'
 import { formatAddress } from '../core/model/address.js'
 import { resolveManagementOptions } from '../operate/management/options.js'
-import { checkAround, type JoinOptions } from './join-options.js'
+import { checkNodeOptions, type JoinOptions } from './join-options.js'
 
 /**
  * Returns the value and origin of each option, by dotted path (`heartbeat.intervalMs`), without starting a
@@ -14,7 +14,7 @@ import { checkAround, type JoinOptions } from './join-options.js'
  */
 export function describeOptions(options: JoinOptions): Readonly<Record<string, OptionDescription>> {
   const described = { ...describeMember(options) }
-  checkAround(options)
+  checkNodeOptions(options)
   const { management, bootstrap, dataDir, snapshots, acceptOlderSnapshots, setup } = options
   const add = (prefix: string, given: object, values: object): void => {
     for (const [key, value] of Object.entries(values))

@@ -1,7 +1,7 @@
 /** `joinCluster`: assembles a node from a member, its storage and an optional management server. */
 
 import { systemGauges } from '../cluster/diagnostics/os-resources.js'
-import type { LastMembersKeeper } from '../cluster/founding/last-members.js'
+import type { LastMembersStore } from '../cluster/founding/last-members.js'
 import { type JoinEnvironment, startMember } from '../cluster/join-as-member.js'
 import type { MemberNode } from '../cluster/member-node.js'
 import type { Membership } from '../cluster/membership.js'
@@ -12,8 +12,8 @@ import { membersFileIn } from '../services/storage/members-file.js'
 import { openStorage } from '../services/storage/open-storage.js'
 import type { Storage } from '../services/storage/storage.js'
 import type { ShellClock } from '../time/clock.js'
-import { checkAround, type JoinOptions } from './join-options.js'
-import { type Cluster, type Keeping, SkeinNode } from './skein-node.js'
+import { checkNodeOptions, type JoinOptions } from './join-options.js'
+import { type Cluster, type NodeResources, SkeinNode } from './skein-node.js'
 
 export type { JoinOptions }
 
@@ -29,23 +29,23 @@ export type { JoinOptions }
  * ```
  */
 export function joinCluster(options: JoinOptions): Promise<Cluster> {
-  return joinRemembering(options, undefined)
+  return joinWithDependencies(options, undefined)
 }
 
 /**
  * `joinCluster` with injected dependencies, for the agent and the test cluster. `keeper` stores the last
  * known members, `made` receives the node before it joins, and `storage` replaces that of a `dataDir`.
  */
-export async function joinRemembering(
+export async function joinWithDependencies(
   options: JoinOptions,
-  keeper: LastMembersKeeper | undefined,
+  keeper: LastMembersStore | undefined,
   made?: (node: Cluster) => void,
   clock?: ShellClock,
   storage?: Storage,
 ): Promise<Cluster> {
-  checkAround(options)
+  checkNodeOptions(options)
   const { dataDir, snapshots, arbiter, acceptOlderSnapshots = false } = options ?? {}
-  const join = (kept: Keeping) =>
+  const join = (kept: NodeResources) =>
     joinWith({ ...kept, snapshots, arbiter, acceptOlderSnapshots }, options, made, clock)
   if (dataDir === undefined) return join({ storage, lastMembers: keeper })
   // Validate all options before writing to disk.
@@ -57,7 +57,7 @@ export async function joinRemembering(
     const node = await join({ storage: opened, lastMembers: keeper ?? file })
     node.on('shortageOver', () => file.catchUp())
     // Defer by one task, so that a listener added right after the join receives the faults.
-    setImmediate(() => faults.listen((fault) => node.tellOf(fault)))
+    setImmediate(() => faults.listen((fault) => node.reportStorageFault(fault)))
     return node
   } catch (error) {
     await opened.close()
@@ -69,7 +69,7 @@ export async function joinRemembering(
 }
 
 async function joinWith(
-  keeping: Keeping,
+  keeping: NodeResources,
   options: Known<JoinOptions>,
   made: ((node: Cluster) => void) | undefined,
   clock: ShellClock | undefined,

@@ -52,7 +52,7 @@ export interface JoinOptions extends MemberOptions {
 }
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. The fields of `management` and `bootstrap` are validated elsewhere. */
-export function checkAround(options: JoinOptions): void {
+export function checkNodeOptions(options: JoinOptions): void {
   const { dataDir, snapshots, acceptOlderSnapshots, arbiter, bootstrap, setup } = options ?? {}
   if (snapshots !== undefined) snapshotStore(snapshots, 'snapshots')
   if (acceptOlderSnapshots !== undefined) flag(acceptOlderSnapshots, 'acceptOlderSnapshots')

@@ -6,9 +6,9 @@ import type { AuthorityFacts } from '../cluster/diagnostics/authority-facts.js'
 import type { ClusterExplanation } from '../cluster/diagnostics/explanation.js'
 import type { Gauges } from '../cluster/diagnostics/os-resources.js'
 import type { Ownership, OwnershipOptions } from '../cluster/diagnostics/ownership.js'
-import { ShortageWatch } from '../cluster/diagnostics/resource-monitor.js'
+import { ResourceMonitor } from '../cluster/diagnostics/resource-monitor.js'
 import type { Closed } from '../cluster/events/events.js'
-import type { LastMembersKeeper } from '../cluster/founding/last-members.js'
+import type { LastMembersStore } from '../cluster/founding/last-members.js'
 import type { Arbiter } from '../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../cluster/lifecycle/incarnation.js'
 import type { NodeParts } from '../cluster/lifecycle/supervisor.js'
@@ -23,7 +23,7 @@ import { Authority } from '../services/authority/authority.js'
 import type { Directory } from '../services/directory/directory.js'
 import type { KnownNode } from '../services/directory/known-node.js'
 import { LiveDirectory } from '../services/directory/live-directory.js'
-import { Registry } from '../services/directory/node-registry.js'
+import { NodeRegistry } from '../services/directory/node-registry.js'
 import { LiveElection } from '../services/locks/election.js'
 import type { Election, Lock, LockOptions } from '../services/locks/lock.js'
 import { Locks } from '../services/locks/locks.js'
@@ -35,18 +35,18 @@ import type { SessionOptions } from '../services/sessions/options.js'
 import type { ResumeAfter } from '../services/sessions/receiver.js'
 import type { Session } from '../services/sessions/session.js'
 import type { Sessions, SessionTarget } from '../services/sessions/sessions.js'
-import { shelfIn } from '../services/snapshots/disk/disk-backend.js'
+import { diskBackendIn } from '../services/snapshots/disk/disk-backend.js'
 import {
-  copiedSnapshots,
-  type LeavingStore,
+  type ReplicatedStore,
+  replicatedSnapshots,
   witnessSnapshots,
 } from '../services/snapshots/replication/replicated-snapshots.js'
 import type { SnapshotStore } from '../services/snapshots/snapshot-store.js'
-import { StoreWatch } from '../services/snapshots/store-monitor.js'
+import { StoreMonitor } from '../services/snapshots/store-monitor.js'
 import type { StorageFault } from '../services/storage/faults.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
 import type { Storage } from '../services/storage/storage.js'
-import { Tools } from '../services/topics/lazy-services.js'
+import { LazyServices } from '../services/topics/lazy-services.js'
 import type { ServiceRegistry } from '../services/topics/registry.js'
 import type { TopicSource } from '../services/topics/topic.js'
 import { recordFailures } from '../services/units/delivery/failures.js'
@@ -58,7 +58,7 @@ import { recordedShardCount } from '../services/units/sharding/shard-count.js'
 import { serveShardLocations } from '../services/units/sharding/shard-locations.js'
 import { type Sharded, type ShardedOptions, sharded } from '../services/units/sharding/sharded.js'
 import { type SingletonDefinition, type SingletonHandle, singleton } from '../services/units/singleton.js'
-import { LiveWork } from '../services/units/unit-service.js'
+import { UnitService } from '../services/units/unit-service.js'
 import type { CertificateOptions } from '../transport/transport.js'
 
 /** A running cluster member, as returned by `joinCluster`. */
@@ -130,7 +130,7 @@ export interface Cluster extends TopicSource, Membership {
 }
 
 /** The storage and other resources that outlive the node's incarnations. */
-export interface Keeping {
+export interface NodeResources {
   /** The store in `dataDir`. It stays open until the node has closed. */
   readonly storage?: Storage | undefined
   /** An external snapshot store. By default, snapshots go to the `dataDir` of this and other members. */
@@ -139,7 +139,7 @@ export interface Keeping {
   readonly acceptOlderSnapshots?: boolean
   readonly arbiter?: Arbiter | undefined
   /** Persists the last known members. Without it they are remembered in memory only. */
-  readonly lastMembers?: LastMembersKeeper | undefined
+  readonly lastMembers?: LastMembersStore | undefined
   /** Resource gauges of the host. A simulated node has none. */
   readonly gauges?: Gauges | undefined
   /** The management server, for replacing its certificates. */
@@ -151,23 +151,23 @@ export interface Keeping {
 export class SkeinNode extends MemberNode implements Cluster {
   readonly directory: LiveDirectory
   readonly snapshots: SnapshotStore | undefined
-  readonly #registry: Registry
+  readonly #registry: NodeRegistry
   readonly #sessions: Sessions
-  readonly #tools: Tools
+  readonly #tools: LazyServices
   readonly #authority: Authority
   readonly #ownership: OwnershipService
-  readonly #work: LiveWork
+  readonly #units: UnitService
   readonly #storage: Storage | undefined
   /** The replicated store on the members' disks. It closes with this node. */
-  readonly #ownSnapshots: LeavingStore | undefined
-  readonly #watch: StoreWatch | undefined
-  readonly #shortages: ShortageWatch | undefined
-  readonly #server: Keeping['server']
+  readonly #ownSnapshots: ReplicatedStore | undefined
+  readonly #watch: StoreMonitor | undefined
+  readonly #shortages: ResourceMonitor | undefined
+  readonly #server: NodeResources['server']
   readonly #allClosed: Promise<Closed>
   #locks: Locks | undefined
 
   constructor(
-    { storage, snapshots, gauges, server, arbiter, acceptOlderSnapshots: acceptOlder = false }: Keeping,
+    { storage, snapshots, gauges, server, arbiter, acceptOlderSnapshots: acceptOlder = false }: NodeResources,
     options: ResolvedOptions,
     identity: NodeIdentity,
     parts: NodeParts,
@@ -180,7 +180,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.directory.onChange(() => this.changed())
     const { name: cluster, nodeSecret } = options
     const isDurable = storage !== undefined
-    this.#registry = new Registry(runtime, this.directory, { cluster, nodeSecret, isDurable })
+    this.#registry = new NodeRegistry(runtime, this.directory, { cluster, nodeSecret, isDurable })
     const { messageBytesMax } = options.messaging
     const topicOf = (name: string) => this.topics.ofMessages(name)
     this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, comesBack: options.rejoin })
@@ -196,12 +196,12 @@ export class SkeinNode extends MemberNode implements Cluster {
       detectionMs,
     })
     this.#authority = authority
-    this.#tools = new Tools(runtime, directory, () => authority.waitText)
+    this.#tools = new LazyServices(runtime, directory, () => authority.waitText)
     // Safety: an arbiter grants leases without a quorum of members, so their disks could all be stale.
     this.#ownSnapshots =
       storage && snapshots === undefined && arbiter === undefined
-        ? copiedSnapshots(runtime, this.directory, {
-            disk: shelfIn(storage.dataDir, (fault) => this.tellOf(fault)),
+        ? replicatedSnapshots(runtime, this.directory, {
+            disk: diskBackendIn(storage.dataDir, (fault) => this.reportStorageFault(fault)),
             storage,
             downing,
             authority,
@@ -212,23 +212,23 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.snapshots = snapshots ?? this.#ownSnapshots
     const own = this.#ownSnapshots
     // The local disk store reports its own faults.
-    const onFault = own === undefined ? (fault: StorageFault) => this.tellOf(fault) : () => {}
-    this.#watch = this.snapshots && new StoreWatch(this.snapshots, onFault)
+    const onFault = own === undefined ? (fault: StorageFault) => this.reportStorageFault(fault) : () => {}
+    this.#watch = this.snapshots && new StoreMonitor(this.snapshots, onFault)
     if (this.#watch !== undefined) this.on('unitStopped', ({ unit }) => this.#watch?.forget(unit))
-    this.#work = new LiveWork(
+    this.#units = new UnitService(
       {
         runtime,
         directory,
         disk: storage?.part('units'),
         snapshots: this.#watch?.watched,
-        isKeptAt: own?.isKeptAt,
+        hasSnapshotAt: own?.hasSnapshotAt,
         authority,
         ...marginsOf(downing),
       },
       identity,
     )
     this.#ownership = this.#serveOwnership()
-    recordFailures(runtime, directory, (unit) => this.#work.life(unit) !== undefined)
+    recordFailures(runtime, directory, (unit) => this.#units.supervisor(unit) !== undefined)
     serveShardLocations(this, directory)
     this.#shortages = gauges && this.#watchShortages(gauges)
     this.#allClosed = this.#closeAll()
@@ -255,7 +255,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     try {
       await this.directory.load()
       await this.#authority.load()
-      await this.#work.load()
+      await this.#units.load()
     } catch (error) {
       await this.close()
       throw error
@@ -277,12 +277,12 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   host<State>(name: string, options: HostOptions<State>): HostedUnit {
     this.refuseIfEnded()
-    return host(this.#work, name, options)
+    return host(this.#units, name, options)
   }
 
   singleton(name: string, definition: SingletonDefinition): SingletonHandle {
     this.refuseIfEnded()
-    return singleton(this.#work, name, definition)
+    return singleton(this.#units, name, definition)
   }
 
   sharded(name: string, options: ShardedOptions): Sharded {
@@ -294,7 +294,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       isExternal: snapshots !== this.#ownSnapshots,
       self: () => this.self,
     }
-    return sharded(this.#work, this.#tools, name, options, stored)
+    return sharded(this.#units, this.#tools, name, options, stored)
   }
 
   shardedProxy(name: string, options: ShardedProxyOptions = {}): Promise<ShardedProxy> {
@@ -302,7 +302,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       this.refuseIfEnded()
       return recordedShardCount(this.directory, name)
     }
-    return openProxy(name, options, { post: this.#tools, clock: this.#work.clock, hostedShards })
+    return openProxy(name, options, { post: this.#tools, clock: this.#units.clock, hostedShards })
   }
 
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
@@ -315,12 +315,12 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   election(name: string): Election {
     this.refuseIfEnded()
-    return new LiveElection(name, this.#lockRuntime(), this.#work)
+    return new LiveElection(name, this.#lockRuntime(), this.#units)
   }
 
   async #takeLock(name: string, options: LockOptions, isTry: boolean): Promise<Lock | undefined> {
     this.refuseIfEnded()
-    this.#locks ??= new Locks(this.#lockRuntime(), this.#work)
+    this.#locks ??= new Locks(this.#lockRuntime(), this.#units)
     return this.#locks.take(name, options, isTry)
   }
 
@@ -328,7 +328,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     return new OwnershipService({
       runtime: this.runtime(),
       directory: this.directory,
-      inventory: (prefix) => localInventory(this.#work, this.#locks, prefix),
+      inventory: (prefix) => localInventory(this.#units, this.#locks, prefix),
       waitText: () => this.#authority.waitText,
     })
   }
@@ -342,16 +342,16 @@ export class SkeinNode extends MemberNode implements Cluster {
   }
 
   #lockRuntime(): LockRuntime {
-    return { runtime: this.runtime(), directory: this.directory, tenancy: this.#work.tenancy }
+    return { runtime: this.runtime(), directory: this.directory, exclusive: this.#units.exclusive }
   }
 
-  protected override identityRules(self: UniqueAddress): ReturnType<Registry['rules']> {
+  protected override identityRules(self: UniqueAddress): ReturnType<NodeRegistry['rules']> {
     return this.#registry.rules(self)
   }
 
   /** Safety: once this node has ended, another node may take over its units. */
   protected override stopWork(): void {
-    void this.#work.stop()
+    void this.#units.stop()
     this.#authority.stop()
   }
 
@@ -390,16 +390,16 @@ export class SkeinNode extends MemberNode implements Cluster {
     }
   }
 
-  tellOf(fault: StorageFault): void {
+  reportStorageFault(fault: StorageFault): void {
     this.runtime().publish({ type: 'storageFault', ...fault })
   }
 
-  #watchShortages(gauges: Gauges): ShortageWatch {
+  #watchShortages(gauges: Gauges): ResourceMonitor {
     const { clock, publish } = this.runtime()
     const storage = this.#storage
     const freeBytesMin = STORAGE_LIMITS.reopenBytesMin
     const disk = storage && { path: storage.dataDir, freeBytesMin, fault: () => storage.fault }
-    const watch = new ShortageWatch({ gauges, clock, disk, publish })
+    const watch = new ResourceMonitor({ gauges, clock, disk, publish })
     this.on('listening', () => watch.start())
     for (const symptom of ['gated', 'connectionRejected', 'storageFault'] as const)
       this.on(symptom, () => watch.look())
@@ -410,7 +410,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     const closed = await super.closed
     this.#shortages?.stop()
     await this.#sessions.close()
-    await this.#work.close()
+    await this.#units.close()
     await this.#authority.close()
     await this.directory.close()
     await this.#ownSnapshots?.close()

@@ -1,7 +1,7 @@
 /** The error that option validation throws, and helpers for unknown option names. */
 import { inspect } from 'node:util'
 import { SkeinError } from '../errors.js'
-import { meantBy, nearest } from './nearest.js'
+import { intendedName, nearest } from './nearest.js'
 
 /** An error quotes at most this many characters of a value. */
 const QUOTED_VALUE_MAX = 80
@@ -31,7 +31,7 @@ function quote(value: unknown): string {
 export function refuseUnknownKeys(source: object, known: readonly string[], prefix: string): void {
   for (const key of Object.keys(source)) {
     if (known.includes(key)) continue
-    const near = meantBy(key, known) ?? nearest(key, known)
+    const near = intendedName(key, known) ?? nearest(key, known)
     const value = (source as Record<string, unknown>)[key]
     if (near !== undefined) throw unknownOption(prefix, key, value, near)
     throw new InvalidOptionError(`${prefix}${key}`, value, `one of ${known.join(', ')}`)

@@ -24,7 +24,7 @@ const KEY_LENGTH_MAX = 64
  * unit. Stricter than `nearest`, because the key may belong to the application. For example, `line` and
  * `name` do not match `lane`.
  */
-export function meantBy(key: string, known: readonly string[]): string | undefined {
+export function intendedName(key: string, known: readonly string[]): string | undefined {
   if (key.length > KEY_LENGTH_MAX) return undefined
   const words = wordsOf(key)
   const sorted = words.toSorted().join()

@@ -22,7 +22,7 @@ import {
 } from '../transport/transport.js'
 import { address, type Check, integer, isUnspecified, listOf, oneOf, real, text } from './checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
-import { meantBy } from './nearest.js'
+import { intendedName } from './nearest.js'
 import type { Reader } from './reader.js'
 import type { Logger, TransportFactory } from './types.js'
 
@@ -43,7 +43,7 @@ export function readTransport(reader: Reader): 'auto' | 'native' | 'net' | Trans
 }
 
 /** Reads `listen`, `advertise` and `nodeId`. */
-export function readPlace(reader: Reader): {
+export function readAddresses(reader: Reader): {
   listen: Address
   advertise: Address
   /** Undefined if the kernel chooses the port. The ID is then derived from the uid. */
@@ -164,7 +164,7 @@ export function tlsOption(
 
 /** Validates the argument of `setTls`. Unknown fields are allowed unless they look like typos. */
 export function plainTls(tls: CertificateOptions): TlsOptions {
-  return tlsOption(tls, 'tls', checkTls, (name) => meantBy(name, TLS_FIELDS) === undefined)
+  return tlsOption(tls, 'tls', checkTls, (name) => intendedName(name, TLS_FIELDS) === undefined)
 }
 
 /** Reads the credentials that authenticate peers. */

@@ -3,7 +3,7 @@
  * application may reuse one object for several calls or keep its own fields in it.
  */
 import { InvalidOptionError, unknownOption } from './invalid-option.js'
-import { meantBy, nearest } from './nearest.js'
+import { intendedName, nearest } from './nearest.js'
 
 /** Throws `ERR_SKEIN_INVALID_OPTION` if a key is clearly a misspelled option. */
 export type Spelling = (options: unknown, prefix?: string) => void
@@ -19,7 +19,7 @@ export function spellingOf<T>(names: Readonly<Record<keyof T, true>>): Spelling 
   const known = Object.keys(names)
   const harmless = new Set(known)
   const judge = (options: Readonly<Record<string, unknown>>, key: string, prefix: string): void => {
-    const meant = meantBy(key, known)
+    const meant = intendedName(key, known)
     if (meant === undefined) {
       if (harmless.size < REMEMBERED_MAX) harmless.add(key)
       return
@@ -38,7 +38,7 @@ export function spellingOf<T>(names: Readonly<Record<keyof T, true>>): Spelling 
 /** Throws `ERR_SKEIN_INVALID_OPTION` for an unknown event type. */
 export function refuseUnknownEvent(type: unknown, known: readonly string[]): void {
   if (known.includes(type as string)) return
-  const near = typeof type === 'string' ? (meantBy(type, known) ?? nearest(type, known)) : undefined
+  const near = typeof type === 'string' ? (intendedName(type, known) ?? nearest(type, known)) : undefined
   const expectation = near === undefined ? `one of ${known.join(', ')}` : `${near} (no event has this name)`
   throw new InvalidOptionError('type', type, expectation)
 }

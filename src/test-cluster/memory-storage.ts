@@ -2,7 +2,7 @@
  * In-memory storage for a test cluster: a disk per machine, and an object store that partitions do not
  * affect. A crashed process cannot write, so its cleanup code persists nothing.
  */
-import type { LastMembersKeeper } from '../cluster/founding/last-members.js'
+import type { LastMembersStore } from '../cluster/founding/last-members.js'
 import type { LastMember } from '../core/model/settings.js'
 import { SkeinError } from '../errors.js'
 import type { ObjectStore, StoredObject } from '../services/snapshots/object/object-store.js'
@@ -53,7 +53,7 @@ export class DiskInMemory {
     return { dataDir, part, close: async () => {} }
   }
 
-  keeperOf(writer: Writer): LastMembersKeeper {
+  keeperOf(writer: Writer): LastMembersStore {
     return {
       read: async () => this.#lastMembers,
       write: (members) => {

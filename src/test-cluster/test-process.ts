@@ -2,7 +2,7 @@
 
 import { keepMajority } from '../core/downing/strategies/keep-majority.js'
 import type { Address } from '../core/model/address.js'
-import { type JoinOptions, joinRemembering } from '../node/join-cluster.js'
+import { type JoinOptions, joinWithDependencies } from '../node/join-cluster.js'
 import type { Cluster } from '../node/skein-node.js'
 import { callable, text } from '../options/checks.js'
 import { silent } from '../options/network.js'
@@ -91,7 +91,13 @@ export class TestProcess {
       const keeper = dataDir === undefined ? undefined : disk.keeperOf(this)
       const storage = dataDir === undefined ? undefined : disk.storageOf(this, dataDir)
       const made = (node: Cluster): void => this.#made(node)
-      const node = await joinRemembering(this.#joinOptions(world, others), keeper, made, this.#clock, storage)
+      const node = await joinWithDependencies(
+        this.#joinOptions(world, others),
+        keeper,
+        made,
+        this.#clock,
+        storage,
+      )
       this.hasJoined = true
       return node
     } catch (error) {

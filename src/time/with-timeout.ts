@@ -3,7 +3,7 @@
 import type { ShellClock } from './clock.js'
 
 /** Rejects with `error()` if `task` takes longer than `ms`. The task is not cancelled. */
-export async function inTime<T>(
+export async function withTimeout<T>(
   task: Promise<T>,
   clock: ShellClock,
   ms: number,

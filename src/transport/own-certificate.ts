@@ -8,7 +8,11 @@ import type { CertificateFault, TlsOptions, TransportEvent } from './transport.j
 export type OwnFault = Extract<CertificateFault, 'expired' | 'notYetValid' | 'wrongName' | 'unknownAuthority'>
 
 /** Lists the problems of this node's certificate. `host` is the advertised host, if known. */
-export function faultsOfOwn(tls: TlsOptions, host: string | undefined, nowMs: number): readonly OwnFault[] {
+export function ownCertificateFaults(
+  tls: TlsOptions,
+  host: string | undefined,
+  nowMs: number,
+): readonly OwnFault[] {
   const chain = certificatesIn(tls.cert)
   const own = chain[0]!
   const faults: OwnFault[] = []
@@ -52,7 +56,7 @@ export class OwnCertificate {
 
   private fault(nowMs: number): OwnFault | undefined {
     if (this.cached === undefined || Math.abs(nowMs - this.cached.atMs) >= RESULT_CACHE_MS)
-      this.cached = { atMs: nowMs, fault: faultsOfOwn(this.tls!, this.host, nowMs)[0] }
+      this.cached = { atMs: nowMs, fault: ownCertificateFaults(this.tls!, this.host, nowMs)[0] }
     return this.cached.fault
   }
 }

@@ -86,7 +86,7 @@ export interface ChunkHead {
   readonly total: number
   readonly correlation: number
   readonly kind: DataKind
-  /** A request's timeout, as encoded by `encodePatience`. */
+  /** A request's timeout, as encoded by `encodeTimeout`. */
   readonly patience: number
 }
 
@@ -131,14 +131,14 @@ const PATIENCE_MIN_MS = 9
  * mantissa from 8 to 15. Rounds up, so that a request never expires early: to 9 ms, or by at most 1/8. Code 0
  * means no timeout, and is what older nodes send.
  */
-export function encodePatience(timeoutMs: number): number {
+export function encodeTimeout(timeoutMs: number): number {
   if (timeoutMs <= PATIENCE_MIN_MS) return 1
   const doubled = 28 - Math.clz32(timeoutMs)
   // A mantissa that rounds up to 16 carries into the exponent.
   return (doubled << 3) + ((timeoutMs - 1) >>> doubled) - 7
 }
 
-export function decodePatience(code: number): number {
+export function decodeTimeout(code: number): number {
   // Use a shift: `2 **` costs a fifth of the receiver's time per request.
   return code === 0 ? Number.POSITIVE_INFINITY : (8 + (code & 7)) * ((1 << (code >> 3)) >>> 0)
 }

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { leaseOn } from '../../src/arbiters/lease.js'
 import type { Lease } from '../../src/cluster/lease/lease.js'
-import { LeaseKeeper } from '../../src/cluster/lease/lease-renewer.js'
+import { LeaseRenewer } from '../../src/cluster/lease/lease-renewer.js'
 import { memoryArbiter } from '../../src/cluster/lease/memory-arbiter.js'
 import { RealClock } from '../../src/time/virtual-clock.js'
 
@@ -56,7 +56,7 @@ test('an abandoned lease is taken over with its notes, and the old token stops w
 test('the wait for a takeover does not count against the new grant', async () => {
   const { b } = await held()
   const outcomes: string[] = []
-  const renewer = new LeaseKeeper(b, 'b', new RealClock(), ({ outcome }) => outcomes.push(outcome))
+  const renewer = new LeaseRenewer(b, 'b', new RealClock(), ({ outcome }) => outcomes.push(outcome))
   renewer.acquire()
   await vi.advanceTimersByTimeAsync(10_000)
   renewer.stop()

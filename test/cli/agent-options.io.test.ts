@@ -6,7 +6,7 @@ import { type AgentFlags, agentCommand } from '../../src/cli/agent-command.js'
 import { misplacedFlag } from '../../src/cli/downing-flags.js'
 import { whole } from '../../src/cli/whole.js'
 import { resolveOptions } from '../../src/cluster/options/resolve.js'
-import { entranceFault } from '../../src/node/settings/management.js'
+import { managementFault } from '../../src/node/settings/management.js'
 import { joinOptions } from '../../src/node/settings/settings.js'
 
 const BASE: AgentFlags = { cluster: 'orders', listen: '127.0.0.1:7355', transport: 'net', json: false }
@@ -146,7 +146,7 @@ describe('argument parsing of skein agent', () => {
     const found = ['--discovery', 'dns:_management._tcp.orders', '--discovery', 'static:a:7626,b']
     const others = ['--management', '10.0.0.5:7626', '--required-contact-points', '2', '--no-new-cluster']
     const flags = read(...found, ...others, '--management-token-file', join(folder, 'secrets')) as AgentFlags
-    expect(entranceFault(flags)).toBeUndefined()
+    expect(managementFault(flags)).toBeUndefined()
     const { management, bootstrap } = joinOptions(flags)
     expect(management).toEqual({
       listen: '10.0.0.5:7626',
@@ -190,6 +190,6 @@ describe('argument parsing of skein agent', () => {
     [['--no-new-cluster'], /^--no-new-cluster goes with --discovery/],
   ])('rejects incomplete combinations: %s', (words, message) => {
     const given = words.map((word) => (word === 'secrets' ? join(folder, word) : word))
-    expect(entranceFault(read(...given) as AgentFlags)).toMatch(message)
+    expect(managementFault(read(...given) as AgentFlags)).toMatch(message)
   })
 })

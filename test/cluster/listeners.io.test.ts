@@ -2,11 +2,11 @@
 
 import { describe, expect, it, vi } from 'vitest'
 import { CounterSums } from '../../src/cluster/diagnostics/counter-sums.js'
-import { BeatRecord } from '../../src/cluster/diagnostics/heartbeat-recorder.js'
+import { HeartbeatRecorder } from '../../src/cluster/diagnostics/heartbeat-recorder.js'
 import { HandlerFailure, withOwnTopic } from '../../src/cluster/events/handler-failure.js'
 import { EventHub } from '../../src/cluster/events/hub.js'
 import { eventJson } from '../../src/cluster/events/json.js'
-import { LinkWishes } from '../../src/cluster/lifecycle/link-refs.js'
+import { LinkRefs } from '../../src/cluster/lifecycle/link-refs.js'
 import { findMember } from '../../src/cluster/messaging/member-lookup.js'
 import { silent } from '../../src/options/network.js'
 import { nextUncaught } from './support.js'
@@ -19,7 +19,7 @@ const hubOf = (logger = silent) => new EventHub({ cluster: 'c', nodeId: 'n1', ui
 it('heartbeats are recorded on the current transport while a listener exists', () => {
   const calls: string[] = []
   const transport = (name: string) => ({ recordBeats: (on: boolean) => void calls.push(`${name} ${on}`) })
-  const record = new BeatRecord(transport('a'))
+  const record = new HeartbeatRecorder(transport('a'))
   const beat = { type: 'beat', uid: '2', session: 1, sequence: 1, sentMs: 0, arrivedMs: 1 } as const
   for (const _ of [1, 2]) {
     const listener = vi.fn()
@@ -74,7 +74,7 @@ describe('an iterator', () => {
   it('can overflow on a rejoin snapshot, but does not throw after return()', async () => {
     const hub = hubOf()
     const stream = hub.open(1, state)
-    hub.goOnAs('2', state())
+    hub.switchIncarnation('2', state())
     expect(hub.counters()['eventStreamOverflows']).toBe(1)
     await stream.return()
     expect(await stream.next()).toEqual({ done: true })
@@ -123,7 +123,7 @@ it("a multiplexed handler's failure is reported under its own topic", () => {
 
 it('a released link reference does not keep a later link open', () => {
   const disconnect = vi.fn()
-  const wishes = new LinkWishes({ connect: () => {}, disconnect })
+  const wishes = new LinkRefs({ connect: () => {}, disconnect })
   const { address } = aMember(1)
   for (const layer of [wishes.layer(), wishes.layer()]) {
     layer.connect(address)

@@ -1,6 +1,6 @@
 /** Reusable parts of a node reset their state and leak nothing. */
 import { describe, expect, it } from 'vitest'
-import { VerdictTally } from '../../src/cluster/detection/false-positives.js'
+import { FalsePositiveCounter } from '../../src/cluster/detection/false-positives.js'
 import { CounterSums } from '../../src/cluster/diagnostics/counter-sums.js'
 import { EventHub } from '../../src/cluster/events/hub.js'
 import {
@@ -9,8 +9,8 @@ import {
   type DriverOutlet,
   type MessageCodec,
 } from '../../src/cluster/lifecycle/driver.js'
-import { LinkWishes } from '../../src/cluster/lifecycle/link-refs.js'
-import { Comebacks } from '../../src/cluster/lifecycle/rejoin-policy.js'
+import { LinkRefs } from '../../src/cluster/lifecycle/link-refs.js'
+import { RejoinPolicy } from '../../src/cluster/lifecycle/rejoin-policy.js'
 import { formatAddress } from '../../src/core/model/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
 import { silent } from '../../src/options/network.js'
@@ -21,7 +21,7 @@ const members = [{ uid: '0000000000000002', nodeId: 'n2', address: { host: 'h', 
 
 it('a link is released with its last reference, each time', () => {
   const links: string[] = []
-  const wishes = new LinkWishes({
+  const wishes = new LinkRefs({
     connect: (address) => void links.push(`+${formatAddress(address)}`),
     disconnect: (address) => void links.push(`-${formatAddress(address)}`),
   })
@@ -44,7 +44,7 @@ it('a link is released with its last reference, each time', () => {
 })
 
 it('each recovery counts as one false positive, and a removal as none', () => {
-  const tally = new VerdictTally()
+  const tally = new FalsePositiveCounter()
   const note = (type: 'unreachable' | 'reachable', nowMs: number) =>
     tally.note({ type, members } as unknown as ClusterEvent, nowMs)
   for (const round of [1, 2]) {
@@ -98,7 +98,7 @@ describe('a node that comes back', () => {
   const member = (memberForMs: number) => ({ memberForMs, hasJoined: true })
 
   it('waits longer each time, and not at all once it has been a member for long', () => {
-    const comebacks = new Comebacks(true, () => 0)
+    const comebacks = new RejoinPolicy(true, () => 0)
     for (const _ of [1, 2]) {
       const delays = [60_000, 0, 0, 0].map((forMs) => comebacks.after(downed, member(forMs))?.delayMs)
       expect(delays).toEqual([0, 500, 1000, 2000])
@@ -106,7 +106,7 @@ describe('a node that comes back', () => {
   })
 
   it('may draw as many uids for each cluster that it joins, and asks there first until it has', () => {
-    const comebacks = new Comebacks(true, () => 0)
+    const comebacks = new RejoinPolicy(true, () => 0)
     const outside = { memberForMs: undefined, hasJoined: true }
     for (const port of [1, 2]) {
       const seeds = [{ host: 'h', port }]

@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { clusterFacts } from '../../src/cli/operate/explain-lines.js'
 import type { DescriptorReading, DiskReading } from '../../src/cluster/diagnostics/os-resources.js'
-import { ShortageWatch } from '../../src/cluster/diagnostics/resource-monitor.js'
+import { ResourceMonitor } from '../../src/cluster/diagnostics/resource-monitor.js'
 import { eventText } from '../../src/cluster/text/events.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { makeFolder } from '../services/storage/folder.js'
@@ -20,7 +20,7 @@ function rig() {
     fault: undefined as string | undefined,
   }
   const lines: string[] = []
-  const watch = new ShortageWatch({
+  const watch = new ResourceMonitor({
     clock,
     gauges: { descriptors: () => machine.descriptors, disk: async () => machine.disk },
     disk: { path: '/data', freeBytesMin: 16 * MIB, fault: () => machine.fault },

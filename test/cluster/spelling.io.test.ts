@@ -5,7 +5,7 @@ import * as skein from '../../src/index.js'
 import { openManagement } from '../../src/operate/management/index.js'
 import { collectCluster } from '../../src/operate/metrics/index.js'
 import { meterCluster, traceClusters } from '../../src/operate/otel/index.js'
-import { meantBy } from '../../src/options/nearest.js'
+import { intendedName } from '../../src/options/nearest.js'
 import { diskSnapshots, objectSnapshots, redisSnapshots } from '../../src/services/snapshots/index.js'
 import { memoryNetwork, type TestCluster, testCluster } from '../../src/subpaths/testing.js'
 
@@ -115,7 +115,7 @@ test('one wider object serves several calls', async () => {
 
 test.each(['name', 'line', 'late', 'leaders', 'retries', 'attemptTimeoutMs', 'rule', 'ms', ''])(
   '%j is no slip',
-  (key) => expect(meantBy(key, ['lane', 'headers', 'timeoutMs', 'signal', 'role'])).toBeUndefined(),
+  (key) => expect(intendedName(key, ['lane', 'headers', 'timeoutMs', 'signal', 'role'])).toBeUndefined(),
 )
 
 test.each([

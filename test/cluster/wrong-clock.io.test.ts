@@ -1,6 +1,6 @@
 /** A node whose clock was wrong gets in all the same: it draws again above what it is told. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { Comebacks } from '../../src/cluster/lifecycle/rejoin-policy.js'
+import { RejoinPolicy } from '../../src/cluster/lifecycle/rejoin-policy.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { Nodes, waitFor } from './support.js'
 
@@ -45,7 +45,7 @@ const outsider = { memberForMs: undefined, hasJoined: false }
 
 describe('a node that is refused as an older incarnation', () => {
   it('draws above what it is told, a bounded number of times', () => {
-    const comebacks = new Comebacks(false, () => 0)
+    const comebacks = new RejoinPolicy(false, () => 0)
     const next = { above: '00000000000000aa' }
     for (let i = 0; i < 16; i++)
       expect(comebacks.after({ ...refused, next }, outsider)).toMatchObject({ delayMs: 0, ...next })
@@ -53,7 +53,7 @@ describe('a node that is refused as an older incarnation', () => {
   })
 
   it('draws an hour, a day and a month ahead where members name no uid, then fails', () => {
-    const comebacks = new Comebacks(false, () => 0)
+    const comebacks = new RejoinPolicy(false, () => 0)
     for (const hours of [1, 24, 31 * 24])
       expect(comebacks.after(refused, outsider)).toMatchObject({ delayMs: 0, aheadMs: hours * HOUR_MS })
     expect(comebacks.after(refused, outsider)).toBeUndefined()
@@ -66,7 +66,7 @@ describe('a node that was a member', () => {
   const timeout = { reason: 'closed', detail: '', error: new Error('no answer') } as const
 
   it('goes on trying with growing pauses once it comes back', () => {
-    const comebacks = new Comebacks(true, () => 0)
+    const comebacks = new RejoinPolicy(true, () => 0)
     expect(comebacks.after({ reason: 'downed', detail: '' }, member)?.delayMs).toBe(0)
     const delaysMs = Array.from({ length: 9 }, () => comebacks.after(timeout, outside)?.delayMs)
     expect(delaysMs).toEqual([500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000, 30_000])
@@ -75,7 +75,7 @@ describe('a node that was a member', () => {
   })
 
   it('comes back without the option only where its cluster gave way', () => {
-    const comebacks = new Comebacks(false, () => 0)
+    const comebacks = new RejoinPolicy(false, () => 0)
     for (const reason of ['left', 'downed', 'quarantined', 'closed'] as const)
       expect(comebacks.after({ reason, detail: '' }, member)).toBeUndefined()
     const seeds = [{ host: 'b', port: 1 }]
@@ -87,7 +87,7 @@ describe('a node that was a member', () => {
   })
 
   it('is over when it is refused for good, or an invariant broke', () => {
-    const comebacks = new Comebacks(true, () => 0)
+    const comebacks = new RejoinPolicy(true, () => 0)
     const duplicate = { reason: 'joinRefused', detail: 'duplicateNodeId' } as const
     // At first the one refused for may be its own last incarnation.
     for (let i = 0; i < 3; i++) expect(comebacks.after(duplicate, outside)).toBeDefined()

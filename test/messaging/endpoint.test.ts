@@ -5,7 +5,7 @@ import { TopicTable, UNIT_TOPIC } from '../../src/messaging/dispatch/topics.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { LiveEndpoint } from '../../src/messaging/live-endpoint.js'
 import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
-import { DataKind, encodePatience } from '../../src/wire/data-frame.js'
+import { DataKind, encodeTimeout } from '../../src/wire/data-frame.js'
 import { LaneWorld, turn } from '../transport/data/lane-world.js'
 import { addEndpoint, type EndpointNode, OPTIONS } from './endpoint-world.js'
 import { failure, handle } from './stream-support.js'
@@ -205,7 +205,7 @@ describe('incoming requests', () => {
       heard = []
       for (const topic of ['t', 'skein:own']) a.endpoint.topics.handle(topic, () => void heard.push(topic))
       a.endpoint.backlog.isOpen = true
-      take(DataKind.request, 't', 1, encodePatience(16))
+      take(DataKind.request, 't', 1, encodeTimeout(16))
     })
 
     it('are queued once, and internal traffic overtakes them', async () => {

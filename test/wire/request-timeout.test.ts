@@ -1,22 +1,22 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { decodePatience, encodePatience } from '../../src/wire/data-frame.js'
+import { decodeTimeout, encodeTimeout } from '../../src/wire/data-frame.js'
 
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
 it('a request timeout fits in a byte and is never rounded down', () => {
   const anyMs = fc.oneof(fc.integer({ min: 1, max: 5000 }), fc.integer({ min: 1, max: TIMEOUT_MS_MAX }))
   const holds = (timeoutMs: number) => {
-    const code = encodePatience(timeoutMs)
+    const code = encodeTimeout(timeoutMs)
     expect(code).toBeGreaterThan(0)
     expect(code).toBeLessThan(256)
-    expect(decodePatience(code)).toBeGreaterThanOrEqual(timeoutMs)
-    expect(decodePatience(code)).toBeLessThanOrEqual(Math.max(9, timeoutMs * 1.125))
+    expect(decodeTimeout(code)).toBeGreaterThanOrEqual(timeoutMs)
+    expect(decodeTimeout(code)).toBeLessThanOrEqual(Math.max(9, timeoutMs * 1.125))
   }
   fc.assert(fc.property(anyMs, holds))
   for (const edgeMs of [1, 8, 9, 10, 15, 16, 17, 300, 10_000, 2 ** 30, TIMEOUT_MS_MAX]) holds(edgeMs)
 })
 
 it('code 0 means no timeout', () => {
-  expect(decodePatience(0)).toBe(Number.POSITIVE_INFINITY)
+  expect(decodeTimeout(0)).toBe(Number.POSITIVE_INFINITY)
 })

@@ -1,6 +1,6 @@
 // Presents one node of a simulated cluster to the management server as if it were live.
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { DetectionKeeper } from '../../../dist/cluster/detection/controller.js'
+import { DetectionController } from '../../../dist/cluster/detection/controller.js'
 import { explanationOf } from '../../../dist/cluster/diagnostics/explanation.js'
 import { EventHub } from '../../../dist/cluster/events/hub.js'
 import { decideAll } from '../../../dist/core/downing/decide-all.js'
@@ -42,7 +42,7 @@ export class SimulatedNode {
     const { nodeId, uid, machine, transport } = node
     this.#node = node
     this.#hub = new EventHub({ cluster: CLUSTER, nodeId, uid, logger: SILENT })
-    this.#detection = new DetectionKeeper(
+    this.#detection = new DetectionController(
       { detection: undefined, heartbeat: HEARTBEAT_DEFAULTS, observersMax: OBSERVERS_MAX },
       {
         transport,

@@ -6,8 +6,8 @@ import type { HeartbeatOptions, PeerStatus, Transport } from '../../transport/tr
 import type { ShellEvent } from '../events/events.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 import { beatBytes } from './cost.js'
-import { LatenessMemory } from './delay-history.js'
-import { VerdictTally } from './false-positives.js'
+import { DelayHistory } from './delay-history.js'
+import { FalsePositiveCounter } from './false-positives.js'
 import { type DetectionReport, linksSeen, membersSeen, peerQuality, shadowQuality } from './report.js'
 import { detectionText } from './report-text.js'
 import { pauseOf, silenceOf } from './targets.js'
@@ -15,9 +15,9 @@ import { DetectionTuner } from './tuner.js'
 
 const LOOK_EVERY_MS = 10_000
 
-type KeeperOptions = Pick<ResolvedOptions, 'detection' | 'heartbeat' | 'observersMax' | 'isSilenceGiven'>
+type ControllerOptions = Pick<ResolvedOptions, 'detection' | 'heartbeat' | 'observersMax' | 'isSilenceGiven'>
 
-export interface KeeperParts {
+export interface ControllerParts {
   readonly transport: Pick<Transport, 'peers' | 'setHeartbeat'>
   readonly clock: ShellClock
   /** Returns the number of other members. */
@@ -25,22 +25,22 @@ export interface KeeperParts {
   readonly publish: (event: ShellEvent) => void
 }
 
-export class DetectionKeeper {
-  readonly #options: KeeperOptions
-  readonly #parts: KeeperParts
-  readonly #memory: LatenessMemory
-  readonly #verdicts = new VerdictTally()
+export class DetectionController {
+  readonly #options: ControllerOptions
+  readonly #parts: ControllerParts
+  readonly #memory: DelayHistory
+  readonly #verdicts = new FalsePositiveCounter()
   /** Undefined without targets. The heartbeat settings are then fixed. */
   readonly #tuner: DetectionTuner | undefined
   #heartbeat: HeartbeatOptions
   #measured = false
   #timer: { cancel(): void } | undefined
 
-  constructor(options: KeeperOptions, parts: KeeperParts) {
+  constructor(options: ControllerOptions, parts: ControllerParts) {
     this.#options = options
     this.#parts = parts
     this.#heartbeat = options.heartbeat
-    this.#memory = new LatenessMemory(options.heartbeat.windowSize)
+    this.#memory = new DelayHistory(options.heartbeat.windowSize)
     const { detection } = options
     this.#tuner = detection && new DetectionTuner(detection.targets, detection.setting)
   }

@@ -59,7 +59,7 @@ interface Moments {
 /** The weight of the newest sample in the exponential moving average. */
 const NEWEST = 0.1
 
-export class LatenessMemory {
+export class DelayHistory {
   readonly #beatsMin: number
   #generation: Generation | undefined
   #before: Generation | undefined

@@ -2,7 +2,7 @@
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterEvent } from '../../core/model/model.js'
 
-export class VerdictTally {
+export class FalsePositiveCounter {
   mistakes = 0
   mistakenMs = 0
   /** The observation time, summed over all other members. */

@@ -11,7 +11,7 @@ export class DetectionInfeasibleError extends SkeinError {
   constructor(targets: DetectionTargets, nearest: Partial<DetectionTargets>) {
     super(
       'ERR_SKEIN_DETECTION_INFEASIBLE',
-      `option detection asks for ${targetsText(targets)}: no network is good enough for that. ${wayOutText(nearest)}`,
+      `option detection asks for ${targetsText(targets)}: no network is good enough for that. ${remedyText(nearest)}`,
     )
     this.targets = targets
     this.nearest = nearest
@@ -23,7 +23,7 @@ export function targetsText(targets: DetectionTargets): string {
 }
 
 /** Suggests single changes that make the targets feasible. */
-export function wayOutText(nearest: Partial<DetectionTargets>): string {
+export function remedyText(nearest: Partial<DetectionTargets>): string {
   const ways = Object.entries(nearest).map(([target, value]) => `${target} ${value}`)
   return ways.length === 0
     ? 'Relax more than one of the targets'

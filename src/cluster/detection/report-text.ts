@@ -1,6 +1,6 @@
 /** Formats a detection report for `explain()` and the CLI. */
 import { durationText } from '../text/duration.js'
-import { targetsText, wayOutText } from './infeasible.js'
+import { remedyText, targetsText } from './infeasible.js'
 import type { AccuracySeen, DetectionReport, ShadowQuality } from './report.js'
 
 /** Lower daily rates are rounded up, because no observation is long enough to support them. */
@@ -26,7 +26,7 @@ export function detectionText({ asked, set, nearest, links }: Omit<DetectionRepo
       `${how} ${of}: a silent crash is reported within ${Math.round(expected.detectWithinMs)} ms, ` +
       `with at most ${rateText(expected.mistakesPerNodeDay)} mistakes a node and day`
     )
-  return `${targetsText(asked)} cannot be met ${of}. ${wayOutText(nearest)}. Now: ${how}`
+  return `${targetsText(asked)} cannot be met ${of}. ${remedyText(nearest)}. Now: ${how}`
 }
 
 /** Returns the report's measurements, one line each. */

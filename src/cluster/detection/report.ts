@@ -5,7 +5,7 @@
 import type { Address, Uid } from '../../core/model/address.js'
 import type { DetectionSetting, DetectionTargets } from '../../detectors/quality/configurator.js'
 import type { PeerDetection, PeerStatus } from '../../transport/transport.js'
-import type { VerdictTally } from './false-positives.js'
+import type { FalsePositiveCounter } from './false-positives.js'
 
 const DAY_MS = 86_400_000
 
@@ -93,7 +93,7 @@ function upper95(count: number): number {
   return n * (1 - 1 / (9 * n) + 1.645 / (3 * Math.sqrt(n))) ** 3
 }
 
-export function membersSeen({ memberMs, mistakes, mistakenMs }: VerdictTally): AccuracySeen {
+export function membersSeen({ memberMs, mistakes, mistakenMs }: FalsePositiveCounter): AccuracySeen {
   return accuracyOf({ observedMs: memberMs, mistakes, mistakenMs })
 }
 

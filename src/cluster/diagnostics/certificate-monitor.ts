@@ -5,7 +5,7 @@
 import { X509Certificate } from 'node:crypto'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { ShellClock } from '../../time/clock.js'
-import { faultsOfOwn, type OwnFault } from '../../transport/own-certificate.js'
+import { type OwnFault, ownCertificateFaults } from '../../transport/own-certificate.js'
 import { subjectOf } from '../../transport/tls-options.js'
 import type { TlsOptions } from '../../transport/transport.js'
 import type { EventOf } from '../events/events.js'
@@ -92,7 +92,7 @@ export class CertificateMonitor {
   #faultsOf({ tls }: Inspected): readonly OwnFault[] {
     const { of, host } = this.#owner
     // The clients of a management server have their own trust stores.
-    return faultsOfOwn(tls, host, this.#nowMs).filter(
+    return ownCertificateFaults(tls, host, this.#nowMs).filter(
       (fault) => of === 'node' || fault !== 'unknownAuthority',
     )
   }

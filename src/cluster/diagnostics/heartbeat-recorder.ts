@@ -21,7 +21,7 @@ export type BeatEvent =
 
 export type BeatListener = (event: BeatEvent) => void
 
-export class BeatRecord {
+export class HeartbeatRecorder {
   #transport: Pick<Transport, 'recordBeats'>
   readonly #listeners = new Set<BeatListener>()
 

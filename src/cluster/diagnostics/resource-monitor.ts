@@ -46,7 +46,7 @@ interface Known {
   readonly hasEased: boolean
 }
 
-export class ShortageWatch {
+export class ResourceMonitor {
   readonly #parts: ShortageParts
   readonly #known = new Map<Resource, Known>()
   #timer: { cancel(): void } | undefined

@@ -1,7 +1,7 @@
 /** Counts events by type. Dead letters, quarantines and downing decisions are also counted by reason. */
 import type { ShellEvent, ShellEventType } from './events.js'
 
-export class EventTally {
+export class EventCounts {
   readonly #types = new Map<ShellEventType, number>()
   readonly #reasons = new Map<string, number>()
 

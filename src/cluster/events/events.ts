@@ -29,7 +29,7 @@ export interface Closed {
 /**
  * Identifies a snapshot. The fencing token `fence` increases with each owner, `version` with each snapshot.
  */
-export interface SnapshotMark {
+export interface SnapshotMeta {
   readonly fence: number
   readonly version: number
 }
@@ -166,8 +166,8 @@ export type ShellEvent =
   | {
       readonly type: 'snapshotConflict'
       readonly unit: string
-      readonly kept: SnapshotMark
-      readonly other: SnapshotMark
+      readonly kept: SnapshotMeta
+      readonly other: SnapshotMeta
     }
   /**
    * A unit is due to start here, but only unreachable members hold its latest snapshot (`last` or newer).
@@ -177,10 +177,10 @@ export type ShellEvent =
   | {
       readonly type: 'snapshotMissing'
       readonly unit: string
-      readonly last: SnapshotMark
+      readonly last: SnapshotMeta
       /** The node IDs of the members that hold the latest snapshot. */
       readonly at: readonly string[]
-      readonly found: SnapshotMark | undefined
+      readonly found: SnapshotMeta | undefined
       readonly isAccepted: boolean
     }
   /** Units, locks and elections have waited for 5 s, usually for a quorum. `why` includes the remedy. */

@@ -16,7 +16,7 @@ import type { Logger } from '../../options/types.js'
 import { inCleanContext } from '../../platform/async-context.js'
 import { type ShellClock, systemClock } from '../../time/clock.js'
 import { type EventText, eventText } from '../text/events.js'
-import { EventTally } from './counts.js'
+import { EventCounts } from './counts.js'
 import type { DiagnosticsMessage, EventOf, ShellEvent, ShellEventType } from './events.js'
 import { RepeatSummary } from './repeats.js'
 import { EventStream } from './stream.js'
@@ -48,7 +48,7 @@ export class EventHub {
   readonly #onChange = new Set<() => void>()
   #publishing = false
   #over = false
-  readonly #tally = new EventTally()
+  readonly #tally = new EventCounts()
   #listenerErrors = 0
   #streamOverflows = 0
   readonly #repeats: RepeatSummary
@@ -106,7 +106,7 @@ export class EventHub {
   }
 
   /** Switches to a new incarnation, and sends its initial state to all open iterators. */
-  goOnAs(uid: Uid, state: ClusterState): void {
+  switchIncarnation(uid: Uid, state: ClusterState): void {
     this.#owner = { ...this.#owner, uid }
     for (const stream of [...this.#streams])
       if (stream.push({ type: 'snapshot', state })) this.#streamOverflows += 1

@@ -3,10 +3,10 @@ import type { ClusterState } from '../../core/model/model.js'
 import { Messenger } from '../../messaging/messenger.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../../messaging/registration.js'
 import { abortSignal, callable, integer } from '../../options/checks.js'
-import { meantBy } from '../../options/nearest.js'
+import { intendedName } from '../../options/nearest.js'
 import { refuseUnknownEvent, refuseUnknownListener } from '../../options/spelling.js'
 import type { ShellClock } from '../../time/clock.js'
-import { SHELL_LIMITS } from '../limits.js'
+import { RUNTIME_LIMITS } from '../limits.js'
 import type { EventsOptions } from '../membership.js'
 import type { NodeReference } from '../messaging/member-lookup.js'
 import { METHOD_SPELLING } from '../options/method-options.js'
@@ -15,7 +15,7 @@ import type { EventOf, ShellEventType, StreamItem } from './events.js'
 import type { EventHub, Listener } from './hub.js'
 import { EVENT_TYPES } from './types.js'
 
-const bufferMaxCheck = integer(1, SHELL_LIMITS.eventsBufferCeiling)
+const bufferMaxCheck = integer(1, RUNTIME_LIMITS.eventsBufferCeiling)
 
 export abstract class NodeEvents extends Messenger<NodeReference> {
   readonly #hub: EventHub
@@ -36,7 +36,7 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
 
   events(options: EventsOptions = {}): AsyncIterableIterator<StreamItem, undefined> & Disposable {
     METHOD_SPELLING.events(options)
-    const bufferMax = bufferMaxCheck(options.bufferMax ?? SHELL_LIMITS.eventsBufferMax, 'bufferMax')
+    const bufferMax = bufferMaxCheck(options.bufferMax ?? RUNTIME_LIMITS.eventsBufferMax, 'bufferMax')
     const signal = options.signal === undefined ? undefined : abortSignal(options.signal, 'signal')
     return this.#hub.open(bufferMax, () => this.state, signal)
   }
@@ -87,7 +87,7 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
    */
   addEventListener(...given: Parameters<EventTarget['addEventListener']>): void {
     // Users may dispatch custom events, so reject only misspellings of skein's event names.
-    if (meantBy(String(given[0]), EVENT_TYPES) !== undefined) refuseUnknownEvent(given[0], EVENT_TYPES)
+    if (intendedName(String(given[0]), EVENT_TYPES) !== undefined) refuseUnknownEvent(given[0], EVENT_TYPES)
     this.#target ??= eventTargetOf(this.#hub)
     this.#target.addEventListener(...given)
   }

@@ -15,7 +15,7 @@ export function changesLastMembers({ type }: ClusterEvent): boolean {
 export type StoredMember = LastMember & { readonly isSeed?: boolean }
 
 /** Stores the remembered members across processes. */
-export interface LastMembersKeeper {
+export interface LastMembersStore {
   /** Called once, before the first join. */
   read(): Promise<readonly StoredMember[]>
   /** Replaces what is stored. */

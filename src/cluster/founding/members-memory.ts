@@ -1,7 +1,7 @@
 /** Holds what a node remembers of its last cluster, and writes it through to the store. */
 import { type Address, sameAddress } from '../../core/model/address.js'
 import type { LastMember } from '../../core/model/settings.js'
-import { type LastMembersKeeper, type StoredMember, withFormer } from './last-members.js'
+import { type LastMembersStore, type StoredMember, withFormer } from './last-members.js'
 
 export class MembersMemory {
   members: readonly LastMember[] = []
@@ -13,7 +13,7 @@ export class MembersMemory {
 
   constructor(
     private readonly seeds: readonly Address[],
-    private readonly store: Pick<LastMembersKeeper, 'write'> | undefined,
+    private readonly store: Pick<LastMembersStore, 'write'> | undefined,
   ) {}
 
   restore(stored: readonly StoredMember[]): void {

@@ -18,7 +18,7 @@ const NO_LEASE: Lease = {
 /** Renewal attempts per `ttlMs`. */
 const RENEWALS_PER_TTL = 3
 
-export class LeaseKeeper {
+export class LeaseRenewer {
   readonly #lease: Lease
   readonly #holder: string
   readonly #clock: ShellClock

@@ -26,8 +26,8 @@ import type { ClusterFacts } from '../../core/view/explain.js'
 import type { Troubles } from '../../core/view/troubles.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Transport, TransportEvent } from '../../transport/transport.js'
-import { SHELL_LIMITS } from '../limits.js'
-import type { LinkWisher } from './link-refs.js'
+import { RUNTIME_LIMITS } from '../limits.js'
+import type { LinkLayer } from './link-refs.js'
 
 /** What the driver needs of the core's `Machine`. */
 export interface DrivenMachine {
@@ -95,7 +95,7 @@ const LONG_PAUSE_MS = 4000
 export class Driver {
   readonly #machine: DrivenMachine
   readonly #transport: Transport
-  readonly #links: LinkWisher
+  readonly #links: LinkLayer
   readonly #codec: MessageCodec
   readonly #clock: ShellClock
   readonly #outlet: DriverOutlet
@@ -113,7 +113,7 @@ export class Driver {
   constructor(
     machine: DrivenMachine,
     transport: Transport,
-    links: LinkWisher,
+    links: LinkLayer,
     codec: MessageCodec,
     clock: ShellClock,
     outlet: DriverOutlet,
@@ -133,7 +133,11 @@ export class Driver {
     if (this.#running) return
     this.#running = true
     try {
-      for (let turns = 0; turns < SHELL_LIMITS.turnsMax && this.#queue.length > 0 && !this.#stopped; turns++)
+      for (
+        let turns = 0;
+        turns < RUNTIME_LIMITS.turnsMax && this.#queue.length > 0 && !this.#stopped;
+        turns++
+      )
         this.#turn()
       this.#arm()
     } catch (error) {
@@ -266,7 +270,7 @@ export class Driver {
     this.#timer = undefined
     this.#armedFor = deadline
     if (deadline === undefined) return
-    const delayMs = Math.min(Math.max(deadline - this.#clock.nowMs(), 0), SHELL_LIMITS.timerDelayMaxMs)
+    const delayMs = Math.min(Math.max(deadline - this.#clock.nowMs(), 0), RUNTIME_LIMITS.timerDelayMaxMs)
     this.#timer = this.#clock.schedule(delayMs, () => this.#fire())
   }
 
@@ -333,7 +337,7 @@ function inputOf(event: Exclude<TransportEvent, { type: 'message' }>): Input | u
 
 function command(
   transport: Transport,
-  links: LinkWisher,
+  links: LinkLayer,
   effect: Exclude<
     Effect,
     { type: 'send' | 'publish' | 'terminate' | 'acquireLease' | 'releaseLease' | 'noteLease' }

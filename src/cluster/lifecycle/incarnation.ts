@@ -21,14 +21,14 @@ import type { ShellClock } from '../../time/clock.js'
 import { Deferred } from '../../time/deferred.js'
 import { withLanes } from '../../transport/data/lane-status.js'
 import type { Transport, TransportCounters, TransportEvent } from '../../transport/transport.js'
-import { DetectionKeeper } from '../detection/controller.js'
-import type { BeatRecord } from '../diagnostics/heartbeat-recorder.js'
+import { DetectionController } from '../detection/controller.js'
+import type { HeartbeatRecorder } from '../diagnostics/heartbeat-recorder.js'
 import type { Closed, ShellEvent } from '../events/events.js'
 import { withOwnTopic } from '../events/handler-failure.js'
 import type { EventHub } from '../events/hub.js'
 import { leaseOf } from '../lease/lease-majority.js'
-import { LeaseKeeper } from '../lease/lease-renewer.js'
-import { SHELL_LIMITS } from '../limits.js'
+import { LeaseRenewer } from '../lease/lease-renewer.js'
+import { RUNTIME_LIMITS } from '../limits.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 import {
   type DrivenMachine,
@@ -38,7 +38,7 @@ import {
   type MessageCodec,
 } from './driver.js'
 import { JoinDeadline } from './join-deadline.js'
-import { LinkWishes } from './link-refs.js'
+import { LinkRefs } from './link-refs.js'
 
 export interface NodeIdentity {
   readonly nodeId: string
@@ -68,7 +68,7 @@ export interface Ending extends Closed {
 export interface Holder {
   readonly hub: EventHub
   readonly topics: TopicTable
-  readonly beats: BeatRecord
+  readonly beats: HeartbeatRecorder
   readonly state: ClusterState
   /** The node has never been a member, so the caller still awaits the join. */
   readonly isNew: boolean
@@ -107,15 +107,15 @@ export class Incarnation {
   readonly identity: NodeIdentity
   readonly transport: Transport
   readonly endpoint: MessagingEndpoint
-  readonly detection: DetectionKeeper
+  readonly detection: DetectionController
   readonly #options: ResolvedOptions
   readonly #parts: IncarnationParts
   readonly #holder: Holder
   /** The addresses that the previous incarnation was sent to. They precede the seeds. */
   #firstSeeds: readonly Address[] = []
-  readonly #linkRefs: LinkWishes
+  readonly #linkRefs: LinkRefs
   readonly #live: LiveEndpoint
-  readonly #lease: LeaseKeeper
+  readonly #lease: LeaseRenewer
   readonly #joinDeadline: JoinDeadline
   readonly #closed = new Deferred<void>()
   /** Undefined until the listener is bound, because the machine needs the own address. */
@@ -151,7 +151,7 @@ export class Incarnation {
     this.#options = options
     this.#parts = parts
     this.#holder = holder
-    this.#linkRefs = new LinkWishes(parts.transport)
+    this.#linkRefs = new LinkRefs(parts.transport)
     const { clock, defer, random, transport } = parts
     const dialler = {
       ...this.#linkRefs.layer(),
@@ -165,10 +165,10 @@ export class Incarnation {
       holder.topics,
     )
     this.endpoint = this.#live.endpoint
-    this.#lease = new LeaseKeeper(leaseOf(options.downing), identity.uid, clock, (answer) =>
+    this.#lease = new LeaseRenewer(leaseOf(options.downing), identity.uid, clock, (answer) =>
       this.submit({ type: 'lease', answer }),
     )
-    this.detection = new DetectionKeeper(options, {
+    this.detection = new DetectionController(options, {
       clock,
       transport,
       others: () => Math.max(0, (this.#machine?.memberCount() ?? 0) - 1),
@@ -440,7 +440,7 @@ export class Incarnation {
 
   /** The machine has ended. The transport lingers so that its final messages are delivered. */
   #terminated(reason: TerminationReason, detail: string, next: NextIncarnation | undefined): void {
-    const lingerMs = SENDS_FINAL_MESSAGES.has(reason) ? SHELL_LIMITS.lingerMs : 0
+    const lingerMs = SENDS_FINAL_MESSAGES.has(reason) ? RUNTIME_LIMITS.lingerMs : 0
     const error = this.#member ? {} : { error: this.#joinDeadline.failure(reason, detail) }
     this.end(this.#retreat ?? { reason, detail, next, ...error }, lingerMs)
   }

@@ -5,7 +5,7 @@ import type { SkeinError } from '../../errors.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { TransportEvent } from '../../transport/transport.js'
 import type { ShellEvent } from '../events/events.js'
-import { SHELL_LIMITS } from '../limits.js'
+import { RUNTIME_LIMITS } from '../limits.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 import type { DrivenMachine } from './driver.js'
 import { joinFailure, SeedOutcomes, setupTimeout } from './join-failure.js'
@@ -95,7 +95,7 @@ export class JoinDeadline {
       if (leftMs > 0) return this.#limit(machine, leftMs)
       if (isLimited || !this.#waitsToFound) return fail(this.failure('joinTimeout', ''))
       this.#waitsToFound = false
-      this.#limit(machine, Math.max(this.#options.joinTimeoutMs, SHELL_LIMITS.foundingSilenceMs))
+      this.#limit(machine, Math.max(this.#options.joinTimeoutMs, RUNTIME_LIMITS.foundingSilenceMs))
     })
   }
 }

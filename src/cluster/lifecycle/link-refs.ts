@@ -4,20 +4,20 @@
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import type { Transport } from '../../transport/transport.js'
 
-export type LinkWisher = Pick<Transport, 'connect' | 'disconnect'>
+export type LinkLayer = Pick<Transport, 'connect' | 'disconnect'>
 
-export class LinkWishes {
+export class LinkRefs {
   /** By address: one bit for each layer. */
   readonly #wanted = new Map<string, number>()
-  readonly #transport: LinkWisher
+  readonly #transport: LinkLayer
   #nextBit = 1
 
-  constructor(transport: LinkWisher) {
+  constructor(transport: LinkLayer) {
     this.#transport = transport
   }
 
   /** Returns `connect` and `disconnect` for one more layer. */
-  layer(): LinkWisher {
+  layer(): LinkLayer {
     const bit = this.#nextBit
     this.#nextBit <<= 1
     return {

@@ -2,7 +2,7 @@
 import type { ClusterState } from '../../core/model/model.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { EventOf } from '../events/events.js'
-import { SHELL_LIMITS } from '../limits.js'
+import { RUNTIME_LIMITS } from '../limits.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 
 export type FirstMembers = Pick<ResolvedOptions, 'minMembers' | 'minMembersByRole'>
@@ -34,7 +34,7 @@ export function watchForming(
   publish: (event: EventOf<'formingWaits'>) => void,
 ): () => void {
   if (wanted.minMembers === 1 && Object.keys(wanted.minMembersByRole).length === 0) return () => {}
-  const { formingQuietMs, formingRepeatMs } = SHELL_LIMITS
+  const { formingQuietMs, formingRepeatMs } = RUNTIME_LIMITS
   const look = (): void => {
     const wait = formingWait(state(), wanted)
     // Set first: a listener may end the node.

@@ -6,10 +6,10 @@ import type { Address } from '../../core/model/address.js'
 import type { ClusterState } from '../../core/model/model.js'
 import type { MachineSettings } from '../../core/model/settings.js'
 import type { ShellClock } from '../../time/clock.js'
-import { type LastMembersKeeper, lastMembersOf, othersOf } from '../founding/last-members.js'
+import { type LastMembersStore, lastMembersOf, othersOf } from '../founding/last-members.js'
 import { MembersMemory } from '../founding/members-memory.js'
 import type { Ending } from './incarnation.js'
-import { type Comeback, Comebacks } from './rejoin-policy.js'
+import { type Rejoin, RejoinPolicy } from './rejoin-policy.js'
 
 /** Changes are batched for a time that grows with the cluster, as the cost of listing its members does. */
 const BATCH_PER_MEMBER_MS = 2
@@ -24,7 +24,7 @@ export interface LifecycleOptions {
 export interface LifecyclePorts {
   readonly clock: ShellClock
   readonly random: () => number
-  readonly store: Pick<LastMembersKeeper, 'write'> | undefined
+  readonly store: Pick<LastMembersStore, 'write'> | undefined
   /** The view of the current incarnation. Undefined before it has one. */
   state(): ClusterState | undefined
 }
@@ -35,7 +35,7 @@ export class NodeLifecycle {
   hasJoined = false
   readonly #options: LifecycleOptions
   readonly #ports: LifecyclePorts
-  readonly #policy: Comebacks
+  readonly #policy: RejoinPolicy
   #memberSinceMs: number | undefined
   #firstSeeds: readonly Address[] = []
   #timer: { cancel(): void } | undefined
@@ -44,7 +44,7 @@ export class NodeLifecycle {
     this.#options = options
     this.#ports = ports
     this.memory = new MembersMemory(options.seeds ?? [], ports.store)
-    this.#policy = new Comebacks(options.rejoin, ports.random)
+    this.#policy = new RejoinPolicy(options.rejoin, ports.random)
   }
 
   get isMember(): boolean {
@@ -75,7 +75,7 @@ export class NodeLifecycle {
   }
 
   /** Records the end of an incarnation. Returns how to start the next one, or undefined if the node closes. */
-  ended(ending: Ending, mayRejoin = true): Comeback | undefined {
+  ended(ending: Ending, mayRejoin = true): Rejoin | undefined {
     this.#remember(ending)
     const sinceMs = this.#memberSinceMs
     this.#memberSinceMs = undefined

@@ -4,7 +4,7 @@ import type { JoinRefusal } from '../../core/model/model.js'
 import type { Ending } from './incarnation.js'
 import { refusalOf } from './join-failure.js'
 
-export interface Comeback {
+export interface Rejoin {
   readonly delayMs: number
   /** The next uid must exceed this one. */
   readonly above?: Uid | undefined
@@ -44,7 +44,7 @@ const PAST: ReadonlySet<JoinRefusal | undefined> = new Set<JoinRefusal>([
 /** Even final refusals are retried, because the previous incarnation may briefly look like a duplicate. */
 const FINAL_AFTER = 4
 
-export class Comebacks {
+export class RejoinPolicy {
   readonly #rejoins: boolean
   readonly #random: () => number
   /** Attempts since the back-off was reset. */
@@ -52,7 +52,7 @@ export class Comebacks {
   #redraws = 0
   #refusals = 0
   /** The cluster that this node was last sent to, until it has joined. */
-  #sentTo: Pick<Comeback, 'firstSeeds'> = { firstSeeds: [] }
+  #sentTo: Pick<Rejoin, 'firstSeeds'> = { firstSeeds: [] }
 
   /** `rejoins` is the option `rejoin`: also rejoin after being downed or quarantined. */
   constructor(rejoins: boolean, random: () => number) {
@@ -61,7 +61,7 @@ export class Comebacks {
   }
 
   /** Returns undefined if the node is to close. */
-  after(ending: Ending, past: Past): Comeback | undefined {
+  after(ending: Ending, past: Past): Rejoin | undefined {
     const { reason, detail, next } = ending
     if (past.memberForMs !== undefined) this.#joined(past.memberForMs)
     if (reason === 'left' || ending.isFault === true) return undefined
@@ -90,7 +90,7 @@ export class Comebacks {
     if (memberForMs >= BACKOFF_RESET_MS) this.#attempts = 0
   }
 
-  #redraw(above: Uid | undefined): Pick<Comeback, 'above' | 'aheadMs'> | undefined {
+  #redraw(above: Uid | undefined): Pick<Rejoin, 'above' | 'aheadMs'> | undefined {
     const aheadMs = AHEAD_MS[this.#redraws]
     this.#redraws += 1
     if (above !== undefined) return this.#redraws <= REDRAWS_MAX ? { above } : undefined

@@ -8,7 +8,7 @@ import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'
-import { SHELL_LIMITS } from '../limits.js'
+import { RUNTIME_LIMITS } from '../limits.js'
 import type { ShutdownHooks } from './shutdown-sequence.js'
 
 export interface DrainPorts {
@@ -24,7 +24,7 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
   const { clock, logger } = ports
   const until = async (signal: AbortSignal, isDone: () => boolean) => {
     while (!signal.aborted && !isDone())
-      await new Promise<void>((resolve) => void clock.schedule(MESSAGING_LIMITS.owedLookMs, resolve))
+      await new Promise<void>((resolve) => void clock.schedule(MESSAGING_LIMITS.drainPollMs, resolve))
   }
   // Units take messages until they are handed over, in a later phase.
   const areAnswered = (owed: readonly string[]) => owed.every((topic) => topic === UNIT_TOPIC)
@@ -45,7 +45,7 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
   shutdown.add('flushMessages', async (signal) => {
     const endpoint = ports.endpoint()
     endpoint.refuses = 'all'
-    const isProbed = endpoint.lastCall()
+    const isProbed = endpoint.probeBeforeLeaving()
     const probedByMs = clock.nowMs() + MESSAGING_LIMITS.lastCallMs
     await until(signal, () => isProbed() || clock.nowMs() >= probedByMs)
     await until(signal, () => !endpoint.hasUnsent(ports.isReachable))
@@ -53,7 +53,7 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
     const owed = endpoint.owed()
     if (owed.length === 0) return
     logger.warn(
-      { topics: [...new Set(owed)].slice(0, SHELL_LIMITS.owedTopicsTold) },
+      { topics: [...new Set(owed)].slice(0, RUNTIME_LIMITS.owedTopicsTold) },
       `${owed.length} incoming requests and streams were not answered in time; the node exits, and they fail`,
     )
   })

@@ -6,7 +6,7 @@
 import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Closed } from '../events/events.js'
-import { SHELL_LIMITS } from '../limits.js'
+import { RUNTIME_LIMITS } from '../limits.js'
 
 export type ExitTask = () => Promise<void> | void
 
@@ -88,7 +88,7 @@ export class ShutdownSequence {
     for (const [phase, share] of Object.entries(PHASES) as [ShutdownPhase, number][]) {
       if (phase === 'flushMessages' && late.length > 0) {
         // With a short deadline, late tasks get the time that the other phases have not needed.
-        const graceMs = Math.min(SHELL_LIMITS.exitTasksTimeoutMs, timeoutMs * PHASES.releaseLease)
+        const graceMs = Math.min(RUNTIME_LIMITS.exitTasksTimeoutMs, timeoutMs * PHASES.releaseLease)
         if (this.clock.nowMs() < startMs + graceMs)
           await this.#endsBy(Promise.all(late), startMs + graceMs, signal)
       }

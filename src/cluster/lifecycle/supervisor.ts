@@ -11,7 +11,7 @@ import type { TlsOptions, Transport } from '../../transport/transport.js'
 import type { DeathWatches } from '../death-watches.js'
 import { CounterSums } from '../diagnostics/counter-sums.js'
 import type { Closed, ShellEvent } from '../events/events.js'
-import { changesLastMembers, type LastMembersKeeper } from '../founding/last-members.js'
+import { changesLastMembers, type LastMembersStore } from '../founding/last-members.js'
 import type { Membership } from '../membership.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 import {
@@ -24,7 +24,7 @@ import {
 } from './incarnation.js'
 import { attemptText, joinAborted } from './join-failure.js'
 import { NodeLifecycle } from './node-lifecycle.js'
-import type { Comeback } from './rejoin-policy.js'
+import type { Rejoin } from './rejoin-policy.js'
 
 /** The dependencies of a node. Tests supply their own clock, machine or codec. */
 export interface NodeParts extends IncarnationParts {
@@ -35,11 +35,11 @@ export interface NodeParts extends IncarnationParts {
   readonly setup?: ((node: Membership) => unknown) | undefined
   /** Creates the uid and transport of the next incarnation. Without it the node never rejoins. */
   readonly again?: ((place: NextPlace) => { readonly uid: Uid; readonly transport: Transport }) | undefined
-  readonly lastMembers?: LastMembersKeeper | undefined
+  readonly lastMembers?: LastMembersStore | undefined
 }
 
 /** The address, certificates and uid constraints of the next incarnation. */
-export interface NextPlace extends Pick<Comeback, 'above' | 'aheadMs'> {
+export interface NextPlace extends Pick<Rejoin, 'above' | 'aheadMs'> {
   /** The previous address. Undefined if it was never bound. */
   readonly address: Address | undefined
   readonly tls: TlsOptions | undefined
@@ -58,7 +58,7 @@ export type FindSeeds = (
 ) => Promise<readonly Address[] | undefined>
 
 /** The parts of a node that outlive its incarnations. */
-export interface StayingNode extends Omit<Holder, 'state' | 'isNew' | 'entered' | 'ended'> {
+export interface SupervisedNode extends Omit<Holder, 'state' | 'isNew' | 'entered' | 'ended'> {
   readonly watches: DeathWatches
   /** Stops all work that requires membership. */
   stopWork(): void
@@ -68,11 +68,11 @@ export interface StayingNode extends Omit<Holder, 'state' | 'isNew' | 'entered' 
   moveTo(next: Incarnation): void
 }
 
-export class Incarnations {
+export class Supervisor {
   readonly #options: ResolvedOptions
   readonly #nodeId: string
   readonly #parts: NodeParts
-  readonly #staying: StayingNode
+  readonly #staying: SupervisedNode
   readonly #holder: Holder
   readonly #lifecycle: NodeLifecycle
   readonly #sums = new CounterSums()
@@ -92,7 +92,7 @@ export class Incarnations {
   #address: Address | undefined
   #tls: TlsOptions | undefined
 
-  constructor(options: ResolvedOptions, identity: NodeIdentity, parts: NodeParts, staying: StayingNode) {
+  constructor(options: ResolvedOptions, identity: NodeIdentity, parts: NodeParts, staying: SupervisedNode) {
     this.#options = options
     this.#nodeId = identity.nodeId
     this.#parts = parts
@@ -187,7 +187,7 @@ export class Incarnations {
     if (this.#ending !== undefined) throw this.#closedError()
   }
 
-  async #restore(store: LastMembersKeeper): Promise<void> {
+  async #restore(store: LastMembersStore): Promise<void> {
     try {
       this.#lifecycle.memory.restore(await store.read())
     } catch (err) {
@@ -233,7 +233,7 @@ export class Incarnations {
     if (this.#isFirst) return
     this.#staying.hub.publish({ type: 'rejoined', self: this.state.self })
     const { members } = this.state
-    for (const node of this.#staying.watches.goOnWith(members))
+    for (const node of this.#staying.watches.restoreAfterRejoin(members))
       this.#staying.hub.publish({ type: 'terminated', node, cause: 'downed' })
   }
 
@@ -246,7 +246,7 @@ export class Incarnations {
   }
 
   /** The next incarnation becomes current at once, and starts when the previous one has freed the address. */
-  #rejoin(ending: Ending, { delayMs, firstSeeds: _, ...draw }: Comeback): void {
+  #rejoin(ending: Ending, { delayMs, firstSeeds: _, ...draw }: Rejoin): void {
     const last = this.#current
     const place = { ...draw, address: this.#address, tls: this.#tls }
     const { uid, transport } = this.#parts.again!(place)
@@ -265,7 +265,7 @@ export class Incarnations {
     const { reason, detail: known, error } = ending
     const detail = known === '' && error !== undefined ? attemptText(error) : known
     this.#staying.hub.publish({ type: 'rejoining', reason, detail, uid, delayMs })
-    this.#staying.hub.goOnAs(uid, this.state)
+    this.#staying.hub.switchIncarnation(uid, this.state)
     const ended = last.closed.then(() => {
       this.#closing.delete(last)
       this.#sums.add(last.counters())

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto'
 import type { ClusterState, Member } from '../../core/model/model.js'
-import { NotTaken } from '../../messaging/failures.js'
+import { RequestDeclined } from '../../messaging/failures.js'
 import { jsonKeys } from '../../wire/json-keys.js'
 import type { Membership } from '../membership.js'
 
@@ -50,7 +50,7 @@ export function serveView(node: Pick<Membership, 'handle' | 'until' | 'state'>):
     // A timeout or abort is not an error: respond with the current state.
     await node.until(isNews, { timeoutMs: HOLD_MS, signal }).catch(() => {})
     const { state } = node
-    if (state.self.status === 'joining' || !state.members.includes(state.self)) throw new NotTaken()
+    if (state.self.status === 'joining' || !state.members.includes(state.self)) throw new RequestDeclined()
     return isNews(state) ? viewOf(state).bytes : undefined
   })
 }

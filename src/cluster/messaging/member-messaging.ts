@@ -14,7 +14,7 @@ import type { DeadLetterReason, SendOptions } from '../../messaging/messaging.js
 import type { AnyTopic } from '../../messaging/messenger.js'
 import type { Distance, Reach } from '../../messaging/peers/local-reachability.js'
 import type { PeerLink } from '../../messaging/peers/peer-link.js'
-import { Detours } from '../../messaging/relay/relayed-peers.js'
+import { RelayedPeers } from '../../messaging/relay/relayed-peers.js'
 import { createRouter, type Router, type RouterPorts } from '../../messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../messaging/routing/router-options.js'
 import { silent } from '../../options/network.js'
@@ -26,7 +26,7 @@ import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 
 export class MemberMessaging implements Reach {
   version = 0
-  #detours: Detours
+  #detours: RelayedPeers
   #everybody: AllMembers
   readonly #logger: Logger
   #endpoint: MessagingEndpoint
@@ -147,8 +147,8 @@ export class MemberMessaging implements Reach {
     if (association !== undefined) plane.end(association, 'left')
   }
 
-  #makeDetours(): Detours {
-    return new Detours(this.#endpoint, {
+  #makeDetours(): RelayedPeers {
+    return new RelayedPeers(this.#endpoint, {
       members: () => this.#state().members,
       random: this.#random,
       logger: this.#logger,

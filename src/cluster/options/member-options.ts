@@ -169,7 +169,7 @@ export interface MemberOptions {
 }
 
 /** The options that `joinCluster` adds to those of a member. Member validation accepts but ignores them. */
-export type AroundMember =
+export type NodeOptionName =
   | 'management'
   | 'bootstrap'
   | 'dataDir'
@@ -179,7 +179,7 @@ export type AroundMember =
   | 'setup'
 
 /** Compile-time check that validation knows every option of `T`. Evaluates to `never` otherwise. */
-export type Known<T> = [Exclude<keyof T, keyof MemberOptions | AroundMember>] extends [never] ? T : never
+export type Known<T> = [Exclude<keyof T, keyof MemberOptions | NodeOptionName>] extends [never] ? T : never
 
 /** Options whose resolved type differs from their input type. */
 interface ConvertedOptions {

@@ -23,10 +23,10 @@ import {
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import {
   oneSecret,
+  readAddresses,
   readAdmission,
   readDial,
   readHeartbeat,
-  readPlace,
   readTransport,
   silent,
 } from '../../options/network.js'
@@ -36,7 +36,7 @@ import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import { deriveHeartbeat, readTargets, resolveDetection } from '../detection/targets.js'
 import { downingStrategy } from './check-downing.js'
 import { appVersion, compatibility, metadata, role, roleCounts } from './checks.js'
-import type { AroundMember, MemberOptions, ResolvedOptions } from './member-options.js'
+import type { MemberOptions, NodeOptionName, ResolvedOptions } from './member-options.js'
 import { checkRules } from './rules.js'
 import { configurationOf } from './shared-config.js'
 import { readSite } from './site.js'
@@ -53,7 +53,7 @@ export interface Resolution {
 const HOUR_MS = 3_600_000
 
 /** All option names, in the order in which the error for an unknown option lists them. */
-const KNOWN = namesOf<MemberOptions & Record<AroundMember, unknown>>({
+const KNOWN = namesOf<MemberOptions & Record<NodeOptionName, unknown>>({
   name: true,
   listen: true,
   advertise: true,
@@ -108,7 +108,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
   const origins = new Map<string, OptionOrigin>()
   const reader = new Reader(options, '', KNOWN, origins)
   const name = reader.required('name', text(TRANSPORT_LIMITS.clusterNameBytesMax))
-  const place = readPlace(reader)
+  const place = readAddresses(reader)
   const seeds = reader.optional('seeds', seedList, undefined, 'derived')
   const roles = reader.optional('roles', roleList, [])
   const downing = readDowning(reader, seeds)

@@ -9,7 +9,7 @@ import type { Blocker, ClusterEvent, JoinRefusal, QuarantineCause } from '../../
 import type { ZoneEvent } from '../../core/model/zones.js'
 import type { DeadLetter } from '../../messaging/messaging.js'
 import type { Logger } from '../../options/types.js'
-import { targetsText, wayOutText } from '../detection/infeasible.js'
+import { remedyText, targetsText } from '../detection/infeasible.js'
 import type { EventOf, ShellEvent } from '../events/events.js'
 import { authorityEventText } from './authority.js'
 import { certificateText } from './certificates.js'
@@ -162,7 +162,7 @@ function rejoiningText(event: EventOf<'rejoining'>): EventText {
 
 function infeasibleText({ targets, nearest, detectsWithinMs }: EventOf<'detectionInfeasible'>): string {
   return (
-    `${targetsText(targets)} cannot be met on this network. ${wayOutText(nearest)}. ` +
+    `${targetsText(targets)} cannot be met on this network. ${remedyText(nearest)}. ` +
     `Until then a silent crash is reported within ${Math.round(detectsWithinMs)} ms; \`skein explain\` shows which members have delayed heartbeats`
   )
 }

@@ -21,7 +21,7 @@ export function goOnWithout(context: Context): void {
 }
 
 /** The warning for a `down` command that lacks a quorum. Undefined if there is one. */
-export function whatItTakes(context: Context, nodeId: string): string | undefined {
+export function missingQuorumWarning(context: Context, nodeId: string): string | undefined {
   const { voters } = context
   const isReached = (uid: Uid): boolean => !context.isUnreachable(uid)
   if (voters.hasQuorum(isReached)) return undefined

@@ -5,7 +5,7 @@
 
 import type { StoredMember } from '../../cluster/founding/last-members.js'
 import { NodeLifecycle } from '../../cluster/lifecycle/node-lifecycle.js'
-import type { Comeback } from '../../cluster/lifecycle/rejoin-policy.js'
+import type { Rejoin } from '../../cluster/lifecycle/rejoin-policy.js'
 import { type Address, makeUid, sameAddress, startOf, type Uid } from '../../core/model/address.js'
 import type { Effect } from '../../core/model/machine-io.js'
 import { createRandom, type Random, randomInteger } from '../../time/random.js'
@@ -184,7 +184,7 @@ export class SimulatedFleet {
     return lifecycle
   }
 
-  private run(host: Host, address: Address, comeback?: Comeback): void {
+  private run(host: Host, address: Address, comeback?: Rejoin): void {
     if (comeback === undefined || host.lifecycle === undefined) host.lifecycle = this.startProcess(host)
     const { nodeId } = host
     const { inherited } = host.lifecycle
@@ -201,7 +201,7 @@ export class SimulatedFleet {
   }
 
   /** Like a live node: from the wall clock, above the uid named in a refusal, and above the previous uid. */
-  private drawUid({ aheadMs, lives }: Host, comeback: Comeback | undefined): Uid {
+  private drawUid({ aheadMs, lives }: Host, comeback: Rejoin | undefined): Uid {
     const clockMs = Math.floor(EPOCH_MS + this.sim.nowMs + aheadMs + (comeback?.aheadMs ?? 0))
     const above = comeback?.above
     const toldMs = above === undefined ? 0 : startOf(above) + 1 + randomInteger(this.random, 0, SPREAD_MS)

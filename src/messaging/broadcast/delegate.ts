@@ -5,7 +5,7 @@
 import type { Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import { ASK_TOPIC } from '../dispatch/topics.js'
-import { NotTaken } from '../failures.js'
+import { RequestDeclined } from '../failures.js'
 import type { PeerLink } from '../peers/peer-link.js'
 import { REQUEST_ALL_LIMITS as LIMITS } from './limits.js'
 import { memberOf, type RequestAllPorts } from './ports.js'
@@ -24,13 +24,13 @@ export class Delegate {
 
   constructor(private readonly ports: RequestAllPorts) {}
 
-  /** Forwards the borrowed `bytes` to a group and returns the first replies. Throws `NotTaken` to decline. */
+  /** Forwards the borrowed `bytes` to a group and returns the first replies. Throws `RequestDeclined` to decline. */
   pass(asker: Uid, pass: Pass, bytes: Uint8Array): Promise<Uint8Array> {
-    const { options, isParting } = this.ports.endpoint
+    const { options, isLeaving } = this.ports.endpoint
     const key = `${asker} ${pass.id}`
     const hasRoom = this.groups.size < LIMITS.groupsMax && !this.groups.has(key)
-    if (!options.relay || isParting || !hasRoom || memberOf(this.ports, asker) === undefined)
-      throw new NotTaken()
+    if (!options.relay || isLeaving || !hasRoom || memberOf(this.ports, asker) === undefined)
+      throw new RequestDeclined()
     const group = new Group(this.ports, asker, pass, () => this.groups.delete(key))
     this.groups.set(key, group)
     group.ask(bytes)
@@ -40,7 +40,7 @@ export class Delegate {
   more(asker: Uid, id: number): Promise<Uint8Array> {
     const group = this.groups.get(`${asker} ${id}`)
     // A leaving node does not delay its exit for handlers on other members.
-    if (group === undefined || this.ports.endpoint.isParting) throw new NotTaken()
+    if (group === undefined || this.ports.endpoint.isLeaving) throw new RequestDeclined()
     return group.fetch()
   }
 

@@ -133,7 +133,7 @@ export class Responder {
       ? undefined
       : topics.handlerOf(topics.named(topic), bytes.length)
     if (handler === undefined) return failureReply(FailureCode.noHandler, '')
-    if (endpoint.isParting) return failureReply(FailureCode.noHandler, 'it is leaving the cluster')
+    if (endpoint.isLeaving) return failureReply(FailureCode.noHandler, 'it is leaving the cluster')
     if (this.handling >= MESSAGING_LIMITS.inboundRequestsMax)
       return failureReply(FailureCode.busy, 'too many requests are being handled')
     const answered = (answer: Payload | undefined | void) =>

@@ -4,7 +4,7 @@ import { oneOf } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import { isThenable } from '../bytes.js'
-import { InterceptedContext, isAsked } from '../dispatch/message-context.js'
+import { expectsResponse, InterceptedContext } from '../dispatch/message-context.js'
 import { checkTopic } from '../dispatch/topics.js'
 import type { Handler, MessageContext } from '../types.js'
 import { invalidAnswer, refusedInput } from './invalid-message.js'
@@ -133,7 +133,7 @@ export function handlerOf(type: MessageType, handler: MessageHandler<unknown, un
     const value = input.read(bytes, refuse)
     const result = value instanceof Promise ? handleLater(value, context) : handler(value, context)
     // The result for a one-way message is never sent, so it need not be encodable.
-    if (!isAsked(context)) return result as undefined
+    if (!expectsResponse(context)) return result as undefined
     // Interceptors get the response of a typed handler as bytes.
     if (context instanceof InterceptedContext) return answerOf(type, result)
     return isThenable(result) ? Promise.resolve(result).then(respond) : respond(result)

@@ -2,10 +2,10 @@
  * Buffers messages that arrive before the application has had a chance to register its handlers. Peers can
  * see a member as up shortly before `joinCluster` resolves on that member.
  */
-import { GivenUp, NotTaken } from '../failures.js'
+import { RequestDeclined, RequestExpired } from '../failures.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { BorrowedBytes, Handler, StreamHandler, Topic } from '../types.js'
-import { isAsked } from './message-context.js'
+import { expectsResponse } from './message-context.js'
 
 export class EarlyArrivals {
   private count = 0
@@ -40,9 +40,10 @@ export class EarlyArrivals {
       await this.begun
       this.count -= 1
       this.bytes -= bytes
-      const handler = this.current(topic).handler ?? (isAsked(context) ? undefined : this.subscribed(topic))
-      if (handler === undefined) throw new NotTaken()
-      if (context.signal.aborted) throw new GivenUp(topic.name, bytes)
+      const handler =
+        this.current(topic).handler ?? (expectsResponse(context) ? undefined : this.subscribed(topic))
+      if (handler === undefined) throw new RequestDeclined()
+      if (context.signal.aborted) throw new RequestExpired(topic.name, bytes)
       return handler(kept, context)
     }
   }

@@ -11,7 +11,7 @@ import { isBytes, isThenable } from '../bytes.js'
 import { checkHeaders, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { BorrowedBytes, Handler, Sender, StreamHandler } from '../types.js'
-import { InterceptedContext, isAsked } from './message-context.js'
+import { expectsResponse, InterceptedContext } from './message-context.js'
 
 /** Describes the message, request or stream being intercepted. */
 export interface Call {
@@ -98,7 +98,7 @@ export class Interceptors {
   /** Each call gets its own async context, so that an `enterWith` does not reach the next message of a batch. */
   around(handler: Handler): Handler {
     return (bytes, context) => {
-      const kind = isAsked(context) ? 'request' : 'message'
+      const kind = expectsResponse(context) ? 'request' : 'message'
       const call = callOf('in', kind, context.topic, context.from, context.headers)
       let kept = bytes
       const handled = new CallOutcome(() => {

@@ -52,7 +52,7 @@ export class InterceptedContext extends InboundContext {
     private readonly original: MessageContext,
     headers: MessageHeaders,
   ) {
-    super(original.from, original.topic, original.lane, isAsked(original), headers)
+    super(original.from, original.topic, original.lane, expectsResponse(original), headers)
     if (original.session !== undefined) this.session = original.session
   }
 
@@ -66,6 +66,6 @@ export class InterceptedContext extends InboundContext {
 }
 
 /** True if the sender expects a response. */
-export function isAsked(context: MessageContext): boolean {
+export function expectsResponse(context: MessageContext): boolean {
   return context instanceof InboundContext && context.abortable
 }

@@ -21,7 +21,7 @@ export const ASK_TOPIC = 'skein:ask'
 export const UNIT_TOPIC = 'skein:unit'
 
 /** True for application topics and for the internal topics that interceptors see. */
-export function isOfUsers(topic: string): boolean {
+export function isApplicationTopic(topic: string): boolean {
   return !topic.startsWith(RESERVED_TOPICS) || topic === PUBLISHED_TOPIC || topic === UNIT_TOPIC
 }
 
@@ -134,14 +134,14 @@ export class TopicTable {
     const { name } = topic
     const handler = this.handlers.get(name)
     const streamHandler = this.streamHandlers.get(name)
-    const isIntercepted = this.interceptors.isOn && isOfUsers(name)
+    const isIntercepted = this.interceptors.isOn && isApplicationTopic(name)
     topic.handler = handler && this.wrapped(name, handler)
     topic.streamHandler =
       isIntercepted && streamHandler ? this.interceptors.aroundStream(streamHandler) : streamHandler
   }
 
   private wrapped(name: string, handler: Handler): Handler {
-    if (!isOfUsers(name)) return handler
+    if (!isApplicationTopic(name)) return handler
     // Units copy their messages anyway.
     const own = this.lendsBytes || name === UNIT_TOPIC ? handler : withOwnBytes(handler)
     return this.interceptors.isOn ? this.interceptors.around(own) : own

@@ -32,7 +32,7 @@ interface Outage {
   readonly redial: Deadline
 }
 
-export class Callees {
+export class OnDemandDialer {
   private readonly outages = new WeakMap<PeerLink, Outage>()
   /** Addresses that turned out to be aliases of this node. */
   private readonly ownNames = new Set<string>()
@@ -131,7 +131,7 @@ export class Callees {
   private redial({ association }: PeerLink): void {
     const { plane } = this.endpoint
     if (association.linked || association.ended !== undefined) return
-    plane.giveUpLink(association)
+    plane.releaseLink(association)
     for (const lane of association.lanes()) if (lane.isNeeded) plane.queued(association, lane)
   }
 
@@ -156,7 +156,7 @@ export class Callees {
     if (association.hasSocket || association.ended !== undefined) return
     if (plane.isClosing) return plane.end(association, 'closed')
     const { backoffWatchedMaxMs } = this.dial
-    if (!association.hasWork) plane.giveUpLink(association)
+    if (!association.hasWork) plane.releaseLink(association)
     else if (event.retryInMs > backoffWatchedMaxMs && !outage.isRefusing)
       plane.set(outage.redial, outage.failedAtMs + backoffWatchedMaxMs)
   }

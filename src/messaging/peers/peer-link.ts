@@ -14,7 +14,7 @@ import { bytesFor, type Payload } from '../bytes.js'
 import { type MessageType, readAnswer } from '../codecs/message-type.js'
 import { InboundMessages } from '../dispatch/inbound-messages.js'
 import { interceptRequest, interceptSend, interceptStream } from '../dispatch/intercepted.js'
-import { checkTopic, isOfUsers, type Topic } from '../dispatch/topics.js'
+import { checkTopic, isApplicationTopic, type Topic } from '../dispatch/topics.js'
 import {
   about,
   CutOffError,
@@ -168,7 +168,7 @@ export class PeerLink implements Link {
   }
 
   private isIntercepted(topic: string): boolean {
-    return this.endpoint.topics.interceptors.isOn && typeof topic === 'string' && isOfUsers(topic)
+    return this.endpoint.topics.interceptors.isOn && typeof topic === 'string' && isApplicationTopic(topic)
   }
 
   get writableNeedDrain(): boolean {
@@ -522,7 +522,7 @@ export class PeerLink implements Link {
    * Rewrites unsent requests as cancellations and rejects them, so that callers can safely retry elsewhere.
    */
   private withdrawUnsent(error: (what: string) => SkeinError): void {
-    this.association.ordinary?.outbox.turnUnsent(REQUEST, CANCEL, (correlation) =>
+    this.association.ordinary?.outbox.retagUnsent(REQUEST, CANCEL, (correlation) =>
       this.requests.reject(correlation, error),
     )
   }

@@ -231,9 +231,9 @@ export class Transfers {
   }
 
   private forgetSent(): void {
-    const { sentMostPosition } = this.link.lane('large').outbox
-    if (sentMostPosition !== this.unsentAt && this.unsent.length > 0) this.unsent = []
-    this.unsentAt = sentMostPosition
+    const { highestSentPosition } = this.link.lane('large').outbox
+    if (highestSentPosition !== this.unsentAt && this.unsent.length > 0) this.unsent = []
+    this.unsentAt = highestSentPosition
   }
 
   /** Abandons all transfers in both directions. */

@@ -37,8 +37,8 @@ function arrivalsOf({ association }: PeerLink): number {
  */
 export function isAhead(mark: Mark | undefined, link: PeerLink): mark is Mark {
   if (mark?.arrivals !== arrivalsOf(link)) return false
-  const { epoch, sentMostPosition } = link.lane('ordinary').outbox
-  return mark.epoch === epoch && mark.position >= sentMostPosition
+  const { epoch, highestSentPosition } = link.lane('ordinary').outbox
+  return mark.epoch === epoch && mark.position >= highestSentPosition
 }
 
 /**

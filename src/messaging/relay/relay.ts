@@ -109,12 +109,12 @@ export class Relay {
   }
 
   private async answer(uid: Uid): Promise<ReachResult> {
-    const { self, options, isParting } = this.endpoint
+    const { self, options, isLeaving } = this.endpoint
     if (uid === self?.uid) return options.relay ? REACH.carries : REACH.reaches
     const member = this.ports.member(uid)
     if (member?.reachability !== 'reachable' || !this.ports.isDirect(uid)) return REACH.no
     const result = await this.call(member).catch(() => REACH.no)
-    if (isParting) return REACH.no
+    if (isLeaving) return REACH.no
     return result === REACH.carries && !options.relay ? REACH.reaches : result
   }
 

@@ -9,7 +9,7 @@ import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import type { Logger } from '../../options/types.js'
 import { Deadline } from '../../time/deadlines.js'
-import type { WayKeeper } from '../../transport/data/data-plane-ports.js'
+import type { RelayMonitor } from '../../transport/data/data-plane-ports.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { peerText } from '../failures.js'
 import { DISTANCE, type Distance } from '../peers/local-reachability.js'
@@ -29,7 +29,7 @@ export interface RelayedPeersPorts {
 
 const ADVICE = 'Check the network between the two: routes, firewalls, network policies'
 
-export class Detours implements WayKeeper<PeerLink> {
+export class RelayedPeers implements RelayMonitor<PeerLink> {
   private readonly routes = new Map<PeerLink, Route>()
   /** Distances other than `direct`. A `lost` entry outlives its association, until the peer responds. */
   private readonly distances = new Map<Uid, Distance>()
@@ -61,7 +61,7 @@ export class Detours implements WayKeeper<PeerLink> {
       isDirect: (uid) => this.distanceOf(uid) === DISTANCE.direct,
       onTunnel: (link) => this.onTunnel(link),
     })
-    endpoint.plane.keeper = this
+    endpoint.plane.relayMonitor = this
   }
 
   close(): void {
@@ -88,7 +88,7 @@ export class Detours implements WayKeeper<PeerLink> {
     if (link.association.uid !== this.endpoint.self?.uid) this.routeOf(link)
   }
 
-  mayFindWay(link: PeerLink): boolean {
+  mayFindRelay(link: PeerLink): boolean {
     if (this.endpoint.plane.isClosing || this.isHopeless(link)) return false
     const { uid } = link.association
     return this.member(uid)?.reachability === 'reachable' && this.candidates(uid).length > 0
@@ -99,7 +99,7 @@ export class Detours implements WayKeeper<PeerLink> {
   }
 
   takesOver(link: PeerLink): boolean {
-    if (link.requests.size <= this.relay.probesTo(link) || !this.mayFindWay(link)) return false
+    if (link.requests.size <= this.relay.probesTo(link) || !this.mayFindRelay(link)) return false
     // Acknowledged requests still need a route for their responses, so trigger a search with a probe.
     const lane = link.lane('ordinary')
     if (!lane.isWanted) lane.probe()
@@ -166,7 +166,7 @@ export class Detours implements WayKeeper<PeerLink> {
     const { uid, ended } = association
     this.routes.delete(link)
     association.isWatched = false
-    association.isBetweenWays = false
+    association.awaitsRelay = false
     link.isCutOff = false
     // An unanswered probe alone does not mark a peer as lost.
     const isMissed = waited > 0 || this.distances.get(uid) === DISTANCE.lost
@@ -223,7 +223,7 @@ export class Detours implements WayKeeper<PeerLink> {
     route.isHopeless = false
     route.misses = 0
     link.isCutOff = false
-    link.association.isBetweenWays = false
+    link.association.awaitsRelay = false
     if (route.vias.length > 0) return
     route.isRelayed = false
     route.relayedTicks = 0
@@ -242,10 +242,10 @@ export class Detours implements WayKeeper<PeerLink> {
       if (!(socket instanceof TunnelSocket)) continue
       if (isGone || !canCarry(this.member(socket.via))) socket.abort()
     }
-    association.isBetweenWays = !isGone && !route.isHopeless
+    association.awaitsRelay = !isGone && !route.isHopeless
     route.relayedTicks += 1
     if (route.relayedTicks >= LIMITS.logTicks && route.logged !== 'relayed') this.logRelayed(route)
-    if (route.isTimeForDirect()) this.endpoint.plane.dialBeside(association)
+    if (route.isTimeForDirect()) this.endpoint.plane.dialDirect(association)
   }
 
   private candidates(to: Uid): Member[] {

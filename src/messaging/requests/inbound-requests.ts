@@ -1,6 +1,6 @@
 /** Tracks the incoming requests of one peer until they are answered, canceled or expired. */
 import type { DataLane } from '../../transport/transport.js'
-import { decodePatience, FailureCode } from '../../wire/data-frame.js'
+import { decodeTimeout, FailureCode } from '../../wire/data-frame.js'
 import { isThenable, type Payload } from '../bytes.js'
 import { InboundContext } from '../dispatch/message-context.js'
 import { ASK_TOPIC, RELAY_TOPIC, RESERVED_TOPICS, type Topic, UNIT_TOPIC } from '../dispatch/topics.js'
@@ -48,7 +48,7 @@ export class InboundRequests {
     if (endpoint.refusesWhileLeaving(link) && !topic.startsWith(RESERVED_TOPICS))
       return link.fail(correlation, FailureCode.noHandler, 'it is leaving the cluster')
     const deadlineMs =
-      patience === 0 ? Number.POSITIVE_INFINITY : endpoint.plane.nowMs() + decodePatience(patience)
+      patience === 0 ? Number.POSITIVE_INFINITY : endpoint.plane.nowMs() + decodeTimeout(patience)
     if (endpoint.isPast(deadlineMs)) return endpoint.requestExpired(link.sender, topic, to - from)
     const context = new InboundContext(link.sender, topic, lane, true, headers, deadlineMs)
     if (endpoint.backlog.isOpen && !topic.startsWith(RESERVED_TOPICS)) {

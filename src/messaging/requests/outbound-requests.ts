@@ -3,7 +3,7 @@
 import { SkeinError } from '../../errors.js'
 import { whenAborted } from '../../options/signals.js'
 import { Deadline } from '../../time/deadlines.js'
-import { DataKind, encodePatience, FailureCode } from '../../wire/data-frame.js'
+import { DataKind, encodeTimeout, FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
 import { invalidAnswer } from '../codecs/invalid-message.js'
 import { parseJson } from '../codecs/json.js'
@@ -113,7 +113,7 @@ export class OutboundRequests {
     const correlation = this.table.add(pending)
     if (correlation === undefined) throw tooManyRequests(this.link.sender)
     try {
-      const patience = encodePatience(timeoutMs)
+      const patience = encodeTimeout(timeoutMs)
       pending.isLarge =
         this.link.post(DataKind.request, topic, correlation, bytes, options, patience) === 'large'
     } catch (error) {
@@ -127,7 +127,10 @@ export class OutboundRequests {
     this.link.endpoint.counters.requestsOut += 1
     if (deadlineMs < this.sweep.atMs) plane.set(this.sweep, deadlineMs)
     const lane = this.link.association.ordinary
-    if (lane?.isBlocked === false && this.splitter.onRequest(this.table.size, lane.outbox.sentMostPosition))
+    if (
+      lane?.isBlocked === false &&
+      this.splitter.onRequest(this.table.size, lane.outbox.highestSentPosition)
+    )
       lane.flush()
   }
 
@@ -194,7 +197,7 @@ export class OutboundRequests {
     const { association } = this.link
     if (this.link.isCutOff) throw new CutOffError(this.link.sender, whatOf({ topic }))
     if (association.linked || association.gatedUntilMs === undefined || association.hasSocket) return
-    if (this.link.endpoint.plane.keeper?.mayFindWay(this.link) === true) return
+    if (this.link.endpoint.plane.relayMonitor?.mayFindRelay(this.link) === true) return
     if (association.lacksDescriptors) throw new NoDescriptorsError(this.link.sender, whatOf({ topic }))
     const leftMs = Math.max(0, Math.round(association.gatedUntilMs - this.link.endpoint.plane.nowMs()))
     throw new UnsentError(

@@ -21,7 +21,7 @@ export interface ManagementFlags {
 }
 
 /** Describes the first conflict between the flags, if there is one. */
-export function entranceFault(flags: ManagementFlags): string | undefined {
+export function managementFault(flags: ManagementFlags): string | undefined {
   const { management, discovery, requiredContactPoints } = flags
   const [, alone] = OF_MANAGEMENT.find(([flag]) => flags[flag] !== undefined) ?? []
   if (management === undefined && alone !== undefined) return `${alone} goes with --management <host:port>`
@@ -52,7 +52,7 @@ const OF_BOOTSTRAP: readonly (readonly [isGiven: (flags: ManagementFlags) => boo
 ]
 
 /** Unset flags stay unset, so that the library's defaults stand. */
-export function entranceOptions(flags: ManagementFlags): {
+export function managementOptions(flags: ManagementFlags): {
   readonly management: ManagementOptions | undefined
   readonly bootstrap: BootstrapOptions | undefined
 } {

@@ -2,7 +2,7 @@
 import type { JoinOptions } from '../join-options.js'
 import { BadSetting } from './bad-setting.js'
 import { type DowningFlags, downingOf, misplacedFlag } from './downing.js'
-import { entranceFault, entranceOptions, type ManagementFlags } from './management.js'
+import { type ManagementFlags, managementFault, managementOptions } from './management.js'
 import type { sourcesOf, TlsFlags } from './tls.js'
 
 /** Each key is the name of an agent flag in camel case. */
@@ -34,7 +34,7 @@ export function settingsFault(
   flags: NodeSettings,
   certificates: ReturnType<typeof sourcesOf>,
 ): string | undefined {
-  const fault = misplacedFlag(flags) ?? entranceFault(flags)
+  const fault = misplacedFlag(flags) ?? managementFault(flags)
   if (fault !== undefined || flags.managementTls !== true || certificates.node !== undefined) return fault
   return '--management-tls goes with certificates: those of the node (--tls-dir), or a folder of its own after it'
 }
@@ -56,7 +56,7 @@ export function joinOptions(flags: NodeSettings): JoinOptions {
     minMembers: flags.minMembers,
     secret: flags.secretFile,
     downing: downingOf(flags),
-    ...entranceOptions(flags),
+    ...managementOptions(flags),
     joinTimeoutMs: flags.joinTimeoutMs,
     foundAloneAfterMs: flags.foundAloneAfterMs === 0 ? false : flags.foundAloneAfterMs,
     onOtherCluster: flags.onOtherCluster,

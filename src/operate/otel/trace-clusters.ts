@@ -4,7 +4,7 @@ import { context, type Span, SpanKind, type Tracer, type TracerProvider, trace }
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { type JoinTrace, joinChannel, type LeaveTrace, leaveChannel } from '../../cluster/events/tracing.js'
-import { isOfUsers } from '../../messaging/dispatch/topics.js'
+import { isApplicationTopic } from '../../messaging/dispatch/topics.js'
 import { type RequestTrace, requestChannel } from '../../messaging/requests/request-tracing.js'
 import { spellingOf } from '../../options/spelling.js'
 import { CallSpans } from './call-spans.js'
@@ -89,7 +89,7 @@ function requestSpan(tracer: Tracer, conventions: Conventions, request: RequestT
     },
   })
   // The request itself rejects an invalid topic. Throwing in a channel subscriber would crash the process.
-  if (typeof topic !== 'string' || !isOfUsers(topic)) return span
+  if (typeof topic !== 'string' || !isApplicationTopic(topic)) return span
   const added = headersOf(trace.setSpan(context.active(), span), headers)
   if (added !== undefined) request.headers = { ...headers, ...added }
   return span

@@ -9,7 +9,7 @@ import { authorityText, authorityWaitText } from '../../cluster/text/authority.j
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import type { FormationFacts } from '../../core/founding/formation-facts.js'
 import type { Uid } from '../../core/model/address.js'
-import type { HandedDirectory } from '../directory/directory.js'
+import type { SyncedDirectory } from '../directory/directory.js'
 import { type Register, registerIn, type Storage } from '../storage/storage.js'
 import { ArbiterClient } from './arbiter-client.js'
 import { decodeMessage, decodeState, encode, isStamp } from './codec.js'
@@ -30,7 +30,7 @@ const TOPICS = { quorum: 'skein:authority', arbiter: 'skein:authority:arbiter' }
 
 export interface AuthorityOptions {
   readonly runtime: ServiceRuntime
-  readonly directory: HandedDirectory
+  readonly directory: SyncedDirectory
   readonly clusterName: string
   readonly downing: DowningStrategy
   /** Undefined: the node is a volatile voter. */

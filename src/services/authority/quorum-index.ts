@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
-import type { HandedDirectory } from '../directory/directory.js'
+import type { SyncedDirectory } from '../directory/directory.js'
 import {
   decodeIndexReply,
   decodeIndexRequest,
@@ -33,7 +33,7 @@ export interface IndexVoter {
 export class QuorumIndex {
   constructor(
     private readonly runtime: ServiceRuntime,
-    private readonly directory: HandedDirectory,
+    private readonly directory: SyncedDirectory,
     private readonly rule: QuorumRule,
     private readonly voter: () => IndexVoter | undefined,
   ) {

@@ -5,7 +5,7 @@
  */
 import type { Member } from '../../core/model/model.js'
 import type { Directory } from './directory.js'
-import { fieldsOf, KEY, NODE, readNote, SERVICES, TOPICS } from './known-node.js'
+import { fieldsOf, KEY, NODE, readNodeRecord, SERVICES, TOPICS } from './known-node.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 
 /** Pruning scans the whole directory, so it runs on the first of this many removals. */
@@ -37,7 +37,7 @@ export class DepartedMembers {
     const former = this.directory.list(NODE).flatMap(({ key, value }) => {
       const nodeId = key.slice(NODE.length)
       if (present.has(nodeId) || this.directory.get(KEY + nodeId) !== undefined) return []
-      return { key, seenAtMs: readNote(value)?.seenAtMs ?? 0 }
+      return { key, seenAtMs: readNodeRecord(value)?.seenAtMs ?? 0 }
     })
     former.sort((a, b) => b.seenAtMs - a.seenAtMs)
     const kept = Math.max(DIRECTORY_LIMITS.formerNodesKept, staying.length)

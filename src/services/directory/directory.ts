@@ -40,7 +40,7 @@ export interface RankedDirectory extends Directory {
 }
 
 /** Lets a writer replicate and persist a record explicitly before it continues. */
-export interface HandedDirectory extends RankedDirectory {
+export interface SyncedDirectory extends RankedDirectory {
   /** True once the initial sync has finished, or has timed out. */
   readonly isWhole: boolean
   /** True if another member has confirmed the initial sync. */

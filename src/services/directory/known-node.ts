@@ -38,7 +38,7 @@ export interface KnownNode {
 /** The record that a node writes about itself. The leader updates `seenAtMs` on its removal. */
 export type NodeRecord = Pick<KnownNode, 'uid' | 'address' | 'roles' | 'seenAtMs'>
 
-export function readNote(value: JsonValue | undefined): NodeRecord | undefined {
+export function readNodeRecord(value: JsonValue | undefined): NodeRecord | undefined {
   const { uid, address, roles, seenAtMs } = fieldsOf(value)
   const isValid =
     typeof uid === 'string' &&

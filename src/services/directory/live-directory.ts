@@ -8,7 +8,7 @@ import { inCleanContext } from '../../platform/async-context.js'
 import { OneTimer } from '../../time/clock.js'
 import type { Storage } from '../storage/storage.js'
 import { decodeMessage, encodeMessage, plainRecord, readRecord } from './codec.js'
-import type { DirectoryRecord, HandedDirectory, JsonValue } from './directory.js'
+import type { DirectoryRecord, JsonValue, SyncedDirectory } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 import { isName, jsonOf } from './record.js'
 import { RecordStore } from './record-store.js'
@@ -19,7 +19,7 @@ const TOPIC = 'skein:directory'
 
 type Listener = (record: DirectoryRecord) => void
 
-export class LiveDirectory implements HandedDirectory {
+export class LiveDirectory implements SyncedDirectory {
   readonly #runtime: ServiceRuntime
   #replica: Replica
   readonly #store: RecordStore | undefined

@@ -17,7 +17,7 @@ import {
   NODE,
   type NodeRecord,
   readImpostor,
-  readNote,
+  readNodeRecord,
   UNIT,
 } from './known-node.js'
 import { DIRECTORY_LIMITS } from './limits.js'
@@ -33,7 +33,7 @@ export interface RegistrySettings {
 
 const { claimsMax, impostorsMax, impostorsWithinMs } = DIRECTORY_LIMITS
 
-export class Registry {
+export class NodeRegistry {
   readonly #runtime: ServiceRuntime
   readonly #directory: LiveDirectory
   readonly #settings: RegistrySettings
@@ -86,7 +86,7 @@ export class Registry {
       known.set(nodeId, { nodeId, ...rest, isBound, units: units.get(nodeId) ?? [] })
     }
     for (const { key, value } of this.#directory.list(NODE)) {
-      const note = readNote(value)
+      const note = readNodeRecord(value)
       if (note !== undefined) add(key.slice(NODE.length), { ...note, status: 'gone' })
     }
     for (const { nodeId, uid, address, roles, status } of this.#runtime.cluster.state.members)
@@ -146,12 +146,12 @@ export class Registry {
 
   /** Rewrites this node's record if, for example, the removal of its predecessor has overwritten it. */
   #repairOwnRecord(value: JsonValue | undefined): void {
-    if (this.#noted === undefined || readNote(value)?.uid === this.#noted.note.uid) return
+    if (this.#noted === undefined || readNodeRecord(value)?.uid === this.#noted.note.uid) return
     this.#put(this.#noted.key, this.#noted.note)
   }
 
   #noteEnd({ nodeId, uid }: Member): void {
-    const note = readNote(this.#directory.get(NODE + nodeId)?.value)
+    const note = readNodeRecord(this.#directory.get(NODE + nodeId)?.value)
     if (note?.uid === uid) this.#put(NODE + nodeId, { ...note, seenAtMs: Date.now() })
   }
 

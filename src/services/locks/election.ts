@@ -3,9 +3,9 @@ import type { Member } from '../../core/model/model.js'
 import { text } from '../../options/checks.js'
 import { lastFence } from '../units/allocation/fencing-token.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/delivery/locate.js'
-import { WORK_LIMITS } from '../units/limits.js'
+import { UNIT_LIMITS } from '../units/limits.js'
 import type { RunningUnit, UnitContext } from '../units/unit.js'
-import type { LiveWork } from '../units/unit-service.js'
+import type { UnitService } from '../units/unit-service.js'
 import { LOCK_LIMITS } from './limits.js'
 import type { Election, Tenure } from './lock.js'
 import type { LockRuntime } from './table-server.js'
@@ -18,8 +18,8 @@ const electionName = text(LOCK_LIMITS.electionBytesMax)
 export class LiveElection implements Election {
   readonly name: string
   readonly #unit: string
-  readonly #given: LockRuntime
-  readonly #work: LiveWork
+  readonly #parts: LockRuntime
+  readonly #units: UnitService
   #tenure: Tenure | undefined
   #loop: AsyncGenerator<Tenure, void> | undefined
   /** Resolves when the current iteration of the user's loop has ended. */
@@ -29,24 +29,28 @@ export class LiveElection implements Election {
   #closing: Promise<void> | undefined
   readonly #unlisten: () => void
 
-  constructor(name: string, given: LockRuntime, work: LiveWork) {
+  constructor(name: string, given: LockRuntime, units: UnitService) {
     this.name = electionName(name, 'name')
     this.#unit = `skein:election/${name}`
-    this.#given = given
-    this.#work = work
-    work.offer(
+    this.#parts = given
+    this.#units = units
+    units.offer(
       { group: this.#unit, placement: 'home', shards: 0, standBy: undefined },
-      { isKept: false, intervalMs: WORK_LIMITS.snapshotIntervalMs, start: (context) => this.#start(context) },
+      {
+        isPersisted: false,
+        intervalMs: UNIT_LIMITS.snapshotIntervalMs,
+        start: (context) => this.#start(context),
+      },
     )
     this.#unlisten = given.runtime.cluster.on('closed', () => void this.close(), {})
   }
 
   get isLeader(): boolean {
-    return this.#tenure?.signal.aborted === false && this.#given.tenancy.isSure
+    return this.#tenure?.signal.aborted === false && this.#parts.exclusive.isPermitted
   }
 
   get leader(): Member | undefined {
-    const { directory, runtime } = this.#given
+    const { directory, runtime } = this.#parts
     const { self, members } = runtime.cluster.state
     if (this.isLeader) return self
     const record = directory.get(UNIT_PREFIX + this.#unit)
@@ -63,7 +67,7 @@ export class LiveElection implements Election {
 
   close(): Promise<void> {
     if (this.#closing !== undefined) return this.#closing
-    this.#closing = this.#work.withdraw(this.#unit)
+    this.#closing = this.#units.withdraw(this.#unit)
     this.#unlisten()
     this.#endTurn?.()
     this.#wake?.()
@@ -80,7 +84,7 @@ export class LiveElection implements Election {
     return {
       stop: async () => {
         await this.#turn
-        const { directory, runtime } = this.#given
+        const { directory, runtime } = this.#parts
         try {
           directory.put(ENDED_PREFIX + this.name, lastFence(fence), fence)
         } catch (error) {

@@ -1,11 +1,11 @@
 /** A granted lock. Its abort signal is created lazily, because most holders never read it. */
 import { SkeinError } from '../../errors.js'
 import { sharedController } from '../../options/signals.js'
-import type { Tenancy } from '../units/exclusive-task.js'
+import type { ExclusiveTasks } from '../units/exclusive-task.js'
 import type { Lock } from './lock.js'
 
 export class HeldLock implements Lock {
-  readonly #tenancy: Tenancy
+  readonly #exclusive: ExclusiveTasks
   readonly #end: () => Promise<void>
   #controller: AbortController | undefined
   #released: Promise<void> | undefined
@@ -13,10 +13,10 @@ export class HeldLock implements Lock {
   constructor(
     readonly name: string,
     readonly fence: number,
-    tenancy: Tenancy,
+    exclusive: ExclusiveTasks,
     end: () => Promise<void>,
   ) {
-    this.#tenancy = tenancy
+    this.#exclusive = exclusive
     this.#end = end
   }
 
@@ -27,7 +27,7 @@ export class HeldLock implements Lock {
   }
 
   /** Bound, so that it can be destructured like `UnitContext.ready`. */
-  readonly ready = (): Promise<void> => this.#tenancy.ready(this.signal)
+  readonly ready = (): Promise<void> => this.#exclusive.ready(this.signal)
 
   readonly release = (): Promise<void> => {
     this.#released ??= this.#end()

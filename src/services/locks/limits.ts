@@ -8,7 +8,7 @@ export const LOCK_LIMITS = {
   /** The default timeout for acquiring a lock. It equals that of messages to units. */
   timeoutMs: 60_000,
   /** The timeout and retry delay of requests between a member and the lock table. */
-  wordMs: 5000,
+  requestTimeoutMs: 5000,
   retryMs: 100,
   /**
    * The table reserves this many fencing tokens at a time, and more when half are used. Its successor skips

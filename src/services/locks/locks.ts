@@ -10,13 +10,13 @@ import { abortSignal, text } from '../../options/checks.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { spellingOf } from '../../options/spelling.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/delivery/locate.js'
-import { WORK_LIMITS } from '../units/limits.js'
-import type { LiveWork } from '../units/unit-service.js'
+import { UNIT_LIMITS } from '../units/limits.js'
+import type { UnitService } from '../units/unit-service.js'
 import { HeldLock } from './held-lock.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
 import type { Lock, LockOptions } from './lock.js'
 import {
-  type ClaimWord,
+  type ClaimEntry,
   encode,
   HOLDER_TOPIC,
   type Notice,
@@ -25,7 +25,7 @@ import {
   TABLE_UNIT,
 } from './protocol.js'
 import type { ClaimStatus } from './table.js'
-import { LiveTable, type LockRuntime } from './table-server.js'
+import { type LockRuntime, LockTableServer } from './table-server.js'
 
 interface Claim {
   id: number
@@ -40,10 +40,10 @@ interface Claim {
 
 const lockName = text(LIMITS.nameBytesMax)
 const checkNames = spellingOf<LockOptions>({ timeoutMs: true, signal: true })
-const wordOf = ({ id, name, lock, isTry }: Claim): ClaimWord => [id, name, lock?.fence ?? 0, isTry]
+const entryOf = ({ id, name, lock, isTry }: Claim): ClaimEntry => [id, name, lock?.fence ?? 0, isTry]
 
 export class Locks {
-  readonly #given: LockRuntime
+  readonly #parts: LockRuntime
   readonly #claims = new Map<number, Claim>()
   /** Not reported yet. */
   readonly #fresh = new Set<Claim>()
@@ -53,35 +53,35 @@ export class Locks {
   /** The current table: the one with the highest fencing token seen so far. */
   #table: { readonly fence: number; readonly uid: Uid } | undefined
   /** The last table that ran on this node. */
-  #localTable: LiveTable | undefined
+  #localTable: LockTableServer | undefined
   #ceiling = 0
   #above = 0
   #lastId = 0
   #lastNumber = 0
-  #needsWhole = true
+  #needsFullReport = true
   #isReporting = false
   #endPause: (() => void) | undefined
   #isLeaving = false
   #isClosed = false
   #onEmpty: (() => void) | undefined
 
-  constructor(given: LockRuntime, work: LiveWork) {
+  constructor(given: LockRuntime, units: UnitService) {
     const { cluster } = given.runtime
-    this.#given = given
-    work.offer(
+    this.#parts = given
+    units.offer(
       { group: TABLE_UNIT, placement: 'home', shards: 0, standBy: undefined },
       {
-        isKept: false,
-        intervalMs: WORK_LIMITS.snapshotIntervalMs,
+        isPersisted: false,
+        intervalMs: UNIT_LIMITS.snapshotIntervalMs,
         start: ({ fence, signal }) => {
-          const table = new LiveTable(given, fence)
+          const table = new LockTableServer(given, fence)
           this.#localTable = table
           whenAborted(signal, () => table.stop())
           return { stop: () => table.stop() }
         },
       },
     )
-    given.tenancy.begin({
+    given.exclusive.begin({
       lost: (isMember) => this.#lose(isMember),
       leaseChanged: () => this.#endPause?.(),
       leave: () => this.#leave(),
@@ -89,7 +89,8 @@ export class Locks {
     given.directory.onChange(({ key }) => key === UNIT_PREFIX + TABLE_UNIT && this.#endPause?.())
     cluster.handle(HOLDER_TOPIC, (bytes, { from }) => {
       // Do not decline the request: the table would conclude that this node holds no locks.
-      if (cluster.state.members.some(({ uid }) => uid === from.uid)) this.#hear(from.uid, readNotice(bytes))
+      if (cluster.state.members.some(({ uid }) => uid === from.uid))
+        this.#receive(from.uid, readNotice(bytes))
     })
     cluster.on('closed', () => this.#close())
   }
@@ -110,7 +111,7 @@ export class Locks {
       )
     return new Promise((resolve, reject) => {
       const onAbort = () => this.#refuse(claim, notHeld('ERR_SKEIN_ABORTED', name, 'the wait was aborted'))
-      const timer = this.#given.runtime.clock.schedule(timeoutMs, () =>
+      const timer = this.#parts.runtime.clock.schedule(timeoutMs, () =>
         this.#refuse(
           claim,
           notHeld('ERR_SKEIN_TIMEOUT', name, `after ${timeoutMs} ms ${this.#obstacleOf(claim)}`),
@@ -132,7 +133,7 @@ export class Locks {
 
   /** Lists this node's claims and, while the table runs here, those of other nodes. */
   inspect(): ClaimStatus[] {
-    const { uid, nodeId } = this.#given.runtime.cluster.self
+    const { uid, nodeId } = this.#parts.runtime.cluster.self
     const own = [...this.#claims.values()].map(({ name, lock }) => ({
       name,
       uid,
@@ -143,10 +144,10 @@ export class Locks {
   }
 
   #obstacleOf({ holder }: Claim): string {
-    const { waitText } = this.#given.tenancy
+    const { waitText } = this.#parts.exclusive
     if (waitText !== undefined) return waitText
     if (holder !== undefined) return `it is still taken (held by ${holder} when the wait began)`
-    const { self, unreachable } = this.#given.runtime.cluster.state
+    const { self, unreachable } = this.#parts.runtime.cluster.state
     if (self.status === 'joining' || self.status === 'weaklyUp') return 'this node is not up yet'
     const names = unreachable.slice(0, 3).map(({ nodeId }) => nodeId)
     const why =
@@ -163,19 +164,19 @@ export class Locks {
 
   #end(claim: Claim): Promise<void> {
     if (!this.#claims.delete(claim.id)) return Promise.resolve()
-    if (!this.#fresh.delete(claim) && !this.#needsWhole) this.#ended.push(claim.id)
+    if (!this.#fresh.delete(claim) && !this.#needsFullReport) this.#ended.push(claim.id)
     if (this.#claims.size === 0) this.#onEmpty?.()
     const reported = new Promise<void>((resolve) => void this.#reported.push(resolve))
     void this.#report()
     return reported
   }
 
-  #hear(from: Uid, { table, ceiling, verdicts }: Notice): void {
+  #receive(from: Uid, { table, ceiling, verdicts }: Notice): void {
     if (table < (this.#table?.fence ?? 0)) return
     if (table !== this.#table?.fence) {
       this.#table = { fence: table, uid: from }
       this.#above = this.#ceiling
-      this.#needsWhole = true
+      this.#needsFullReport = true
       this.#endPause?.()
       void this.#report()
     }
@@ -190,10 +191,10 @@ export class Locks {
   }
 
   #grant(claim: Claim, fence: number): void {
-    const { tenancy } = this.#given
-    const lock = new HeldLock(claim.name, fence, tenancy, () => this.#end(claim))
+    const { exclusive } = this.#parts
+    const lock = new HeldLock(claim.name, fence, exclusive, () => this.#end(claim))
     claim.lock = lock
-    if (tenancy.isSure) return claim.settle(lock)
+    if (exclusive.isPermitted) return claim.settle(lock)
     // Safety: after a process pause the grant may be stale, so wait for a valid permit.
     lock.ready().then(
       () => this.#claims.has(claim.id) && claim.settle(lock),
@@ -207,7 +208,7 @@ export class Locks {
     this.#isReporting = true
     // Batch the claims and releases that are made synchronously.
     await undefined
-    while (this.#needsWhole || this.#fresh.size + this.#ended.length + this.#reported.length > 0) {
+    while (this.#needsFullReport || this.#fresh.size + this.#ended.length + this.#reported.length > 0) {
       const waiting = this.#reported.splice(0)
       const table = this.#table
       const isHeard = await this.#reportOnce()
@@ -219,13 +220,13 @@ export class Locks {
   }
 
   async #reportOnce(): Promise<boolean> {
-    const { runtime, directory } = this.#given
+    const { runtime, directory } = this.#parts
     const record = directory.get(UNIT_PREFIX + TABLE_UNIT)
     const table = this.#table?.fence ?? 0
     const uid = fenceIn(record) >= table ? ownerOf(record)?.uid : this.#table?.uid
-    if (uid === undefined || (this.#claims.size > 0 && !this.#given.tenancy.mayClaim)) return false
-    const isWhole = this.#needsWhole
-    const claims = [...(isWhole ? this.#claims.values() : this.#fresh)].map(wordOf)
+    if (uid === undefined || (this.#claims.size > 0 && !this.#parts.exclusive.mayClaim)) return false
+    const isWhole = this.#needsFullReport
+    const claims = [...(isWhole ? this.#claims.values() : this.#fresh)].map(entryOf)
     const report = {
       table,
       number: ++this.#lastNumber,
@@ -234,27 +235,27 @@ export class Locks {
       ended: this.#ended,
       above: this.#above,
     }
-    this.#needsWhole = false
+    this.#needsFullReport = false
     this.#fresh.clear()
     this.#ended = []
     const { uid: self } = runtime.cluster.self
     try {
       const answer = await runtime.cluster.request({ uid }, TABLE_TOPIC, encode(report), {
-        timeoutMs: LIMITS.wordMs,
+        timeoutMs: LIMITS.requestTimeoutMs,
       })
       const notice = readNotice(answer)
-      if (self === runtime.cluster.self.uid) this.#hear(uid, notice)
+      if (self === runtime.cluster.self.uid) this.#receive(uid, notice)
       if (notice.table >= table) return true
     } catch {
       // The report is retried. Each waiting caller has its own timeout.
     }
-    this.#needsWhole = true
+    this.#needsFullReport = true
     return false
   }
 
   #pause(): Promise<void> {
     return new Promise((resolve) => {
-      const timer = this.#given.runtime.clock.schedule(LIMITS.retryMs, resolve)
+      const timer = this.#parts.runtime.clock.schedule(LIMITS.retryMs, resolve)
       this.#endPause = () => {
         timer.cancel()
         resolve()
@@ -280,7 +281,7 @@ export class Locks {
       this.#claims.set(claim.id, claim)
     }
     if (!isMember) this.#table = undefined
-    this.#needsWhole = true
+    this.#needsFullReport = true
     void this.#report()
   }
 

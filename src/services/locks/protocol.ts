@@ -11,7 +11,7 @@ export const TABLE_TOPIC = 'skein:lock-table'
 export const HOLDER_TOPIC = 'skein:lock-holder'
 
 /** `fence` is 0 while the claim waits. */
-export type ClaimWord = readonly [id: number, name: string, fence: number, isTry: boolean]
+export type ClaimEntry = readonly [id: number, name: string, fence: number, isTry: boolean]
 
 /** A member's claims. Each member has at most one report in flight. */
 export interface Report {
@@ -21,7 +21,7 @@ export interface Report {
   readonly number: number
   /** True if `claims` is complete; false if it lists only new claims. */
   readonly isWhole: boolean
-  readonly claims: readonly ClaimWord[]
+  readonly claims: readonly ClaimEntry[]
   readonly ended: readonly number[]
   /** The highest ceiling that the member has received from an earlier table. */
   readonly above: number
@@ -58,7 +58,7 @@ const parse = (bytes: Uint8Array) => KEYS.read(JSON.parse(Buffer.from(bytes).toS
 /** Throws if the report is malformed. */
 export function readReport(bytes: Uint8Array): Report {
   const report = parse(bytes) as Report
-  const isClaim = ([id, name, fence]: ClaimWord) => isNumber(id) && isName(name) && isNumber(fence)
+  const isClaim = ([id, name, fence]: ClaimEntry) => isNumber(id) && isName(name) && isNumber(fence)
   if (
     [report.table, report.number, report.above, ...report.ended].every(isNumber) &&
     report.claims.every(isClaim)

@@ -8,10 +8,10 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
-import { NotTaken } from '../../messaging/failures.js'
+import { RequestDeclined } from '../../messaging/failures.js'
 import { LOCK_CEILING_KEY } from '../authority/quorum-index.js'
 import type { RankedDirectory } from '../directory/directory.js'
-import type { Tenancy } from '../units/exclusive-task.js'
+import type { ExclusiveTasks } from '../units/exclusive-task.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
 import { encode, HOLDER_TOPIC, readReport, TABLE_TOPIC, type Verdict } from './protocol.js'
 import { type ClaimStatus, LockTable } from './table.js'
@@ -19,36 +19,36 @@ import { type ClaimStatus, LockTable } from './table.js'
 export interface LockRuntime {
   readonly runtime: ServiceRuntime
   readonly directory: RankedDirectory
-  readonly tenancy: Tenancy
+  readonly exclusive: ExclusiveTasks
 }
 
-export class LiveTable {
-  readonly #given: LockRuntime
+export class LockTableServer {
+  readonly #parts: LockRuntime
   /** The fencing token of the table's unit. */
   readonly #fence: number
   readonly #table: LockTable
   readonly #control = new AbortController()
   /** Members that use no locks. */
-  readonly #strangers = new Set<Uid>()
+  readonly #withoutLocks = new Set<Uid>()
   /** Members with a notice in flight. */
-  readonly #telling = new Set<Uid>()
+  readonly #notifying = new Set<Uid>()
   /** Claimants that were downed or removed. */
   readonly #gone = new Set<Uid>()
   #members: { readonly of: ClusterState; readonly byUid: ReadonlyMap<Uid, Member> } | undefined
   /** No token above it is given out. Where leases apply, a quorum has stored it. */
   #ceiling = 0
   #isAnnouncing = false
-  #hasHeardAll = false
+  #hasAllReports = false
   #isWatching = false
 
   constructor(given: LockRuntime, fence: number) {
     const { cluster } = given.runtime
     const { signal } = this.#control
-    this.#given = given
+    this.#parts = given
     this.#fence = fence
     this.#table = new LockTable(Date.now() * LIMITS.fencesPerMs)
     void this.#announce()
-    cluster.handle(TABLE_TOPIC, (bytes, { from }) => this.#hear(from.uid, bytes), { signal })
+    cluster.handle(TABLE_TOPIC, (bytes, { from }) => this.#receive(from.uid, bytes), { signal })
     for (const type of ['memberDowned', 'memberRemoved'] as const)
       cluster.on(type, ({ member }) => this.#lose(member.uid), { signal })
     void this.#watch()
@@ -67,27 +67,27 @@ export class LiveTable {
   }
 
   #memberOf(uid: Uid): Member | undefined {
-    const { state } = this.#given.runtime.cluster
+    const { state } = this.#parts.runtime.cluster
     if (this.#members?.of !== state)
       this.#members = { of: state, byUid: new Map(state.members.map((member) => [member.uid, member])) }
     return this.#members.byUid.get(uid)
   }
 
-  #hear(uid: Uid, bytes: Uint8Array): string {
+  #receive(uid: Uid, bytes: Uint8Array): string {
     const member = this.#memberOf(uid)
     // Safety: only members that are up may claim locks. The other side of a partition may not know a joining
     // member, and would not wait for it.
-    if (member === undefined || member.status === 'down') throw new NotTaken()
+    if (member === undefined || member.status === 'down') throw new RequestDeclined()
     const report = readReport(bytes)
     if (report.table !== this.#fence) return this.#notice([])
     const isUp =
-      member.status !== 'joining' && member.status !== 'weaklyUp' && this.#given.tenancy.mayHold(uid)
-    if ((!isUp && report.claims.length > 0) || !this.#table.hear(uid, member.nodeId, report))
-      throw new NotTaken()
+      member.status !== 'joining' && member.status !== 'weaklyUp' && this.#parts.exclusive.mayHold(uid)
+    if ((!isUp && report.claims.length > 0) || !this.#table.receive(uid, member.nodeId, report))
+      throw new RequestDeclined()
     if (report.above >= this.#table.lastFence) this.#table.lastFence = report.above + LIMITS.fencesAhead
     this.#decide()
     const notice = this.#notice(this.#table.takeVerdicts(uid))
-    this.#tellAll()
+    this.#notifyAll()
     return notice
   }
 
@@ -96,7 +96,7 @@ export class LiveTable {
   }
 
   #decide(): void {
-    if (!this.#hasHeardAll || !this.#given.tenancy.isSure) void this.#watch()
+    if (!this.#hasAllReports || !this.#parts.exclusive.isPermitted) void this.#watch()
     else if (this.#table.lastFence < this.#ceiling) this.#table.decide()
     if (this.#table.lastFence + LIMITS.fencesAhead / 2 > this.#ceiling) void this.#announce()
   }
@@ -105,7 +105,7 @@ export class LiveTable {
   async #announce(): Promise<void> {
     if (this.#isAnnouncing) return
     this.#isAnnouncing = true
-    const { directory, runtime } = this.#given
+    const { directory, runtime } = this.#parts
     if (this.#ceiling === 0) {
       if (!(await this.#synchronize())) return
       const previous = directory.get(LOCK_CEILING_KEY)?.value
@@ -122,18 +122,18 @@ export class LiveTable {
     this.#ceiling = ceiling
     this.#isAnnouncing = false
     this.#decide()
-    this.#tellAll()
+    this.#notifyAll()
   }
 
   /** Resolves with false if the table has stopped meanwhile. */
   async #synchronize(): Promise<boolean> {
-    while (!this.#isOver && !(await this.#given.tenancy.synchronizeCeiling()))
+    while (!this.#isOver && !(await this.#parts.exclusive.synchronizeCeiling()))
       await this.#pause(LIMITS.retryMs)
     return !this.#isOver
   }
 
   #lose(uid: Uid): void {
-    this.#strangers.delete(uid)
+    this.#withoutLocks.delete(uid)
     if (!this.#table.has(uid)) return
     this.#table.endWaits(uid)
     this.#gone.add(uid)
@@ -144,16 +144,16 @@ export class LiveTable {
   async #watch(): Promise<void> {
     if (this.#isWatching) return
     this.#isWatching = true
-    const { tenancy } = this.#given
+    const { exclusive } = this.#parts
     for (let round = 0; !this.#isOver; round++) {
       const gone = [...this.#gone]
-      const living = await tenancy.mayRun()
+      const living = await exclusive.mayRun()
       if (this.#isOver) break
-      if (!this.#hasHeardAll) this.#callRoll(living)
+      if (!this.#hasAllReports) this.#requestReports(living)
       for (const uid of gone) if (living?.has(uid) === false) this.#forget(uid)
       this.#decide()
-      this.#tellAll()
-      if (this.#hasHeardAll && this.#gone.size === 0 && tenancy.isSure) break
+      this.#notifyAll()
+      if (this.#hasAllReports && this.#gone.size === 0 && exclusive.isPermitted) break
       await this.#pause(Math.min(2 ** round, 2 * LIMITS.retryMs))
     }
     this.#isWatching = false
@@ -164,39 +164,39 @@ export class LiveTable {
     this.#table.forget(uid)
   }
 
-  #callRoll(living: ReadonlySet<Uid> | undefined): void {
-    const { members } = this.#given.runtime.cluster.state
+  #requestReports(living: ReadonlySet<Uid> | undefined): void {
+    const { members } = this.#parts.runtime.cluster.state
     const all = [...(living ?? []), ...members.map(({ uid }) => uid)]
-    const silent = all.filter((uid) => !this.#table.has(uid) && !this.#strangers.has(uid))
-    for (const uid of silent) void this.#tell(uid)
-    this.#hasHeardAll = living !== undefined && silent.length === 0
+    const silent = all.filter((uid) => !this.#table.has(uid) && !this.#withoutLocks.has(uid))
+    for (const uid of silent) void this.#notify(uid)
+    this.#hasAllReports = living !== undefined && silent.length === 0
   }
 
-  #tellAll(): void {
-    for (const uid of this.#table.owed) void this.#tell(uid)
+  #notifyAll(): void {
+    for (const uid of this.#table.owed) void this.#notify(uid)
   }
 
   /** Sends at least one notice to the member, and continues until all its verdicts are delivered. */
-  async #tell(uid: Uid): Promise<void> {
-    if (this.#telling.has(uid) || this.#memberOf(uid) === undefined) return
-    this.#telling.add(uid)
-    const options = { timeoutMs: LIMITS.wordMs }
+  async #notify(uid: Uid): Promise<void> {
+    if (this.#notifying.has(uid) || this.#memberOf(uid) === undefined) return
+    this.#notifying.add(uid)
+    const options = { timeoutMs: LIMITS.requestTimeoutMs }
     do {
       const verdicts = this.#table.takeVerdicts(uid)
       try {
-        await this.#given.runtime.cluster.request({ uid }, HOLDER_TOPIC, this.#notice(verdicts), options)
+        await this.#parts.runtime.cluster.request({ uid }, HOLDER_TOPIC, this.#notice(verdicts), options)
       } catch (error) {
-        if (isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER') this.#strangers.add(uid)
-        this.#table.giveBack(uid, verdicts)
+        if (isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER') this.#withoutLocks.add(uid)
+        this.#table.requeue(uid, verdicts)
         await this.#pause(LIMITS.retryMs)
       }
     } while (this.#table.owed.has(uid) && !this.#isOver && this.#memberOf(uid) !== undefined)
-    this.#telling.delete(uid)
+    this.#notifying.delete(uid)
   }
 
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) =>
-      this.#isOver ? resolve() : this.#given.runtime.clock.schedule(ms, resolve),
+      this.#isOver ? resolve() : this.#parts.runtime.clock.schedule(ms, resolve),
     )
   }
 }

@@ -4,7 +4,7 @@
  */
 import type { Uid } from '../../core/model/address.js'
 import { LOCK_LIMITS } from './limits.js'
-import type { ClaimWord, Report, Verdict } from './protocol.js'
+import type { ClaimEntry, Report, Verdict } from './protocol.js'
 
 interface Claimant {
   readonly uid: Uid
@@ -31,7 +31,7 @@ interface Queue {
   /** In order of arrival. */
   readonly waiting: Set<Claim>
   /** Waiting claims that have not been sent the holder's nodeId. */
-  readonly untold: Set<Claim>
+  readonly unnotified: Set<Claim>
 }
 
 /** A claim as operators see it. `fence` is 0 while it waits. */
@@ -69,7 +69,7 @@ export class LockTable {
   }
 
   /** Applies a report. Returns false if it is out of sequence or too large; a full report must follow. */
-  hear(uid: Uid, nodeId: string, report: Report): boolean {
+  receive(uid: Uid, nodeId: string, report: Report): boolean {
     const known = this.#claimants.get(uid)
     if (report.isWhole ? report.number <= (known?.number ?? 0) : report.number - 1 !== known?.number)
       return false
@@ -118,50 +118,50 @@ export class LockTable {
     return taken
   }
 
-  giveBack(uid: Uid, verdicts: readonly Verdict[]): void {
+  requeue(uid: Uid, verdicts: readonly Verdict[]): void {
     const claimant = this.#claimants.get(uid)
     for (const [id, said] of verdicts) {
       const claim = claimant?.claims.get(id)
-      if (claim !== undefined) this.#tell(claim, claim.fence || said)
+      if (claim !== undefined) this.#addVerdict(claim, claim.fence || said)
     }
   }
 
-  #claim(of: Claimant, [id, name, fence, isTry]: ClaimWord): void {
-    const queue = this.#queues.get(name) ?? { holders: new Set(), waiting: new Set(), untold: new Set() }
+  #claim(of: Claimant, [id, name, fence, isTry]: ClaimEntry): void {
+    const queue = this.#queues.get(name) ?? { holders: new Set(), waiting: new Set(), unnotified: new Set() }
     const known = of.claims.get(id)
     // Repeat the grant if the member still waits: the response may have been lost.
     if (known !== undefined && known.fence > 0)
-      return fence === 0 ? this.#tell(known, known.fence) : undefined
+      return fence === 0 ? this.#addVerdict(known, known.fence) : undefined
     this.#queues.set(name, queue)
     this.#changed.add(name)
     const claim = known ?? { id, name, of, isTry, fence }
     of.claims.set(id, claim)
     this.lastFence = Math.max(this.lastFence, fence)
     if (claim.fence > 0) return void queue.holders.add(claim)
-    queue.untold.add(claim)
+    queue.unnotified.add(claim)
     queue.waiting.add(claim)
   }
 
-  #decideOn({ holders, waiting, untold }: Queue): void {
+  #decideOn({ holders, waiting, unnotified }: Queue): void {
     const [first] = waiting
     if (holders.size === 0 && first !== undefined) {
       waiting.delete(first)
-      untold.delete(first)
+      unnotified.delete(first)
       holders.add(first)
       this.lastFence += 1
       first.fence = this.lastFence
-      this.#tell(first, first.fence)
+      this.#addVerdict(first, first.fence)
     }
     const [holder] = holders
     if (holder === undefined) return
-    for (const claim of untold) {
-      this.#tell(claim, holder.of.nodeId)
+    for (const claim of unnotified) {
+      this.#addVerdict(claim, holder.of.nodeId)
       if (claim.isTry) waiting.delete(claim)
     }
-    untold.clear()
+    unnotified.clear()
   }
 
-  #tell({ id, of }: Claim, said: Verdict[1]): void {
+  #addVerdict({ id, of }: Claim, said: Verdict[1]): void {
     of.verdicts.set(id, said)
     this.owed.add(of.uid)
   }
@@ -172,7 +172,7 @@ export class LockTable {
     claim.of.verdicts.delete(claim.id)
     const queue = this.#queues.get(claim.name)
     if (queue === undefined) return
-    for (const claims of [queue.holders, queue.waiting, queue.untold]) claims.delete(claim)
+    for (const claims of [queue.holders, queue.waiting, queue.unnotified]) claims.delete(claim)
     if (queue.holders.size + queue.waiting.size > 0) this.#changed.add(claim.name)
     else {
       this.#queues.delete(claim.name)

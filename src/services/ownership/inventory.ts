@@ -4,8 +4,8 @@ import type { Uid } from '../../core/model/address.js'
 import type { Locks } from '../locks/locks.js'
 import { TABLE_UNIT } from '../locks/protocol.js'
 import type { Offer } from '../units/allocation/offer.js'
-import { WORK_LIMITS } from '../units/limits.js'
-import type { LiveWork } from '../units/unit-service.js'
+import { UNIT_LIMITS } from '../units/limits.js'
+import type { UnitService } from '../units/unit-service.js'
 import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
 
 /** All claims of one node on one lock. `fence` is 0 unless the node holds it. */
@@ -25,7 +25,7 @@ function kindOf({ group, placement }: Offer): UnitOwnership['kind'] {
   return group.startsWith('skein:election/') ? 'election' : KINDS[placement]
 }
 
-export function localInventory(work: LiveWork, locks: Locks | undefined, prefix: string): Inventory {
+export function localInventory(work: UnitService, locks: Locks | undefined, prefix: string): Inventory {
   const { offers, units } = work.inspect()
   return {
     declared: offers
@@ -58,7 +58,7 @@ export function decodeInventory(bytes: Uint8Array): Inventory {
     hasColumns(declared, ['string', 'string', 'number']) &&
     hasColumns(units, ['string', 'string', 'string']) &&
     hasColumns(locks, ['string', 'string', 'string', 'number', 'number']) &&
-    declared.every(([, , shards]) => shards <= WORK_LIMITS.shardsMax)
+    declared.every(([, , shards]) => shards <= UNIT_LIMITS.shardsMax)
   if (!isValid) throw new Error('the ownership report is malformed')
   return { declared, units, locks }
 }

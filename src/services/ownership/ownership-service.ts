@@ -4,7 +4,7 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
-import { NotTaken } from '../../messaging/failures.js'
+import { RequestDeclined } from '../../messaging/failures.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { spellingOf } from '../../options/spelling.js'
 import type { Directory } from '../directory/directory.js'
@@ -35,7 +35,7 @@ export class OwnershipService {
     this.#sources = sources
     const { cluster } = sources.runtime
     cluster.handle(TOPIC, (bytes, { from }) => {
-      if (!cluster.state.members.some(({ uid }) => uid === from.uid)) throw new NotTaken()
+      if (!cluster.state.members.some(({ uid }) => uid === from.uid)) throw new RequestDeclined()
       return JSON.stringify(sources.inventory(Buffer.from(bytes).toString()))
     })
   }

@@ -2,7 +2,7 @@
 
 import { isThenable } from '../../messaging/bytes.js'
 import { refusedIssues } from '../../messaging/codecs/invalid-message.js'
-import { NotTaken } from '../../messaging/failures.js'
+import { RequestDeclined } from '../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../messaging/headers.js'
 import type { BorrowedBytes, MessageContext, Sender } from '../../messaging/messaging.js'
 import { ViewMaker } from '../../messaging/view-maker.js'
@@ -169,7 +169,7 @@ export class SessionReceiver {
   }
 
   private failed(error: unknown, { topic, from }: SessionContext): void {
-    const isNotTaken = error instanceof NotTaken
+    const isNotTaken = error instanceof RequestDeclined
     this.isDeclined = isNotTaken || refusedIssues(error) !== undefined
     this.isPending = this.isDeclined
     if (isNotTaken) this.ports.notHandled(from, topic, this.reader.to - this.reader.from)

@@ -7,21 +7,21 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { evictOldest } from './cache-limit.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type {
-  ClaimMark,
+  ClaimMeta,
   Missing,
   Origin,
   SnapshotBackend,
-  SnapshotMark,
+  SnapshotMeta,
   UnitRecord,
 } from './model/backend.js'
 import { compareClaims, conflictsOf } from './model/order.js'
 import type { Snapshot, SnapshotClaim, SnapshotOwner, SnapshotStore } from './snapshot-store.js'
-import { Turns } from './unit-queue.js'
+import { UnitQueue } from './unit-queue.js'
 
 export type OnConflict = (conflict: Extract<ShellEvent, { readonly type: 'snapshotConflict' }>) => void
 
 /** Called if the latest snapshot is unavailable. Returns true to continue from `found`. */
-export type OnMissing = (unit: string, found: SnapshotMark | undefined, missing: Missing) => boolean
+export type OnMissing = (unit: string, found: SnapshotMeta | undefined, missing: Missing) => boolean
 
 const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 const checkFence = integer(0, Number.MAX_SAFE_INTEGER)
@@ -32,7 +32,7 @@ export class FencedStore implements SnapshotStore {
   readonly #onConflict: OnConflict
   readonly #onMissing: OnMissing
   /** Serialises claims, because two concurrent ones of the same owner would be indistinguishable. */
-  readonly #claims = new Turns()
+  readonly #claims = new UnitQueue()
   /** The uid that last claimed each unit through this store. */
   readonly #owners = new Map<string, string>()
 
@@ -92,7 +92,7 @@ export class FencedStore implements SnapshotStore {
   /**
    * Restores the state. It reads the record again, because the previous owner could write until the claim.
    */
-  async #begin(unit: string, claim: ClaimMark): Promise<SnapshotClaim> {
+  async #begin(unit: string, claim: ClaimMeta): Promise<SnapshotClaim> {
     const record = await this.#backend.look(unit, true)
     if (!this.#mayRestore(unit, record)) throw olderOnly(unit, record)
     this.#owners.set(unit, claim.owner.uid)
@@ -120,18 +120,18 @@ class FencedClaim implements SnapshotClaim {
   readonly #backend: SnapshotBackend
   readonly #unit: string
   readonly #origins: readonly Origin[] | undefined
-  #claim: ClaimMark
+  #claim: ClaimMeta
   #version: number
   #isBusy = false
 
   constructor(
     backend: SnapshotBackend,
     unit: string,
-    claim: ClaimMark,
+    claim: ClaimMeta,
     snapshot: Snapshot | undefined,
     damaged: number | undefined,
     /** The metadata of `snapshot`. */
-    private readonly restored?: SnapshotMark,
+    private readonly restored?: SnapshotMeta,
   ) {
     this.#backend = backend
     this.#unit = unit
@@ -151,7 +151,7 @@ class FencedClaim implements SnapshotClaim {
       checkLength(bytes.length, 'bytes.length')
       // Never reuse a version, because a failed save may have left data behind.
       this.#version += 1
-      const mark: SnapshotMark = {
+      const mark: SnapshotMeta = {
         ...this.#claim,
         version: this.#version,
         savedAtMs: Date.now(),
@@ -183,12 +183,12 @@ class FencedClaim implements SnapshotClaim {
     }
   }
 
-  #refuseIf(later: ClaimMark | undefined): void {
+  #refuseIf(later: ClaimMeta | undefined): void {
     if (later !== undefined) throw fenced(this.#unit, later)
   }
 }
 
-function refuseEarlier(unit: string, owner: SnapshotOwner, standing: ClaimMark | undefined): void {
+function refuseEarlier(unit: string, owner: SnapshotOwner, standing: ClaimMeta | undefined): void {
   if (standing?.owner.nodeId === owner.nodeId && standing.owner.uid > owner.uid) throw fenced(unit, standing)
 }
 
@@ -202,7 +202,7 @@ function olderOnly(unit: string, { missing, snapshots: [found] }: UnitRecord): S
   )
 }
 
-function fenced(unit: string, { fence, owner }: ClaimMark): SkeinError {
+function fenced(unit: string, { fence, owner }: ClaimMeta): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_FENCED',
     `unit ${unit} belongs to ${owner.nodeId} (${owner.uid}) with fencing token ${fence}. Nothing was written, and this instance must stop`,
@@ -213,15 +213,15 @@ function nextFence({ claim, snapshots, missing }: UnitRecord): number {
   return 1 + Math.max(claim?.fence ?? 0, missing?.fence ?? 0, ...snapshots.map(({ fence }) => fence))
 }
 
-function historyOf({ claim, snapshots }: UnitRecord): Pick<ClaimMark, 'from' | 'discarded'> {
+function historyOf({ claim, snapshots }: UnitRecord): Pick<ClaimMeta, 'from' | 'discarded'> {
   return { from: Math.max(0, ...snapshots.map(({ version }) => version)), discarded: claim?.discarded }
 }
 
-function snapshotOf(unit: string, mark: SnapshotMark, bytes: Uint8Array): Snapshot {
+function snapshotOf(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Snapshot {
   const { fence, version, owner, savedAtMs } = mark
   return { unit, fence, version, owner, savedAtMs, bytes }
 }
 
-function ofEvent({ fence, version }: SnapshotMark): Pick<SnapshotMark, 'fence' | 'version'> {
+function ofEvent({ fence, version }: SnapshotMeta): Pick<SnapshotMeta, 'fence' | 'version'> {
   return { fence, version }
 }

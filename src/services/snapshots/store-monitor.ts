@@ -10,7 +10,7 @@ import type { SnapshotClaim, SnapshotStore } from './snapshot-store.js'
 /** Faults name the option instead of a file. */
 const PATH = 'snapshots'
 
-export class StoreWatch {
+export class StoreMonitor {
   /** The wrapped store, for use by units. */
   readonly watched: SnapshotStore
   readonly #onFault: OnFault

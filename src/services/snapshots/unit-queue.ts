@@ -1,5 +1,5 @@
 /** Runs the tasks of each unit one at a time, in order. */
-export class Turns {
+export class UnitQueue {
   /** The tail of each non-empty queue. */
   readonly #last = new Map<string, Promise<unknown>>()
 

@@ -8,7 +8,7 @@ import { type ServiceRegistry, Services } from './registry.js'
 import type { Topic } from './topic.js'
 import { Topics } from './topics.js'
 
-export class Tools {
+export class LazyServices {
   readonly #runtime: ServiceRuntime
   readonly #directory: Directory
   #topics: Topics | undefined

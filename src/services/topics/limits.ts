@@ -1,5 +1,5 @@
 /** The limits of topics, the service registry and messages to units. Times are in milliseconds. */
-export const TOOLS_LIMITS = {
+export const SERVICE_LIMITS = {
   /** Names of topics, groups, services and units. */
   nameBytesMax: 255,
   /** The subscribed topics or registered services of one node, and their size in the directory. */

@@ -8,7 +8,7 @@ import { isUid, NO_UID, type Uid } from '../../core/model/address.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'
-import { TOOLS_LIMITS } from './limits.js'
+import { SERVICE_LIMITS } from './limits.js'
 
 export interface MemberEntry<T> {
   readonly member: Member
@@ -84,7 +84,7 @@ export class MemberEntries<T extends JsonValue> {
         `${JSON.stringify(name)}: this node is closed; nothing changed`,
       )
     const bytes = bytesOf(name, value) - this.#bytesOfOwn(name)
-    const { entriesMax, entriesBytesMax } = TOOLS_LIMITS
+    const { entriesMax, entriesBytesMax } = SERVICE_LIMITS
     const isFull = !this.#own.has(name) && this.#own.size >= entriesMax
     if (isFull || this.#ownBytes + bytes > entriesBytesMax) {
       throw new SkeinError(
@@ -229,7 +229,7 @@ interface MemberRecord {
 function readMemberRecord(value: JsonValue): MemberRecord | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
   const { uid, entries } = value as { uid?: unknown; entries?: unknown }
-  if (!isUid(uid) || !Array.isArray(entries) || entries.length > TOOLS_LIMITS.entriesMax) return undefined
+  if (!isUid(uid) || !Array.isArray(entries) || entries.length > SERVICE_LIMITS.entriesMax) return undefined
   const isEntry = (entry: unknown) =>
     Array.isArray(entry) && entry.length === 2 && typeof entry[0] === 'string' && entry[0] !== ''
   return entries.every(isEntry) ? { uid, entries: entries as MemberRecord['entries'] } : undefined

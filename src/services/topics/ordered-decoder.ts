@@ -2,7 +2,7 @@
 import { SkeinError } from '../../errors.js'
 import { refusedInput } from '../../messaging/codecs/invalid-message.js'
 import type { Coding, Refuse } from '../../messaging/codecs/shape.js'
-import { TOOLS_LIMITS } from './limits.js'
+import { SERVICE_LIMITS } from './limits.js'
 
 export class OrderedDecoder {
   readonly #topic: string
@@ -44,7 +44,7 @@ export class OrderedDecoder {
   }
 
   #refuseIfFull(bytes: number): void {
-    const { unreadMax, unreadBytesMax } = TOOLS_LIMITS
+    const { unreadMax, unreadBytesMax } = SERVICE_LIMITS
     if (this.#waiting < unreadMax && this.#waitingBytes + bytes <= unreadBytesMax) return
     throw new SkeinError(
       'ERR_SKEIN_BUSY',

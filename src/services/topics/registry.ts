@@ -11,7 +11,7 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import type { Directory, JsonValue } from '../directory/directory.js'
 import { SERVICES } from '../directory/known-node.js'
-import { TOOLS_LIMITS } from './limits.js'
+import { SERVICE_LIMITS } from './limits.js'
 import { isReady, MemberEntries, type MemberEntry } from './member-entries.js'
 
 type Metadata = Readonly<Record<string, string>>
@@ -48,7 +48,7 @@ export interface ServiceRegistry {
   router(key: string, options?: RouterOptions): Router
 }
 
-const name = text(TOOLS_LIMITS.nameBytesMax)
+const name = text(SERVICE_LIMITS.nameBytesMax)
 
 /** The events that can change the result of `find`. */
 const CHANGES = [

@@ -3,7 +3,7 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isThenable } from '../../messaging/bytes.js'
 import { refusedIssues } from '../../messaging/codecs/invalid-message.js'
 import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
-import { NotTaken } from '../../messaging/failures.js'
+import { RequestDeclined } from '../../messaging/failures.js'
 import type {
   BorrowedBytes,
   DeadLetter,
@@ -12,7 +12,7 @@ import type {
   Sender,
 } from '../../messaging/messaging.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { TOOLS_LIMITS } from './limits.js'
+import { SERVICE_LIMITS } from './limits.js'
 import type { MemberEntries } from './member-entries.js'
 import { Subscribers, type TopicContext, type TopicHandler } from './subscribers.js'
 import { readTopicFrame } from './topic-frame.js'
@@ -31,7 +31,7 @@ export class TopicInbox {
 
   subscribe(topic: string, handler: TopicHandler, group = NO_GROUP): () => void {
     const subscribers = this.#subscribers.get(topic) ?? new Subscribers()
-    const { groupsMax } = TOOLS_LIMITS
+    const { groupsMax } = SERVICE_LIMITS
     const groups = subscribers.groups()
     if (groups.length >= groupsMax && !groups.includes(group))
       throw new InvalidOptionError(
@@ -84,14 +84,14 @@ export class TopicInbox {
   readonly #receiveSent = (bytes: BorrowedBytes, context: MessageContext): Promise<void> | undefined => {
     const handlers = this.#subscribers.get(context.topic)?.chooseHere() ?? []
     // The subscribers have unsubscribed while an asynchronous interceptor was running.
-    if (handlers.length === 0) return Promise.reject(new NotTaken())
+    if (handlers.length === 0) return Promise.reject(new RequestDeclined())
     if (context.session === undefined) return callEach(handlers, bytes, context, this.#reportFailure)
     const errors: unknown[] = []
     const conclude = () => {
       // If no subscriber accepted the message, throw, so that the session reports it to the sender.
       const refusal =
         errors.length === handlers.length && errors.every(isUnhandled) ? errors.pop() : undefined
-      for (const error of errors) if (!(error instanceof NotTaken)) this.#reportFailure(error, context)
+      for (const error of errors) if (!(error instanceof RequestDeclined)) this.#reportFailure(error, context)
       if (refusal !== undefined) throw refusal
     }
     return (
@@ -128,7 +128,7 @@ function callEach(
 }
 
 function isUnhandled(error: unknown): boolean {
-  return error instanceof NotTaken || refusedIssues(error) !== undefined
+  return error instanceof RequestDeclined || refusedIssues(error) !== undefined
 }
 
 /** Builds a dead letter that names the topic. Those of the messaging layer name only `PUBLISHED_TOPIC`. */

@@ -2,7 +2,7 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { SkeinError } from '../../errors.js'
 import type { Coding } from '../../messaging/codecs/shape.js'
-import { NotTaken } from '../../messaging/failures.js'
+import { RequestDeclined } from '../../messaging/failures.js'
 import { copyBytes } from '../../messaging/messaging.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { OrderedDecoder } from './ordered-decoder.js'
@@ -89,7 +89,7 @@ function feeder(reader: TopicReader<unknown>, values: OrderedDecoder | undefined
   const keep = (value: unknown, bytes: number, { from, session }: TopicContext) => {
     if (session === undefined) return reader.push({ value, bytes, from, release: undefined })
     return new Promise<void>((resolve, reject) => {
-      const release = (isRead: boolean) => (isRead ? resolve() : reject(new NotTaken()))
+      const release = (isRead: boolean) => (isRead ? resolve() : reject(new RequestDeclined()))
       reader.push({ value, bytes, from, release })
     })
   }

@@ -16,7 +16,7 @@ import { Reader } from '../../options/reader.js'
 import type { Directory, JsonValue } from '../directory/directory.js'
 import { TOPICS } from '../directory/known-node.js'
 import { framed } from './framed.js'
-import { TOOLS_LIMITS } from './limits.js'
+import { SERVICE_LIMITS } from './limits.js'
 import { MemberEntries } from './member-entries.js'
 import { OrderedDecoder } from './ordered-decoder.js'
 import type { TopicHandler } from './subscribers.js'
@@ -25,7 +25,7 @@ import { lostMessage, TopicInbox } from './topic-inbox.js'
 import { planOf, type TopicPlan } from './topic-plan.js'
 import { type ReaderSettings, TopicReaders } from './topic-readers.js'
 
-const name = text(TOOLS_LIMITS.nameBytesMax)
+const name = text(SERVICE_LIMITS.nameBytesMax)
 
 /** Errors that do not depend on the receiver. They are thrown to the publisher. */
 const SAME_FOR_ALL: ReadonlySet<SkeinErrorCode> = new Set([
@@ -192,7 +192,7 @@ function readSubscription(reader: Reader): Pick<ReaderSettings, 'group' | 'signa
 
 function readMessagesOptions(options: TopicMessagesOptions): ReaderSettings {
   const reader = new Reader(options, '', ['group', 'signal', 'bufferMax', 'bufferBytesMax'], new Map())
-  const { unreadMax, unreadCeiling, unreadBytesMax, unreadBytesCeiling } = TOOLS_LIMITS
+  const { unreadMax, unreadCeiling, unreadBytesMax, unreadBytesCeiling } = SERVICE_LIMITS
   return {
     ...readSubscription(reader),
     bufferMax: reader.optional('bufferMax', integer(1, unreadCeiling), unreadMax),
@@ -202,6 +202,6 @@ function readMessagesOptions(options: TopicMessagesOptions): ReaderSettings {
 
 /** Validates the list of groups in which a member has subscribers. */
 function readGroups(value: JsonValue): readonly string[] | undefined {
-  const isList = Array.isArray(value) && value.length > 0 && value.length <= TOOLS_LIMITS.groupsMax
+  const isList = Array.isArray(value) && value.length > 0 && value.length <= SERVICE_LIMITS.groupsMax
   return isList && value.every((group) => typeof group === 'string') ? (value as string[]) : undefined
 }

@@ -92,7 +92,7 @@ function tableOf(cases: readonly AnyCase[]): ReadonlyMap<string, AnyCase> {
   return byTopic
 }
 
-/** A final error. With `NotTaken` the sender would retry until the deadline, and block later messages. */
+/** A final error. With `RequestDeclined` the sender would retry until the deadline, and block later messages. */
 function notTaken(topic: string | undefined, known: readonly string[]): Error {
   const what = topic === undefined ? 'plain bytes' : JSON.stringify(topic)
   const message = `it has no handler for ${what}, only for ${known.map((one) => JSON.stringify(one)).join(', ')}`

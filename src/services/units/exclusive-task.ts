@@ -7,25 +7,25 @@ import { isSkeinError } from '../../errors.js'
 import type { Authority } from '../authority/authority.js'
 import type { WorkPermit } from '../authority/permit.js'
 import { holdersOf } from './lease-view.js'
-import { WORK_LIMITS } from './limits.js'
+import { UNIT_LIMITS } from './limits.js'
 
 /** The reserved topic for asking the coordinator which nodes may run exclusive work. */
 const TOPIC = 'skein:may-run'
 
-export interface TenancyPorts {
+export interface ExclusiveTaskPorts {
   readonly runtime: ServiceRuntime
   readonly permit: WorkPermit
   readonly authority: Authority | undefined
   /** The removal margin of the downing strategy. */
   readonly marginMs: number
   /** All nodes that may run exclusive work. Undefined unless this node is the coordinator. */
-  byKeeper(): readonly Uid[] | undefined
+  fromCoordinator(): readonly Uid[] | undefined
   /** The same from local knowledge. Undefined until this node has been up for `upForMs`. */
-  byItself(upForMs: number): readonly Uid[] | undefined
+  fromLocalView(upForMs: number): readonly Uid[] | undefined
 }
 
 /** The locks of this node, as the units see them. */
-export interface Tenant {
+export interface ExclusiveTask {
   /** All exclusive work must stop. `isMember` is false if the incarnation has ended. */
   lost(isMember: boolean): void
   leaseChanged(): void
@@ -33,21 +33,21 @@ export interface Tenant {
   leave(): Promise<void>
 }
 
-export class Tenancy {
-  readonly #ports: TenancyPorts
-  #tenant: Tenant | undefined
+export class ExclusiveTasks {
+  readonly #ports: ExclusiveTaskPorts
+  #task: ExclusiveTask | undefined
 
-  constructor(ports: TenancyPorts) {
+  constructor(ports: ExclusiveTaskPorts) {
     this.#ports = ports
   }
 
   /** True once this node uses locks. */
   get isBegun(): boolean {
-    return this.#tenant !== undefined
+    return this.#task !== undefined
   }
 
   /** True while this node may do exclusive work. */
-  get isSure(): boolean {
+  get isPermitted(): boolean {
     return this.#ports.permit.isValid
   }
 
@@ -56,7 +56,7 @@ export class Tenancy {
     this.#ports.runtime.cluster.handle(TOPIC, (bytes, { from }) => {
       // Safety: a deposed coordinator does not know the holders that its successor has added.
       const isCurrent = Number(Buffer.from(bytes).toString()) <= (this.#ports.authority?.committed?.term ?? 0)
-      const uids = isCurrent && this.isSure ? this.#ports.byKeeper() : undefined
+      const uids = isCurrent && this.isPermitted ? this.#ports.fromCoordinator() : undefined
       return JSON.stringify(uids?.includes(from.uid) ? uids : null)
     })
   }
@@ -83,20 +83,20 @@ export class Tenancy {
   }
 
   leaseChanged(): void {
-    this.#tenant?.leaseChanged()
+    this.#task?.leaseChanged()
   }
 
   async ended(): Promise<void> {
-    await this.#tenant?.leave()
+    await this.#task?.leave()
   }
 
-  begin(tenant: Tenant): void {
-    this.#tenant = tenant
+  begin(task: ExclusiveTask): void {
+    this.#task = task
     this.#ports.permit.setInUse(true)
   }
 
   lose(isMember: boolean): void {
-    this.#tenant?.lost(isMember)
+    this.#task?.lost(isMember)
   }
 
   ready(signal: AbortSignal): Promise<void> {
@@ -112,13 +112,13 @@ export class Tenancy {
     if (uid === undefined) return undefined
     const term = `${authority?.record?.term ?? ''}`
     try {
-      const answer = await cluster.request({ uid }, TOPIC, term, { timeoutMs: WORK_LIMITS.wordMs })
+      const answer = await cluster.request({ uid }, TOPIC, term, { timeoutMs: UNIT_LIMITS.requestTimeoutMs })
       const uids: unknown = JSON.parse(Buffer.from(answer).toString())
       return Array.isArray(uids) && uids.every(isUid) ? new Set(uids) : undefined
     } catch (error) {
       // A coordinator of an earlier release has no handler for this topic.
       if (permit.usesLease || !isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return undefined
-      const uids = this.#ports.byItself(this.#ports.marginMs + WORK_LIMITS.laterMs)
+      const uids = this.#ports.fromLocalView(this.#ports.marginMs + UNIT_LIMITS.detectionSkewMs)
       return uids && new Set(uids)
     }
   }

@@ -4,10 +4,10 @@ import { callable, flag, integer } from '../../options/checks.js'
 import { refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import type { StandBy } from './allocation/offer.js'
-import { WORK_LIMITS } from './limits.js'
+import { UNIT_LIMITS } from './limits.js'
 import { type Save, withReceipt } from './save.js'
 import type { UnitAnswer, UnitContext, UnitProgram } from './unit.js'
-import type { LiveWork } from './unit-service.js'
+import type { UnitService } from './unit-service.js'
 
 export interface StandByOptions {
   /**
@@ -77,32 +77,32 @@ const KEYS = namesOf<HostOptions<unknown>>({
 })
 const isFunction = callable()
 const interval = integer(10, 86_400_000)
-const patience = integer(0, 86_400_000)
+const delayCheck = integer(0, 86_400_000)
 
-export function host<State>(work: LiveWork, name: string, options: HostOptions<State>): HostedUnit {
+export function host<State>(units: UnitService, name: string, options: HostOptions<State>): HostedUnit {
   for (const method of ['create', 'snapshot', 'restore'] as const) isFunction(options?.[method], method)
   for (const method of ['run', 'handle', 'stop'] as const)
     if (options[method] !== undefined) isFunction(options[method], method)
   // A class instance may have additional properties.
   if (Object.getPrototypeOf(options) === Object.prototype) refuseUnknownKeys(options, KEYS, '')
   const standBy = standByOf(options.standBy ?? false)
-  work.offer({ group: name, placement: 'home', shards: 0, standBy }, programOf(options))
-  return handleOf(work, name)
+  units.offer({ group: name, placement: 'home', shards: 0, standBy }, programOf(options))
+  return handleOf(units, name)
 }
 
 /** Creates the public handle of a unit. */
-export function handleOf(work: LiveWork, name: string): HostedUnit {
+export function handleOf(units: UnitService, name: string): HostedUnit {
   return {
     name,
     get isRunning() {
-      return work.life(name)?.isRunning === true
+      return units.supervisor(name)?.isRunning === true
     },
     save: withReceipt(
-      async () => work.life(name)?.save(),
-      () => work.life(name)?.copies(),
+      async () => units.supervisor(name)?.save(),
+      () => units.supervisor(name)?.copies(),
     ),
-    close: () => work.withdraw(name),
-    [Symbol.asyncDispose]: () => work.withdraw(name),
+    close: () => units.withdraw(name),
+    [Symbol.asyncDispose]: () => units.withdraw(name),
   }
 }
 
@@ -111,9 +111,9 @@ export function abandonTimeOf({ abandonAfterMs }: { readonly abandonAfterMs?: nu
 }
 
 function programOf<State>(options: HostOptions<State>): UnitProgram {
-  const intervalMs = interval(options.intervalMs ?? WORK_LIMITS.snapshotIntervalMs, 'intervalMs')
+  const intervalMs = interval(options.intervalMs ?? UNIT_LIMITS.snapshotIntervalMs, 'intervalMs')
   return {
-    isKept: true,
+    isPersisted: true,
     intervalMs,
     abandonAfterMs: abandonTimeOf(options),
     start: async (context, kept) => {
@@ -139,7 +139,7 @@ function standByOf(standBy: boolean | StandByOptions): StandBy | undefined {
     new Map(),
   )
   return {
-    afterMs: reader.optional('afterMs', patience, WORK_LIMITS.standByMs),
+    afterMs: reader.optional('afterMs', delayCheck, UNIT_LIMITS.standByMs),
     handsBack: reader.optional('handBack', flag, true),
   }
 }

@@ -1,5 +1,5 @@
 /** Limits and defaults of units. Times are in milliseconds. */
-export const WORK_LIMITS = {
+export const UNIT_LIMITS = {
   /** The highest valid term number. */
   termMax: 2 ** 40,
   /** Groups that one member offers. */
@@ -17,18 +17,18 @@ export const WORK_LIMITS = {
   /** The length of a unit name, including a shard number. */
   unitBytesMax: 136,
   /** Downed members in one report. */
-  mournedMax: 12_288,
+  downedMax: 12_288,
   /** Twice the longest removal margin. */
-  mournedMsMax: 1_200_000,
+  downedMsMax: 1_200_000,
   /**
    * Added to the removal margin, because the two sides detect a partition at different times. In simulations
    * they are up to 7 s apart.
    */
-  laterMs: 10_000,
+  detectionSkewMs: 10_000,
   /** How long an address must refuse connections. A node closes its port before its units have stopped. */
   refusedMs: 5000,
   /** How long the lock table waits for an answer of the coordinator. */
-  wordMs: 2000,
+  requestTimeoutMs: 2000,
   /** How long a founder delays assignments for members of the previous cluster that are about to join. */
   returningMs: 3000,
   /**
@@ -39,7 +39,7 @@ export const WORK_LIMITS = {
   repeatMs: 500,
   /** The request timeout grows by `repeatMs` for each `repeatMembers` members, up to `underWayMsMax`. */
   repeatMembers: 10,
-  underWayMsMax: 10_000,
+  inFlightMsMax: 10_000,
   /** The initial and maximum delay of the exponential restart backoff. */
   retryMs: 500,
   retryMaxMs: 30_000,

@@ -1,7 +1,7 @@
 /** Publishes which units this node owns in the directory, and tracks their fencing tokens. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/directory.js'
-import { fenceAgain, firstFence, lastFence } from './allocation/fencing-token.js'
+import { firstFence, lastFence, restartFence } from './allocation/fencing-token.js'
 import { fenceIn, ownerOf, UNIT_PREFIX, type UnitOwner } from './delivery/locate.js'
 
 export class OwnerRecords {
@@ -18,7 +18,7 @@ export class OwnerRecords {
   /** Raises the assigned token above those in the directory and those that this node has used. */
   startingFence(unit: string, assigned: number): number {
     const last = this.#fences.get(unit) ?? 0
-    if (lastFence(last) === lastFence(assigned)) return fenceAgain(last)
+    if (lastFence(last) === lastFence(assigned)) return restartFence(last)
     return firstFence(assigned, Math.max(last, fenceIn(this.directory.get(UNIT_PREFIX + unit))))
   }
 

@@ -3,9 +3,9 @@ import { callable } from '../../options/checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf } from '../../options/reader.js'
 import { abandonTimeOf, type HostedUnit, handleOf } from './host.js'
-import { WORK_LIMITS } from './limits.js'
+import { UNIT_LIMITS } from './limits.js'
 import type { RunningUnit, UnitAnswer, UnitContext, UnitProgram } from './unit.js'
-import type { LiveWork } from './unit-service.js'
+import type { UnitService } from './unit-service.js'
 
 /** What a singleton factory may return. Use `host` for persisted state. */
 export type Singleton = Omit<RunningUnit, 'snapshot'>
@@ -42,17 +42,27 @@ export type SingletonHandle = Omit<HostedUnit, 'save'>
 const KEYS = namesOf<SingletonOptions>({ run: true, handle: true, stop: true, abandonAfterMs: true })
 const isFunction = callable()
 
-export function singleton(work: LiveWork, name: string, definition: SingletonDefinition): SingletonHandle {
+export function singleton(
+  units: UnitService,
+  name: string,
+  definition: SingletonDefinition,
+): SingletonHandle {
   const start: UnitProgram['start'] =
     typeof definition === 'function'
       ? async (context) => (await definition(context)) ?? {}
       : startOf(definition)
   const abandonAfterMs = typeof definition === 'function' ? undefined : abandonTimeOf(definition)
-  work.offer(
+  units.offer(
     { group: name, placement: 'oldest', shards: 0, standBy: undefined },
-    { isKept: false, intervalMs: WORK_LIMITS.snapshotIntervalMs, mayRunInStart: true, abandonAfterMs, start },
+    {
+      isPersisted: false,
+      intervalMs: UNIT_LIMITS.snapshotIntervalMs,
+      mayRunInStart: true,
+      abandonAfterMs,
+      start,
+    },
   )
-  return handleOf(work, name)
+  return handleOf(units, name)
 }
 
 function startOf(options: SingletonOptions): UnitProgram['start'] {

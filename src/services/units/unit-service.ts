@@ -8,7 +8,7 @@ import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import type { Payload } from '../../messaging/bytes.js'
-import { GivenUp, isGivenUp, NotTaken } from '../../messaging/failures.js'
+import { isGivenUp, RequestDeclined, RequestExpired } from '../../messaging/failures.js'
 import type { MessageContext } from '../../messaging/messaging.js'
 import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -18,18 +18,18 @@ import { WorkPermit } from '../authority/permit.js'
 import type { DirectoryRecord, RankedDirectory } from '../directory/directory.js'
 import type { Snapshot, SnapshotClaim, SnapshotStore } from '../snapshots/snapshot-store.js'
 import { termOf } from './allocation/fencing-token.js'
-import { WorkMachine } from './allocation/machine.js'
-import type { WorkEffect, WorkInput } from './allocation/machine-io.js'
+import { AllocationMachine } from './allocation/machine.js'
+import type { AllocationEffect, AllocationInput } from './allocation/machine-io.js'
 import { groupOf, LOCK_TABLE_UNIT, type Offer, SHARD_SIGN } from './allocation/offer.js'
 import { fenceIn, ownerOf, stopsToo, UNIT_PREFIX } from './delivery/locate.js'
-import { Tenancy } from './exclusive-task.js'
-import { WORK_TOPIC, WorkPost } from './io/channel.js'
-import { decodeWork } from './io/codec.js'
+import { ExclusiveTasks } from './exclusive-task.js'
+import { ALLOCATION_TOPIC, AllocationChannel } from './io/channel.js'
+import { decodeAllocation } from './io/codec.js'
 import { type TermDisk, TermStore } from './io/term-store.js'
 import { LeaseViews } from './lease-view.js'
-import { onLatecomer } from './lifecycle/late-snapshots.js'
-import { UnitLife } from './lifecycle/supervisor.js'
-import { WORK_LIMITS } from './limits.js'
+import { onMemberArrival } from './lifecycle/late-snapshots.js'
+import { UnitSupervisor } from './lifecycle/supervisor.js'
+import { UNIT_LIMITS } from './limits.js'
 import { OwnerRecords } from './owner-records.js'
 import { recordedShardCount } from './sharding/shard-count.js'
 import type { UnitProgram } from './unit.js'
@@ -51,7 +51,7 @@ const MOVES = [
   'selfConfirmed',
 ] as const satisfies readonly ShellEventType[]
 
-const groupName = text(WORK_LIMITS.nameBytesMax)
+const groupName = text(UNIT_LIMITS.nameBytesMax)
 
 interface Group {
   readonly offer: Offer
@@ -60,7 +60,7 @@ interface Group {
   readonly gone: (() => void)[]
 }
 
-export interface WorkRuntime {
+export interface UnitServiceParts {
   readonly runtime: ServiceRuntime
   readonly directory: RankedDirectory
   /** Stores the promised term. Undefined without a `dataDir`. */
@@ -68,7 +68,7 @@ export interface WorkRuntime {
   /** Undefined if no snapshot storage is configured. */
   readonly snapshots: SnapshotStore | undefined
   /** Whether the member's disk has a snapshot of the unit, newer than `after` if that is given. */
-  readonly isKeptAt?: ((unit: string, member: Member, after?: Snapshot) => Promise<boolean>) | undefined
+  readonly hasSnapshotAt?: ((unit: string, member: Member, after?: Snapshot) => Promise<boolean>) | undefined
   /** The removal margin of the downing strategy. */
   readonly removalMarginMs?: number | undefined
   /** Undefined: leases never apply. */
@@ -77,22 +77,22 @@ export interface WorkRuntime {
   readonly takeoverDelayMs?: number | undefined
 }
 
-export class LiveWork {
-  readonly tenancy: Tenancy
-  readonly #given: WorkRuntime
+export class UnitService {
+  readonly exclusive: ExclusiveTasks
+  readonly #parts: UnitServiceParts
   /** The present incarnation of this node. */
   #self: NodeIdentity
-  #machine: WorkMachine
+  #machine: AllocationMachine
   readonly #timer: OneTimer
-  readonly #post: WorkPost
+  readonly #channel: AllocationChannel
   readonly #terms: TermStore | undefined
   readonly #permit: WorkPermit
   readonly #leases: LeaseViews | undefined
   readonly #groups = new Map<string, Group>()
-  readonly #lives = new Map<string, UnitLife>()
+  readonly #supervisors = new Map<string, UnitSupervisor>()
   readonly #records: OwnerRecords
   /** Inputs that wait for the end of the current membership step. */
-  readonly #news: WorkInput[] = []
+  readonly #pendingInputs: AllocationInput[] = []
   /** Called when the coordinator has acknowledged that no unit runs here. */
   readonly #released: (() => void)[] = []
   /** Units that have stopped without their last snapshot while this node was leaving. */
@@ -106,17 +106,19 @@ export class LiveWork {
   #isIdle = false
   #isOver = false
 
-  constructor(given: WorkRuntime, self: NodeIdentity) {
+  constructor(given: UnitServiceParts, self: NodeIdentity) {
     const { cluster, clock } = given.runtime
-    this.#given = given
+    this.#parts = given
     this.#self = self
     this.#records = new OwnerRecords(given.runtime, given.directory)
     const { disk, authority } = given
     this.#terms =
       disk && new TermStore(disk, given.runtime, (term) => this.#submit([{ type: 'termStored', term }]))
-    this.#machine = new WorkMachine(self.uid, clock.nowMs(), this.#terms !== undefined)
+    this.#machine = new AllocationMachine(self.uid, clock.nowMs(), this.#terms !== undefined)
     this.#timer = new OneTimer(clock, () => this.#submit([{ type: 'deadline' }]))
-    this.#post = new WorkPost(cluster, (from, message) => this.#submit([{ type: 'message', from, message }]))
+    this.#channel = new AllocationChannel(cluster, (from, message) =>
+      this.#submit([{ type: 'message', from, message }]),
+    )
     this.#permit = new WorkPermit(
       given.runtime,
       given.removalMarginMs ?? 0,
@@ -129,26 +131,26 @@ export class LiveWork {
       changed: () => this.#onLeaseChange(),
       lost: () => this.#onLeaseLost(),
     })
-    this.tenancy = new Tenancy({
+    this.exclusive = new ExclusiveTasks({
       runtime: given.runtime,
       permit: this.#permit,
       authority,
       marginMs: given.removalMarginMs ?? 0,
-      byKeeper: () => this.#machine.mayRun(clock.nowMs()),
-      byItself: (upForMs) => this.#machine.mayRunAsSeen(clock.nowMs(), upForMs),
+      fromCoordinator: () => this.#machine.mayRun(clock.nowMs()),
+      fromLocalView: (upForMs) => this.#machine.mayRunAsSeen(clock.nowMs(), upForMs),
     })
     this.#machine.handle(this.#leaseView(), clock.nowMs())
-    cluster.on('rejoining', ({ uid }) => this.#goOnAs(uid))
+    cluster.on('rejoining', ({ uid }) => this.#switchIncarnation(uid))
     cluster.on('memberDowned', ({ member }) => {
-      if (member.uid === this.#self.uid) void this.#obeyDown()
+      if (member.uid === this.#self.uid) void this.#onSelfDowned()
     })
     cluster.on('closed', () => this.#end())
     if (given.runtime.shutdown !== undefined) this.#addShutdownTasks(given.runtime.shutdown)
     // Even a node without units answers and tracks removals, because it may become the coordinator.
     for (const type of ['memberRemoved', 'clusterFounded'] as const)
       cluster.on(type, (event) => this.#learn({ type: 'event', event }))
-    cluster.handle(WORK_TOPIC, (bytes, { from }) => {
-      const message = decodeWork(bytes)
+    cluster.handle(ALLOCATION_TOPIC, (bytes, { from }) => {
+      const message = decodeAllocation(bytes)
       const isMember = cluster.state.members.some(({ uid }) => uid === from.uid)
       if (message === undefined || !isMember) return
       this.#wake()
@@ -157,7 +159,7 @@ export class LiveWork {
   }
 
   get clock(): ShellClock {
-    return this.#given.runtime.clock
+    return this.#parts.runtime.clock
   }
 
   /** Loads the stored term before the node joins. Rejects with `ERR_SKEIN_STORAGE`. */
@@ -174,11 +176,11 @@ export class LiveWork {
       throw new SkeinError('ERR_SKEIN_CLOSED', `this node is closed; it does not run ${group}`)
     if (group.includes(SHARD_SIGN))
       throw new InvalidOptionError('name', group, `a name without ${SHARD_SIGN}`)
-    if (this.#groups.size >= WORK_LIMITS.offersMax)
-      throw new InvalidOptionError('name', group, `no more than ${WORK_LIMITS.offersMax} names on one node`)
+    if (this.#groups.size >= UNIT_LIMITS.offersMax)
+      throw new InvalidOptionError('name', group, `no more than ${UNIT_LIMITS.offersMax} names on one node`)
     if (this.#groups.has(group))
       throw new InvalidOptionError('name', group, 'a name that this node has not declared yet')
-    if (program.isKept && this.#given.snapshots === undefined)
+    if (program.isPersisted && this.#parts.snapshots === undefined)
       throw new InvalidOptionError(
         'snapshot',
         group,
@@ -200,25 +202,26 @@ export class LiveWork {
   }
 
   /** The unit's supervisor, if the unit is assigned to this node. */
-  life(unit: string): UnitLife | undefined {
-    return this.#lives.get(unit)
+  supervisor(unit: string): UnitSupervisor | undefined {
+    return this.#supervisors.get(unit)
   }
 
   /** Lists what this node declares and owns, for operators. */
-  inspect(): { offers: Offer[]; units: UnitLife['status'][] } {
+  inspect(): { offers: Offer[]; units: UnitSupervisor['status'][] } {
     const offers = [...this.#groups.values()].map(({ offer }) => offer)
-    return { offers, units: [...this.#lives.values()].map(({ status }) => status) }
+    return { offers, units: [...this.#supervisors.values()].map(({ status }) => status) }
   }
 
   /** Counts the units of a group that run here. */
   countOf(group: string): number {
-    const lives = [...this.#lives.values()]
-    return lives.filter(({ name, isRunning }) => isRunning && groupOf(name, this.#groups) === group).length
+    const supervisors = [...this.#supervisors.values()]
+    return supervisors.filter(({ name, isRunning }) => isRunning && groupOf(name, this.#groups) === group)
+      .length
   }
 
   /** Reports a failure that does not stop a whole unit. */
-  tellFailure(unit: string, error: unknown): void {
-    this.#given.runtime.publish({ type: 'unitFailed', unit, error })
+  reportFailure(unit: string, error: unknown): void {
+    this.#parts.runtime.publish({ type: 'unitFailed', unit, error })
   }
 
   /** Aborts all units, because this node is no longer a member. Waits at most `turnMs` for them to stop. */
@@ -226,11 +229,11 @@ export class LiveWork {
     this.#isIdle = true
     this.#timer.arm(undefined)
     this.#stopAll('closed')
-    const lives = [...this.#lives.values()]
-    if (lives.length === 0) return
+    const supervisors = [...this.#supervisors.values()]
+    if (supervisors.length === 0) return
     await new Promise<void>((resolve) => {
-      const timer = this.#given.runtime.clock.schedule(WORK_LIMITS.turnMs, resolve)
-      void Promise.all(lives.map(({ ended }) => ended)).then(() => {
+      const timer = this.#parts.runtime.clock.schedule(UNIT_LIMITS.turnMs, resolve)
+      void Promise.all(supervisors.map(({ ended }) => ended)).then(() => {
         timer.cancel()
         resolve()
       })
@@ -243,17 +246,17 @@ export class LiveWork {
     await this.#terms?.close()
   }
 
-  async #obeyDown(): Promise<void> {
+  async #onSelfDowned(): Promise<void> {
     const machine = this.#machine
     await this.stop()
-    if (machine === this.#machine && this.#lives.size === 0) await this.#given.authority?.release()
+    if (machine === this.#machine && this.#supervisors.size === 0) await this.#parts.authority?.release()
   }
 
   #onLeaseChange(): void {
     this.#permit.refresh()
     if (this.#leases?.hasChanged() !== true) return
     this.#submit(this.#leaseView())
-    this.tenancy.leaseChanged()
+    this.exclusive.leaseChanged()
   }
 
   /** Returns false if this node does no exclusive work. */
@@ -264,21 +267,21 @@ export class LiveWork {
     return this.#groups.size > 0
   }
 
-  #leaseView(): WorkInput[] {
+  #leaseView(): AllocationInput[] {
     return this.#leases === undefined ? [] : [{ type: 'leases', leases: this.#leases.current }]
   }
 
   #stopAll(reason: UnitStopReason): void {
-    for (const life of this.#lives.values()) life.stop(reason)
-    this.tenancy.lose(reason !== 'closed')
+    for (const supervisor of this.#supervisors.values()) supervisor.stop(reason)
+    this.exclusive.lose(reason !== 'closed')
     this.#hasLostAll = true
     this.#settleWatch()
   }
 
   /** Keeps pause detection on while units or locks need it, and resets it once aborted work has stopped. */
   #settleWatch(): void {
-    if (this.#lives.size > 0) return
-    const isNeeded = this.tenancy.isBegun && !this.#isIdle
+    if (this.#supervisors.size > 0) return
+    const isNeeded = this.exclusive.isBegun && !this.#isIdle
     if (this.#hasLostAll || !isNeeded) this.#permit.setInUse(false)
     this.#hasLostAll = false
     if (isNeeded) this.#permit.setInUse(true)
@@ -290,14 +293,15 @@ export class LiveWork {
       const groups = [...this.#groups.keys()].filter((group) => group !== LOCK_TABLE_UNIT)
       return Promise.all(groups.map((group) => this.withdraw(group)))
     })
-    shutdown.add('releaseLocks', () => this.tenancy.ended().then(() => this.withdraw(LOCK_TABLE_UNIT)))
+    shutdown.add('releaseLocks', () => this.exclusive.ended().then(() => this.withdraw(LOCK_TABLE_UNIT)))
     shutdown.add('releaseLease', () => this.#release())
     shutdown.reportRisks(() => [...this.#unsaved, ...this.#persistedUnits()])
   }
 
   #persistedUnits(): readonly string[] {
-    const isPersisted = (unit: string) => this.#groups.get(groupOf(unit, this.#groups) ?? '')?.program.isKept
-    return [...this.#lives.values()].flatMap(({ name, hasStarted }) =>
+    const isPersisted = (unit: string) =>
+      this.#groups.get(groupOf(unit, this.#groups) ?? '')?.program.isPersisted
+    return [...this.#supervisors.values()].flatMap(({ name, hasStarted }) =>
       hasStarted && isPersisted(name) ? name : [],
     )
   }
@@ -306,12 +310,12 @@ export class LiveWork {
   async #release(): Promise<void> {
     const machine = this.#machine
     for (const group of this.#groups.keys()) void this.withdraw(group)
-    for (const life of [...this.#lives.values()])
-      if (life.name !== LOCK_TABLE_UNIT) life.abandon('stop before the shutdown deadline')
+    for (const supervisor of [...this.#supervisors.values()])
+      if (supervisor.name !== LOCK_TABLE_UNIT) supervisor.abandon('stop before the shutdown deadline')
     if (this.#permit.usesLease) this.#onLeaseLost()
     else if (!this.#isIdle && !this.#machine.isReleased)
       await new Promise<void>((resolve) => void this.#released.push(resolve))
-    if (machine === this.#machine) await this.#given.authority?.release()
+    if (machine === this.#machine) await this.#parts.authority?.release()
   }
 
   #end(): void {
@@ -322,15 +326,15 @@ export class LiveWork {
   }
 
   /** Resets the allocation state after a rejoin, and repeats the current offers. */
-  #goOnAs(uid: Uid): void {
+  #switchIncarnation(uid: Uid): void {
     this.#self = { ...this.#self, uid }
     const restored = { type: 'termRestored', term: this.#machine.term } as const
-    this.#machine = new WorkMachine(uid, this.clock.nowMs(), this.#terms !== undefined)
-    this.#news.length = 0
+    this.#machine = new AllocationMachine(uid, this.clock.nowMs(), this.#terms !== undefined)
+    this.#pendingInputs.length = 0
     this.#isIdle = false
     this.#settleWatch()
     const machine = this.#machine
-    const held = [...this.#lives.values()].map(({ name: unit, ended }) => {
+    const held = [...this.#supervisors.values()].map(({ name: unit, ended }) => {
       void ended.then(() => machine === this.#machine && this.#submit([{ type: 'stopped', unit }]))
       return { type: 'held', unit } as const
     })
@@ -343,8 +347,8 @@ export class LiveWork {
   #wake(): void {
     if (this.#isAwake) return
     this.#isAwake = true
-    this.#given.authority?.start()
-    const { cluster } = this.#given.runtime
+    this.#parts.authority?.start()
+    const { cluster } = this.#parts.runtime
     for (const type of MOVES) cluster.on(type, () => this.#learn())
     for (const type of [
       'memberUp',
@@ -355,23 +359,23 @@ export class LiveWork {
       'authorityRestored',
     ] as const)
       cluster.on(type, () => {
-        for (const life of this.#lives.values()) life.claimAgain()
+        for (const supervisor of this.#supervisors.values()) supervisor.claimAgain()
       })
-    onLatecomer(cluster, (member) => {
-      for (const life of this.#lives.values()) life.meet(member)
+    onMemberArrival(cluster, (member) => {
+      for (const supervisor of this.#supervisors.values()) supervisor.meet(member)
     })
     cluster.on('gated', ({ address, reason }) => {
       if (reason !== 'handshake')
         this.#submit([{ type: 'dialFailed', address, isRefused: reason === 'refused' }])
     })
-    this.tenancy.serve()
+    this.exclusive.serve()
     cluster.handle(UNIT_TOPIC, (bytes, context) => this.#handle(bytes, context))
-    this.#given.directory.onChange((record) => {
+    this.#parts.directory.onChange((record) => {
       if (!record.key.startsWith(UNIT_PREFIX)) return
       this.#noteTerms([record])
-      this.#giveWay(record)
+      this.#resolveConflict(record)
     })
-    this.#noteTerms(this.#given.directory.list(UNIT_PREFIX))
+    this.#noteTerms(this.#parts.directory.list(UNIT_PREFIX))
     this.#submit(this.#state())
   }
 
@@ -379,11 +383,11 @@ export class LiveWork {
    * Fences a unit if the directory names another owner with a higher token, as after a cluster merge.
    * Messages would go to that owner. The unit is then reassigned with a token above both.
    */
-  #giveWay(record: DirectoryRecord): void {
+  #resolveConflict(record: DirectoryRecord): void {
     const unit = record.key.slice(UNIT_PREFIX.length)
-    const life = this.#lives.get(unit)
-    if (life?.isRunning !== true || ownerOf(record)?.uid === this.#self.uid) return
-    if (this.#records.isSupersededBy(unit, record)) life.stop('fenced')
+    const supervisor = this.#supervisors.get(unit)
+    if (supervisor?.isRunning !== true || ownerOf(record)?.uid === this.#self.uid) return
+    if (this.#records.isSupersededBy(unit, record)) supervisor.stop('fenced')
     else this.#records.replaceIfForeign(unit, record)
   }
 
@@ -399,65 +403,66 @@ export class LiveWork {
    * Batches the events of one membership step ahead of the resulting state. Safety: the machine must start a
    * removed member's margin before it sees that the member is gone.
    */
-  #learn(...events: readonly WorkInput[]): void {
-    if (this.#news.length === 0)
-      queueMicrotask(() => this.#submit([...this.#news.splice(0), ...this.#state()]))
-    this.#news.push(...events, { type: 'deadline' })
+  #learn(...events: readonly AllocationInput[]): void {
+    if (this.#pendingInputs.length === 0)
+      queueMicrotask(() => this.#submit([...this.#pendingInputs.splice(0), ...this.#state()]))
+    this.#pendingInputs.push(...events, { type: 'deadline' })
   }
 
-  #state(): WorkInput[] {
-    const { runtime } = this.#given
+  #state(): AllocationInput[] {
+    const { runtime } = this.#parts
     return this.#isAwake ? [{ type: 'state', state: runtime.cluster.state, told: runtime.toldDate?.() }] : []
   }
 
-  #submit(inputs: readonly WorkInput[]): void {
+  #submit(inputs: readonly AllocationInput[]): void {
     if (this.#isIdle) return
-    for (const effect of this.#machine.handle(inputs, this.#given.runtime.clock.nowMs())) this.#apply(effect)
+    for (const effect of this.#machine.handle(inputs, this.#parts.runtime.clock.nowMs())) this.#apply(effect)
     if (this.#machine.isReleased) for (const resolve of this.#released.splice(0)) resolve()
     const deadlineMs = this.#machine.nextDeadline()
     this.#timer.arm(deadlineMs === Number.POSITIVE_INFINITY ? undefined : deadlineMs)
   }
 
-  #apply(effect: WorkEffect): void {
-    if (effect.type === 'send') return this.#post.send(effect.to, effect.message)
+  #apply(effect: AllocationEffect): void {
+    if (effect.type === 'send') return this.#channel.send(effect.to, effect.message)
     if (effect.type === 'storeTerm') return this.#terms?.store(effect.term)
-    if (effect.type === 'endTerm') return this.#given.authority?.endTerm(effect.term)
-    if (effect.type === 'differs') return this.#tellOfDifference(effect.group)
+    if (effect.type === 'endTerm') return this.#parts.authority?.endTerm(effect.term)
+    if (effect.type === 'differs') return this.#reportMismatch(effect.group)
     const { unit } = effect
-    if (effect.type === 'stop') return this.#lives.get(unit)?.stop(effect.reason)
+    if (effect.type === 'stop') return this.#supervisors.get(unit)?.stop(effect.reason)
     const { program } = this.#groups.get(effect.group) as Group
-    this.#lives.set(unit, this.#lifeOf(unit, program, effect.fence))
+    this.#supervisors.set(unit, this.#supervise(unit, program, effect.fence))
     this.#permit.setInUse(true)
   }
 
   /** Reports that this node gets no unit of the group, because its offer conflicts with an older member's. */
-  #tellOfDifference(group: string): void {
+  #reportMismatch(group: string): void {
     const expected = `the same kind of unit with the same number of shards as on members that have offered ${group} for longer`
     const [own, theirs] = [
       this.#groups.get(group)?.offer.shards,
-      recordedShardCount(this.#given.directory, group),
+      recordedShardCount(this.#parts.directory, group),
     ]
     const counts =
       theirs === undefined ? '' : ` (${own} here, ${theirs} there). Restart this node with shards: ${theirs}`
     const error = new InvalidOptionError('name', group, expected + counts)
-    this.tellFailure(group, error)
+    this.reportFailure(group, error)
   }
 
-  #lifeOf(unit: string, program: UnitProgram, given: number): UnitLife {
-    const { runtime, directory, snapshots } = this.#given
+  #supervise(unit: string, program: UnitProgram, given: number): UnitSupervisor {
+    const { runtime, directory, snapshots } = this.#parts
     const { nodeId, uid } = this.#self
     const machine = this.#machine
     const key = UNIT_PREFIX + unit
     const leasesLost = this.#leasesLost
     const isOver = () => this.#isIdle || machine !== this.#machine || leasesLost !== this.#leasesLost
-    return new UnitLife(unit, program, {
+    return new UnitSupervisor(unit, program, {
       runtime,
       claim: async (fence) => {
-        const claim = program.isKept ? await this.#claim(unit, fence, isOver) : undefined
+        const claim = program.isPersisted ? await this.#claim(unit, fence, isOver) : undefined
         if (this.#permit.usesLease) await this.#permit.require(unit, isOver)
         return claim
       },
-      isKeptAt: async (member, after) => (await this.#given.isKeptAt?.(unit, member, after)) ?? false,
+      hasSnapshotAt: async (member, after) =>
+        (await this.#parts.hasSnapshotAt?.(unit, member, after)) ?? false,
       copies: () =>
         snapshots
           ?.holders?.(unit)
@@ -470,12 +475,12 @@ export class LiveWork {
         this.#records.started(unit, { nodeId, uid }, fence, isStarting)
         // A record with a higher token may have arrived while the unit started.
         const standing = directory.get(key)
-        if (standing !== undefined) this.#giveWay(standing)
+        if (standing !== undefined) this.#resolveConflict(standing)
       },
       stopped: (reason, isUnsaved) => {
-        if (isUnsaved && program.isKept && runtime.cluster.state.self.status !== 'up' && !this.#isIdle)
+        if (isUnsaved && program.isPersisted && runtime.cluster.state.self.status !== 'up' && !this.#isIdle)
           this.#unsaved.add(unit)
-        this.#lives.delete(unit)
+        this.#supervisors.delete(unit)
         this.#records.stopped(unit)
         this.#settleWatch()
         const tell = () => {
@@ -483,7 +488,7 @@ export class LiveWork {
         }
         // Delay the report: if the unit were reassigned here at once, it would be fenced again.
         if (reason === 'fenced' && leasesLost === this.#leasesLost)
-          runtime.clock.schedule(WORK_LIMITS.fencedMs, tell)
+          runtime.clock.schedule(UNIT_LIMITS.fencedMs, tell)
         else tell()
         this.#settleGone()
       },
@@ -495,7 +500,7 @@ export class LiveWork {
   async #claim(unit: string, fence: number, isOver: () => boolean): Promise<SnapshotClaim | undefined> {
     const { nodeId, uid } = this.#self
     await this.#permit.require(unit, isOver)
-    const claim = await this.#given.snapshots?.claim(unit, { nodeId, uid }, fence)
+    const claim = await this.#parts.snapshots?.claim(unit, { nodeId, uid }, fence)
     return (
       claim && {
         fence: claim.fence,
@@ -509,7 +514,7 @@ export class LiveWork {
   /** Completes the withdrawal of groups whose units have all stopped. */
   #settleGone(): void {
     for (const [group, { gone }] of this.#groups) {
-      const runs = [...this.#lives.keys()].some((unit) => groupOf(unit, this.#groups) === group)
+      const runs = [...this.#supervisors.keys()].some((unit) => groupOf(unit, this.#groups) === group)
       if (gone.length === 0 || runs) continue
       this.#groups.delete(group)
       for (const resolve of gone) resolve()
@@ -519,23 +524,24 @@ export class LiveWork {
   async #handle(bytes: Uint8Array, context: MessageContext): Promise<Payload | undefined> {
     const length = (bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8)
     const name = Buffer.from(bytes.subarray(2, 2 + length)).toString()
-    const life = this.#lives.get(name)
-    if (life === undefined) throw new NotTaken()
+    const supervisor = this.#supervisors.get(name)
+    if (supervisor === undefined) throw new RequestDeclined()
     const message = bytes.slice(2 + length)
     const machine = this.#machine
     // The sender retries with the next owner.
     const refuseIfDraining = () => {
-      if (life.isDraining && !stopsToo(context.from.uid, this.#given.runtime.cluster.state))
-        throw new NotTaken()
+      if (supervisor.isDraining && !stopsToo(context.from.uid, this.#parts.runtime.cluster.state))
+        throw new RequestDeclined()
     }
     refuseIfDraining()
     const refuseLate = () => {
       refuseIfDraining()
-      if (this.#permit.usesLease && !this.#given.authority?.hasLease)
-        throw new NotTaken('it is renewing its lease')
-      if (isGivenUp(context, this.clock.nowMs())) throw new GivenUp(`${UNIT_TOPIC}/${name}`, message.length)
+      if (this.#permit.usesLease && !this.#parts.authority?.hasLease)
+        throw new RequestDeclined('it is renewing its lease')
+      if (isGivenUp(context, this.clock.nowMs()))
+        throw new RequestExpired(`${UNIT_TOPIC}/${name}`, message.length)
     }
-    const answer = await life.handle(message, refuseLate, context.headers)
+    const answer = await supervisor.handle(message, refuseLate, context.headers)
     if (!this.#permit.isValid)
       await this.#permit.require(name, () => this.#isIdle || machine !== this.#machine)
     return answer

@@ -60,7 +60,7 @@ export interface RunningUnit {
 
 export interface UnitProgram {
   /** Whether the unit has snapshots. `start` then receives the latest one. */
-  readonly isKept: boolean
+  readonly isPersisted: boolean
   readonly intervalMs: number
   /** True if `start` may be the work itself, and return only when the unit stops. */
   readonly mayRunInStart?: boolean

@@ -26,7 +26,7 @@ export class Association<T, C> {
   /** The relay monitor is tracking this peer, or there is no monitor. */
   isWatched = false
   /** The lanes are relayed through other members, so a lane without a socket will soon get one. */
-  isBetweenWays = false
+  awaitsRelay = false
   /** Why the association ended. Once set, nothing is sent or received. */
   ended: AssociationEnd | undefined
   /** When the control link is next redialled. Undefined unless a dial has failed since the last link. */
@@ -111,9 +111,9 @@ export class Association<T, C> {
   }
 
   /** Like `hasUnacked`, but ignores trailing probes. */
-  get hasUnackedWords(): boolean {
+  get hasUnackedData(): boolean {
     return this.lanes().some(
-      ({ outbox, wordsEnd }) => outbox.unackedBytes > 0 && outbox.ackedPosition < wordsEnd,
+      ({ outbox, dataEnd }) => outbox.unackedBytes > 0 && outbox.ackedPosition < dataEnd,
     )
   }
 

@@ -52,13 +52,13 @@ export interface DataPlaneUser<T, C extends AssociationClient<T>> {
 }
 
 /** The relay monitor, which finds routes around a failed link. Only cluster members have one. */
-export interface WayKeeper<C> {
+export interface RelayMonitor<C> {
   /** Starts tracking the peer's acks. Queuing a frame calls this only while `isWatched` is false. */
   watch(client: C): void
   /** Called when dials fail. True means that requests keep waiting, and fail only if no relay is found. */
   takesOver(client: C): boolean
   /** Whether a relay may still be found, so that a request is worth queuing although dials fail. */
-  mayFindWay(client: C): boolean
+  mayFindRelay(client: C): boolean
   /** Whether a relay search has failed and the peer has been silent since. */
   isHopeless(client: C): boolean
 }

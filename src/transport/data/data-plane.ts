@@ -22,7 +22,7 @@ import type {
   DataPlanePorts,
   DataPlaneUser,
   LaneDialler,
-  WayKeeper,
+  RelayMonitor,
 } from './data-plane-ports.js'
 import { Lane, type LaneFault, type LaneOwner } from './lane.js'
 import { LaneMaintenance } from './lane-maintenance.js'
@@ -45,7 +45,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     lanesRefused: 0,
     associationsEnded: 0,
   }
-  keeper: WayKeeper<C> | undefined
+  relayMonitor: RelayMonitor<C> | undefined
   private readonly table = new AssociationTable<T, C>()
   private readonly timer = new PlaneTimer((atMs) => this.ports.arm(atMs))
   private readonly pool = new SegmentPool()
@@ -155,7 +155,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   queued(association: Association<T, C>, lane: Lane<T>): void {
     if (!association.isWatched) {
       association.isWatched = true
-      this.keeper?.watch(association.client)
+      this.relayMonitor?.watch(association.client)
     }
     if (lane.socket === undefined) {
       this.nowMs()
@@ -166,7 +166,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   /** Dials a relayed lane directly. On success, the direct socket replaces the relayed one. */
-  dialBeside(association: Association<T, C>): void {
+  dialDirect(association: Association<T, C>): void {
     const lane = association.lanes().find(({ socket }) => socket?.via !== undefined)
     if (lane !== undefined) this.requestSocket(association, lane)
   }
@@ -193,7 +193,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (association.isLost) this.timer.clear(association.lost)
     this.table.remove(association)
     // Release the link before the callbacks, which may connect to the same address again.
-    this.giveUpLink(association)
+    this.releaseLink(association)
     for (const lane of association.lanes()) {
       this.dropSocket(lane)
       this.abandon(association, lane, reason)
@@ -280,7 +280,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   /** Releases the control link, then requests it again for other incarnations at the same address. */
-  giveUpLink(association: Association<T, C>): void {
+  releaseLink(association: Association<T, C>): void {
     if (!association.wanted) return
     association.wanted = false
     const name = addressKey(association.address)
@@ -300,7 +300,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     for (const association of this.table.values()) {
       if (this.held && association.uid === this.selfUid) continue
       const hopeless = association.gatedUntilMs !== undefined && !association.hasSocket
-      if (association.hasUnackedWords && !hopeless) return
+      if (association.hasUnackedData && !hopeless) return
     }
     this.stop()
   }
@@ -352,7 +352,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     association.gatedUntilMs = this.turnMs + retryInMs
     association.lacksDescriptors = reason === 'noDescriptors'
     const { client, hasSocket } = association
-    if (!hasSocket && this.keeper?.takesOver(client) !== true) client.onUnreachable()
+    if (!hasSocket && this.relayMonitor?.takesOver(client) !== true) client.onUnreachable()
   }
 
   /** Ends a replaced incarnation's association, which would otherwise block traffic to its address. */
@@ -394,7 +394,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       if (oldest !== undefined) this.closeIfIdle(...oldest)
     }
     this.openNext(association)
-    if (event.socket.via === undefined) this.dialBeside(association)
+    if (event.socket.via === undefined) this.dialDirect(association)
   }
 
   private onLaneFailed({ uid, lane: name, reason }: EventOf<'laneFailed'>): void {
@@ -439,7 +439,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private planReopen(association: Association<T, C>): void {
     if (!association.hasWork || association.ended !== undefined) return
     this.startLost(association)
-    this.keeper?.watch(association.client)
+    this.relayMonitor?.watch(association.client)
     if (association.isRetrying) return
     const { reopenMinMs, reopenMaxMs } = DATA_LIMITS
     const capMs = Math.min(reopenMaxMs, reopenMinMs * 2 ** Math.min(association.failures, 16))
@@ -589,7 +589,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     this.dropSocket(lane)
     // The other lane may be waiting for a socket of its own.
     if (association.hasWork) this.planReopen(association)
-    else if (!association.hasSocket) this.giveUpLink(association)
+    else if (!association.hasSocket) this.releaseLink(association)
   }
 
   /** Sets a deadline. The messaging layer shares this timer. */

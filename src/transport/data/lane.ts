@@ -166,7 +166,7 @@ export class Lane<T> implements LaneSocketHandler {
 
   /** Appends a no-op that every version acknowledges: credit for stream 0, which never exists. */
   probe(): void {
-    this.probesFrom = this.wordsEnd
+    this.probesFrom = this.dataEnd
     this.outbox.append(DataKind.streamCredit, 0, 0, 0, NO_BYTES, 0, 0)
     this.probesTo = this.outbox.endPosition
   }
@@ -180,7 +180,7 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   /** The end position of the stream, excluding trailing no-op probes. */
-  get wordsEnd(): number {
+  get dataEnd(): number {
     const { endPosition } = this.outbox
     return endPosition === this.probesTo ? this.probesFrom : endPosition
   }

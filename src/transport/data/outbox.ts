@@ -62,7 +62,7 @@ export class Outbox {
   }
 
   /** Data after this position has never been sent. */
-  get sentMostPosition(): number {
+  get highestSentPosition(): number {
     return this.highestSent
   }
 
@@ -317,7 +317,7 @@ export class Outbox {
    * Changes the kind of never-sent frames in place, and passes their correlation ids to `each`. They cannot
    * be removed, because later frames already have sequence numbers.
    */
-  turnUnsent(from: number, into: number, each: (correlation: number) => void): void {
+  retagUnsent(from: number, into: number, each: (correlation: number) => void): void {
     for (const { base, view, end } of this.segments) {
       for (
         let at = Math.max(0, this.acked - base);

@@ -1,6 +1,6 @@
 /** Detector statistics become invalid when the heartbeat settings change. */
 import { expect, it } from 'vitest'
-import { DetectionKeeper } from '../../../src/cluster/detection/controller.js'
+import { DetectionController } from '../../../src/cluster/detection/controller.js'
 import { resolveOptions } from '../../../src/cluster/options/resolve.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import type { HeartbeatOptions, PeerStatus } from '../../../src/transport/transport.js'
@@ -14,7 +14,7 @@ it('a peer counts again after a full window under the new settings', () => {
     () => true,
   )
   const changes: HeartbeatOptions[] = []
-  const keeper = new DetectionKeeper(options, {
+  const keeper = new DetectionController(options, {
     transport: {
       peers: () => [{ ...link.now(), watched: true } as PeerStatus],
       setHeartbeat: (heartbeat) => void changes.push(heartbeat),

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
-import { GENERATION_MS, LatenessMemory } from '../../../src/cluster/detection/delay-history.js'
+import { DelayHistory, GENERATION_MS } from '../../../src/cluster/detection/delay-history.js'
 import { FakeLink } from './beats.js'
 
 const MINUTE_MS = 60_000
 
-function perDay(memory: LatenessMemory, slackMs: number): number {
+function perDay(memory: DelayHistory, slackMs: number): number {
   return memory.network()!.stalls!.find(({ lateMs }) => lateMs >= slackMs)!.perDay
 }
 
-function note(memory: LatenessMemory, links: readonly FakeLink[], nowMs: number): void {
+function note(memory: DelayHistory, links: readonly FakeLink[], nowMs: number): void {
   memory.note(
     links.map((link) => link.now()),
     300,
@@ -18,7 +18,7 @@ function note(memory: LatenessMemory, links: readonly FakeLink[], nowMs: number)
 
 describe('the network model', () => {
   it('is undefined until enough heartbeats have arrived', () => {
-    const memory = new LatenessMemory(200)
+    const memory = new DelayHistory(200)
     const link = new FakeLink('a').beats(199)
     note(memory, [link], 0)
     expect(memory.network()).toBeUndefined()
@@ -27,7 +27,7 @@ describe('the network model', () => {
   })
 
   it('keeps its old values while it relearns after a change of settings', () => {
-    const memory = new LatenessMemory(200)
+    const memory = new DelayHistory(200)
     const link = new FakeLink('a').beats(200)
     note(memory, [link], 0)
     memory.settingChanged()
@@ -40,7 +40,7 @@ describe('the network model', () => {
   })
 
   it('is the mean variance of all links, and the median of their round trips', () => {
-    const memory = new LatenessMemory(200)
+    const memory = new DelayHistory(200)
     const links = [3, 4, 5].map((jitterMs) => new FakeLink(`${jitterMs}`).beats(200, { jitterMs }))
     links[0]!.rttMs = 500
     links[1]!.rttMs = Number.NaN
@@ -53,7 +53,7 @@ describe('the network model', () => {
   })
 
   it('ignores a single stall episode, and counts all once there is a second', () => {
-    const memory = new LatenessMemory(200)
+    const memory = new DelayHistory(200)
     const links = ['a', 'b'].map((uid) => new FakeLink(uid).beats(1000))
     note(memory, links, 0)
     for (const link of links) link.beats(1, { lateMs: 1000 })
@@ -69,7 +69,7 @@ describe('the network model', () => {
   })
 
   it('is forgotten after two generations', () => {
-    const memory = new LatenessMemory(200)
+    const memory = new DelayHistory(200)
     const link = new FakeLink('a').beats(1000)
     for (let at = 0; at < 4; at++) note(memory, [link.beats(1, { lateMs: 1000 })], at)
     note(memory, [link.beats(1)], 2 * GENERATION_MS - 1)
@@ -79,7 +79,7 @@ describe('the network model', () => {
   })
 
   it('restarts the counts of a peer whose monitoring was interrupted', () => {
-    const memory = new LatenessMemory(200)
+    const memory = new DelayHistory(200)
     note(memory, [new FakeLink('a').beats(500)], 0)
     note(memory, [new FakeLink('a').beats(199, { jitterMs: 50 })], 1)
     expect(memory.network()?.deviationMs).toBeCloseTo(1, 3)

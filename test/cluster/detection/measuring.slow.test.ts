@@ -1,9 +1,9 @@
 /** How network measurements determine heartbeat settings and events. */
 
 import { describe, expect, it } from 'vitest'
-import { DetectionKeeper } from '../../../src/cluster/detection/controller.js'
+import { DetectionController } from '../../../src/cluster/detection/controller.js'
 import { beatBytes } from '../../../src/cluster/detection/cost.js'
-import { GENERATION_MS, LatenessMemory } from '../../../src/cluster/detection/delay-history.js'
+import { DelayHistory, GENERATION_MS } from '../../../src/cluster/detection/delay-history.js'
 import { accuracyOf, peerQuality, shadowQuality } from '../../../src/cluster/detection/report.js'
 import { pauseOf, silenceOf } from '../../../src/cluster/detection/targets.js'
 import { DetectionTuner } from '../../../src/cluster/detection/tuner.js'
@@ -31,7 +31,7 @@ describe('the detection controller', () => {
     const cluster = { others }
     const peers = () =>
       [link, unwatched].map((each) => ({ ...each.now(), watched: each === link }) as PeerStatus)
-    const keeper = new DetectionKeeper(options, {
+    const keeper = new DetectionController(options, {
       clock,
       transport: { peers, setHeartbeat: (beat) => void set.push(beat) },
       others: () => cluster.others,
@@ -100,7 +100,7 @@ describe('the detection controller', () => {
 
 describe('the delay history', () => {
   function rig() {
-    const memory = new LatenessMemory(200)
+    const memory = new DelayHistory(200)
     const note = (nowMs: number, ...links: FakeLink[]) => {
       memory.note(
         links.map((link) => link.now()),

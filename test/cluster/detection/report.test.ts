@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { VerdictTally } from '../../../src/cluster/detection/false-positives.js'
+import { FalsePositiveCounter } from '../../../src/cluster/detection/false-positives.js'
 import { accuracyOf, linksSeen, shadowQuality } from '../../../src/cluster/detection/report.js'
 import { detectionFigures, detectionText } from '../../../src/cluster/detection/report-text.js'
 import { eventText } from '../../../src/cluster/text/events.js'
@@ -54,7 +54,7 @@ describe('measured accuracy', () => {
   })
 
   it('counts members that came back, and not those that were removed', () => {
-    const tally = new VerdictTally()
+    const tally = new FalsePositiveCounter()
     const [a, b] = ['a', 'b'].map((uid) => ({ uid }) as Member) as [Member, Member]
     tally.count(2, 0)
     tally.note({ type: 'unreachable', members: [a, b] }, 1000)

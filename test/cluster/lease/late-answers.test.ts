@@ -2,7 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { describe, expect, it, vi } from 'vitest'
 import type { Lease, LeaseReply } from '../../../src/cluster/lease/lease.js'
-import { LeaseKeeper } from '../../../src/cluster/lease/lease-renewer.js'
+import { LeaseRenewer } from '../../../src/cluster/lease/lease-renewer.js'
 import type { LeaseAnswer } from '../../../src/core/model/machine-io.js'
 import { Deferred } from '../../../src/time/deferred.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
@@ -19,7 +19,7 @@ function rig(ttlMs = 3000) {
     release: vi.fn<Lease['release']>(() => Promise.reject(new Error('no route'))),
     note: vi.fn(async (_: number, removed: readonly string[]): Promise<Note> => ['old', ...removed]),
   }
-  const keeper = new LeaseKeeper(lease, 'me', clock, (answer) => answers.push(answer))
+  const keeper = new LeaseRenewer(lease, 'me', clock, (answer) => answers.push(answer))
   const run = async (ms = 0) => {
     await turn()
     for (let left = ms; left > 0; left -= 100) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Lease, LeaseReply } from '../../../src/cluster/lease/lease.js'
-import { LeaseKeeper } from '../../../src/cluster/lease/lease-renewer.js'
+import { LeaseRenewer } from '../../../src/cluster/lease/lease-renewer.js'
 import { memoryLease } from '../../../src/cluster/lease/memory-lease.js'
 import type { LeaseAnswer } from '../../../src/core/model/machine-io.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
@@ -29,7 +29,7 @@ function rig(script: Partial<Lease> = {}) {
       return Promise.resolve()
     },
   }
-  const keeper = new LeaseKeeper(lease, 'me', clock, (answer) => answers.push(answer))
+  const keeper = new LeaseRenewer(lease, 'me', clock, (answer) => answers.push(answer))
   const run = async (ms: number) => {
     for (let passed = 0; passed < ms; passed += 100) {
       clock.runFor(100)
@@ -126,7 +126,7 @@ describe('the lease renewer', () => {
 
   it('refuses if the strategy has no lease', async () => {
     const answers: LeaseAnswer[] = []
-    const keeper = new LeaseKeeper(undefined, 'me', new VirtualClock(), (answer) => answers.push(answer))
+    const keeper = new LeaseRenewer(undefined, 'me', new VirtualClock(), (answer) => answers.push(answer))
     expect(await keeper.fault()).toBeUndefined()
     keeper.acquire()
     await settle()

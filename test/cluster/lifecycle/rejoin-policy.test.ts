@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest'
 import { lastMembersOf, othersOf } from '../../../src/cluster/founding/last-members.js'
-import { Comebacks } from '../../../src/cluster/lifecycle/rejoin-policy.js'
+import { RejoinPolicy } from '../../../src/cluster/lifecycle/rejoin-policy.js'
 import { aMember, aState } from '../views.js'
 
 const member = { memberForMs: 0, hasJoined: true }
@@ -24,14 +24,14 @@ it.each([
   [false, 'yielded', newcomer, true],
 ] as const)('rejoin %s, %s after %j: rejoins %s', (rejoins, reason, past, comes) => {
   expect(
-    new Comebacks(rejoins, () => 0).after({ reason, detail: 'olderIncarnation' }, past) !== undefined,
+    new RejoinPolicy(rejoins, () => 0).after({ reason, detail: 'olderIncarnation' }, past) !== undefined,
   ).toBe(comes)
 })
 
 it.each(['duplicateNodeId', 'notTheOwner', 'incompatibleConfiguration: here a'])(
   '%s is final the fourth time since it was last a member',
   (detail) => {
-    const comebacks = new Comebacks(true, () => 0)
+    const comebacks = new RejoinPolicy(true, () => 0)
     for (const _ of [1, 2]) {
       comebacks.after(downed, member)
       for (let i = 0; i < 3; i++)
@@ -43,13 +43,13 @@ it.each(['duplicateNodeId', 'notTheOwner', 'incompatibleConfiguration: here a'])
 )
 
 it('a removed incarnation draws a new uid', () => {
-  expect(new Comebacks(false, () => 0).after(refused('removedIncarnation'), newcomer)).toMatchObject({
+  expect(new RejoinPolicy(false, () => 0).after(refused('removedIncarnation'), newcomer)).toMatchObject({
     delayMs: 0,
   })
 })
 
 it('jitter shortens the delay by up to half, and the uid to exceed is passed on', () => {
-  const comebacks = new Comebacks(true, () => 1)
+  const comebacks = new RejoinPolicy(true, () => 1)
   comebacks.after(downed, member)
   expect(comebacks.after({ ...downed, next: { above: 'aa' } }, member)).toEqual({
     delayMs: 250,

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { type Cluster, keepMajority, manual, text } from '../../../src/index.js'
 import { copiesMissing, inOrder } from '../../../src/services/snapshots/replication/placement.js'
 import type { Candidate } from '../../../src/services/units/allocation/placement.js'
-import { Shares } from '../../../src/services/units/allocation/shard-allocation.js'
+import { ShardAllocation } from '../../../src/services/units/allocation/shard-allocation.js'
 import { type TestCluster, testCluster } from '../../../src/subpaths/testing.js'
 import { inZone } from './support.js'
 
@@ -116,15 +116,15 @@ describe('shards', () => {
           const add = (uid: string, count: number) => loads.set(uid, loads.get(uid)! + count)
           const given = new Set<string>()
           for (let free = 1; free > 0; ) {
-            const shares = new Shares(candidates, loads, 0)
+            const shares = new ShardAllocation(candidates, loads, 0)
             const taken = Array.from({ length: atOnce }, () => shares.take(() => ['s'])).filter(
               (one) => one !== undefined,
             )
             for (const [from] of taken) expect(given.has(from) || !add(from, -1)).toBe(false)
             free = taken.length
-            const next = new Shares(candidates, loads, free)
+            const next = new ShardAllocation(candidates, loads, free)
             for (const _ of taken) {
-              const { uid } = next.give('s', candidates)!
+              const { uid } = next.assign('s', candidates)!
               given.add(uid)
               add(uid, 1)
             }

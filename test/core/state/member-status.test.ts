@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
-import { goOnWithout, whatItTakes } from '../../../src/core/merge/force-new-cluster.js'
+import { goOnWithout, missingQuorumWarning } from '../../../src/core/merge/force-new-cluster.js'
 import { sameView } from '../../../src/core/quorum/voting-members.js'
 import { isSameCluster, mergeLineages, shouldYield } from '../../../src/core/state/lineage.js'
 import { delta, entry, numberOf, range, Scene, uid } from '../scene.js'
@@ -80,7 +80,7 @@ it('changes the view digest only on transitions that affect the voters', () => {
 it('continues on command without downed and unreachable members, with a new lineage each time', () => {
   const s = new Scene(5)
   goOnWithout(s.context)
-  expect([s.state.lineage, whatItTakes(s.context, 'n2')]).toEqual([undefined, undefined])
+  expect([s.state.lineage, missingQuorumWarning(s.context, 'n2')]).toEqual([undefined, undefined])
   s.move(2, 'down')
   goOnWithout(s.context)
   s.setVerdicts([1, 3], [4])

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type AgentFlags, agentCommand } from '../../../src/cli/agent-command.js'
-import { SHELL_LIMITS } from '../../../src/cluster/limits.js'
+import { RUNTIME_LIMITS } from '../../../src/cluster/limits.js'
 import { kubernetesDiscovery } from '../../../src/discovery/index.js'
 import { joinCluster, keepMajority } from '../../../src/index.js'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
@@ -92,7 +92,7 @@ describe('the parts fit together', () => {
     expect(set.spec.replicas - budget.spec.maxUnavailable).toBeGreaterThan(set.spec.replicas / 2)
     // The grace period includes the preStop hook.
     const leftSeconds = pod.spec.terminationGracePeriodSeconds - container.lifecycle.preStop.sleep.seconds
-    expect(leftSeconds * 1000).toBeGreaterThan(SHELL_LIMITS.leaveTimeoutMs)
+    expect(leftSeconds * 1000).toBeGreaterThan(RUNTIME_LIMITS.leaveTimeoutMs)
   })
 })
 

@@ -6,7 +6,7 @@ import { addManagementFlags } from '../../../src/cli/management-flags.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { joinCluster } from '../../../src/node/join-cluster.js'
-import { entranceFault, entranceOptions } from '../../../src/node/settings/management.js'
+import { managementFault, managementOptions } from '../../../src/node/settings/management.js'
 import { AllowedHosts } from '../../../src/operate/management/allowed-hosts.js'
 import { resolveManagementOptions } from '../../../src/operate/management/options.js'
 import { QUICK } from '../../cluster/support.js'
@@ -69,8 +69,8 @@ test('an agent takes names by a flag', () => {
   const flag = '--management-allowed-hosts'
   const read = (...words: string[]) => addManagementFlags(new Command()).parse(words, { from: 'user' }).opts()
   const flags = read('--management', '127.0.0.1:1', flag, 'a, b', flag, '*.c')
-  expect(entranceOptions(flags).management).toMatchObject({ allowedHosts: ['a', 'b', '*.c'] })
-  expect(entranceFault(read(flag, 'a'))).toContain('goes with --management')
+  expect(managementOptions(flags).management).toMatchObject({ allowedHosts: ['a', 'b', '*.c'] })
+  expect(managementFault(read(flag, 'a'))).toContain('goes with --management')
 })
 
 test('discovered names are allowed, because other nodes use them', async () => {

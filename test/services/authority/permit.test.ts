@@ -4,7 +4,7 @@ import { getEventListeners } from 'node:events'
 import { expect, test, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import { WorkPermit } from '../../../src/services/authority/permit.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { failure, gate, outcome, ScriptedNode, settled, uidOf } from '../units/scripted-node.js'
 
 function owner(nodeIds = 'ab') {
@@ -31,7 +31,7 @@ test('requests one confirmation at a time after 1 s of pauses, and earns no cred
   await lose(999)
   expect(node.calls).toEqual([])
   await lose(1)
-  expect(node.calls).toMatchObject([{ timeoutMs: WORK_LIMITS.wordMs }])
+  expect(node.calls).toMatchObject([{ timeoutMs: UNIT_LIMITS.requestTimeoutMs }])
   await lose(1000)
   expect(node.calls).toHaveLength(1)
 })
@@ -136,7 +136,7 @@ test('a fenced node suspends work for a bounded time', async () => {
   const { node, permit } = owner()
   node.fenced = true
   const sure = permit.require('job', () => false)
-  await node.pass(WORK_LIMITS.turnMs - 1)
+  await node.pass(UNIT_LIMITS.turnMs - 1)
   expect(await outcome(sure)).toBe('pending')
   await node.pass(1)
   expect(await outcome(sure)).toMatchObject(FENCED)

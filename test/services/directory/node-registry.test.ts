@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
 import { isProven, proofOf } from '../../../src/services/directory/node-key.js'
-import { Registry, type RegistrySettings } from '../../../src/services/directory/node-registry.js'
+import { NodeRegistry, type RegistrySettings } from '../../../src/services/directory/node-registry.js'
 import { memberOf, stagedNode, uidOf } from './staged-node.js'
 
 const SECRET = Buffer.from('a secret of this test')
@@ -20,7 +20,7 @@ function staged(settings: Partial<RegistrySettings> = {}) {
   const node = stagedNode()
   const { runtime, cluster, clock } = node
   const directory = new LiveDirectory(runtime, cluster.self, undefined)
-  const registry = new Registry(runtime, directory, {
+  const registry = new NodeRegistry(runtime, directory, {
     cluster: 'c',
     nodeSecret: undefined,
     isDurable: false,

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { CORE_LIMITS } from '../../../src/core/model/limits.js'
 import { decodeMessage, plainRecord, readRecord } from '../../../src/services/directory/codec.js'
-import { fieldsOf, readImpostor, readNote } from '../../../src/services/directory/known-node.js'
+import { fieldsOf, readImpostor, readNodeRecord } from '../../../src/services/directory/known-node.js'
 import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'
 import { carried } from './records.js'
 
@@ -64,9 +64,9 @@ it('one malformed bucket invalidates the message', () => {
 
 it('a node record needs all its fields', () => {
   const note = { uid: 'u', address: 'h:1', roles: ['r'], seenAtMs: 1 }
-  expect([readNote({ ...note, more: 1 }), fieldsOf([1]), fieldsOf('text')]).toEqual([note, {}, {}])
+  expect([readNodeRecord({ ...note, more: 1 }), fieldsOf([1]), fieldsOf('text')]).toEqual([note, {}, {}])
   for (const value of [null, ...spoiled(note), { ...note, roles: ['r', 1] }])
-    expect(readNote(value)).toBeUndefined()
+    expect(readNodeRecord(value)).toBeUndefined()
 })
 
 it('an impostor record needs both nodes', () => {

@@ -161,7 +161,7 @@ describe('a lock', () => {
     const each = (index: number) => (index === 0 ? { downing: withoutLeases } : undefined)
     await using test = await testCluster(3, { downing, each })
     const [a, b] = test.nodes
-    b.singleton('wakes-the-keeper', () => {})
+    b.singleton('wakes-the-coordinator', () => {})
     await test.advance(1000)
     ;(a as unknown as { topics: TopicTable }).topics.named('skein:may-run').handler = undefined
     const sinceMs = test.nowMs

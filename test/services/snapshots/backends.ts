@@ -3,17 +3,17 @@
 import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
 import { SkeinError } from '../../../src/errors.js'
 import type {
-  ClaimMark,
-  OwnShelf,
-  SnapshotMark,
+  ClaimMeta,
+  LocalBackend,
+  SnapshotMeta,
   UnitRecord,
 } from '../../../src/services/snapshots/model/backend.js'
 import { forbids, mergeRecords, newestFirst } from '../../../src/services/snapshots/model/order.js'
 import { collect } from '../../../src/services/snapshots/replication/replica-server.js'
 import {
-  copiedSnapshots,
-  type LeavingStore,
   type ReplicatedOptions,
+  type ReplicatedStore,
+  replicatedSnapshots,
 } from '../../../src/services/snapshots/replication/replicated-snapshots.js'
 import type { Storage } from '../../../src/services/storage/storage.js'
 import { type CallOptions, failure, ScriptedNode, uidOf } from '../units/scripted-node.js'
@@ -21,7 +21,7 @@ import { type CallOptions, failure, ScriptedNode, uidOf } from '../units/scripte
 export const BYTES = Uint8Array.of(7)
 export const STORAGE = { code: 'ERR_SKEIN_STORAGE', retryable: true }
 export const ownerOf = (nodeId: string) => ({ nodeId, uid: uidOf(nodeId) })
-export const markOf = (nodeId: string, fence = 1, version = 1): SnapshotMark => ({
+export const markOf = (nodeId: string, fence = 1, version = 1): SnapshotMeta => ({
   owner: ownerOf(nodeId),
   fence,
   version,
@@ -29,7 +29,7 @@ export const markOf = (nodeId: string, fence = 1, version = 1): SnapshotMark => 
   savedAtMs: 5,
 })
 
-export class MemoryBackend implements OwnShelf {
+export class MemoryBackend implements LocalBackend {
   fault: string | undefined
   readonly records = new Map<string, UnitRecord>()
 
@@ -38,26 +38,26 @@ export class MemoryBackend implements OwnShelf {
     return this.records.get(unit) ?? mergeRecords([])
   }
 
-  async claim(unit: string, claim: ClaimMark) {
+  async claim(unit: string, claim: ClaimMeta) {
     return (await this.#merge(unit, claim, [])).claim!
   }
 
-  async keep(unit: string, mark: SnapshotMark) {
+  async keep(unit: string, mark: SnapshotMeta) {
     const later = forbids((await this.look(unit)).claim, mark)
     if (later === undefined) await this.add(unit, mark)
     return later
   }
 
-  async add(unit: string, mark: SnapshotMark) {
+  async add(unit: string, mark: SnapshotMeta) {
     await this.#merge(unit, mark, [mark])
   }
 
   /** All have the same bytes. */
-  async read(unit: string, mark: SnapshotMark) {
+  async read(unit: string, mark: SnapshotMeta) {
     return (await this.look(unit)).snapshots.some((one) => newestFirst(one, mark) === 0) ? BYTES : undefined
   }
 
-  async discard(unit: string, claim: ClaimMark) {
+  async discard(unit: string, claim: ClaimMeta) {
     const later = forbids((await this.look(unit)).claim, claim)
     if (later === undefined) await this.claim(unit, claim)
     return later
@@ -71,7 +71,7 @@ export class MemoryBackend implements OwnShelf {
 
   async close() {}
 
-  async #merge(unit: string, claim: ClaimMark, snapshots: SnapshotMark[]): Promise<UnitRecord> {
+  async #merge(unit: string, claim: ClaimMeta, snapshots: SnapshotMeta[]): Promise<UnitRecord> {
     const record = mergeRecords([await this.look(unit), { claim, snapshots }])
     this.records.set(unit, record)
     return record
@@ -89,7 +89,7 @@ export class LinkedNode extends ScriptedNode {
   /** Overrides the reply, by request type. */
   instead: Record<string, Error | Uint8Array | 'silence'> = {}
   all: readonly LinkedNode[] = []
-  store!: LeavingStore
+  store!: ReplicatedStore
 
   handleStream(topic: string, handler: (incoming: Chunks) => Chunks): void {
     this.streams.set(topic, handler)
@@ -97,7 +97,7 @@ export class LinkedNode extends ScriptedNode {
 
   override request(to: { uid: string }, topic: string, bytes: Uint8Array, options: CallOptions) {
     return this.#call(to.uid, JSON.parse(`${bytes}`).type, options, (peer) =>
-      peer.hear(this.nodeId, topic, bytes),
+      peer.receive(this.nodeId, topic, bytes),
     )
   }
 
@@ -120,7 +120,7 @@ export class LinkedNode extends ScriptedNode {
   }
 
   /** Writes an index entry for this snapshot of `job`. */
-  believe({ fence, version, owner }: SnapshotMark, at: string): void {
+  believe({ fence, version, owner }: SnapshotMeta, at: string): void {
     this.directory.put('kept/job', { fence, version, ...owner, at: [...at] })
   }
 
@@ -161,7 +161,7 @@ export function linked(nodeIds: string, options: LinkOptions = {}) {
   const storage = { part: () => ({ get: async () => {}, write: async () => {} }) } as unknown as Storage
   for (const node of all) {
     node.all = all
-    node.store = copiedSnapshots(node.runtime, node.directory, {
+    node.store = replicatedSnapshots(node.runtime, node.directory, {
       acceptOlder: false,
       ...options,
       disk: node.disk,

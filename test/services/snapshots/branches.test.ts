@@ -1,9 +1,9 @@
 /** Which snapshot continues when two histories have saved one unit (A8). */
 import { expect, test } from 'vitest'
-import type { SnapshotMark } from '../../../src/services/snapshots/model/backend.js'
+import type { SnapshotMeta } from '../../../src/services/snapshots/model/backend.js'
 import { branchAfter, losingSnapshots } from '../../../src/services/snapshots/model/branches.js'
 
-function saved(history: string, fence: number, from?: SnapshotMark): SnapshotMark {
+function saved(history: string, fence: number, from?: SnapshotMeta): SnapshotMeta {
   const [owner, version] = [{ nodeId: history, uid: history }, from?.version ?? 0]
   return {
     fence,

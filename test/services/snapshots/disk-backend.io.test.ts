@@ -2,7 +2,7 @@
 import { appendFile, cp, mkdir, readdir, rm, symlink, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { shelfIn } from '../../../src/services/snapshots/disk/disk-backend.js'
+import { diskBackendIn } from '../../../src/services/snapshots/disk/disk-backend.js'
 import {
   claimFile,
   DAMAGED,
@@ -11,22 +11,22 @@ import {
 } from '../../../src/services/snapshots/format/file-names.js'
 import { snapshotHeader } from '../../../src/services/snapshots/format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
-import type { SnapshotMark } from '../../../src/services/snapshots/model/backend.js'
+import type { SnapshotMeta } from '../../../src/services/snapshots/model/backend.js'
 import type { StorageFault } from '../../../src/services/storage/faults.js'
 import { makeFolder } from '../storage/folder.js'
 import { lower, uidOf } from '../units/scripted-node.js'
 import { BYTES, markOf, ownerOf, STORAGE } from './backends.js'
 
 const MARK = markOf('a')
-const fileOf = (mark: SnapshotMark) => snapshotFile({ ...mark, ...mark.owner })
-const claimOf = (mark: SnapshotMark) => claimFile({ ...mark, ...mark.owner })
+const fileOf = (mark: SnapshotMeta) => snapshotFile({ ...mark, ...mark.owner })
+const claimOf = (mark: SnapshotMeta) => claimFile({ ...mark, ...mark.owner })
 
 /** With these files of `job`, as an earlier process has left them. */
-async function disk(claims: SnapshotMark[] = [], marks: SnapshotMark[] = []) {
+async function disk(claims: SnapshotMeta[] = [], marks: SnapshotMeta[] = []) {
   const parent = await makeFolder()
   const root = join(parent, 'snapshots')
   const path = (name = '') => join(root, folderOf('job'), name)
-  const write = async (name: string, mark: SnapshotMark, unit = 'job') => {
+  const write = async (name: string, mark: SnapshotMeta, unit = 'job') => {
     await mkdir(path(), { recursive: true })
     await writeFile(path(name), [await snapshotHeader(unit, mark, BYTES), BYTES])
   }
@@ -34,7 +34,7 @@ async function disk(claims: SnapshotMark[] = [], marks: SnapshotMark[] = []) {
   for (const mark of marks) await write(fileOf(mark), mark)
   const faults: StorageFault[] = []
   const open = () => {
-    const backend = shelfIn(parent, (fault) => faults.push(fault))
+    const backend = diskBackendIn(parent, (fault) => faults.push(fault))
     onTestFinished(() => backend.close())
     return backend
   }

@@ -7,7 +7,7 @@ async function askSilentHolder() {
   const { a, b } = linked('ab')
   await b.disk.add('job', markOf('b'))
   b.instead = { look: 'silence' }
-  const isKept = a.store.isKeptAt('job', member('b'))
+  const isKept = a.store.hasSnapshotAt('job', member('b'))
   /** Advances by one request timeout and the retry delay. */
   const round = async () => {
     await a.pass(2000)
@@ -58,12 +58,12 @@ test.each([
   a.believe(begun, 'ab')
   await a.disk.add('job', { ...markOf('a', 9, 6), from: 5 })
   await b.disk.add('job', mark)
-  expect(await a.store.isKeptAt('job', member('b'), begun)).toBe(isLater)
-  expect([await a.store.isKeptAt('job', member('c'), begun), c.heard]).toEqual([false, []])
+  expect(await a.store.hasSnapshotAt('job', member('b'), begun)).toBe(isLater)
+  expect([await a.store.hasSnapshotAt('job', member('c'), begun), c.heard]).toEqual([false, []])
 })
 
 test('no member is asked about a snapshot of this cluster', async () => {
   const { a, b } = linked('ab')
   Object.assign(a.runtime, { affiliationOf: () => 'member' })
-  expect([await a.store.isKeptAt('job', member('b'), markOf('b')), b.heard]).toEqual([false, []])
+  expect([await a.store.hasSnapshotAt('job', member('b'), markOf('b')), b.heard]).toEqual([false, []])
 })

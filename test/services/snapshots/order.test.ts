@@ -1,12 +1,12 @@
 /** The pure rules for retention, holders and replica counts. */
 import { expect, test } from 'vitest'
-import type { SnapshotMark } from '../../../src/services/snapshots/model/backend.js'
-import { superfluous } from '../../../src/services/snapshots/model/order.js'
+import type { SnapshotMeta } from '../../../src/services/snapshots/model/backend.js'
+import { obsoleteSnapshots } from '../../../src/services/snapshots/model/order.js'
 import { type Holding, isLastFound } from '../../../src/services/snapshots/replication/holder-index.js'
 import { copiesMissing, inOrder } from '../../../src/services/snapshots/replication/placement.js'
 import { owner } from './store-contract.js'
 
-const mark = (fence: number, version: number): SnapshotMark => ({
+const mark = (fence: number, version: number): SnapshotMeta => ({
   fence,
   version,
   owner: owner('a', fence),
@@ -16,14 +16,14 @@ const mark = (fence: number, version: number): SnapshotMark => ({
 
 test('the two newest are kept, and the last one of each of the two owners before', () => {
   const all = [mark(5, 9), mark(5, 8), mark(5, 7), mark(4, 6), mark(4, 5), mark(3, 4), mark(3, 3), mark(2, 2)]
-  const gone = new Set(superfluous(all))
+  const gone = new Set(obsoleteSnapshots(all))
   expect(all.filter((one) => !gone.has(one)).map(({ version }) => version)).toEqual([9, 8, 6, 4])
-  expect(superfluous(all.slice(0, 2))).toEqual([])
+  expect(obsoleteSnapshots(all.slice(0, 2))).toEqual([])
 })
 
 test('the latest snapshot is found on an indexed holder, or from a later owner', () => {
   const holding: Holding = { ...mark(3, 5), at: ['a', 'b'] }
-  const found = (...given: [string, SnapshotMark | undefined][]) => isLastFound(holding, new Map(given))
+  const found = (...given: [string, SnapshotMeta | undefined][]) => isLastFound(holding, new Map(given))
   expect(isLastFound(undefined, new Map())).toBe(true)
   expect(found()).toBe(false)
   expect(found(['a', undefined], ['b', mark(3, 4)])).toBe(false)

@@ -13,10 +13,10 @@ import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { mergeRecords } from '../../../src/services/snapshots/model/order.js'
 import { formerNames } from '../../../src/services/snapshots/replication/former-node-ids.js'
 import { snapshotHealth } from '../../../src/services/snapshots/replication/health.js'
-import { Holders } from '../../../src/services/snapshots/replication/holder-index.js'
+import { HolderIndex } from '../../../src/services/snapshots/replication/holder-index.js'
 import { copiesMissing, inOrder } from '../../../src/services/snapshots/replication/placement.js'
 import { json } from '../../../src/services/snapshots/replication/replica-server.js'
-import { Turns } from '../../../src/services/snapshots/unit-queue.js'
+import { UnitQueue } from '../../../src/services/snapshots/unit-queue.js'
 import type { StoragePart } from '../../../src/services/storage/storage.js'
 import { gate, lower, MapDirectory, outcome, uidOf } from '../units/scripted-node.js'
 import { BYTES, markOf, ownerOf } from './backends.js'
@@ -28,7 +28,7 @@ describe('holders', () => {
     const directory = new MapDirectory()
     const others = new Map<string, Affiliation>([[uidOf('f'), 'stranger']])
     const affiliationOf = (uid: string) => others.get(uid) ?? 'member'
-    return { directory, others, holders: new Holders(directory, affiliationOf, () => {}) }
+    return { directory, others, holders: new HolderIndex(directory, affiliationOf, () => {}) }
   }
 
   test("of this cluster outlast their owner's tombstone, but not a rejoin", () => {
@@ -216,7 +216,7 @@ describe('a file', () => {
 })
 
 test('the tasks of a unit run in sequence, even after a failure', async () => {
-  const [queue, second] = [new Turns(), gate()]
+  const [queue, second] = [new UnitQueue(), gate()]
   const first = queue.take('job', () => Promise.reject(new Error('boom')))
   void queue.take('job', () => second.passed)
   await outcome(first)

@@ -137,7 +137,7 @@ describe('a member that is asked', () => {
     ...['x', [1], [...'123456789']].map((units) => ({ type: 'newest', units })),
   ])('refuses %j', async (question) => {
     const { b } = pair()
-    await expect(b.hear('a', WIRE_TOPICS.ask, json(question))).rejects.toThrow(
+    await expect(b.receive('a', WIRE_TOPICS.ask, json(question))).rejects.toThrow(
       /unit\b|list of units|units.*1/,
     )
     expect(b.disk.records.size).toBe(0)

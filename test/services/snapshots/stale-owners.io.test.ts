@@ -1,6 +1,6 @@
 /** An operation that a backend rejects changes nothing. */
 import { expect, onTestFinished, test } from 'vitest'
-import { shelfIn } from '../../../src/services/snapshots/disk/disk-backend.js'
+import { diskBackendIn } from '../../../src/services/snapshots/disk/disk-backend.js'
 import type { SnapshotBackend } from '../../../src/services/snapshots/model/backend.js'
 import { ObjectBackend } from '../../../src/services/snapshots/object/object-backend.js'
 import type { StoredObject } from '../../../src/services/snapshots/object/object-store.js'
@@ -20,7 +20,7 @@ function inObjects(): SnapshotBackend {
 }
 
 test.each(['objects', 'files'])('an earlier owner can do nothing to the %s of the next one', async (kind) => {
-  const backend = kind === 'objects' ? inObjects() : shelfIn(await makeFolder(), () => {})
+  const backend = kind === 'objects' ? inObjects() : diskBackendIn(await makeFolder(), () => {})
   onTestFinished(() => backend.close())
   const [stale, next] = [markOf('a', 2), markOf('b', 2)]
   await backend.claim('job', next)

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Affiliation } from '../../../src/core/model/model.js'
-import type { SnapshotMark } from '../../../src/services/snapshots/model/backend.js'
+import type { SnapshotMeta } from '../../../src/services/snapshots/model/backend.js'
 import { originsAfter, ownFirst } from '../../../src/services/snapshots/model/foreign-snapshots.js'
 import { failure, uidOf } from '../units/scripted-node.js'
 import { BYTES, linked, markOf, STORAGE } from './backends.js'
@@ -41,7 +41,7 @@ describe('without a quorum, a new owner', () => {
 describe('a snapshot of another cluster', () => {
   const own = markOf('a', 1, 5)
   const affiliationOf = (uid: string): Affiliation => (uid === uidOf('a') ? 'member' : 'stranger')
-  const firstOf = (other: SnapshotMark, onItsDisk: SnapshotMark[] = [], strangers = [uidOf('b')]) => {
+  const firstOf = (other: SnapshotMeta, onItsDisk: SnapshotMeta[] = [], strangers = [uidOf('b')]) => {
     const record = { claim: undefined, snapshots: [other, ...onItsDisk] }
     return ownFirst([other, own], [{ record, strangers }], affiliationOf)[0]?.owner.nodeId
   }
@@ -80,7 +80,7 @@ describe('a snapshot of another cluster', () => {
     expect(await a.claim('job', 256).catch((error) => error)).toMatchObject(outcome)
   })
 
-  const originOf = ({ fence, owner, version }: SnapshotMark) => ({ fence, uid: owner.uid, version })
+  const originOf = ({ fence, owner, version }: SnapshotMeta) => ({ fence, uid: owner.uid, version })
 
   it.each([
     [4, { code: 'ERR_SKEIN_STORAGE' }],

@@ -1,12 +1,12 @@
 /** The limits, publication and cleanup of member entries. */
 import { describe, expect, it, vi } from 'vitest'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
-import { TOOLS_LIMITS } from '../../../src/services/topics/limits.js'
+import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
 import { MemberEntries } from '../../../src/services/topics/member-entries.js'
 import { memberOf, throwing, uidOf } from '../directory/staged-node.js'
 import { stagedServices } from './staged-services.js'
 
-const { entriesMax, entriesBytesMax } = TOOLS_LIMITS
+const { entriesMax, entriesBytesMax } = SERVICE_LIMITS
 const TOO_MUCH = expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' })
 
 function staged(node = stagedServices('said/')) {
@@ -57,8 +57,8 @@ describe('a local entry', () => {
   })
 
   it('can still be changed at the entry limit', ({ onTestFinished }) => {
-    Object.assign(TOOLS_LIMITS, { entriesMax: 2 })
-    onTestFinished(() => void Object.assign(TOOLS_LIMITS, { entriesMax }))
+    Object.assign(SERVICE_LIMITS, { entriesMax: 2 })
+    onTestFinished(() => void Object.assign(SERVICE_LIMITS, { entriesMax }))
     const { entries } = staged()
     for (const name of 'aba') entries.set(name, '')
     expect(() => entries.set('c', '')).toThrow(TOO_MUCH)

@@ -1,7 +1,7 @@
 /** One node's topics and registry on a real directory, into which the test writes its peers' records. */
 import type { JsonValue } from '../../../src/services/directory/directory.js'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
-import { Tools } from '../../../src/services/topics/lazy-services.js'
+import { LazyServices } from '../../../src/services/topics/lazy-services.js'
 import { memberOf, stagedNode } from '../directory/staged-node.js'
 
 export function stagedServices(prefix: string, random?: () => number) {
@@ -14,5 +14,5 @@ export function stagedServices(prefix: string, random?: () => number) {
     cluster.emit('closed')
     await cluster.closed
   }
-  return { ...node, directory, says, close, tools: new Tools(runtime, directory) }
+  return { ...node, directory, says, close, tools: new LazyServices(runtime, directory) }
 }

@@ -3,7 +3,7 @@ import type { ShellEvent } from '../../../src/cluster/events/events.js'
 import type { BorrowedBytes } from '../../../src/messaging/messaging.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
 import { framed } from '../../../src/services/topics/framed.js'
-import { TOOLS_LIMITS } from '../../../src/services/topics/limits.js'
+import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
 import { readTopicFrame, type TopicAudience, topicHead } from '../../../src/services/topics/topic-frame.js'
 import { waitFor } from '../../cluster/support.js'
 import { bytesOf, ToolNodes, textOf } from './support.js'
@@ -18,7 +18,7 @@ describe('a message to a topic on the wire', () => {
   ]
 
   it('is read as it was written, also with the longest names and without a payload', () => {
-    const long = 'x'.repeat(TOOLS_LIMITS.nameBytesMax)
+    const long = 'x'.repeat(SERVICE_LIMITS.nameBytesMax)
     for (const audience of [...AUDIENCES, { type: 'group', group: long } as const]) {
       for (const payload of ['', 'payload']) {
         const message = readTopicFrame(frameOf(audience, long, payload))
@@ -143,7 +143,7 @@ describe('topics across nodes', () => {
   })
 
   it('limit the topics and groups of one node', () => {
-    const { entriesMax, groupsMax, nameBytesMax } = TOOLS_LIMITS
+    const { entriesMax, groupsMax, nameBytesMax } = SERVICE_LIMITS
     const node = b()
     const ends = Array.from({ length: groupsMax }, (_, at) =>
       node.topic('groups').subscribe(() => {}, { group: `${at}` }),

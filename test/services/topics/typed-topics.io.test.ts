@@ -9,7 +9,7 @@ import { jsonCodec } from '../../../src/messaging/codecs/json.js'
 import { message } from '../../../src/messaging/codecs/message-type.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
 import type { Undelivered } from '../../../src/services/sessions/ports.js'
-import { TOOLS_LIMITS } from '../../../src/services/topics/limits.js'
+import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
 import { Deferred } from '../../../src/time/deferred.js'
 import { waitFor } from '../../cluster/support.js'
 import { ToolNodes } from './support.js'
@@ -76,7 +76,7 @@ describe('a topic of values', () => {
     const heard: number[] = []
     using _ = b.topic('slow', Slow).subscribe((number) => heard.push(number))
     await known('slow')
-    const { unreadMax } = TOOLS_LIMITS
+    const { unreadMax } = SERVICE_LIMITS
     for (let number = 0; number <= unreadMax; number++) a.topic('slow', Slow).publish(number)
     await arrived()
     expect([heard, failed]).toMatchObject([[], [{ error: { code: 'ERR_SKEIN_BUSY' } }]])

@@ -1,8 +1,8 @@
 /** A cluster of allocation machines. Messages arrive, and units start and stop, without delay. */
 import { makeUid } from '../../../src/core/model/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../../src/core/model/model.js'
-import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
-import type { WorkEffect, WorkInput } from '../../../src/services/units/allocation/machine-io.js'
+import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
+import type { AllocationEffect, AllocationInput } from '../../../src/services/units/allocation/machine-io.js'
 import type { Offer } from '../../../src/services/units/allocation/offer.js'
 
 const DATE_MS = Date.UTC(2026, 0, 1)
@@ -10,10 +10,10 @@ const STEP_MS = 100
 
 interface Place {
   readonly member: Member
-  readonly machine: WorkMachine
+  readonly machine: AllocationMachine
 }
 
-export class Crew {
+export class AllocationCluster {
   nowMs = 0
   /** What runs where, by nodeId. */
   readonly owners = new Map<string, string[]>()
@@ -38,13 +38,13 @@ export class Crew {
       appVersion: '',
       ...given,
     } as Member
-    const machine = new WorkMachine(member.uid, this.nowMs)
+    const machine = new AllocationMachine(member.uid, this.nowMs)
     this.#places.push({ member, machine })
     this.tell(
       member,
       offers.map((offer) => ({ type: 'offer', offer }) as const),
     )
-    this.#tellAll([])
+    this.#notifyAll([])
     return member
   }
 
@@ -56,8 +56,8 @@ export class Crew {
   }
 
   /** Downs a crashed or partitioned member. The units of a partitioned one keep running. */
-  lose(member: Member, downRemovalMarginMs: number, isBehindCut = false): void {
-    if (!isBehindCut)
+  lose(member: Member, downRemovalMarginMs: number, isPartitioned = false): void {
+    if (!isPartitioned)
       for (const [unit, nodeIds] of this.owners)
         this.owners.set(
           unit,
@@ -70,7 +70,7 @@ export class Crew {
   change(member: Member, changes: Partial<Member>): void {
     const place = this.#placeOf(member)
     Object.assign(place?.member ?? {}, changes)
-    this.#tellAll([])
+    this.#notifyAll([])
   }
 
   pass(ms: number): void {
@@ -97,7 +97,7 @@ export class Crew {
     if (place !== undefined) this.tell(place.member, [{ type: 'stopped', unit }])
   }
 
-  tell(member: Member, inputs: readonly WorkInput[]): void {
+  tell(member: Member, inputs: readonly AllocationInput[]): void {
     const effects = this.#placeOf(member)?.machine.handle(inputs, this.nowMs) ?? []
     for (const effect of effects) this.#apply(member, effect)
   }
@@ -116,10 +116,10 @@ export class Crew {
   #remove(member: Member, event: ClusterEvent): void {
     const place = this.#placeOf(member)
     if (place !== undefined) this.#places.splice(this.#places.indexOf(place), 1)
-    this.#tellAll([{ type: 'event', event }])
+    this.#notifyAll([{ type: 'event', event }])
   }
 
-  #tellAll(events: readonly WorkInput[]): void {
+  #notifyAll(events: readonly AllocationInput[]): void {
     const members = this.#places.map(({ member }) => ({ ...member }))
     for (const { member } of [...this.#places]) {
       const state = { members, self: member, fenced: false } as unknown as ClusterState
@@ -127,7 +127,7 @@ export class Crew {
     }
   }
 
-  #apply(member: Member, effect: WorkEffect): void {
+  #apply(member: Member, effect: AllocationEffect): void {
     if (effect.type === 'send') {
       const to = this.#places.find((place) => place.member.uid === effect.to)?.member
       const isCut = member.reachability === 'unreachable' || to?.reachability === 'unreachable'

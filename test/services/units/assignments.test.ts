@@ -1,74 +1,85 @@
 /** The coordinator's report requests and assignments. */
 import { describe, expect, test } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
-import { Keeper, type Mourning } from '../../../src/services/units/allocation/coordinator.js'
-import type { WorkEffect, WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
+import { Coordinator, type DownedMember } from '../../../src/services/units/allocation/coordinator.js'
+import type {
+  AllocationEffect,
+  AllocationMessage,
+} from '../../../src/services/units/allocation/machine-io.js'
 import { type Offer, unitsOf } from '../../../src/services/units/allocation/offer.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { member, ScriptedNode, uidOf } from './scripted-node.js'
 
-type Message<T> = Extract<WorkMessage, { type: T }>
+type Message<T> = Extract<AllocationMessage, { type: T }>
 const JOB: Offer = { group: 'job', placement: 'oldest', shards: 0, standBy: undefined }
 const HOME: Offer = { ...JOB, placement: 'home' }
 const SHARDS: Offer = { ...JOB, placement: 'spread', shards: 25 }
 const NEVER = Number.POSITIVE_INFINITY
 const standBy = (afterMs: number, handsBack = true): Offer => ({ ...HOME, standBy: { afterMs, handsBack } })
 
-function keeping(nodeIds = 'ab') {
+function coordinating(nodeIds = 'ab') {
   const node = new ScriptedNode(nodeIds)
-  const mourning = new Map<string, Mourning>()
+  const removal = new Map<string, DownedMember>()
   const sent: string[] = []
-  const orders: Record<string, Message<'orders'>> = {}
-  const emit = (effect: WorkEffect) => {
+  const assignment: Record<string, Message<'orders'>> = {}
+  const emit = (effect: AllocationEffect) => {
     if (effect.type !== 'send') return
     sent.push(`${effect.message.type} ${effect.to.at(-1)}`)
-    if (effect.message.type === 'orders') orders[effect.to.slice(-1)] = effect.message
+    if (effect.message.type === 'orders') assignment[effect.to.slice(-1)] = effect.message
   }
-  const keeper = new Keeper(uidOf('a'), emit, mourning)
+  const coordinator = new Coordinator(uidOf('a'), emit, removal)
   const pass = (ms = 0) => {
     node.clock.runFor(ms)
-    keeper.settle(node.state, node.clock.nowMs())
+    coordinator.settle(node.state, node.clock.nowMs())
     return sent.splice(0)
   }
   let number = 0
   const report = (nodeId: string, offer?: Offer, given: Partial<Message<'report'>> = {}) => {
     const facts = {
       number: ++number,
-      order: orders[nodeId]?.number ?? 0,
+      order: assignment[nodeId]?.number ?? 0,
       offers: offer ? [offer] : [],
       holds: [],
-      mourned: [],
+      downed: [],
     }
-    keeper.hear(uidOf(nodeId), { type: 'report', term: keeper.term!, ...facts, ...given }, node.clock.nowMs())
+    coordinator.receive(
+      uidOf(nodeId),
+      { type: 'report', term: coordinator.term!, ...facts, ...given },
+      node.clock.nowMs(),
+    )
     return pass()
   }
-  const begin = (start = { number: 5, gifts: 0 }) => {
-    keeper.begin(start)
-    for (const nodeId of nodeIds) delete orders[nodeId]
+  const begin = (start = { number: 5, assignmentNumbers: 0 }) => {
+    coordinator.begin(start)
+    for (const nodeId of nodeIds) delete assignment[nodeId]
     return pass()
   }
-  const mourn = (name: string, given: Partial<Mourning> = {}) =>
-    mourning.set(uidOf(name), { nodeId: name, host: name, untilMs: 9000, units: undefined, ...given })
-  const loads = () => [...nodeIds].map((nodeId) => orders[nodeId]?.units.length ?? 0)
+  const markDowned = (name: string, given: Partial<DownedMember> = {}) =>
+    removal.set(uidOf(name), { nodeId: name, host: name, untilMs: 9000, units: undefined, ...given })
+  const loads = () => [...nodeIds].map((nodeId) => assignment[nodeId]?.units.length ?? 0)
   begin()
-  return { node, keeper, orders, pass, report, begin, mourn, loads }
+  return { node, coordinator, assignment, pass, report, begin, markDowned, loads }
 }
 
 describe('a coordinator requests reports', () => {
   test('repeatedly from silent members, and at once from new ones or those that ignored it', () => {
-    const { node, keeper, pass, report } = keeping()
-    const earlier = { term: { number: 4, keeper: uidOf('f') } }
+    const { node, coordinator, pass, report } = coordinating()
+    const earlier = { term: { number: 4, coordinator: uidOf('f') } }
     report('a')
-    expect([keeper.nextDeadline(), pass(499), pass(1)]).toEqual([500, [], ['ask b']])
+    expect([coordinator.nextDeadline(), pass(499), pass(1)]).toEqual([500, [], ['ask b']])
     expect(report('a', JOB, earlier)).toEqual([])
     expect(report('b', JOB, { term: { ...earlier.term, number: 5 } })).toEqual([])
     expect(report('b', JOB, earlier)).toEqual(['ask b'])
     node.members.push(member('c'))
     expect(pass()).toEqual(['ask c'])
     expect(report('b', JOB, earlier)).toEqual(['ask b'])
-    expect([...'ab'].map((one) => keeper.unitsOf(uidOf(one)))).toEqual([new Set(), undefined])
-    keeper.end()
-    expect([keeper.unitsOf(uidOf('a')), keeper.nextDeadline(), pass(500)]).toEqual([undefined, NEVER, []])
+    expect([...'ab'].map((one) => coordinator.unitsOf(uidOf(one)))).toEqual([new Set(), undefined])
+    coordinator.end()
+    expect([coordinator.unitsOf(uidOf('a')), coordinator.nextDeadline(), pass(500)]).toEqual([
+      undefined,
+      NEVER,
+      [],
+    ])
   })
 
   test.each([
@@ -78,7 +89,7 @@ describe('a coordinator requests reports', () => {
     ['exiting', 0],
     ['down', 0],
   ] as const)('before it assigns: with a silent member that is %s it assigns %i', (status, count) => {
-    const { node, report, loads } = keeping()
+    const { node, report, loads } = coordinating()
     node.change('b', { status })
     report('a', JOB)
     expect(loads()).toEqual([count, 0])
@@ -87,23 +98,23 @@ describe('a coordinator requests reports', () => {
 
 describe('assignments', () => {
   test('are repeated until applied, and a stale report is only acknowledged', () => {
-    const { keeper, report, pass, orders } = keeping('a')
+    const { coordinator, report, pass, assignment } = coordinating('a')
     report('a', JOB)
-    expect([keeper.nextDeadline(), pass(499), pass(1)]).toEqual([500, [], ['orders a']])
+    expect([coordinator.nextDeadline(), pass(499), pass(1)]).toEqual([500, [], ['orders a']])
     report('a', JOB, { holds: ['job'] })
     expect(report('a', undefined, { number: 2 })).toEqual(['orders a'])
-    expect([orders['a'], keeper.nextDeadline()]).toMatchObject([
-      { number: 1, report: 2, units: ['job'], gifts: [1] },
+    expect([assignment['a'], coordinator.nextDeadline()]).toMatchObject([
+      { number: 1, report: 2, units: ['job'], assignmentNumbers: [1] },
       NEVER,
     ])
   })
 
   test('are numbered from the date up to the limit, and afresh in the next term', () => {
-    const { keeper, report, begin, orders } = keeping('a')
-    const today = { number: 9, gifts: 254 }
+    const { coordinator, report, begin, assignment } = coordinating('a')
+    const today = { number: 9, assignmentNumbers: 254 }
     const next = () => {
       report('a', JOB)
-      return [keeper.term?.number, orders['a']?.gifts, keeper.isSpent]
+      return [coordinator.term?.number, assignment['a']?.assignmentNumbers, coordinator.isExhausted]
     }
     begin(today)
     expect([next(), next()]).toEqual([
@@ -111,28 +122,28 @@ describe('assignments', () => {
       [9, [], true],
     ])
     report('a', { ...JOB, group: 'other' })
-    expect(keeper.isSpent).toBe(true)
-    expect(begin({ number: 10, gifts: 0 })).toEqual(['ask a'])
+    expect(coordinator.isExhausted).toBe(true)
+    expect(begin({ number: 10, assignmentNumbers: 0 })).toEqual(['ask a'])
     expect(next()).toEqual([10, [1], false])
   })
 
   test.each([HOME, { ...JOB, shards: 2 }])(
     'tell the younger member that %j conflicts, for as long as it does',
     (offer) => {
-      const { node, report, orders, pass } = keeping()
+      const { node, report, assignment, pass } = coordinating()
       node.change('a', { upNumber: 9 })
       report('a', offer)
       report('b', JOB)
-      expect([orders['a']?.unlike, pass()]).toEqual([['job'], []])
+      expect([assignment['a']?.mismatched, pass()]).toEqual([['job'], []])
       report('b')
-      expect(orders['a']?.unlike).toEqual([])
+      expect(assignment['a']?.mismatched).toEqual([])
     },
   )
 
   test.each<Partial<Member>>([{ status: 'leaving' }, { reachability: 'stalled' }, { upNumber: 9 }])(
     'skip a member with %j',
     (changes) => {
-      const { node, report, loads } = keeping()
+      const { node, report, loads } = coordinating()
       node.change('a', changes)
       for (const one of 'ab') report(one, JOB)
       expect(loads()).toEqual([0, 1])
@@ -146,14 +157,14 @@ describe('assignments', () => {
     [standBy(0, false), HOME, 1],
     [standBy(0), standBy(0), 1],
   ])('leave a holder of %j beside an older %j with %i', (held, older, count) => {
-    const { report, loads } = keeping()
+    const { report, loads } = coordinating()
     report('b', held, { holds: ['job'] })
     report('a', older)
     expect(loads()).toEqual([0, count])
   })
 
   test('revoke the unit of a leaving member only if another member or a standby can take it', () => {
-    const { node, report, loads } = keeping()
+    const { node, report, loads } = coordinating()
     node.change('b', { status: 'leaving' })
     report('b', HOME, { holds: ['job'] })
     expect(loads()).toEqual([0, 1])
@@ -162,25 +173,25 @@ describe('assignments', () => {
   })
 
   test('prefer an owner to an older stand-by', () => {
-    const { report, loads } = keeping()
+    const { report, loads } = coordinating()
     report('a', standBy(0))
     report('b', HOME)
     expect(loads()).toEqual([0, 1])
   })
 
   test('let a stand-by wait its whole time in a new term', () => {
-    const { keeper, report, pass, begin } = keeping('a')
+    const { coordinator, report, pass, begin } = coordinating('a')
     report('a', standBy(1000))
     pass(600)
     begin()
     report('a', standBy(1000))
-    expect([keeper.nextDeadline(), pass(999), pass(1)]).toEqual([1600, [], ['orders a']])
+    expect([coordinator.nextDeadline(), pass(999), pass(1)]).toEqual([1600, [], ['orders a']])
   })
 
   test.each(['up', 'leaving'] as const)(
     'move a tenth of the shards at once from a member that is %s',
     (status) => {
-      const { node, report, pass, loads } = keeping()
+      const { node, report, pass, loads } = coordinating()
       node.change('a', { status })
       report('a', SHARDS, { holds: unitsOf(SHARDS) })
       report('b', SHARDS)
@@ -190,14 +201,14 @@ describe('assignments', () => {
   )
 
   test('do not rebalance mixed versions until the membership is stable', () => {
-    const { node, keeper, report, pass } = keeping('abc')
+    const { node, coordinator, report, pass } = coordinating('abc')
     node.change('b', { appVersion: '2' })
     report('a', SHARDS, { holds: unitsOf(SHARDS) })
     report('b', SHARDS)
     node.members.pop()
     pass(1000)
-    const { rolloutMs } = WORK_LIMITS
-    expect([keeper.nextDeadline(), pass(rolloutMs - 1), pass(1)]).toEqual([
+    const { rolloutMs } = UNIT_LIMITS
+    expect([coordinator.nextDeadline(), pass(rolloutMs - 1), pass(1)]).toEqual([
       rolloutMs + 1000,
       [],
       ['orders a'],
@@ -206,7 +217,7 @@ describe('assignments', () => {
 })
 
 describe('a unit that a downed member may run', () => {
-  test.each<[string, Partial<Mourning>, Offer, number]>([
+  test.each<[string, Partial<DownedMember>, Offer, number]>([
     ['1', {}, JOB, 0],
     ['1', { units: new Set(['other']) }, JOB, 1],
     ['1', { nodeId: 'a', host: 'a' }, JOB, 1],
@@ -215,9 +226,9 @@ describe('a unit that a downed member may run', () => {
     ['f', { nodeId: 'a', host: 'a' }, JOB, 0],
     ['f', { nodeId: 'a', host: 'a' }, HOME, 1],
     ['f', { nodeId: 'a', host: undefined }, HOME, 1],
-  ])('with uid %s and %j: of %j, %i are assigned at once', (name, mourning, offer, count) => {
-    const { mourn, report, loads } = keeping('a')
-    mourn(name, mourning)
+  ])('with uid %s and %j: of %j, %i are assigned at once', (name, removal, offer, count) => {
+    const { markDowned, report, loads } = coordinating('a')
+    markDowned(name, removal)
     report('a', offer)
     expect(loads()).toEqual([count])
   })
@@ -226,25 +237,25 @@ describe('a unit that a downed member may run', () => {
     [1000, 2000],
     [3000, 3000],
   ])('is assigned after the earliest refusal, and another margin of %i ms', (untilMs, dueMs) => {
-    const { keeper, mourn, report, pass } = keeping()
-    mourn('e', { untilMs })
-    mourn('f')
+    const { coordinator, markDowned, report, pass } = coordinating()
+    markDowned('e', { untilMs })
+    markDowned('f')
     report('a', JOB, { refusals: [{ uid: uidOf('f'), forMs: 3000 }] })
     report('b', JOB, { refusals: [{ uid: uidOf('f'), forMs: 0 }] })
-    expect([keeper.nextDeadline(), pass(dueMs - 1), pass(1)]).toEqual([dueMs, [], ['orders a']])
+    expect([coordinator.nextDeadline(), pass(dueMs - 1), pass(1)]).toEqual([dueMs, [], ['orders a']])
   })
 
   test('returns to a node that crashed twice once the first margin has ended', () => {
-    const { keeper, mourn, report, pass } = keeping()
-    for (const at of [0, 1, 2]) mourn(`${at}`, { nodeId: 'a', untilMs: at * 1000 })
+    const { coordinator, markDowned, report, pass } = coordinating()
+    for (const at of [0, 1, 2]) markDowned(`${at}`, { nodeId: 'a', untilMs: at * 1000 })
     report('b', JOB, { holds: ['job'] })
     report('a', JOB)
-    expect([keeper.nextDeadline(), pass(999), pass(1)]).toEqual([1000, [], ['orders b']])
+    expect([coordinator.nextDeadline(), pass(999), pass(1)]).toEqual([1000, [], ['orders b']])
   })
 })
 
 test('members release shards one at a time, and a hung one delays the others only briefly', () => {
-  const { keeper, orders, pass, report, loads } = keeping('abc')
+  const { coordinator, assignment, pass, report, loads } = coordinating('abc')
   const offer = { ...SHARDS, shards: 40 }
   const all = unitsOf(offer)
   report('a', offer, { holds: all.slice(0, 20) })
@@ -252,11 +263,11 @@ test('members release shards one at a time, and a hung one delays the others onl
   report('c', offer)
   expect(loads()).toEqual([16, 20, 0])
   const follow = (nodeId: string, held: readonly string[] = []) =>
-    report(nodeId, offer, { holds: [...(orders[nodeId]?.units ?? []), ...held] })
-  const hanging = all.slice(0, 20).filter((unit) => !orders['a']?.units.includes(unit))
+    report(nodeId, offer, { holds: [...(assignment[nodeId]?.units ?? []), ...held] })
+  const hanging = all.slice(0, 20).filter((unit) => !assignment['a']?.units.includes(unit))
   for (const _ of [1, 2])
     for (const nodeId of 'abc') follow(nodeId, nodeId === 'a' ? hanging.slice(0, 1) : [])
-  expect([loads(), keeper.nextDeadline()]).toEqual([[14, 20, 5], WORK_LIMITS.turnMs])
-  pass(WORK_LIMITS.turnMs)
+  expect([loads(), coordinator.nextDeadline()]).toEqual([[14, 20, 5], UNIT_LIMITS.turnMs])
+  pass(UNIT_LIMITS.turnMs)
   expect(loads()).toEqual([14, 17, 5])
 })

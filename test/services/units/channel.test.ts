@@ -1,24 +1,24 @@
 /** Retransmission of allocation messages to a slow member. */
 import { expect, test } from 'vitest'
-import type { WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
-import { WorkPost } from '../../../src/services/units/io/channel.js'
+import type { AllocationMessage } from '../../../src/services/units/allocation/machine-io.js'
+import { AllocationChannel } from '../../../src/services/units/io/channel.js'
 import { failure, ScriptedNode, settled, uidOf } from './scripted-node.js'
 
-const term = { number: 1, keeper: uidOf('a') }
-const ASK: WorkMessage = { type: 'ask', term }
-const orders = (number: number): WorkMessage => ({
+const term = { number: 1, coordinator: uidOf('a') }
+const ASK: AllocationMessage = { type: 'ask', term }
+const assignment = (number: number): AllocationMessage => ({
   type: 'orders',
   term,
   number,
   report: 1,
   units: [],
-  gifts: [],
-  unlike: [],
+  assignmentNumbers: [],
+  mismatched: [],
 })
 
 function among(nodeIds: string) {
   const node = new ScriptedNode(nodeIds)
-  return { calls: node.calls, post: new WorkPost(node.runtime.cluster, () => {}) }
+  return { calls: node.calls, post: new AllocationChannel(node.runtime.cluster, () => {}) }
 }
 
 test('a small cluster sends every retransmission', () => {
@@ -30,7 +30,8 @@ test('a small cluster sends every retransmission', () => {
 test('a large cluster suppresses duplicates in flight, but sends changes at once', async () => {
   const { calls, post } = among('abcdefghijk')
   const sayAll = () => {
-    for (const message of [ASK, ASK, orders(1), orders(2), orders(2)]) post.send(uidOf('b'), message)
+    for (const message of [ASK, ASK, assignment(1), assignment(2), assignment(2)])
+      post.send(uidOf('b'), message)
     post.send(uidOf('c'), ASK)
   }
   for (const hasFailed of [false, true, false]) {

@@ -2,79 +2,86 @@
 import { expect, test } from 'vitest'
 import type { ClusterState, Member } from '../../../src/core/model/model.js'
 import { lastFence } from '../../../src/services/units/allocation/fencing-token.js'
-import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
-import type { Term, WorkEffect } from '../../../src/services/units/allocation/machine-io.js'
+import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
+import type { AllocationEffect, Term } from '../../../src/services/units/allocation/machine-io.js'
 import type { Offer } from '../../../src/services/units/allocation/offer.js'
 import { Runner } from '../../../src/services/units/allocation/runner.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
-import { Crew } from './allocation-cluster.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
+import { AllocationCluster } from './allocation-cluster.js'
 
 const ONE: Offer = { group: 'one', placement: 'oldest', shards: 0, standBy: undefined }
 const CARTS: Offer = { group: 'carts', placement: 'spread', shards: 12, standBy: undefined }
 
 test('a unit that stops a thousand times is reassigned each time with a higher token', () => {
-  const crew = new Crew()
-  const a = crew.add('a', [ONE])
-  crew.add('b', [ONE])
+  const cluster = new AllocationCluster()
+  const a = cluster.add('a', [ONE])
+  cluster.add('b', [ONE])
   let last = 0
   for (let times = 0; times < 1000; times++) {
-    const fence = crew.fences.get('one') ?? 0
+    const fence = cluster.fences.get('one') ?? 0
     expect(fence).toBeGreaterThan(last)
     last = lastFence(fence)
-    crew.stop(a, 'one')
-    crew.pass(1000)
-    expect(crew.owners.get('one')).toEqual(['a'])
+    cluster.stop(a, 'one')
+    cluster.pass(1000)
+    expect(cluster.owners.get('one')).toEqual(['a'])
   }
   // Four times 255, and no more terms than that takes: they are one second each.
-  expect((last - lastFence(crew.firstFence)) / 2 ** 16).toBeLessThan(1010)
+  expect((last - lastFence(cluster.firstFence)) / 2 ** 16).toBeLessThan(1010)
 })
 
 test('starts above the stored terms of an earlier cluster', () => {
-  const crew = new Crew()
-  const a = crew.add('a', [])
+  const cluster = new AllocationCluster()
+  const a = cluster.add('a', [])
   const number = 4e9
-  crew.tell(a, [{ type: 'termSeen', number }])
-  crew.tell(a, [{ type: 'offer', offer: ONE }])
-  crew.pass(1000)
-  expect(crew.fences.get('one')).toBeGreaterThan((number + 1) * 2 ** 16)
+  cluster.tell(a, [{ type: 'termSeen', number }])
+  cluster.tell(a, [{ type: 'offer', offer: ONE }])
+  cluster.pass(1000)
+  expect(cluster.fences.get('one')).toBeGreaterThan((number + 1) * 2 ** 16)
 })
 
 test('a local pause does not count towards the removal margin', () => {
-  const crew = new Crew()
-  crew.add('a', [CARTS])
-  const b = crew.add('b', [CARTS])
-  crew.pass(2000)
-  crew.lose(b, 20_000)
-  crew.pass(1000)
-  crew.stall(60_000)
-  crew.pass(20_000)
-  expect(crew.loads).toEqual({ a: 6 })
-  crew.pass(WORK_LIMITS.laterMs)
-  expect(crew.loads).toEqual({ a: 12 })
+  const cluster = new AllocationCluster()
+  cluster.add('a', [CARTS])
+  const b = cluster.add('b', [CARTS])
+  cluster.pass(2000)
+  cluster.lose(b, 20_000)
+  cluster.pass(1000)
+  cluster.stall(60_000)
+  cluster.pass(20_000)
+  expect(cluster.loads).toEqual({ a: 6 })
+  cluster.pass(UNIT_LIMITS.detectionSkewMs)
+  expect(cluster.loads).toEqual({ a: 12 })
 })
 
 test('no member is assigned more than unitsMax units', () => {
-  const crew = new Crew()
+  const cluster = new AllocationCluster()
   const groups = ['x', 'y', 'z'].map((group): Offer => ({ ...CARTS, group, shards: 4096 }))
-  crew.add('a', groups)
-  crew.pass(1000)
-  expect(crew.loads).toEqual({ a: WORK_LIMITS.unitsMax })
+  cluster.add('a', groups)
+  cluster.pass(1000)
+  expect(cluster.loads).toEqual({ a: UNIT_LIMITS.unitsMax })
 })
 
 test('an unstarted assignment of an earlier coordinator is void', () => {
-  const effects: WorkEffect[] = []
+  const effects: AllocationEffect[] = []
   const runner = new Runner((effect) => void effects.push(effect), false)
   runner.offer(ONE)
-  const [first, second] = [1, 2].map((number): Term => ({ number, keeper: `00000000000000a${number}` })) as [
-    Term,
-    Term,
-  ]
-  const orders = (number: number, units: readonly string[]) =>
-    ({ type: 'orders', term: first, number, report: 0, units, gifts: [1], unlike: [] }) as const
+  const [first, second] = [1, 2].map(
+    (number): Term => ({ number, coordinator: `00000000000000a${number}` }),
+  ) as [Term, Term]
+  const assignment = (number: number, units: readonly string[]) =>
+    ({
+      type: 'orders',
+      term: first,
+      number,
+      report: 0,
+      units,
+      assignmentNumbers: [1],
+      mismatched: [],
+    }) as const
   runner.asked(first, 0)
-  runner.ordered(orders(1, ['one']))
-  runner.ordered(orders(2, []))
-  runner.ordered(orders(3, ['one']))
+  runner.assigned(assignment(1, ['one']))
+  runner.assigned(assignment(2, []))
+  runner.assigned(assignment(3, ['one']))
   expect(effects.map(({ type }) => type)).toEqual(['start', 'stop'])
   runner.asked(second, 0)
   runner.stopped('one')
@@ -83,29 +90,37 @@ test('an unstarted assignment of an earlier coordinator is void', () => {
 })
 
 test('a unit that is reassigned while stopping restarts afterwards', () => {
-  const effects: WorkEffect[] = []
+  const effects: AllocationEffect[] = []
   const runner = new Runner((effect) => void effects.push(effect), false)
   runner.offer(ONE)
-  const term = { number: 1, keeper: '00000000000000a1' }
+  const term = { number: 1, coordinator: '00000000000000a1' }
   runner.asked(term, 0)
   for (const [number, units] of [[], ['one'], [], ['one']].entries())
-    runner.ordered({ type: 'orders', term, number, report: 0, units, gifts: [1], unlike: [] })
+    runner.assigned({
+      type: 'orders',
+      term,
+      number,
+      report: 0,
+      units,
+      assignmentNumbers: [1],
+      mismatched: [],
+    })
   runner.stopped('one')
   expect(effects.map(({ type }) => type)).toEqual(['start', 'stop', 'start'])
 })
 
 test('a briefly unreachable member keeps its units', () => {
-  const crew = new Crew()
-  crew.add('a', [])
-  const b = crew.add('b', [ONE])
-  crew.add('c', [ONE])
-  crew.pass(1000)
+  const cluster = new AllocationCluster()
+  cluster.add('a', [])
+  const b = cluster.add('b', [ONE])
+  cluster.add('c', [ONE])
+  cluster.pass(1000)
   for (const reachability of ['unreachable', 'reachable', 'unreachable', 'reachable'] as const) {
-    crew.change(b, { reachability })
-    crew.pass(5000)
-    expect(crew.owners.get('one')).toEqual(['b'])
+    cluster.change(b, { reachability })
+    cluster.pass(5000)
+    expect(cluster.owners.get('one')).toEqual(['b'])
   }
-  expect(crew.starts.get('one')).toBe(1)
+  expect(cluster.starts.get('one')).toBe(1)
 })
 
 test('after a cluster merge, one of two owners stops', () => {
@@ -117,25 +132,25 @@ test('after a cluster merge, one of two owners stops', () => {
     reachability: 'reachable',
     upNumber: index + 1,
   })) as [Member, Member, Member]
-  const keeper = new WorkMachine(a.uid, 0)
+  const coordinator = new AllocationMachine(a.uid, 0)
   const state = { members: [a, b, c], self: a, fenced: false } as unknown as ClusterState
   const tell = (from: Member, term: Term, number: number) =>
-    keeper.handle(
+    coordinator.handle(
       [
         { type: 'state', state },
         {
           type: 'message',
           from: from.uid,
-          message: { type: 'report', term, number, order: 0, offers: [ONE], holds: ['one'], mourned: [] },
+          message: { type: 'report', term, number, order: 0, offers: [ONE], holds: ['one'], downed: [] },
         },
       ],
       1000,
     )
-  const sent = (effects: readonly WorkEffect[]) =>
+  const sent = (effects: readonly AllocationEffect[]) =>
     effects.flatMap((effect) => (effect.type === 'send' ? [effect] : []))
-  const [ask] = sent(tell(b, { number: 0, keeper: '' }, 1))
+  const [ask] = sent(tell(b, { number: 0, coordinator: '' }, 1))
   const term = ask?.message.term as Term
-  const orders = [...sent(tell(b, term, 2)), ...sent(tell(c, term, 2))]
-  const last = new Map(orders.map(({ to, message }) => [to, message.type === 'orders' && message.units]))
+  const assignment = [...sent(tell(b, term, 2)), ...sent(tell(c, term, 2))]
+  const last = new Map(assignment.map(({ to, message }) => [to, message.type === 'orders' && message.units]))
   expect([...last.values()].flat()).toEqual(['one'])
 })

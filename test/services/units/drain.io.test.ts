@@ -1,11 +1,11 @@
 /** Entities that ask each other while their shards are handed over. */
 import { expect, test } from 'vitest'
 import { type Cluster, manual } from '../../../src/index.js'
-import { NotTaken } from '../../../src/messaging/failures.js'
+import { RequestDeclined } from '../../../src/messaging/failures.js'
 import { framed } from '../../../src/services/topics/framed.js'
 import { entityHead, unitHead } from '../../../src/services/units/delivery/protocol.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
-import type { UnitPost } from '../../../src/services/units/sharding/proxy.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
+import type { UnitSender } from '../../../src/services/units/sharding/proxy.js'
 import { sharded } from '../../../src/services/units/sharding/sharded.js'
 import { waitFor } from '../../cluster/support.js'
 import { realNodes } from './real-nodes.js'
@@ -52,7 +52,7 @@ async function busy() {
   const slow = gate<undefined>()
   const handled: string[] = []
   let signal: AbortSignal | undefined
-  sharded(work, {} as UnitPost, 'shop', {
+  sharded(work, {} as UnitSender, 'shop', {
     shards: 1,
     factory: (id, context) => {
       signal = context.signal
@@ -70,8 +70,15 @@ async function busy() {
   handled.length = 0
   node.members.push(member('b'), member('c', { status: 'exiting' }))
   const send = (from: string, id = 'stock') =>
-    node.hear(from, 'skein:unit', framed(unitHead('shop#0'), entityHead(id))).catch((error) => error)
-  return { node, life: work.life('shop#0')!, slow, handled, send, isStopped: () => signal?.aborted }
+    node.receive(from, 'skein:unit', framed(unitHead('shop#0'), entityHead(id))).catch((error) => error)
+  return {
+    node,
+    supervisor: work.supervisor('shop#0')!,
+    slow,
+    handled,
+    send,
+    isStopped: () => signal?.aborted,
+  }
 }
 
 test.each([
@@ -81,29 +88,31 @@ test.each([
   ['is not handled once this node is no member', 'a', 'closed', false],
   ['is not handled once another node may have the shard', 'a', 'fenced', false],
 ] as const)('while a shard drains a message %s', async (_what, from, reason, isHandled) => {
-  const { life, handled, send } = await busy()
-  life.stop('handedOver')
-  life.stop(reason)
-  expect([await send(from), handled]).toEqual(isHandled ? [undefined, ['stock']] : [expect.any(NotTaken), []])
+  const { supervisor, handled, send } = await busy()
+  supervisor.stop('handedOver')
+  supervisor.stop(reason)
+  expect([await send(from), handled]).toEqual(
+    isHandled ? [undefined, ['stock']] : [expect.any(RequestDeclined), []],
+  )
 })
 
 test('a draining shard stops once idle, and declines queued messages from members that stay', async () => {
-  const { life, slow, handled, send, isStopped } = await busy()
+  const { supervisor, slow, handled, send, isStopped } = await busy()
   const queued = send('b', 'slow')
-  life.stop('handedOver')
+  supervisor.stop('handedOver')
   await send('a')
   expect(isStopped()).toBe(false)
   slow.open(undefined)
-  expect([await queued, handled, isStopped()]).toEqual([expect.any(NotTaken), ['stock'], true])
-  await life.ended
+  expect([await queued, handled, isStopped()]).toEqual([expect.any(RequestDeclined), ['stock'], true])
+  await supervisor.ended
 })
 
 test('a busy shard is stopped drainMs after the first stop request', async () => {
-  const { node, life, send, isStopped } = await busy()
-  life.stop('handedOver')
-  await node.pass(WORK_LIMITS.drainMs - 1)
-  life.stop('handedOver')
+  const { node, supervisor, send, isStopped } = await busy()
+  supervisor.stop('handedOver')
+  await node.pass(UNIT_LIMITS.drainMs - 1)
+  supervisor.stop('handedOver')
   expect(isStopped()).toBe(false)
   await node.pass(1)
-  expect([isStopped(), await send('a')]).toEqual([true, expect.any(NotTaken)])
+  expect([isStopped(), await send('a')]).toEqual([true, expect.any(RequestDeclined)])
 })

@@ -1,7 +1,7 @@
 /** The entities of one shard: failure isolation, passivation and mailbox limits. */
 import { describe, expect, test } from 'vitest'
-import { GivenUp, NotTaken } from '../../../src/messaging/failures.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { RequestDeclined, RequestExpired } from '../../../src/messaging/failures.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { Entity, EntityContext, EntityFactory } from '../../../src/services/units/sharding/entity.js'
 import { counter, counterOnly, settled, shard } from './shard.js'
 
@@ -39,7 +39,7 @@ describe('the state of a shard', () => {
     await add('good')
     const kept = keep()
     await settled()
-    clock.runFor(WORK_LIMITS.entityTurnMs)
+    clock.runFor(UNIT_LIMITS.entityTurnMs)
     expect(await shard(counterOnly, await kept).add('good')).toBe(2)
     expect(failures).toEqual([expect.stringContaining('stuck has handled one message for')])
   })
@@ -88,11 +88,11 @@ describe('the state of a shard', () => {
       }
     })
     const slow = expect(add('slow')).rejects.toThrow('is not saved')
-    const waiting = expect(add('slow')).rejects.toBeInstanceOf(NotTaken)
+    const waiting = expect(add('slow')).rejects.toBeInstanceOf(RequestDeclined)
     control.abort()
     const kept = keep()
     await settled()
-    clock.runFor(WORK_LIMITS.turnMs)
+    clock.runFor(UNIT_LIMITS.turnMs)
     await kept
     finish()
     await Promise.all([slow, waiting])
@@ -274,7 +274,7 @@ test('a change is saved before the response, with the last state of the other en
 })
 
 describe('too many messages for one entity', () => {
-  const { mailboxMessagesMax } = WORK_LIMITS
+  const { mailboxMessagesMax } = UNIT_LIMITS
   function stuck() {
     const finish: (() => void)[] = []
     const handled: string[] = []
@@ -291,13 +291,13 @@ describe('too many messages for one entity', () => {
     const { ask, finish, handled } = stuck()
     const waiting = Array.from({ length: 1 + mailboxMessagesMax }, () => ask('slow'))
     await expect(ask('slow')).rejects.toThrow('mailbox is full')
-    await expect(ask('slow')).rejects.toBeInstanceOf(NotTaken)
+    await expect(ask('slow')).rejects.toBeInstanceOf(RequestDeclined)
     await ask('other')
     finish.shift()!()
     await waiting[0]
     await settled()
     const last = ask('slow')
-    await expect(ask('slow')).rejects.toBeInstanceOf(NotTaken)
+    await expect(ask('slow')).rejects.toBeInstanceOf(RequestDeclined)
     for (let left = mailboxMessagesMax; left >= 0; left -= 1) {
       await settled()
       finish.shift()!()
@@ -310,7 +310,7 @@ describe('too many messages for one entity', () => {
     const { ask, finish, handled } = stuck()
     let isLate = false
     const refuseLate = () => {
-      if (isLate) throw new GivenUp('slow', 1)
+      if (isLate) throw new RequestExpired('slow', 1)
     }
     const first = ask('slow')
     const crowd = Array.from({ length: mailboxMessagesMax }, () => ask('slow', refuseLate))

@@ -1,28 +1,28 @@
 /** The public API of entities and hosted units, and their building blocks. */
 import { describe, expect, test, vi } from 'vitest'
 import { SkeinError } from '../../../src/errors.js'
-import { NotTaken } from '../../../src/messaging/failures.js'
+import { RequestDeclined } from '../../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import {
-  fenceAgain,
-  fenceOf,
+  fencingToken,
   firstFence,
+  restartFence,
   termAt,
 } from '../../../src/services/units/allocation/fencing-token.js'
 import { Mailbox } from '../../../src/services/units/delivery/mailbox.js'
 import { entityHead, readEntityMessage, shardQuery } from '../../../src/services/units/delivery/protocol.js'
 import type { Unit } from '../../../src/services/units/delivery/unit-proxy.js'
 import { host } from '../../../src/services/units/host.js'
-import { decodeWork } from '../../../src/services/units/io/codec.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { decodeAllocation } from '../../../src/services/units/io/codec.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { Entity, EntityContext, EntityFactory } from '../../../src/services/units/sharding/entity.js'
 import { answerQuery, entityList } from '../../../src/services/units/sharding/entity-list.js'
 import { EntityStates } from '../../../src/services/units/sharding/entity-states.js'
-import { IdleOnes } from '../../../src/services/units/sharding/passivation.js'
-import type { UnitPost } from '../../../src/services/units/sharding/proxy.js'
+import { IdleTracker } from '../../../src/services/units/sharding/passivation.js'
+import type { UnitSender } from '../../../src/services/units/sharding/proxy.js'
 import { type ShardedOptions, sharded } from '../../../src/services/units/sharding/sharded.js'
 import { singleton } from '../../../src/services/units/singleton.js'
-import { inTime } from '../../../src/time/with-timeout.js'
+import { withTimeout } from '../../../src/time/with-timeout.js'
 import { failure, gate, lower, outcome, ScriptedNode, settled } from './scripted-node.js'
 import { working } from './scripted-service.js'
 
@@ -50,7 +50,7 @@ async function carts(
     contexts.push(context)
     return { handle: nothing, ...(await make(context, id)) }
   }
-  const group = sharded(made.work, post as unknown as UnitPost, 'carts', {
+  const group = sharded(made.work, post as unknown as UnitSender, 'carts', {
     factory,
     shards: 1,
     remember: true,
@@ -58,7 +58,7 @@ async function carts(
   })
   await settled()
   const tell = (id = 'x') => group.entity(id).request(ONE)
-  return { ...made, group, contexts, tell, shard: made.work.life('carts#0')! }
+  return { ...made, group, contexts, tell, shard: made.work.supervisor('carts#0')! }
 }
 
 describe('entities', () => {
@@ -72,10 +72,10 @@ describe('entities', () => {
     const [first, second] = [tell('slow'), tell('slow')]
     await settled()
     expect(await outcome(Promise.resolve(group[Symbol.asyncDispose]()))).toBe('pending')
-    await node.pass(WORK_LIMITS.drainMs)
+    await node.pass(UNIT_LIMITS.drainMs)
     expect(stop).toHaveBeenCalledTimes(1)
     slow.open()
-    expect(await Promise.all([first, second].map(outcome))).toEqual([undefined, expect.any(NotTaken)])
+    expect(await Promise.all([first, second].map(outcome))).toEqual([undefined, expect.any(RequestDeclined)])
     await settled()
     expect([stop.mock.calls.length, node.waitMs, node.warnings]).toEqual([2, undefined, []])
   })
@@ -116,10 +116,10 @@ describe('entities', () => {
     const listed = await shard.handle(shardQuery('{"part":0,"parts":1}'))
     expect(JSON.parse(`${listed}`).running).toEqual([])
     refuseLate.mockImplementation(() => {
-      throw new NotTaken()
+      throw new RequestDeclined()
     })
     made.open({ handle })
-    await expect(answer).rejects.toBeInstanceOf(NotTaken)
+    await expect(answer).rejects.toBeInstanceOf(RequestDeclined)
     expect(handle).not.toHaveBeenCalled()
   })
 
@@ -196,7 +196,7 @@ describe('a list of entities', () => {
   const listOf = (request: Request) =>
     entityList(['carts#0'], (name) => ({ name, request: request as Unit['request'], send: nothing }))
   test('uses bounded, idempotent pages', async () => {
-    lower(WORK_LIMITS, { entitiesListed: 4 })
+    lower(UNIT_LIMITS, { entitiesListed: 4 })
     const all = Array.from({ length: 9 }, (_, at) => ({ id: `${at} cart`, isRunning: at < 5 }))
     const request = vi.fn<Request>(async (bytes) => answerQuery(bytes.subarray(2), all, 9))
     const found = []
@@ -283,7 +283,7 @@ describe('a hosted unit', () => {
     host(work, 'job', { ...KEPT, standBy: given })
     expect(() => singleton(work, 'one', 1 as never)).toThrow(InvalidOptionError)
     singleton(work, 'one', nothing)
-    expect(decodeWork(node.calls.at(-1)!.bytes)).toMatchObject({
+    expect(decodeAllocation(node.calls.at(-1)!.bytes)).toMatchObject({
       offers: [{ placement: 'home', standBy }, { placement: 'oldest' }],
     })
   })
@@ -325,19 +325,19 @@ describe('a mailbox', () => {
     [[1, 1, 1], 0],
     [[11], 0],
   ])('queues %j bytes and repeatedly rejects %i more', async (sizes, more) => {
-    lower(WORK_LIMITS, { mailboxMessagesMax: 3, mailboxBytesMax: 10 })
+    lower(UNIT_LIMITS, { mailboxMessagesMax: 3, mailboxBytesMax: 10 })
     const mailbox = new Mailbox()
     for (const _ of [1, 2, 3]) {
       const turns = [mailbox.turn(fail).catch(nothing), mailbox.turn(nothing)]
       const taken = sizes.map((bytes) => mailbox.message(bytes, nothing, nothing))
-      await expect(mailbox.message(more, nothing, nothing)).rejects.toBeInstanceOf(NotTaken)
+      await expect(mailbox.message(more, nothing, nothing)).rejects.toBeInstanceOf(RequestDeclined)
       await Promise.all([...turns, ...taken])
       expect(mailbox.isIdle).toBe(true)
     }
   })
 
   test('drops expired messages when it is full or when they reach the front', async () => {
-    lower(WORK_LIMITS, { mailboxBytesMax: 10 })
+    lower(UNIT_LIMITS, { mailboxBytesMax: 10 })
     const mailbox = new Mailbox()
     const late = () => {
       throw boom
@@ -352,7 +352,7 @@ describe('a mailbox', () => {
 test('idle entries expire once each on one timer, and never after the end', () => {
   const { clock } = new ScriptedNode()
   const due: string[] = []
-  const idle = new IdleOnes<string>(clock, 100, (one) => due.push(`${one} ${clock.nowMs()}`))
+  const idle = new IdleTracker<string>(clock, 100, (one) => due.push(`${one} ${clock.nowMs()}`))
   for (const [one, ms] of [
     ['x', 1],
     ['y', 49],
@@ -366,7 +366,7 @@ test('idle entries expire once each on one timer, and never after the end', () =
   }
   idle.end()
   expect([due, clock.nextEventMs()]).toEqual([['x 100', 'y 101', 'x 300'], undefined])
-  const over = new IdleOnes(clock, 100, nothing)
+  const over = new IdleTracker(clock, 100, nothing)
   over.end()
   over.add('x')
   expect(clock.nextEventMs()).toBeUndefined()
@@ -374,20 +374,20 @@ test('idle entries expire once each on one timer, and never after the end', () =
 
 test.each([fail, settled])('a task that ends in time leaves no timer (%#)', async (task) => {
   const { clock } = new ScriptedNode()
-  await inTime(task(), clock, 100, () => boom).catch(nothing)
+  await withTimeout(task(), clock, 100, () => boom).catch(nothing)
   expect(clock.nextEventMs()).toBeUndefined()
 })
 
 test('the fields of a fencing token do not overflow', () => {
-  expect([fenceOf(1, 256), fenceOf(2 ** 40, 0), fenceAgain(255), firstFence(256, 256)]).toEqual([
-    fenceOf(1, 255),
+  expect([fencingToken(1, 256), fencingToken(2 ** 40, 0), restartFence(255), firstFence(256, 256)]).toEqual([
+    fencingToken(1, 255),
     2 ** 48 - 2 ** 16,
     255,
     512,
   ])
   expect([-500, 1500, 2 ** 50].map(termAt)).toEqual([
-    { number: 0, gifts: 0 },
-    { number: 1, gifts: 64 },
-    { number: 2 ** 32 - 2 ** 24, gifts: 0 },
+    { number: 0, assignmentNumbers: 0 },
+    { number: 1, assignmentNumbers: 64 },
+    { number: 2 ** 32 - 2 ** 24, assignmentNumbers: 0 },
   ])
 })

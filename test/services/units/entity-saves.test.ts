@@ -1,6 +1,6 @@
 /** Snapshots that race with slow handlers, passivation and handoff. */
 import { describe, expect, test, vi } from 'vitest'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { Entity, EntityContext } from '../../../src/services/units/sharding/entity.js'
 import { counter, counterOnly, INTERVAL_MS, settled, shard } from './shard.js'
 
@@ -105,7 +105,7 @@ describe('a slow entity', () => {
       expect(await countIn(written(), 'quick')).toBe(count)
       await kept
     }
-    await pass(WORK_LIMITS.entityTurnMs)
+    await pass(UNIT_LIMITS.entityTurnMs)
     expect(failures).toHaveLength(1)
   })
 
@@ -116,7 +116,7 @@ describe('a slow entity', () => {
     await add('quick')
     control.abort()
     void keep()
-    await pass(WORK_LIMITS.turnMs - 1)
+    await pass(UNIT_LIMITS.turnMs - 1)
     expect(await countIn(written(), 'quick')).toBe(1)
     await finish('slow')
     expect([await answer, await countIn(written(), 'slow'), failures]).toEqual([1, 1, []])

@@ -4,43 +4,53 @@ import { expect, test } from 'vitest'
 import { makeUid } from '../../../src/core/model/address.js'
 import type { ClusterState } from '../../../src/core/model/model.js'
 import {
-  fenceAgain,
-  fenceOf,
+  fencingToken,
   firstFence,
   lastFence,
+  restartFence,
   termAt,
   termOf,
 } from '../../../src/services/units/allocation/fencing-token.js'
-import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
+import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
 
 const term = fc.integer({ min: 1, max: 2 ** 32 - 2 })
-const gift = fc.integer({ min: 0, max: 254 })
+const assignmentNumber = fc.integer({ min: 0, max: 254 })
 
 test('an owner that starts a unit again and again stays below the next one, and below the next term', () => {
   fc.assert(
-    fc.property(term, gift, fc.integer({ min: 0, max: 600 }), (term, gift, starts) => {
-      let fence = fenceOf(term, gift)
-      for (let i = 0; i < starts; i++) {
-        const next = fenceAgain(fence)
-        expect(next).toBe(i < 255 ? fence + 1 : fence)
-        fence = next
-      }
-      expect(fence).toBeLessThanOrEqual(lastFence(fenceOf(term, gift)))
-      expect(fence).toBeLessThan(fenceOf(term, gift + 1))
-      expect(fence).toBeLessThan(fenceOf(term + 1, 0))
-      expect(termOf(fence)).toBe(term)
-      expect(fence).toBeLessThanOrEqual(2 ** 48)
-    }),
+    fc.property(
+      term,
+      assignmentNumber,
+      fc.integer({ min: 0, max: 600 }),
+      (term, assignmentNumber, starts) => {
+        let fence = fencingToken(term, assignmentNumber)
+        for (let i = 0; i < starts; i++) {
+          const next = restartFence(fence)
+          expect(next).toBe(i < 255 ? fence + 1 : fence)
+          fence = next
+        }
+        expect(fence).toBeLessThanOrEqual(lastFence(fencingToken(term, assignmentNumber)))
+        expect(fence).toBeLessThan(fencingToken(term, assignmentNumber + 1))
+        expect(fence).toBeLessThan(fencingToken(term + 1, 0))
+        expect(termOf(fence)).toBe(term)
+        expect(fence).toBeLessThanOrEqual(2 ** 48)
+      },
+    ),
   )
 })
 
 test('a first token is above all known ones, including those of earlier releases', () => {
   fc.assert(
-    fc.property(term, gift, fc.integer({ min: 0, max: 2 ** 47 }), (term, gift, known) => {
-      const fence = firstFence(fenceOf(term, gift), known)
-      expect(fence).toBeGreaterThan(known)
-      expect(fence).toBeGreaterThanOrEqual(fenceOf(term, gift))
-    }),
+    fc.property(
+      term,
+      assignmentNumber,
+      fc.integer({ min: 0, max: 2 ** 47 }),
+      (term, assignmentNumber, known) => {
+        const fence = firstFence(fencingToken(term, assignmentNumber), known)
+        expect(fence).toBeGreaterThan(known)
+        expect(fence).toBeGreaterThanOrEqual(fencingToken(term, assignmentNumber))
+      },
+    ),
   )
 })
 
@@ -50,7 +60,7 @@ const OFFER = { group: 'one', placement: 'oldest', shards: 0, standBy: undefined
 /** The first fencing token of a new cluster without history, formed at `nowMs` on the founder's clock. */
 function fenceWhenFounded(startedMs: number, nowMs: number, ...others: readonly string[]): number {
   const self = makeUid(startedMs, 0)
-  const machine = new WorkMachine(self, 0)
+  const machine = new AllocationMachine(self, 0)
   const members = [self, ...others].map((uid, index) => ({
     uid,
     nodeId: uid,
@@ -86,11 +96,12 @@ test('a later date gives a higher token, and the latest date leaves spare terms'
   fc.assert(
     fc.property(date, fc.integer({ min: 8, max: 1e6 }), (dateMs, laterMs) => {
       const [before, after] = [termAt(dateMs), termAt(dateMs + laterMs)]
-      const fence = fenceOf(after.number, after.gifts + 1)
+      const fence = fencingToken(after.number, after.assignmentNumbers + 1)
       const isWithinRange = dateMs + laterMs < 4e12
-      if (isWithinRange) expect(fence).toBeGreaterThan(fenceOf(before.number, before.gifts + 1))
-      expect(fenceOf(after.number + 1, 1)).toBeGreaterThan(lastFence(fence))
-      expect(after.gifts).toBeLessThan(128)
+      if (isWithinRange)
+        expect(fence).toBeGreaterThan(fencingToken(before.number, before.assignmentNumbers + 1))
+      expect(fencingToken(after.number + 1, 1)).toBeGreaterThan(lastFence(fence))
+      expect(after.assignmentNumbers).toBeLessThan(128)
     }),
   )
 })

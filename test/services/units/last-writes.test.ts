@@ -1,13 +1,13 @@
 /** Saves during another write, and around the final snapshot. */
 import { describe, expect, test, vi } from 'vitest'
-import { NotTaken } from '../../../src/messaging/failures.js'
+import { RequestDeclined } from '../../../src/messaging/failures.js'
 import { entityHead } from '../../../src/services/units/delivery/protocol.js'
 import { host } from '../../../src/services/units/host.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { Entity, EntityFactory } from '../../../src/services/units/sharding/entity.js'
 import { EntityStates } from '../../../src/services/units/sharding/entity-states.js'
-import type { UnitPost } from '../../../src/services/units/sharding/proxy.js'
+import type { UnitSender } from '../../../src/services/units/sharding/proxy.js'
 import { sharded } from '../../../src/services/units/sharding/sharded.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
 import { failure, gate, lower, outcome, settled } from './scripted-node.js'
@@ -20,7 +20,7 @@ const KEPT = { create: () => 0, restore: () => 0, snapshot: () => ONE }
 async function carts(factory: EntityFactory, kept?: EntityStates) {
   const made = working('a')
   if (kept !== undefined) made.store.kept.push(kept.bytes())
-  const group = sharded(made.work, {} as UnitPost, 'carts', {
+  const group = sharded(made.work, {} as UnitSender, 'carts', {
     factory,
     shards: 1,
     remember: true,
@@ -30,7 +30,7 @@ async function carts(factory: EntityFactory, kept?: EntityStates) {
   return {
     ...made,
     group,
-    shard: made.work.life('carts#0')!,
+    shard: made.work.supervisor('carts#0')!,
     tell: () => made.ask('carts#0', entityHead('x')),
   }
 }
@@ -50,7 +50,7 @@ describe('an entity', () => {
       const answer = tell()
       await settled()
       const closed = group.close()
-      await node.pass(WORK_LIMITS.drainMs + WORK_LIMITS.turnMs)
+      await node.pass(UNIT_LIMITS.drainMs + UNIT_LIMITS.turnMs)
       expect(failures()).toMatchObject([{ unit: 'carts#0/x', error: { code: 'ERR_SKEIN_TIMEOUT' } }])
       slow.open()
       const isAnswered = (await outcome(answer)) === undefined
@@ -104,7 +104,7 @@ describe('a hosted unit', () => {
     const run = vi.fn((_state: number, _context: UnitContext) => gate().passed)
     host(work, 'job', { ...KEPT, run })
     await settled()
-    work.life('job')?.stop(reason)
+    work.supervisor('job')?.stop(reason)
     await expect(run.mock.calls[0]![1].save()).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
     expect(store.kept).toEqual([])
   })
@@ -116,14 +116,14 @@ describe('a hosted unit', () => {
     await settled()
     void ask('job')
     const closed = job.close()
-    await node.pass(2 * WORK_LIMITS.turnMs)
+    await node.pass(2 * UNIT_LIMITS.turnMs)
     slow.open()
     await closed
     expect(store.kept).toEqual([ONE])
   })
 
   test('has a mailbox that is bounded in bytes', async () => {
-    lower(WORK_LIMITS, { mailboxBytesMax: 1 })
+    lower(UNIT_LIMITS, { mailboxBytesMax: 1 })
     const handle = () => gate().passed
     const { work, ask } = await carts(() => ({ handle }))
     host(work, 'job', { ...KEPT, handle })
@@ -132,7 +132,7 @@ describe('a hosted unit', () => {
       expect(await Promise.all([send(), send(), send()].map(outcome))).toEqual([
         'pending',
         'pending',
-        expect.any(NotTaken),
+        expect.any(RequestDeclined),
       ])
   })
 })

@@ -3,9 +3,9 @@ import { expect, test, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import { type Cluster, manual } from '../../../src/index.js'
 import type { Snapshot } from '../../../src/services/snapshots/snapshot-store.js'
-import { onLatecomer } from '../../../src/services/units/lifecycle/late-snapshots.js'
-import { UnitLife } from '../../../src/services/units/lifecycle/supervisor.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { onMemberArrival } from '../../../src/services/units/lifecycle/late-snapshots.js'
+import { UnitSupervisor } from '../../../src/services/units/lifecycle/supervisor.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
 import { realNodes } from './real-nodes.js'
 import { failure, gate, member, ScriptedNode, settled } from './scripted-node.js'
@@ -19,10 +19,10 @@ function live(first?: Snapshot, isFull = () => false) {
   const log: string[] = []
   const contexts: UnitContext[] = []
   const answer = gate<boolean>()
-  const life = new UnitLife(
+  const supervisor = new UnitSupervisor(
     'job',
     {
-      isKept: true,
+      isPersisted: true,
       intervalMs: 10_000,
       start: (context, bytes) => {
         contexts.push(context)
@@ -38,7 +38,7 @@ function live(first?: Snapshot, isFull = () => false) {
         save: async () => (isFull() ? Promise.reject(failure('ERR_SKEIN_STORAGE')) : log.push('saved')),
         discard: async () => {},
       }),
-      isKeptAt: ({ nodeId }, after) => {
+      hasSnapshotAt: ({ nodeId }, after) => {
         log.push(`asked ${nodeId}${after ? ` after ${after.version}` : ''}`)
         return answer.passed
       },
@@ -48,15 +48,15 @@ function live(first?: Snapshot, isFull = () => false) {
       ready: async (signal) => signal.throwIfAborted(),
     },
   )
-  return { node, life, log, contexts, answer }
+  return { node, supervisor, log, contexts, answer }
 }
 
 test.each(['while it is claimed', 'when it runs'])(
   'restarts from the snapshot of a member that joins %s, without saving first',
   async (when) => {
-    const { node, life, log, contexts, answer } = live()
+    const { node, supervisor, log, contexts, answer } = live()
     if (when === 'when it runs') await settled()
-    life.meet(holder)
+    supervisor.meet(holder)
     await settled()
     const waiting = Promise.allSettled([contexts[0]?.ready(), contexts[0]?.save()])
     await settled()
@@ -64,7 +64,7 @@ test.each(['while it is claimed', 'when it runs'])(
     const refused = { status: 'rejected', reason: { code: 'ERR_SKEIN_ABORTED' } }
     expect(await waiting).toMatchObject([refused, refused])
     await settled()
-    await node.pass(WORK_LIMITS.retryMs)
+    await node.pass(UNIT_LIMITS.retryMs)
     expect(log.toSorted()).toEqual(['asked holder', 'from 7', 'from undefined'])
     expect(node.events.map(({ type }) => type)).toEqual(['unitStarted', 'unitFailed', 'unitStarted'])
     expect(contexts.map(({ signal }) => signal.aborted)).toEqual([true, false])
@@ -72,33 +72,33 @@ test.each(['while it is claimed', 'when it runs'])(
 )
 
 test('saves if the member has no snapshot, and then stops asking', async () => {
-  const { life, log, answer } = live()
+  const { supervisor, log, answer } = live()
   await settled()
-  life.meet(holder)
-  const saved = life.save()
+  supervisor.meet(holder)
+  const saved = supervisor.save()
   await settled()
   expect(log).toEqual(['from undefined', 'asked holder'])
   answer.open(false)
   await saved
-  life.meet(holder)
+  supervisor.meet(holder)
   expect(log).toEqual(['from undefined', 'asked holder', 'saved'])
 })
 
 test('keeps asking if its first save has failed', async () => {
-  const { life, log } = live(undefined, () => true)
+  const { supervisor, log } = live(undefined, () => true)
   await settled()
-  await expect(life.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_STORAGE' })
-  life.meet(holder)
+  await expect(supervisor.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_STORAGE' })
+  supervisor.meet(holder)
   expect(log).toEqual(['from undefined', 'asked holder'])
 })
 
 test('restarts if a member brings a snapshot newer than the restored one', async () => {
-  const { node, life, log, answer } = live({ ...KEPT, bytes: Uint8Array.of(6), version: 3 })
+  const { node, supervisor, log, answer } = live({ ...KEPT, bytes: Uint8Array.of(6), version: 3 })
   await settled()
-  life.meet(holder)
+  supervisor.meet(holder)
   answer.open(true)
   await settled()
-  await node.pass(WORK_LIMITS.retryMs)
+  await node.pass(UNIT_LIMITS.retryMs)
   expect(log).toEqual(['from 6', 'asked holder after 3', 'from 7'])
 })
 
@@ -106,7 +106,7 @@ test('members that become weakly up together are checked once each, in one pass'
   const node = new ScriptedNode()
   const passes = vi.spyOn(node, 'state', 'get')
   const met: string[] = []
-  onLatecomer(node.runtime.cluster, ({ nodeId }) => met.push(nodeId))
+  onMemberArrival(node.runtime.cluster, ({ nodeId }) => met.push(nodeId))
   for (const nodeIds of ['bcd', 'ef']) {
     const batch = [...nodeIds].map((nodeId) => member(nodeId, { status: 'weaklyUp', upNumber: 0 }))
     node.members.push(...batch)

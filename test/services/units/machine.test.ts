@@ -2,24 +2,30 @@
 import { describe, expect, test } from 'vitest'
 import { makeUid } from '../../../src/core/model/address.js'
 import type { Member } from '../../../src/core/model/model.js'
-import { fenceOf } from '../../../src/services/units/allocation/fencing-token.js'
-import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
-import type { Mourned, WorkInput, WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
+import { fencingToken } from '../../../src/services/units/allocation/fencing-token.js'
+import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
+import type {
+  AllocationInput,
+  AllocationMessage,
+  DownedEntry,
+} from '../../../src/services/units/allocation/machine-io.js'
 import type { Offer } from '../../../src/services/units/allocation/offer.js'
-import { decodeWork } from '../../../src/services/units/io/codec.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { decodeAllocation } from '../../../src/services/units/io/codec.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { lower, member, ScriptedNode, uidOf } from './scripted-node.js'
+import { wireJson } from './wire-json.js'
 
-type Message<T> = Extract<WorkMessage, { type: T }>
+type Message<T> = Extract<AllocationMessage, { type: T }>
 const JOB: Offer = { group: 'job', placement: 'oldest', shards: 0, standBy: undefined }
 const NEVER = Number.POSITIVE_INFINITY
-const term = { number: 5, keeper: uidOf('a') }
+const term = { number: 5, coordinator: uidOf('a') }
 
 function machineOf(self: string, offers = [JOB]) {
   const node = new ScriptedNode('abc', self)
-  const machine = new WorkMachine(uidOf(self), 0)
-  const tell = (...inputs: WorkInput[]) => machine.handle(inputs, node.clock.nowMs())
-  const hear = (message: WorkMessage, from = 'a') => tell({ type: 'message', from: uidOf(from), message })
+  const machine = new AllocationMachine(uidOf(self), 0)
+  const tell = (...inputs: AllocationInput[]) => machine.handle(inputs, node.clock.nowMs())
+  const receive = (message: AllocationMessage, from = 'a') =>
+    tell({ type: 'message', from: uidOf(from), message })
   const see = (nodeIds = '', changes: Partial<Member> = {}) => {
     for (const nodeId of nodeIds) node.change(nodeId, changes)
     return tell({ type: 'state', state: node.state })
@@ -28,13 +34,20 @@ function machineOf(self: string, offers = [JOB]) {
     node.clock.runFor(ms)
     return tell({ type: 'deadline' })
   }
-  const ask = () => hear({ type: 'ask', term })
+  const ask = () => receive({ type: 'ask', term })
   const order = (number: number, units: string[], given: Partial<Message<'orders'>> = {}) =>
-    hear({ type: 'orders', term, number, report: 99, units, gifts: [], unlike: [], ...given }).filter(
-      ({ type }) => type !== 'send',
-    )
-  const report = (mourned: Mourned[] = []) =>
-    hear({ type: 'report', term, number: 1, order: 0, offers: [], holds: [], mourned }, 'c')
+    receive({
+      type: 'orders',
+      term,
+      number,
+      report: 99,
+      units,
+      assignmentNumbers: [],
+      mismatched: [],
+      ...given,
+    }).filter(({ type }) => type !== 'send')
+  const report = (downed: DownedEntry[] = []) =>
+    receive({ type: 'report', term, number: 1, order: 0, offers: [], holds: [], downed }, 'c')
   const remove = (nodeId: string, cause: 'downed' | 'left' = 'downed', mayRunOn = cause === 'downed') =>
     tell({
       type: 'event',
@@ -48,7 +61,7 @@ function machineOf(self: string, offers = [JOB]) {
   const told = () => (ask()[0] as { message: Message<'report'> }).message
   tell(...offers.map((offer) => ({ type: 'offer', offer }) as const))
   const first = see()
-  return { node, machine, first, tell, hear, see, pass, ask, order, report, remove, told }
+  return { node, machine, first, tell, receive, see, pass, ask, order, report, remove, told }
 }
 const asks = (number: number) => Array(2).fill({ message: { type: 'ask', term: { number } } })
 
@@ -64,8 +77,8 @@ describe('a member', () => {
   })
 
   test('reports once to the requester, and then to the oldest member again', () => {
-    const { hear, pass } = machineOf('b')
-    expect(hear({ type: 'ask', term: { number: 1, keeper: uidOf('c') } }, 'c')).toMatchObject([
+    const { receive, pass } = machineOf('b')
+    expect(receive({ type: 'ask', term: { number: 1, coordinator: uidOf('c') } }, 'c')).toMatchObject([
       { to: uidOf('c') },
     ])
     expect(pass(500)).toMatchObject([{ to: uidOf('a') }])
@@ -75,9 +88,9 @@ describe('a member', () => {
     [2, 5],
     [5, 6],
   ])('rejects term %i of another coordinator with term %i', (number, later) => {
-    const { ask, hear } = machineOf('b')
+    const { ask, receive } = machineOf('b')
     ask()
-    expect(hear({ type: 'ask', term: { number, keeper: uidOf('c') } }, 'c')).toMatchObject([
+    expect(receive({ type: 'ask', term: { number, coordinator: uidOf('c') } }, 'c')).toMatchObject([
       { to: uidOf('c'), message: { type: 'stale', term: { number: later } } },
     ])
   })
@@ -95,25 +108,25 @@ describe('a member', () => {
   })
 
   test('does not answer a non-member', () => {
-    expect(machineOf('b').hear({ type: 'ask', term }, 'f')).toEqual([])
+    expect(machineOf('b').receive({ type: 'ask', term }, 'f')).toEqual([])
   })
 
   test('applies only newer assignments of its term, with new numbering in each term', () => {
-    const { ask, order, hear } = machineOf('b')
+    const { ask, order, receive } = machineOf('b')
     const next = { ...term, number: 6 }
     ask()
-    expect(order(2, ['other', 'job'], { gifts: [1, 3] })).toEqual([
-      { type: 'start', unit: 'job', group: 'job', fence: fenceOf(5, 3) },
+    expect(order(2, ['other', 'job'], { assignmentNumbers: [1, 3] })).toEqual([
+      { type: 'start', unit: 'job', group: 'job', fence: fencingToken(5, 3) },
     ])
     ask()
     expect(
       [
         order(2, []),
         order(3, [], { term: next }),
-        order(3, [], { term: { ...term, keeper: uidOf('c') } }),
+        order(3, [], { term: { ...term, coordinator: uidOf('c') } }),
       ].flat(),
     ).toEqual([])
-    hear({ type: 'ask', term: next })
+    receive({ type: 'ask', term: next })
     expect(order(1, [], { term: next })).toEqual([{ type: 'stop', unit: 'job', reason: 'handedOver' }])
     expect(order(2, [], { term: next })).toEqual([])
   })
@@ -141,7 +154,9 @@ describe('a member', () => {
     const { ask, order } = machineOf('b')
     ask()
     expect(
-      [['job', 'other'], ['job'], [], ['job']].map((unlike, at) => order(at + 1, [], { unlike }).length),
+      [['job', 'other'], ['job'], [], ['job']].map(
+        (mismatched, at) => order(at + 1, [], { mismatched }).length,
+      ),
     ).toEqual([1, 0, 0, 1])
   })
 
@@ -169,9 +184,9 @@ describe('a term', () => {
   })
 
   test('supersedes another with the same number, after a delay', () => {
-    const { hear, pass } = machineOf('a')
-    expect(hear({ type: 'stale', term: { number: 1, keeper: uidOf('b') } }, 'b')).toEqual([])
-    hear({ type: 'stale', term: { number: 0, keeper: '' } }, 'b')
+    const { receive, pass } = machineOf('a')
+    expect(receive({ type: 'stale', term: { number: 1, coordinator: uidOf('b') } }, 'b')).toEqual([])
+    receive({ type: 'stale', term: { number: 0, coordinator: '' } }, 'b')
     expect([pass(499), pass(1)]).toMatchObject([[], asks(2)])
   })
 
@@ -218,8 +233,8 @@ describe('fencing tokens of the previous cluster', () => {
 
   test('stop delaying assignments if those members do not join', () => {
     const { machine, pass } = founder()
-    expect(pass(WORK_LIMITS.returningMs - 1)).toEqual([])
-    expect(machine.nextDeadline()).toBe(WORK_LIMITS.returningMs)
+    expect(pass(UNIT_LIMITS.returningMs - 1)).toEqual([])
+    expect(machine.nextDeadline()).toBe(UNIT_LIMITS.returningMs)
     expect(pass(1)).toMatchObject([{ type: 'start', unit: 'job' }])
   })
 
@@ -234,7 +249,7 @@ describe('the tracking of downed members', () => {
   test('includes a member that fell silent while leaving', () => {
     const { remove, told } = machineOf('b')
     remove('e', 'left', true)
-    expect(told().mourned).toMatchObject([{ nodeId: 'e', forMs: 11_000 }])
+    expect(told().downed).toMatchObject([{ nodeId: 'e', forMs: 11_000 }])
   })
 
   test('excludes local pauses from the margin, and leaves no deadline', () => {
@@ -242,14 +257,14 @@ describe('the tracking of downed members', () => {
     remove('e', 'left')
     remove('f')
     pass(2000)
-    expect(told().mourned).toEqual([{ uid: uidOf('f'), nodeId: 'f', host: 'f', forMs: 9000 }])
+    expect(told().downed).toEqual([{ uid: uidOf('f'), nodeId: 'f', host: 'f', forMs: 9000 }])
     pass(2001)
     pass(0.5)
-    expect(told().mourned).toMatchObject([{ forMs: 8000 }])
+    expect(told().downed).toMatchObject([{ forMs: 8000 }])
     order(0, [])
     expect(machine.nextDeadline()).toBe(5001.5)
     for (const ms of [2000, 2000, 2000, 1999.5]) pass(ms)
-    expect([machine.nextDeadline(), told().mourned]).toEqual([NEVER, []])
+    expect([machine.nextDeadline(), told().downed]).toEqual([NEVER, []])
   })
 
   test('accepts reports, except about current members and recently expired entries', () => {
@@ -257,7 +272,7 @@ describe('the tracking of downed members', () => {
     const reminded = () => {
       remove('e', 'left')
       report([...'cf'].map((nodeId) => ({ uid: uidOf(nodeId), nodeId, host: 'h', forMs: 100 })))
-      return told().mourned
+      return told().downed
     }
     expect(reminded()).toMatchObject([{ nodeId: 'f', host: 'h', forMs: 100 }])
     pass(100)
@@ -277,14 +292,14 @@ describe('the tracking of downed members', () => {
       expect([refused('a'), refused('c')]).toEqual([0, 1])
       pass(100.5)
       expect([refused('c'), see(), told().refusals]).toEqual([0, [], [{ uid: uidOf('c'), forMs: 100 }]])
-      pass(WORK_LIMITS.mournedMsMax)
-      expect(told().refusals).toMatchObject([{ forMs: WORK_LIMITS.mournedMsMax }])
+      pass(UNIT_LIMITS.downedMsMax)
+      expect(told().refusals).toMatchObject([{ forMs: UNIT_LIMITS.downedMsMax }])
       expect(see('c', member('c'))).toMatchObject([{ message: { refusals: [] } }])
     },
   )
 
   test('reports only the latest refusals, within the codec limit', () => {
-    lower(WORK_LIMITS, { mournedMax: 1 })
+    lower(UNIT_LIMITS, { downedMax: 1 })
     const { see, tell, told } = machineOf('b')
     see('ac', { reachability: 'unreachable' })
     for (const nodeId of 'ac') tell({ type: 'dialFailed', address: member(nodeId).address, isRefused: true })
@@ -293,7 +308,7 @@ describe('the tracking of downed members', () => {
 })
 
 describe('a message', () => {
-  const gone = { uid: uidOf('f'), forMs: WORK_LIMITS.mournedMsMax }
+  const gone = { uid: uidOf('f'), forMs: UNIT_LIMITS.downedMsMax }
   const [dead, standBy] = [
     { ...gone, nodeId: 'f' },
     { afterMs: 0, handsBack: false },
@@ -306,21 +321,32 @@ describe('a message', () => {
     order: 0,
     offers: [offer],
     holds: ['x'.repeat(136)],
-    mourned: [dead],
+    downed: [dead],
     refusals: [gone],
   }
-  const orders = { type: 'orders', term, number: 0, report: 0, units: ['x'], gifts: [0], unlike: ['y'] }
+  const assignment = {
+    type: 'orders',
+    term,
+    number: 0,
+    report: 0,
+    units: ['x'],
+    assignmentNumbers: [0],
+    mismatched: ['y'],
+  }
   const read = (value: unknown) => {
-    lower(WORK_LIMITS, { unitsMax: 1, offersMax: 1, mournedMax: 1 })
-    return decodeWork(Buffer.from(JSON.stringify(value)))
+    lower(UNIT_LIMITS, { unitsMax: 1, offersMax: 1, downedMax: 1 })
+    return decodeAllocation(wireJson(value))
   }
 
-  test.each([report, orders])('$type is read at all its limits', (message) => {
+  test.each([report, assignment])('$type is read at all its limits', (message) => {
     expect(read(message)).toEqual(message)
   })
 
   test('of an earlier release has no assignment numbers', () => {
-    expect(read({ ...orders, gifts: undefined })).toEqual({ ...orders, gifts: [] })
+    expect(read({ ...assignment, assignmentNumbers: undefined })).toEqual({
+      ...assignment,
+      assignmentNumbers: [],
+    })
   })
   const wrongGone = [{ uid: 'f' }, { forMs: -1 }, { forMs: gone.forMs + 1 }]
   test.each<object>([
@@ -332,11 +358,11 @@ describe('a message', () => {
       null,
       { ...term, number: 2 ** 40 + 1 },
       { ...term, number: -1 },
-      { number: 1, keeper: '' },
-      { number: 0, keeper: 'x' },
+      { number: 1, coordinator: '' },
+      { number: 0, coordinator: 'x' },
     ].map((wrong) => ({ term: wrong })),
     ...['', 1, 'x'.repeat(137)].map((name) => ({ holds: [name] })),
-    ...(['offers', 'holds', 'mourned', 'refusals'] as const).flatMap((key) => [
+    ...(['offers', 'holds', 'downed', 'refusals'] as const).flatMap((key) => [
       { [key]: [null] },
       { [key]: 'x' },
       { [key]: [...report[key], ...report[key]] },
@@ -350,15 +376,15 @@ describe('a message', () => {
       { standBy: { afterMs: 0 } },
       { standBy: { handsBack: true } },
     ].map((wrong) => ({ offers: [{ ...offer, ...wrong }] })),
-    ...[...wrongGone, { nodeId: 1 }].map((wrong) => ({ mourned: [{ ...dead, ...wrong }] })),
+    ...[...wrongGone, { nodeId: 1 }].map((wrong) => ({ downed: [{ ...dead, ...wrong }] })),
     ...wrongGone.map((wrong) => ({ refusals: [{ ...gone, ...wrong }] })),
     ...[
       { report: -1 },
       { units: ['x', 'y'] },
-      { gifts: [-1] },
-      { gifts: [1, 1] },
-      { unlike: ['x', 'y'] },
-    ].map((wrong) => ({ ...orders, ...wrong })),
+      { assignmentNumbers: [-1] },
+      { assignmentNumbers: [1, 1] },
+      { mismatched: ['x', 'y'] },
+    ].map((wrong) => ({ ...assignment, ...wrong })),
   ])('is rejected with %j', (wrong) => {
     expect(read({ ...report, ...wrong })).toBeUndefined()
   })

@@ -1,19 +1,23 @@
 /** The coordinator never treats a unit as free while an assignment of it may still arrive. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Term, WorkEffect, WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
-import { KnownMember } from '../../../src/services/units/allocation/member-record.js'
+import type {
+  AllocationEffect,
+  AllocationMessage,
+  Term,
+} from '../../../src/services/units/allocation/machine-io.js'
+import { MemberRecord } from '../../../src/services/units/allocation/member-record.js'
 import { Runner } from '../../../src/services/units/allocation/runner.js'
 
-const TERM: Term = { number: 1, keeper: '00000000000000aa' }
+const TERM: Term = { number: 1, coordinator: '00000000000000aa' }
 const UNITS = ['a', 'b', 'c']
 
 /** A member and the coordinator's record of it, over a link that loses, duplicates and delays messages. */
 class Pair {
   readonly runner = new Runner((effect) => this.effects.push(effect), false)
-  readonly peer = new KnownMember('00000000000000bb', 'b')
-  readonly effects: WorkEffect[] = []
-  readonly wire: WorkMessage[] = []
+  readonly peer = new MemberRecord('00000000000000bb', 'b')
+  readonly effects: AllocationEffect[] = []
+  readonly wire: AllocationMessage[] = []
   nowMs = 0
 
   constructor() {
@@ -24,22 +28,22 @@ class Pair {
 
   talk(): void {
     this.nowMs += 1000
-    this.runner.settle(TERM.keeper, () => ({ mourned: [], refusals: [] }), this.nowMs)
+    this.runner.settle(TERM.coordinator, () => ({ downed: [], refusals: [] }), this.nowMs)
     for (const effect of this.effects.splice(0)) {
       if (effect.type === 'send') this.wire.push(effect.message)
       if (effect.type === 'stop') this.runner.stopped(effect.unit)
     }
-    const orders = this.peer.orders(TERM, this.nowMs, 500)
-    if (orders !== undefined) this.wire.push(orders)
+    const assignment = this.peer.nextAssignment(TERM, this.nowMs, 500)
+    if (assignment !== undefined) this.wire.push(assignment)
   }
 
   arrive(at: number, stays: boolean): void {
     if (this.wire.length === 0) return
     const index = at % this.wire.length
-    const message = this.wire[index] as WorkMessage
+    const message = this.wire[index] as AllocationMessage
     if (!stays) this.wire.splice(index, 1)
-    if (message.type === 'report') this.peer.hear(message, this.nowMs)
-    if (message.type === 'orders') this.runner.ordered(message)
+    if (message.type === 'report') this.peer.receive(message, this.nowMs)
+    if (message.type === 'orders') this.runner.assigned(message)
   }
 }
 
@@ -63,8 +67,8 @@ test('under message faults the record covers all running units, and converges to
       }
       for (const { do: what, unit, at } of steps) {
         const name = UNITS[unit] as string
-        if (what === 'give' && peer.hasAnswered && !peer.mayHold(name)) peer.give(name, 1)
-        else if (what === 'take' && peer.ordered.has(name)) peer.take(name)
+        if (what === 'give' && peer.hasAnswered && !peer.mayHold(name)) peer.assign(name, 1)
+        else if (what === 'take' && peer.assigned.has(name)) peer.revoke(name)
         else if (what === 'fail') runner.stopped(name)
         else if (what === 'lose') pair.wire.splice(at, 1)
         else pair.arrive(at, what === 'double')
@@ -77,7 +81,7 @@ test('under message faults the record covers all running units, and converges to
         while (pair.wire.length > 0) pair.arrive(0, false)
       }
       expect([...peer.claims].sort()).toEqual([...runner.holds].sort())
-      expect([...peer.ordered.keys()].sort()).toEqual([...runner.holds].sort())
+      expect([...peer.assigned.keys()].sort()).toEqual([...runner.holds].sort())
     }),
     { numRuns: 300 },
   )

@@ -1,29 +1,29 @@
 /** The message buffer in virtual time: boundary cases, then random schedules. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { TOOLS_LIMITS } from '../../../src/services/topics/limits.js'
+import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
 import {
-  type Place,
-  type RoomInput,
+  type BufferInput,
+  MessageBuffer,
+  type UnitLocation,
   type UnitMessage,
-  WaitingRoom,
 } from '../../../src/services/units/delivery/message-buffer.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 
-const at = (uid: string, mark = 1): Place => ({ isOpen: true, uid, mark })
-const away = (uid: string, mark = 1): Place => ({ isOpen: false, obstacle: 'unreachable', uid, mark })
+const at = (uid: string, mark = 1): UnitLocation => ({ isOpen: true, uid, mark })
+const away = (uid: string, mark = 1): UnitLocation => ({ isOpen: false, obstacle: 'unreachable', uid, mark })
 
-function roomOf() {
-  const room = new WaitingRoom()
+function bufferOf() {
+  const room = new MessageBuffer()
   let nowMs = 0
-  const told = (inputs: readonly RoomInput[] = []) =>
+  const told = (inputs: readonly BufferInput[] = []) =>
     room.handle(inputs, nowMs).map((effect) => {
       if (effect.type === 'send') return `${effect.id} to ${effect.uid}`
       return `${effect.id} ${effect.type}${effect.type === 'expired' ? ` ${effect.obstacle}` : ''}`
     })
   let lastId = 0
-  const handOver = (place: Place, rest: Partial<UnitMessage> = {}) => {
+  const handOver = (place: UnitLocation, rest: Partial<UnitMessage> = {}) => {
     lastId += 1
     const message = { id: lastId, unit: 'u', bytes: 1, deadlineMs: 60_000, idempotent: false, ...rest }
     return told([{ type: 'handedOver', message, place }])
@@ -37,7 +37,7 @@ function roomOf() {
 
 describe('a message to a unit', () => {
   it('goes at once to an owner that can be reached, and leaves no timer behind', () => {
-    const { room, told, handOver } = roomOf()
+    const { room, told, handOver } = bufferOf()
     expect(handOver(at('a'))).toEqual(['1 to a'])
     expect(room.nextDeadline()).toBeUndefined()
     expect(told([{ type: 'answered', id: 1 }])).toEqual([])
@@ -45,14 +45,14 @@ describe('a message to a unit', () => {
   })
 
   it('waits while the owner is unreachable, then goes to the next owner in order', () => {
-    const { told, handOver } = roomOf()
+    const { told, handOver } = bufferOf()
     expect([handOver(away('a')), handOver(away('a')), handOver(away('a'))]).toEqual([[], [], []])
     expect(told([{ type: 'moved', unit: 'other', place: at('b', 2) }])).toEqual([])
     expect(told([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual(['1 to b', '2 to b', '3 to b'])
   })
 
   it('fails at its deadline, and says for what it waited', () => {
-    const { room, handOver, pass } = roomOf()
+    const { room, handOver, pass } = bufferOf()
     handOver(away('a'), { deadlineMs: 500 })
     handOver({ isOpen: false, obstacle: 'start', uid: undefined, mark: 0 }, { deadlineMs: 400, unit: 'v' })
     expect(room.nextDeadline()).toBe(400)
@@ -64,7 +64,7 @@ describe('a message to a unit', () => {
   })
 
   it('that may have been handled is sent again only if it is idempotent', () => {
-    const { room, told, handOver } = roomOf()
+    const { room, told, handOver } = bufferOf()
     handOver(at('a'))
     handOver(at('a'), { idempotent: true })
     const broken = [1, 2].map((id) => ({ type: 'broken', id }) as const)
@@ -74,14 +74,14 @@ describe('a message to a unit', () => {
   })
 
   it('refused by the old owner goes to the new one at once', () => {
-    const { told, handOver } = roomOf()
+    const { told, handOver } = bufferOf()
     handOver(at('a'))
     expect(told([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual([])
     expect(told([{ type: 'refused', id: 1 }])).toEqual(['1 to b'])
   })
 
   it('refused by the owner is retried alone with backoff, and the others follow once it is accepted', () => {
-    const { told, handOver, pass } = roomOf()
+    const { told, handOver, pass } = bufferOf()
     for (let count = 0; count < 3; count += 1) handOver(at('a'))
     expect(told([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))).toEqual([])
     expect(handOver(at('a'))).toEqual([])
@@ -92,31 +92,31 @@ describe('a message to a unit', () => {
   })
 
   it('on trial that is neither refused nor answered lets the others follow', () => {
-    const { told, handOver, pass } = roomOf()
+    const { told, handOver, pass } = bufferOf()
     handOver(at('a'))
     handOver(at('a'))
     told([
       { type: 'refused', id: 1 },
       { type: 'refused', id: 2 },
     ])
-    expect(pass(TOOLS_LIMITS.retryMinMs)).toEqual(['1 to a'])
-    expect([pass(TOOLS_LIMITS.trialMs - 1), pass(1)]).toEqual([[], ['2 to a']])
+    expect(pass(SERVICE_LIMITS.retryMinMs)).toEqual(['1 to a'])
+    expect([pass(SERVICE_LIMITS.trialMs - 1), pass(1)]).toEqual([[], ['2 to a']])
   })
 
   it('on trial that is cancelled is followed by the next trial', () => {
-    const { told, handOver, pass } = roomOf()
+    const { told, handOver, pass } = bufferOf()
     for (let count = 0; count < 3; count += 1) handOver(at('a'))
     told([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))
-    pass(TOOLS_LIMITS.retryMinMs)
+    pass(SERVICE_LIMITS.retryMinMs)
     expect(told([{ type: 'givenUp', id: 1 }])).toEqual(['2 to a'])
   })
 })
 
 describe('the capacity', () => {
-  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = TOOLS_LIMITS
+  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = SERVICE_LIMITS
 
   it('of one unit counts queued and in-flight messages, and is freed by a response', () => {
-    const { told, handOver } = roomOf()
+    const { told, handOver } = bufferOf()
     const sent = Array.from({ length: unitMessagesMax }, () => handOver(at('a'))).flat()
     expect(sent.at(-1)).toBe(`${unitMessagesMax} to a`)
     expect(handOver(at('a'))).toEqual([`${unitMessagesMax + 1} full`])
@@ -126,18 +126,18 @@ describe('the capacity', () => {
   })
 
   it('of one unit is bounded in bytes', () => {
-    const { handOver } = roomOf()
+    const { handOver } = bufferOf()
     expect(handOver(away('a'), { bytes: unitBytesMax })).toEqual([])
     expect(handOver(away('a'), { bytes: 1 })).toEqual(['2 full'])
     expect(handOver(away('a'), { bytes: unitBytesMax + 1, unit: 'v' })).toEqual(['3 full'])
   })
 
   it('of all units is bounded in messages and bytes', () => {
-    const many = roomOf()
+    const many = bufferOf()
     for (let id = 0; id < heldMessagesMax; id += 1)
       many.handOver(away('a'), { unit: `${id % (heldMessagesMax / unitMessagesMax)}` })
     expect(many.handOver(away('a'), { unit: 'v' })).toEqual([`${heldMessagesMax + 1} full`])
-    const large = roomOf()
+    const large = bufferOf()
     for (let id = 0; id < heldBytesMax / unitBytesMax; id += 1)
       large.handOver(away('a'), { unit: `${id}`, bytes: unitBytesMax })
     expect(large.handOver(away('a'), { unit: 'v' })).toEqual([expect.stringContaining('full')])
@@ -145,11 +145,11 @@ describe('the capacity', () => {
 })
 
 describe('entities of one shard', () => {
-  const { unitMessagesMax } = TOOLS_LIMITS
-  const { ownerMessagesMax, ownerShareMin } = WORK_LIMITS
+  const { unitMessagesMax } = SERVICE_LIMITS
+  const { ownerMessagesMax, ownerShareMin } = UNIT_LIMITS
 
   it('have separate queues, and move together', () => {
-    const { told, handOver } = roomOf()
+    const { told, handOver } = bufferOf()
     for (let count = 0; count < unitMessagesMax; count += 1) handOver(away('a'), { entity: 'slow' })
     expect(handOver(away('a'), { entity: 'slow' })).toEqual([`${unitMessagesMax + 1} full`])
     expect(handOver(away('a'), { entity: 'quick' })).toEqual([])
@@ -158,8 +158,8 @@ describe('entities of one shard', () => {
   })
 
   it('keep capacity beside slow entities, and take none from units', () => {
-    const { handOver } = roomOf()
-    const { heldMessagesMax, heldBytesMax, unitBytesMax } = TOOLS_LIMITS
+    const { handOver } = bufferOf()
+    const { heldMessagesMax, heldBytesMax, unitBytesMax } = SERVICE_LIMITS
     let taken = 0
     for (let id = 0; id < 2 * heldMessagesMax; id += 1)
       if (handOver(away('a'), { entity: `slow-${id % 16}` }).length === 0) taken += 1
@@ -167,14 +167,14 @@ describe('entities of one shard', () => {
     expect(taken).toBeLessThan(heldMessagesMax + unitMessagesMax)
     for (let count = 0; count < 1000; count += 1) expect(handOver(away('a'), { entity: 'quick' })).toEqual([])
     expect(handOver(away('a'), { unit: 'v' })).toEqual([])
-    const large = roomOf()
+    const large = bufferOf()
     for (let id = 0; id < 32; id += 1)
       large.handOver(away('a'), { entity: `${id % 8}`, bytes: unitBytesMax / 4 })
     expect(large.handOver(away('a'), { entity: 'quick', bytes: heldBytesMax / 16 })).toEqual([])
   })
 
   it('are not delayed when another entity declines', () => {
-    const { told, handOver } = roomOf()
+    const { told, handOver } = bufferOf()
     handOver(at('a'), { entity: 'full' })
     told([{ type: 'refused', id: 1 }])
     expect(handOver(at('a'), { entity: 'full' })).toEqual([])
@@ -182,7 +182,7 @@ describe('entities of one shard', () => {
   })
 
   it('share the in-flight limit of their owner', () => {
-    const { room, told, handOver } = roomOf()
+    const { room, told, handOver } = bufferOf()
     let lastId = 0
     for (let round = 0; round < 2; round += 1) {
       const under: number[] = []
@@ -224,9 +224,9 @@ const TRIP_MS = 5
 const NEWS_MS = 300
 
 /** Units that move, stop and start, over failing connections. The buffer learns of changes late. */
-class RoomWorld {
+class BufferWorld {
   readonly clock = new VirtualClock()
-  readonly room = new WaitingRoom()
+  readonly room = new MessageBuffer()
   readonly ends = new Map<number, string>()
   readonly handled = new Map<number, number>()
   readonly messages = new Map<number, UnitMessage>()
@@ -259,12 +259,12 @@ class RoomWorld {
     this.clock.schedule(NEWS_MS, () => this.#learn(places))
   }
 
-  #learn(places: readonly Place[]): void {
+  #learn(places: readonly UnitLocation[]): void {
     this.#places.splice(0, 2, ...places)
     this.run(places.map((place, unit) => ({ type: 'moved', unit: `${unit}`, place })))
   }
 
-  run(inputs: readonly RoomInput[]): void {
+  run(inputs: readonly BufferInput[]): void {
     let last = 0
     for (const effect of this.room.handle(inputs, this.clock.nowMs())) {
       if (effect.type !== 'send') {
@@ -302,7 +302,7 @@ class RoomWorld {
     this.run([{ type: 'handedOver', message, place: this.#places[Number(unit)]! }])
   }
 
-  #placeOf(unit: number): Place {
+  #placeOf(unit: number): UnitLocation {
     const { node, mark } = this.#units[unit]!
     return this.#cut.has(node) ? away(`${node}`, mark) : at(`${node}`, mark)
   }
@@ -332,7 +332,7 @@ class RoomWorld {
 describe('under random moves, partitions, stops and starts', () => {
   it('every message settles once by its deadline, and only safe ones are resent', () => {
     const property = fc.property(fc.array(STEP, { minLength: 10, maxLength: 80 }), (steps) => {
-      const world = new RoomWorld()
+      const world = new BufferWorld()
       for (const step of steps) {
         world.clock.runFor(step.afterMs)
         world.take(step)
@@ -340,7 +340,7 @@ describe('under random moves, partitions, stops and starts', () => {
       // After recovery, every message with enough time left is answered.
       const late = [...world.messages.values()].filter(
         ({ id, deadlineMs }) =>
-          !world.ends.has(id) && deadlineMs > world.clock.nowMs() + 2 * TOOLS_LIMITS.retryMaxMs,
+          !world.ends.has(id) && deadlineMs > world.clock.nowMs() + 2 * SERVICE_LIMITS.retryMaxMs,
       )
       world.heal()
       world.clock.runFor(TIMEOUT_MS + 100)

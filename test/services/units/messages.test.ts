@@ -7,15 +7,15 @@ import { SkeinError } from '../../../src/errors.js'
 import { UnsentError } from '../../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import type { JsonValue } from '../../../src/services/directory/directory.js'
-import { TOOLS_LIMITS } from '../../../src/services/topics/limits.js'
+import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
 import { fullOf } from '../../../src/services/units/delivery/buffer-limits.js'
 import {
-  type Place,
+  MessageBuffer,
+  type UnitLocation,
   type UnitMessage,
-  WaitingRoom,
 } from '../../../src/services/units/delivery/message-buffer.js'
 import { UnitMessages } from '../../../src/services/units/delivery/unit-proxy.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { failure, lower, member, outcome, ScriptedNode, settled, uidOf } from './scripted-node.js'
 
 const BYTES = Uint8Array.of(1, 2, 3)
@@ -104,7 +104,7 @@ describe('a request', () => {
       )
       node.clock.runFor(50)
       expect(await outcome(answer)).toMatchObject(
-        saying('UNREACHABLE', 'now: too\ntired. It was not handled'),
+        saying('UNREACHABLE', 'messages: too\ntired. It was not handled'),
       )
     },
   )
@@ -164,7 +164,7 @@ describe('a request', () => {
   })
 
   test.each(['answered', 'failed'])('that is %s releases its capacity and its listener', async (how) => {
-    lower(TOOLS_LIMITS, { unitMessagesMax: 1, heldMessagesMax: 1 })
+    lower(SERVICE_LIMITS, { unitMessagesMax: 1, heldMessagesMax: 1 })
     const { node, job, post } = sender()
     const { signal } = new AbortController()
     const answer = job.request(BYTES, { signal })
@@ -255,10 +255,10 @@ test('a closing node fails all messages, logs the one-way ones, and leaves no ti
 })
 
 describe('the message buffer', () => {
-  const OPEN: Place = { isOpen: true, uid: uidOf('b'), mark: 1 }
+  const OPEN: UnitLocation = { isOpen: true, uid: uidOf('b'), mark: 1 }
   function waiting(count: number) {
-    const room = new WaitingRoom()
-    const hand = (id: number, given: Partial<UnitMessage> = {}, place: Place = OPEN) =>
+    const room = new MessageBuffer()
+    const hand = (id: number, given: Partial<UnitMessage> = {}, place: UnitLocation = OPEN) =>
       room.handle(
         [
           {
@@ -325,7 +325,7 @@ describe('the message buffer', () => {
   })
 
   test.each([undefined, 'x'])('regains its capacity after each response (entity: %s)', (entity) => {
-    lower(TOOLS_LIMITS, { unitMessagesMax: 2, heldMessagesMax: 2, unitBytesMax: 10, heldBytesMax: 10 })
+    lower(SERVICE_LIMITS, { unitMessagesMax: 2, heldMessagesMax: 2, unitBytesMax: 10, heldBytesMax: 10 })
     const { hand, tell } = waiting(0)
     hand(1, { entity })
     for (let id = 2; id < 9; id++) {
@@ -335,7 +335,7 @@ describe('the message buffer', () => {
   })
 
   test('counts nothing against an owner that has answered all', () => {
-    lower(WORK_LIMITS, { ownerMessagesMax: 3, ownerShareMin: 1 })
+    lower(UNIT_LIMITS, { ownerMessagesMax: 3, ownerShareMin: 1 })
     const { hand, tell } = waiting(2)
     for (const id of [1, 2]) tell('answered', id)
     expect([3, 4, 5].map((id) => hand(id).length)).toEqual([1, 1, 0])
@@ -349,7 +349,7 @@ describe('the message buffer', () => {
     [11, 100, true, 'all'],
     [10, 101, true, 'all'],
   ])('with %i messages and %i bytes (of entities: %s) is full for %s', (messages, bytes, isEntity, full) => {
-    lower(TOOLS_LIMITS, { unitMessagesMax: 2, heldMessagesMax: 10, unitBytesMax: 10, heldBytesMax: 100 })
+    lower(SERVICE_LIMITS, { unitMessagesMax: 2, heldMessagesMax: 10, unitBytesMax: 10, heldBytesMax: 100 })
     expect(fullOf({ messages: 1, bytes: 5 }, { messages, bytes }, 5, isEntity)).toBe(full)
   })
 })

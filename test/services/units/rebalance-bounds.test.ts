@@ -1,7 +1,7 @@
 /** Bounds on the shards that move in one rebalancing pass. */
 import { expect, test } from 'vitest'
 import { unitsOf } from '../../../src/services/units/allocation/offer.js'
-import { Shares } from '../../../src/services/units/allocation/shard-allocation.js'
+import { ShardAllocation } from '../../../src/services/units/allocation/shard-allocation.js'
 
 const offer = { group: 'job', placement: 'spread', shards: 12, standBy: undefined } as const
 
@@ -14,7 +14,7 @@ function sharing(loads: number[], free: number, versions = '') {
     upNumber: at,
     offer,
   }))
-  return { all, shares: new Shares(all, new Map(loads.map((load, at) => [`${at}`, load])), free) }
+  return { all, shares: new ShardAllocation(all, new Map(loads.map((load, at) => [`${at}`, load])), free) }
 }
 
 test.each([
@@ -30,6 +30,6 @@ test.each([
 
 test('the first member of a new version gets twice its share, and no more', () => {
   const { shares, all } = sharing([0, 0, 0, 0], 12, '1121')
-  const places = unitsOf(offer).map((shard) => shares.give(shard, all)?.uid)
+  const places = unitsOf(offer).map((shard) => shares.assign(shard, all)?.uid)
   expect(places.sort().join('')).toBe('001122222233')
 })

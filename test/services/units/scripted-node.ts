@@ -10,8 +10,8 @@ import { SkeinError } from '../../../src/errors.js'
 import { silent } from '../../../src/options/network.js'
 import type {
   DirectoryRecord,
-  HandedDirectory,
   JsonValue,
+  SyncedDirectory,
 } from '../../../src/services/directory/directory.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 
@@ -63,7 +63,7 @@ export function lower<T extends object>(limits: T, lowered: Partial<Record<keyof
 }
 
 /** A directory without replication. */
-export class MapDirectory implements HandedDirectory {
+export class MapDirectory implements SyncedDirectory {
   isWhole = true
   isCompared = true
   isFull = false
@@ -177,7 +177,7 @@ export class ScriptedNode extends EventEmitter {
     this.handlers.set(topic, handler)
   }
 
-  async hear(from: string, topic: string, bytes: Uint8Array): Promise<Uint8Array> {
+  async receive(from: string, topic: string, bytes: Uint8Array): Promise<Uint8Array> {
     const handler = this.handlers.get(topic)
     if (handler === undefined) throw failure('ERR_SKEIN_NO_HANDLER')
     return handler(bytes, { from: member(from) })

@@ -1,10 +1,10 @@
 /** The unit service of one node, with a store that accepts every write. */
 import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
 import { unitHead } from '../../../src/services/units/delivery/protocol.js'
-import { LiveWork, type WorkRuntime } from '../../../src/services/units/unit-service.js'
+import { UnitService, type UnitServiceParts } from '../../../src/services/units/unit-service.js'
 import { ScriptedNode, uidOf } from './scripted-node.js'
 
-export function working(nodeIds = 'a', self = 'a', given: Partial<WorkRuntime> = {}) {
+export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServiceParts> = {}) {
   const node = new ScriptedNode(nodeIds, self)
   const store = {
     claims: [] as string[],
@@ -29,9 +29,12 @@ export function working(nodeIds = 'a', self = 'a', given: Partial<WorkRuntime> =
     close: async () => {},
   }
   const { runtime, directory } = node
-  const work = new LiveWork({ runtime, directory, snapshots, ...given }, { nodeId: self, uid: uidOf(self) })
+  const work = new UnitService(
+    { runtime, directory, snapshots, ...given },
+    { nodeId: self, uid: uidOf(self) },
+  )
   const ask = (unit: string, ...parts: Uint8Array[]) =>
-    node.hear('a', 'skein:unit', Buffer.concat([unitHead(unit), ...parts]))
+    node.receive('a', 'skein:unit', Buffer.concat([unitHead(unit), ...parts]))
   const fences = () => node.events.flatMap((event) => (event.type === 'unitStarted' ? [event.fence] : []))
   const stops = () => node.events.flatMap((event) => (event.type === 'unitStopped' ? [event.reason] : []))
   const failures = () => node.events.filter((event) => event.type === 'unitFailed')

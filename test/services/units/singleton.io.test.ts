@@ -5,7 +5,7 @@ import { type Cluster, keepMajority, text } from '../../../src/index.js'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import { fenceIn } from '../../../src/services/units/delivery/locate.js'
 import { UnitMessages } from '../../../src/services/units/delivery/unit-proxy.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { type Singleton, singleton } from '../../../src/services/units/singleton.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
 import { waitFor } from '../../cluster/support.js'
@@ -74,9 +74,9 @@ describe.each([
     await settled()
     expect(failures()).toMatchObject([{ unit: 'job', error: { message: 'no database' } }])
     expect([job.isRunning, signals[0]!.aborted]).toEqual([false, true])
-    await node.pass(WORK_LIMITS.retryMs)
+    await node.pass(UNIT_LIMITS.retryMs)
     ends[1]!.open()
-    await node.pass(WORK_LIMITS.retryMaxMs)
+    await node.pass(UNIT_LIMITS.retryMaxMs)
     expect([job.isRunning, fences()]).toEqual([true, [fences()[0], fences()[0]! + 1]])
   })
 

@@ -1,25 +1,30 @@
 /** A member's promised term survives a restart. */
 import { describe, expect, test } from 'vitest'
 import { termOf } from '../../../src/services/units/allocation/fencing-token.js'
-import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
-import type { Term, WorkInput, WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
+import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
+import type {
+  AllocationInput,
+  AllocationMessage,
+  Term,
+} from '../../../src/services/units/allocation/machine-io.js'
 import type { Offer } from '../../../src/services/units/allocation/offer.js'
-import { decodeWork, encodeWork } from '../../../src/services/units/io/codec.js'
+import { decodeAllocation, encodeAllocation } from '../../../src/services/units/io/codec.js'
 import { TermStore } from '../../../src/services/units/io/term-store.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { MemoryPart } from '../sessions/world.js'
 import { gate, ScriptedNode, settled, uidOf } from './scripted-node.js'
 import { working } from './scripted-service.js'
 
 const JOB: Offer = { group: 'job', placement: 'oldest', shards: 0, standBy: undefined }
-const termBy = (keeper: string, number: number): Term => ({ number, keeper: uidOf(keeper) })
+const termBy = (coordinator: string, number: number): Term => ({ number, coordinator: uidOf(coordinator) })
 
-function machineOf(self: string, ...first: WorkInput[]) {
-  const machine = new WorkMachine(uidOf(self), 0, true)
-  const tell = (...inputs: WorkInput[]) => machine.handle(inputs, 0)
-  const hear = (from: string, message: WorkMessage) => tell({ type: 'message', from: uidOf(from), message })
+function machineOf(self: string, ...first: AllocationInput[]) {
+  const machine = new AllocationMachine(uidOf(self), 0, true)
+  const tell = (...inputs: AllocationInput[]) => machine.handle(inputs, 0)
+  const receive = (from: string, message: AllocationMessage) =>
+    tell({ type: 'message', from: uidOf(from), message })
   tell(...first, { type: 'state', state: new ScriptedNode('abc', self).state })
-  return { machine, tell, hear, ask: (term: Term) => hear('a', { type: 'ask', term }) }
+  return { machine, tell, receive, ask: (term: Term) => receive('a', { type: 'ask', term }) }
 }
 
 describe('a member with a disk', () => {
@@ -37,8 +42,8 @@ describe('a member with a disk', () => {
   test('reports after a timeout if its disk hangs', () => {
     const { machine, ask } = machineOf('b')
     ask(termBy('a', 5))
-    expect(machine.nextDeadline()).toBe(WORK_LIMITS.storeTermMs)
-    expect(machine.handle([], WORK_LIMITS.storeTermMs)).toMatchObject([{ message: { type: 'report' } }])
+    expect(machine.nextDeadline()).toBe(UNIT_LIMITS.storeTermMs)
+    expect(machine.handle([], UNIT_LIMITS.storeTermMs)).toMatchObject([{ message: { type: 'report' } }])
   })
 
   test('follows the same coordinator after a restart', () => {
@@ -46,28 +51,31 @@ describe('a member with a disk', () => {
     expect(machineOf('b', { type: 'termRestored', term }).ask(term)).toEqual([{ type: 'storeTerm', term }])
   })
 
-  test.each<[string, WorkInput, number]>([
+  test.each<[string, AllocationInput, number]>([
     ['has followed a later term', { type: 'termRestored', term: termBy('f', 9) }, 10],
     ['has followed another of that number', { type: 'termRestored', term: termBy('f', 1) }, 3],
     ['has followed none, and knows of a later fence', { type: 'termSeen', number: 9 }, 10],
   ])('makes the coordinator use a higher term if it %s', (_, known, number) => {
-    const keeper = machineOf('a', { type: 'offer', offer: JOB })
-    for (const effect of machineOf('b', known).ask(keeper.machine.term))
-      if (effect.type === 'send') keeper.hear('b', decodeWork(Buffer.from(encodeWork(effect.message)))!)
-    keeper.machine.handle([], WORK_LIMITS.repeatMs)
-    expect(keeper.machine.term).toEqual(termBy('a', number))
+    const coordinator = machineOf('a', { type: 'offer', offer: JOB })
+    for (const effect of machineOf('b', known).ask(coordinator.machine.term))
+      if (effect.type === 'send')
+        coordinator.receive('b', decodeAllocation(Buffer.from(encodeAllocation(effect.message)))!)
+    coordinator.machine.handle([], UNIT_LIMITS.repeatMs)
+    expect(coordinator.machine.term).toEqual(termBy('a', number))
   })
 
   test('as coordinator compares no offers before its own report', () => {
     const shardsOf = (shards: number): Offer => ({ ...JOB, placement: 'spread', shards })
-    const { machine, tell, hear } = machineOf('a', { type: 'offer', offer: shardsOf(8) })
+    const { machine, tell, receive } = machineOf('a', { type: 'offer', offer: shardsOf(8) })
     const { term } = machine
-    const report = { type: 'report', term, number: 1, order: 0, holds: [], mourned: [] } as const
+    const report = { type: 'report', term, number: 1, order: 0, holds: [], downed: [] } as const
     const refused = [
-      ...hear('b', { ...report, offers: [shardsOf(16)] }),
-      ...hear('c', { ...report, offers: [shardsOf(8)] }),
+      ...receive('b', { ...report, offers: [shardsOf(16)] }),
+      ...receive('c', { ...report, offers: [shardsOf(8)] }),
       ...tell({ type: 'termStored', term }),
-    ].filter((one) => one.type === 'send' && one.message.type === 'orders' && one.message.unlike.length > 0)
+    ].filter(
+      (one) => one.type === 'send' && one.message.type === 'orders' && one.message.mismatched.length > 0,
+    )
     expect(refused).toMatchObject([{ to: uidOf('b') }])
   })
 })
@@ -77,7 +85,7 @@ test('each process on one disk begins in a later term, with no record and the sa
   for (const number of [1, 2, 3]) {
     const { work, fences } = working('a', 'a', { disk })
     await work.load()
-    work.offer(JOB, { isKept: false, intervalMs: 1000, start: async () => ({}) })
+    work.offer(JOB, { isPersisted: false, intervalMs: 1000, start: async () => ({}) })
     await settled()
     expect(fences().map(termOf)).toEqual([number])
     await work.close()

@@ -3,10 +3,10 @@ import { describe, expect, test } from 'vitest'
 import type { ShellEvent } from '../../../src/cluster/events/events.js'
 import type { ServiceRuntime } from '../../../src/cluster/service-runtime.js'
 import { SkeinError } from '../../../src/errors.js'
-import { NotTaken } from '../../../src/messaging/failures.js'
+import { RequestDeclined } from '../../../src/messaging/failures.js'
 import type { Snapshot } from '../../../src/services/snapshots/snapshot-store.js'
-import { UnitLife } from '../../../src/services/units/lifecycle/supervisor.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { UnitSupervisor } from '../../../src/services/units/lifecycle/supervisor.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { RunningUnit, UnitContext } from '../../../src/services/units/unit.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import { waitFor } from '../../cluster/support.js'
@@ -23,9 +23,9 @@ function live(
   let isWriting = false
   const logger = { debug() {}, info() {}, warn() {}, error() {} }
   const runtime = { clock, logger, publish: (event: ShellEvent) => void events.push(event) }
-  const life = new UnitLife(
+  const supervisor = new UnitSupervisor(
     'unit',
-    { isKept: true, intervalMs: 1000, start },
+    { isPersisted: true, intervalMs: 1000, start },
     {
       runtime: runtime as unknown as ServiceRuntime,
       claim: async (fence) => ({
@@ -47,7 +47,7 @@ function live(
       ready: async () => {},
     },
   )
-  return { life, clock, events, kept, owned }
+  return { supervisor, clock, events, kept, owned }
 }
 
 function snapshotOf(kept: readonly string[]): Snapshot | undefined {
@@ -59,45 +59,45 @@ function snapshotOf(kept: readonly string[]): Snapshot | undefined {
 
 describe('a unit that saves', () => {
   test('through its context does not wait for the current handler', async () => {
-    const { life, kept } = live((context) => ({
+    const { supervisor, kept } = live((context) => ({
       snapshot: () => Buffer.from('in the middle'),
       handle: async () => Uint8Array.of((await context.save()) ?? 0),
     }))
-    await waitFor(() => life.isRunning)
-    expect(await life.handle(Uint8Array.of())).toEqual(Uint8Array.of(1))
+    await waitFor(() => supervisor.isRunning)
+    expect(await supervisor.handle(Uint8Array.of())).toEqual(Uint8Array.of(1))
     expect(kept).toEqual(['in the middle'])
   })
 
   test('through its handle times out if a handler awaits that save', async () => {
-    const { life, clock } = live(() => ({
+    const { supervisor, clock } = live(() => ({
       snapshot: () => Buffer.from('never'),
-      handle: async () => void (await life.save()),
+      handle: async () => void (await supervisor.save()),
     }))
-    await waitFor(() => life.isRunning)
-    const handled = life.handle(Uint8Array.of())
+    await waitFor(() => supervisor.isRunning)
+    const handled = supervisor.handle(Uint8Array.of())
     await new Promise(setImmediate)
-    clock.runFor(WORK_LIMITS.turnMs)
+    clock.runFor(UNIT_LIMITS.turnMs)
     await expect(handled).rejects.toMatchObject({ code: 'ERR_SKEIN_TIMEOUT' })
   })
 
   test('persists the state at the time of the call, one write at a time', async () => {
     const state = Buffer.from('a')
-    const { life, kept } = live(() => ({ snapshot: () => state }))
-    await waitFor(() => life.isRunning)
-    const first = life.save()
-    const second = life.save()
+    const { supervisor, kept } = live(() => ({ snapshot: () => state }))
+    await waitFor(() => supervisor.isRunning)
+    const first = supervisor.save()
+    const second = supervisor.save()
     await new Promise<void>((resolve) => queueMicrotask(resolve))
     await new Promise<void>((resolve) => process.nextTick(resolve))
     state.write('b')
     expect(await first).toBe(1)
     expect(await second).toBeUndefined()
-    expect(await life.save()).toBe(2)
+    expect(await supervisor.save()).toBe(2)
     expect(kept).toEqual(['a', 'b'])
   })
 
   test('batches the saves of one turn, and those during a write', async () => {
     let state = 0
-    const { life, kept } = live((context) => ({
+    const { supervisor, kept } = live((context) => ({
       snapshot: () => Buffer.from(`${state}`),
       work: (async () => {
         for (let round = 0; round < 2; round += 1) {
@@ -110,13 +110,13 @@ describe('a unit that saves', () => {
       })(),
     }))
     await waitFor(() => kept.length === 2)
-    await life.save()
+    await supervisor.save()
     expect(kept).toEqual(['5', '10'])
   })
 
   test('completes each snapshot within the interval', async () => {
     const spans: [takenMs: number, keptMs: number][] = []
-    const { life, clock } = live(() => ({
+    const { supervisor, clock } = live(() => ({
       save: async () => {
         const takenMs = clock.nowMs()
         await new Promise<void>((resolve) => void clock.schedule(200, resolve))
@@ -127,7 +127,7 @@ describe('a unit that saves', () => {
       await new Promise(setImmediate)
       clock.runFor(100)
     }
-    life.stop('closed')
+    supervisor.stop('closed')
     expect(spans.slice(1).map(([, keptMs], i) => keptMs - spans[i]![0])).toEqual([800, 800, 800])
   })
 
@@ -135,7 +135,7 @@ describe('a unit that saves', () => {
     'gets no acknowledgement after it has stopped as %s',
     async (how) => {
       let fail = (_error: Error) => {}
-      const { life, kept } = live((context) => ({
+      const { supervisor, kept } = live((context) => ({
         snapshot: () => Buffer.from('late'),
         work:
           how === 'failed'
@@ -145,13 +145,13 @@ describe('a unit that saves', () => {
             : undefined,
         handle: async () => {
           if (how === 'failed') fail(new Error('its run has thrown'))
-          else life.stop(how)
+          else supervisor.stop(how)
           await new Promise(setImmediate)
           await context.save()
         },
       }))
-      await waitFor(() => life.isRunning)
-      await expect(life.handle(Uint8Array.of())).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+      await waitFor(() => supervisor.isRunning)
+      await expect(supervisor.handle(Uint8Array.of())).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
       expect(kept).toEqual([])
     },
   )
@@ -159,7 +159,7 @@ describe('a unit that saves', () => {
   test('succeeds during a handoff, and is rejected afterwards', async () => {
     let state = 'working'
     let save = async (): Promise<unknown> => undefined
-    const { life, kept } = live((context) => {
+    const { supervisor, kept } = live((context) => {
       save = context.save
       const stop = async () => {
         state = 'stopping'
@@ -167,9 +167,9 @@ describe('a unit that saves', () => {
       }
       return { snapshot: () => Buffer.from(state), stop }
     })
-    await waitFor(() => life.isRunning)
-    life.stop('handedOver')
-    await life.ended
+    await waitFor(() => supervisor.isRunning)
+    supervisor.stop('handedOver')
+    await supervisor.ended
     state = 'late'
     // An unawaited save must not cause an unhandled rejection.
     void save()
@@ -180,11 +180,11 @@ describe('a unit that saves', () => {
   test('lets no slow snapshot replace a later one', async () => {
     const asked: ((bytes: Uint8Array) => void)[] = []
     let save = async (): Promise<unknown> => undefined
-    const { life, kept } = live((context) => {
+    const { supervisor, kept } = live((context) => {
       save = context.save
       return { snapshot: () => new Promise((resolve) => void asked.push(resolve)) }
     })
-    await waitFor(() => life.isRunning)
+    await waitFor(() => supervisor.isRunning)
     const [slow, quick] = [save(), save()]
     asked[1]?.(Buffer.from('later'))
     await quick
@@ -195,39 +195,41 @@ describe('a unit that saves', () => {
 
   test('retries a failed write', async () => {
     let isFull = true
-    const { life, kept } = live(
+    const { supervisor, kept } = live(
       () => ({ snapshot: () => Buffer.from('a') }),
       () => {
         if (isFull) throw new SkeinError('ERR_SKEIN_STORAGE', 'the disk is full')
       },
     )
-    await waitFor(() => life.isRunning)
-    const both = await Promise.allSettled([life.save(), life.save()])
+    await waitFor(() => supervisor.isRunning)
+    const both = await Promise.allSettled([supervisor.save(), supervisor.save()])
     expect(both.map(({ status }) => status)).toEqual(['rejected', 'rejected'])
     isFull = false
-    expect(await life.save()).toBe(1)
+    expect(await supervisor.save()).toBe(1)
     expect(kept).toEqual(['a'])
   })
 
   test('stops as soon as a write is fenced', async () => {
-    const { life, events } = live(
+    const { supervisor, events } = live(
       (context) => ({ snapshot: () => Buffer.from('a'), handle: async () => void (await context.save()) }),
       () => {
         throw new SkeinError('ERR_SKEIN_FENCED', 'it is theirs')
       },
     )
-    await waitFor(() => life.isRunning)
-    await expect(life.handle(Uint8Array.of())).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
-    expect(life.isRunning).toBe(false)
-    await life.ended
+    await waitFor(() => supervisor.isRunning)
+    await expect(supervisor.handle(Uint8Array.of())).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+    expect(supervisor.isRunning).toBe(false)
+    await supervisor.ended
     expect(events.at(-1)).toEqual({ type: 'unitStopped', unit: 'unit', reason: 'fenced' })
   })
 })
 
 test('a snapshot that is not bytes fails, and is never stored', async () => {
-  const { life, clock, events, kept } = live(() => ({ snapshot: () => 'text' as unknown as Uint8Array }))
-  await waitFor(() => life.isRunning)
-  await expect(life.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_INVALID_OPTION' })
+  const { supervisor, clock, events, kept } = live(() => ({
+    snapshot: () => 'text' as unknown as Uint8Array,
+  }))
+  await waitFor(() => supervisor.isRunning)
+  await expect(supervisor.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_INVALID_OPTION' })
   clock.runFor(1000)
   await waitFor(() => events.some(({ type }) => type === 'unitFailed'))
   expect(kept).toEqual([])
@@ -237,13 +239,13 @@ describe('a unit that fails', () => {
   test('repeatedly backs off further, until a long healthy run', async () => {
     let starts = 0
     let fail: ((error: Error) => void) | undefined
-    const { life, clock, events } = live(() => {
+    const { supervisor, clock, events } = live(() => {
       starts += 1
       return { work: new Promise((_resolve, reject) => (fail = reject)) }
     })
     /** The backoff after a failure at that age. */
     const pauseAfter = async (ageMs: number): Promise<number> => {
-      await waitFor(() => life.isRunning)
+      await waitFor(() => supervisor.isRunning)
       const before = starts
       clock.runFor(ageMs)
       fail?.(new Error('broken'))
@@ -251,12 +253,12 @@ describe('a unit that fails', () => {
       const failedMs = clock.nowMs()
       for (let steps = 0; starts === before && steps < 100; steps++) {
         await new Promise(setImmediate)
-        clock.runFor(WORK_LIMITS.retryMs)
+        clock.runFor(UNIT_LIMITS.retryMs)
         await new Promise(setImmediate)
       }
       return clock.nowMs() - failedMs
     }
-    const { retryMs, retryMaxMs } = WORK_LIMITS
+    const { retryMs, retryMaxMs } = UNIT_LIMITS
     expect(await pauseAfter(0)).toBe(retryMs)
     expect(await pauseAfter(0)).toBe(2 * retryMs)
     expect(await pauseAfter(retryMaxMs + 1)).toBe(retryMs)
@@ -265,7 +267,7 @@ describe('a unit that fails', () => {
   test('declines new and queued messages, and restarts from its last state', async () => {
     const fail: ((error: Error) => void)[] = []
     const finish: (() => void)[] = []
-    const { life, clock, kept } = live((_context, snapshot) => {
+    const { supervisor, clock, kept } = live((_context, snapshot) => {
       let state = Number(Buffer.from(snapshot ?? [48]))
       return {
         handle: async () => {
@@ -278,20 +280,20 @@ describe('a unit that fails', () => {
       }
     })
     for (const number of [0, 1]) {
-      await waitFor(() => life.isRunning && fail.length === number + 1)
-      const first = life.handle(Uint8Array.of())
+      await waitFor(() => supervisor.isRunning && fail.length === number + 1)
+      const first = supervisor.handle(Uint8Array.of())
       finish.pop()!()
       expect(`${await first}`).toBe(`${number + 1}`)
-      await life.save()
-      const [late, waiting] = [life.handle(Uint8Array.of()), life.handle(Uint8Array.of())]
-      const refused = expect(waiting).rejects.toBeInstanceOf(NotTaken)
+      await supervisor.save()
+      const [late, waiting] = [supervisor.handle(Uint8Array.of()), supervisor.handle(Uint8Array.of())]
+      const refused = expect(waiting).rejects.toBeInstanceOf(RequestDeclined)
       fail[number]!(new Error('broken'))
-      await waitFor(() => !life.isRunning)
+      await waitFor(() => !supervisor.isRunning)
       finish.pop()!()
       await Promise.all([late, refused])
-      await expect(life.handle(Uint8Array.of())).rejects.toBeInstanceOf(NotTaken)
+      await expect(supervisor.handle(Uint8Array.of())).rejects.toBeInstanceOf(RequestDeclined)
       expect(finish).toEqual([])
-      clock.runFor(WORK_LIMITS.retryMs * 2 ** number)
+      clock.runFor(UNIT_LIMITS.retryMs * 2 ** number)
     }
     expect(kept).toEqual(['1', '2'])
   })
@@ -299,18 +301,18 @@ describe('a unit that fails', () => {
   test('stops its snapshot timer, and the next instance has its own', async () => {
     const fail: ((error: Error) => void)[] = []
     let asked = 0
-    const { life, clock } = live(() => ({
+    const { supervisor, clock } = live(() => ({
       snapshot: () => {
         asked += 1
         return Buffer.from('a')
       },
       work: new Promise((_resolve, reject) => void fail.push(reject)),
     }))
-    await waitFor(() => life.isRunning)
+    await waitFor(() => supervisor.isRunning)
     fail[0]!(new Error('broken'))
-    await waitFor(() => !life.isRunning)
-    clock.runFor(WORK_LIMITS.retryMs)
-    await waitFor(() => life.isRunning)
+    await waitFor(() => !supervisor.isRunning)
+    clock.runFor(UNIT_LIMITS.retryMs)
+    await waitFor(() => supervisor.isRunning)
     for (let interval = 0; interval < 3; interval += 1) {
       clock.runFor(1000)
       // To take it, to write it, and to wait for the next one.
@@ -322,23 +324,23 @@ describe('a unit that fails', () => {
   test('to start gives senders the reason', async () => {
     let isBroken = true
     let fail: ((error: Error) => void) | undefined
-    const { life, clock, owned } = live((_context, snapshot) => {
+    const { supervisor, clock, owned } = live((_context, snapshot) => {
       if (isBroken && snapshot !== undefined) throw new Error('bad bytes')
       return { snapshot: () => Buffer.from('a'), work: new Promise((_resolve, reject) => (fail = reject)) }
     })
-    await waitFor(() => life.isRunning)
-    expect(await life.save()).toBe(1)
+    await waitFor(() => supervisor.isRunning)
+    expect(await supervisor.save()).toBe(1)
     fail?.(new Error('broken'))
-    await waitFor(() => !life.isRunning)
-    clock.runFor(WORK_LIMITS.retryMs)
+    await waitFor(() => !supervisor.isRunning)
+    clock.runFor(UNIT_LIMITS.retryMs)
     await waitFor(() => owned.length === 2)
-    await expect(life.handle(Uint8Array.of())).rejects.toThrow(
+    await expect(supervisor.handle(Uint8Array.of())).rejects.toThrow(
       'it could not be restored from its snapshot 1: bad bytes',
     )
     isBroken = false
     await waitFor(() => {
-      clock.runFor(WORK_LIMITS.retryMs)
-      return life.isRunning
+      clock.runFor(UNIT_LIMITS.retryMs)
+      return supervisor.isRunning
     })
     expect(owned).toHaveLength(3)
   })

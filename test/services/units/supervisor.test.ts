@@ -1,8 +1,8 @@
 /** How the supervisor stops and restarts a unit. */
 import { describe, expect, test, vi } from 'vitest'
-import { NotTaken } from '../../../src/messaging/failures.js'
-import { UnitLife, type UnitPorts } from '../../../src/services/units/lifecycle/supervisor.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { RequestDeclined } from '../../../src/messaging/failures.js'
+import { type UnitPorts, UnitSupervisor } from '../../../src/services/units/lifecycle/supervisor.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { RunningUnit, UnitContext, UnitProgram } from '../../../src/services/units/unit.js'
 import { failure, gate, outcome, ScriptedNode, settled } from './scripted-node.js'
 
@@ -14,9 +14,9 @@ async function live(start: UnitProgram['start'], given: Partial<UnitPorts> = {})
   const node = new ScriptedNode()
   const log: string[] = []
   const disk = { save: async (_bytes: Uint8Array) => log.push('saved') }
-  const life = new UnitLife(
+  const supervisor = new UnitSupervisor(
     'job',
-    { isKept: true, intervalMs: 1000, start },
+    { isPersisted: true, intervalMs: 1000, start },
     {
       runtime: node.runtime,
       claim: async (fence) => ({
@@ -33,7 +33,7 @@ async function live(start: UnitProgram['start'], given: Partial<UnitPorts> = {})
     },
   )
   await settled()
-  return { node, life, log, disk }
+  return { node, supervisor, log, disk }
 }
 
 describe('a unit that is stopped', () => {
@@ -44,13 +44,13 @@ describe('a unit that is stopped', () => {
     ['fenced', []],
   ] as const)('as %s does %j, keeps its first reason, and leaves no timer', async (reason, last) => {
     let context!: UnitContext
-    const { node, life, log } = await live((given) => {
+    const { node, supervisor, log } = await live((given) => {
       context = given
       return { snapshot }
     })
-    life.stop(reason)
-    life.stop('withdrawn')
-    expect(life.isRunning).toBe(false)
+    supervisor.stop(reason)
+    supervisor.stop('withdrawn')
+    expect(supervisor.isRunning).toBe(false)
     await settled()
     expect(context).toMatchObject({ name: 'job', fence: 5 })
     await expect(context.ready()).rejects.toMatchObject({ code: 'ERR_SKEIN_ABORTED' })
@@ -64,8 +64,8 @@ describe('a unit that is stopped', () => {
 
   test('while it is claimed never starts', async () => {
     const claim = gate<undefined>()
-    const { life, log } = await live(() => ({}), { claim: () => claim.passed })
-    life.stop('withdrawn')
+    const { supervisor, log } = await live(() => ({}), { claim: () => claim.passed })
+    supervisor.stop('withdrawn')
     claim.open(undefined)
     await settled()
     expect(log).toEqual(['withdrawn'])
@@ -73,41 +73,41 @@ describe('a unit that is stopped', () => {
 
   test('while it starts ends as soon as it has', async () => {
     const start = gate<RunningUnit>()
-    const { life } = await live(() => start.passed)
-    life.stop('closed')
+    const { supervisor } = await live(() => start.passed)
+    supervisor.stop('closed')
     start.open({})
-    expect(await outcome(life.ended)).toBeUndefined()
+    expect(await outcome(supervisor.ended)).toBeUndefined()
   })
 
   test('and then fails to start is not announced', async () => {
     const start = gate<RunningUnit>()
-    const { life, log, node } = await live(() => start.passed)
-    life.stop('closed')
+    const { supervisor, log, node } = await live(() => start.passed)
+    supervisor.stop('closed')
     start.fail(boom)
     await settled()
     expect([log, node.warnings, node.events.length]).toEqual([['closed'], ['job: failed while stopping'], 1])
   })
 
   test('during a backoff ends at once', async () => {
-    const { life, node } = await live(fail)
-    life.stop('closed')
+    const { supervisor, node } = await live(fail)
+    supervisor.stop('closed')
     await settled()
-    expect([await outcome(life.ended), node.waitMs]).toEqual([undefined, undefined])
+    expect([await outcome(supervisor.ended), node.waitMs]).toEqual([undefined, undefined])
   })
 
   test('logs a warning while its work continues, and is then saved even if it throws', async () => {
     const work = gate()
-    const { life, node, log, disk } = await live(() => ({
+    const { supervisor, node, log, disk } = await live(() => ({
       work: work.passed,
       stop: fail,
       snapshot: () => Uint8Array.of(log.length),
     }))
     const save = vi.spyOn(disk, 'save')
-    life.stop('handedOver')
-    await node.pass(WORK_LIMITS.turnMs)
+    supervisor.stop('handedOver')
+    await node.pass(UNIT_LIMITS.turnMs)
     expect(save).toHaveBeenCalledTimes(1)
     work.fail(boom)
-    await life.ended
+    await supervisor.ended
     expect(save).toHaveBeenCalledTimes(2)
     expect(node.warnings).toEqual([expect.stringContaining('still runs'), 'job: failed while stopping'])
   })
@@ -116,41 +116,44 @@ describe('a unit that is stopped', () => {
     'as %s finishes its message first, and refuses those that wait',
     async (reason) => {
       const answer = gate<Uint8Array>()
-      const { life, log } = await live(() => ({ snapshot, handle: () => answer.passed }))
-      const [first, second] = [life.handle(snapshot()), life.handle(snapshot())]
-      life.stop(reason)
-      expect(await outcome(life.handle(snapshot()))).toBeInstanceOf(NotTaken)
+      const { supervisor, log } = await live(() => ({ snapshot, handle: () => answer.passed }))
+      const [first, second] = [supervisor.handle(snapshot()), supervisor.handle(snapshot())]
+      supervisor.stop(reason)
+      expect(await outcome(supervisor.handle(snapshot()))).toBeInstanceOf(RequestDeclined)
       await settled()
       expect(log).toEqual(['started 5'])
       answer.open(snapshot())
-      expect(await Promise.all([first, second].map(outcome))).toEqual([snapshot(), expect.any(NotTaken)])
+      expect(await Promise.all([first, second].map(outcome))).toEqual([
+        snapshot(),
+        expect.any(RequestDeclined),
+      ])
     },
   )
 
   test('waits for a write that is under way', async () => {
     const write = gate<number>()
-    const { life, disk } = await live(() => ({ snapshot }))
+    const { supervisor, disk } = await live(() => ({ snapshot }))
     disk.save = () => write.passed
-    await outcome(life.save())
-    life.stop('closed')
-    expect(await outcome(life.ended)).toBe('pending')
+    await outcome(supervisor.save())
+    supervisor.stop('closed')
+    expect(await outcome(supervisor.ended)).toBe('pending')
     write.open(1)
-    expect(await outcome(life.ended)).toBeUndefined()
+    expect(await outcome(supervisor.ended)).toBeUndefined()
   })
 
   test('may call save without being persisted', async () => {
     const start = vi.fn<UnitProgram['start']>(() => ({ snapshot }))
-    const { life } = await live(start, { claim: async () => undefined })
-    life.stop('closed')
+    const { supervisor } = await live(start, { claim: async () => undefined })
+    supervisor.stop('closed')
     expect(await start.mock.calls[0]![0].save()).toBeUndefined()
   })
 })
 
 describe('a unit that fails', () => {
   test('backs off exponentially despite joins, and counts up from the token of its claim', async () => {
-    const { node, life, log } = await live(fail)
+    const { node, supervisor, log } = await live(fail)
     for (const pauseMs of [500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000]) {
-      life.claimAgain()
+      supervisor.claimAgain()
       expect(node.waitMs).toBe(pauseMs)
       await node.pass(pauseMs)
     }
@@ -160,9 +163,9 @@ describe('a unit that fails', () => {
 
   test('to claim its snapshot retries at once when a member joins, and resets its backoff', async () => {
     const claim = vi.fn<UnitPorts['claim']>(fail).mockResolvedValueOnce(undefined)
-    const { node, life } = await live(fail, { claim })
+    const { node, supervisor } = await live(fail, { claim })
     await node.pass(1500)
-    life.claimAgain()
+    supervisor.claimAgain()
     await settled()
     expect([claim.mock.calls.length, node.waitMs]).toEqual([4, 500])
   })
@@ -173,27 +176,29 @@ describe('a unit that fails', () => {
   })
 
   test('to start clears the reason after a successful start', async () => {
-    const { node, life } = await live(vi.fn<UnitProgram['start']>(() => ({})).mockRejectedValueOnce(boom))
-    await expect(life.handle(snapshot())).rejects.toThrow('could not be started')
+    const { node, supervisor } = await live(
+      vi.fn<UnitProgram['start']>(() => ({})).mockRejectedValueOnce(boom),
+    )
+    await expect(supervisor.handle(snapshot())).rejects.toThrow('could not be started')
     await node.pass(500)
-    await expect(life.handle(snapshot())).rejects.toMatchObject({
+    await expect(supervisor.handle(snapshot())).rejects.toMatchObject({
       topic: 'skein:unit/job',
       thrown: { message: 'job has no message handler' },
     })
-    life.stop('closed')
-    await expect(life.handle(snapshot())).rejects.toMatchObject({ message: '' })
+    supervisor.stop('closed')
+    await expect(supervisor.handle(snapshot())).rejects.toMatchObject({ message: '' })
   })
 
   test('has its work aborted, and restarts only after that has ended', async () => {
     const work = gate()
     const start = vi.fn<UnitProgram['start']>(() => ({ snapshot: fail, work: work.passed }))
-    const { node, life } = await live(start)
+    const { node, supervisor } = await live(start)
     const reasons = () => start.mock.calls.map(([{ signal }]) => signal.reason)
     await node.pass(5000)
     expect(reasons()).toEqual([boom])
     work.open()
     await node.pass(500)
-    expect([reasons(), life.isRunning]).toEqual([[boom, undefined], true])
+    expect([reasons(), supervisor.isRunning]).toEqual([[boom, undefined], true])
   })
 })
 
@@ -228,11 +233,11 @@ describe('snapshots', () => {
 
   test('of a self-saving unit stop it when fenced, and are then rejected', async () => {
     const start = vi.fn<UnitProgram['start']>(() => ({}))
-    const { disk, life } = await live(start)
+    const { disk, supervisor } = await live(start)
     const keep = () => start.mock.calls[0]![2]!({ revision: 1, bytes: snapshot })
     vi.spyOn(disk, 'save').mockRejectedValueOnce(failure('ERR_SKEIN_FENCED'))
     await expect(keep()).rejects.toThrow()
-    expect(life.isRunning).toBe(false)
+    expect(supervisor.isRunning).toBe(false)
     await expect(keep()).rejects.toMatchObject({
       code: 'ERR_SKEIN_FENCED',
       cause: { code: 'ERR_SKEIN_ABORTED' },
@@ -255,13 +260,13 @@ describe('a unit with a backlog', () => {
     }))
     const kept: number[] = []
     unit.disk.save = async (bytes) => kept.push(bytes[0]!)
-    for (const number of [1, 2, 3]) void unit.life.handle(Uint8Array.of(number)).catch(() => {})
+    for (const number of [1, 2, 3]) void unit.supervisor.handle(Uint8Array.of(number)).catch(() => {})
     return { ...unit, gates, kept }
   }
 
   test('is saved periodically ahead of the queue, and by save() behind it', async () => {
-    const { node, life, gates, kept } = await busy()
-    const saved = life.save()
+    const { node, supervisor, gates, kept } = await busy()
+    const saved = supervisor.save()
     await node.pass(1000)
     gates[0].open()
     await node.pass(1)
@@ -280,12 +285,12 @@ describe('a unit with a backlog', () => {
   })
 
   test('does not write a snapshot that has timed out', async () => {
-    const { node, life, gates, kept } = await busy()
-    const saved = life.save().catch((error) => error.code)
-    life.stop('closed')
-    await node.pass(WORK_LIMITS.turnMs)
+    const { node, supervisor, gates, kept } = await busy()
+    const saved = supervisor.save().catch((error) => error.code)
+    supervisor.stop('closed')
+    await node.pass(UNIT_LIMITS.turnMs)
     gates[0].open()
-    await life.ended
+    await supervisor.ended
     await node.pass(1)
     expect([await saved, kept]).toEqual(['ERR_SKEIN_TIMEOUT', []])
   })
@@ -294,19 +299,19 @@ describe('a unit with a backlog', () => {
 test.each([false, true])(
   'a fenced owner withholds its current response (during a handoff: %s)',
   async (isGoing) => {
-    const { life, disk } = await live(({ save }) => ({
+    const { supervisor, disk } = await live(({ save }) => ({
       snapshot,
       handle: () => save().then(snapshot, snapshot),
     }))
     disk.save = () => Promise.reject(failure('ERR_SKEIN_FENCED'))
-    const answer = life.handle(snapshot())
-    if (isGoing) life.stop('handedOver')
+    const answer = supervisor.handle(snapshot())
+    if (isGoing) supervisor.stop('handedOver')
     await expect(answer).rejects.toMatchObject({ topic: 'skein:unit/job', code: 'ERR_SKEIN_FENCED' })
   },
 )
 
 test('a unit whose claim fails gives the reason, and is not announced', async () => {
-  const { life, log } = await live(() => ({}), { claim: fail })
-  await expect(life.handle(snapshot())).rejects.toThrow(/could not be claimed: .*boom/)
+  const { supervisor, log } = await live(() => ({}), { claim: fail })
+  await expect(supervisor.handle(snapshot())).rejects.toThrow(/could not be claimed: .*boom/)
   expect(log).toEqual([])
 })

@@ -2,12 +2,12 @@
 import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
 import type { ClusterState } from '../../../src/core/model/model.js'
-import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
-import type { WorkInput } from '../../../src/services/units/allocation/machine-io.js'
+import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
+import type { AllocationInput } from '../../../src/services/units/allocation/machine-io.js'
 import { unitsOf } from '../../../src/services/units/allocation/offer.js'
-import { decodeWork, encodeWork } from '../../../src/services/units/io/codec.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
-import { LiveWork, type WorkRuntime } from '../../../src/services/units/unit-service.js'
+import { decodeAllocation, encodeAllocation } from '../../../src/services/units/io/codec.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
+import { UnitService, type UnitServiceParts } from '../../../src/services/units/unit-service.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 
 const MARGIN_MS = 2000
@@ -32,13 +32,13 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 /** The unit service of node `a`, with allocation machines for two other members. */
 class Trio extends EventEmitter {
   readonly clock = new VirtualClock()
-  readonly others = new Map(members.slice(1).map(({ uid }) => [uid, new WorkMachine(uid, 0)]))
-  readonly work: LiveWork
+  readonly others = new Map(members.slice(1).map(({ uid }) => [uid, new AllocationMachine(uid, 0)]))
+  readonly work: UnitService
   readonly differing: string[] = []
   /** The units in the last report of node `a`. */
   holds: readonly string[] = []
   state = stateOf('abc')
-  #hear: ((bytes: Uint8Array, context: object) => void) | undefined
+  #receive: ((bytes: Uint8Array, context: object) => void) | undefined
 
   constructor(stop: () => Promise<void> = async () => {}) {
     super()
@@ -46,8 +46,8 @@ class Trio extends EventEmitter {
     const runtime = { cluster: this, clock: this.clock, logger, publish() {} }
     const directory = { get() {}, put() {}, list: () => [], onChange() {} }
     const { nodeId, uid } = members[0] as (typeof members)[0]
-    this.work = new LiveWork({ runtime, directory } as unknown as WorkRuntime, { nodeId, uid })
-    this.work.offer(OFFER, { isKept: false, intervalMs: 1000, start: () => ({ stop }) })
+    this.work = new UnitService({ runtime, directory } as unknown as UnitServiceParts, { nodeId, uid })
+    this.work.offer(OFFER, { isPersisted: false, intervalMs: 1000, start: () => ({ stop }) })
     for (const uid of this.others.keys())
       this.tell(uid, [
         { type: 'offer', offer: OFFER },
@@ -55,22 +55,22 @@ class Trio extends EventEmitter {
       ])
   }
 
-  handle(topic: string, hear: (bytes: Uint8Array, context: object) => void): void {
-    if (topic === 'skein:work') this.#hear = hear
+  handle(topic: string, receive: (bytes: Uint8Array, context: object) => void): void {
+    if (topic === 'skein:work') this.#receive = receive
   }
 
   beforeExit(): void {}
 
   async request({ uid }: { uid: string }, _topic: string, bytes: Uint8Array): Promise<void> {
-    const message = decodeWork(bytes)
+    const message = decodeAllocation(bytes)
     if (message?.type === 'report') this.holds = message.holds
     const from = members[0]?.uid ?? ''
     if (message !== undefined) queueMicrotask(() => this.tell(uid, [{ type: 'message', from, message }]))
   }
 
-  tell(uid: string, inputs: readonly WorkInput[]): void {
+  tell(uid: string, inputs: readonly AllocationInput[]): void {
     for (const effect of this.others.get(uid)?.handle(inputs, this.clock.nowMs()) ?? []) {
-      if (effect.type === 'send') this.#hear?.(encodeWork(effect.message), { from: { uid } })
+      if (effect.type === 'send') this.#receive?.(encodeAllocation(effect.message), { from: { uid } })
       if (effect.type === 'differs') this.differing.push(effect.group)
       if (effect.type === 'stop')
         queueMicrotask(() => this.tell(uid, [{ type: 'stopped', unit: effect.unit }]))
@@ -92,7 +92,7 @@ test('waits for a member that left with units still running', async () => {
   const [, member] = members
   trio.state = stateOf('ac')
   trio.emit('memberRemoved', { type: 'memberRemoved', member, cause: 'left' })
-  await trio.pass(WORK_LIMITS.laterMs - 500)
+  await trio.pass(UNIT_LIMITS.detectionSkewMs - 500)
   expect(trio.work.countOf('shards')).toBe(held)
   await trio.pass(2000)
   expect(trio.work.countOf('shards')).toBeGreaterThan(held)
@@ -123,7 +123,7 @@ test('the margins of members that are removed together start before any assignme
       cause: 'downed',
       downRemovalMarginMs: MARGIN_MS,
     })
-  await trio.pass(MARGIN_MS + WORK_LIMITS.laterMs - 500)
+  await trio.pass(MARGIN_MS + UNIT_LIMITS.detectionSkewMs - 500)
   expect(trio.work.countOf('shards')).toBe(held)
   await trio.pass(1000)
   expect(trio.work.countOf('shards')).toBe(unitsOf(OFFER).length)
@@ -143,7 +143,7 @@ test('the next incarnation reports units that are still stopping', async () => {
   stopped()
   await trio.pass(1000)
   expect(trio.holds).toHaveLength(held - 1)
-  await trio.pass(WORK_LIMITS.turnMs)
+  await trio.pass(UNIT_LIMITS.turnMs)
   await stop
 })
 

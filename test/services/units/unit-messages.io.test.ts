@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import type { EventOf } from '../../../src/cluster/events/events.js'
 import { isSkeinError } from '../../../src/errors.js'
-import { NotTaken } from '../../../src/messaging/failures.js'
+import { RequestDeclined } from '../../../src/messaging/failures.js'
 import type { Handler } from '../../../src/messaging/messaging.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
 import { waitFor } from '../../cluster/support.js'
@@ -15,7 +15,7 @@ function host(node: Cluster) {
     const name = textOf(bytes.subarray(2, 2 + length))
     const payload = textOf(bytes.subarray(2 + length))
     const unit = units.get(name)
-    if (unit === undefined) throw new NotTaken()
+    if (unit === undefined) throw new RequestDeclined()
     return bytesOf(await unit(payload))
   }
   node.handle('skein:unit', handler)
@@ -72,7 +72,7 @@ describe('messages to a unit', () => {
     await waitFor(() => a.state.unreachable.length === 1)
     const unit = a.unit('job')
     const late = await failure(unit.request(bytesOf('x'), { timeoutMs: 50 }))
-    expect(late).toMatch(/^ERR_SKEIN_UNREACHABLE .*n2 is unreachable, and owns it.*was not handled/)
+    expect(late).toMatch(/^ERR_SKEIN_UNREACHABLE .*n2 is unreachable, and keeps the unit.*was not handled/)
     const heard: string[] = []
     for (const text of ['1', '2', '3']) unit.send(bytesOf(text))
     const answer = unit.request(bytesOf('4'))

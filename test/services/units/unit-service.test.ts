@@ -1,32 +1,32 @@
 /** The unit service during membership changes, shutdown and rejoin. */
 import { describe, expect, test } from 'vitest'
-import { NotTaken } from '../../../src/messaging/failures.js'
+import { RequestDeclined } from '../../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
-import { fenceOf, termOf } from '../../../src/services/units/allocation/fencing-token.js'
-import type { WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
+import { fencingToken, termOf } from '../../../src/services/units/allocation/fencing-token.js'
+import type { AllocationMessage } from '../../../src/services/units/allocation/machine-io.js'
 import { host } from '../../../src/services/units/host.js'
-import { decodeWork, encodeWork } from '../../../src/services/units/io/codec.js'
-import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { decodeAllocation, encodeAllocation } from '../../../src/services/units/io/codec.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { type Singleton, singleton } from '../../../src/services/units/singleton.js'
-import type { WorkRuntime } from '../../../src/services/units/unit-service.js'
+import type { UnitServiceParts } from '../../../src/services/units/unit-service.js'
 import { failure, gate, lower, member, outcome, type ScriptedNode, settled, uidOf } from './scripted-node.js'
 import { working } from './scripted-service.js'
 
 const KEPT = { create: () => 0, restore: () => 0, snapshot: () => Uint8Array.of(1) }
-const term = { number: 1, keeper: uidOf('a') }
+const term = { number: 1, coordinator: uidOf('a') }
 const nothing = () => {}
 const other = (fence: number | string) => ({ nodeId: 'f', uid: uidOf('f'), fence })
-const say = (node: ScriptedNode, message: WorkMessage, from = 'a') =>
-  node.hear(from, 'skein:work', encodeWork(message))
-const said = (node: ScriptedNode) => decodeWork(node.calls.at(-1)!.bytes)
-const orders = (number: number, units: string[], unlike: string[] = []): WorkMessage => ({
+const say = (node: ScriptedNode, message: AllocationMessage, from = 'a') =>
+  node.receive(from, 'skein:work', encodeAllocation(message))
+const said = (node: ScriptedNode) => decodeAllocation(node.calls.at(-1)!.bytes)
+const assignment = (number: number, units: string[], mismatched: string[] = []): AllocationMessage => ({
   type: 'orders',
   term,
   number,
   report: 99,
   units,
-  gifts: [1],
-  unlike,
+  assignmentNumbers: [1],
+  mismatched,
 })
 
 function rejoin(node: ScriptedNode): void {
@@ -35,11 +35,11 @@ function rejoin(node: ScriptedNode): void {
 }
 
 /** Node `b`, to which coordinator `a` has assigned `job`. */
-async function ordered(unit: Singleton = {}, given: Partial<WorkRuntime> = {}) {
+async function assigned(unit: Singleton = {}, given: Partial<UnitServiceParts> = {}) {
   const made = working('abc', 'b', given)
   const job = singleton(made.work, 'job', () => unit)
   await say(made.node, { type: 'ask', term })
-  await say(made.node, orders(1, ['job']))
+  await say(made.node, assignment(1, ['job']))
   await settled()
   return { ...made, job }
 }
@@ -52,7 +52,7 @@ describe('an offer', () => {
   })
 
   test('is rejected beyond offersMax until one is withdrawn', async () => {
-    lower(WORK_LIMITS, { offersMax: 2 })
+    lower(UNIT_LIMITS, { offersMax: 2 })
     const { work } = working('ab', 'b')
     for (const name of 'xy') singleton(work, name, nothing)
     expect(() => singleton(work, 'z', nothing)).toThrow('no more than 2 names')
@@ -67,8 +67,8 @@ describe('an offer', () => {
   })
 
   test('that conflicts with other members is reported', async () => {
-    const { node, failures } = await ordered()
-    await say(node, orders(2, [], ['job']))
+    const { node, failures } = await assigned()
+    await say(node, assignment(2, [], ['job']))
     expect(failures()).toMatchObject([{ unit: 'job', error: { code: 'ERR_SKEIN_INVALID_OPTION' } }])
   })
 
@@ -83,7 +83,7 @@ describe('an offer', () => {
     expect(await outcome(Promise.race(both))).toBe('pending')
     stop.open()
     expect(await outcome(Promise.all(both))).toEqual([undefined, undefined])
-    expect(work.life('job')).toBeUndefined()
+    expect(work.supervisor('job')).toBeUndefined()
     expect(node.waitMs).toBe(500)
     await Promise.all([work.withdraw('other'), work.withdraw('unknown')])
     await settled()
@@ -91,51 +91,59 @@ describe('an offer', () => {
   })
 
   test('without running units survives the withdrawal of another', async () => {
-    const { work, job } = await ordered()
+    const { work, job } = await assigned()
     singleton(work, 'waits', nothing)
     await job.close()
-    expect(() => singleton(work, 'waits', nothing)).toThrow('already')
+    expect(() => singleton(work, 'waits', nothing)).toThrow('not declared yet')
   })
 })
 
 describe('the fencing token of a unit', () => {
   test('ranks its record, which holds the highest token that the owner can reach', async () => {
-    const { node, store } = await ordered()
+    const { node, store } = await assigned()
     expect(node.directory.get('unit/job')?.value).toEqual({
       nodeId: 'b',
       uid: uidOf('b'),
-      fence: fenceOf(1, 2) - 1,
+      fence: fencingToken(1, 2) - 1,
     })
-    expect(node.directory.lastRank).toBe(fenceOf(1, 1))
+    expect(node.directory.lastRank).toBe(fencingToken(1, 1))
     expect(store.claims).toEqual([])
   })
 
   test('rises by one within an assignment, and exceeds all known tokens', async () => {
-    const { node, fences } = await ordered()
+    const { node, fences } = await assigned()
     const changes = [
       nothing,
-      () => node.directory.put('unit/job', other(fenceOf(7, 1))),
+      () => node.directory.put('unit/job', other(fencingToken(7, 1))),
       () => node.directory.remove('unit/job'),
     ]
     for (const [at, change] of changes.entries()) {
-      await say(node, orders(2 * at + 2, []))
+      await say(node, assignment(2 * at + 2, []))
       await settled()
       change()
-      await say(node, { ...orders(2 * at + 3, ['job']), gifts: [at + 1] } as WorkMessage)
+      await say(node, {
+        ...assignment(2 * at + 3, ['job']),
+        assignmentNumbers: [at + 1],
+      } as AllocationMessage)
       await settled()
     }
-    expect(fences()).toEqual([fenceOf(1, 1), fenceOf(1, 1) + 1, fenceOf(7, 2), fenceOf(7, 3)])
+    expect(fences()).toEqual([
+      fencingToken(1, 1),
+      fencingToken(1, 1) + 1,
+      fencingToken(7, 2),
+      fencingToken(7, 3),
+    ])
   })
 
   test('is of a term above all that units have run in, also in the next incarnation', async () => {
     const { node, work, fences } = working()
-    node.directory.put('unit/x', other(fenceOf(70, 1)))
+    node.directory.put('unit/x', other(fencingToken(70, 1)))
     node.directory.put('unit/y', other('none'))
     singleton(work, 'job', nothing)
     await settled()
-    node.directory.put('unit/y', other(fenceOf(90, 1)))
-    node.directory.put('unit/x', other(fenceOf(80, 1)))
-    node.directory.put('kept/x', other(fenceOf(200, 1)))
+    node.directory.put('unit/y', other(fencingToken(90, 1)))
+    node.directory.put('unit/x', other(fencingToken(80, 1)))
+    node.directory.put('kept/x', other(fencingToken(200, 1)))
     await work.stop()
     rejoin(node)
     await settled()
@@ -143,11 +151,11 @@ describe('the fencing token of a unit', () => {
   })
 
   test('yields only to a higher token of another owner, and the report is delayed', async () => {
-    const { node, job, stops } = await ordered()
-    node.directory.put('unit/job', other(fenceOf(1, 1)))
+    const { node, job, stops } = await assigned()
+    node.directory.put('unit/job', other(fencingToken(1, 1)))
     expect(job.isRunning).toBe(true)
-    node.directory.put('unit/job', other(fenceOf(1, 1) + 1))
-    await node.pass(WORK_LIMITS.fencedMs - 1)
+    node.directory.put('unit/job', other(fencingToken(1, 1) + 1))
+    await node.pass(UNIT_LIMITS.fencedMs - 1)
     expect(stops()).toEqual(['fenced'])
     expect(said(node)).toMatchObject({ holds: ['job'] })
     await node.pass(1)
@@ -157,7 +165,7 @@ describe('the fencing token of a unit', () => {
   test('yields to a token that arrived during the start, even if directory writes fail', async () => {
     const { node, work, stops } = working()
     singleton(work, 'job', () => {
-      node.directory.put('unit/job', other(fenceOf(9, 1)))
+      node.directory.put('unit/job', other(fencingToken(9, 1)))
       node.directory.isFull = true
     })
     await settled()
@@ -179,15 +187,15 @@ describe('other members', () => {
     'selfFenced',
     'selfConfirmed',
   ])('are re-evaluated on each %s', async (type) => {
-    const { node } = await ordered()
-    for (const [upNumber, keeper] of [
+    const { node } = await assigned()
+    for (const [upNumber, coordinator] of [
       [0, 'c'],
       [3, 'a'],
     ] as const) {
       node.change('c', { upNumber })
       node.emit(type, { member: member('c') })
       await settled()
-      expect(node.calls.at(-1)?.uid).toBe(uidOf(keeper))
+      expect(node.calls.at(-1)?.uid).toBe(uidOf(coordinator))
     }
   })
 
@@ -217,13 +225,13 @@ describe('other members', () => {
   test('get reports from a node without offers, which ignores non-members and malformed messages', async () => {
     const { node } = working('ab', 'b')
     await say(node, { type: 'ask', term }, 'f')
-    await node.hear('a', 'skein:work', Uint8Array.of(1))
+    await node.receive('a', 'skein:work', Uint8Array.of(1))
     expect(node.handlers.has('skein:unit')).toBe(false)
     node.emit('memberRemoved', { type: 'memberRemoved', member: member('c'), cause: 'downed' })
     await settled()
     await say(node, { type: 'ask', term })
-    expect(said(node)).toMatchObject({ type: 'report', mourned: [{ nodeId: 'c' }] })
-    expect(node.calls).toMatchObject([{ timeoutMs: WORK_LIMITS.repeatMs }])
+    expect(said(node)).toMatchObject({ type: 'report', downed: [{ nodeId: 'c' }] })
+    expect(node.calls).toMatchObject([{ timeoutMs: UNIT_LIMITS.repeatMs }])
   })
 
   test.each([
@@ -248,7 +256,7 @@ describe('other members', () => {
   })
 
   test('are reported as refusing until they are silent, ignoring failed handshakes', async () => {
-    const { node } = await ordered()
+    const { node } = await assigned()
     node.change('c', { reachability: 'unreachable' })
     node.emit('unreachable')
     await settled()
@@ -259,15 +267,15 @@ describe('other members', () => {
   })
 
   test('count as copies while they are members', async () => {
-    const { work } = await ordered()
-    expect(work.life('job')?.copies()).toEqual(['a'])
+    const { work } = await assigned()
+    expect(work.supervisor('job')?.copies()).toEqual(['a'])
   })
 })
 
 describe('a node with unconfirmed membership', () => {
   test('withholds responses after a pause longer than the margin, and stops its units', async () => {
-    const { node, ask, stops } = await ordered({ handle: (bytes) => bytes }, { removalMarginMs: 1000 })
-    await expect(ask('other')).rejects.toBeInstanceOf(NotTaken)
+    const { node, ask, stops } = await assigned({ handle: (bytes) => bytes }, { removalMarginMs: 1000 })
+    await expect(ask('other')).rejects.toBeInstanceOf(RequestDeclined)
     node.stalledMs = 6499
     expect(await outcome(ask('job', Buffer.of(7)))).toEqual(Buffer.of(7))
     node.stalledMs = 9000
@@ -283,7 +291,7 @@ describe('a node with unconfirmed membership', () => {
     host(work, 'job', KEPT)
     node.fenced = true
     await say(node, { type: 'ask', term })
-    await say(node, orders(1, ['job']))
+    await say(node, assignment(1, ['job']))
     await settled()
     expect(store.claims).toEqual([])
     node.fenced = false
@@ -318,26 +326,26 @@ describe('a node with unconfirmed membership', () => {
 
 describe('a closing node', () => {
   test('stops all units when downed, starts none, leaves no timer, and may exit', async () => {
-    const { node, stops, fences } = await ordered()
+    const { node, stops, fences } = await assigned()
     node.emit('memberDowned', { member: node.self })
     await settled()
-    await say(node, orders(2, []))
-    await say(node, orders(3, ['job']))
+    await say(node, assignment(2, []))
+    await say(node, assignment(3, ['job']))
     expect(await outcome(node.exit())).toBeUndefined()
     expect([stops(), fences().length, node.waitMs]).toEqual([['closed'], 1, undefined])
   })
 
   test('waits a bounded time for a hung unit', async () => {
-    const { node, work } = await ordered({ stop: () => gate().passed })
+    const { node, work } = await assigned({ stop: () => gate().passed })
     const stopped = work.stop()
-    await node.pass(WORK_LIMITS.turnMs - 1)
+    await node.pass(UNIT_LIMITS.turnMs - 1)
     expect(await outcome(stopped)).toBe('pending')
     await node.pass(1)
     expect(await outcome(stopped)).toBeUndefined()
   })
 
   test('resolves pending withdrawals, rejects offers, and sends nothing more', async () => {
-    const { node, work, job } = await ordered({ stop: () => gate().passed })
+    const { node, work, job } = await assigned({ stop: () => gate().passed })
     const before = job.close()
     node.emit('closed')
     expect(await outcome(Promise.all([before, job.close()]))).toEqual([undefined, undefined])
@@ -348,12 +356,12 @@ describe('a closing node', () => {
   })
 
   test.each(['heard', 'closed'])('exits when it is %s', async (how) => {
-    const { node, stops } = await ordered()
+    const { node, stops } = await assigned()
     const exit = node.exit()
     await node.pass(500)
     expect([await outcome(exit), stops()]).toEqual(['pending', ['withdrawn']])
     if (how === 'closed') node.emit('closed')
-    else await say(node, orders(1, []))
+    else await say(node, assignment(1, []))
     expect(await outcome(exit)).toBeUndefined()
   })
 
@@ -403,7 +411,7 @@ describe('the next incarnation', () => {
     rejoin(node)
     await settled()
     singleton(work, 'other', nothing)
-    await node.pass(WORK_LIMITS.fencedMs)
+    await node.pass(UNIT_LIMITS.fencedMs)
     expect(fences()).toHaveLength(3)
   })
 })

@@ -4,13 +4,13 @@ import { FormationTracker } from '../../../src/core/founding/formation-facts.js'
 import { Authority } from '../../../src/services/authority/authority.js'
 import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
 import type { AuthorityInput } from '../../../src/services/authority/protocol/machine-io.js'
-import { LiveWork } from '../../../src/services/units/unit-service.js'
+import { UnitService } from '../../../src/services/units/unit-service.js'
 import { type Bug, fault } from './bug.js'
 
 const settings = { shards: 1 }
 const FAILOVER = { settings, faults: [fault('crash', [1], 0, 20_000)] }
 const { handle } = AuthorityMachine.prototype
-const { offer } = LiveWork.prototype
+const { offer } = UnitService.prototype
 const { firstStart } = FormationTracker.prototype
 
 type Start = Parameters<typeof offer>[1]['start']
@@ -30,7 +30,7 @@ function mapAuthorityInputs(map: (input: AuthorityInput, nowMs: number) => reado
 }
 
 function wrapStart(wrap: (start: Start) => Start): void {
-  vi.spyOn(LiveWork.prototype, 'offer').mockImplementation(function (this: LiveWork, declared, unit) {
+  vi.spyOn(UnitService.prototype, 'offer').mockImplementation(function (this: UnitService, declared, unit) {
     return offer.call(this, declared, { ...unit, start: wrap(unit.start) })
   })
 }

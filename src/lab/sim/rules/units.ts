@@ -2,7 +2,7 @@
 
 import { sameAddress } from '../../../core/model/address.js'
 import { ownerOf, UNIT_PREFIX } from '../../../services/units/delivery/locate.js'
-import { WORK_LIMITS } from '../../../services/units/limits.js'
+import { UNIT_LIMITS } from '../../../services/units/limits.js'
 import type { SimProcesses } from '../services/processes.js'
 import type { SimNode } from '../sim-node.js'
 import type { Truth } from '../truth.js'
@@ -51,7 +51,7 @@ export class UnitRules {
   /** Waits until every unit runs. Called once the cluster has converged. */
   async settle(): Promise<void> {
     const { sim, plan } = this.processes
-    const withinMs = OWNED_WITHIN_MS + plan.settings.stableAfterMs + WORK_LIMITS.laterMs
+    const withinMs = OWNED_WITHIN_MS + plan.settings.stableAfterMs + UNIT_LIMITS.detectionSkewMs
     for (let waitedMs = 0; this.problem() !== undefined; waitedMs += POLL_MS) {
       if (waitedMs >= withinMs)
         throw (

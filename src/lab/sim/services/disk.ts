@@ -6,9 +6,9 @@ import { SkeinError } from '../../../errors.js'
 import { decodeState } from '../../../services/authority/codec.js'
 import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
 import type {
-  ClaimMark,
-  OwnShelf,
-  SnapshotMark,
+  ClaimMeta,
+  LocalBackend,
+  SnapshotMeta,
   UnitRecord,
 } from '../../../services/snapshots/model/backend.js'
 import {
@@ -16,19 +16,19 @@ import {
   isDiscarded,
   mergeRecords,
   newestFirst,
-  superfluous,
+  obsoleteSnapshots,
 } from '../../../services/snapshots/model/order.js'
-import { Turns } from '../../../services/snapshots/unit-queue.js'
+import { UnitQueue } from '../../../services/snapshots/unit-queue.js'
 import type { Register, Storage, StoragePart } from '../../../services/storage/storage.js'
 
 interface Stored {
-  readonly mark: SnapshotMark
+  readonly mark: SnapshotMeta
   readonly bytes: Uint8Array
 }
 
 /** The contents, which outlive processes. */
 export class SimulatedDisk {
-  readonly claims = new Map<string, ClaimMark>()
+  readonly claims = new Map<string, ClaimMeta>()
   readonly snapshots = new Map<string, readonly Stored[]>()
   readonly parts = new Map<string, Map<string, Uint8Array>>()
   /** For the rules: each authority record that was synced here, or that a volatile voter was seen with. */
@@ -40,11 +40,11 @@ export class SimulatedDisk {
 }
 
 /** One process's handle to a disk. It orders snapshots with the production code. */
-export class OpenDisk implements OwnShelf, Storage {
+export class OpenDisk implements LocalBackend, Storage {
   readonly dataDir = 'simulated'
   /** If set, snapshot writes fail with this message. */
   fault: string | undefined
-  private readonly turns = new Turns()
+  private readonly turns = new UnitQueue()
 
   constructor(
     private readonly disk: SimulatedDisk,
@@ -91,24 +91,24 @@ export class OpenDisk implements OwnShelf, Storage {
     )
   }
 
-  async read(unit: string, mark: SnapshotMark): Promise<Uint8Array | undefined> {
+  async read(unit: string, mark: SnapshotMeta): Promise<Uint8Array | undefined> {
     return this.of(unit).find((one) => newestFirst(one.mark, mark) === 0)?.bytes
   }
 
-  async claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
+  async claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
     return (await this.write(unit, claim, ({ fence }) => fence >= claim.fence)) ?? claim
   }
 
-  keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined> {
+  keep(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
     return this.write(unit, mark, (standing) => forbids(standing, mark) !== undefined, { mark, bytes })
   }
 
-  async add(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<void> {
+  async add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
     await this.write(unit, mark, ({ discarded }) => isDiscarded(mark, discarded), { mark, bytes })
   }
 
   /** Discarded snapshots stay on the disk, but the claim hides them. */
-  discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined> {
+  discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
     return this.write(unit, claim, (standing) => forbids(standing, claim) !== undefined)
   }
 
@@ -122,10 +122,10 @@ export class OpenDisk implements OwnShelf, Storage {
 
   private write(
     unit: string,
-    { fence, owner, from, discarded }: ClaimMark,
-    isRefused: (standing: ClaimMark) => boolean,
+    { fence, owner, from, discarded }: ClaimMeta,
+    isRefused: (standing: ClaimMeta) => boolean,
     stored?: Stored,
-  ): Promise<ClaimMark | undefined> {
+  ): Promise<ClaimMeta | undefined> {
     const { claims, snapshots } = this.disk
     return this.turns.take(unit, async () => {
       const standing = claims.get(unit)
@@ -136,7 +136,7 @@ export class OpenDisk implements OwnShelf, Storage {
       claims.set(unit, forbids(standing, claim) ?? claim)
       if (stored === undefined) return undefined
       const all = [stored, ...this.of(unit).filter(({ mark }) => newestFirst(mark, stored.mark) !== 0)]
-      const old = superfluous(all.map(({ mark }) => mark))
+      const old = obsoleteSnapshots(all.map(({ mark }) => mark))
       snapshots.set(
         unit,
         all.filter(({ mark }) => !old.includes(mark)),

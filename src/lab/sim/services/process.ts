@@ -5,15 +5,15 @@
 import { silenceOf } from '../../../cluster/detection/targets.js'
 import type { EventOf } from '../../../cluster/events/events.js'
 import { ShutdownSequence } from '../../../cluster/lifecycle/shutdown-sequence.js'
-import { SHELL_LIMITS } from '../../../cluster/limits.js'
+import { RUNTIME_LIMITS } from '../../../cluster/limits.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { formationFacts } from '../../../core/founding/formation-facts.js'
 import { Authority } from '../../../services/authority/authority.js'
 import { LiveDirectory } from '../../../services/directory/live-directory.js'
-import { copiedSnapshots } from '../../../services/snapshots/replication/replicated-snapshots.js'
+import { replicatedSnapshots } from '../../../services/snapshots/replication/replicated-snapshots.js'
 import { marginsOf } from '../../../services/units/lease-view.js'
-import { WORK_LIMITS } from '../../../services/units/limits.js'
-import { LiveWork } from '../../../services/units/unit-service.js'
+import { UNIT_LIMITS } from '../../../services/units/limits.js'
+import { UnitService } from '../../../services/units/unit-service.js'
 import { HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
 import type { Step } from '../rules/rule.js'
 import type { SimNode } from '../simulation.js'
@@ -39,7 +39,7 @@ export class SimProcess {
   /** The latest `snapshotMissing` event of each unit. */
   readonly missingSnapshots = new Map<string, EventOf<'snapshotMissing'>>()
   readonly authority: Authority
-  private readonly work: LiveWork
+  private readonly work: UnitService
   private readonly open: OpenDisk
   private readonly shutdown: ShutdownSequence
   private fullUntilMs = 0
@@ -78,7 +78,7 @@ export class SimProcess {
     const snapshots =
       all.arbiter !== undefined
         ? undefined
-        : copiedSnapshots(runtime, directory, {
+        : replicatedSnapshots(runtime, directory, {
             disk: this.open,
             storage: this.open,
             downing,
@@ -86,13 +86,13 @@ export class SimProcess {
             acceptOlder: false,
           })
     this.directory = directory
-    this.work = new LiveWork(
+    this.work = new UnitService(
       {
         runtime,
         directory,
         disk: this.open.part('units'),
         snapshots,
-        isKeptAt: snapshots?.isKeptAt,
+        hasSnapshotAt: snapshots?.hasSnapshotAt,
         authority,
         ...marginsOf(downing),
       },
@@ -186,8 +186,8 @@ export class SimProcess {
     this.member.emit({ type: 'listening' })
     for (const offer of this.all.offersOf(this.member.node))
       this.work.offer(offer, {
-        isKept: this.all.arbiter === undefined && !STATELESS.has(offer.group),
-        intervalMs: WORK_LIMITS.snapshotIntervalMs,
+        isPersisted: this.all.arbiter === undefined && !STATELESS.has(offer.group),
+        intervalMs: UNIT_LIMITS.snapshotIntervalMs,
         start: async (context, snapshot, keep) => {
           const run = new UnitRun(this, context, snapshot, keep)
           await this.sleep(START_MS)
@@ -206,7 +206,7 @@ export class SimProcess {
   }
 
   private exit(node: SimNode): void {
-    void this.shutdown.run(SHELL_LIMITS.shutdownTimeoutMs).then(() =>
+    void this.shutdown.run(RUNTIME_LIMITS.shutdownTimeoutMs).then(() =>
       this.member.soon(() => {
         if (node.ended === undefined) this.all.sim.command(node, { type: 'exitReady' })
       }),

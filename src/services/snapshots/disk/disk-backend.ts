@@ -20,26 +20,26 @@ import {
 import { bareMeta } from '../format/metadata.js'
 import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { ClaimMark, OwnShelf, SnapshotMark, SnapshotPosition, UnitRecord } from '../model/backend.js'
-import { forbids, isDiscarded, lastDiscarded, mergeRecords, superfluous } from '../model/order.js'
-import { Turns } from '../unit-queue.js'
+import type { ClaimMeta, LocalBackend, SnapshotMeta, SnapshotPosition, UnitRecord } from '../model/backend.js'
+import { forbids, isDiscarded, lastDiscarded, mergeRecords, obsoleteSnapshots } from '../model/order.js'
+import { UnitQueue } from '../unit-queue.js'
 
 /** The backend in a node's `dataDir`. */
-export function shelfIn(dataDir: string, onFault: OnFault): OwnShelf {
+export function diskBackendIn(dataDir: string, onFault: OnFault): LocalBackend {
   return new DiskBackend(join(dataDir, 'snapshots'), onFault)
 }
 
-export class DiskBackend implements OwnShelf {
+export class DiskBackend implements LocalBackend {
   readonly #folder: string
   readonly #onFault: OnFault
   readonly #writes: WriteMonitor
-  readonly #queue = new Turns()
+  readonly #queue = new UnitQueue()
   /** Taken on first use. */
   #lock: Promise<FolderLock> | undefined
   /** Unit names by folder name. */
   readonly #units = new Map<string, string>()
   /** Caches file headers by path. On a busy machine, waiting for the thread pool dominates a handover. */
-  readonly #marks = new Map<string, SnapshotMark>()
+  readonly #marks = new Map<string, SnapshotMeta>()
   #isClosed = false
 
   constructor(folder: string, onFault: OnFault) {
@@ -66,7 +66,7 @@ export class DiskBackend implements OwnShelf {
   #look(unit: string): Promise<UnitRecord> {
     return this.#enqueue(unit, 'cannot be read', async (folder) => {
       const names = await namesIn(folder)
-      const snapshots: SnapshotMark[] = []
+      const snapshots: SnapshotMeta[] = []
       for (const name of names) {
         if (parseSnapshotFile(name) === undefined) continue
         const path = join(folder, name)
@@ -77,7 +77,7 @@ export class DiskBackend implements OwnShelf {
     })
   }
 
-  claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
+  claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
     return this.#enqueue(unit, 'cannot store the claim', async (folder) => {
       const names = await namesIn(folder)
       const standing = await this.#standing(folder, names)
@@ -106,20 +106,20 @@ export class DiskBackend implements OwnShelf {
     return units
   }
 
-  async add(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<void> {
+  async add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
     await this.#keep(unit, mark, bytes, (standing) => isDiscarded(mark, standing.discarded))
   }
 
-  keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined> {
+  keep(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
     return this.#keep(unit, mark, bytes, (standing) => forbids(standing, mark) !== undefined)
   }
 
   #keep(
     unit: string,
-    mark: SnapshotMark,
+    mark: SnapshotMeta,
     bytes: Uint8Array,
-    isRefused: (standing: ClaimMark) => boolean,
-  ): Promise<ClaimMark | undefined> {
+    isRefused: (standing: ClaimMeta) => boolean,
+  ): Promise<ClaimMeta | undefined> {
     return this.#enqueue(unit, 'cannot store the snapshot', async (folder) => {
       const names = await namesIn(folder)
       const standing = await this.#standing(folder, names)
@@ -139,7 +139,7 @@ export class DiskBackend implements OwnShelf {
     })
   }
 
-  read(unit: string, { fence, version, owner }: SnapshotMark): Promise<Uint8Array | undefined> {
+  read(unit: string, { fence, version, owner }: SnapshotMeta): Promise<Uint8Array | undefined> {
     return this.#enqueue(unit, 'cannot be read', async (folder) => {
       const path = join(folder, snapshotFile({ fence, version, uid: owner.uid }))
       const file = await orMissing(readFile(path))
@@ -150,7 +150,7 @@ export class DiskBackend implements OwnShelf {
     })
   }
 
-  discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined> {
+  discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
     return this.#enqueue(unit, 'could not be cleared', async (folder) => {
       const names = await namesIn(folder)
       const standing = await this.#standing(folder, names)
@@ -212,7 +212,7 @@ export class DiskBackend implements OwnShelf {
   }
 
   /** The latest claim. If its file is damaged, the file name still fences earlier owners. */
-  async #standing(folder: string, names: readonly string[]): Promise<ClaimMark | undefined> {
+  async #standing(folder: string, names: readonly string[]): Promise<ClaimMeta | undefined> {
     const claims = names.flatMap((name) => {
       const claim = parseClaimFile(name)
       return claim === undefined
@@ -236,8 +236,8 @@ export class DiskBackend implements OwnShelf {
   async #writeClaim(
     folder: string,
     names: readonly string[],
-    claim: ClaimMark,
-    standing: ClaimMark | undefined,
+    claim: ClaimMeta,
+    standing: ClaimMeta | undefined,
   ): Promise<void> {
     const { fence, owner, from } = claim
     const discarded = lastDiscarded([claim, standing])
@@ -276,7 +276,7 @@ export class DiskBackend implements OwnShelf {
     return undefined
   }
 
-  async #mark(path: string, unit: string): Promise<SnapshotMark | undefined> {
+  async #mark(path: string, unit: string): Promise<SnapshotMeta | undefined> {
     const file = await open(path, 'r')
     let header: ReturnType<typeof readHeader>
     try {
@@ -295,7 +295,7 @@ export class DiskBackend implements OwnShelf {
     return this.#note(path, header.facts)
   }
 
-  #note(path: string, facts: SnapshotMark): SnapshotMark {
+  #note(path: string, facts: SnapshotMeta): SnapshotMeta {
     const mark = bareMeta(facts)
     this.#marks.set(path, mark)
     evictOldest(this.#marks)
@@ -355,7 +355,7 @@ function oldOnes(names: readonly string[]): readonly string[] {
     const place = positionOf(name)
     return place === undefined ? [] : [{ ...place, from: 0, savedAtMs: 0, name }]
   })
-  const old = new Set(superfluous(marks))
+  const old = new Set(obsoleteSnapshots(marks))
   const isOver = (name: string) =>
     name.endsWith(UNFINISHED) || marks.some((m) => m.name === name && old.has(m))
   return names.filter(isOver)

@@ -5,11 +5,11 @@ import { jsonKeys } from '../../../wire/json-keys.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type {
   Branch,
-  ClaimMark,
+  ClaimMeta,
   Fork,
   Missing,
   Origin,
-  SnapshotMark,
+  SnapshotMeta,
   SnapshotPosition,
   UnitRecord,
 } from '../model/backend.js'
@@ -20,7 +20,7 @@ const ORIGIN_KEYS = jsonKeys<Origin>({ fence: 'fence', uid: 'uid', version: 'ver
 const FORK_KEYS = jsonKeys<Fork>({ history: 'history', fence: 'fence', version: 'version' })
 const BRANCH_KEYS = jsonKeys<Branch>({ history: 'history', forks: ['forks', FORK_KEYS] })
 /** Full metadata can be passed as a position. */
-export const POSITION_KEYS = jsonKeys<SnapshotPosition | Missing | Pick<SnapshotMark, 'from' | 'savedAtMs'>>({
+export const POSITION_KEYS = jsonKeys<SnapshotPosition | Missing | Pick<SnapshotMeta, 'from' | 'savedAtMs'>>({
   fence: 'fence',
   owner: ['owner', OWNER_KEYS],
   version: 'version',
@@ -39,7 +39,7 @@ export const META_FIELDS = {
   origins: ['origins', ORIGIN_KEYS],
   branch: ['branch', BRANCH_KEYS],
 } as const
-export const META_KEYS = jsonKeys<ClaimMark | SnapshotMark>(META_FIELDS)
+export const META_KEYS = jsonKeys<ClaimMeta | SnapshotMeta>(META_FIELDS)
 /** The JSON keys of a `UnitRecord`. */
 export const RECORD_FIELDS = {
   claim: ['claim', META_KEYS],
@@ -49,8 +49,8 @@ export const RECORD_FIELDS = {
 
 const isCount = (value: unknown, min: number) => Number.isSafeInteger(value) && (value as number) >= min
 
-export function isClaim(value: unknown): value is ClaimMark {
-  const { from, discarded } = (value ?? {}) as Partial<ClaimMark>
+export function isClaim(value: unknown): value is ClaimMeta {
+  const { from, discarded } = (value ?? {}) as Partial<ClaimMeta>
   return isOwned(value) && isCount(from, 0) && (discarded === undefined || isPosition(discarded))
 }
 
@@ -59,13 +59,13 @@ export function isPosition(value: unknown): value is SnapshotPosition {
 }
 
 function isOwned(value: unknown): boolean {
-  const { fence, owner } = (value ?? {}) as Partial<ClaimMark>
+  const { fence, owner } = (value ?? {}) as Partial<ClaimMeta>
   return isCount(fence, 1) && typeof owner?.nodeId === 'string' && isUid(owner.uid)
 }
 
 /** Allows version 0, which claim files use. */
-export function isSnapshotMeta(value: unknown): value is SnapshotMark {
-  const { version, savedAtMs, origins = [], branch } = (value ?? {}) as Partial<SnapshotMark>
+export function isSnapshotMeta(value: unknown): value is SnapshotMeta {
+  const { version, savedAtMs, origins = [], branch } = (value ?? {}) as Partial<SnapshotMeta>
   return (
     isClaim(value) && isCount(version, 0) && isCount(savedAtMs, 0) && areOrigins(origins) && isBranch(branch)
   )
@@ -85,7 +85,7 @@ function areOrigins(value: unknown): boolean {
 }
 
 /** Copies only the metadata fields. */
-export function bareMeta(mark: SnapshotMark): SnapshotMark {
+export function bareMeta(mark: SnapshotMeta): SnapshotMeta {
   const { fence, owner, from, discarded, version, savedAtMs, origins, branch } = mark
   return {
     fence,

@@ -7,14 +7,14 @@ import { setImmediate } from 'node:timers/promises'
 import zlib from 'node:zlib'
 import { jsonKeys } from '../../../wire/json-keys.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { SnapshotMark } from '../model/backend.js'
+import type { SnapshotMeta } from '../model/backend.js'
 import { bareMeta, isSnapshotMeta, META_FIELDS, parseJson } from './metadata.js'
 
 const MAGIC = Buffer.from('SKEINSN1')
 const FACTS_AT = MAGIC.length + 8
 const SLICE_BYTES = 4 * 1024 * 1024
 
-export interface SnapshotFacts extends SnapshotMark {
+export interface SnapshotFacts extends SnapshotMeta {
   readonly unit: string
   readonly length: number
   readonly sum: number
@@ -25,7 +25,7 @@ const HEADER_KEYS = jsonKeys<SnapshotFacts>({ ...META_FIELDS, unit: 'unit', leng
 /** Encodes everything that precedes the payload. */
 export async function snapshotHeader(
   unit: string,
-  mark: SnapshotMark,
+  mark: SnapshotMeta,
   bytes: Uint8Array,
 ): Promise<Uint8Array> {
   const about = { unit, ...bareMeta(mark) }

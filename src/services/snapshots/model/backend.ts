@@ -6,7 +6,7 @@
 import type { Uid } from '../../../core/model/address.js'
 import type { SnapshotOwner } from '../snapshot-store.js'
 
-export interface ClaimMark {
+export interface ClaimMeta {
   readonly fence: number
   readonly owner: SnapshotOwner
   /** The highest version at the time of the claim. A higher one by an earlier owner is a conflict. */
@@ -47,7 +47,7 @@ export interface Fork {
 }
 
 /** The metadata of a snapshot. */
-export interface SnapshotMark extends ClaimMark {
+export interface SnapshotMeta extends ClaimMeta {
   readonly version: number
   readonly savedAtMs: number
   /** The snapshots of earlier clusters that it descends from, newest first. 0.1.0 drops this field. */
@@ -58,9 +58,9 @@ export interface SnapshotMark extends ClaimMark {
 
 export interface UnitRecord {
   /** The latest claim. */
-  readonly claim: ClaimMark | undefined
+  readonly claim: ClaimMeta | undefined
   /** Newest first, except that those of another cluster may rank behind older ones of this cluster. */
-  readonly snapshots: readonly SnapshotMark[]
+  readonly snapshots: readonly SnapshotMeta[]
   /** Set if a later snapshot exists, and none of its holders has answered. */
   readonly missing?: Missing | undefined
 }
@@ -75,24 +75,24 @@ export interface SnapshotBackend {
   /** True if only current members can claim, so that no replaced incarnation can. */
   readonly knowsMembers?: boolean
   /** The origins of the snapshots that continue from this one. */
-  originsAfter?(mark: SnapshotMark): readonly Origin[] | undefined
+  originsAfter?(mark: SnapshotMeta): readonly Origin[] | undefined
   /** The branch of a snapshot that is saved now, and continues from this one. */
-  branchAfter?(mark: SnapshotMark | undefined): Branch | undefined
+  branchAfter?(mark: SnapshotMeta | undefined): Branch | undefined
   /** Reads a unit's record. With `isToClaim` the result is restored from, so it must be complete. */
   look(unit: string, isToClaim?: boolean): Promise<UnitRecord>
   /** Stores the claim if its fencing token is the highest. Resolves with the claim now in force. */
-  claim(unit: string, claim: ClaimMark): Promise<ClaimMark>
+  claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta>
   /** Saves a snapshot. Resolves with undefined, or with the later claim that has fenced the writer. */
-  keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined>
+  keep(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined>
   /** Returns undefined if it is missing or damaged. With `isToClaim`, may reject to prevent a fallback. */
-  read(unit: string, mark: SnapshotMark, isToClaim?: boolean): Promise<Uint8Array | undefined>
+  read(unit: string, mark: SnapshotMeta, isToClaim?: boolean): Promise<Uint8Array | undefined>
   /** Deletes all snapshots, but retains the claim and its tombstone. Resolves like `keep`. */
-  discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined>
+  discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined>
   close(): Promise<void>
 }
 
 /** A member's own disk, which also holds replicas for other members. */
-export interface OwnShelf extends SnapshotBackend {
+export interface LocalBackend extends SnapshotBackend {
   /** Why the last write failed, if it did. */
   readonly fault: string | undefined
   /** Initialises early, to speed up the first claim. Never rejects. */
@@ -100,5 +100,5 @@ export interface OwnShelf extends SnapshotBackend {
   /** The units that have a snapshot here. */
   units(): Promise<readonly string[]>
   /** Stores a replica of an existing snapshot, even if the unit has a later claim. */
-  add(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<void>
+  add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void>
 }

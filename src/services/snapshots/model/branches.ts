@@ -1,9 +1,9 @@
 /** A8: if two histories have saved a unit, the winner's snapshots come first, whatever their tokens. */
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { Branch, SnapshotMark } from './backend.js'
+import type { Branch, SnapshotMeta } from './backend.js'
 
 /** The branch of the snapshots that continue from `mark` in `history`. */
-export function branchAfter(mark: SnapshotMark | undefined, history: string): Branch {
+export function branchAfter(mark: SnapshotMeta | undefined, history: string): Branch {
   if (mark?.branch === undefined) return { history, forks: [] }
   const { branch, fence, version } = mark
   if (branch.history === history) return branch
@@ -16,9 +16,9 @@ export function branchAfter(mark: SnapshotMark | undefined, history: string): Br
  * not continue from it. `snapshots` is sorted newest first. Undefined if `history` has not saved the unit.
  */
 export function losingSnapshots(
-  snapshots: readonly SnapshotMark[],
+  snapshots: readonly SnapshotMeta[],
   history: string | undefined,
-): readonly SnapshotMark[] | undefined {
+): readonly SnapshotMeta[] | undefined {
   const own = history === undefined ? undefined : snapshots.find(({ branch }) => branch?.history === history)
   if (own === undefined) return undefined
   const continuesOwn = ({ forks }: Branch) =>

@@ -6,7 +6,7 @@
 import type { Affiliation } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { Origin, SnapshotMark, SnapshotPosition, UnitRecord } from './backend.js'
+import type { Origin, SnapshotMeta, SnapshotPosition, UnitRecord } from './backend.js'
 import { newestFirst } from './order.js'
 
 export type AffiliationOf = (uid: Uid) => Affiliation
@@ -31,13 +31,13 @@ export interface Finding {
  * its snapshots agree, because this node may not yet know of a new member.
  */
 export function ownFirst(
-  snapshots: readonly SnapshotMark[],
+  snapshots: readonly SnapshotMeta[],
   findings: readonly Finding[],
   affiliationOf: AffiliationOf,
-): readonly SnapshotMark[] {
+): readonly SnapshotMeta[] {
   const own = snapshots.findIndex(({ owner }) => affiliationOf(owner.uid) === 'member')
   if (own <= 0) return snapshots
-  const isForeign = ({ owner: { uid } }: SnapshotMark): boolean =>
+  const isForeign = ({ owner: { uid } }: SnapshotMeta): boolean =>
     affiliationOf(uid) === 'stranger' &&
     findings.every(
       ({ record, strangers }) =>
@@ -45,11 +45,11 @@ export function ownFirst(
         (Array.isArray(strangers) && strangers.includes(uid)),
     )
   const ahead = snapshots.slice(0, own).filter(isForeign)
-  const last = snapshots[own] as SnapshotMark
+  const last = snapshots[own] as SnapshotMeta
   const without = ahead.filter((mark) => contains(mark, last, affiliationOf) === false)
   // If a snapshot lacks that state, so do its ancestors.
-  const lacksToo = (mark: SnapshotMark) => without.some((later) => descendsFrom(later, mark))
-  const hasLast = (mark: SnapshotMark) =>
+  const lacksToo = (mark: SnapshotMeta) => without.some((later) => descendsFrom(later, mark))
+  const hasLast = (mark: SnapshotMeta) =>
     contains(mark, last, affiliationOf) ?? (lacksToo(mark) ? false : undefined)
   // Without origins, fall back on versions: it may come from a later owner of the same state.
   const seemsTaken = ahead.some((mark) => hasLast(mark) !== false && seemsToContinue(mark, last, findings))
@@ -59,7 +59,7 @@ export function ownFirst(
 
 /** True if the owner was in another cluster, and started from state older than `kept`. */
 export function beganWithout(
-  mark: SnapshotMark,
+  mark: SnapshotMeta,
   kept: SnapshotPosition,
   affiliationOf: AffiliationOf,
 ): boolean {
@@ -69,7 +69,7 @@ export function beganWithout(
 
 /** The origins for successors of `mark`. Versions alone cannot show descent across several owners. */
 export function originsAfter(
-  mark: SnapshotMark,
+  mark: SnapshotMeta,
   affiliationOf: AffiliationOf,
 ): readonly Origin[] | undefined {
   const { fence, owner, version, origins } = mark
@@ -79,7 +79,7 @@ export function originsAfter(
 
 /** Whether a foreign snapshot descends from `own` or a later one. Undefined if its origins do not show it. */
 function contains(
-  mark: SnapshotMark,
+  mark: SnapshotMeta,
   own: SnapshotPosition,
   affiliationOf: AffiliationOf,
 ): boolean | undefined {
@@ -93,14 +93,14 @@ function contains(
 }
 
 /** An origin names only the last owner in its cluster. Earlier ones have lower tokens and versions. */
-function descendsFrom({ origins = [] }: SnapshotMark, { fence, owner, version }: SnapshotMark): boolean {
+function descendsFrom({ origins = [] }: SnapshotMeta, { fence, owner, version }: SnapshotMeta): boolean {
   return origins.some((origin) =>
     origin.fence === fence ? origin.uid === owner.uid : origin.fence > fence && origin.version > version,
   )
 }
 
 /** A heuristic: the versions suggest that the other cluster continued from `own`. */
-function seemsToContinue(mark: SnapshotMark, own: SnapshotMark, findings: readonly Finding[]): boolean {
+function seemsToContinue(mark: SnapshotMeta, own: SnapshotMeta, findings: readonly Finding[]): boolean {
   const hasBoth = ({ record }: Finding): boolean =>
     [mark, own].every((wanted) => record.snapshots.some((one) => newestFirst(one, wanted) === 0))
   return mark.from === own.version || (mark.from > own.version && findings.some(hasBoth))

@@ -1,8 +1,8 @@
 /** Pure rules for the order of claims and snapshots, for conflicts and for retention. */
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { ClaimMark, SnapshotMark, SnapshotPosition, UnitRecord } from './backend.js'
+import type { ClaimMeta, SnapshotMeta, SnapshotPosition, UnitRecord } from './backend.js'
 
-type Claimed = Pick<ClaimMark, 'fence' | 'owner'>
+type Claimed = Pick<ClaimMeta, 'fence' | 'owner'>
 
 /** Positive if `a` is the later claim. */
 export function compareClaims(a: Claimed, b: Claimed): number {
@@ -17,7 +17,7 @@ export function newestFirst(a: SnapshotPosition, b: SnapshotPosition): number {
 }
 
 /** Returns `standing` if it fences `claim`. */
-export function forbids(standing: ClaimMark | undefined, claim: ClaimMark): ClaimMark | undefined {
+export function forbids(standing: ClaimMeta | undefined, claim: ClaimMeta): ClaimMeta | undefined {
   return standing !== undefined && compareClaims(standing, claim) > 0 ? standing : undefined
 }
 
@@ -27,7 +27,7 @@ export function mergeRecords(records: readonly UnitRecord[]): UnitRecord {
   const marks = records.flatMap(({ snapshots }) => snapshots)
   const discarded = lastDiscarded([...claims, ...marks])
   const [claim] = claims.sort((a, b) => compareClaims(b, a))
-  const snapshots = new Map<string, SnapshotMark>()
+  const snapshots = new Map<string, SnapshotMeta>()
   for (const mark of marks) {
     const key = `${mark.fence} ${mark.owner.uid} ${mark.version}`
     // Members of 0.1.0 report the same snapshot without its origins.
@@ -36,7 +36,7 @@ export function mergeRecords(records: readonly UnitRecord[]): UnitRecord {
   return { claim: claim && { ...claim, discarded }, snapshots: [...snapshots.values()].sort(newestFirst) }
 }
 
-export function lastDiscarded(claims: readonly (ClaimMark | undefined)[]): SnapshotPosition | undefined {
+export function lastDiscarded(claims: readonly (ClaimMeta | undefined)[]): SnapshotPosition | undefined {
   return claims.flatMap((claim) => claim?.discarded ?? []).sort(newestFirst)[0]
 }
 
@@ -48,10 +48,10 @@ export function isDiscarded(mark: SnapshotPosition, last: SnapshotPosition | und
  * Returns the last snapshot of each owner that saved concurrently with the winner, which is first in the
  * list. The conflict ends when the next owner saves, because its claim covers all these versions.
  */
-export function conflictsOf(snapshots: readonly SnapshotMark[]): readonly SnapshotMark[] {
+export function conflictsOf(snapshots: readonly SnapshotMeta[]): readonly SnapshotMeta[] {
   const [newest, ...others] = snapshots
   if (newest === undefined) return []
-  const lost = new Map<string, SnapshotMark>()
+  const lost = new Map<string, SnapshotMeta>()
   for (const mark of others) {
     const lineage = `${mark.fence} ${mark.owner.uid}`
     const order = compareClaims(mark, newest)
@@ -63,7 +63,7 @@ export function conflictsOf(snapshots: readonly SnapshotMark[]): readonly Snapsh
 }
 
 /** The snapshots that the retention rules allow to be deleted. */
-export function superfluous(snapshots: readonly SnapshotMark[]): readonly SnapshotMark[] {
+export function obsoleteSnapshots(snapshots: readonly SnapshotMeta[]): readonly SnapshotMeta[] {
   const { newestKept, formerOwnersKept } = SNAPSHOT_LIMITS
   const owners = new Set<string>()
   return [...snapshots].sort(newestFirst).filter((mark, i) => {

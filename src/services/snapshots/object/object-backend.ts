@@ -12,20 +12,20 @@ import { isPosition, META_KEYS, parseJson, RECORD_FIELDS, readRecord } from '../
 import { readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type {
-  ClaimMark,
+  ClaimMeta,
   SnapshotBackend,
-  SnapshotMark,
+  SnapshotMeta,
   SnapshotPosition,
   UnitRecord,
 } from '../model/backend.js'
-import { compareClaims, forbids, newestFirst, superfluous } from '../model/order.js'
+import { compareClaims, forbids, newestFirst, obsoleteSnapshots } from '../model/order.js'
 import type { ObjectStore } from './object-store.js'
 import { UnusedObjects } from './unused-objects.js'
 
 /** The names that clients give to an error if the response has no S3 error code. */
 const NO_ERROR_CODE = new Set<unknown>([undefined, 'Error', 'Unknown', 'UnknownError', 'Forbidden', '403'])
 
-type Edit = (record: UnitRecord) => UnitRecord | ClaimMark
+type Edit = (record: UnitRecord) => UnitRecord | ClaimMeta
 
 interface Found {
   readonly record: UnitRecord
@@ -47,7 +47,7 @@ export class ObjectBackend implements SnapshotBackend {
   readonly #prefix: string
   readonly #unused = new UnusedObjects((unit, place) => this.#key(unit, place))
   /** The latest claim seen for each unit. It keeps fencing earlier owners if the store loses it. */
-  readonly #seen = new Map<string, ClaimMark>()
+  readonly #seen = new Map<string, ClaimMeta>()
 
   constructor(store: ObjectStore, prefix: string) {
     this.#store = store
@@ -58,7 +58,7 @@ export class ObjectBackend implements SnapshotBackend {
     return (await this.#read(unit)).record
   }
 
-  async claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
+  async claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
     const standing = await this.#edit(unit, (record) => {
       if (record.claim !== undefined && record.claim.fence >= claim.fence) return record.claim
       // The previous owner may have crashed between uploading its next snapshot and committing it.
@@ -69,7 +69,7 @@ export class ObjectBackend implements SnapshotBackend {
     return standing ?? claim
   }
 
-  async keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined> {
+  async keep(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
     const key = this.#key(unit, mark)
     const whole = Buffer.concat([await snapshotHeader(unit, mark, bytes), bytes])
     this.#unused.touch(unit, [mark])
@@ -85,12 +85,12 @@ export class ObjectBackend implements SnapshotBackend {
       // The record may already list it, if a write succeeded but its reply was lost.
       const others = record.snapshots.filter((other) => newestFirst(other, mark) !== 0)
       const all = [mark, ...others].sort(newestFirst)
-      const old = superfluous(all)
+      const old = obsoleteSnapshots(all)
       return { ...record, snapshots: all.filter((other) => !old.includes(other)) }
     })
   }
 
-  async read(unit: string, mark: SnapshotMark, isToClaim = false): Promise<Uint8Array | undefined> {
+  async read(unit: string, mark: SnapshotMeta, isToClaim = false): Promise<Uint8Array | undefined> {
     const key = this.#key(unit, mark)
     const object = await this.#request(() => this.#store.get(key))
     if (object !== undefined)
@@ -102,7 +102,7 @@ export class ObjectBackend implements SnapshotBackend {
     return undefined
   }
 
-  discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined> {
+  discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
     return this.#edit(unit, (record) => forbids(record.claim, claim) ?? { ...record, snapshots: [] })
   }
 
@@ -110,7 +110,7 @@ export class ObjectBackend implements SnapshotBackend {
   async close(): Promise<void> {}
 
   /** A compare-and-swap loop. If `edit` returns a claim, the caller is fenced, and nothing is written. */
-  async #edit(unit: string, edit: Edit): Promise<ClaimMark | undefined> {
+  async #edit(unit: string, edit: Edit): Promise<ClaimMeta | undefined> {
     const remove = (key: string) => this.#store.delete(key)
     for (let attempt = 0; attempt < SNAPSHOT_LIMITS.editAttemptsMax; attempt += 1) {
       const { record, etag, refusal } = await this.#read(unit)
@@ -154,7 +154,7 @@ export class ObjectBackend implements SnapshotBackend {
   }
 
   /** Returns the latest claim seen so far. After a failover, the store may return an older one. */
-  #see(unit: string, claim: ClaimMark | undefined): ClaimMark | undefined {
+  #see(unit: string, claim: ClaimMeta | undefined): ClaimMeta | undefined {
     const seen = this.#seen.get(unit)
     if (claim === undefined || (seen !== undefined && compareClaims(seen, claim) > 0)) return seen
     this.#seen.delete(unit)

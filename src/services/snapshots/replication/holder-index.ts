@@ -4,7 +4,7 @@
  * not with each save: every later snapshot goes to the same members.
  */
 import { HOLDERS_PREFIX } from '../../authority/quorum-index.js'
-import type { Directory, DirectoryRecord, HandedDirectory } from '../../directory/directory.js'
+import type { Directory, DirectoryRecord, SyncedDirectory } from '../../directory/directory.js'
 import { UNIT } from '../../directory/known-node.js'
 import { isPosition } from '../format/metadata.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
@@ -20,14 +20,14 @@ export interface Holding extends SnapshotPosition {
   readonly at: readonly string[]
 }
 
-export class Holders {
-  readonly #directory: HandedDirectory
+export class HolderIndex {
+  readonly #directory: SyncedDirectory
   readonly #affiliationOf: AffiliationOf
   readonly #onFailure: (error: unknown) => void
   /** Each unit's latest entry from this cluster. One from another cluster may replace it in the directory. */
   readonly #own = new Map<string, Holding>()
 
-  constructor(directory: HandedDirectory, affiliationOf: AffiliationOf, onFailure: (error: unknown) => void) {
+  constructor(directory: SyncedDirectory, affiliationOf: AffiliationOf, onFailure: (error: unknown) => void) {
     this.#directory = directory
     this.#affiliationOf = affiliationOf
     this.#onFailure = onFailure

@@ -5,9 +5,9 @@
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { OwnShelf, SnapshotMark } from '../model/backend.js'
+import type { LocalBackend, SnapshotMeta } from '../model/backend.js'
 import { newestFirst } from '../model/order.js'
-import { type Holders, isLastFound } from './holder-index.js'
+import { type HolderIndex, isLastFound } from './holder-index.js'
 import { copiesMissing, inOrder } from './placement.js'
 import type { ReplicaClient } from './replica-client.js'
 import type { ReplicatedBackend } from './replicated-backend.js'
@@ -28,14 +28,14 @@ interface Known {
   readonly member: Member
   /** False for a member of an earlier release that does not repair replicas. */
   readonly canRepair: boolean
-  readonly newest: readonly (SnapshotMark | undefined)[]
+  readonly newest: readonly (SnapshotMeta | undefined)[]
 }
 
 export interface RepairParts {
-  readonly disk: OwnShelf
+  readonly disk: LocalBackend
   readonly copied: ReplicatedBackend
   readonly peers: ReplicaClient
-  readonly holders: Holders
+  readonly holders: HolderIndex
   readonly runtime: ServiceRuntime
   readonly copies: number
 }
@@ -248,7 +248,7 @@ export class ReplicaRepair {
    */
   async #give(
     unit: string,
-    mark: SnapshotMark,
+    mark: SnapshotMeta,
     to: {
       readonly missing: number
       readonly lacking: readonly Known[]
@@ -281,7 +281,7 @@ export class ReplicaRepair {
   /** Adds holders to the index, unless the writer may have saved since. Returns false if it needs a retry. */
   #note(
     unit: string,
-    mark: SnapshotMark,
+    mark: SnapshotMeta,
     at: readonly Member[],
     { holders, lacking }: { readonly holders: readonly Known[]; readonly lacking: readonly Known[] },
   ): boolean {
@@ -306,13 +306,13 @@ export class ReplicaRepair {
 }
 
 /** `order` is negative if the member has a newer snapshot than `mark`, and positive for older or none. */
-function compare(one: Known, at: number, mark: SnapshotMark): Known & { readonly order: number } {
+function compare(one: Known, at: number, mark: SnapshotMeta): Known & { readonly order: number } {
   const theirs = one.newest[at]
   return { ...one, order: theirs === undefined ? 1 : newestFirst(theirs, mark) }
 }
 
 /** The writer repairs a snapshot while it holds it. Otherwise the capable holder with the lowest uid does. */
-function isResponsible({ uid }: Member, { owner }: SnapshotMark, holders: readonly Known[]): boolean {
+function isResponsible({ uid }: Member, { owner }: SnapshotMeta, holders: readonly Known[]): boolean {
   if (owner.uid === uid) return true
   const others = holders.filter(({ canRepair }) => canRepair).map(({ member }) => member.uid)
   return !others.includes(owner.uid) && !others.some((other) => other < uid)

@@ -8,7 +8,7 @@ import type { Stamp } from '../../authority/protocol/record.js'
 import { isSnapshotMeta, readRecord } from '../format/metadata.js'
 import { readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { SnapshotMark, UnitRecord } from '../model/backend.js'
+import type { SnapshotMeta, UnitRecord } from '../model/backend.js'
 import {
   collect,
   decodeReply,
@@ -94,7 +94,7 @@ export class ReplicaClient {
   async newestAt(
     { uid }: Member,
     units: readonly string[],
-  ): Promise<readonly (SnapshotMark | undefined)[] | 'unknown' | undefined> {
+  ): Promise<readonly (SnapshotMeta | undefined)[] | 'unknown' | undefined> {
     try {
       const answer = await this.#ask(uid, { type: 'newest', units })
       if (!Array.isArray(answer) || answer.length !== units.length) return 'unknown'
@@ -173,7 +173,7 @@ export class ReplicaClient {
   async copyTo(
     { member, canRepair }: { readonly member: Member; readonly canRepair: boolean },
     unit: string,
-    mark: SnapshotMark,
+    mark: SnapshotMeta,
     bytes: Uint8Array,
   ): Promise<boolean> {
     const header = await snapshotHeader(unit, mark, bytes)
@@ -185,7 +185,7 @@ export class ReplicaClient {
   async readAt(
     { uid }: Member,
     unit: string,
-    mark: SnapshotMark,
+    mark: SnapshotMeta,
   ): Promise<Uint8Array | undefined | 'failed'> {
     const question: ReadRequest = { unit, mark }
     const timeoutMs = timeoutFor(SNAPSHOT_LIMITS.snapshotBytesMax)

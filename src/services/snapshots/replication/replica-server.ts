@@ -18,9 +18,9 @@ import {
 } from '../format/metadata.js'
 import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { ClaimMark, OwnShelf, SnapshotBackend, SnapshotMark, UnitRecord } from '../model/backend.js'
+import type { ClaimMeta, LocalBackend, SnapshotBackend, SnapshotMeta, UnitRecord } from '../model/backend.js'
 import { type AffiliationOf, foreignOwnersIn } from '../model/foreign-snapshots.js'
-import type { Holders } from './holder-index.js'
+import type { HolderIndex } from './holder-index.js'
 
 type StreamHandler = Parameters<Membership['handleStream']>[1]
 
@@ -47,7 +47,7 @@ export type Question =
       readonly record: unknown
       readonly stamp?: Stamp | undefined
     }
-  | { readonly type: 'claim' | 'discard'; readonly unit: string; readonly claim: ClaimMark }
+  | { readonly type: 'claim' | 'discard'; readonly unit: string; readonly claim: ClaimMeta }
 
 /** What a member reports about a unit besides its snapshots. Members of 0.1.0 send none of these fields. */
 export interface WitnessReport {
@@ -67,12 +67,12 @@ export interface WitnessReport {
 
 export interface ReadRequest {
   readonly unit: string
-  readonly mark: SnapshotMark
+  readonly mark: SnapshotMeta
 }
 
 /** The reply to `keep` and `discard`. If `later` is set, that claim has fenced the writer. */
 export interface Verdict {
-  readonly later?: ClaimMark | undefined
+  readonly later?: ClaimMeta | undefined
 }
 
 const REQUEST_KEYS = jsonKeys<Question | ReadRequest>({
@@ -84,7 +84,7 @@ const REQUEST_KEYS = jsonKeys<Question | ReadRequest>({
   claim: ['claim', META_KEYS],
   mark: ['mark', META_KEYS],
 })
-const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<SnapshotMark | UnitRecord | WitnessReport | Verdict>({
+const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<SnapshotMeta | UnitRecord | WitnessReport | Verdict>({
   ...META_FIELDS,
   ...RECORD_FIELDS,
   holders: 'holders',
@@ -104,8 +104,8 @@ export const decodeReply = (bytes: Uint8Array) => REPLY_KEYS.read(parseJson(byte
 const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 
 interface ServerParts {
-  readonly backend: OwnShelf
-  readonly holders: Holders
+  readonly backend: LocalBackend
+  readonly holders: HolderIndex
   readonly authority?: Authority | undefined
   readonly affiliationOf: AffiliationOf
   witnessReport(unit: string): Promise<WitnessReport>
@@ -161,7 +161,7 @@ export function serveReplicas(cluster: Membership, parts: ServerParts): void {
 }
 
 /** Serves the index on a member that stores no snapshots, but still counts towards the quorum. */
-export function serveIndex(cluster: Membership, holders: Holders, authority?: Authority): void {
+export function serveIndex(cluster: Membership, holders: HolderIndex, authority?: Authority): void {
   cluster.handle(WIRE_TOPICS.witness, async (bytes, { from }) => {
     const { type, unit, record, stamp } = (decodeRequest(bytes) ?? {}) as Readonly<Record<string, unknown>>
     const name = checkUnit(unit, 'unit')
@@ -184,7 +184,7 @@ function nothingFromDisk(error: unknown): undefined {
 }
 
 /** Safety: a voter acknowledges only entries that survive its crash. Without voters, an attempt suffices. */
-async function mayAcknowledge(holders: Holders, stamp: unknown): Promise<boolean> {
+async function mayAcknowledge(holders: HolderIndex, stamp: unknown): Promise<boolean> {
   return (await holders.stored()) || stamp === undefined
 }
 
@@ -209,7 +209,7 @@ async function answer(
   throw new Error('malformed request for a unit')
 }
 
-async function newest(backend: SnapshotBackend, units: unknown): Promise<readonly (SnapshotMark | null)[]> {
+async function newest(backend: SnapshotBackend, units: unknown): Promise<readonly (SnapshotMeta | null)[]> {
   if (!Array.isArray(units) || units.length > SNAPSHOT_LIMITS.repairBatchUnits)
     throw new Error('malformed list of units')
   const records = units.map(async (unit) => backend.look(checkUnit(unit, 'units')))

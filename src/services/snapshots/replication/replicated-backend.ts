@@ -11,10 +11,10 @@ import { isClaim, readRecord } from '../format/metadata.js'
 import { snapshotHeader } from '../format/snapshot-file.js'
 import type {
   Branch,
-  ClaimMark,
+  ClaimMeta,
   Origin,
   SnapshotBackend,
-  SnapshotMark,
+  SnapshotMeta,
   SnapshotPosition,
   UnitRecord,
 } from '../model/backend.js'
@@ -27,7 +27,7 @@ import {
   ownFirst,
 } from '../model/foreign-snapshots.js'
 import { compareClaims, isDiscarded, mergeRecords, newestFirst } from '../model/order.js'
-import { type Holders, isLastFound } from './holder-index.js'
+import { type HolderIndex, isLastFound } from './holder-index.js'
 import { inOrder } from './placement.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { Verdict } from './replica-server.js'
@@ -36,7 +36,7 @@ import { namesOf, type Witnesses, witnessReportOf } from './witnesses.js'
 export interface ReplicatedParts {
   readonly local: SnapshotBackend
   readonly peers: ReplicaClient
-  readonly holders: Holders
+  readonly holders: HolderIndex
   readonly witnesses: Witnesses
   /** The number of replicas on other members. */
   readonly copies: number
@@ -62,7 +62,7 @@ export class ReplicatedBackend implements SnapshotBackend {
   /** The latest snapshot of each unit that this node has started to write. */
   readonly #begun = new Map<string, SnapshotPosition>()
   /** The members that answered the lookup. If one is silent during the read, it may still have the data. */
-  readonly #foundAmong = new WeakMap<SnapshotMark, readonly Member[]>()
+  readonly #foundAmong = new WeakMap<SnapshotMeta, readonly Member[]>()
   #counts: CopyCounts = { elsewhere: 0, uncopied: 0 }
 
   constructor(parts: ReplicatedParts) {
@@ -78,11 +78,11 @@ export class ReplicatedBackend implements SnapshotBackend {
     return this.#begun.get(unit)
   }
 
-  originsAfter(mark: SnapshotMark): readonly Origin[] | undefined {
+  originsAfter(mark: SnapshotMeta): readonly Origin[] | undefined {
     return originsAfter(mark, this.#parts.affiliationOf)
   }
 
-  branchAfter(mark: SnapshotMark | undefined): Branch | undefined {
+  branchAfter(mark: SnapshotMeta | undefined): Branch | undefined {
     const history = this.#parts.history?.()
     return history === undefined ? undefined : branchAfter(mark, history)
   }
@@ -101,7 +101,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     return answers && this.#recordOf(unit, answers)
   }
 
-  async isKeptAt(unit: string, member: Member, after?: SnapshotPosition): Promise<boolean> {
+  async hasSnapshotAt(unit: string, member: Member, after?: SnapshotPosition): Promise<boolean> {
     const { local, peers, witnesses, self } = this.#parts
     if (member.uid === self().uid || (after !== undefined && !this.#mayHaveContinued(unit, member, after)))
       return false
@@ -109,7 +109,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     if (theirs === undefined || theirs.snapshots.length === 0) return false
     // This node's claim records any discard that the member has missed.
     const own = await local.look(unit).catch(() => undefined)
-    const isTheirs = (mark: SnapshotMark) => theirs.snapshots.some((one) => newestFirst(one, mark) === 0)
+    const isTheirs = (mark: SnapshotMeta) => theirs.snapshots.some((one) => newestFirst(one, mark) === 0)
     const newest = own && mergeRecords([own, theirs]).snapshots.find(isTheirs)
     return newest !== undefined && (after === undefined || continuesFrom(newest, after))
   }
@@ -151,8 +151,8 @@ export class ReplicatedBackend implements SnapshotBackend {
     const [first] = merged.snapshots
     const isOwnHolding =
       holding !== undefined && (owns.includes(holding) || affiliationOf(holding.owner.uid) === 'member')
-    const whole = (mark: SnapshotMark) => snapshots.find((one) => newestFirst(one, mark) === 0) ?? mark
-    const counts = (mark: SnapshotMark) =>
+    const whole = (mark: SnapshotMeta) => snapshots.find((one) => newestFirst(one, mark) === 0) ?? mark
+    const counts = (mark: SnapshotMeta) =>
       !isOwnHolding ||
       (compareClaims(mark, first ?? mark) <= 0 && !beganWithout(whole(mark), holding, affiliationOf))
     const found = records.flatMap(({ names, record }) =>
@@ -162,7 +162,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     return isOver || isLastFound(holding, found) ? merged : { ...merged, missing: holding }
   }
 
-  async claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
+  async claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
     const { local, peers } = this.#parts
     const [standing, answers] = await Promise.all([
       orStorageError(local.claim(unit, claim)),
@@ -174,7 +174,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     return claims.reduce(later, claim)
   }
 
-  async keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined> {
+  async keep(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
     const { local, peers, holders, witnesses, copies, self } = this.#parts
     this.#begun.delete(unit)
     this.#begun.set(unit, mark)
@@ -214,7 +214,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     return undefined
   }
 
-  async read(unit: string, mark: SnapshotMark): Promise<Uint8Array | undefined> {
+  async read(unit: string, mark: SnapshotMeta): Promise<Uint8Array | undefined> {
     const { local, peers, holders } = this.#parts
     const own = await orStorageError(local.read(unit, mark))
     if (own !== undefined && !(own instanceof SkeinError)) return own
@@ -237,7 +237,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     return undefined
   }
 
-  async discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined> {
+  async discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
     const { local, peers, holders } = this.#parts
     const standing = await local.discard(unit, claim)
     if (standing !== undefined) return standing
@@ -264,12 +264,12 @@ interface Kept extends Verdict {
 }
 
 /** A higher fencing token is not enough: an owner in another cluster may have started from older state. */
-function continuesFrom(mark: SnapshotMark, earlier: SnapshotPosition): boolean {
+function continuesFrom(mark: SnapshotMeta, earlier: SnapshotPosition): boolean {
   const order = compareClaims(mark, earlier)
   return order === 0 ? mark.version > earlier.version : order > 0 && mark.from >= earlier.version
 }
 
-function later(a: ClaimMark, b: ClaimMark): ClaimMark {
+function later(a: ClaimMeta, b: ClaimMeta): ClaimMeta {
   return compareClaims(a, b) >= 0 ? a : b
 }
 

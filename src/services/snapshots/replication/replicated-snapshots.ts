@@ -4,15 +4,15 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../../core/downing/strategy.js'
 import type { Member } from '../../../core/model/model.js'
 import type { Authority } from '../../authority/authority.js'
-import type { HandedDirectory } from '../../directory/directory.js'
+import type { SyncedDirectory } from '../../directory/directory.js'
 import type { Storage } from '../../storage/storage.js'
 import { FencedStore, type OnMissing } from '../fenced-store.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { OwnShelf, SnapshotMark, SnapshotPosition } from '../model/backend.js'
+import type { LocalBackend, SnapshotMeta, SnapshotPosition } from '../model/backend.js'
 import type { AffiliationOf } from '../model/foreign-snapshots.js'
 import type { SnapshotStore } from '../snapshot-store.js'
 import { snapshotHealth } from './health.js'
-import { Holders } from './holder-index.js'
+import { HolderIndex } from './holder-index.js'
 import { ReplicaRepair } from './repair.js'
 import { ReplicaClient } from './replica-client.js'
 import { serveIndex, serveReplicas } from './replica-server.js'
@@ -21,21 +21,21 @@ import { TakeoverGuard } from './takeover-guard.js'
 import { Witnesses } from './witnesses.js'
 
 /** A snapshot store on the members' disks. */
-export interface LeavingStore extends SnapshotStore {
+export interface ReplicatedStore extends SnapshotStore {
   /** Replicates all local snapshots to other members. Call it after the last write, before leaving. */
   handOver(signal?: AbortSignal): Promise<void>
   /**
    * Whether the member has a snapshot of the unit that is not discarded. False if it does not answer. With
    * `after`, the snapshot must continue from that one, which must come from an earlier cluster.
    */
-  isKeptAt(unit: string, member: Member, after?: SnapshotPosition): Promise<boolean>
+  hasSnapshotAt(unit: string, member: Member, after?: SnapshotPosition): Promise<boolean>
   facts(): Explained<SnapshotFacts>
   /** `snapshotsElsewhere` were saved only on other members, and `snapshotsUncopied` only on this disk. */
   counters(): Readonly<Record<string, number>>
 }
 
 export interface ReplicatedOptions {
-  readonly disk: OwnShelf
+  readonly disk: LocalBackend
   /** The key-value store in the same `dataDir`. */
   readonly storage: Storage
   /** Defines the quorum. */
@@ -48,11 +48,11 @@ export interface ReplicatedOptions {
 }
 
 /** Creates the store, and starts accepting replicas from other members. Files are created on first use. */
-export function copiedSnapshots(
+export function replicatedSnapshots(
   runtime: ServiceRuntime,
-  directory: HandedDirectory,
+  directory: SyncedDirectory,
   { disk, storage, downing, acceptOlder, authority, copies = SNAPSHOT_LIMITS.copies }: ReplicatedOptions,
-): LeavingStore {
+): ReplicatedStore {
   const { cluster, publish } = runtime
   cluster.once('listening', () => void disk.prepare?.())
   const peers = new ReplicaClient(runtime)
@@ -103,7 +103,7 @@ export function copiedSnapshots(
     },
     history: (unit) => store.history(unit),
     holders: (unit) => holders.of(unit)?.at,
-    isKeptAt: (unit, member, after) => copied.isKeptAt(unit, member, after),
+    hasSnapshotAt: (unit, member, after) => copied.hasSnapshotAt(unit, member, after),
     handOver: (signal) => repair.handOver(signal),
     facts: () => snapshotHealth(directory, cluster.self.nodeId, disk.fault),
     counters: () => {
@@ -120,7 +120,7 @@ export function copiedSnapshots(
 /** Lets a node without local snapshots take part in the quorum of the index. */
 export function witnessSnapshots(
   runtime: ServiceRuntime,
-  directory: HandedDirectory,
+  directory: SyncedDirectory,
   authority?: Authority,
 ): void {
   serveIndex(runtime.cluster, holdersIn(runtime, directory), authority)
@@ -130,9 +130,9 @@ function affiliationsIn(runtime: ServiceRuntime): AffiliationOf {
   return (uid) => runtime.affiliationOf?.(uid) ?? 'forgotten'
 }
 
-function holdersIn(runtime: ServiceRuntime, directory: HandedDirectory): Holders {
+function holdersIn(runtime: ServiceRuntime, directory: SyncedDirectory): HolderIndex {
   const { cluster, logger } = runtime
-  const holders = new Holders(directory, affiliationsIn(runtime), (err) =>
+  const holders = new HolderIndex(directory, affiliationsIn(runtime), (err) =>
     logger.warn({ err }, 'cannot record the holders of a snapshot in the directory'),
   )
   cluster.on('memberUp', ({ member }) => {
@@ -142,6 +142,6 @@ function holdersIn(runtime: ServiceRuntime, directory: HandedDirectory): Holders
   return holders
 }
 
-function positionOf({ fence, version }: SnapshotMark): { readonly fence: number; readonly version: number } {
+function positionOf({ fence, version }: SnapshotMeta): { readonly fence: number; readonly version: number } {
   return { fence, version }
 }

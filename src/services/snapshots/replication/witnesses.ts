@@ -16,7 +16,7 @@ import { evictOldest } from '../cache-limit.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotPosition } from '../model/backend.js'
 import { formerNames, readNames } from './former-node-ids.js'
-import type { Holders } from './holder-index.js'
+import type { HolderIndex } from './holder-index.js'
 import { LateJoin } from './late-join.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { WitnessReport } from './replica-server.js'
@@ -30,7 +30,7 @@ const YOUNG_MS = 60_000
 export interface WitnessParts {
   readonly runtime: ServiceRuntime
   readonly peers: ReplicaClient
-  readonly holders: Holders
+  readonly holders: HolderIndex
   readonly downing: DowningStrategy
   readonly storage: Storage
   readonly authority?: Authority | undefined
@@ -40,7 +40,7 @@ export interface WitnessParts {
 export class Witnesses {
   readonly #runtime: ServiceRuntime
   readonly #peers: ReplicaClient
-  readonly #holders: Holders
+  readonly #holders: HolderIndex
   readonly #downing: DowningStrategy
   readonly #authority: Authority | undefined
   readonly #acceptOlder: boolean

@@ -9,19 +9,19 @@
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
 import { type Site, siteOf } from '../../../core/model/site.js'
-import { WORK_LIMITS } from '../limits.js'
-import { GIFTS_MAX, type TermStart } from './fencing-token.js'
-import { isSameTerm, type Term, type WorkEffect, type WorkMessage } from './machine-io.js'
-import { KnownMember } from './member-record.js'
+import { UNIT_LIMITS } from '../limits.js'
+import { ASSIGNMENT_MAX, type TermStart } from './fencing-token.js'
+import { type AllocationEffect, type AllocationMessage, isSameTerm, type Term } from './machine-io.js'
+import { MemberRecord } from './member-record.js'
 import { LOCK_TABLE_UNIT, type Offer, unitsOf } from './offer.js'
-import { type Candidate, placeOf, type Sited, successorOf } from './placement.js'
-import { Shares } from './shard-allocation.js'
+import { type Candidate, chooseOwner, type Sited, successorOf } from './placement.js'
+import { ShardAllocation } from './shard-allocation.js'
 
 /** Members with these statuses may hold units. */
 const HOLDS: ReadonlySet<MemberStatus> = new Set(['up', 'leaving', 'exiting', 'down'])
 
 /** A removed member that may still run units, because it may not know of its removal. */
-export interface Mourning {
+export interface DownedMember {
   readonly nodeId: string
   /** Undefined if the removal was reported by a 0.1.0 member. */
   readonly host: string | undefined
@@ -35,18 +35,18 @@ export interface Mourning {
 }
 
 /** Until when the removal margin keeps that member's units from moving. */
-export function marginEndMs({ untilMs, waivedMs = 0 }: Mourning): number {
+export function marginEndMs({ untilMs, waivedMs = 0 }: DownedMember): number {
   return untilMs - waivedMs
 }
 
-export class Keeper {
+export class Coordinator {
   readonly #self: Uid
-  readonly #emit: (effect: WorkEffect) => void
-  readonly #mourning: ReadonlyMap<Uid, Mourning>
+  readonly #emit: (effect: AllocationEffect) => void
+  readonly #downed: ReadonlyMap<Uid, DownedMember>
   #term: Term | undefined
-  #peers = new Map<Uid, KnownMember>()
+  #peers = new Map<Uid, MemberRecord>()
   /** When each silent member was last asked. It is per member, so that a join does not re-ask them all. */
-  readonly #askedMs = new WeakMap<KnownMember, number>()
+  readonly #askedMs = new WeakMap<MemberRecord, number>()
   /** When the set of members last changed. */
   #changedMs = Number.NEGATIVE_INFINITY
   /** Since when each unit has been free. */
@@ -54,19 +54,19 @@ export class Keeper {
   /** The last location in this term of each unit with `home` placement. */
   readonly #lastSeen = new Map<string, Sited>()
   /** How often each unit was assigned in this term. */
-  readonly #gifts = new Map<string, number>()
+  readonly #assignmentNumbers = new Map<string, number>()
   /** The member that is releasing shards for rebalancing, and how long the others wait for it. */
-  #giving: { readonly peer: KnownMember; readonly untilMs: number } | undefined
+  #releasing: { readonly peer: MemberRecord; readonly untilMs: number } | undefined
   /** All incarnations that may hold a lease. Undefined: leases do not apply. */
   #leaseHolders: ReadonlySet<Uid> | undefined
-  #giftsBefore = 0
-  #isSpent = false
+  #assignmentBase = 0
+  #isExhausted = false
   #deadlineMs = Number.POSITIVE_INFINITY
 
-  constructor(self: Uid, emit: (effect: WorkEffect) => void, mourning: ReadonlyMap<Uid, Mourning>) {
+  constructor(self: Uid, emit: (effect: AllocationEffect) => void, removal: ReadonlyMap<Uid, DownedMember>) {
     this.#self = self
     this.#emit = emit
-    this.#mourning = mourning
+    this.#downed = removal
   }
 
   get term(): Term | undefined {
@@ -74,8 +74,8 @@ export class Keeper {
   }
 
   /** True if a unit has used up its assignment numbers, so that a new term is needed. */
-  get isSpent(): boolean {
-    return this.#isSpent
+  get isExhausted(): boolean {
+    return this.#isExhausted
   }
 
   /** The units that a member may hold. Undefined until it has reported. */
@@ -88,20 +88,20 @@ export class Keeper {
   mayRunOn(nowMs: number): readonly Uid[] | undefined {
     if (this.#term === undefined || [...this.#peers.values()].some(({ hasAnswered }) => !hasAnswered))
       return undefined
-    const withinMargin = [...this.#mourning]
-      .filter(([uid, mourning]) => Math.min(marginEndMs(mourning), this.#endedMs(uid, mourning)) > nowMs)
+    const withinMargin = [...this.#downed]
+      .filter(([uid, removal]) => Math.min(marginEndMs(removal), this.#endedMs(uid, removal)) > nowMs)
       .map(([uid]) => uid)
     return [...withinMargin, ...(this.#leaseHolders ?? [])]
   }
 
-  begin({ number, gifts }: TermStart): void {
-    this.#term = { number, keeper: this.#self }
-    this.#giftsBefore = gifts
+  begin({ number, assignmentNumbers }: TermStart): void {
+    this.#term = { number, coordinator: this.#self }
+    this.#assignmentBase = assignmentNumbers
     this.#peers = new Map()
     this.#freeSince.clear()
     this.#lastSeen.clear()
-    this.#gifts.clear()
-    this.#isSpent = false
+    this.#assignmentNumbers.clear()
+    this.#isExhausted = false
   }
 
   end(): void {
@@ -110,11 +110,11 @@ export class Keeper {
     this.#deadlineMs = Number.POSITIVE_INFINITY
   }
 
-  hear(from: Uid, report: Extract<WorkMessage, { readonly type: 'report' }>, nowMs: number): void {
+  receive(from: Uid, report: Extract<AllocationMessage, { readonly type: 'report' }>, nowMs: number): void {
     const term = this.#term
     const peer = this.#peers.get(from)
     if (term === undefined || peer === undefined) return
-    if (isSameTerm(report.term, term)) peer.hear(report, nowMs)
+    if (isSameTerm(report.term, term)) peer.receive(report, nowMs)
     // The member ignored the request because it did not know yet that it is up. Ask again now.
     else if (!peer.hasAnswered && report.term.number < term.number) this.#askedMs.delete(peer)
   }
@@ -125,15 +125,15 @@ export class Keeper {
     this.#leaseHolders = leaseHolders
     this.#deadlineMs = Number.POSITIVE_INFINITY
     const living = new Map(members.filter(({ status }) => HOLDS.has(status)).map((m) => [m.uid, m]))
-    this.#meet(living, nowMs)
+    this.#syncMembers(living, nowMs)
     const silent = [...this.#peers.values()].filter(({ hasAnswered }) => !hasAnswered)
     this.#ask(term, silent, nowMs)
     // Wait for this node's own report, which a slow disk can delay: other offers are compared with its own.
     if (!silent.some(({ uid }) => uid === this.#self)) this.#allocate(living, silent.length === 0, nowMs)
     for (const peer of this.#peers.values()) {
-      const message = peer.orders(term, nowMs, WORK_LIMITS.repeatMs)
+      const message = peer.nextAssignment(term, nowMs, UNIT_LIMITS.repeatMs)
       if (message !== undefined) this.#emit({ type: 'send', to: peer.uid, message })
-      this.#wakeAt(peer.dueMs(WORK_LIMITS.repeatMs))
+      this.#wakeAt(peer.dueMs(UNIT_LIMITS.repeatMs))
     }
   }
 
@@ -145,33 +145,33 @@ export class Keeper {
     this.#deadlineMs = Math.min(this.#deadlineMs, atMs)
   }
 
-  #meet(living: ReadonlyMap<Uid, Member>, nowMs: number): void {
+  #syncMembers(living: ReadonlyMap<Uid, Member>, nowMs: number): void {
     const gone = [...this.#peers.keys()].filter((uid) => !living.has(uid) && !this.#leaseHolders?.has(uid))
     for (const uid of gone) this.#peers.delete(uid)
     if (gone.length > 0) this.#changedMs = nowMs
     for (const { uid, nodeId, address } of living.values()) {
       if (this.#peers.has(uid)) continue
-      this.#peers.set(uid, new KnownMember(uid, nodeId, address.host))
+      this.#peers.set(uid, new MemberRecord(uid, nodeId, address.host))
       this.#changedMs = nowMs
     }
     // Safety (A6): a holder that is no member keeps its units. If it has not reported, it may have any unit.
     for (const uid of this.#leaseHolders ?? [])
-      if (!this.#peers.has(uid)) this.#peers.set(uid, new KnownMember(uid, ''))
+      if (!this.#peers.has(uid)) this.#peers.set(uid, new MemberRecord(uid, ''))
   }
 
-  #ask(term: Term, silent: readonly KnownMember[], nowMs: number): void {
+  #ask(term: Term, silent: readonly MemberRecord[], nowMs: number): void {
     for (const peer of silent) {
-      let dueMs = (this.#askedMs.get(peer) ?? Number.NEGATIVE_INFINITY) + WORK_LIMITS.repeatMs
+      let dueMs = (this.#askedMs.get(peer) ?? Number.NEGATIVE_INFINITY) + UNIT_LIMITS.repeatMs
       if (nowMs >= dueMs) {
         this.#askedMs.set(peer, nowMs)
         this.#emit({ type: 'send', to: peer.uid, message: { type: 'ask', term } })
-        dueMs = nowMs + WORK_LIMITS.repeatMs
+        dueMs = nowMs + UNIT_LIMITS.repeatMs
       }
       this.#wakeAt(dueMs)
     }
   }
 
-  #allocate(living: ReadonlyMap<Uid, Member>, hasHeardAll: boolean, nowMs: number): void {
+  #allocate(living: ReadonlyMap<Uid, Member>, hasAllReports: boolean, nowMs: number): void {
     const holders = this.#holders()
     for (const candidates of this.#candidates(living).values()) {
       const { offer } = candidates[0] as Candidate
@@ -181,19 +181,19 @@ export class Keeper {
       const letsGo = (uid: Uid) => !staying.has(uid) && living.get(uid)?.reachability === 'reachable'
       const shares = offer.placement === 'spread' ? sharesOf(units, holders, steady, letsGo) : undefined
       let moving = units.filter((unit) => isMoving(unit, holders.get(unit))).length
-      const movingMax = Math.max(1, Math.ceil(units.length / WORK_LIMITS.movingShare))
+      const movingMax = Math.max(1, Math.ceil(units.length / UNIT_LIMITS.movingShare))
       for (const unit of units) {
         const held = holders.get(unit)
         if (held === undefined) {
-          if (hasHeardAll) this.#give(unit, steady, shares, nowMs)
+          if (hasAllReports) this.#assign(unit, steady, shares, nowMs)
           continue
         }
         this.#freeSince.delete(unit)
-        const holder = living.get((held[0] as KnownMember).uid)
+        const holder = living.get((held[0] as MemberRecord).uid)
         if (offer.placement === 'home' && holder !== undefined) this.#see(unit, holder)
         if (moving < movingMax && this.#move(unit, held, candidates, steady, living)) moving += 1
       }
-      if (shares !== undefined) this.#evenOut(units, shares, movingMax - moving, nowMs)
+      if (shares !== undefined) this.#rebalance(units, shares, movingMax - moving, nowMs)
     }
   }
 
@@ -207,21 +207,21 @@ export class Keeper {
   #lostWith(unit: string): readonly Sited[] {
     const seen = this.#lastSeen.get(unit)
     if (seen !== undefined) return [seen]
-    const downed = [...this.#mourning.values()].filter(({ units }) => units?.has(unit) !== false)
+    const downed = [...this.#downed.values()].filter(({ units }) => units?.has(unit) !== false)
     return downed.map(({ host = '', site }) => ({ host, site }))
   }
 
   /** Rebalances a group. During a rolling upgrade it waits, so that each shard moves only once. */
-  #evenOut(units: readonly string[], shares: Shares, movesMax: number, nowMs: number): void {
-    const calmMs = this.#changedMs + WORK_LIMITS.rolloutMs
+  #rebalance(units: readonly string[], shares: ShardAllocation, movesMax: number, nowMs: number): void {
+    const calmMs = this.#changedMs + UNIT_LIMITS.rolloutMs
     if (shares.isRollout && nowMs < calmMs) return this.#wakeAt(calmMs)
-    const shardsOf = (uid: Uid) => units.filter((unit) => this.#peers.get(uid)?.ordered.has(unit))
+    const shardsOf = (uid: Uid) => units.filter((unit) => this.#peers.get(uid)?.assigned.has(unit))
     for (let moves = 0; moves < movesMax; moves++) {
-      const [from, shard] = shares.take(shardsOf, this.#giver(nowMs)) ?? []
+      const [from, shard] = shares.take(shardsOf, this.#releasingMember(nowMs)) ?? []
       const peer = from === undefined ? undefined : this.#peers.get(from)
       if (peer === undefined || shard === undefined) return
-      peer.take(shard)
-      this.#giving = { peer, untilMs: nowMs + WORK_LIMITS.turnMs }
+      peer.revoke(shard)
+      this.#releasing = { peer, untilMs: nowMs + UNIT_LIMITS.turnMs }
     }
   }
 
@@ -229,16 +229,16 @@ export class Keeper {
    * The only member that may release shards now, if any. Liveness: entities may wait for each other during a
    * handoff, which `handoff-drain.ts` resolves within one member only. The others wait at most `turnMs`.
    */
-  #giver(nowMs: number): Uid | undefined {
-    if (this.#giving === undefined || nowMs >= this.#giving.untilMs) return undefined
-    const { peer, untilMs } = this.#giving
-    if (this.#peers.get(peer.uid) !== peer || !peer.isLettingGo) return undefined
+  #releasingMember(nowMs: number): Uid | undefined {
+    if (this.#releasing === undefined || nowMs >= this.#releasing.untilMs) return undefined
+    const { peer, untilMs } = this.#releasing
+    if (this.#peers.get(peer.uid) !== peer || !peer.isReleasing) return undefined
     this.#wakeAt(untilMs)
     return peer.uid
   }
 
-  #holders(): ReadonlyMap<string, readonly KnownMember[]> {
-    const holders = new Map<string, KnownMember[]>()
+  #holders(): ReadonlyMap<string, readonly MemberRecord[]> {
+    const holders = new Map<string, MemberRecord[]>()
     for (const peer of this.#peers.values())
       for (const unit of peer.claims) {
         const held = holders.get(unit)
@@ -265,7 +265,7 @@ export class Keeper {
         // Liveness: handlers on a leaving member need locks, even if no member that stays offers the table.
         if (member.status !== 'up' && (group !== LOCK_TABLE_UNIT || known !== undefined)) continue
         if (known === undefined) groups.set(group, [candidate])
-        else if (isAlike((known[0] as Candidate).offer, offer)) known.push(candidate)
+        else if (offersMatch((known[0] as Candidate).offer, offer)) known.push(candidate)
         else refused.push(group)
       }
       this.#peers.get(uid)?.refuse(refused)
@@ -273,38 +273,45 @@ export class Keeper {
     return groups
   }
 
-  #give(unit: string, candidates: readonly Candidate[], shares: Shares | undefined, nowMs: number): void {
+  #assign(
+    unit: string,
+    candidates: readonly Candidate[],
+    shares: ShardAllocation | undefined,
+    nowMs: number,
+  ): void {
     const sinceMs = this.#freeSince.get(unit) ?? nowMs
     this.#freeSince.set(unit, sinceMs)
     const free = candidates.filter(
-      (candidate) => this.#hasRoom(candidate) && !this.#isMourned(unit, candidate, nowMs),
+      (candidate) => this.#hasRoom(candidate) && !this.#mayRunOnDowned(unit, candidate, nowMs),
     )
     const place =
-      shares === undefined ? placeOf(free, nowMs - sinceMs, this.#lostWith(unit)) : shares.give(unit, free)
-    if (place !== undefined) this.#giveTo(place.uid, unit)
+      shares === undefined
+        ? chooseOwner(free, nowMs - sinceMs, this.#lostWith(unit))
+        : shares.assign(unit, free)
+    if (place !== undefined) this.#assignTo(place.uid, unit)
     else for (const { offer } of free) this.#wakeAt(sinceMs + (offer.standBy?.afterMs ?? 0))
   }
 
-  #giveTo(uid: Uid, unit: string): void {
-    const gift = (this.#gifts.get(unit) ?? this.#giftsBefore) + 1
-    this.#isSpent ||= gift > GIFTS_MAX
-    if (gift > GIFTS_MAX) return
-    this.#gifts.set(unit, gift)
-    this.#peers.get(uid)?.give(unit, gift)
+  #assignTo(uid: Uid, unit: string): void {
+    const assignmentNumber = (this.#assignmentNumbers.get(unit) ?? this.#assignmentBase) + 1
+    this.#isExhausted ||= assignmentNumber > ASSIGNMENT_MAX
+    if (assignmentNumber > ASSIGNMENT_MAX) return
+    this.#assignmentNumbers.set(unit, assignmentNumber)
+    this.#peers.get(uid)?.assign(unit, assignmentNumber)
   }
 
   #hasRoom({ uid }: Candidate): boolean {
-    return (this.#peers.get(uid)?.ordered.size ?? 0) < WORK_LIMITS.unitsMax
+    return (this.#peers.get(uid)?.assigned.size ?? 0) < UNIT_LIMITS.unitsMax
   }
 
   /** Excludes members in a crash loop, unless no other candidate remains. */
   #steady(candidates: readonly Candidate[], nowMs: number): readonly Candidate[] {
     const ends = new Map<string, number>()
-    for (const { nodeId, untilMs } of this.#mourning.values())
+    for (const { nodeId, untilMs } of this.#downed.values())
       if (untilMs > nowMs) ends.set(nodeId, (ends.get(nodeId) ?? 0) + 1)
-    const steady = candidates.filter(({ nodeId }) => (ends.get(nodeId) ?? 0) < WORK_LIMITS.crashesMax)
+    const steady = candidates.filter(({ nodeId }) => (ends.get(nodeId) ?? 0) < UNIT_LIMITS.crashesMax)
     if (steady.length === 0 || steady.length === candidates.length) return candidates
-    for (const { untilMs } of this.#mourning.values()) if (untilMs > nowMs) this.#wakeAt(untilMs)
+    for (const { untilMs } of this.#downed.values()) if (untilMs > nowMs) this.#wakeAt(untilMs)
     return steady
   }
 
@@ -313,13 +320,13 @@ export class Keeper {
    * host gets its `home` units at once, because no partition separates the two processes. On another host it
    * could be a duplicate.
    */
-  #isMourned(unit: string, { nodeId, host, offer }: Candidate, nowMs: number): boolean {
+  #mayRunOnDowned(unit: string, { nodeId, host, offer }: Candidate, nowMs: number): boolean {
     let untilMs = nowMs
-    for (const [uid, mourning] of this.#mourning) {
-      if (marginEndMs(mourning) <= untilMs || mourning.units?.has(unit) === false) continue
-      const isBack = mourning.nodeId === nodeId && (mourning.host === undefined || mourning.host === host)
+    for (const [uid, removal] of this.#downed) {
+      if (marginEndMs(removal) <= untilMs || removal.units?.has(unit) === false) continue
+      const isBack = removal.nodeId === nodeId && (removal.host === undefined || removal.host === host)
       if (offer.placement === 'home' && isBack) continue
-      untilMs = Math.max(untilMs, Math.min(marginEndMs(mourning), this.#endedMs(uid, mourning)))
+      untilMs = Math.max(untilMs, Math.min(marginEndMs(removal), this.#endedMs(uid, removal)))
     }
     if (untilMs > nowMs) this.#wakeAt(untilMs)
     return untilMs > nowMs
@@ -329,13 +336,13 @@ export class Keeper {
    * The time from which the process is known to have ended: its successor on the same host has reported, or
    * its address has refused connections for `refusedMs`.
    */
-  #endedMs(uid: Uid, { nodeId, host }: Mourning): number {
+  #endedMs(uid: Uid, { nodeId, host }: DownedMember): number {
     let endedMs = Number.POSITIVE_INFINITY
     for (const peer of this.#peers.values()) {
       const isNext = peer.nodeId === nodeId && peer.host === host && peer.uid > uid
       if (isNext && peer.hasAnswered) return Number.NEGATIVE_INFINITY
       const refusedMs = peer.refusals.get(uid)
-      if (refusedMs !== undefined) endedMs = Math.min(endedMs, refusedMs + WORK_LIMITS.refusedMs)
+      if (refusedMs !== undefined) endedMs = Math.min(endedMs, refusedMs + UNIT_LIMITS.refusedMs)
     }
     return endedMs
   }
@@ -343,24 +350,24 @@ export class Keeper {
   /** Revokes the unit if another member should have it. Returns true if it did. */
   #move(
     unit: string,
-    holders: readonly KnownMember[],
+    holders: readonly MemberRecord[],
     candidates: readonly Candidate[],
     steady: readonly Candidate[],
     living: ReadonlyMap<Uid, Member>,
   ): boolean {
-    const ordered = holders.filter((peer) => peer.ordered.has(unit))
-    const first = ordered[0]
+    const assigned = holders.filter((peer) => peer.assigned.has(unit))
+    const first = assigned[0]
     if (first === undefined) return false
     // Two owners exist only after a cluster merge.
-    for (const other of ordered.slice(1)) other.take(unit)
+    for (const other of assigned.slice(1)) other.revoke(unit)
     const member = living.get(first.uid)
     // An unreachable member keeps its units. Otherwise it would stop them needlessly when it returns.
     if (member?.reachability !== 'reachable') return false
     const holder = candidates.find(({ uid }) => uid === first.uid)
     const successor =
-      holder === undefined ? placeOf(steady, Number.POSITIVE_INFINITY) : successorOf(holder, steady)
+      holder === undefined ? chooseOwner(steady, Number.POSITIVE_INFINITY) : successorOf(holder, steady)
     if (successor === undefined) return false
-    first.take(unit)
+    first.revoke(unit)
     return true
   }
 }
@@ -368,25 +375,25 @@ export class Keeper {
 /** Counts the assigned shards of each member. Shards of a member for which `letsGo` holds count as free. */
 function sharesOf(
   units: readonly string[],
-  holders: ReadonlyMap<string, readonly KnownMember[]>,
+  holders: ReadonlyMap<string, readonly MemberRecord[]>,
   candidates: readonly Candidate[],
   letsGo: (uid: Uid) => boolean,
-): Shares {
+): ShardAllocation {
   const loads = new Map<Uid, number>()
   let free = 0
   for (const unit of units) {
-    const held = holders.get(unit)?.find(({ ordered }) => ordered.has(unit))
+    const held = holders.get(unit)?.find(({ assigned }) => assigned.has(unit))
     if (held === undefined || letsGo(held.uid)) free += 1
     else loads.set(held.uid, (loads.get(held.uid) ?? 0) + 1)
   }
-  return new Shares(candidates, loads, free)
+  return new ShardAllocation(candidates, loads, free)
 }
 
 /** True if the unit was revoked and its holder has not yet reported that it stopped. */
-function isMoving(unit: string, holders: readonly KnownMember[] | undefined): boolean {
-  return holders !== undefined && !holders.some((peer) => peer.ordered.has(unit))
+function isMoving(unit: string, holders: readonly MemberRecord[] | undefined): boolean {
+  return holders !== undefined && !holders.some((peer) => peer.assigned.has(unit))
 }
 
-function isAlike(a: Offer, b: Offer): boolean {
+function offersMatch(a: Offer, b: Offer): boolean {
   return a.placement === b.placement && a.shards === b.shards
 }

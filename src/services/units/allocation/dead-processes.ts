@@ -4,7 +4,7 @@
  */
 import { type Address, sameAddress, type Uid } from '../../../core/model/address.js'
 import type { ClusterState, Member } from '../../../core/model/model.js'
-import { WORK_LIMITS } from '../limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 import type { Refusal } from './machine-io.js'
 
 export class RefusedMembers {
@@ -20,20 +20,20 @@ export class RefusedMembers {
   }
 
   /** Forgets members that are reachable again, or are gone and not in `downed`. Returns true on a change. */
-  see({ members }: ClusterState, mourned: ReadonlyMap<Uid, unknown>): boolean {
+  see({ members }: ClusterState, downed: ReadonlyMap<Uid, unknown>): boolean {
     if (this.#sinceMs.size === 0) return false
     const missed = new Set(members.filter(isMissed).map(({ uid }) => uid))
-    const known = [...this.#sinceMs.keys()].filter((uid) => !missed.has(uid) && !mourned.has(uid))
+    const known = [...this.#sinceMs.keys()].filter((uid) => !missed.has(uid) && !downed.has(uid))
     for (const uid of known) this.#sinceMs.delete(uid)
     return known.length > 0
   }
 
   list(nowMs: number): readonly Refusal[] {
-    const { mournedMax, mournedMsMax } = WORK_LIMITS
-    const all = [...this.#sinceMs].slice(-mournedMax)
+    const { downedMax, downedMsMax } = UNIT_LIMITS
+    const all = [...this.#sinceMs].slice(-downedMax)
     return all.map(([uid, sinceMs]) => ({
       uid,
-      forMs: Math.min(mournedMsMax, Math.max(0, Math.floor(nowMs - sinceMs))),
+      forMs: Math.min(downedMsMax, Math.max(0, Math.floor(nowMs - sinceMs))),
     }))
   }
 }

@@ -3,11 +3,11 @@
  * a unit behind a partition therefore never reaches the token of the next owner.
  */
 const STARTS = 2 ** 8
-const GIFTS = 2 ** 8
+const ASSIGNMENTS = 2 ** 8
 const TERMS = 2 ** 32
 
 /** How often a unit can be assigned in one term. */
-export const GIFTS_MAX = GIFTS - 1
+export const ASSIGNMENT_MAX = ASSIGNMENTS - 1
 
 /** Terms that remain available after a wall clock that is far ahead. */
 const TERMS_SPARE = 2 ** 24
@@ -16,7 +16,7 @@ const TERMS_SPARE = 2 ** 24
 export interface TermStart {
   readonly number: number
   /** Each unit's assignment numbers start above this. */
-  readonly gifts: number
+  readonly assignmentNumbers: number
 }
 
 /**
@@ -27,29 +27,29 @@ export function termAt(dateMs: number): TermStart {
   const second = Math.floor(dateMs / 1000)
   const part = (dateMs - second * 1000) / 1000
   const number = Math.min(Math.max(0, second), TERMS - TERMS_SPARE)
-  return { number, gifts: number === second ? Math.floor((part * GIFTS) / 2) : 0 }
+  return { number, assignmentNumbers: number === second ? Math.floor((part * ASSIGNMENTS) / 2) : 0 }
 }
 
 /** The start of the term `number` at the date `today`. Its tokens are as close to the date as the term allows. */
 export function termStart(number: number, today: TermStart): TermStart {
   if (number === today.number) return today
-  return { number, gifts: number < today.number ? GIFTS / 2 : 0 }
+  return { number, assignmentNumbers: number < today.number ? ASSIGNMENTS / 2 : 0 }
 }
 
 /**
  * Returns an owner's first fencing token. `assignment` is 0 if the owner already ran the unit when the term
  * began. Both arguments saturate.
  */
-export function fenceOf(term: number, gift: number): number {
-  return (Math.min(term, TERMS - 1) * GIFTS + Math.min(gift, GIFTS_MAX)) * STARTS
+export function fencingToken(term: number, assignmentNumber: number): number {
+  return (Math.min(term, TERMS - 1) * ASSIGNMENTS + Math.min(assignmentNumber, ASSIGNMENT_MAX)) * STARTS
 }
 
 export function termOf(fence: number): number {
-  return Math.floor(fence / (GIFTS * STARTS))
+  return Math.floor(fence / (ASSIGNMENTS * STARTS))
 }
 
 /** The token for a restart on the same owner. It saturates at the last token of the assignment. */
-export function fenceAgain(fence: number): number {
+export function restartFence(fence: number): number {
   return fence === lastFence(fence) ? fence : fence + 1
 }
 

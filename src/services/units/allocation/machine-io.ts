@@ -6,11 +6,11 @@ import type { Offer } from './offer.js'
 /** A coordinator's period of office. Term numbers only rise. */
 export interface Term {
   readonly number: number
-  readonly keeper: Uid
+  readonly coordinator: Uid
 }
 
 /** A downed member that may keep running for another `forMs`. */
-export interface Mourned {
+export interface DownedEntry {
   readonly uid: Uid
   readonly nodeId: string
   /** The host of its address. Release 0.1.0 does not send it. */
@@ -24,7 +24,7 @@ export interface Refusal {
   readonly forMs: number
 }
 
-export type WorkMessage =
+export type AllocationMessage =
   /** The coordinator begins a term, and requests a report. */
   | { readonly type: 'ask'; readonly term: Term }
   /** Rejects an `ask`, and names a later term. */
@@ -37,7 +37,7 @@ export type WorkMessage =
       readonly order: number
       readonly offers: readonly Offer[]
       readonly holds: readonly string[]
-      readonly mourned: readonly Mourned[]
+      readonly downed: readonly DownedEntry[]
       /** Refusals that the sender has observed. Release 0.1.0 does not send them. */
       readonly refusals?: readonly Refusal[] | undefined
     }
@@ -55,8 +55,8 @@ export type WorkMessage =
        * How often each unit was assigned in this term; 0 if the receiver already held it. Empty from a
        * coordinator of an older release.
        */
-      readonly gifts: readonly number[]
-      readonly unlike: readonly string[]
+      readonly assignmentNumbers: readonly number[]
+      readonly mismatched: readonly string[]
     }
 
 /** What the allocation knows of leases. Where they apply, they supply its coordinator and its term. */
@@ -70,7 +70,7 @@ export interface LeaseView {
   readonly takeoverDelayMs: number
 }
 
-export type WorkInput =
+export type AllocationInput =
   /** Undefined: leases do not apply, and removal margins protect the units. */
   | { readonly type: 'leases'; readonly leases: LeaseView | undefined }
   /** Assignments from before the loss are void. */
@@ -83,7 +83,7 @@ export type WorkInput =
   | { readonly type: 'held'; readonly unit: string }
   /** The unit has stopped, after a `stop` effect or by itself. */
   | { readonly type: 'stopped'; readonly unit: string }
-  | { readonly type: 'message'; readonly from: Uid; readonly message: WorkMessage }
+  | { readonly type: 'message'; readonly from: Uid; readonly message: AllocationMessage }
   /** A dial has failed. `isRefused`: the host refused the connection. */
   | { readonly type: 'dialFailed'; readonly address: Address; readonly isRefused: boolean }
   /** A directory record shows that a unit has run in this term. */
@@ -94,8 +94,8 @@ export type WorkInput =
   | { readonly type: 'termStored'; readonly term: Term }
   | { readonly type: 'deadline' }
 
-export type WorkEffect =
-  | { readonly type: 'send'; readonly to: Uid; readonly message: WorkMessage }
+export type AllocationEffect =
+  | { readonly type: 'send'; readonly to: Uid; readonly message: AllocationMessage }
   | { readonly type: 'start'; readonly unit: string; readonly group: string; readonly fence: number }
   /** The elected term cannot be used, so the authority service must elect a higher one. */
   | { readonly type: 'endTerm'; readonly term: number }
@@ -104,5 +104,5 @@ export type WorkEffect =
   | { readonly type: 'stop'; readonly unit: string; readonly reason: 'handedOver' | 'withdrawn' }
 
 export function isSameTerm(a: Term, b: Term): boolean {
-  return a.number === b.number && a.keeper === b.keeper
+  return a.number === b.number && a.coordinator === b.coordinator
 }

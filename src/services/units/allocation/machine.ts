@@ -7,13 +7,20 @@
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
 import { siteOf } from '../../../core/model/site.js'
-import { WORK_LIMITS } from '../limits.js'
-import { Keeper, type Mourning, marginEndMs } from './coordinator.js'
+import { UNIT_LIMITS } from '../limits.js'
+import { Coordinator, type DownedMember, marginEndMs } from './coordinator.js'
 import { RefusedMembers } from './dead-processes.js'
 import { termAt, termStart } from './fencing-token.js'
 import { LatestDate } from './latest-date.js'
-import type { LeaseView, Mourned, Term, WorkEffect, WorkInput, WorkMessage } from './machine-io.js'
-import { type Obituary, Runner } from './runner.js'
+import type {
+  AllocationEffect,
+  AllocationInput,
+  AllocationMessage,
+  DownedEntry,
+  LeaseView,
+  Term,
+} from './machine-io.js'
+import { type FailureReport, Runner } from './runner.js'
 
 /** Bounds the local exchanges between runner and coordinator in one step. */
 const ROUNDS_MAX = 16
@@ -21,45 +28,45 @@ const ROUNDS_MAX = 16
 /** How often the clock is read during a removal margin, to detect local pauses. */
 const TICK_MS = 1000
 
-export class WorkMachine {
+export class AllocationMachine {
   readonly #self: Uid
   readonly #runner: Runner
-  readonly #keeper: Keeper
-  readonly #mourning = new Map<Uid, Mourning>()
+  readonly #coordinator: Coordinator
+  readonly #downed = new Map<Uid, DownedMember>()
   readonly #date: LatestDate
   readonly #refusals = new RefusedMembers()
   #state: ClusterState | undefined
   #leases: LeaseView | undefined
   /** Assignments that have arrived before the lease. */
-  #earlyOrders: Extract<WorkMessage, { readonly type: 'orders' }> | undefined
+  #earlyAssignment: Extract<AllocationMessage, { readonly type: 'orders' }> | undefined
   /** The coordinator of the leases. Without leases, the oldest member that is up. */
-  #keeperUid: Uid | undefined
+  #coordinatorUid: Uid | undefined
   /** The highest term seen, and the highest of another coordinator or an earlier cluster. */
   #latest = 0
   #latestOther = 0
   /** The highest term in the directory records of units. */
-  #latestKept = 0
+  #latestRecorded = 0
   /** Members of the previous cluster that are joining. Their stored terms and clocks bound the new tokens. */
   #returning: { readonly nodeIds: readonly string[]; readonly untilMs: number } | undefined
   #begunMs = Number.NEGATIVE_INFINITY
   /** When this process last read the clock. */
-  #livedMs = Number.NEGATIVE_INFINITY
+  #lastTickMs = Number.NEGATIVE_INFINITY
   #upSinceMs = Number.POSITIVE_INFINITY
   #isWanted = false
-  #effects: WorkEffect[] = []
+  #effects: AllocationEffect[] = []
   /** Messages to this member itself. */
-  #own: WorkMessage[] = []
+  #own: AllocationMessage[] = []
 
   /** `sinceMs`: when this incarnation started, on the clock that is passed to `handle`. */
   constructor(self: Uid, sinceMs: number, hasDisk = false) {
     this.#self = self
     this.#date = new LatestDate(self, sinceMs)
-    const emit = (effect: WorkEffect): void => {
+    const emit = (effect: AllocationEffect): void => {
       if (effect.type === 'send' && effect.to === self) this.#own.push(effect.message)
       else this.#effects.push(effect)
     }
     this.#runner = new Runner(emit, hasDisk)
-    this.#keeper = new Keeper(self, emit, this.#mourning)
+    this.#coordinator = new Coordinator(self, emit, this.#downed)
   }
 
   /** The latest term that this node has promised to follow. */
@@ -80,14 +87,14 @@ export class WorkMachine {
   /** True if no unit runs here, and the coordinator needs no further report. */
   get isReleased(): boolean {
     // With leases, the coordinator learns it from the release of the lease.
-    const mustReport = this.#keeperUid !== undefined && this.#leases === undefined
+    const mustReport = this.#coordinatorUid !== undefined && this.#leases === undefined
     return mustReport ? this.#runner.isReleased : this.#runner.holds.length === 0
   }
 
   /** All nodes that may run exclusive work. Known only to the coordinator, once all members have reported. */
   mayRun(nowMs: number): readonly Uid[] | undefined {
-    this.#live(nowMs)
-    return this.#withMembers(this.#keeper.mayRunOn(nowMs))
+    this.#discountLocalPause(nowMs)
+    return this.#withMembers(this.#coordinator.mayRunOn(nowMs))
   }
 
   /**
@@ -95,21 +102,21 @@ export class WorkMachine {
    * has not seen earlier removals.
    */
   mayRunAsSeen(nowMs: number, upForMs: number): readonly Uid[] | undefined {
-    this.#live(nowMs)
+    this.#discountLocalPause(nowMs)
     if (nowMs < this.#upSinceMs + upForMs) return undefined
-    return this.#withMembers(this.#obituary(nowMs).mourned.map(({ uid }) => uid))
+    return this.#withMembers(this.#failureReport(nowMs).downed.map(({ uid }) => uid))
   }
 
   #withMembers(removed: readonly Uid[] | undefined): readonly Uid[] | undefined {
     return removed && [...(this.#state?.members ?? []).map(({ uid }) => uid), ...removed]
   }
 
-  handle(inputs: readonly WorkInput[], nowMs: number): readonly WorkEffect[] {
-    this.#live(nowMs)
+  handle(inputs: readonly AllocationInput[], nowMs: number): readonly AllocationEffect[] {
+    this.#discountLocalPause(nowMs)
     for (const input of inputs) this.#take(input, nowMs)
     this.#settle(nowMs)
     for (let round = 0; this.#own.length > 0 && round < ROUNDS_MAX; round++) {
-      for (const message of this.#own.splice(0)) this.#hear(this.#self, message, nowMs)
+      for (const message of this.#own.splice(0)) this.#receive(this.#self, message, nowMs)
       this.#settle(nowMs)
     }
     const effects = this.#effects
@@ -119,22 +126,23 @@ export class WorkMachine {
 
   /** Returns infinity if nothing is due. */
   nextDeadline(): number {
-    const runnerMs = this.#keeperUid === undefined ? Number.POSITIVE_INFINITY : this.#runner.nextDeadline()
+    const runnerMs =
+      this.#coordinatorUid === undefined ? Number.POSITIVE_INFINITY : this.#runner.nextDeadline()
     const termMs =
       this.#isOver && this.#leases === undefined
-        ? this.#begunMs + WORK_LIMITS.repeatMs
+        ? this.#begunMs + UNIT_LIMITS.repeatMs
         : Number.POSITIVE_INFINITY
     const returningMs = this.#returning?.untilMs ?? Number.POSITIVE_INFINITY
-    return Math.min(runnerMs, this.#keeper.nextDeadline(), termMs, returningMs, this.#nextTickMs())
+    return Math.min(runnerMs, this.#coordinator.nextDeadline(), termMs, returningMs, this.#nextTickMs())
   }
 
   #nextTickMs(): number {
-    for (const { untilMs } of this.#mourning.values())
-      if (untilMs > this.#livedMs) return this.#livedMs + TICK_MS
+    for (const { untilMs } of this.#downed.values())
+      if (untilMs > this.#lastTickMs) return this.#lastTickMs + TICK_MS
     return Number.POSITIVE_INFINITY
   }
 
-  #take(input: WorkInput, nowMs: number): void {
+  #take(input: AllocationInput, nowMs: number): void {
     switch (input.type) {
       case 'state':
         if (input.told !== undefined) this.#date.see(input.told.date, input.told.atMs)
@@ -142,7 +150,7 @@ export class WorkMachine {
       case 'leases':
         return this.#useLeases(input.leases)
       case 'leaseLost':
-        this.#earlyOrders = undefined
+        this.#earlyAssignment = undefined
         return this.#runner.forgetAssignments()
       case 'event':
         return this.#note(input.event, nowMs)
@@ -155,12 +163,12 @@ export class WorkMachine {
       case 'stopped':
         return this.#runner.stopped(input.unit)
       case 'message':
-        return this.#hear(input.from, input.message, nowMs)
+        return this.#receive(input.from, input.message, nowMs)
       case 'dialFailed':
         if (this.#refusals.note(input.address, input.isRefused, this.#state, nowMs)) this.#runner.changed()
         return
       case 'termSeen':
-        this.#latestKept = Math.max(this.#latestKept, input.number)
+        this.#latestRecorded = Math.max(this.#latestRecorded, input.number)
         // Records of the current term must not end it.
         if (input.number > this.#latest) this.#latestOther = this.#latest = input.number
         return
@@ -178,30 +186,30 @@ export class WorkMachine {
     this.#state = state
     if (state.self.status === 'up') this.#upSinceMs = Math.min(this.#upSinceMs, nowMs)
     for (const { uid } of state.members) this.#date.see(uid, nowMs)
-    if (this.#refusals.see(state, this.#mourning)) this.#runner.changed()
-    this.#findKeeper()
+    if (this.#refusals.see(state, this.#downed)) this.#runner.changed()
+    this.#findCoordinator()
   }
 
   #useLeases(leases: LeaseView | undefined): void {
     this.#leases = leases
     // Without a record nothing tracks the leases of removed members, so their whole margin applies.
     if (leases === undefined)
-      for (const [uid, mourning] of this.#mourning) this.#mourning.set(uid, { ...mourning, waivedMs: 0 })
-    this.#findKeeper()
-    if (this.#earlyOrders !== undefined) this.#obey(this.#earlyOrders)
+      for (const [uid, removal] of this.#downed) this.#downed.set(uid, { ...removal, waivedMs: 0 })
+    this.#findCoordinator()
+    if (this.#earlyAssignment !== undefined) this.#applyAssignment(this.#earlyAssignment)
   }
 
   /** Safety: a lease covers only assignments of its own term or a later one. */
-  #obey(orders: Extract<WorkMessage, { readonly type: 'orders' }>): void {
+  #applyAssignment(assignment: Extract<AllocationMessage, { readonly type: 'orders' }>): void {
     const leases = this.#leases
-    const needsLease = leases !== undefined && orders.units.length > 0
+    const needsLease = leases !== undefined && assignment.units.length > 0
     const isCovered =
-      !needsLease || (leases.leaseTerm !== undefined && orders.term.number >= leases.leaseTerm)
-    this.#earlyOrders = isCovered ? undefined : orders
-    if (isCovered) this.#runner.ordered(orders)
+      !needsLease || (leases.leaseTerm !== undefined && assignment.term.number >= leases.leaseTerm)
+    this.#earlyAssignment = isCovered ? undefined : assignment
+    if (isCovered) this.#runner.assigned(assignment)
   }
 
-  #findKeeper(): void {
+  #findCoordinator(): void {
     const oldest = this.#state?.members
       .filter(({ status }) => status === 'up')
       .reduce<ClusterState['self'] | undefined>(
@@ -209,28 +217,27 @@ export class WorkMachine {
         undefined,
       )
     const uid = this.#leases === undefined ? oldest?.uid : this.#leases.coordinator
-    if (uid === this.#keeperUid) return
-    this.#keeperUid = uid
+    if (uid === this.#coordinatorUid) return
+    this.#coordinatorUid = uid
     if (this.#runner.offersAnything || this.#runner.holds.length > 0) this.#runner.changed()
   }
 
   #note(event: ClusterEvent, nowMs: number): void {
     if (event.type === 'clusterFounded' && event.returning !== undefined)
-      this.#returning = { nodeIds: event.returning, untilMs: nowMs + WORK_LIMITS.returningMs }
+      this.#returning = { nodeIds: event.returning, untilMs: nowMs + UNIT_LIMITS.returningMs }
     // That node's clock counts even if it never joins: another process may take its nodeId first.
     if (event.type === 'clusterFounded' && event.newestUid !== undefined)
       this.#date.see(event.newestUid, nowMs)
     if (event.type !== 'memberRemoved') return
     const { uid, nodeId, address } = event.member
-    const marginMs = (event.downRemovalMarginMs ?? 0) + WORK_LIMITS.laterMs
+    const marginMs = (event.downRemovalMarginMs ?? 0) + UNIT_LIMITS.detectionSkewMs
     // Keep expired entries for another margin, so that late reports do not restart their wait.
-    for (const [gone, { untilMs }] of this.#mourning)
-      if (nowMs > untilMs + marginMs) this.#mourning.delete(gone)
-    const units = this.#keeper.unitsOf(uid)
+    for (const [gone, { untilMs }] of this.#downed) if (nowMs > untilMs + marginMs) this.#downed.delete(gone)
+    const units = this.#coordinator.unitsOf(uid)
     const mayRunOn = event.cause === 'downed' || event.downRemovalMarginMs !== undefined
     // A member that left gracefully has stopped its units, unless its shutdown timed out.
     if (!mayRunOn && (units === undefined || units.size === 0)) return
-    this.#mourning.set(uid, {
+    this.#downed.set(uid, {
       nodeId,
       host: address.host,
       site: siteOf(event.member),
@@ -240,26 +247,26 @@ export class WorkMachine {
     })
   }
 
-  #hear(from: Uid, message: WorkMessage, nowMs: number): void {
-    const { number, keeper } = message.term
+  #receive(from: Uid, message: AllocationMessage, nowMs: number): void {
+    const { number, coordinator } = message.term
     this.#latest = Math.max(this.#latest, number)
-    if (keeper !== this.#self) this.#latestOther = Math.max(this.#latestOther, number)
+    if (coordinator !== this.#self) this.#latestOther = Math.max(this.#latestOther, number)
     // Safety: follow only a known member, and only once this node is up. A joining node may have been
     // admitted by two clusters, or may never learn of its removal. The coordinator repeats its request.
     if ((message.type === 'ask' || message.type === 'orders') && !this.#isIn(from)) return
     switch (message.type) {
       case 'ask':
-        if (number < this.#latestKept || !this.#runner.asked(message.term, nowMs))
-          this.#outbid(from, message.term)
+        if (number < this.#latestRecorded || !this.#runner.asked(message.term, nowMs))
+          this.#rejectTerm(from, message.term)
         return
       case 'stale':
         return
       case 'report':
         this.#isWanted = true
-        this.#mournWith(message.mourned, nowMs)
-        return this.#keeper.hear(from, message, nowMs)
+        this.#mergeDowned(message.downed, nowMs)
+        return this.#coordinator.receive(from, message, nowMs)
       case 'orders':
-        return this.#obey(message)
+        return this.#applyAssignment(message)
     }
   }
 
@@ -271,21 +278,21 @@ export class WorkMachine {
   }
 
   /** Rejects a coordinator's term by naming a strictly higher one. */
-  #outbid(keeper: Uid, { number }: Term): void {
+  #rejectTerm(coordinator: Uid, { number }: Term): void {
     const { term } = this.#runner
-    const least = Math.max(number + 1, this.#latestKept)
+    const least = Math.max(number + 1, this.#latestRecorded)
     // A valid term needs a coordinator, and it must differ from the requester.
-    const later = term.number >= least ? term : { number: least, keeper: this.#self }
+    const later = term.number >= least ? term : { number: least, coordinator: this.#self }
     const message = { type: 'stale', term: later } as const
-    if (keeper === this.#self) this.#latestOther = this.#latest = Math.max(this.#latest, later.number)
-    else this.#effects.push({ type: 'send', to: keeper, message })
+    if (coordinator === this.#self) this.#latestOther = this.#latest = Math.max(this.#latest, later.number)
+    else this.#effects.push({ type: 'send', to: coordinator, message })
   }
 
   /** Learns of removals that happened before this node joined. */
-  #mournWith(mourned: readonly Mourned[], nowMs: number): void {
-    for (const { uid, nodeId, host, forMs } of mourned) {
-      if (this.#mourning.has(uid) || this.#state?.members.some((member) => member.uid === uid)) continue
-      this.#mourning.set(uid, { nodeId, host, untilMs: nowMs + forMs, units: undefined })
+  #mergeDowned(downed: readonly DownedEntry[], nowMs: number): void {
+    for (const { uid, nodeId, host, forMs } of downed) {
+      if (this.#downed.has(uid) || this.#state?.members.some((member) => member.uid === uid)) continue
+      this.#downed.set(uid, { nodeId, host, untilMs: nowMs + forMs, units: undefined })
     }
   }
 
@@ -293,39 +300,40 @@ export class WorkMachine {
    * Safety: extends the removal margins by the length of a local pause or clock jump. The downed members may
    * not have had that time to stop.
    */
-  #live(nowMs: number): void {
-    const beforeMs = this.#livedMs
-    this.#livedMs = nowMs
+  #discountLocalPause(nowMs: number): void {
+    const beforeMs = this.#lastTickMs
+    this.#lastTickMs = nowMs
     const missedMs = nowMs - beforeMs - TICK_MS
     if (missedMs <= TICK_MS) return
-    for (const [uid, mourning] of this.#mourning)
-      if (mourning.untilMs > beforeMs)
-        this.#mourning.set(uid, { ...mourning, untilMs: mourning.untilMs + missedMs })
+    for (const [uid, removal] of this.#downed)
+      if (removal.untilMs > beforeMs)
+        this.#downed.set(uid, { ...removal, untilMs: removal.untilMs + missedMs })
   }
 
   #settle(nowMs: number): void {
     const state = this.#state
     this.#noteReturns(nowMs)
     if (state === undefined) return
-    const isKeeper = this.#keeperUid === this.#self && !state.fenced && this.#returning === undefined
+    const isCoordinator =
+      this.#coordinatorUid === this.#self && !state.fenced && this.#returning === undefined
     if (this.#leases !== undefined) this.#followElection(this.#leases.elected?.term, nowMs)
-    else if (!isKeeper) this.#keeper.end()
+    else if (!isCoordinator) this.#coordinator.end()
     else if (this.#mustBegin(nowMs)) this.#begin(this.termMin(nowMs), nowMs)
-    this.#keeper.settle(state, nowMs, this.#leases?.elected?.holders)
-    this.#runner.settle(this.#keeperUid, () => this.#obituary(nowMs), nowMs)
+    this.#coordinator.settle(state, nowMs, this.#leases?.elected?.holders)
+    this.#runner.settle(this.#coordinatorUid, () => this.#failureReport(nowMs), nowMs)
   }
 
   /** A3: fencing tokens come from the elected term. Each term is begun once at most. */
   #followElection(term: number | undefined, nowMs: number): void {
-    if (this.#keeper.term?.number !== term) this.#keeper.end()
+    if (this.#coordinator.term?.number !== term) this.#coordinator.end()
     if (term === undefined || this.#returning !== undefined) return
-    const isBegun = this.#keeper.term !== undefined
+    const isBegun = this.#coordinator.term !== undefined
     if (isBegun ? this.#isOver : term <= this.#latest) this.#effects.push({ type: 'endTerm', term })
     else if (!isBegun && this.#mustBegin(nowMs)) this.#begin(term, nowMs)
   }
 
   #begin(term: number, nowMs: number): void {
-    this.#keeper.begin(termStart(term, termAt(this.#date.at(nowMs))))
+    this.#coordinator.begin(termStart(term, termAt(this.#date.at(nowMs))))
     this.#latest = term
     this.#begunMs = nowMs
   }
@@ -339,25 +347,25 @@ export class WorkMachine {
 
   /** Two members may both act as coordinator until their views converge, so new terms are rate-limited. */
   #mustBegin(nowMs: number): boolean {
-    if (this.#keeper.term === undefined) return this.#isWanted || this.#runner.offersAnything
-    return this.#isOver && nowMs >= this.#begunMs + WORK_LIMITS.repeatMs
+    if (this.#coordinator.term === undefined) return this.#isWanted || this.#runner.offersAnything
+    return this.#isOver && nowMs >= this.#begunMs + UNIT_LIMITS.repeatMs
   }
 
   /** True if this coordinator needs a new term: its own is exhausted or superseded. */
   get #isOver(): boolean {
-    const { term, isSpent } = this.#keeper
-    return term !== undefined && (isSpent || this.#latestOther >= term.number)
+    const { term, isExhausted } = this.#coordinator
+    return term !== undefined && (isExhausted || this.#latestOther >= term.number)
   }
 
-  #obituary(nowMs: number): Obituary {
-    const mourned = [...this.#mourning]
-      .filter(([, mourning]) => marginEndMs(mourning) > nowMs)
-      .map(([uid, mourning]) => ({
+  #failureReport(nowMs: number): FailureReport {
+    const downed = [...this.#downed]
+      .filter(([, removal]) => marginEndMs(removal) > nowMs)
+      .map(([uid, removal]) => ({
         uid,
-        nodeId: mourning.nodeId,
-        host: mourning.host,
-        forMs: Math.ceil(marginEndMs(mourning) - nowMs),
+        nodeId: removal.nodeId,
+        host: removal.host,
+        forMs: Math.ceil(marginEndMs(removal) - nowMs),
       }))
-    return { mourned, refusals: this.#refusals.list(nowMs) }
+    return { downed, refusals: this.#refusals.list(nowMs) }
   }
 }

@@ -1,15 +1,15 @@
 /** The coordinator's record of one member in the current term. */
 import type { Uid } from '../../../core/model/address.js'
-import type { Term, WorkMessage } from './machine-io.js'
+import type { AllocationMessage, Term } from './machine-io.js'
 import type { Offer } from './offer.js'
 
-type Message<T extends WorkMessage['type']> = Extract<WorkMessage, { readonly type: T }>
+type Message<T extends AllocationMessage['type']> = Extract<AllocationMessage, { readonly type: T }>
 
-export class KnownMember {
+export class MemberRecord {
   hasAnswered = false
   offers: ReadonlyMap<string, Offer> = new Map()
   /** The units that are assigned to the member, with their assignment numbers. */
-  readonly ordered = new Map<string, number>()
+  readonly assigned = new Map<string, number>()
   /**
    * The units that the member may hold, with the number of the last message that assigned each. Safety: that
    * message may be in flight, so a unit stays until the member has applied it and reports not holding it.
@@ -17,7 +17,7 @@ export class KnownMember {
   readonly #claims = new Map<string, number>()
   /** Since when this member has found the addresses of other members refusing connections. */
   refusals: ReadonlyMap<Uid, number> = new Map()
-  #unlike: readonly string[] = []
+  #mismatched: readonly string[] = []
   /** Sequence numbers: the last assignment sent, the last one applied, and the last report. */
   #order = 0
   #followed = 0
@@ -38,8 +38,8 @@ export class KnownMember {
   }
 
   /** True if the member may still hold a revoked unit. */
-  get isLettingGo(): boolean {
-    return this.#claims.size > this.ordered.size
+  get isReleasing(): boolean {
+    return this.#claims.size > this.assigned.size
   }
 
   mayHold(unit: string): boolean {
@@ -47,7 +47,7 @@ export class KnownMember {
   }
 
   /** Applies a report. One that arrives out of order is only acknowledged. */
-  hear({ number, order, offers, holds, refusals = [] }: Message<'report'>, nowMs: number): void {
+  receive({ number, order, offers, holds, refusals = [] }: Message<'report'>, nowMs: number): void {
     this.#isOwed = true
     if (number <= this.#report) return
     this.#report = number
@@ -59,44 +59,56 @@ export class KnownMember {
       if (held.has(unit) || inOrder > order) continue
       this.#claims.delete(unit)
       // If the unit is still assigned, the member has withdrawn its offer or the unit has failed.
-      this.ordered.delete(unit)
+      this.assigned.delete(unit)
     }
     for (const unit of held) if (!this.#claims.has(unit)) this.#claims.set(unit, order)
-    if (!this.hasAnswered) for (const unit of held) this.ordered.set(unit, 0)
+    if (!this.hasAnswered) for (const unit of held) this.assigned.set(unit, 0)
     this.hasAnswered = true
   }
 
-  give(unit: string, gift: number): void {
-    this.ordered.set(unit, gift)
+  assign(unit: string, assignmentNumber: number): void {
+    this.assigned.set(unit, assignmentNumber)
     // `nextAssignment` sets the real sequence number.
     this.#claims.set(unit, Number.POSITIVE_INFINITY)
     this.#hasChanged = true
   }
 
-  take(unit: string): void {
-    this.ordered.delete(unit)
+  revoke(unit: string): void {
+    this.assigned.delete(unit)
     this.#hasChanged = true
   }
 
   /** Sets the groups in which the member's offer conflicts with an older member's. */
-  refuse(unlike: readonly string[]): void {
-    if (unlike.join('\n') === this.#unlike.join('\n')) return
-    this.#unlike = unlike
+  refuse(mismatched: readonly string[]): void {
+    if (mismatched.join('\n') === this.#mismatched.join('\n')) return
+    this.#mismatched = mismatched
     this.#hasChanged = true
   }
 
   /** The message to send now, or undefined if none is due. */
-  orders(term: Term, nowMs: number, repeatMs: number): Message<'orders'> | undefined {
+  nextAssignment(term: Term, nowMs: number, repeatMs: number): Message<'orders'> | undefined {
     if (!this.isDue(nowMs, repeatMs)) return undefined
     if (this.#hasChanged) {
       this.#order += 1
-      for (const unit of this.ordered.keys()) this.#claims.set(unit, this.#order)
+      for (const unit of this.assigned.keys()) this.#claims.set(unit, this.#order)
     }
     this.#hasChanged = false
     this.#isOwed = false
     this.#sentMs = nowMs
-    const [units, gifts, unlike] = [[...this.ordered.keys()], [...this.ordered.values()], this.#unlike]
-    return { type: 'orders', term, number: this.#order, report: this.#report, units, gifts, unlike }
+    const [units, assignmentNumbers, mismatched] = [
+      [...this.assigned.keys()],
+      [...this.assigned.values()],
+      this.#mismatched,
+    ]
+    return {
+      type: 'orders',
+      term,
+      number: this.#order,
+      report: this.#report,
+      units,
+      assignmentNumbers,
+      mismatched,
+    }
   }
 
   isDue(nowMs: number, repeatMs: number): boolean {

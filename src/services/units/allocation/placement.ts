@@ -20,7 +20,7 @@ export interface Candidate {
 export type Sited = Pick<Candidate, 'host' | 'site'>
 
 /** Chooses the owner of a free unit. `lost`: where it may have run last. */
-export function placeOf(
+export function chooseOwner(
   candidates: readonly Candidate[],
   freeForMs: number,
   lost: readonly Sited[] = [],
@@ -47,7 +47,7 @@ export function successorOf(holder: Candidate, candidates: readonly Candidate[])
   const { placement, standBy } = holder.offer
   if (placement === 'spread' || (placement === 'home' && standBy?.handsBack !== true)) return undefined
   const others = candidates.filter(({ offer }) => offer.standBy === undefined)
-  const place = placeOf(placement === 'home' ? others : candidates, 0)
+  const place = chooseOwner(placement === 'home' ? others : candidates, 0)
   return place?.uid === holder.uid ? undefined : place
 }
 

@@ -1,29 +1,29 @@
 /** The member's side of allocation: starts and stops assigned units, and reports until acknowledged. */
 import type { Uid } from '../../../core/model/address.js'
-import { WORK_LIMITS } from '../limits.js'
-import { fenceOf } from './fencing-token.js'
+import { UNIT_LIMITS } from '../limits.js'
+import { fencingToken } from './fencing-token.js'
 import {
+  type AllocationEffect,
+  type AllocationMessage,
+  type DownedEntry,
   isSameTerm,
-  type Mourned,
   type Refusal,
   type Term,
-  type WorkEffect,
-  type WorkMessage,
 } from './machine-io.js'
 import { groupOf, type Offer } from './offer.js'
 
-type Message<T extends WorkMessage['type']> = Extract<WorkMessage, { readonly type: T }>
+type Message<T extends AllocationMessage['type']> = Extract<AllocationMessage, { readonly type: T }>
 
 /** What a member reports about downed and unreachable members. */
-export interface Obituary {
-  readonly mourned: readonly Mourned[]
+export interface FailureReport {
+  readonly downed: readonly DownedEntry[]
   readonly refusals: readonly Refusal[]
 }
 
-const NO_TERM: Term = { number: 0, keeper: '' }
+const NO_TERM: Term = { number: 0, coordinator: '' }
 
 export class Runner {
-  readonly #emit: (effect: WorkEffect) => void
+  readonly #emit: (effect: AllocationEffect) => void
   readonly #offers = new Map<string, Offer>()
   /** The units that may be running here. */
   readonly #holds = new Map<string, 'running' | 'stopping'>()
@@ -35,9 +35,9 @@ export class Runner {
   #storesUntilMs = Number.NEGATIVE_INFINITY
   /** The number of the last assignment in this term, and its remaining units with their fencing tokens. */
   #order = 0
-  #ordered = new Map<string, number>()
+  #assigned = new Map<string, number>()
   /** Groups in which this member's offer conflicts with an older member's. */
-  #unlike: readonly string[] = []
+  #mismatched: readonly string[] = []
   /** The numbers of the newest report and of the last acknowledged one. */
   #report = 0
   #heard = 0
@@ -47,7 +47,7 @@ export class Runner {
    */
   #asker: Uid | undefined
 
-  constructor(emit: (effect: WorkEffect) => void, hasDisk: boolean) {
+  constructor(emit: (effect: AllocationEffect) => void, hasDisk: boolean) {
     this.#emit = emit
     this.#hasDisk = hasDisk
   }
@@ -79,7 +79,7 @@ export class Runner {
     if (!this.#offers.has(group)) return
     for (const [unit, phase] of this.#holds) {
       if (groupOf(unit, this.#offers) !== group) continue
-      this.#ordered.delete(unit)
+      this.#assigned.delete(unit)
       if (phase === 'running') this.#stop(unit, 'withdrawn')
     }
     this.#offers.delete(group)
@@ -96,9 +96,9 @@ export class Runner {
     if (phase === undefined) return
     this.#holds.delete(unit)
     // Restart a unit that was reassigned while it stopped. One that stopped by itself becomes free.
-    const fence = this.#ordered.get(unit)
+    const fence = this.#assigned.get(unit)
     if (phase === 'stopping' && fence !== undefined) this.#start(unit, fence)
-    else this.#ordered.delete(unit)
+    else this.#assigned.delete(unit)
     this.changed()
   }
 
@@ -113,16 +113,16 @@ export class Runner {
       if (this.#hasDisk) this.#store(term, nowMs)
       this.#order = 0
       // Assignments that have not started are void: the new coordinator learns only of running units.
-      this.#ordered = new Map([...this.#ordered].filter(([unit]) => this.#holds.get(unit) === 'running'))
+      this.#assigned = new Map([...this.#assigned].filter(([unit]) => this.#holds.get(unit) === 'running'))
     }
-    this.#asker = term.keeper
+    this.#asker = term.coordinator
     this.changed()
     return true
   }
 
   /** Units that are stopping do not start again on an assignment that was received before. */
   forgetAssignments(): void {
-    this.#ordered.clear()
+    this.#assigned.clear()
   }
 
   restore(term: Term): void {
@@ -133,24 +133,27 @@ export class Runner {
     if (isSameTerm(term, this.#term)) this.#storesUntilMs = Number.NEGATIVE_INFINITY
   }
 
-  ordered({ term, number, report, units, gifts, unlike }: Message<'orders'>): void {
+  assigned({ term, number, report, units, assignmentNumbers, mismatched }: Message<'orders'>): void {
     if (!isSameTerm(term, this.#term)) return
     this.#heard = Math.max(this.#heard, Math.min(report, this.#report))
     if (number <= this.#order) return
     this.#order = number
-    const ordered = units.map((unit, at) => [unit, fenceOf(term.number, gifts[at] ?? 0)] as const)
+    const assigned = units.map(
+      (unit, at) => [unit, fencingToken(term.number, assignmentNumbers[at] ?? 0)] as const,
+    )
     // Safety: a unit with assignment number 0 may continue, but not restart. It may be left over from another
     // cluster, and have an owner in this one.
-    const isOwn = (unit: string, at: number) => gifts[at] !== 0 || this.#holds.get(unit) === 'running'
-    this.#ordered = new Map(
-      ordered.filter(([unit], at) => isOwn(unit, at) && groupOf(unit, this.#offers) !== undefined),
+    const isOwn = (unit: string, at: number) =>
+      assignmentNumbers[at] !== 0 || this.#holds.get(unit) === 'running'
+    this.#assigned = new Map(
+      assigned.filter(([unit], at) => isOwn(unit, at) && groupOf(unit, this.#offers) !== undefined),
     )
     for (const [unit, phase] of this.#holds)
-      if (phase === 'running' && !this.#ordered.has(unit)) this.#stop(unit, 'handedOver')
-    for (const [unit, fence] of this.#ordered) if (!this.#holds.has(unit)) this.#start(unit, fence)
-    for (const group of unlike)
-      if (!this.#unlike.includes(group) && this.#offers.has(group)) this.#emit({ type: 'differs', group })
-    this.#unlike = unlike
+      if (phase === 'running' && !this.#assigned.has(unit)) this.#stop(unit, 'handedOver')
+    for (const [unit, fence] of this.#assigned) if (!this.#holds.has(unit)) this.#start(unit, fence)
+    for (const group of mismatched)
+      if (!this.#mismatched.includes(group) && this.#offers.has(group)) this.#emit({ type: 'differs', group })
+    this.#mismatched = mismatched
     this.changed()
   }
 
@@ -161,8 +164,8 @@ export class Runner {
   }
 
   /** Sends the current report if it is unacknowledged and due. */
-  settle(keeper: Uid | undefined, obituary: () => Obituary, nowMs: number): void {
-    const to = this.#asker ?? keeper
+  settle(coordinator: Uid | undefined, failureReport: () => FailureReport, nowMs: number): void {
+    const to = this.#asker ?? coordinator
     if (to === undefined || nowMs < this.nextDeadline()) return
     this.#asker = undefined
     this.#sentMs = nowMs
@@ -173,18 +176,18 @@ export class Runner {
       order: this.#order,
       offers: [...this.#offers.values()],
       holds: this.holds,
-      ...obituary(),
+      ...failureReport(),
     } as const
     this.#emit({ type: 'send', to, message })
   }
 
   nextDeadline(): number {
     if (this.#heard === this.#report) return Number.POSITIVE_INFINITY
-    return Math.max(this.#sentMs + WORK_LIMITS.repeatMs, this.#storesUntilMs)
+    return Math.max(this.#sentMs + UNIT_LIMITS.repeatMs, this.#storesUntilMs)
   }
 
   #store(term: Term, nowMs: number): void {
-    this.#storesUntilMs = nowMs + WORK_LIMITS.storeTermMs
+    this.#storesUntilMs = nowMs + UNIT_LIMITS.storeTermMs
     this.#emit({ type: 'storeTerm', term })
   }
 

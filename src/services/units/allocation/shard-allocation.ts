@@ -12,7 +12,7 @@ import { zoneQuotas } from './zone-quotas.js'
 /** In a rolling upgrade, a node of the new version gets at most this multiple of its even share. */
 const ROLLOUT_SHARE = 2
 
-export class Shares {
+export class ShardAllocation {
   readonly #loads: Map<Uid, number>
   readonly #candidates: readonly Candidate[]
   /** Members with the `appVersion` that appeared last. */
@@ -22,7 +22,7 @@ export class Shares {
   /** Shards per member. Undefined without zones, when all shares are equal. */
   readonly #quotas: ReadonlyMap<Uid, number> | undefined
   /** True if a member that is not a candidate still holds shards. */
-  readonly #isAnybodyAway: boolean
+  readonly #hasUnavailableHolder: boolean
 
   /** `candidates` are sorted oldest first. `loads` counts their shards. */
   constructor(candidates: readonly Candidate[], loads: ReadonlyMap<Uid, number>, free: number) {
@@ -30,7 +30,7 @@ export class Shares {
     this.#loads = new Map(candidates.map(({ uid }) => [uid, loads.get(uid) ?? 0]))
     this.#free = free
     this.#quotas = zoneQuotas(candidates, (uid) => this.#loadOf(uid), this.#total())
-    this.#isAnybodyAway = [...loads.keys()].some((uid) => !this.#loads.has(uid))
+    this.#hasUnavailableHolder = [...loads.keys()].some((uid) => !this.#loads.has(uid))
     const version = [...new Set(candidates.map(({ appVersion }) => appVersion))].at(-1)
     this.#latest = new Set(candidates.filter((one) => one.appVersion === version).map(({ uid }) => uid))
   }
@@ -41,7 +41,7 @@ export class Shares {
   }
 
   /** Assigns a free shard to one of `able`. It prefers the newest version, to avoid a second move. */
-  give(shard: string, able: readonly Candidate[]): Candidate | undefined {
+  assign(shard: string, able: readonly Candidate[]): Candidate | undefined {
     const [, most] = this.#bounds()
     const latest = able.filter(
       ({ uid }) =>
@@ -71,7 +71,7 @@ export class Shares {
 
   /** Picks none while a holder is unavailable, because its zone only appears to be underloaded. */
   #overQuota(only: Uid | undefined): Candidate | undefined {
-    if (this.#isAnybodyAway) return undefined
+    if (this.#hasUnavailableHolder) return undefined
     const over = this.#candidates.filter(({ uid }) => (only ?? uid) === uid && this.#excessOf(uid) > 0)
     return best(over, ({ uid }) => this.#excessOf(uid))
   }

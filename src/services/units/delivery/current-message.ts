@@ -1,13 +1,13 @@
 /** Exposes the current message's headers on the context. A unit handles one message at a time. */
 import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 
-export interface InHand {
+export interface HeaderContext {
   headers: MessageHeaders
 }
 
 /** Sets the headers while `handle` runs. A message without headers allocates no promise. */
 export function withHeaders<T>(
-  context: InHand,
+  context: HeaderContext,
   headers: MessageHeaders,
   handle: () => T | Promise<T>,
 ): T | Promise<T> {
@@ -15,7 +15,7 @@ export function withHeaders<T>(
 }
 
 async function showing<T>(
-  context: InHand,
+  context: HeaderContext,
   headers: MessageHeaders,
   handle: () => T | Promise<T>,
 ): Promise<T> {

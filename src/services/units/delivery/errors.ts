@@ -3,13 +3,13 @@ import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../../errors.j
 import { InvalidMessageError } from '../../../messaging/codecs/invalid-message.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { CutOffError, UnsentError } from '../../../messaging/failures.js'
-import { TOOLS_LIMITS } from '../../topics/limits.js'
+import { SERVICE_LIMITS } from '../../topics/limits.js'
 import { STARTING } from '../lifecycle/errors.js'
 import { type Addressee, textOfAddressee } from '../unit-names.js'
 import type { Obstacle } from './message-buffer.js'
 
 /** Why a message waited. `owner` is the nodeId in the directory, and `why` its last reason for declining. */
-export interface Hindrance {
+export interface WaitCause {
   readonly what: Obstacle
   readonly owner: string
   readonly why: string
@@ -19,10 +19,10 @@ export interface Hindrance {
   readonly failure?: string | undefined
 }
 
-export function expired(to: Addressee, hindrance: Hindrance, maybeHandled: boolean): SkeinError {
-  const { failure, wait, why } = hindrance
+export function expired(to: Addressee, waitCause: WaitCause, maybeHandled: boolean): SkeinError {
+  const { failure, wait, why } = waitCause
   if (failure !== undefined && wait === undefined) {
-    const cause = why === '' ? failure : `it fails on ${hindrance.owner}: ${why}`
+    const cause = why === '' ? failure : `it fails on ${waitCause.owner}: ${why}`
     const text = `${textOfAddressee(to)} did not run before the deadline: ${cause}. The unit is restarted with backoff. The message ${maybeHandled ? 'may have been' : 'was not'} handled`
     return new SkeinError('ERR_SKEIN_REMOTE_ERROR', text, { retryable: true })
   }
@@ -31,14 +31,14 @@ export function expired(to: Addressee, hindrance: Hindrance, maybeHandled: boole
     : ['ERR_SKEIN_UNREACHABLE', 'It was not handled; try again later, or allow more time']
   return new SkeinError(
     code,
-    `${textOfAddressee(to)} was unavailable until the deadline: ${hindrance.wait ?? WHY[hindrance.what](hindrance)}. ${rest}`,
+    `${textOfAddressee(to)} was unavailable until the deadline: ${waitCause.wait ?? WHY[waitCause.what](waitCause)}. ${rest}`,
     { retryable: true },
   )
 }
 
 const UNCLAIMED = 'check the hosting nodes for unitFailed events'
 
-const WHY: Readonly<Record<Obstacle, (hindrance: Hindrance) => string>> = {
+const WHY: Readonly<Record<Obstacle, (waitCause: WaitCause) => string>> = {
   start: () => `no node has started it yet; ${UNCLAIMED}`,
   starting: ({ owner }) => `on its owner ${owner} ${STARTING}`,
   unreachable: ({ owner }) => `its owner ${owner} is unreachable, and keeps the unit until it is downed`,
@@ -90,8 +90,8 @@ export function broken(to: Addressee, error: unknown): unknown {
   )
 }
 
-export function noRoom(to: Addressee, of: 'unit' | 'all'): SkeinError {
-  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = TOOLS_LIMITS
+export function bufferFull(to: Addressee, of: 'unit' | 'all'): SkeinError {
+  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = SERVICE_LIMITS
   const bounds = (messages: number, bytes: number) =>
     `may have ${messages} messages or ${bytes} bytes pending`
   const why =

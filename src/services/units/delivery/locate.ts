@@ -2,7 +2,7 @@
 import { isUid, type Uid } from '../../../core/model/address.js'
 import type { ClusterState } from '../../../core/model/model.js'
 import type { DirectoryRecord } from '../../directory/directory.js'
-import type { Place } from './message-buffer.js'
+import type { UnitLocation } from './message-buffer.js'
 
 /** The owner writes the record `unit/<name>`. It remains after the unit has stopped. */
 export const UNIT_PREFIX = 'unit/'
@@ -21,7 +21,10 @@ export function ownerOf(record: DirectoryRecord | undefined): UnitOwner | undefi
 }
 
 /** An unreachable owner remains the owner until the directory names another. */
-export function placeOf(record: DirectoryRecord | undefined, state: Pick<ClusterState, 'members'>): Place {
+export function locate(
+  record: DirectoryRecord | undefined,
+  state: Pick<ClusterState, 'members'>,
+): UnitLocation {
   const mark = record?.version ?? 0
   const owner = ownerOf(record)
   if (owner === undefined) return { isOpen: false, obstacle: 'start', uid: undefined, mark }

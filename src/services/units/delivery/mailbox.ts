@@ -1,6 +1,6 @@
 /** Serializes the messages and maintenance tasks of one unit or entity. The message queue is bounded. */
-import { NotTaken } from '../../../messaging/failures.js'
-import { WORK_LIMITS } from '../limits.js'
+import { RequestDeclined } from '../../../messaging/failures.js'
+import { UNIT_LIMITS } from '../limits.js'
 import type { RefuseLate } from '../unit.js'
 
 interface Waiting {
@@ -19,11 +19,11 @@ export class Mailbox {
   /** The number and total size of the queued messages. */
   #messages = 0
   #bytes = 0
-  readonly #rested: () => void
+  readonly #onIdle: () => void
 
   /** `onIdle` is called each time the mailbox becomes idle. */
-  constructor(rested: () => void = () => {}) {
-    this.#rested = rested
+  constructor(onIdle: () => void = () => {}) {
+    this.#onIdle = onIdle
   }
 
   /** True if nothing is running or queued. */
@@ -31,11 +31,11 @@ export class Mailbox {
     return !this.#isBusy
   }
 
-  /** Queues a message. Rejects with `NotTaken` if the mailbox is full; the sender then retries. */
+  /** Queues a message. Rejects with `RequestDeclined` if the mailbox is full; the sender then retries. */
   async message<T>(bytes: number, refuseLate: RefuseLate, handle: () => T | Promise<T>): Promise<T> {
     if (this.#isBusy) {
       if (this.#isFull(bytes)) this.#dropLate()
-      if (this.#isFull(bytes)) throw new NotTaken('its mailbox is full')
+      if (this.#isFull(bytes)) throw new RequestDeclined('its mailbox is full')
       this.#messages += 1
       this.#bytes += bytes
       await this.#wait(bytes, refuseLate, false)
@@ -64,13 +64,13 @@ export class Mailbox {
     this.#waiting = this.#waiting?.filter((waiting) => {
       if (waiting.bytes === undefined) return true
       this.#giveBack(waiting)
-      waiting.refuse(new NotTaken())
+      waiting.refuse(new RequestDeclined())
       return false
     })
   }
 
   #isFull(bytes: number): boolean {
-    const { mailboxMessagesMax, mailboxBytesMax } = WORK_LIMITS
+    const { mailboxMessagesMax, mailboxBytesMax } = UNIT_LIMITS
     if (this.#messages === 0) return false
     return this.#messages >= mailboxMessagesMax || this.#bytes + bytes > mailboxBytesMax
   }
@@ -90,7 +90,7 @@ export class Mailbox {
     if (next === undefined) {
       this.#waiting = undefined
       this.#isBusy = false
-      this.#rested()
+      this.#onIdle()
       return
     }
     this.#giveBack(next)

@@ -7,8 +7,8 @@
  */
 import type { Uid } from '../../../core/model/address.js'
 import { Deadline, DeadlineHeap } from '../../../time/deadlines.js'
-import { TOOLS_LIMITS } from '../../topics/limits.js'
-import { WORK_LIMITS } from '../limits.js'
+import { SERVICE_LIMITS } from '../../topics/limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 import { fullOf, type HeldLoad } from './buffer-limits.js'
 
 /**
@@ -21,7 +21,7 @@ import { fullOf, type HeldLoad } from './buffer-limits.js'
 export type Obstacle = 'start' | 'starting' | 'unreachable' | 'stalled' | 'successor' | 'refused'
 
 /** Where a unit runs. `mark` changes each time the owner rewrites its directory record. */
-export type Place =
+export type UnitLocation =
   | { readonly isOpen: true; readonly uid: Uid; readonly mark: number }
   | {
       readonly isOpen: false
@@ -41,10 +41,10 @@ export interface UnitMessage {
   readonly idempotent: boolean
 }
 
-export type RoomInput =
-  | { readonly type: 'handedOver'; readonly message: UnitMessage; readonly place: Place }
+export type BufferInput =
+  | { readonly type: 'handedOver'; readonly message: UnitMessage; readonly place: UnitLocation }
   /** The location of a unit with buffered messages may have changed. */
-  | { readonly type: 'moved'; readonly unit: string; readonly place: Place }
+  | { readonly type: 'moved'; readonly unit: string; readonly place: UnitLocation }
   /** The receiver declined the message without handling it. */
   | { readonly type: 'refused'; readonly id: number }
   /** The connection failed, and the message may have been handled. */
@@ -53,7 +53,7 @@ export type RoomInput =
   | { readonly type: 'answered'; readonly id: number }
   | { readonly type: 'givenUp'; readonly id: number }
 
-export type RoomEffect =
+export type BufferEffect =
   | { readonly type: 'send'; readonly id: number; readonly uid: Uid; readonly timeoutMs: number }
   /** The buffer is full. `of` says whether for this recipient or for all. */
   | { readonly type: 'full'; readonly id: number; readonly of: 'unit' | 'all' }
@@ -76,12 +76,12 @@ interface Held {
 interface Queue extends HeldLoad {
   readonly unit: string
   readonly entity: string | undefined
-  place: Place
+  place: UnitLocation
   /** Rises with each change of location. */
   placeNumber: number
   readonly waiting: Held[]
   /** Sent, and not answered yet. */
-  underWay: number
+  inFlight: number
   /** Consecutive refusals at this location. */
   refusals: number
   /** The end of the retry backoff, or of the wait for a refusal of the `trial` message. */
@@ -91,20 +91,20 @@ interface Queue extends HeldLoad {
 
 const NOTHING: HeldLoad = { messages: 0, bytes: 0 }
 
-export class WaitingRoom {
+export class MessageBuffer {
   readonly #held = new Map<number, Held>()
   /** By unit, then by entity. */
   readonly #queues = new Map<string, Map<string | undefined, Queue>>()
   /** Messages in flight to each owner. */
-  readonly #underWay = new Map<Uid, number>()
+  readonly #inFlight = new Map<Uid, number>()
   readonly #deadlines = new DeadlineHeap()
   readonly #ofUnits: HeldLoad = { messages: 0, bytes: 0 }
   readonly #ofEntities: HeldLoad = { messages: 0, bytes: 0 }
   #nowMs = 0
-  #effects: RoomEffect[] = []
+  #effects: BufferEffect[] = []
 
   /** Applies the inputs and runs due timers. Call it without inputs at `nextDeadline`. */
-  handle(inputs: readonly RoomInput[], nowMs: number): readonly RoomEffect[] {
+  handle(inputs: readonly BufferInput[], nowMs: number): readonly BufferEffect[] {
     this.#nowMs = nowMs
     for (const input of inputs) this.#take(input)
     for (;;) {
@@ -130,7 +130,7 @@ export class WaitingRoom {
     return this.#held.size
   }
 
-  #take(input: RoomInput): void {
+  #take(input: BufferInput): void {
     if (input.type === 'handedOver') return this.#handOver(input.message, input.place)
     if (input.type === 'moved') {
       for (const queue of [...(this.#queues.get(input.unit)?.values() ?? [])]) this.#move(queue, input.place)
@@ -142,9 +142,9 @@ export class WaitingRoom {
     const queue = this.#queues.get(unit)!.get(entity)!
     switch (input.type) {
       case 'refused':
-        return this.#putBack(queue, held)
+        return this.#requeue(queue, held)
       case 'broken':
-        if (idempotent) return this.#putBack(queue, held)
+        if (idempotent) return this.#requeue(queue, held)
         this.#effects.push({ type: 'broken', id: input.id })
         return this.#end(queue, held, false)
       case 'answered':
@@ -154,7 +154,7 @@ export class WaitingRoom {
     }
   }
 
-  #handOver(message: UnitMessage, place: Place): void {
+  #handOver(message: UnitMessage, place: UnitLocation): void {
     const known = this.#queues.get(message.unit)?.get(message.entity)
     const isEntity = message.entity !== undefined
     const all = isEntity ? this.#ofEntities : this.#ofUnits
@@ -175,7 +175,7 @@ export class WaitingRoom {
     this.#wait(queue, held)
   }
 
-  #begin({ unit, entity }: UnitMessage, place: Place): Queue {
+  #begin({ unit, entity }: UnitMessage, place: UnitLocation): Queue {
     const queue: Queue = {
       unit,
       entity,
@@ -184,7 +184,7 @@ export class WaitingRoom {
       waiting: [],
       messages: 0,
       bytes: 0,
-      underWay: 0,
+      inFlight: 0,
       refusals: 0,
       due: undefined,
       trial: undefined,
@@ -194,7 +194,7 @@ export class WaitingRoom {
     return queue
   }
 
-  #move(queue: Queue, place: Place): void {
+  #move(queue: Queue, place: UnitLocation): void {
     if (samePlace(queue.place, place)) return
     queue.place = place
     queue.placeNumber += 1
@@ -202,13 +202,13 @@ export class WaitingRoom {
   }
 
   /** Requeues a message in its original position. Only a refusal from the current location adds backoff. */
-  #putBack(queue: Queue, held: Held): void {
+  #requeue(queue: Queue, held: Held): void {
     const isCurrent = held.placeNumber === queue.placeNumber
     const isTrial = queue.trial === held.message.id
-    this.#comeBack(queue, held)
+    this.#clearInFlight(queue, held)
     this.#wait(queue, held)
     if (isCurrent && (isTrial || !isSet(queue.due))) {
-      const { retryMinMs, retryMaxMs } = TOOLS_LIMITS
+      const { retryMinMs, retryMaxMs } = SERVICE_LIMITS
       queue.trial = undefined
       const pauseMs = Math.min(retryMaxMs, retryMinMs * 2 ** Math.min(queue.refusals, 16))
       this.#setDue(queue, this.#nowMs + pauseMs)
@@ -228,14 +228,14 @@ export class WaitingRoom {
   }
 
   /** Stops counting the message as in flight. */
-  #comeBack(queue: Queue, held: Held): void {
+  #clearInFlight(queue: Queue, held: Held): void {
     const uid = held.sentTo
     if (uid === undefined) return
     held.sentTo = undefined
-    queue.underWay -= 1
-    const rest = this.#underWay.get(uid)! - 1
-    if (rest > 0) this.#underWay.set(uid, rest)
-    else this.#underWay.delete(uid)
+    queue.inFlight -= 1
+    const rest = this.#inFlight.get(uid)! - 1
+    if (rest > 0) this.#inFlight.set(uid, rest)
+    else this.#inFlight.delete(uid)
   }
 
   #end(queue: Queue, held: Held, answered: boolean): void {
@@ -247,7 +247,7 @@ export class WaitingRoom {
       load.bytes -= bytes
     }
     if (held.sentTo === undefined) queue.waiting.splice(queue.waiting.indexOf(held), 1)
-    else this.#comeBack(queue, held)
+    else this.#clearInFlight(queue, held)
     if (queue.messages === 0) return this.#forget(queue)
     if (queue.trial !== id) return this.#flush(queue)
     // An unanswered trial proves nothing about the location, so try the next message at once.
@@ -300,10 +300,10 @@ export class WaitingRoom {
    * Whether the queue may send now. An owner accepts a limited number of requests from each member, so a
    * queue leaves as many slots free as it uses. Liveness: it may always use `ownerShareMin`.
    */
-  #isOpen({ place, due, underWay }: Queue): boolean {
+  #isOpen({ place, due, inFlight }: Queue): boolean {
     if (!place.isOpen || isSet(due)) return false
-    const { ownerMessagesMax, ownerShareMin } = WORK_LIMITS
-    return underWay < Math.max(ownerShareMin, ownerMessagesMax - (this.#underWay.get(place.uid) ?? 0))
+    const { ownerMessagesMax, ownerShareMin } = UNIT_LIMITS
+    return inFlight < Math.max(ownerShareMin, ownerMessagesMax - (this.#inFlight.get(place.uid) ?? 0))
   }
 
   #send(queue: Queue, held: Held): void {
@@ -312,8 +312,8 @@ export class WaitingRoom {
     this.#clear(held.deadline)
     held.sentTo = uid
     held.placeNumber = queue.placeNumber
-    queue.underWay += 1
-    this.#underWay.set(uid, (this.#underWay.get(uid) ?? 0) + 1)
+    queue.inFlight += 1
+    this.#inFlight.set(uid, (this.#inFlight.get(uid) ?? 0) + 1)
     const timeoutMs = Math.max(1, deadlineMs - this.#nowMs)
     this.#effects.push({ type: 'send', id, uid, timeoutMs })
   }
@@ -325,7 +325,7 @@ export class WaitingRoom {
     queue.waiting.shift()
     queue.trial = first.message.id
     this.#send(queue, first)
-    this.#setDue(queue, this.#nowMs + TOOLS_LIMITS.trialMs)
+    this.#setDue(queue, this.#nowMs + SERVICE_LIMITS.trialMs)
   }
 }
 
@@ -333,7 +333,7 @@ function isSet(deadline: Deadline | undefined): boolean {
   return deadline !== undefined && deadline.index >= 0
 }
 
-function samePlace(a: Place, b: Place): boolean {
+function samePlace(a: UnitLocation, b: UnitLocation): boolean {
   if (a.uid !== b.uid || a.mark !== b.mark || a.isOpen !== b.isOpen) return false
   return a.isOpen || b.isOpen || a.obstacle === b.obstacle
 }

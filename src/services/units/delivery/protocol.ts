@@ -3,7 +3,7 @@ import { type Address, NO_UID, type Uid } from '../../../core/model/address.js'
 import { isSkeinError, type SkeinErrorCode } from '../../../errors.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import type { DeadLetter, DeadLetterReason } from '../../../messaging/messaging.js'
-import { WORK_LIMITS } from '../limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 import { type Addressee, topicOf } from '../unit-names.js'
 
 export { UNIT_TOPIC }
@@ -54,7 +54,7 @@ export function readEntityMessage(bytes: Uint8Array): {
   const length = (bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8)
   const message = bytes.subarray(2 + length)
   if (length === 0 && message.length > 0) return { id: undefined, message }
-  if (length === 0 || length > WORK_LIMITS.entityBytesMax || bytes.length < 2 + length)
+  if (length === 0 || length > UNIT_LIMITS.entityBytesMax || bytes.length < 2 + length)
     throw new Error('this message names no entity; send it with sharded().entity(id)')
   return { id: Buffer.from(bytes.buffer, bytes.byteOffset + 2, length).toString(), message }
 }

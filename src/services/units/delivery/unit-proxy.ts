@@ -24,12 +24,12 @@ import { forgetAbort, whenAborted } from '../../../options/signals.js'
 import { OneTimer } from '../../../time/clock.js'
 import type { Directory } from '../../directory/directory.js'
 import { framed } from '../../topics/framed.js'
-import { TOOLS_LIMITS } from '../../topics/limits.js'
+import { SERVICE_LIMITS } from '../../topics/limits.js'
 import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
-import { aborted, broken, closed, expired, named, noRoom, refusalOf, verdictOf } from './errors.js'
+import { aborted, broken, bufferFull, closed, expired, named, refusalOf, verdictOf } from './errors.js'
 import { failureOf } from './failures.js'
-import { ownerOf, placeOf, UNIT_PREFIX } from './locate.js'
-import { type RoomEffect, type RoomInput, WaitingRoom } from './message-buffer.js'
+import { locate, ownerOf, UNIT_PREFIX } from './locate.js'
+import { type BufferEffect, type BufferInput, MessageBuffer } from './message-buffer.js'
 import { entityHead, typeHead, UNIT_TOPIC, undelivered, unitHead } from './protocol.js'
 
 export interface UnitSendOptions {
@@ -91,7 +91,7 @@ interface Recipient extends Addressee {
 }
 
 /** A message that is not settled yet. */
-interface Letter {
+interface PendingMessage {
   readonly to: Recipient
   readonly frame: Uint8Array
   readonly headers: MessageHeaders | undefined
@@ -108,13 +108,13 @@ interface Letter {
   maybeHandled: boolean
 }
 
-const unitName = text(TOOLS_LIMITS.nameBytesMax)
+const unitName = text(SERVICE_LIMITS.nameBytesMax)
 
 const KNOWN = namesOf<UnitRequestOptions>({ timeoutMs: true, idempotent: true, signal: true, headers: true })
 
 const NO_OPTIONS: UnitRequestOptions = {}
 const DEFAULTS = {
-  timeoutMs: TOOLS_LIMITS.unitTimeoutMs,
+  timeoutMs: SERVICE_LIMITS.unitTimeoutMs,
   idempotent: false,
   signal: undefined,
   headers: undefined,
@@ -124,7 +124,7 @@ function readOptions(options: UnitRequestOptions) {
   if (options === NO_OPTIONS) return DEFAULTS
   const reader = new Reader(options, '', KNOWN, new Map())
   return {
-    timeoutMs: reader.optional('timeoutMs', timeoutCheck, TOOLS_LIMITS.unitTimeoutMs),
+    timeoutMs: reader.optional('timeoutMs', timeoutCheck, SERVICE_LIMITS.unitTimeoutMs),
     idempotent: reader.optional('idempotent', flag, false),
     signal: reader.optional('signal', abortSignal, undefined),
     // Copy the headers, because they may be sent later.
@@ -179,9 +179,9 @@ export class UnitMessages {
   /** One-way messages that are not settled yet. A leaving node waits for them. */
   #unsettledSends = 0
   #onSendsSettled: (() => void) | undefined
-  readonly #room = new WaitingRoom()
+  readonly #buffer = new MessageBuffer()
   readonly #timer: OneTimer
-  readonly #letters = new Map<number, Letter>()
+  readonly #pending = new Map<number, PendingMessage>()
   #lastId = 0
   #isOver = false
 
@@ -195,10 +195,10 @@ export class UnitMessages {
     this.#directory = directory
     this.#timer = new OneTimer(runtime.clock, () => this.#run([]))
     directory.onChange(({ key }) => {
-      if (this.#room.size > 0 && key.startsWith(UNIT_PREFIX)) this.#move([key.slice(UNIT_PREFIX.length)])
+      if (this.#buffer.size > 0 && key.startsWith(UNIT_PREFIX)) this.#move([key.slice(UNIT_PREFIX.length)])
     })
     const moveAll = () => {
-      if (this.#room.size > 0) this.#move([...this.#room.units()])
+      if (this.#buffer.size > 0) this.#move([...this.#buffer.units()])
     }
     for (const type of MOVES) runtime.cluster.on(type, moveAll)
     // Use the event: the `closed` promise waits for units, which may be waiting for a response.
@@ -208,7 +208,7 @@ export class UnitMessages {
 
   /** Some messages are buffered here, rather than in flight. */
   get hasWaiting(): boolean {
-    return !this.#isOver && this.#room.nextDeadline() !== undefined
+    return !this.#isOver && this.#buffer.nextDeadline() !== undefined
   }
 
   #sendsSettled(): Promise<void> {
@@ -255,7 +255,7 @@ export class UnitMessages {
     const bytes = this.#take(to, payload, options, (outcome) => {
       if (isTaken && --this.#unsettledSends === 0) this.#onSendsSettled?.()
       if (!isTaken) refusal = outcome
-      else if ('error' in outcome) this.#tellLoss(to, bytes, outcome.error, outcome.maybeHandled)
+      else if ('error' in outcome) this.#reportDeadLetter(to, bytes, outcome.error, outcome.maybeHandled)
     })
     isTaken = true
     if (refusal === undefined) this.#unsettledSends += 1
@@ -263,7 +263,12 @@ export class UnitMessages {
   }
 
   /** Returns the length of the payload. */
-  #take(to: Recipient, payload: unknown, options: UnitRequestOptions, settle: Letter['settle']): number {
+  #take(
+    to: Recipient,
+    payload: unknown,
+    options: UnitRequestOptions,
+    settle: PendingMessage['settle'],
+  ): number {
     try {
       const bytes = isBytes(payload)
         ? payload
@@ -275,7 +280,12 @@ export class UnitMessages {
     }
   }
 
-  #handOver(to: Recipient, bytes: Uint8Array, options: UnitRequestOptions, settle: Letter['settle']): void {
+  #handOver(
+    to: Recipient,
+    bytes: Uint8Array,
+    options: UnitRequestOptions,
+    settle: PendingMessage['settle'],
+  ): void {
     const { unit, entity, head } = to
     const { timeoutMs, idempotent, signal, headers } = readOptions(options)
     const headersBytes = encodeHeaders(headers)?.length ?? 0
@@ -289,7 +299,7 @@ export class UnitMessages {
     }
     whenAborted(signal, giveUp)
     const frame = framed(head, bytes)
-    const letter: Letter = {
+    const pending: PendingMessage = {
       to,
       frame,
       headers,
@@ -301,15 +311,15 @@ export class UnitMessages {
       fault: undefined,
       maybeHandled: false,
     }
-    this.#letters.set(id, letter)
+    this.#pending.set(id, pending)
     const deadlineMs = this.#runtime.clock.nowMs() + timeoutMs
     const message = { id, unit, entity, bytes: frame.length + headersBytes, deadlineMs, idempotent }
     this.#run([{ type: 'handedOver', message, place: this.#placeOf(unit) }])
-    if (letter.sentTo === undefined) letter.scope = new AsyncResource(SCOPE)
+    if (pending.sentTo === undefined) pending.scope = new AsyncResource(SCOPE)
   }
 
   #placeOf(unit: string) {
-    return placeOf(this.#directory.get(UNIT_PREFIX + unit), this.#runtime.cluster.state)
+    return locate(this.#directory.get(UNIT_PREFIX + unit), this.#runtime.cluster.state)
   }
 
   #ownerOf(unit: string) {
@@ -320,24 +330,24 @@ export class UnitMessages {
     this.#run(units.map((unit) => ({ type: 'moved', unit, place: this.#placeOf(unit) })))
   }
 
-  #run(inputs: readonly RoomInput[]): void {
+  #run(inputs: readonly BufferInput[]): void {
     if (this.#isOver) return
-    for (const effect of this.#room.handle(inputs, this.#runtime.clock.nowMs())) this.#apply(effect)
-    this.#timer.arm(this.#room.nextDeadline())
+    for (const effect of this.#buffer.handle(inputs, this.#runtime.clock.nowMs())) this.#apply(effect)
+    this.#timer.arm(this.#buffer.nextDeadline())
     if (this.hasWaiting) this.#runtime.onWaiting?.()
   }
 
-  #apply(effect: RoomEffect): void {
+  #apply(effect: BufferEffect): void {
     const { id } = effect
     switch (effect.type) {
       case 'send': {
-        const scope = this.#letters.get(id)?.scope
-        if (scope === undefined) void this.#carry(id, effect.uid, effect.timeoutMs)
-        else void scope.runInAsyncScope(this.#carry, this, id, effect.uid, effect.timeoutMs)
+        const scope = this.#pending.get(id)?.scope
+        if (scope === undefined) void this.#transmit(id, effect.uid, effect.timeoutMs)
+        else void scope.runInAsyncScope(this.#transmit, this, id, effect.uid, effect.timeoutMs)
         return
       }
       case 'full':
-        return this.#fail(id, (to) => noRoom(to, effect.of))
+        return this.#fail(id, (to) => bufferFull(to, effect.of))
       case 'broken':
         return this.#fail(id, (to, { fault }) => broken(to, fault))
       case 'expired':
@@ -353,40 +363,40 @@ export class UnitMessages {
     }
   }
 
-  async #carry(id: number, uid: Uid, timeoutMs: number): Promise<void> {
-    const letter = this.#letters.get(id)
-    if (letter === undefined) return
-    const { frame, headers, signal, maybeHandled } = letter
-    letter.sentTo = uid
-    letter.maybeHandled = true
+  async #transmit(id: number, uid: Uid, timeoutMs: number): Promise<void> {
+    const pending = this.#pending.get(id)
+    if (pending === undefined) return
+    const { frame, headers, signal, maybeHandled } = pending
+    pending.sentTo = uid
+    pending.maybeHandled = true
     try {
       const options = { timeoutMs, signal, headers }
       const answer = await this.#runtime.cluster.request({ uid }, UNIT_TOPIC, frame, options)
       this.#settle(id, { answer })
       this.#run([{ type: 'answered', id }])
     } catch (error) {
-      letter.fault = error
+      pending.fault = error
       const type = verdictOf(error)
-      if (type === 'refused') letter.maybeHandled = maybeHandled
+      if (type === 'refused') pending.maybeHandled = maybeHandled
       if (type === 'answered') {
         const said = isSkeinError(error) ? error.maybeHandled : undefined
-        letter.maybeHandled = maybeHandled || (said ?? retryRule(error)?.maybeHandled ?? true)
+        pending.maybeHandled = maybeHandled || (said ?? retryRule(error)?.maybeHandled ?? true)
         this.#fail(id, (to) => named(to, error))
-      } else letter.scope ??= new AsyncResource(SCOPE)
+      } else pending.scope ??= new AsyncResource(SCOPE)
       this.#run([{ type, id }])
     }
   }
 
-  #fail(id: number, errorOf: (to: Addressee, letter: Letter) => unknown): void {
-    const letter = this.#letters.get(id)
-    if (letter === undefined) return
-    const { to, maybeHandled } = letter
-    const error = about(errorOf(to, letter), this.#peerOf(letter), to.topic ?? topicOf(to), maybeHandled)
+  #fail(id: number, errorOf: (to: Addressee, pending: PendingMessage) => unknown): void {
+    const pending = this.#pending.get(id)
+    if (pending === undefined) return
+    const { to, maybeHandled } = pending
+    const error = about(errorOf(to, pending), this.#peerOf(pending), to.topic ?? topicOf(to), maybeHandled)
     this.#settle(id, { error, maybeHandled })
   }
 
   /** The receiver of the last attempt, or else the known owner. */
-  #peerOf({ to, sentTo, fault }: Letter): Sender | undefined {
+  #peerOf({ to, sentTo, fault }: PendingMessage): Sender | undefined {
     const uid = sentTo ?? this.#ownerOf(to.unit)?.uid
     const member = this.#runtime.cluster.state.members.find((one) => one.uid === uid)
     if (member === undefined) return isSkeinError(fault) ? fault.peer : undefined
@@ -395,14 +405,14 @@ export class UnitMessages {
 
   /** Settles a message. Later outcomes are ignored. */
   #settle(id: number, outcome: Outcome): void {
-    const letter = this.#letters.get(id)
-    if (letter === undefined) return
-    this.#letters.delete(id)
-    forgetAbort(letter.signal, letter.giveUp)
-    letter.settle(outcome)
+    const pending = this.#pending.get(id)
+    if (pending === undefined) return
+    this.#pending.delete(id)
+    forgetAbort(pending.signal, pending.giveUp)
+    pending.settle(outcome)
   }
 
-  #tellLoss(to: Addressee, bytes: number, error: unknown, maybeDelivered: boolean): void {
+  #reportDeadLetter(to: Addressee, bytes: number, error: unknown, maybeDelivered: boolean): void {
     const owner = this.#ownerOf(to.unit)
     const member = this.#runtime.cluster.state.members.find(({ uid }) => uid === owner?.uid)
     const letter = undelivered(to, bytes, error, maybeDelivered, member ?? owner)
@@ -416,7 +426,7 @@ export class UnitMessages {
   #end(): void {
     this.#isOver = true
     this.#timer.arm(undefined)
-    for (const id of [...this.#letters.keys()])
+    for (const id of [...this.#pending.keys()])
       this.#fail(id, (to, { maybeHandled }) => closed(to, maybeHandled))
   }
 }

@@ -4,41 +4,41 @@
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
 import { isSkeinError } from '../../../errors.js'
-import type { WorkMessage } from '../allocation/machine-io.js'
-import { WORK_LIMITS } from '../limits.js'
-import { encodeWork } from './codec.js'
+import type { AllocationMessage } from '../allocation/machine-io.js'
+import { UNIT_LIMITS } from '../limits.js'
+import { encodeAllocation } from './codec.js'
 
 /** The reserved topic of the allocation protocol. */
-export const WORK_TOPIC = 'skein:work'
+export const ALLOCATION_TOPIC = 'skein:work'
 
-export class WorkPost {
+export class AllocationChannel {
   readonly #cluster: ServiceRuntime['cluster']
-  readonly #answer: (from: Uid, message: WorkMessage) => void
+  readonly #answer: (from: Uid, message: AllocationMessage) => void
   /** The keys of messages in flight. */
-  readonly #underWay = new Set<string>()
+  readonly #inFlight = new Set<string>()
 
   /** `answer` delivers an empty report on behalf of a member that has no unit service. */
-  constructor(cluster: ServiceRuntime['cluster'], answer: (from: Uid, message: WorkMessage) => void) {
+  constructor(cluster: ServiceRuntime['cluster'], answer: (from: Uid, message: AllocationMessage) => void) {
     this.#cluster = cluster
     this.#answer = answer
   }
 
   /** Best effort: the allocation machine repeats unacknowledged messages. */
-  send(to: Uid, message: WorkMessage): void {
+  send(to: Uid, message: AllocationMessage): void {
     const { members } = this.#cluster.state
     const member = members.find(({ uid }) => uid === to)
     const key = keyOf(to, message)
-    if (member === undefined || member.reachability === 'unreachable' || this.#underWay.has(key)) return
-    const { repeatMs, repeatMembers, underWayMsMax } = WORK_LIMITS
-    const timeoutMs = Math.min(underWayMsMax, repeatMs * Math.ceil(members.length / repeatMembers))
-    if (timeoutMs > repeatMs) this.#underWay.add(key)
-    this.#cluster.request({ uid: to }, WORK_TOPIC, encodeWork(message), { timeoutMs }).then(
-      () => this.#underWay.delete(key),
+    if (member === undefined || member.reachability === 'unreachable' || this.#inFlight.has(key)) return
+    const { repeatMs, repeatMembers, inFlightMsMax } = UNIT_LIMITS
+    const timeoutMs = Math.min(inFlightMsMax, repeatMs * Math.ceil(members.length / repeatMembers))
+    if (timeoutMs > repeatMs) this.#inFlight.add(key)
+    this.#cluster.request({ uid: to }, ALLOCATION_TOPIC, encodeAllocation(message), { timeoutMs }).then(
+      () => this.#inFlight.delete(key),
       (error) => {
-        this.#underWay.delete(key)
+        this.#inFlight.delete(key)
         if (message.type !== 'ask' || !isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return
         // A member without a unit service holds no units.
-        const nothing = { number: 1, order: 0, offers: [], holds: [], mourned: [] }
+        const nothing = { number: 1, order: 0, offers: [], holds: [], downed: [] }
         this.#answer(to, { type: 'report', term: message.term, ...nothing })
       },
     )
@@ -46,9 +46,9 @@ export class WorkPost {
 }
 
 /** A message and its retransmissions have the same key. */
-function keyOf(to: Uid, message: WorkMessage): string {
+function keyOf(to: Uid, message: AllocationMessage): string {
   const { type, term } = message
   const numbers =
     type === 'orders' ? [message.number, message.report] : type === 'report' ? message.number : ''
-  return `${to} ${type} ${term.number} ${term.keeper} ${numbers}`
+  return `${to} ${type} ${term.number} ${term.coordinator} ${numbers}`
 }

@@ -2,15 +2,15 @@
 
 import { isUid } from '../../../core/model/address.js'
 import { jsonKeys } from '../../../wire/json-keys.js'
-import type { Mourned, Refusal, Term, WorkMessage } from '../allocation/machine-io.js'
+import type { AllocationMessage, DownedEntry, Refusal, Term } from '../allocation/machine-io.js'
 import type { Offer, StandBy } from '../allocation/offer.js'
-import { WORK_LIMITS } from '../limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 
 const PLACEMENTS: readonly Offer['placement'][] = ['oldest', 'spread', 'home']
 
 type Plain = Readonly<Record<string, unknown>>
 
-export const TERM_KEYS = jsonKeys<Term>({ number: 'number', keeper: 'keeper' })
+export const TERM_KEYS = jsonKeys<Term>({ number: 'number', coordinator: 'keeper' })
 const STAND_BY_KEYS = jsonKeys<StandBy>({ afterMs: 'afterMs', handsBack: 'handsBack' })
 const OFFER_KEYS = jsonKeys<Offer>({
   group: 'group',
@@ -18,29 +18,29 @@ const OFFER_KEYS = jsonKeys<Offer>({
   shards: 'shards',
   standBy: ['standBy', STAND_BY_KEYS],
 })
-const DOWNED_KEYS = jsonKeys<Mourned>({ uid: 'uid', nodeId: 'nodeId', host: 'host', forMs: 'forMs' })
+const DOWNED_KEYS = jsonKeys<DownedEntry>({ uid: 'uid', nodeId: 'nodeId', host: 'host', forMs: 'forMs' })
 const REFUSAL_KEYS = jsonKeys<Refusal>({ uid: 'uid', forMs: 'forMs' })
 /** For writing. The readers below name the same keys as they validate them. */
-const MESSAGE_KEYS = jsonKeys<WorkMessage>({
+const MESSAGE_KEYS = jsonKeys<AllocationMessage>({
   type: 'type',
   term: ['term', TERM_KEYS],
   number: 'number',
   order: 'order',
   offers: ['offers', OFFER_KEYS],
   holds: 'holds',
-  mourned: ['mourned', DOWNED_KEYS],
+  downed: ['mourned', DOWNED_KEYS],
   refusals: ['refusals', REFUSAL_KEYS],
   report: 'report',
   units: 'units',
-  gifts: 'gifts',
-  unlike: 'unlike',
+  assignmentNumbers: 'gifts',
+  mismatched: 'unlike',
 })
 
-export function encodeWork(message: WorkMessage): Uint8Array {
+export function encodeAllocation(message: AllocationMessage): Uint8Array {
   return Buffer.from(JSON.stringify(MESSAGE_KEYS.write(message)))
 }
 
-export function decodeWork(bytes: Uint8Array): WorkMessage | undefined {
+export function decodeAllocation(bytes: Uint8Array): AllocationMessage | undefined {
   let value: unknown
   try {
     value = JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
@@ -56,23 +56,23 @@ export function decodeWork(bytes: Uint8Array): WorkMessage | undefined {
   if (!isCount(number)) return undefined
   if (type === 'orders') {
     const { report } = value
-    const units = readAll(value['units'], WORK_LIMITS.unitsMax, readName)
-    const unlike = readAll(value['unlike'], WORK_LIMITS.offersMax, readName)
-    const gifts = readAll(value['gifts'] ?? [], WORK_LIMITS.unitsMax, (gift) =>
-      isCount(gift) ? gift : undefined,
+    const units = readAll(value['units'], UNIT_LIMITS.unitsMax, readName)
+    const mismatched = readAll(value['unlike'], UNIT_LIMITS.offersMax, readName)
+    const assignmentNumbers = readAll(value['gifts'] ?? [], UNIT_LIMITS.unitsMax, (assignmentNumber) =>
+      isCount(assignmentNumber) ? assignmentNumber : undefined,
     )
-    return isCount(report) && units && gifts && unlike
-      ? { type, term, number, report, units, gifts, unlike }
+    return isCount(report) && units && assignmentNumbers && mismatched
+      ? { type, term, number, report, units, assignmentNumbers, mismatched }
       : undefined
   }
   const { order } = value
-  const offers = readAll(value['offers'], WORK_LIMITS.offersMax, readOffer)
-  const holds = readAll(value['holds'], WORK_LIMITS.unitsMax, readName)
-  const mourned = readAll(value['mourned'], WORK_LIMITS.mournedMax, readMourned)
-  const refusals = readAll(value['refusals'] ?? [], WORK_LIMITS.mournedMax, readRefusal)
+  const offers = readAll(value['offers'], UNIT_LIMITS.offersMax, readOffer)
+  const holds = readAll(value['holds'], UNIT_LIMITS.unitsMax, readName)
+  const downed = readAll(value['mourned'], UNIT_LIMITS.downedMax, readDowned)
+  const refusals = readAll(value['refusals'] ?? [], UNIT_LIMITS.downedMax, readRefusal)
   if (type !== 'report' || number === 0 || !isCount(order)) return undefined
-  if (!offers || !holds || !mourned || !refusals) return undefined
-  return { type, term, number, order, offers, holds, mourned, refusals }
+  if (!offers || !holds || !downed || !refusals) return undefined
+  return { type, term, number, order, offers, holds, downed, refusals }
 }
 
 function isPlain(value: unknown): value is Plain {
@@ -94,17 +94,19 @@ function readAll<T>(
 }
 
 function readName(value: unknown): string | undefined {
-  const isName = typeof value === 'string' && value !== '' && value.length <= WORK_LIMITS.unitBytesMax
+  const isName = typeof value === 'string' && value !== '' && value.length <= UNIT_LIMITS.unitBytesMax
   return isName ? value : undefined
 }
 
 export function readTerm(value: unknown): Term | undefined {
   if (!isPlain(value)) return undefined
-  const { number, keeper } = value
+  const { number, keeper: coordinator } = value
   // Term 0 has no coordinator.
   const isSound =
-    isCount(number) && number <= WORK_LIMITS.termMax && (isUid(keeper) || (number === 0 && keeper === ''))
-  return isSound ? { number, keeper: keeper as string } : undefined
+    isCount(number) &&
+    number <= UNIT_LIMITS.termMax &&
+    (isUid(coordinator) || (number === 0 && coordinator === ''))
+  return isSound ? { number, coordinator: coordinator as string } : undefined
 }
 
 function readOffer(value: unknown): Offer | undefined {
@@ -112,7 +114,7 @@ function readOffer(value: unknown): Offer | undefined {
   const group = readName(value['group'])
   const { placement, shards } = value
   const isPlacement = PLACEMENTS.includes(placement as Offer['placement'])
-  if (group === undefined || !isPlacement || !isCount(shards) || shards > WORK_LIMITS.shardsMax)
+  if (group === undefined || !isPlacement || !isCount(shards) || shards > UNIT_LIMITS.shardsMax)
     return undefined
   const standBy = value['standBy'] === undefined ? undefined : readStandBy(value['standBy'])
   if (standBy === undefined && value['standBy'] !== undefined) return undefined
@@ -128,14 +130,14 @@ function readStandBy(value: unknown): StandBy | undefined {
 function readRefusal(value: unknown): Refusal | undefined {
   if (!isPlain(value)) return undefined
   const { uid, forMs } = value
-  return isUid(uid) && isCount(forMs) && forMs <= WORK_LIMITS.mournedMsMax ? { uid, forMs } : undefined
+  return isUid(uid) && isCount(forMs) && forMs <= UNIT_LIMITS.downedMsMax ? { uid, forMs } : undefined
 }
 
-function readMourned(value: unknown): Mourned | undefined {
+function readDowned(value: unknown): DownedEntry | undefined {
   if (!isPlain(value)) return undefined
   const { uid, nodeId, host, forMs } = value
   const isSound =
-    isUid(uid) && typeof nodeId === 'string' && isCount(forMs) && forMs <= WORK_LIMITS.mournedMsMax
+    isUid(uid) && typeof nodeId === 'string' && isCount(forMs) && forMs <= UNIT_LIMITS.downedMsMax
   if (!isSound) return undefined
   return typeof host === 'string' ? { uid, nodeId, host, forMs } : { uid, nodeId, forMs }
 }

@@ -5,7 +5,7 @@ import { textOf } from '../../../messaging/failures.js'
 export const STARTING =
   'its factory has not returned; use { run, handle } for a loop that also handles messages'
 
-export function notKept(unit: string, cause: unknown): SkeinError {
+export function saveFenced(unit: string, cause: unknown): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_FENCED',
     `${unit} has stopped on this node (${textOf(cause)}) and can no longer save. The next instance starts from the last snapshot`,
@@ -13,7 +13,7 @@ export function notKept(unit: string, cause: unknown): SkeinError {
   )
 }
 
-export function notAnswered(unit: string): SkeinError {
+export function responseWithheld(unit: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_FENCED',
     `another node may own ${unit} by now: the message was handled here, but its changes may not be saved, and its response is withheld`,

@@ -8,15 +8,15 @@ import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
 import type { Snapshot, SnapshotClaim } from '../../snapshots/snapshot-store.js'
 
-export interface LatecomerPorts {
+export interface LateSnapshotPorts {
   /** Whether the member has a snapshot of the unit, newer than `after` if that is given. Never rejects. */
-  isKeptAt(member: Member, after: Snapshot | undefined): Promise<boolean>
+  hasSnapshotAt(member: Member, after: Snapshot | undefined): Promise<boolean>
   /** Ends the incarnation. */
   abort(error: SkeinError): void
 }
 
 /** Calls `meet` for each member that comes up, and earlier for joining members that cannot come up yet. */
-export function onLatecomer(cluster: ServiceRuntime['cluster'], meet: (member: Member) => void): void {
+export function onMemberArrival(cluster: ServiceRuntime['cluster'], meet: (member: Member) => void): void {
   let met: ReadonlySet<string> = new Set()
   const meetNewcomers = () => {
     const waiting = cluster.state.members.filter((m) => m.upNumber === 0 && m.reachability === 'reachable')
@@ -32,9 +32,9 @@ export function onLatecomer(cluster: ServiceRuntime['cluster'], meet: (member: M
 }
 
 /** The check for one incarnation of a unit. It is created before the snapshot claim. */
-export class Latecomers {
+export class LateSnapshotCheck {
   readonly #unit: string
-  readonly #ports: LatecomerPorts
+  readonly #ports: LateSnapshotPorts
   #phase: 'claiming' | 'unsaved' | 'over' = 'claiming'
   /** Members that joined during the claim, which may have missed them. */
   readonly #duringClaim: Member[] = []
@@ -42,18 +42,18 @@ export class Latecomers {
   #begunFrom: Snapshot | undefined
   #error: SkeinError | undefined
 
-  constructor(unit: string, ports: LatecomerPorts) {
+  constructor(unit: string, ports: LateSnapshotPorts) {
     this.#unit = unit
     this.#ports = ports
   }
 
   /** True while a query is unanswered. */
-  get areAsked(): boolean {
+  get isPending(): boolean {
     return this.#questions.size > 0
   }
 
   /** True if a newer snapshot was found. The incarnation then handles no more messages. */
-  get haveState(): boolean {
+  get hasFoundNewer(): boolean {
     return this.#error !== undefined
   }
 
@@ -72,17 +72,17 @@ export class Latecomers {
     this.#begunFrom = claim.snapshot
     this.#phase = 'unsaved'
     for (const member of came) this.came(member)
-    let isKept = false
+    let isSaved = false
     const write = async <T>(task: () => Promise<T>): Promise<T> => {
-      while (this.areAsked) await this.answers()
+      while (this.isPending) await this.answers()
       this.throwIfFound()
       this.#phase = 'over'
       try {
         const result = await task()
-        isKept = true
+        isSaved = true
         return result
       } finally {
-        if (!isKept) this.#phase = 'unsaved'
+        if (!isSaved) this.#phase = 'unsaved'
       }
     }
     return {
@@ -104,7 +104,7 @@ export class Latecomers {
 
   async #ask(member: Member): Promise<void> {
     const from = this.#begunFrom
-    if (!(await this.#ports.isKeptAt(member, from)) || this.#error !== undefined) return
+    if (!(await this.#ports.hasSnapshotAt(member, from)) || this.#error !== undefined) return
     this.#phase = 'over'
     const [began, brought] =
       from === undefined ? ['without a state', 'one'] : [`from snapshot ${from.version}`, 'a later one']

@@ -24,9 +24,9 @@ export class StateWriter {
   readonly #claim: SnapshotClaim
   readonly #loop: EventLoop | undefined
   /** The last state passed to `writeBytes`. */
-  #given: { readonly revision: number; readonly bytes: Uint8Array } | undefined
+  #lastBytes: { readonly revision: number; readonly bytes: Uint8Array } | undefined
   /** The revision that is persisted. */
-  #kept = 0
+  #savedRevision = 0
   /** The queued write that has not started yet. */
   #next: Write | undefined
   #last: Promise<unknown> = Promise.resolve()
@@ -35,7 +35,7 @@ export class StateWriter {
   constructor(claim: SnapshotClaim, loop?: EventLoop) {
     this.#loop = loop
     this.#claim = claim
-    if (claim.snapshot !== undefined) this.#given = { revision: 0, bytes: claim.snapshot.bytes }
+    if (claim.snapshot !== undefined) this.#lastBytes = { revision: 0, bytes: claim.snapshot.bytes }
   }
 
   /** Resolves when all requested writes have succeeded or failed. */
@@ -45,10 +45,10 @@ export class StateWriter {
 
   /** Copies the bytes, because the unit may modify them afterwards. */
   writeBytes(bytes: Uint8Array): Promise<number | undefined> {
-    const last = this.#given
+    const last = this.#lastBytes
     if (last !== undefined && Buffer.compare(last.bytes, bytes) === 0) return this.write(stateOf(last))
-    this.#given = { revision: (last?.revision ?? 0) + 1, bytes: new Uint8Array(bytes) }
-    return this.write(stateOf(this.#given))
+    this.#lastBytes = { revision: (last?.revision ?? 0) + 1, bytes: new Uint8Array(bytes) }
+    return this.write(stateOf(this.#lastBytes))
   }
 
   /**
@@ -82,9 +82,9 @@ export class StateWriter {
 
   async #put(state: UnitState): Promise<number | undefined> {
     const { revision } = state
-    if (revision === this.#kept) return undefined
+    if (revision === this.#savedRevision) return undefined
     const version = await this.#claim.save(state.bytes())
-    this.#kept = revision
+    this.#savedRevision = revision
     return version
   }
 }

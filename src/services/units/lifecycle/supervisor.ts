@@ -9,22 +9,22 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
 import { isBytes, notBytes, type Payload } from '../../../messaging/bytes.js'
-import { NotTaken, textOf } from '../../../messaging/failures.js'
+import { RequestDeclined, textOf } from '../../../messaging/failures.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
 import { sharedController } from '../../../options/signals.js'
 import { inCleanContext } from '../../../platform/async-context.js'
-import { inTime } from '../../../time/with-timeout.js'
+import { withTimeout } from '../../../time/with-timeout.js'
 import type { Snapshot, SnapshotClaim } from '../../snapshots/snapshot-store.js'
-import { fenceAgain } from '../allocation/fencing-token.js'
+import { restartFence } from '../allocation/fencing-token.js'
 import { withHeaders } from '../delivery/current-message.js'
 import { Mailbox } from '../delivery/mailbox.js'
-import { WORK_LIMITS } from '../limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 import { withReceipt } from '../save.js'
 import { Drain } from '../sharding/handoff-drain.js'
 import type { KeepState, RefuseLate, RunningUnit, UnitContext, UnitProgram } from '../unit.js'
 import { topicOf } from '../unit-names.js'
-import { abandoned, isCode, notAnswered, notKept, STARTING } from './errors.js'
-import { Latecomers } from './late-snapshots.js'
+import { abandoned, isCode, responseWithheld, STARTING, saveFenced } from './errors.js'
+import { LateSnapshotCheck } from './late-snapshots.js'
 import { StateWriter, turnEnds, type UnitState } from './state-writer.js'
 
 export interface UnitPorts {
@@ -34,7 +34,7 @@ export interface UnitPorts {
   /** Other members that have its last snapshot. */
   copies?(): readonly string[] | undefined
   /** Whether the member's disk has a snapshot of the unit, newer than `after` if that is given. */
-  isKeptAt?(member: Member, after?: Snapshot): Promise<boolean>
+  hasSnapshotAt?(member: Member, after?: Snapshot): Promise<boolean>
   /** The fencing token of the first incarnation on this node. */
   readonly fence: number
   /** Announces this node as the owner. With `isStarting`, senders buffer messages until the next call. */
@@ -45,7 +45,7 @@ export interface UnitPorts {
 }
 
 /** The decay factor of the estimated snapshot duration. */
-const SLOW_FADES = 0.9
+const DURATION_DECAY = 0.9
 
 type TakeSnapshot = () => Promise<void>
 
@@ -59,7 +59,7 @@ interface Incarnation {
   newest?: { readonly asked: number; readonly written: Promise<number | undefined> }
 }
 
-export class UnitLife {
+export class UnitSupervisor {
   readonly name: string
   /** Resolves when the unit has stopped or was abandoned. */
   readonly ended: Promise<void>
@@ -77,7 +77,7 @@ export class UnitLife {
   #failures = 0
   /** True if the latest start has claimed its snapshot. */
   #isClaimed = false
-  #latecomers: Latecomers | undefined
+  #lateSnapshots: LateSnapshotCheck | undefined
   #endPause: (() => void) | undefined
   #startedMs = Number.NEGATIVE_INFINITY
   #timer: { cancel(): void } | undefined
@@ -99,7 +99,7 @@ export class UnitLife {
     this.ended = new Promise((resolve) => {
       this.#markEnded = resolve
     })
-    void inCleanContext(() => this.#live())
+    void inCleanContext(() => this.#supervise())
   }
 
   /** For operators. */
@@ -119,7 +119,9 @@ export class UnitLife {
   }
 
   get isRunning(): boolean {
-    return this.#running !== undefined && this.#reason === undefined && this.#latecomers?.haveState !== true
+    return (
+      this.#running !== undefined && this.#reason === undefined && this.#lateSnapshots?.hasFoundNewer !== true
+    )
   }
 
   /** True while a shard finishes its messages before a handoff. See `handoff-drain.ts`. */
@@ -136,11 +138,11 @@ export class UnitLife {
     const incarnation = this.#running
     if (this.#reason !== undefined) this.#program.refused?.(this.name, bytes)
     if (incarnation === undefined || incarnation.isStarting || !this.isRunning)
-      throw new NotTaken(this.#trouble)
+      throw new RequestDeclined(this.#trouble)
     const { unit } = incarnation
     const answer = () => {
       // The unit may have stopped or restarted while the message was queued.
-      if (incarnation !== this.#running || !this.isRunning) throw new NotTaken(this.#trouble)
+      if (incarnation !== this.#running || !this.isRunning) throw new RequestDeclined(this.#trouble)
       if (unit.handle === undefined) throw new Error(`${this.name} has no message handler`)
       if (unit.isConcurrent === true) return unit.handle(bytes, refuseLate, headers)
       return withHeaders(incarnation.context, headers, () => unit.handle?.(bytes, refuseLate))
@@ -150,11 +152,11 @@ export class UnitLife {
       const given =
         unit.isConcurrent === true ? answer() : this.#mailbox.message(bytes.length, refuseLate, answer)
       const answered = await given
-      // Not `NotTaken`: the message was handled, so the sender must not retry automatically.
-      if (this.#isFenced) throw notAnswered(this.name)
+      // Not `RequestDeclined`: the message was handled, so the sender must not retry automatically.
+      if (this.#isFenced) throw responseWithheld(this.name)
       return answered ?? undefined
     } catch (error) {
-      if (error instanceof NotTaken || error instanceof HandlerFailure) throw error
+      if (error instanceof RequestDeclined || error instanceof HandlerFailure) throw error
       throw new HandlerFailure(topicOf({ unit: this.name }), error)
     } finally {
       this.#drain.leave()
@@ -167,7 +169,7 @@ export class UnitLife {
    * awaits this call would deadlock.
    */
   save(): Promise<number | undefined> {
-    return this.#saveAs((snapshot) => this.#inTime(this.#mailbox.turn(snapshot)))
+    return this.#saveAs((snapshot) => this.#withTurnTimeout(this.#mailbox.turn(snapshot)))
   }
 
   async #saveAs(
@@ -227,11 +229,11 @@ export class UnitLife {
     const order = new SkeinError('ERR_SKEIN_ABORTED', `${this.name} must stop on this node: ${reason}`)
     this.#control.abort(order)
     this.#endPause?.()
-    const { turnMs } = WORK_LIMITS
+    const { turnMs } = UNIT_LIMITS
     const what = `still runs ${turnMs} ms after context.signal aborted, which blocks its handoff. Make it return, or set abandonAfterMs`
     const { abandonAfterMs } = this.#program
     const timer = this.#ports.runtime.clock.schedule(abandonAfterMs ?? turnMs, () => {
-      if (abandonAfterMs === undefined) this.#tell(order, what)
+      if (abandonAfterMs === undefined) this.#warn(order, what)
       else this.abandon(`stop within abandonAfterMs (${abandonAfterMs} ms)`)
     })
     void this.ended.then(() => timer.cancel())
@@ -261,14 +263,14 @@ export class UnitLife {
 
   /** Checks whether a new member has a snapshot that the claim has missed. */
   meet(member: Member): void {
-    this.#latecomers?.came(member)
+    this.#lateSnapshots?.came(member)
   }
 
-  async #live(): Promise<void> {
+  async #supervise(): Promise<void> {
     while (this.#reason === undefined) {
       try {
         await this.#start()
-        await this.#work()
+        await this.#runUntilStopped()
       } catch (error) {
         this.#failed(error)
       }
@@ -286,7 +288,7 @@ export class UnitLife {
   }
 
   async #start(): Promise<void> {
-    const next = this.#fence === undefined ? this.#ports.fence : fenceAgain(this.#fence)
+    const next = this.#fence === undefined ? this.#ports.fence : restartFence(this.#fence)
     this.#isClaimed = false
     const claim = await this.#claim(next)
     this.#isClaimed = true
@@ -295,12 +297,12 @@ export class UnitLife {
     this.#fence = fence
     const { signal } = this.#control
     const { loop } = this.#ports.runtime.clock
-    const latecomers = this.#latecomers
-    const ready = () => this.#ready(signal, latecomers)
+    const lateSnapshots = this.#lateSnapshots
+    const ready = () => this.#ready(signal, lateSnapshots)
     // A unit may save during a graceful handoff, but not after any other kind of stop.
     const refuseIfLost = () => {
       const isLost = signal !== this.#control.signal || this.#reason === 'closed' || this.#reason === 'fenced'
-      if ((isLost || this.#hasEnded) && claim !== undefined) throw notKept(this.name, signal.reason)
+      if ((isLost || this.#hasEnded) && claim !== undefined) throw saveFenced(this.name, signal.reason)
     }
     let incarnation: Incarnation | undefined
     // Bypasses the mailbox, because the current handler may await the save.
@@ -339,10 +341,10 @@ export class UnitLife {
     this.#ports.runtime.publish({ type: 'unitStarted', unit: this.name, fence })
   }
 
-  async #ready(signal: AbortSignal, latecomers: Latecomers | undefined): Promise<void> {
+  async #ready(signal: AbortSignal, lateSnapshots: LateSnapshotCheck | undefined): Promise<void> {
     await this.#ports.ready(signal)
-    while (latecomers?.areAsked) {
-      await latecomers.answers()
+    while (lateSnapshots?.isPending) {
+      await lateSnapshots.answers()
       await this.#ports.ready(signal)
     }
   }
@@ -361,13 +363,13 @@ export class UnitLife {
   /** A failed claim is not announced: its token could fence an owner that has the state. */
   async #claim(fence: number): Promise<SnapshotClaim | undefined> {
     const control = this.#control
-    const latecomers = new Latecomers(this.name, {
-      isKeptAt: async (member, after) => (await this.#ports.isKeptAt?.(member, after)) ?? false,
+    const lateSnapshots = new LateSnapshotCheck(this.name, {
+      hasSnapshotAt: async (member, after) => (await this.#ports.hasSnapshotAt?.(member, after)) ?? false,
       abort: (error) => control.abort(error),
     })
-    this.#latecomers = latecomers
+    this.#lateSnapshots = lateSnapshots
     try {
-      return latecomers.guard(await this.#ports.claim(fence))
+      return lateSnapshots.guard(await this.#ports.claim(fence))
     } catch (error) {
       this.#trouble = `its state could not be claimed: ${textOf(error)}`
       throw error
@@ -385,7 +387,7 @@ export class UnitLife {
       const { abandonAfterMs, mayRunInStart } = this.#program
       if (abandonAfterMs === undefined || mayRunInStart === true) return await started
       const late = () => abandoned(this.name, `start within abandonAfterMs (${abandonAfterMs} ms)`)
-      return await inTime(Promise.resolve(started), this.#ports.runtime.clock, abandonAfterMs, late)
+      return await withTimeout(Promise.resolve(started), this.#ports.runtime.clock, abandonAfterMs, late)
     } catch (error) {
       const what = snapshot === undefined ? 'started' : `restored from its snapshot ${snapshot.version}`
       this.#trouble = `it could not be ${what}: ${textOf(error)}`
@@ -395,7 +397,7 @@ export class UnitLife {
   }
 
   /** Waits until the unit must stop, and takes the final snapshot. Rejects if the unit fails. */
-  async #work(): Promise<void> {
+  async #runUntilStopped(): Promise<void> {
     const incarnation = this.#running
     if (incarnation === undefined) return
     const { signal } = this.#control
@@ -404,7 +406,7 @@ export class UnitLife {
       else signal.addEventListener('abort', () => resolve(), { once: true })
     })
     const broken = new Promise<void>((_resolve, reject) =>
-      this.#keep(reject, this.#ports.runtime.clock.nowMs()),
+      this.#scheduleSnapshot(reject, this.#ports.runtime.clock.nowMs()),
     )
     const { work } = incarnation.unit
     // The unit keeps handling messages after its background work has returned.
@@ -413,7 +415,7 @@ export class UnitLife {
     await work?.catch((error) => {
       if (!signal.aborted) throw error
     })
-    this.#latecomers?.throwIfFound()
+    this.#lateSnapshots?.throwIfFound()
     if (this.#reason === 'closed' || this.#reason === 'fenced') return
     this.#isUnsaved = true
     await this.#saveAs((snapshot) => this.#mailbox.turn(snapshot))
@@ -421,7 +423,7 @@ export class UnitLife {
   }
 
   /** Schedules the next periodic snapshot, which goes ahead of queued messages. */
-  #keep(reject: (error: unknown) => void, sinceMs: number, takesMs = 0): void {
+  #scheduleSnapshot(reject: (error: unknown) => void, sinceMs: number, takesMs = 0): void {
     const { clock } = this.#ports.runtime
     const { intervalMs } = this.#program
     // Start early enough to finish within the interval, even if the write takes twice as long as before.
@@ -429,13 +431,14 @@ export class UnitLife {
     this.#timer = clock.schedule(Math.max(0, dueMs - clock.nowMs()), async () => {
       const startedMs = clock.nowMs()
       try {
-        await this.#saveAs((snapshot) => this.#inTime(this.#mailbox.turn(snapshot, true)))
+        await this.#saveAs((snapshot) => this.#withTurnTimeout(this.#mailbox.turn(snapshot, true)))
       } catch (error) {
         if (isCode(error, 'ERR_SKEIN_STORAGE') || isCode(error, 'ERR_SKEIN_TIMEOUT'))
-          this.#tell(error, 'the snapshot failed; the previous one remains')
+          this.#warn(error, 'the snapshot failed; the previous one remains')
         else return reject(error)
       }
-      if (this.isRunning) this.#keep(reject, startedMs, Math.max(SLOW_FADES * takesMs, clock.nowMs() - dueMs))
+      if (this.isRunning)
+        this.#scheduleSnapshot(reject, startedMs, Math.max(DURATION_DECAY * takesMs, clock.nowMs() - dueMs))
     })
   }
 
@@ -454,16 +457,16 @@ export class UnitLife {
     try {
       await incarnation.unit.stop?.()
     } catch (error) {
-      this.#tell(error, 'failed while stopping')
+      this.#warn(error, 'failed while stopping')
     }
   }
 
   #failed(error: unknown): void {
     if (isCode(error, 'ERR_SKEIN_FENCED')) this.stop('fenced')
-    else if (this.#reason !== undefined) this.#tell(error, 'failed while stopping')
+    else if (this.#reason !== undefined) this.#warn(error, 'failed while stopping')
     else {
       // Reset the backoff after a long healthy run.
-      const { retryMaxMs } = WORK_LIMITS
+      const { retryMaxMs } = UNIT_LIMITS
       if (this.#running !== undefined && this.#ports.runtime.clock.nowMs() > this.#startedMs + retryMaxMs)
         this.#failures = 0
       this.#failures += 1
@@ -474,7 +477,7 @@ export class UnitLife {
   }
 
   #pause(): Promise<void> {
-    const { retryMs, retryMaxMs } = WORK_LIMITS
+    const { retryMs, retryMaxMs } = UNIT_LIMITS
     const delayMs = Math.min(retryMaxMs, retryMs * 2 ** Math.min(this.#failures - 1, 16))
     return new Promise((resolve) => {
       const timer = this.#ports.runtime.clock.schedule(delayMs, resolve)
@@ -485,13 +488,18 @@ export class UnitLife {
     })
   }
 
-  #inTime<T>(turn: Promise<T>): Promise<T> {
-    const { turnMs } = WORK_LIMITS
+  #withTurnTimeout<T>(turn: Promise<T>): Promise<T> {
+    const { turnMs } = UNIT_LIMITS
     const why = `${this.name} has handled one message for ${turnMs} ms, and its state is not saved; within handle and run use context.save()`
-    return inTime(turn, this.#ports.runtime.clock, turnMs, () => new SkeinError('ERR_SKEIN_TIMEOUT', why))
+    return withTimeout(
+      turn,
+      this.#ports.runtime.clock,
+      turnMs,
+      () => new SkeinError('ERR_SKEIN_TIMEOUT', why),
+    )
   }
 
-  #tell(error: unknown, what: string): void {
+  #warn(error: unknown, what: string): void {
     this.#ports.runtime.logger.warn({ unit: this.name, err: error }, `${this.name}: ${what}`)
   }
 }

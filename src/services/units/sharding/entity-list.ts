@@ -5,7 +5,7 @@ import { jsonKeys } from '../../../wire/json-keys.js'
 import { hashOf } from '../allocation/placement.js'
 import { shardQuery } from '../delivery/protocol.js'
 import type { Unit } from '../delivery/unit-proxy.js'
-import { WORK_LIMITS } from '../limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 
 export interface EntityInfo {
   readonly id: string
@@ -55,7 +55,7 @@ export function entityList(shards: readonly string[], unitOf: (name: string) => 
     async *[Symbol.asyncIterator]() {
       for (const shard of shards) {
         const { count } = await ask(shard, {})
-        const parts = Math.ceil(count / WORK_LIMITS.entitiesListed)
+        const parts = Math.ceil(count / UNIT_LIMITS.entitiesListed)
         for (let part = 0; part < parts; part += 1) {
           const { running, resting } = await ask(shard, { part, parts })
           for (const id of running) yield { id, isRunning: true }

@@ -8,7 +8,7 @@
 import type { UnitState } from '../lifecycle/state-writer.js'
 
 /** The state length of a running entity without state. */
-const NOTHING_KEPT = 0xffff_ffff
+const NO_STATE = 0xffff_ffff
 const HEAD_BYTES = 6
 
 type State = Uint8Array | undefined
@@ -83,7 +83,7 @@ export class EntityStates implements UnitState {
     for (const [id, state] of all) {
       const nameBytes = bytes.write(id, at + HEAD_BYTES)
       bytes.writeUInt16LE(nameBytes, at)
-      bytes.writeUInt32LE(state?.length ?? NOTHING_KEPT, at + 2)
+      bytes.writeUInt32LE(state?.length ?? NO_STATE, at + 2)
       at += HEAD_BYTES + nameBytes
       if (state !== undefined) bytes.set(state, at)
       at += state?.length ?? 0
@@ -101,9 +101,9 @@ function* readAll(kept: Uint8Array): Generator<readonly [id: string, state: Stat
   for (let at = 0; at < all.length; ) {
     const nameEnd = at + HEAD_BYTES + all.readUInt16LE(at)
     const length = all.readUInt32LE(at + 2)
-    const end = nameEnd + (length === NOTHING_KEPT ? 0 : length)
+    const end = nameEnd + (length === NO_STATE ? 0 : length)
     const id = all.subarray(at + HEAD_BYTES, nameEnd).toString()
-    yield [id, length === NOTHING_KEPT ? undefined : all.subarray(nameEnd, end)]
+    yield [id, length === NO_STATE ? undefined : all.subarray(nameEnd, end)]
     at = end
   }
 }

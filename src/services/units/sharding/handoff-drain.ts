@@ -4,11 +4,11 @@
  * still accepts messages from members that may run such handlers.
  */
 import type { ShellClock } from '../../../time/clock.js'
-import { WORK_LIMITS } from '../limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 
 export class Drain {
   readonly #clock: ShellClock
-  #inHand = 0
+  #inProgress = 0
   #begun: { readonly timer: { cancel(): void }; readonly stop: () => void } | undefined
 
   constructor(clock: ShellClock) {
@@ -21,18 +21,18 @@ export class Drain {
 
   /** Counts a message as in progress. */
   enter(): void {
-    this.#inHand += 1
+    this.#inProgress += 1
   }
 
   leave(): void {
-    this.#inHand -= 1
-    if (this.#inHand === 0) this.#begun?.stop()
+    this.#inProgress -= 1
+    if (this.#inProgress === 0) this.#begun?.stop()
   }
 
   /** Calls `stop` once idle, or after `drainMs`, because a handler may be waiting for the stop signal. */
   begin(stop: () => void): void {
-    if (this.#inHand === 0) stop()
-    else this.#begun ??= { timer: this.#clock.schedule(WORK_LIMITS.drainMs, stop), stop }
+    if (this.#inProgress === 0) stop()
+    else this.#begun ??= { timer: this.#clock.schedule(UNIT_LIMITS.drainMs, stop), stop }
   }
 
   end(): void {

@@ -1,7 +1,7 @@
 /** Tracks idle entities in the order in which they became idle, with one timer for all. */
 import type { ShellClock } from '../../../time/clock.js'
 
-export class IdleOnes<T> {
+export class IdleTracker<T> {
   readonly #sinceMs = new Map<T, number>()
   readonly #clock: ShellClock
   readonly #afterMs: number | undefined

@@ -8,7 +8,7 @@ import type { ShellClock } from '../../../time/clock.js'
 import { shardOf } from '../allocation/offer.js'
 import { hashOf } from '../allocation/placement.js'
 import type { Unit } from '../delivery/unit-proxy.js'
-import { WORK_LIMITS } from '../limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 import { type EntityList, entityList } from './entity-list.js'
 
 export interface ShardedProxyOptions {
@@ -28,7 +28,7 @@ export interface ShardedProxy {
 }
 
 /** Sends messages to units. */
-export interface UnitPost {
+export interface UnitSender {
   unit(name: string): Unit
   entity(shard: string, id: string): Unit
 }
@@ -36,15 +36,15 @@ export interface UnitPost {
 const TIMEOUT_MS = 60_000
 const POLL_MS = 50
 
-export const shardCount = integer(1, WORK_LIMITS.shardsMax)
-const entityId = text(WORK_LIMITS.entityBytesMax)
+export const shardCount = integer(1, UNIT_LIMITS.shardsMax)
+const entityId = text(UNIT_LIMITS.entityBytesMax)
 const checkNames = spellingOf<ShardedProxyOptions>({ shards: true, timeoutMs: true })
 
 export function shardOfEntity(name: string, shards: number, id: string): string {
   return shardOf(name, hashOf(id) % shards)
 }
 
-export function proxyOf(post: UnitPost, name: string, shards: number): ShardedProxy {
+export function proxyOf(post: UnitSender, name: string, shards: number): ShardedProxy {
   const all = () => Array.from({ length: shards }, (_, shard) => shardOf(name, shard))
   return {
     name,
@@ -54,7 +54,7 @@ export function proxyOf(post: UnitPost, name: string, shards: number): ShardedPr
 }
 
 export interface ProxyPorts {
-  readonly post: UnitPost
+  readonly post: UnitSender
   readonly clock: ShellClock
   /** The number of shards that the hosts have recorded. Throws if the caller has closed. */
   hostedShards(): Promise<number | undefined>
@@ -66,7 +66,7 @@ export async function openProxy(
   ports: ProxyPorts,
 ): Promise<ShardedProxy> {
   const { clock } = ports
-  text(WORK_LIMITS.nameBytesMax)(name, 'name')
+  text(UNIT_LIMITS.nameBytesMax)(name, 'name')
   checkNames(options)
   const given = options.shards === undefined ? undefined : shardCount(options.shards, 'shards')
   const timeoutMs = timeoutCheck(options.timeoutMs ?? TIMEOUT_MS, 'timeoutMs')

@@ -11,7 +11,7 @@ import type { SnapshotOwner, SnapshotStore } from '../../snapshots/snapshot-stor
 import { SHARD_SIGN, shardOf } from '../allocation/offer.js'
 import { hashOf } from '../allocation/placement.js'
 import { UNIT_PREFIX } from '../delivery/locate.js'
-import { WORK_LIMITS } from '../limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 import { EntityStates } from './entity-states.js'
 
 export const SHARD_COUNT_PREFIX = 'shards/'
@@ -35,7 +35,7 @@ export function recordedShardCount(directory: Pick<Directory, 'get'>, name: stri
 }
 
 function asCount(value: unknown): number | undefined {
-  return Number.isInteger(value) && Number(value) >= 1 && Number(value) <= WORK_LIMITS.shardsMax
+  return Number.isInteger(value) && Number(value) >= 1 && Number(value) <= UNIT_LIMITS.shardsMax
     ? Number(value)
     : undefined
 }
@@ -96,13 +96,13 @@ export class ShardCount {
       return isIndexed || (await this.#sample(range(0, recorded))).length > 0 ? recorded : undefined
     }
     const started = ports.directory.list(UNIT_PREFIX + name + SHARD_SIGN).length
-    const end = Math.max(started, ports.isExternal ? Math.max(2 * shards, WORK_LIMITS.shards) : 0)
+    const end = Math.max(started, ports.isExternal ? Math.max(2 * shards, UNIT_LIMITS.shards) : 0)
     const placed = [
       ...(await this.#sample(range(0, Math.min(shards, end)))),
       ...(await this.#sample(range(shards, end))),
     ]
     const fits = (count: number) => placed.every(({ shard, hash }) => hash % count === shard)
-    return [shards, started, ...range(1, WORK_LIMITS.shardsMax + 1)].find(fits)
+    return [shards, started, ...range(1, UNIT_LIMITS.shardsMax + 1)].find(fits)
   }
 
   async #sample(shards: readonly number[]): Promise<readonly Placed[]> {

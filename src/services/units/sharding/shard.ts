@@ -6,23 +6,23 @@
 import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { SkeinError } from '../../../errors.js'
 import { isBytes, isThenable, notBytes, type Payload } from '../../../messaging/bytes.js'
-import { NotTaken } from '../../../messaging/failures.js'
+import { RequestDeclined } from '../../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import type { ShellClock } from '../../../time/clock.js'
-import { inTime } from '../../../time/with-timeout.js'
-import { type InHand, withHeaders } from '../delivery/current-message.js'
+import { withTimeout } from '../../../time/with-timeout.js'
+import { type HeaderContext, withHeaders } from '../delivery/current-message.js'
 import { Mailbox } from '../delivery/mailbox.js'
 import { readEntityMessage } from '../delivery/protocol.js'
 import { abandoned } from '../lifecycle/errors.js'
-import { WORK_LIMITS } from '../limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 import { withReceipt } from '../save.js'
 import type { KeepState, RefuseLate, UnitContext } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 import type { Entity, EntityContext, EntityFactory } from './entity.js'
 import { answerQuery, type EntityInfo } from './entity-list.js'
 import { EntityStates } from './entity-states.js'
-import { IdleOnes } from './passivation.js'
+import { IdleTracker } from './passivation.js'
 
 /** An entity that is starting, running or stopping. */
 interface Resident {
@@ -30,7 +30,7 @@ interface Resident {
   readonly mailbox: Mailbox
   entity: Entity | undefined
   /** The context that was passed to the factory. */
-  context: InHand | undefined
+  context: HeaderContext | undefined
   /** The numbers of the last requested and the last recorded snapshot, which may complete out of order. */
   asked: number
   noted: number
@@ -64,7 +64,7 @@ export class Entities {
   readonly #factory: EntityFactory
   readonly #context: UnitContext
   readonly #ports: EntityPorts
-  readonly #idle: IdleOnes<Resident>
+  readonly #idle: IdleTracker<Resident>
   /** Entities that may have changed since their last snapshot. Undefined means all. */
   readonly #touched: Set<Resident> | undefined
   /** Set after the final snapshot. Later changes are not saved. */
@@ -87,7 +87,7 @@ export class Entities {
     this.#ports = ports
     this.#touched = ports.snapshotIdle ? undefined : new Set()
     this.#states = new EntityStates(kept)
-    this.#idle = new IdleOnes(ports.clock, ports.passivateAfterMs, (resident) => this.#retire(resident))
+    this.#idle = new IdleTracker(ports.clock, ports.passivateAfterMs, (resident) => this.#retire(resident))
   }
 
   /** Restarts the entities that were running. One that fails is retried with its next message. */
@@ -99,7 +99,7 @@ export class Entities {
         .catch((error) => this.#ports.failed(id, error))
     })
     // A slow factory delays only its own entity.
-    if (made.length > 0) await this.#comeSoon(made)
+    if (made.length > 0) await this.#settleSoon(made)
   }
 
   refused(bytes: Uint8Array): void {
@@ -124,7 +124,7 @@ export class Entities {
     try {
       return await resident.mailbox.message(message.length, refuseLate, answer)
     } catch (error) {
-      if (error instanceof NotTaken) throw error
+      if (error instanceof RequestDeclined) throw error
       throw new HandlerFailure(topicOf({ unit: this.#context.name, entity: id }), error)
     }
   }
@@ -136,14 +136,14 @@ export class Entities {
     // A stopping shard takes its final snapshot.
     const isLast = this.#context.signal.aborted
     if (isLast) this.#stoppingSinceMs ??= this.#ports.clock.nowMs()
-    const turnMs = isLast ? (this.#ports.abandonAfterMs ?? WORK_LIMITS.turnMs) : WORK_LIMITS.entityTurnMs
+    const turnMs = isLast ? (this.#ports.abandonAfterMs ?? UNIT_LIMITS.turnMs) : UNIT_LIMITS.entityTurnMs
     const slow: Promise<void>[] = []
     const asked = isLast || this.#touched === undefined ? this.#residents.values() : [...this.#touched]
     for (const resident of asked) {
-      const learnt = resident.isAwaited && !isLast ? undefined : this.#learnState(resident, turnMs)
+      const learnt = resident.isAwaited && !isLast ? undefined : this.#collectState(resident, turnMs)
       if (learnt !== undefined) slow.push(learnt)
     }
-    const hasAll = slow.length === 0 || (await this.#comeSoon(slow))
+    const hasAll = slow.length === 0 || (await this.#settleSoon(slow))
     // Save each state as it arrives, because the node may exit first. The write below retries failures.
     if (isLast && !hasAll)
       await Promise.allSettled([keep(this.#states), ...slow.map((one) => one.then(() => keep(this.#states)))])
@@ -152,9 +152,9 @@ export class Entities {
   }
 
   /** Waits briefly for the promises. Resolves with false if some are still pending. */
-  #comeSoon(states: readonly Promise<unknown>[]): Promise<boolean> {
+  #settleSoon(states: readonly Promise<unknown>[]): Promise<boolean> {
     const { clock, intervalMs } = this.#ports
-    const soonMs = Math.min(WORK_LIMITS.entityTurnMs, intervalMs / WORK_LIMITS.entityWaitShare)
+    const soonMs = Math.min(UNIT_LIMITS.entityTurnMs, intervalMs / UNIT_LIMITS.entityWaitShare)
     return new Promise((resolve) => {
       const timer = clock.schedule(soonMs, () => resolve(false))
       void Promise.allSettled(states).then(() => {
@@ -177,7 +177,7 @@ export class Entities {
   /** A resident is removed when it has stopped, so those that remain are hanging. */
   #stoppedOrAbandoned(stopped: Promise<unknown>, count: number): Promise<void> {
     const { clock, abandonAfterMs, failed } = this.#ports
-    const limitMs = abandonAfterMs ?? WORK_LIMITS.turnMs
+    const limitMs = abandonAfterMs ?? UNIT_LIMITS.turnMs
     // A hung handler may have used up the limit during the last snapshot. The others still get time to stop.
     const leftMs = Math.max(
       limitMs / 10,
@@ -211,9 +211,9 @@ export class Entities {
     headers: MessageHeaders,
   ): Promise<Payload | undefined> {
     // The sender retries with the shard's next owner.
-    if (this.#context.signal.aborted) throw new NotTaken()
+    if (this.#context.signal.aborted) throw new RequestDeclined()
     const entity = resident.entity ?? (await this.#entityOf(resident))
-    if (this.#hasStopped) throw new NotTaken()
+    if (this.#hasStopped) throw new RequestDeclined()
     refuseLate()
     this.#touched?.add(resident)
     const answer = await withHeaders(resident.context!, headers, () => entity.handle(message))
@@ -256,7 +256,7 @@ export class Entities {
     const late = () => abandoned(id, `start within abandonAfterMs (${abandonAfterMs} ms)`)
     const made = await (abandonAfterMs === undefined
       ? making
-      : inTime(Promise.resolve(making), clock, abandonAfterMs, late))
+      : withTimeout(Promise.resolve(making), clock, abandonAfterMs, late))
     if (typeof made?.handle !== 'function')
       throw new InvalidOptionError('factory', made, `to return an entity for ${id}, with a method handle`)
     resident.entity = made
@@ -294,12 +294,12 @@ export class Entities {
    * Collects one entity's state. On failure its previous state remains, so the others are still saved. For
    * speed, an idle entity with a synchronous snapshot needs no promise or timer.
    */
-  #learnState(resident: Resident, turnMs: number): Promise<void> | undefined {
+  #collectState(resident: Resident, turnMs: number): Promise<void> | undefined {
     this.#touched?.delete(resident)
-    if (!resident.mailbox.isIdle) return this.#learnInTurn(resident, turnMs)
+    if (!resident.mailbox.isIdle) return this.#collectInTurn(resident, turnMs)
     try {
       const told = this.#ask(resident)
-      if (told !== undefined) return this.#learnInTurn(resident, turnMs, told)
+      if (told !== undefined) return this.#collectInTurn(resident, turnMs, told)
     } catch (error) {
       this.#touched?.add(resident)
       this.#ports.failed(resident.id, error)
@@ -308,7 +308,7 @@ export class Entities {
   }
 
   /** Collects the state ahead of queued messages. `told` is a snapshot that is already in progress. */
-  async #learnInTurn(resident: Resident, turnMs: number, told?: Promise<void>): Promise<void> {
+  async #collectInTurn(resident: Resident, turnMs: number, told?: Promise<void>): Promise<void> {
     const { id, mailbox } = resident
     resident.isAwaited = true
     try {
@@ -318,7 +318,7 @@ export class Entities {
           `${id} has handled one message for ${turnMs} ms; its state is not saved`,
         )
       const turn = mailbox.turn(() => told ?? this.#ask(resident), true)
-      await inTime(turn, this.#ports.clock, turnMs, late)
+      await withTimeout(turn, this.#ports.clock, turnMs, late)
     } catch (error) {
       this.#touched?.add(resident)
       this.#ports.failed(id, error)

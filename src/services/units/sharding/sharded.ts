@@ -4,11 +4,11 @@ import { callable, flag, integer } from '../../../options/checks.js'
 import { namesOf, Reader } from '../../../options/reader.js'
 import { TIMER_DELAY_MAX_MS } from '../../../time/clock.js'
 import type { Unit } from '../delivery/unit-proxy.js'
-import { WORK_LIMITS } from '../limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 import { pathOf } from '../unit-names.js'
-import type { LiveWork } from '../unit-service.js'
+import type { UnitService } from '../unit-service.js'
 import type { EntityFactory } from './entity.js'
-import { proxyOf, type ShardedProxy, shardCount, shardOfEntity, type UnitPost } from './proxy.js'
+import { proxyOf, type ShardedProxy, shardCount, shardOfEntity, type UnitSender } from './proxy.js'
 import { Entities } from './shard.js'
 import { ShardCount, type ShardCountPorts } from './shard-count.js'
 
@@ -68,43 +68,44 @@ const KEYS = namesOf<ShardedOptions>({
   abandonAfterMs: true,
 })
 const interval = integer(10, 86_400_000)
-const patience = integer(1, TIMER_DELAY_MAX_MS)
+const delayCheck = integer(1, TIMER_DELAY_MAX_MS)
 
 export function sharded(
-  work: LiveWork,
-  post: UnitPost,
+  units: UnitService,
+  post: UnitSender,
   name: string,
   options: ShardedOptions,
   stored?: ShardCountPorts,
 ): Sharded {
   const reader = new Reader(options, '', KEYS, new Map())
   const factory = reader.required('factory', callable<EntityFactory>())
-  const shards = reader.optional('shards', shardCount, WORK_LIMITS.shards)
-  const passivateAfterMs = reader.optional('passivateAfterMs', patience, undefined)
+  const shards = reader.optional('shards', shardCount, UNIT_LIMITS.shards)
+  const passivateAfterMs = reader.optional('passivateAfterMs', delayCheck, undefined)
   const snapshotIdle = reader.optional('snapshotIdle', flag, true)
-  const intervalMs = reader.optional('intervalMs', interval, WORK_LIMITS.snapshotIntervalMs)
+  const intervalMs = reader.optional('intervalMs', interval, UNIT_LIMITS.snapshotIntervalMs)
   const abandonAfterMs = reader.optional('abandonAfterMs', interval, undefined)
-  const isKept = reader.optional('remember', flag, false)
+  const isPersisted = reader.optional('remember', flag, false)
   const count =
-    stored && new ShardCount(name, shards, { ...stored, snapshots: isKept ? stored.snapshots : undefined })
+    stored &&
+    new ShardCount(name, shards, { ...stored, snapshots: isPersisted ? stored.snapshots : undefined })
   const running = new Map<string, Entities>()
   const offer = { group: name, placement: 'spread', shards, standBy: undefined } as const
-  work.offer(offer, {
-    isKept,
+  units.offer(offer, {
+    isPersisted,
     refused: (shard, bytes) => running.get(shard)?.refused(bytes),
     intervalMs,
     start: async (context, kept, keep) => {
       if (count !== undefined) await count.verify(context.name, context.fence)
       const entities = new Entities(factory, context, kept, {
-        clock: work.clock,
+        clock: units.clock,
         keep,
-        copies: () => work.life(context.name)?.copies(),
+        copies: () => units.supervisor(context.name)?.copies(),
         intervalMs,
         passivateAfterMs,
         snapshotIdle,
         abandonAfterMs,
         isHere: (id) => shardOfEntity(name, shards, id) === context.name,
-        failed: (id, error) => work.tellFailure(pathOf({ unit: context.name, entity: id }), error),
+        failed: (id, error) => units.reportFailure(pathOf({ unit: context.name, entity: id }), error),
       })
       await entities.ready()
       running.set(context.name, entities)
@@ -119,9 +120,9 @@ export function sharded(
   return {
     ...proxyOf(post, name, shards),
     get shardsHere() {
-      return work.countOf(name)
+      return units.countOf(name)
     },
-    close: () => work.withdraw(name),
-    [Symbol.asyncDispose]: () => work.withdraw(name),
+    close: () => units.withdraw(name),
+    [Symbol.asyncDispose]: () => units.withdraw(name),
   }
 }

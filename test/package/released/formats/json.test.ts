@@ -12,7 +12,7 @@ import { pack, unpack } from '../../../../src/messaging/broadcast/protocol.js'
 import { decodeIssues, encodeIssues } from '../../../../src/messaging/codecs/invalid-message.js'
 import { decodeHeaders, encodeHeaders } from '../../../../src/messaging/headers.js'
 import { decodeMessage, encodeMessage } from '../../../../src/services/directory/codec.js'
-import { readImpostor, readNote } from '../../../../src/services/directory/known-node.js'
+import { readImpostor, readNodeRecord } from '../../../../src/services/directory/known-node.js'
 import { proofOf } from '../../../../src/services/directory/node-key.js'
 import { RecordStore } from '../../../../src/services/directory/record-store.js'
 import { encode, readNotice, readReport } from '../../../../src/services/locks/protocol.js'
@@ -33,7 +33,12 @@ import {
 } from '../../../../src/services/snapshots/replication/replica-server.js'
 import type { Change, StoragePart } from '../../../../src/services/storage/storage.js'
 import { fenceIn, ownerOf } from '../../../../src/services/units/delivery/locate.js'
-import { decodeWork, encodeWork, readTerm, TERM_KEYS } from '../../../../src/services/units/io/codec.js'
+import {
+  decodeAllocation,
+  encodeAllocation,
+  readTerm,
+  TERM_KEYS,
+} from '../../../../src/services/units/io/codec.js'
 import { ANSWER_KEYS, QUERY_KEYS } from '../../../../src/services/units/sharding/entity-list.js'
 import type { JsonKeys } from '../../../../src/wire/json-keys.js'
 
@@ -60,7 +65,7 @@ function storageWith(value: Buffer | undefined) {
 }
 
 const ROUND_TRIPS: Record<string, RoundTrip> = {
-  unitMessage: (sample) => encodeWork(decodeWork(sample)!),
+  unitMessage: (sample) => encodeAllocation(decodeAllocation(sample)!),
   term: (sample) => JSON.stringify(TERM_KEYS.write(readTerm(JSON.parse(`${sample}`))!)),
   entityQuery: through(QUERY_KEYS),
   entityReply: through(ANSWER_KEYS),
@@ -123,7 +128,7 @@ test('the services understand their directory records', () => {
   expect(ownerOf(list('unit/')[0])).toEqual(owner)
   expect(fenceIn(list('unit/')[0])).toBe(117882260428799)
   expect(holdingsIn({ list } as never).get('orders')).toMatchObject({ owner, at: ['a', 'b', 'c'] })
-  expect(readNote(list('node/')[0]!.value)).toEqual(list('node/')[0]!.value)
+  expect(readNodeRecord(list('node/')[0]!.value)).toEqual(list('node/')[0]!.value)
   expect(readImpostor(list('impostor/')[0]!.value)?.upNumberMax).toBe(5)
 })
 
