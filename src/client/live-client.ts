@@ -67,7 +67,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #live: LiveEndpoint
   readonly #endpoint: MessagingEndpoint
   readonly #callees: OnDemandDialer
-  readonly #everybody: AllMembers
+  readonly #allMembers: AllMembers
   readonly #follower: Follower
   readonly #recovery: PauseRecovery
   readonly #certificate: CertificateMonitor | undefined
@@ -105,7 +105,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     this.#endpoint = endpoint
     this.#callees = new OnDemandDialer(endpoint, transport, dial)
     const linkTo = (member: Sender) => this.#linkTo(member)
-    this.#everybody = new AllMembers(
+    this.#allMembers = new AllMembers(
       { endpoint, state: () => ({ members: this.members, quarantined: [] }), linkTo },
       false,
     )
@@ -201,7 +201,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
 
   requestAll<Out>(topic: AnyTopic, value: unknown, options: RequestAllOptions = {}): Answers<Out> {
     this.#refuseIfClosed()
-    return this.#everybody.ask(topic, value, options) as Answers<Out>
+    return this.#allMembers.ask(topic, value, options) as Answers<Out>
   }
 
   shardedProxy(name: string, options: ShardedProxyOptions = {}): Promise<ShardedProxy> {
@@ -353,7 +353,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       this.#state = { ...this.#state, members }
       const uids = new Set(members.map(({ uid }) => uid))
       const gone = before.filter(({ uid }) => !uids.has(uid))
-      this.#everybody.onUnreachable(members.filter(({ reachability }) => reachability === 'unreachable'))
+      this.#allMembers.onUnreachable(members.filter(({ reachability }) => reachability === 'unreachable'))
       for (const { uid } of gone) this.#endLater(uid)
       this.#tell({ type: 'membersChanged', members })
     }

@@ -102,7 +102,9 @@ export async function startMember<Node extends MemberNode>(
   return node
 }
 
-/** Other hosts can have this address among their seeds. On a transport of one's own, as in tests, an address says nothing about hosts. */
+/**
+ * Whether other hosts may use this address as a seed. A custom transport's addresses do not identify hosts.
+ */
 function isKnownElsewhere({ listen, advertise, transport }: ResolvedOptions): boolean {
   if (typeof transport === 'function') return false
   return (listen.port !== 0 || advertise.port !== 0) && !isLoopback(advertise.host)

@@ -33,12 +33,12 @@ export function joinCluster(options: JoinOptions): Promise<Cluster> {
 }
 
 /**
- * `joinCluster` with injected dependencies, for the agent and the test cluster. `keeper` stores the last
+ * `joinCluster` with injected dependencies, for the agent and the test cluster. `membersStore` stores the last
  * known members, `made` receives the node before it joins, and `storage` replaces that of a `dataDir`.
  */
 export async function joinWithDependencies(
   options: JoinOptions,
-  keeper: LastMembersStore | undefined,
+  membersStore: LastMembersStore | undefined,
   made?: (node: Cluster) => void,
   clock?: ShellClock,
   storage?: Storage,
@@ -47,14 +47,14 @@ export async function joinWithDependencies(
   const { dataDir, snapshots, arbiter, acceptOlderSnapshots = false } = options ?? {}
   const join = (kept: NodeResources) =>
     joinWith({ ...kept, snapshots, arbiter, acceptOlderSnapshots }, options, made, clock)
-  if (dataDir === undefined) return join({ storage, lastMembers: keeper })
+  if (dataDir === undefined) return join({ storage, lastMembers: membersStore })
   // Validate all options before writing to disk.
   describeOptions(options)
   const faults = new FaultFeed()
   const opened = await openStorage(dataDir, faults.note)
   const file = membersFileIn(dataDir, options.name, faults.note)
   try {
-    const node = await join({ storage: opened, lastMembers: keeper ?? file })
+    const node = await join({ storage: opened, lastMembers: membersStore ?? file })
     node.on('shortageOver', () => file.catchUp())
     // Defer by one task, so that a listener added right after the join receives the faults.
     setImmediate(() => faults.listen((fault) => node.reportStorageFault(fault)))

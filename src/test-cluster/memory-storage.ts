@@ -53,7 +53,7 @@ export class DiskInMemory {
     return { dataDir, part, close: async () => {} }
   }
 
-  keeperOf(writer: Writer): LastMembersStore {
+  membersStoreOf(writer: Writer): LastMembersStore {
     return {
       read: async () => this.#lastMembers,
       write: (members) => {

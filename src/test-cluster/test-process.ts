@@ -88,12 +88,12 @@ export class TestProcess {
     const { dataDir } = this.options
     try {
       if (dataDir !== undefined) text(STORAGE_LIMITS.pathBytesMax)(dataDir, 'dataDir')
-      const keeper = dataDir === undefined ? undefined : disk.keeperOf(this)
+      const membersStore = dataDir === undefined ? undefined : disk.membersStoreOf(this)
       const storage = dataDir === undefined ? undefined : disk.storageOf(this, dataDir)
       const made = (node: Cluster): void => this.#made(node)
       const node = await joinWithDependencies(
         this.#joinOptions(world, others),
-        keeper,
+        membersStore,
         made,
         this.#clock,
         storage,

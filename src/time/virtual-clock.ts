@@ -127,9 +127,7 @@ export class VirtualClock implements Clock {
   private countEvent(atMs: number): void {
     this.eventsThisInstant = atMs > this.now ? 1 : this.eventsThisInstant + 1
     if (this.eventsThisInstant > EVENTS_PER_INSTANT_MAX) {
-      throw new Error(
-        `virtual time stands still at ${atMs} ms: ${EVENTS_PER_INSTANT_MAX} events at one instant`,
-      )
+      throw new Error(`virtual time is stuck at ${atMs} ms: ${EVENTS_PER_INSTANT_MAX} events at one instant`)
     }
     this.events += 1
     this.now = atMs

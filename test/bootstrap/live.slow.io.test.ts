@@ -55,7 +55,7 @@ async function explained(port: number): Promise<BootstrapExplanation | undefined
   return response?.ok ? ((await response.json()) as BootstrapExplanation) : undefined
 }
 
-/** Polls, since a node that has yet to join tells nobody of itself. */
+/** Polls, because a node that has not joined does not announce itself. */
 async function explainedSo(port: number, waitsFor: string): Promise<BootstrapExplanation> {
   let last: BootstrapExplanation | undefined
   let asking = false

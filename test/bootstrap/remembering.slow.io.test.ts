@@ -160,11 +160,11 @@ describe.concurrent('with discovery', () => {
     },
   )
 
-  test.each(['discovery is down', 'nobody may'])('no cluster is founded if %s', async (why) => {
+  test.each(['discovery is down', 'formation is disabled'])('no cluster is founded if %s', async (why) => {
     await using fleet = await Fleet.formed()
     await fleet.close([0, 1, 2])
     fleet.isDiscoveryDown = why === 'discovery is down'
-    const bootstrap = { newClusterEnabled: why !== 'nobody may', timeoutMs: 4000 }
+    const bootstrap = { newClusterEnabled: why !== 'formation is disabled', timeoutMs: 4000 }
     const joins = await Promise.allSettled([0, 1, 2].map((i) => fleet.start(i, bootstrap)))
     expect(joins).toMatchObject(Array(3).fill({ reason: { code: 'ERR_SKEIN_BOOTSTRAP_TIMEOUT' } }))
   })

@@ -56,7 +56,7 @@ it('minMembers: a node says what it waits for, and gives up after the joinTimeou
     code: 'ERR_SKEIN_JOIN_TIMEOUT',
     message: expect.stringContaining(waits),
   })
-  // Whoever gave up is in nobody's way.
+  // A node that abandoned its join does not block the others.
   const others = [2, 3].map((host) =>
     world.join({ listen: `10.0.0.${host}:7355`, roles: ['db'], ...options }),
   )
@@ -114,7 +114,7 @@ describe('what all members must share', () => {
   })
 })
 
-it('weaklyUpAfterMs: a newcomer may work while somebody cannot be reached', async () => {
+it('weaklyUpAfterMs: a joining member may work while another is unreachable', async () => {
   nodes = new Nodes('memory')
   const [a, b, c] = await nodes.form(3, { downing: manual(), weaklyUpAfterMs: 300 })
   await c?.close()

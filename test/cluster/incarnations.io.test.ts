@@ -83,7 +83,7 @@ describe('the next incarnation', () => {
   })
 
   it.each([undefined, async () => [OWN]])(
-    'asks first where its cluster has gone, and remembers nobody',
+    'asks first where its cluster has gone, and remembers no members',
     async (findSeeds) => {
       const { life, run } = await member(
         {},
@@ -174,7 +174,7 @@ describe('the next incarnation', () => {
 })
 
 describe('the members that are kept', () => {
-  function keeper(known: readonly LastMember[] = []) {
+  function membersStore(known: readonly LastMember[] = []) {
     const written: string[] = []
     const write = (members: readonly LastMember[]) =>
       void written.push(members.map(({ nodeId }) => nodeId).join())
@@ -184,20 +184,20 @@ describe('the members that are kept', () => {
   it('are empty if they cannot be read', async () => {
     const { life } = await joining(
       {},
-      { lastMembers: { ...keeper(), read: () => Promise.reject(new Error('damaged')) } },
+      { lastMembers: { ...membersStore(), read: () => Promise.reject(new Error('damaged')) } },
     )
     expect(life().made?.facts?.lastMembers).toEqual([])
   })
 
   it('are read before the first join', async () => {
-    const { life } = await joining({}, { lastMembers: keeper([OTHER]) })
+    const { life } = await joining({}, { lastMembers: membersStore([OTHER]) })
     expect(life().made?.facts?.lastMembers).toEqual([OTHER])
   })
 
   it.each(['memberJoined', 'memberWeaklyUp', 'memberUp', 'memberExited', 'memberRemoved'] as const)(
     'are written moments after %s',
     async (type) => {
-      const lastMembers = keeper()
+      const lastMembers = membersStore()
       const { life, run } = await member({}, { lastMembers })
       life().publish({ type, member: OTHER, cause: 'left' } as ClusterEvent)
       await run(10)
@@ -210,7 +210,7 @@ describe('the members that are kept', () => {
     ['quarantined', 'n1,n200'],
   ] as const)('are written before a node is closed as %s', async (reason, names) => {
     const disk = new Deferred<void>()
-    const lastMembers = { ...keeper(), settled: () => disk.promise }
+    const lastMembers = { ...membersStore(), settled: () => disk.promise }
     const { life, run, told } = await member({}, { lastMembers })
     life().end(reason)
     await run(300)
@@ -270,7 +270,7 @@ describe('commands', () => {
     expect(() => node.events({ bufferMax: 1_000_001 })).toThrow('bufferMax')
   })
 
-  it('send to all that are up and reachable, and to nobody who is no member any more', async () => {
+  it('send to all that are up and reachable, and not to removed members', async () => {
     const { node, life } = await member()
     node.send('n200', 't', NOTHING)
     life().become('up', [

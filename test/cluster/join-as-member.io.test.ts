@@ -69,7 +69,7 @@ it('a version that comes later is told, and leaves no listener on the signal', a
   expect([node?.self.appVersion, getEventListeners(signal, 'abort')]).toEqual(['2', []])
 })
 
-it('a node that stood still holds its handlers until it is confirmed', async () => {
+it('a node that was paused suspends its handlers until it is confirmed', async () => {
   const world = worldOf()
   const [a, b] = (await world.form(2, { fenceAfterMs: 1000 })) as [Membership, Membership]
   const steps: string[] = []

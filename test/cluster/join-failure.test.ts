@@ -1,4 +1,4 @@
-/** What whoever could not join is told. */
+/** The error messages of a failed join. */
 
 import { expect, it } from 'vitest'
 import { attemptText, joinFailure, SeedOutcomes } from '../../src/cluster/lifecycle/join-failure.js'

@@ -50,7 +50,7 @@ for (const transport of TRANSPORTS) {
       }
     })
 
-    it('leave: leaving, exiting, removed at the others; nobody quarantined; the node is closed', async () => {
+    it('leave: leaving, exiting, removed at the others; no quarantine; the node is closed', async () => {
       nodes = new Nodes(transport)
       const [a, b, c] = (await nodes.form(3)) as [Membership, Membership, Membership]
       const seen = eventTypes(a)
@@ -132,7 +132,7 @@ for (const transport of TRANSPORTS) {
       expect(statuses(a.state)).toBe('up')
     })
 
-    it('a join that nobody answers times out and says what became of each seed', async () => {
+    it('a join that no seed answers times out and says what became of each seed', async () => {
       nodes = new Nodes(transport)
       const options = { nodeId: 'n9', seeds: ['127.0.0.1:1'], joinTimeoutMs: 600 }
       const error = await nodes.join(options).catch((reason) => reason)
@@ -197,7 +197,7 @@ describe('errors and their state', () => {
     expect(node.counters()['events.closed']).toBe(1)
   })
 
-  it('LEAVE_TIMEOUT: somebody is unreachable; the message names who', async () => {
+  it('LEAVE_TIMEOUT: the message names the unreachable member', async () => {
     nodes = new Nodes('memory')
     const [a, b, c] = (await nodes.form(3)) as [Membership, Membership, Membership]
     await c.close()

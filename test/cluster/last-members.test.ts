@@ -65,7 +65,7 @@ describe('what a node remembers of its cluster', () => {
     const pair = withFormer([a, b], [a, b, c])
     expect(pair).toEqual([a, b, former(c)])
     expect(withFormer([a], pair)).toEqual([a, former(b), former(c)])
-    // Whoever is back is a member again, and whoever has given way remembers nobody.
+    // A node that returns is a member again, and a node that has yielded remembers no members.
     expect(withFormer([a, c], withFormer([a], pair))).toEqual([a, c, former(b)])
     expect(withFormer([], pair)).toEqual([])
     const many = Array.from({ length: 100 }, (_, i) => ({ ...b, nodeId: `n${i}` }))

@@ -239,7 +239,7 @@ const EDGES: readonly [title: string, valid: Loose, invalid: Loose, path: string
     'downing.stableAfterMs',
   ],
   [
-    'nobody gives up while a lease is asked for',
+    'no node gives up while it requests a lease',
     { downing: leased({ downAllWhenUnstableMs: 7001 }) },
     { downing: leased({ downAllWhenUnstableMs: 7000 }) },
     'downing.downAllWhenUnstableMs',

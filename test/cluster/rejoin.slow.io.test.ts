@@ -79,7 +79,7 @@ describe('a member that is downed', () => {
     expect(told).toEqual(['rejoining', 'rejoined', 'rejoining', 'rejoined'])
     expect([...uids].sort()).toEqual(uids)
     expect(new Set(uids).size).toBe(3)
-    // Whoever is downed again and again takes its time.
+    // A node that is downed repeatedly backs off.
     expect(delaysMs).toEqual([0, expect.toSatisfy((ms: number) => ms >= 250 && ms <= 500)])
   })
 
@@ -231,7 +231,7 @@ describe('a member that is downed', () => {
     for (const end of ['close', 'leave'] as const) {
       const [a, b] = await pair()
       const outside = new Promise((resolve) => b.once('rejoining', resolve))
-      // Nobody is there to let it in.
+      // No member is left to admit it.
       b.once('rejoining', () => void a.close())
       a.down('b')
       await outside

@@ -48,7 +48,10 @@ export type ShellEvent =
   | { readonly type: 'listening'; readonly self: UniqueAddress; readonly transport: TransportKind }
   /** The management server is listening at `url`. */
   | { readonly type: 'managementListening'; readonly url: string; readonly host: string }
-  /** The contact points allow this node neither to join a cluster nor to found one yet; told when the reason changes. */
+  /**
+   * This node can neither join nor form a cluster through its contact points yet. Emitted when the reason
+   * changes.
+   */
   | { readonly type: 'bootstrapWaiting'; readonly waitsFor: string; readonly why: string }
   /** The bootstrap is over: this node founds a cluster, or joins one through these members. */
   | {
@@ -56,7 +59,10 @@ export type ShellEvent =
       readonly decision: 'found' | 'join'
       readonly seeds: readonly Address[]
     }
-  /** This node was let in, and nobody is up until the first members are enough. `missingByRole`: how many more of each role `minMembersByRole` asks for. Repeated every 10 s. */
+  /**
+   * This node is admitted, but no member comes up until the minimum size is reached. `missingByRole` counts
+   * the members that `minMembersByRole` still requires. Repeated every 10 s.
+   */
   | {
       readonly type: 'formingWaits'
       readonly present: number

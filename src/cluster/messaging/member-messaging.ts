@@ -27,7 +27,7 @@ import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 export class MemberMessaging implements Reach {
   version = 0
   #detours: RelayedPeers
-  #everybody: AllMembers
+  #allMembers: AllMembers
   readonly #logger: Logger
   #endpoint: MessagingEndpoint
   #self: Uid
@@ -50,7 +50,7 @@ export class MemberMessaging implements Reach {
     this.#random = random
     this.#logger = logger
     this.#detours = this.#makeDetours()
-    this.#everybody = new AllMembers({ endpoint, state }, true)
+    this.#allMembers = new AllMembers({ endpoint, state }, true)
   }
 
   get isClear(): boolean {
@@ -68,14 +68,14 @@ export class MemberMessaging implements Reach {
     this.#named.clear()
     this.#detours.close()
     this.#detours = this.#makeDetours()
-    this.#everybody.close()
-    this.#everybody = new AllMembers({ endpoint, state: this.#state }, true)
+    this.#allMembers.close()
+    this.#allMembers = new AllMembers({ endpoint, state: this.#state }, true)
     this.version += 1
   }
 
   /** Called when the current incarnation ends. */
   stop(): void {
-    this.#everybody.stop()
+    this.#allMembers.stop()
   }
 
   /** Returns the link to a member. Throws `ERR_SKEIN_NOT_MEMBER`. */
@@ -110,7 +110,7 @@ export class MemberMessaging implements Reach {
   }
 
   requestAll(topic: AnyTopic, value: unknown, options: RequestAllOptions): Answers<unknown> {
-    return this.#everybody.ask(topic, value, options)
+    return this.#allMembers.ask(topic, value, options)
   }
 
   router(role: string, options: RouterOptions): Router {
@@ -132,7 +132,7 @@ export class MemberMessaging implements Reach {
 
   /** Fails pending traffic for members that are removed, quarantined or unreachable. */
   onClusterEvent(event: ClusterEvent): void {
-    if (event.type === 'unreachable') this.#everybody.onUnreachable(event.members)
+    if (event.type === 'unreachable') this.#allMembers.onUnreachable(event.members)
     else if (event.type === 'quarantined') this.#end(event.node.uid, 'quarantined')
     else if (event.type === 'dataCenterChanged') for (const one of event.removed) this.#endAbroad(one)
     else if (event.type === 'memberRemoved')
@@ -160,7 +160,7 @@ export class MemberMessaging implements Reach {
 
   #end(uid: Uid, reason: 'left' | 'quarantined'): void {
     this.#detours.forget(uid)
-    this.#everybody.forget(uid)
+    this.#allMembers.forget(uid)
     const { plane } = this.#endpoint
     // Allow a grace period: a departed member's last responses can arrive after the news of its removal.
     if (reason === 'left' && plane.get(uid)?.client.isWaiting === true)

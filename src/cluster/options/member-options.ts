@@ -120,18 +120,22 @@ export interface MemberOptions {
   readonly observersMax?: number | undefined
   /** A member whose event loop is blocked for this long becomes unreachable, 1 s to 1 h. Default: 30,000. */
   readonly maxLoopStallMs?: number | undefined
-  /** How long a seed must refuse connections before the others found a cluster without it. Default 5000, at most half of `joinTimeoutMs`. */
+  /**
+   * How long a seed must refuse connections before the others form a cluster without it, in milliseconds.
+   * Default: 5000, and at most half of `joinTimeoutMs`.
+   */
   readonly seedNodeTimeoutMs?: number | undefined
   /** Time to become a member, 100 ms to 1 h. Default 30_000; then the wait for `minMembers` alone has no end. */
   readonly joinTimeoutMs?: number | undefined
   /**
-   * How long a node that may found a cluster, and hears too few of those that decide on it with it, waits before it founds one without them:
-   * 100 ms to 1 h, or `false`, never. Default 120_000.
+   * How long a seed or former member waits for silent peers before it forms a cluster without them: 100 ms to
+   * 1 hour, or `false` for never. Default: 120,000. If you set a time explicitly, units and locks also resume
+   * without a quorum after it, so a longer partition can cause two owners. See docs/guarantees.md.
    */
   readonly foundAloneAfterMs?: number | false | undefined
   /**
-   * What to do where this cluster meets another one of its name that it would give way to: `join` it, all members as new incarnations, or only
-   * `tell` by the event `otherCluster`. Default `join`.
+   * What to do on meeting another cluster of the same name that takes precedence. With `join`, all members
+   * join it as new incarnations. With `tell`, they only emit `otherCluster`. Default: `join`.
    */
   readonly onOtherCluster?: 'join' | 'tell' | undefined
   /**

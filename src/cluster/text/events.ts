@@ -332,12 +332,12 @@ function clusterEventText(event: Exclude<ClusterEvent, ZoneEvent | DataCenterEve
   }
 }
 
-/** How this cluster came about, and which others there are. */
+/** Describes cluster formation, and encounters with other clusters. */
 function clustersText(event: EventOf<'otherCluster' | 'foundingWaits' | 'clusterFounded'>): EventText {
   if (event.type === 'foundingWaits') return warn(foundingText(event))
   if (event.type === 'clusterFounded') return info(`founds a cluster: ${event.why}`)
   return {
-    // Nothing happens by itself then: somebody has to act.
+    // If the clusters do not merge automatically, an operator must act.
     level: event.outcome === 'stays' ? 'error' : 'warn',
     text: `there is another cluster of this name, met through ${nodeText(event.by)}: ${event.why}`,
   }

@@ -464,7 +464,7 @@ function leadsBefore(a: MemberEntry, b: MemberEntry, { committed }: ReplicatedSt
   const standing = effectiveStatus(a)
   const rank = (PRECEDENCE[standing] as number) - (PRECEDENCE[effectiveStatus(b)] as number)
   if (rank !== 0) return rank < 0
-  // Before anybody is up the founder alone counts: who else decided would do so without the others.
+  // Until a member is up, only the founder is committed. Any other leader would decide without the rest.
   if (standing === 'joining' && committed.has(a.uid) !== committed.has(b.uid)) return committed.has(a.uid)
   const order = compareAddress(a.address, b.address)
   return order < 0 || (order === 0 && a.uid < b.uid)

@@ -46,7 +46,7 @@ export class MembersFile {
     try {
       text = await readFile(this.#path, 'utf8')
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') this.#written = NOBODY
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') this.#written = NO_MEMBERS
       else {
         this.#ignored(`it cannot be read: ${reasonOf(error)}`)
         this.#watch.told()
@@ -95,7 +95,7 @@ export class MembersFile {
 
   async #put(text: string): Promise<void> {
     const folder = dirname(this.#path)
-    if (text !== NOBODY) {
+    if (text !== NO_MEMBERS) {
       await makeFolder(folder)
       return writeDurably(this.#path, [Buffer.from(text)])
     }
@@ -115,10 +115,10 @@ export class MembersFile {
 }
 
 /** Stands for an absent file. */
-const NOBODY = ''
+const NO_MEMBERS = ''
 
 function textOf(members: readonly LastMember[], cluster: string): string {
-  if (members.length === 0) return NOBODY
+  if (members.length === 0) return NO_MEMBERS
   const told = (isFormer: boolean) =>
     members
       .filter((member) => member.isSeed !== true && (member.isFormer ?? false) === isFormer)

@@ -14,7 +14,7 @@ it('a peer counts again after a full window under the new settings', () => {
     () => true,
   )
   const changes: HeartbeatOptions[] = []
-  const keeper = new DetectionController(options, {
+  const controller = new DetectionController(options, {
     transport: {
       peers: () => [{ ...link.now(), watched: true } as PeerStatus],
       setHeartbeat: (heartbeat) => void changes.push(heartbeat),
@@ -23,7 +23,7 @@ it('a peer counts again after a full window under the new settings', () => {
     others: () => 1,
     publish: () => {},
   })
-  keeper.start()
+  controller.start()
   const { windowSize } = options.heartbeat
   /** Takes one sample after the given heartbeats and jitter. */
   const look = (beats: number, jitterMs: number) => {
@@ -36,6 +36,6 @@ it('a peer counts again after a full window under the new settings', () => {
   expect(changes).toHaveLength(1)
   for (let looks = 1; looks < 10; looks++) look(windowSize, 120)
   expect(changes.length).toBeGreaterThan(1)
-  keeper.stop()
+  controller.stop()
   expect(clock.nextEventMs()).toBeUndefined()
 })

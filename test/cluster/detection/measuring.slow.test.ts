@@ -31,20 +31,20 @@ describe('the detection controller', () => {
     const cluster = { others }
     const peers = () =>
       [link, unwatched].map((each) => ({ ...each.now(), watched: each === link }) as PeerStatus)
-    const keeper = new DetectionController(options, {
+    const controller = new DetectionController(options, {
       clock,
       transport: { peers, setHeartbeat: (beat) => void set.push(beat) },
       others: () => cluster.others,
       publish: (event) => void told.push(event),
     })
-    keeper.start()
+    controller.start()
     const look = (times: number, jitterMs: number) => {
       for (let i = 0; i < times; i++) {
         link.beats(200, { jitterMs })
         clock.runFor(10_000)
       }
     }
-    return { clock, options, set, told, keeper, cluster, look }
+    return { clock, options, set, told, controller, cluster, look }
   }
 
   it.each([
@@ -52,18 +52,18 @@ describe('the detection controller', () => {
     [{ heartbeat: { echoEvery: 4 } }, 'by default'],
     [{ heartbeat: { acceptablePauseMs: 2000 } }, 'as configured'],
   ])('describes the settings %j as "%s"', (given, words) => {
-    expect(rig(given).keeper.report().why).toBe(
+    expect(rig(given).controller.report().why).toBe(
       `beats every 1000 ms, suspicion after 3105 ms of silence, ${words}`,
     )
   })
 
   it('does not retune explicit heartbeat settings', () => {
-    const { keeper, clock, cluster, options } = rig({ heartbeat: { intervalMs: 500, echoEvery: 4 } })
+    const { controller, clock, cluster, options } = rig({ heartbeat: { intervalMs: 500, echoEvery: 4 } })
     clock.runFor(100)
-    keeper.note({ type: 'memberJoined', member: aMember(4) })
+    controller.note({ type: 'memberJoined', member: aMember(4) })
     cluster.others = 3
     clock.runFor(10)
-    expect(keeper.report()).toMatchObject({
+    expect(controller.report()).toMatchObject({
       set: { basis: 'given', intervalMs: 500, silenceMs: silenceOf(options.heartbeat) },
       members: { observedMs: 230 },
       peers: [{ uid: 'a' }],
@@ -73,26 +73,26 @@ describe('the detection controller', () => {
   })
 
   it('reports each change of feasibility once', () => {
-    const { keeper, clock, options, set, told, look } = rig({ detection })
+    const { controller, clock, options, set, told, look } = rig({ detection })
     clock.runFor(10_000)
-    expect(keeper.report().set.basis).toBe('assumed')
+    expect(controller.report().set.basis).toBe('assumed')
     look(6, 150)
-    expect([told, keeper.report().nearest]).toEqual([[], undefined])
+    expect([told, controller.report().nearest]).toEqual([[], undefined])
     look(1, 150)
-    const { asked: targets, nearest, set: setting } = keeper.report()
+    const { asked: targets, nearest, set: setting } = controller.report()
     expect(told.splice(0)).toEqual([
       { type: 'detectionInfeasible', targets, nearest, detectsWithinMs: setting.expected?.detectWithinMs },
     ])
     expect(set.at(-1)).toEqual({ ...options.heartbeat, ...pauseOf(setting, options.heartbeat, 150) })
     look(60, 1)
-    expect([told, keeper.report().nearest]).toEqual([[{ type: 'detectionFeasible', targets }], undefined])
+    expect([told, controller.report().nearest]).toEqual([[{ type: 'detectionFeasible', targets }], undefined])
   })
 
   it('uses the actual number of observers, up to the limit', () => {
     const [two, four, many] = [2, 4, 50].map((others) => {
-      const { keeper, look } = rig({ detection, observersMax: 4 }, others)
+      const { controller, look } = rig({ detection, observersMax: 4 }, others)
       look(1, 1)
-      return keeper.report().set.expected!.bytesPerSecond
+      return controller.report().set.expected!.bytesPerSecond
     })
     expect([two! < four!, many]).toEqual([true, four])
   })

@@ -19,7 +19,7 @@ function rig(ttlMs = 3000) {
     release: vi.fn<Lease['release']>(() => Promise.reject(new Error('no route'))),
     note: vi.fn(async (_: number, removed: readonly string[]): Promise<Note> => ['old', ...removed]),
   }
-  const keeper = new LeaseRenewer(lease, 'me', clock, (answer) => answers.push(answer))
+  const renewer = new LeaseRenewer(lease, 'me', clock, (answer) => answers.push(answer))
   const run = async (ms = 0) => {
     await turn()
     for (let left = ms; left > 0; left -= 100) {
@@ -28,14 +28,14 @@ function rig(ttlMs = 3000) {
     }
   }
   const acquire = () => {
-    keeper.acquire()
+    renewer.acquire()
     return run()
   }
   return {
     clock,
     answers,
     lease,
-    keeper,
+    renewer,
     run,
     acquire,
     outcomes: () => answers.map(({ outcome }) => outcome).join(),
@@ -49,17 +49,17 @@ const FAILURES: [string, () => Promise<Note>, number][] = [
 ]
 
 it('a grant includes the removed members, and lasts while it is renewed', async () => {
-  const { keeper, lease, answers, run, acquire, clock } = rig()
+  const { renewer, lease, answers, run, acquire, clock } = rig()
   await acquire()
-  keeper.note(['new'])
+  renewer.note(['new'])
   await run(10_000)
   expect(answers).toEqual([
     { outcome: 'granted', token: 7, removed: ['old'] },
     { outcome: 'noted', removed: ['old', 'new'] },
   ])
   expect(lease.renew).toHaveBeenCalledTimes(10)
-  keeper.release()
-  keeper.release()
+  renewer.release()
+  renewer.release()
   expect([lease.release.mock.calls, clock.nextEventMs()]).toEqual([[[7]], undefined])
 })
 
@@ -74,30 +74,30 @@ describe.each(FAILURES)('a note that %s', (_, note, ms) => {
   })
 
   it('loses the lease', async () => {
-    const { keeper, lease, outcomes, run, acquire, clock } = rig()
+    const { renewer, lease, outcomes, run, acquire, clock } = rig()
     await acquire()
     lease.note.mockImplementation(note)
-    keeper.note(['new'])
+    renewer.note(['new'])
     await run(ms)
     expect([outcomes(), clock.nextEventMs()]).toEqual(['granted,lost', undefined])
   })
 })
 
 it('nothing is noted without a grant', () => {
-  const { keeper, lease, outcomes } = rig()
-  keeper.note(['new'])
+  const { renewer, lease, outcomes } = rig()
+  renewer.note(['new'])
   expect([outcomes(), lease.note.mock.calls]).toEqual(['lost', []])
 })
 
 it.each([true, false])('answers about an earlier grant change nothing: %s', async (isGood) => {
-  const { keeper, lease, outcomes, run, acquire } = rig()
+  const { renewer, lease, outcomes, run, acquire } = rig()
   await acquire()
   const late = new Deferred<boolean>()
   lease.renew.mockReturnValueOnce(late.promise)
   lease.note.mockReturnValueOnce(late.promise.then(() => (isGood ? [] : undefined)))
-  keeper.note(['new'])
+  renewer.note(['new'])
   await run(1000)
-  keeper.release()
+  renewer.release()
   await acquire()
   late.resolve(isGood)
   lease.acquire.mock.calls[0]![1]('over')

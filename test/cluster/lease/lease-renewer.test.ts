@@ -29,24 +29,24 @@ function rig(script: Partial<Lease> = {}) {
       return Promise.resolve()
     },
   }
-  const keeper = new LeaseRenewer(lease, 'me', clock, (answer) => answers.push(answer))
+  const renewer = new LeaseRenewer(lease, 'me', clock, (answer) => answers.push(answer))
   const run = async (ms: number) => {
     for (let passed = 0; passed < ms; passed += 100) {
       clock.runFor(100)
       await settle()
     }
   }
-  return { keeper, calls, answers, run, heard }
+  return { renewer, calls, answers, run, heard }
 }
 
 describe('the lease renewer', () => {
   it('renews three times per TTL, and releases the grant', async () => {
-    const { keeper, calls, answers, run } = rig()
-    keeper.acquire()
+    const { renewer, calls, answers, run } = rig()
+    renewer.acquire()
     await run(3100)
     expect(answers).toEqual([{ outcome: 'granted', token: 1 }])
     expect(calls).toEqual(['acquire me', 'renew 1', 'renew 1', 'renew 1'])
-    keeper.release()
+    renewer.release()
     await run(5000)
     expect(calls.slice(4)).toEqual(['release 1'])
   })
@@ -58,15 +58,15 @@ describe('the lease renewer', () => {
     ],
     [{ granted: false }, { outcome: 'refused', holder: undefined, detail: 'another node has it' }],
   ] satisfies [LeaseReply, LeaseAnswer][])('passes on %j', async (reply, answer) => {
-    const { keeper, answers, run } = rig({ acquire: () => Promise.resolve(reply) })
-    keeper.acquire()
+    const { renewer, answers, run } = rig({ acquire: () => Promise.resolve(reply) })
+    renewer.acquire()
     await run(9000)
     expect(answers).toEqual([answer])
   })
 
   it('turns a failure into a refusal', async () => {
-    const { keeper, answers, run } = rig({ acquire: () => Promise.reject(new Error('the disk is full')) })
-    keeper.acquire()
+    const { renewer, answers, run } = rig({ acquire: () => Promise.reject(new Error('the disk is full')) })
+    renewer.acquire()
     await run(9000)
     expect(answers).toEqual([
       { outcome: 'refused', holder: undefined, detail: 'the lease cannot be asked for: the disk is full' },
@@ -75,13 +75,13 @@ describe('the lease renewer', () => {
 
   it('refuses after 5 s, and releases a late grant', async () => {
     let reply: (reply: LeaseReply) => void = () => {}
-    const { keeper, calls, answers, run } = rig({
+    const { renewer, calls, answers, run } = rig({
       acquire: () =>
         new Promise((resolve) => {
           reply = resolve
         }),
     })
-    keeper.acquire()
+    renewer.acquire()
     await run(4900)
     expect(answers).toEqual([])
     await run(200)
@@ -94,18 +94,18 @@ describe('the lease renewer', () => {
 
   it('reports a loss from a refused renewal, a callback or expiry', async () => {
     const taken = rig({ renew: () => Promise.resolve(false) })
-    taken.keeper.acquire()
+    taken.renewer.acquire()
     await taken.run(1100)
     expect(taken.answers.at(-1)).toEqual({ outcome: 'lost', detail: 'another node may have it' })
 
     const told = rig()
-    told.keeper.acquire()
+    told.renewer.acquire()
     await told.run(100)
     told.heard.onLost?.('the session is over')
     expect(told.answers.at(-1)).toEqual({ outcome: 'lost', detail: 'the session is over' })
 
     const cut = rig({ renew: () => Promise.reject(new Error('no route')) })
-    cut.keeper.acquire()
+    cut.renewer.acquire()
     await cut.run(2900)
     expect(cut.answers).toHaveLength(1)
     await cut.run(300)
@@ -118,17 +118,17 @@ describe('the lease renewer', () => {
   })
 
   it('detects a fault before the lease is needed', async () => {
-    expect(await rig().keeper.fault()).toBeUndefined()
+    expect(await rig().renewer.fault()).toBeUndefined()
     const broken = rig({ renew: () => Promise.reject(new Error('no such folder')) })
-    expect(await broken.keeper.fault()).toBe('no such folder')
+    expect(await broken.renewer.fault()).toBe('no such folder')
     expect(broken.calls).toEqual(['renew 0'])
   })
 
   it('refuses if the strategy has no lease', async () => {
     const answers: LeaseAnswer[] = []
-    const keeper = new LeaseRenewer(undefined, 'me', new VirtualClock(), (answer) => answers.push(answer))
-    expect(await keeper.fault()).toBeUndefined()
-    keeper.acquire()
+    const renewer = new LeaseRenewer(undefined, 'me', new VirtualClock(), (answer) => answers.push(answer))
+    expect(await renewer.fault()).toBeUndefined()
+    renewer.acquire()
     await settle()
     expect(answers).toMatchObject([
       { outcome: 'refused', detail: expect.stringContaining('comes without a lease') },

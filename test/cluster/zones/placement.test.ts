@@ -48,7 +48,7 @@ describe('a stand-by', () => {
   ]
 
   it.each([
-    ['the keeper', 0],
+    ['the coordinator', 0],
     ['another member', 1],
   ])('of %s is on another host, and in another zone where one is', async (_, owner) => {
     for (const count of [3, 4]) {

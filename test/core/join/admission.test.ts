@@ -1,4 +1,4 @@
-/** Newcomers that want the place of somebody who says nothing. */
+/** Joining nodes whose identity conflicts with a silent member. */
 import { expect, it } from 'vitest'
 import { Machine } from '../../../src/core/machine.js'
 import { makeUid } from '../../../src/core/model/address.js'
@@ -27,7 +27,7 @@ it('repeated join requests do not delay the answer', () => {
     )
   }
   join(makeUid(1000, 2), 'n2', 2)
-  // Whoever holds the place is asked, and its answer never comes.
+  // The conflicting member is probed, and never answers.
   for (const round of [1, 2]) {
     const sinceMs = nowMs
     const answers: string[] = []

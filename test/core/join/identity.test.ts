@@ -6,7 +6,7 @@ import { TestMachines, type TestNode } from '../machines.js'
 
 const proof: IdentityProof = { publicKey: new Uint8Array(32), signature: new Uint8Array(64) }
 
-/** Members that bind n3 to whoever shows a proof, once they know. */
+/** Members that bind n3 to the node that shows a proof, once they know. */
 function bound(known: () => boolean = () => true): IdentityRules {
   const identify = ({ nodeId }: { nodeId: string }, shown: IdentityProof | undefined): IdentityVerdict => {
     if (!known()) return 'unknown'

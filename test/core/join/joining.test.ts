@@ -48,7 +48,7 @@ it('the answer of a seed counts only while its link is open', () => {
   const linked = new Map<string, number>()
   let nowMs = 0
   let sessions = 0
-  /** Whoever is linked is outside, and would have this node found the cluster: it says so as often as it is asked. */
+  /** Every connected peer answers each probe as a non-member, so this node may form the cluster. */
   const take = (input: Input) => {
     const message: Message = { type: 'initJoinNack', reason: 'notJoined', named: self.uid }
     for (const effect of node.handle([input], nowMs))

@@ -1,4 +1,6 @@
-/** Two clusters of one name that can hear each other become one. Whoever has given way is started again here, as the live node does by itself. */
+/**
+ * Two connected clusters of one name merge. The tests restart nodes that yield, as a live node does itself.
+ */
 import { describe, expect, it } from 'vitest'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { unsafeAutoDown } from '../../../src/core/downing/strategies/unsafe-auto-down.js'
@@ -104,7 +106,7 @@ describe('two clusters meet', () => {
       sim.runUntil(() => formed(left)() && formed(right)(), 20_000, 'two clusters')
       sim.network.healAll()
       sim.command(left[0] as SimNode, { type: 'join', seeds })
-      sim.runUntil(() => yielded().length > 0, 20_000, 'somebody gives way')
+      sim.runUntil(() => yielded().length > 0, 20_000, 'a node yields')
       sim.runUntil(() => yielded().length === 4, 500, 'all of them do')
     }
   })

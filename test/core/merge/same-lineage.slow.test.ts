@@ -62,7 +62,7 @@ it.each<[string, (scene: ReturnType<typeof setUp>) => unknown]>([
   ['a member is missed, who may know it', ({ s }) => s.setVerdicts([3])],
   ['the link is new', ({ clusterMerge }) => clusterMerge.linkDown(uid(9))],
   ['another member leads', ({ node }) => Object.assign(node, { leader: 2 })],
-  ['this node stood still', ({ node }) => Object.assign(node, { isFenced: true })],
+  ['this node was paused', ({ node }) => Object.assign(node, { isFenced: true })],
 ])('keeps its lineage if %s', (_, change) => {
   const scene = setUp()
   scene.generationsAt(9, 0)
@@ -84,7 +84,7 @@ it.each([1, 2, 3])(
     sim.runFor(3000)
     sim.partition(larger, [cutOff])
     sim.runFor(20_000)
-    // All are replaced in the course of the cut, so that nobody has quarantined anybody of the other side.
+    // All nodes are replaced during the partition, so neither side has quarantined a node of the other.
     for (const [i, old] of larger.entries()) {
       sim.crash(old)
       sim.runFor(15_000)

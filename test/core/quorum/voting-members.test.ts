@@ -1,4 +1,4 @@
-/** Never two sides that go on, whatever happens during a cut; and whoever is enough does. */
+/** At most one side of a partition survives, and a side with a quorum does. */
 import { describe, expect, it } from 'vitest'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import { TestMachines, type TestNode } from '../machines.js'

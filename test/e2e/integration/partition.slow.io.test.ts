@@ -69,7 +69,7 @@ async function until(holds: () => boolean, timeoutMs = 90_000): Promise<void> {
 
 // Real processes, beside simulations that take all of the machine. Nothing else is tried again: a fresh seed that fails has found something.
 describe.skipIf(missing !== undefined)('a switch between 3 and 2 of 5 hosts fails', () => {
-  it('for 30 s: the two are downed and removed, the three stay, and healing brings nobody back', async () => {
+  it('for 30 s: the two are downed and removed, the three stay, and healing brings neither back', async () => {
     const network = await form(5000)
     const cutMs = performance.now()
     network.cut(LEFT, RIGHT)
@@ -111,7 +111,7 @@ describe.skipIf(missing !== undefined)('a switch between 3 and 2 of 5 hosts fail
     }
   }, 300_000)
 
-  it('between two of them only: nobody is downed or unreachable, and the link is reported', async () => {
+  it('between two of them only: no member is downed or unreachable, and the link is reported', async () => {
     const network = await form(4000)
     network.cut([0], [1])
     await until(() => agents.every((agent) => agent.json.some((line) => line.type === 'linkDegraded')))

@@ -4,7 +4,7 @@ import { Configuration, OBSERVERS } from '../../../../src/lab/accuracy/protocols
 import { CutDetector } from '../../../../src/lab/accuracy/protocols/rapid/cut-detector.js'
 import type { Testbed } from '../../../../src/lab/accuracy/protocols/testbed.js'
 
-const everybody = (size: number): number[] => Array.from({ length: size }, (_, node) => node)
+const allNodes = (size: number): number[] => Array.from({ length: size }, (_, node) => node)
 
 function cluster(size: number): Testbed {
   const rapid = PROTOCOLS.find(({ name }) => name === 'rapid')!
@@ -15,8 +15,8 @@ function cluster(size: number): Testbed {
 
 describe('a Rapid configuration', () => {
   test.each([12, 100])('of %i members has ten different observers for each', (size) => {
-    const view = new Configuration(3, everybody(size))
-    for (const subject of everybody(size)) {
+    const view = new Configuration(3, allNodes(size))
+    for (const subject of allNodes(size)) {
       const observers = view.observersOf(subject)
       expect(new Set(observers).size).toBe(OBSERVERS)
       expect(observers).not.toContain(subject)
@@ -25,7 +25,7 @@ describe('a Rapid configuration', () => {
   })
 
   test('gets a new topology with every change', () => {
-    const first = new Configuration(0, everybody(50))
+    const first = new Configuration(0, allNodes(50))
     const next = first.without([7])
     expect(next.has(7)).toBe(false)
     expect(next.subjectsOf(1)).not.toEqual(first.subjectsOf(1))
@@ -33,7 +33,7 @@ describe('a Rapid configuration', () => {
 })
 
 describe('a cut', () => {
-  const view = new Configuration(0, everybody(100))
+  const view = new Configuration(0, allNodes(100))
   const alert = (cuts: CutDetector, subject: number, times: number): void => {
     for (const observer of view.observersOf(subject).slice(0, times)) cuts.alert(subject, observer)
   }

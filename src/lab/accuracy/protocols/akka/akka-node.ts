@@ -57,13 +57,13 @@ export class AkkaNode implements Process<AkkaMessage> {
     private readonly port: Port<AkkaMessage>,
     private readonly settings: AkkaSettings,
   ) {
-    const everybody = Array.from({ length: port.size }, (_, node) => node)
+    const allNodes = Array.from({ length: port.size }, (_, node) => node)
     for (const subject of subjectsOf(port.size, port.self))
       this.detectors.set(
         subject,
         new PhiAkkaDetector({ ...PHI, ...settings.phi, expectedIntervalMs: settings.intervalMs }),
       )
-    this.view = { rows: everybody.map(() => ({ version: 0, unreachable: [] })), removed: [] }
+    this.view = { rows: allNodes.map(() => ({ version: 0, unreachable: [] })), removed: [] }
     this.missed = new Uint8Array(port.size)
   }
 
