@@ -32,9 +32,10 @@ export function detectionText({ asked, set, nearest, links }: Omit<DetectionRepo
 /** Returns the report's measurements, one line each. */
 export function detectionFigures(report: DetectionReport): string[] {
   const { links, members, shadows, bytesPerSecond } = report
+  const detection = `; a silent crash is suspected within ${Math.round(links.tdMaxMs)} ms`
   return [
     `members: ${accuracyText(members)}`,
-    `local detectors: ${accuracyText(links)}; a silent crash is suspected within ${Math.round(links.tdMaxMs)} ms`,
+    `local detectors: ${accuracyText(links)}${links.tdMaxMs > 0 ? detection : ''}`,
     `cost: ${Math.round(bytesPerSecond)} bytes/s`,
     ...(shadows.length === 0
       ? []

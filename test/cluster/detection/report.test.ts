@@ -113,6 +113,11 @@ describe('the report text', () => {
     ])
   })
 
+  it('gives no detection time for a node without peers', () => {
+    const report = { why: '', ...told, set: { ...set, basis: 'given' as const }, links: linksSeen([]) }
+    expect(detectionFigures(report)).toContain('local detectors: nothing observed yet')
+  })
+
   it('suggests feasible targets if the network is too poor', () => {
     const event = { type: 'detectionInfeasible', targets: asked, nearest: {}, detectsWithinMs: 2000 } as const
     expect(eventText(event)).toMatchObject({
