@@ -20,6 +20,8 @@ FROM node:22-bookworm-slim
 ENV NODE_ENV=production PATH=/app/node_modules/.bin:$PATH
 COPY --from=build /app /app
 WORKDIR /app
+# A named volume that is mounted here inherits this owner.
+RUN install -d -o 1000 -g 1000 /data
 # A numeric ID lets Kubernetes verify runAsNonRoot.
 USER 1000:1000
 # Exec form, because a shell would not forward SIGTERM. No init process is needed: `skein agent` handles
