@@ -45,7 +45,7 @@ export function waitingText(waiting: Waiting): string {
     case 'founder':
       return `${formatAddress(waiting.founder)} is expected to found the cluster, because its address is the lowest`
     case 'cluster':
-      return 'no contact point belongs to a cluster, and newClusterEnabled is false for all that answer: start one that may found it'
+      return 'no contact point belongs to a cluster, and newClusterEnabled is false on all that respond: start a node with it enabled'
     case 'lastMembers':
       return `waiting for members of the last cluster; missing: ${listText(waiting.missing)}. If they are permanently gone, run \`skein found\``
   }

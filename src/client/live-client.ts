@@ -281,7 +281,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   setTls(tls: CertificateOptions): void {
     const { transport } = this.#parts
     if (transport.setTls === undefined)
-      throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport speaks no TLS')
+      throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport does not support TLS')
     if (this.#certificate === undefined) transport.setTls(plainTls(tls))
     else this.#certificate.replace(plainTls(tls), (next) => transport.setTls?.(next))
   }

@@ -16,9 +16,9 @@ export const RUNTIME_LIMITS = {
   owedTopicsTold: 16,
   /** How long a node stays connected after its membership ends, so that its final gossip is delivered. */
   lingerMs: 300,
-  /** A newcomer that may found a cluster and waits for others says so more often than this. */
+  /** A joining node that waits for others before founding a cluster reports this at shorter intervals. */
   foundingSilenceMs: 15_000,
-  /** A node says that it waits for `minMembers` after so long, and then again and again. */
+  /** The delay before the first `formingWaits` event. It then repeats every `formingRepeatMs`. */
   formingQuietMs: 1000,
   formingRepeatMs: 10_000,
   /** After this many consecutive driver iterations, remaining work waits for the next millisecond. */

@@ -332,7 +332,7 @@ export class MemberNode extends NodeEvents implements Membership {
 
   setTls(tls: CertificateOptions): void {
     if (this.#life.transport.setTls === undefined)
-      throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport speaks no TLS')
+      throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport does not support TLS')
     // Without the `tls` option, the transport reports the error.
     if (this.#certificate === undefined) this.#incarnations.setTls(plainTls(tls))
     else this.#certificate.replace(plainTls(tls), (next) => this.#incarnations.setTls(next))
@@ -466,7 +466,7 @@ export class MemberNode extends NodeEvents implements Membership {
   #whyNotLeft(timeoutMs: number): string {
     const { blockers } = this.state
     const why = blockers.length === 0 ? '' : ` (${blockersText(blockers)})`
-    return `it could not leave within ${timeoutMs} ms${why}; to the others it has crashed`
+    return `it could not leave within ${timeoutMs} ms${why}; the other members will treat it as crashed`
   }
 
   #leaveItself(timeoutMs: number): Promise<void> {

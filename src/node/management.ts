@@ -291,7 +291,7 @@ class SeedSearch {
     })
   }
 
-  /** Of a node that has just come to a cluster: a founder is alone in it. */
+  /** The seeds of a node that has just joined or founded a cluster. A founder has no other members. */
   #seedsIn({ state }: Membership): readonly Address[] {
     const others = state.members.filter(({ uid }) => uid !== this.#self.uid)
     const seeds = others.length === 0 ? [this.#self] : others.slice(0, BOOTSTRAP_LIMITS.membersNamedMax)

@@ -30,7 +30,7 @@ export function ownFolder(): string | undefined {
 }
 
 /** The error message for when `ownFolder` returns undefined. */
-export const NOT_FOUND = `skein is part of the bundle ${THIS_FILE}, and its package cannot be found from there: install it beside the bundle, or leave it out of it (--external:skein)`
+export const NOT_FOUND = `skein is part of the bundle ${THIS_FILE}, and its package cannot be found from there: install it beside the bundle, or exclude it from the bundle (--external:skein)`
 
 function findFolder(): string | undefined {
   // This code is in `src/platform`, `dist/platform` or `dist/entries`, unless an application has bundled it.

@@ -56,7 +56,7 @@ export class TestTime implements Clock {
     return this.race(forMs, () => isSettled)
   }
 
-  /** No timer runs from now on. */
+  /** Stops all timers permanently. */
   stop(): void {
     this.#isStopped = true
     clearTimeout(this.#pace)

@@ -159,7 +159,7 @@ export class VirtualCluster implements TestCluster {
       started.crash()
       throw new SkeinError(
         'ERR_SKEIN_JOIN_TIMEOUT',
-        `node ${started.machine.index} of the test cluster is not up after ${TEST_LIMITS.joinMs} ms of virtual time, and is closed: it may wait for more members than run`,
+        `node ${started.machine.index} of the test cluster is not up after ${TEST_LIMITS.joinMs} ms of virtual time, and is closed: it may be waiting for more members than are running`,
       )
     }
     return started.joined

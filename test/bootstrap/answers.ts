@@ -1,4 +1,4 @@
-/** Nodes by number, and what they say at their contact points. */
+/** Numbered nodes and the responses of their contact points. */
 import type { ContactAnswer } from '../../src/bootstrap/contact.js'
 import type { Address } from '../../src/core/model/address.js'
 

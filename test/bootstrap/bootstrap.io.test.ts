@@ -152,7 +152,7 @@ describe('a bootstrap', () => {
   })
 })
 
-/** Returns what lets the time for a lookup run out. */
+/** Returns a function that triggers the lookup timeout. */
 function lookupLimit(): () => void {
   const limit = new AbortController()
   const timeout = vi.spyOn(AbortSignal, 'timeout').mockReturnValue(limit.signal)
@@ -195,7 +195,7 @@ describe('periodic discovery', () => {
     [{ uid: uidOf(2) }, 0],
     [{ members: [3, 2].map(addressOf) }, 0],
     [{ members: [] }, 0],
-  ])('finds in an answer with %j %i other clusters', async (change, count) => {
+  ])('a response with %j reveals %i other clusters', async (change, count) => {
     const { look, found, askers } = await rig({ ...strange, ...change })
     await look()
     expect([found.mock.calls.length, askers]).toEqual([count, [expect.stringContaining('!@')]])

@@ -7,7 +7,7 @@ import { World } from './world.js'
 
 const SEEDS = fc.nat(0x7fffffff)
 
-test('nodes that all find each other are one cluster within the stable margin and two intervals', () => {
+test('nodes that all discover each other form one cluster within the stable margin plus two intervals', () => {
   fc.assert(
     fc.property(
       SEEDS,
@@ -53,7 +53,9 @@ test('F3: two candidates that discovery hides from each other found one cluster'
 })
 
 describe('a waiting node probes', () => {
-  /** Questions of each node to each other one in a second, when all that listen have met. */
+  /**
+   * Probes per second from each node to each other node, once all listening nodes have discovered each other.
+   */
   function questionsPerPair(present: number, settings: Partial<CoordinatorSettings>): [number, World] {
     const all = Array.from({ length: 20 }, (_, number) => number)
     const plans = all.map((number) => ({ startMs: number < present ? number : 1_000_000 }))
@@ -71,7 +73,8 @@ describe('a waiting node probes', () => {
 
   test('every contact point once per interval, over one connection, while no founder is expected', () => {
     const [perPair, world] = questionsPerPair(18, {})
-    // An interval is 1 to 1.2 s, less a tenth where others are asked anyway; the two that are absent are asked ever more seldom.
+    // An interval is 1 to 1.2 s, or a tenth less if probes are batched. Probes of the two absent nodes back
+    // off.
     expect(perPair).toBeGreaterThan(1 / 1.25)
     expect(perPair).toBeLessThan(1.1)
     const open = world.nodes.map((node) => node.open.size)

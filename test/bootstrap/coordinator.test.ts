@@ -93,7 +93,7 @@ test('every change of the list restarts the stable margin', () => {
 test('backs off from a failing discovery, and resets the back-off when it recovers', () => {
   const node = new Alone({ lookupIntervalMs: 1000, random: () => 1 })
   let nowMs = 0
-  /** Until it looks up again. */
+  /** The delay until the next lookup. */
   const pauseMs = (answer: BootstrapInput) => {
     const sinceMs = nowMs
     let effects = node.at(nowMs, answer)

@@ -25,7 +25,7 @@ afterEach(async () => {
   }
 })
 
-/** A node whose contact point is `port`, and that looks at `ports`. */
+/** A node whose contact point is `port`, and whose discovery returns `ports`. */
 function start(
   port: number,
   ports: readonly number[],

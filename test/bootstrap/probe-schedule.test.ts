@@ -28,7 +28,7 @@ it.each([
   [100, 8000 / 1.2],
   [250, 10_000],
   [1000, 30_000],
-])('%i contact points are asked every %i ms', (count, ms) => {
+])('%i contact points are probed every %i ms', (count, ms) => {
   const { points } = rig(count)
   expect(points.intervalMs()).toBe(ms)
 })

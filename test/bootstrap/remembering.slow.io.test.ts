@@ -1,4 +1,4 @@
-/** Real nodes that find each other by discovery, and have been a cluster before. */
+/** Tests discovery with real nodes that were members of an earlier cluster. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,15 +9,15 @@ import { QUICK, recordingLogger, statuses, waitFor } from '../cluster/support.js
 
 const FAST = { probeIntervalMs: 100, stableMarginMs: 500, lookupIntervalMs: 100, probeTimeoutMs: 2000 }
 const FOUNDS = /^founds a cluster:/
-/** Ports are free for seconds between two starts, and other tests draw theirs on 127.0.0.1. */
+/** Ports are unbound for seconds during a restart, and other tests allocate ports on 127.0.0.1. */
 const HOST = process.platform === 'linux' ? '127.0.16.1' : '127.0.0.1'
 const PORTS_OF_FLEET = 9
-/** For all at once: a port that one test has given back must not be drawn by another. */
+/** Allocated together, so that no test gets a port that another has released. */
 const ports = await freePorts(12 * PORTS_OF_FLEET, HOST)
 
 type Bootstrap = Partial<NonNullable<JoinOptions['bootstrap']>>
 
-/** Three nodes, all of which are required. None founds a cluster for having waited long. */
+/** Three nodes, all required. No node founds a cluster after a timeout. */
 class Fleet {
   readonly nodes: Cluster[] = []
   readonly log = recordingLogger()
@@ -54,7 +54,7 @@ class Fleet {
     })
   }
 
-  /** Starts these, of which exactly one is to found a cluster. */
+  /** Starts these nodes and expects exactly one to found a cluster. */
   async form(numbers: readonly number[], bootstrapOf = (_: number): Bootstrap => ({})): Promise<void> {
     const before = this.said(FOUNDS)
     await Promise.all(numbers.map((i) => this.start(i, bootstrapOf(i))))
@@ -102,7 +102,7 @@ describe.concurrent('with discovery', () => {
     await fleet.areOne([0, 1, 2])
   })
 
-  test('`found` ends that wait, and the search with it', async () => {
+  test('`found` ends the wait and stops the search', async () => {
     await using fleet = await Fleet.formed()
     await fleet.close([0, 1])
     await waitFor(() => fleet.said(/missing: n0, n1/) > 0)

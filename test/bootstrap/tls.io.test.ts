@@ -1,4 +1,4 @@
-/** Contact points that speak TLS and want a token, and a cluster that changes over to that. */
+/** Tests contact points that require TLS and a token, and a rolling migration to them. */
 import { afterEach, expect, it } from 'vitest'
 import { ContactClient } from '../../src/bootstrap/contact-client.js'
 import { Credentials } from '../../src/bootstrap/credentials.js'
@@ -64,7 +64,7 @@ it('nodes find each other with their own certificates, and with any token that t
 it.each(hosts)('a node with TLS joins one without on %s only with allowPlainHttp', async (host) => {
   const [plain, one, other] = (await freePorts(3)) as [number, number, number]
   await start(plain, { host, readToken: host === 'http' ? NEW : undefined })
-  // uWebSockets.js says nothing to the first bytes of TLS.
+  // uWebSockets.js does not respond to the start of a TLS handshake.
   await expect(ask(plain, tls.ca, [], host === 'uws' ? 1000 : WAIT_MS)).rejects.toThrow('allowPlainHttp')
   await start(one, { host, tls, readToken: NEW }, among([plain, one], true))
   const last = await start(other, { tls, readToken: NEW }, among([one, other], true))

@@ -22,7 +22,7 @@ const asked = (n: number, isMember = false, from = n): BootstrapInput => ({
 })
 const failed: BootstrapInput = { type: 'lookupFailed', fault: 'no word' }
 
-/** Node 5; `at` tells its effects in short. */
+/** Node 5. `at` returns a summary of its effects. */
 function rig(settings: Partial<CoordinatorSettings> = {}) {
   const node = new Coordinator({
     ...DEFAULTS,

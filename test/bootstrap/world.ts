@@ -25,7 +25,7 @@ interface Node {
 export interface WorldOptions {
   readonly settings: Partial<CoordinatorSettings> & Pick<CoordinatorSettings, 'requiredContactPoints'>
   readonly random: () => number
-  /** What discovery tells a node, by number; undefined when the lookup fails. */
+  /** The node numbers that discovery returns to a node, or undefined if the lookup fails. */
   readonly discover: (node: number, nowMs: number) => readonly number[] | undefined
   /** Default 1. */
   readonly latencyMs?: number

@@ -85,7 +85,7 @@ function timeline(live: boolean, columns = 100) {
 }
 
 describe('the timeline', () => {
-  it('writes no ANSI where there is no terminal', () => {
+  it('writes no ANSI codes without a terminal', () => {
     const { report, viewpoint, text } = timeline(false)
     report.begin('kill', 'A process is killed')
     report.note('SIGKILL')

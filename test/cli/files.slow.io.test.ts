@@ -180,7 +180,7 @@ describe('a secret file that 0.1.0 reads byte for byte', () => {
 
   it('gives the remedy for too many secrets or an invalid line', () => {
     const four = [1, 2, 3, 4].map((n) => `${secret}${n} \n`).join('')
-    expect(() => secretsOf(four)).toThrow(/brought-\d+.*blanks or a byte order mark.*Take one line out/)
+    expect(() => secretsOf(four)).toThrow(/brought-\d+.*blanks or a byte order mark.*Remove one line/)
     expect(() => secretsOf(`${secret}\nshort\n`)).toThrow(/brought-\d+.*secret 2 has 5 bytes/)
   })
 })

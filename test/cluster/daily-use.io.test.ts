@@ -99,7 +99,7 @@ describe('setup', () => {
     [
       'waits for the cluster',
       (node: Cluster) => node.until((s) => s.formed),
-      /setup .* not ended within 200 ms/,
+      /setup .* did not finish within 200 ms/,
     ],
   ])('that %s fails the join and releases the address', async (_, setup, words) => {
     const options = { ...alone(), joinTimeoutMs: 200 }
@@ -255,7 +255,7 @@ describe('shutdown', () => {
   it.each([
     ['leave', 'left'],
     [undefined, 'closed'],
-  ] as const)('with onDispose %s the block ends as %s', async (onDispose, reason) => {
+  ] as const)('with onDispose %s, leaving the block closes the node as %s', async (onDispose, reason) => {
     await using test = await testCluster(2, { onDispose })
     await test.advanceUntil(Promise.resolve(test.nodes[1][Symbol.asyncDispose]()))
     expect((await test.nodes[1].closed).reason).toBe(reason)
@@ -273,7 +273,7 @@ describe('shutdown', () => {
 })
 
 describe('names', () => {
-  it('an address object stands for its member', async () => {
+  it('an address object identifies its member', async () => {
     await using test = await testCluster(3)
     const [a, b, c] = test.nodes
     b.handle('who', () => b.self.nodeId)
@@ -316,7 +316,7 @@ describe('names', () => {
     expect(JSON.parse(lines[0]!).node).toEqual(who)
   })
 
-  it('describeOptions takes all that joinCluster takes', () => {
+  it('describeOptions accepts all options of joinCluster', () => {
     const token = 'a-token-that-is-long-enough'
     const base = { name: 'daily', listen: '127.0.0.1:1', downing: keepMajority() }
     const described = describeOptions({ ...base, dataDir: 'data', management: { token }, setup: () => {} })

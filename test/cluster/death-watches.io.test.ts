@@ -20,7 +20,7 @@ it('a watch reports the cause of termination', async () => {
   const [leaving, downed] = [a.watch('n2'), a.watch(c.self)]
   const { uid, nodeId, address } = b.self
   await b.leave()
-  // It says goodbye before it is removed.
+  // The member announces its exit before it is removed.
   expect(await leaving.terminated).toEqual({ node: { uid, nodeId, address }, cause: 'ended' })
   a.down(c.self)
   expect(await downed.terminated).toMatchObject({ node: { nodeId: 'n3' }, cause: 'downed' })

@@ -29,7 +29,7 @@ const codec = {
       : ({ ok: true, message: { type: 'initJoin' } } as const),
 }
 
-/** A rig whose machine answers from a script and whose transport writes down what it was told. */
+/** A driver with a scripted state machine and a transport that records its calls. */
 function rig(respond: (batch: readonly Input[], nowMs: number) => readonly Effect[] = () => []) {
   const log: string[] = []
   const batches: Input[][] = []
@@ -101,7 +101,7 @@ function message(bytes: number): TransportEvent {
 }
 
 describe('inputs', () => {
-  it('maps every transport event, and keeps operators-only ones from the machine', () => {
+  it('maps every transport event, and does not pass operator-only events to the machine', () => {
     const { driver, batches } = rig()
     const peer: PeerHello = { uid: PEER, nodeId: 'a', address: ADDRESS, bind: { host: '0.0.0.0', port: 1 } }
     const actual = { uid: PEER, nodeId: 'a', address: ADDRESS }
@@ -136,7 +136,7 @@ describe('inputs', () => {
     ])
   })
 
-  it('a malformed message is dropped in its place, counted and told', () => {
+  it('a malformed message is dropped, counted and reported in order', () => {
     const { driver, log } = rig()
     driver.receive([{ type: 'paused', gapMs: 1 }, message(0), message(4)])
     expect(log).toEqual([
@@ -186,7 +186,7 @@ describe('effects', () => {
     expect(log).toEqual(['handle join', `send ${PEER} 8`, 'publish selfPaused', 'handle sendFailed'])
   })
 
-  it('sends that fail for ever do not hold up the process', () => {
+  it('permanently failing sends do not block the process', () => {
     const { driver, batches, world, armed } = rig(() => [
       { type: 'send', to: PEER, message: { type: 'initJoin' } },
     ])
@@ -214,7 +214,7 @@ describe('effects', () => {
     expect(log).toEqual(['handle join', 'publish selfPaused', `unwatch ["${PEER}"]`, 'handle down'])
   })
 
-  it('nothing follows a termination, neither effects nor inputs nor timers', () => {
+  it('no effects, inputs or timers are processed after termination', () => {
     const { driver, log, world, armed } = rig(() => [
       { type: 'publish', event: PAUSED },
       { type: 'terminate', reason: 'left', detail: 'done' },
@@ -228,7 +228,7 @@ describe('effects', () => {
     expect(armed()).toEqual([])
   })
 
-  it('a broken invariant stops the driver instead of leaving it half-way', () => {
+  it('a broken invariant stops the driver', () => {
     const { driver, log, armed, world } = rig(() => {
       throw new Error('invariant')
     })
@@ -241,7 +241,7 @@ describe('effects', () => {
 })
 
 describe('the timer', () => {
-  it('is one, armed for the next deadline and left alone while that stands', () => {
+  it('is armed once for the next deadline, and not reset while that is unchanged', () => {
     const { driver, world, armed } = rig()
     world.deadline = 1250
     driver.submit([{ type: 'join' }])
@@ -255,7 +255,7 @@ describe('the timer', () => {
     expect(armed()).toEqual([])
   })
 
-  it('keeps its delay between 0 and what Node can hold', () => {
+  it('clamps its delay to the range of Node timers', () => {
     const { driver, world, armed } = rig()
     world.deadline = 0
     driver.submit([{ type: 'join' }])
@@ -267,7 +267,7 @@ describe('the timer', () => {
     expect(armed().map((timer) => timer.delayMs)).toEqual([0])
   })
 
-  it('hands over what has arrived before a deadline is handled', () => {
+  it('delivers pending input before handling a deadline', () => {
     const { driver, world, armed, log, onDrain } = rig()
     world.deadline = 1000
     driver.submit([{ type: 'join' }])

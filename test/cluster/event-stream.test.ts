@@ -61,7 +61,7 @@ describe('an event iterator', () => {
     expect(ends()).toBe(1)
   })
 
-  it('leaving the loop unsubscribes and forgets what was buffered', async () => {
+  it('leaving the loop unsubscribes and discards buffered events', async () => {
     const { stream, ends } = open(10)
     for (const gap of [1, 2, 3]) stream.push(paused(gap))
     for await (const item of stream) {

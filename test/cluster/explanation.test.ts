@@ -92,7 +92,7 @@ describe('an explanation', () => {
     expect(why({ accusers })).toContain('reachable, though suspected by n2')
   })
 
-  it('says what holds the whole cluster up', () => {
+  it('says what blocks the whole cluster', () => {
     const why = (change: Partial<ClusterFacts['phase']>) =>
       explanationOf(facts({ phase: { ...facts().phase, ...change } })).phase.why
     expect(why({})).toBe('formed')
@@ -133,7 +133,7 @@ describe('an explanation', () => {
     expect(downing.why).toContain('n7 and 2 more')
   })
 
-  it('says how a quarantined node comes back', () => {
+  it('says how a quarantined node can rejoin', () => {
     const node = { ...member(9), reason: 'removedAfterDown' } as const
     const { quarantined } = explanationOf(
       facts({

@@ -138,6 +138,6 @@ it('relay searches do not cascade when all members are slow', async () => {
   test.network.setLatency('any', 'any', { minMs: 200, maxMs: 200 })
   expect(await outcomeOf(a.request(b.self, 'who', ''))).toBe(b.self.nodeId)
   await test.advance(5000)
-  // The request, and two searches at most: three questions each, which are passed on.
+  // The request, and at most two searches of three forwarded queries each.
   expect(asked() - before).toBeLessThanOrEqual(13)
 })

@@ -37,7 +37,7 @@ describe('without a native binary', () => {
     expect(error.message).toMatch(/prebuilds\/none.*Nothing was started.*'net'/)
   })
 
-  it('net does not look for one', async () => {
+  it('the net transport does not try to load it', async () => {
     node = await joinAsMember({ name: 'orders', listen: '127.0.0.1:0', transport: 'net' }, noBinary)
     expect(node.counters()['events.transportFallback']).toBeUndefined()
   })

@@ -1,4 +1,4 @@
-/** Options that decide who comes up, and when. */
+/** Tests the options that control which nodes come up, and when. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { manual } from '../../src/core/downing/strategies/manual.js'
 import { testCluster } from '../../src/subpaths/testing.js'
@@ -11,7 +11,7 @@ afterEach(async () => {
   await nodes?.end()
 })
 
-it('minMembers: joining resolves for all when they are enough, however late, unless a joinTimeoutMs is given', async () => {
+it('minMembers: without an explicit joinTimeoutMs, all joins wait until enough nodes are present', async () => {
   const world = new DetectionWorld()
   const [first, ...others] = [1, 2, 3].map((host) => `10.0.0.${host}:7355`)
   const options = { minMembers: 3, seeds: [first!] }
@@ -25,7 +25,7 @@ it('minMembers: joining resolves for all when they are enough, however late, unl
   await world.end()
 })
 
-it('a restarted node whose predecessor cannot be removed says that, and does not advise to found a cluster', async () => {
+it('a restarted node reports that its predecessor cannot be removed, and does not advise founding a cluster', async () => {
   await using test = await testCluster(5, { downing: manual() })
   const [a, , , d, e] = test.nodes
   test.pause(e)
@@ -38,7 +38,7 @@ it('a restarted node whose predecessor cannot be removed says that, and does not
   expect(statuses(a.state)).toBe('up,up,up,up,up')
 })
 
-it('minMembers: a node says what it waits for, and gives up after the joinTimeoutMs that it was given', async () => {
+it('minMembers: a node logs what it waits for, and fails after an explicit joinTimeoutMs', async () => {
   const world = new DetectionWorld()
   const { lines, logger } = recordingLogger()
   const options = { minMembers: 3, minMembersByRole: { db: 1 }, seeds: ['10.0.0.1:7355'] }
@@ -47,7 +47,7 @@ it('minMembers: a node says what it waits for, and gives up after the joinTimeou
     .join({ listen: '10.0.0.2:7355', ...options, joinTimeoutMs: 15_000, logger })
     .catch((e) => e)
   await world.run(20_000)
-  const waits = 'there are 2, who wait for 1 more, 1 more of role db. Start them'
+  const waits = 'there are 2, waiting for 1 more, 1 more of role db. Start them'
   expect(lines.filter(({ message }) => message.includes(waits)).map(({ level }) => level)).toEqual([
     'warn',
     'warn',
@@ -65,8 +65,8 @@ it('minMembers: a node says what it waits for, and gives up after the joinTimeou
   await world.end()
 })
 
-describe('what all members must share', () => {
-  it('a newcomer that differs is refused, and told where', async () => {
+describe('the shared configuration', () => {
+  it('a joining node with a different one is refused, and the error shows the difference', async () => {
     nodes = new Nodes('memory')
     const first = await nodes.join({ nodeId: 'n1', compatibility: { 'orders.schema': '4' } })
     const join = (options: object) =>
@@ -94,7 +94,7 @@ describe('what all members must share', () => {
     await nodes.join({ nodeId: 'n2', compatibility: { 'orders.schema': '4' } }, [first])
   })
 
-  it('a secret is no part of it', async () => {
+  it('does not include secrets', async () => {
     nodes = new Nodes('memory')
     const secret = ['a secret of the old times', 'a secret of new times']
     const first = await nodes.join({ nodeId: 'n1', secret })
@@ -102,7 +102,7 @@ describe('what all members must share', () => {
     await waitFor(() => nodeIds(first.state) === 'n1,n2')
   })
 
-  it('is only compared, where that is wanted', async () => {
+  it('may differ with compatibilityCheck: warn', async () => {
     nodes = new Nodes('memory')
     const first = await nodes.join({ nodeId: 'n1' })
     const second = await nodes.join(
@@ -127,7 +127,7 @@ it('weaklyUpAfterMs: a joining member may work while another is unreachable', as
   await waitFor(() => seen.filter((type) => type === 'memberWeaklyUp' || type === 'memberUp').length === 2)
 })
 
-it('a version that never comes keeps nothing open, and one that is no version is refused', async () => {
+it('the wait for appVersion can be aborted, and an invalid version is rejected', async () => {
   nodes = new Nodes('memory')
   const abort = new AbortController()
   const waiting = nodes

@@ -1,4 +1,4 @@
-/** A node whose cluster gives way to another one of its name joins that, whether or not it was told to come back. */
+/** When a cluster yields to another of the same name, its nodes join that cluster even without `rejoin`. */
 import diagnostics from 'node:diagnostics_channel'
 import { createServer, type Socket } from 'node:net'
 import { afterEach, expect, it } from 'vitest'
@@ -30,9 +30,9 @@ async function start(options: Partial<JoinOptions> & Pick<JoinOptions, 'listen'>
   return node
 }
 
-it('two that have founded alone become one cluster, and what was registered goes on', async () => {
+it('two separately founded clusters merge, and registrations keep working', async () => {
   const [first, second] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string]
-  // Alone when it starts: the other seed refuses connections.
+  // The node starts alone, because the other seed refuses connections.
   const a = await start({ listen: first, nodeId: 'a', seeds: [first, second] })
   const b = await start({ listen: second, nodeId: 'b' })
   const all = [a, b]
@@ -55,7 +55,7 @@ it('two that have founded alone become one cluster, and what was registered goes
 it('a node that waits for a silent seed founds a cluster after foundAloneAfterMs', async () => {
   const sockets: Socket[] = []
   const mute = createServer((socket) => void sockets.push(socket.on('error', () => {})))
-  // Half of two founds with the lowest address: this one has the other.
+  // Of two seeds, only the lower address may found a cluster alone. This node gets the higher one.
   const [silent, own] = await freePorts(2)
   await new Promise<void>((resolve) => mute.listen(silent, '127.0.0.1', resolve))
   const waits: (number | undefined)[] = []

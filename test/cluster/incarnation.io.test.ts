@@ -1,4 +1,4 @@
-/** One incarnation from its start to its end: what it tells its machine and its user, and when. */
+/** Tests the lifecycle of one incarnation: the inputs to its state machine, its events and their timing. */
 
 import { describe, expect, it, vi } from 'vitest'
 import { leaseMajority } from '../../src/cluster/lease/lease-majority.js'
@@ -16,7 +16,7 @@ const NOTHING = new Uint8Array(0)
 const gated = { type: 'gated', address: OTHER.address, reason: 'timeout', attempts: 1, retryInMs: 5 } as const
 
 describe('a node that joins', () => {
-  it('handles what came while it was binding after its own join', async () => {
+  it('handles events received during binding after its join input', async () => {
     const { life, run, told } = starting({ seeds })
     life().hear({ type: 'paused', gapMs: 7 })
     await run()
@@ -37,13 +37,13 @@ describe('a node that joins', () => {
     expect([life().inputs, told('listening'), node.found()]).toEqual([[], [], false])
   })
 
-  it('does not bind when its signal has fired before', async () => {
+  it('does not bind if its signal is already aborted', async () => {
     const { life, joined } = await joining({ signal: AbortSignal.abort('why') })
     expect(await joined).toMatchObject({ code: 'ERR_SKEIN_ABORTED', cause: 'why', retryable: true })
     expect(life().hasStarted).toBe(false)
   })
 
-  it('counts the time until it is a member, and is bound by none from then on', async () => {
+  it('records the join time, and cancels the join timeout once it is a member', async () => {
     const { node, life, run, told } = await joining()
     await run(700)
     life().become('joining')
@@ -67,15 +67,18 @@ describe('a node that joins', () => {
     [true, false, 2000, true],
     [true, true, undefined, true],
     [true, false, undefined, false],
-  ])('let in: %s, formed: %s, time given: %s, gives up: %s', async (isIn, formed, joinTimeoutMs, givesUp) => {
-    const { life, run, told } = await joining({ joinTimeoutMs })
-    life().become('joining', [OTHER], { formed, ...(!isIn && { members: [OTHER] }) })
-    await run((joinTimeoutMs ?? 30_000) - 1)
-    expect(told('closed')).toEqual([])
-    await run(1)
-    expect(told('closed')).toHaveLength(givesUp ? 1 : 0)
-    expect(life().inputs.slice(1)).toEqual(isIn && givesUp ? [{ type: 'down', uid }] : [])
-  })
+  ])(
+    'admitted: %s, formed: %s, joinTimeoutMs: %s, times out: %s',
+    async (isIn, formed, joinTimeoutMs, givesUp) => {
+      const { life, run, told } = await joining({ joinTimeoutMs })
+      life().become('joining', [OTHER], { formed, ...(!isIn && { members: [OTHER] }) })
+      await run((joinTimeoutMs ?? 30_000) - 1)
+      expect(told('closed')).toEqual([])
+      await run(1)
+      expect(told('closed')).toHaveLength(givesUp ? 1 : 0)
+      expect(life().inputs.slice(1)).toEqual(isIn && givesUp ? [{ type: 'down', uid }] : [])
+    },
+  )
 
   it.each([
     ['default joinTimeoutMs is extended', {}, [30_000, 30_000], 30_000],
@@ -102,7 +105,7 @@ describe('a node that joins', () => {
     expect(await joined).toMatchObject({
       code: 'ERR_SKEIN_JOIN_REFUSED',
       retryable: true,
-      message: expect.stringContaining('was downed while it joined cluster orders (by n2)'),
+      message: expect.stringContaining('was downed while joining cluster orders (by n2)'),
     })
   })
 
@@ -114,7 +117,7 @@ describe('a node that joins', () => {
   })
 })
 
-describe('seeds that are looked for', () => {
+describe('discovered seeds', () => {
   async function looking() {
     const finding = new Deferred<readonly Address[] | undefined>()
     const findSeeds = vi.fn<FindSeeds>(() => finding.promise)
@@ -124,7 +127,7 @@ describe('seeds that are looked for', () => {
   it.each([
     [seeds, seeds],
     [undefined, [OWN]],
-  ])('are waited for without a bound: %j', async (found, asked) => {
+  ])('are awaited without a timeout: %j', async (found, asked) => {
     const { finding, findSeeds, life, run } = await looking()
     await run(100_000)
     expect(life().inputs).toEqual([])
@@ -137,7 +140,7 @@ describe('seeds that are looked for', () => {
     ])
   })
 
-  it('come too late after an operator has founded', async () => {
+  it('are ignored after an operator has founded a cluster', async () => {
     const { finding, node, life, run } = await looking()
     expect(node.found()).toBe(true)
     finding.resolve(seeds)
@@ -147,7 +150,7 @@ describe('seeds that are looked for', () => {
     expect(life().inputs).toEqual([{ type: 'join', seeds: [OWN] }, { type: 'found' }])
   })
 
-  it('start nothing at a node that has closed', async () => {
+  it('are ignored by a closed node', async () => {
     const { finding, node, clock, run } = await looking()
     void node.close()
     finding.resolve(seeds)
@@ -157,7 +160,7 @@ describe('seeds that are looked for', () => {
 })
 
 describe('a member', () => {
-  it('tells operators what its transport meets, until it has ended', async () => {
+  it('publishes transport problems until it has ended', async () => {
     const { life, told } = await member()
     const refused = { type: 'refused', address: OWN, by: uid, reason: 'busy' } as const
     const bad = { remote: 'r', reason: 'badCrc' } as const
@@ -172,7 +175,7 @@ describe('a member', () => {
     ])
   })
 
-  it('concludes from a dial only what it proves', async () => {
+  it('derives only proven facts from dial results', async () => {
     const { life } = await member()
     const { address } = OTHER
     const refused = { type: 'refused', address, by: uid } as const
@@ -197,7 +200,7 @@ describe('a member', () => {
     ])
   })
 
-  it('dials for the incarnation that is meant, and survives a send that throws', async () => {
+  it('dials the requested incarnation, and survives a send that throws', async () => {
     const { life, logger } = await member()
     const connect = vi.spyOn(life().transport, 'connect')
     life().transport.send = () => {
@@ -216,7 +219,7 @@ describe('a member', () => {
     expect(logger.warn).toHaveBeenCalledTimes(2)
   })
 
-  it('runs its tasks at its own exit only, and has one bound for them and its answers', async () => {
+  it('runs exit tasks only on its own exit, with one deadline for the tasks and pending requests', async () => {
     const { node, life, run, logger } = await member()
     const task = new Deferred<void>()
     const exit = vi.fn(() => task.promise)
@@ -239,7 +242,7 @@ describe('a member', () => {
     ])
   })
 
-  it('asks for the lease in its own name, and neither renews nor gives it back once it has ended', async () => {
+  it('acquires the lease under its uid, and neither renews nor releases it after closing', async () => {
     const lease = memoryLease({ ttlMs: 500_000 })
     const { node, life, run, clock } = await member({
       downing: leaseMajority({ lease, stableAfterMs: 600_000 }),
@@ -259,13 +262,13 @@ describe('a member', () => {
   })
 })
 
-describe('the end', () => {
+describe('termination', () => {
   it.each([
     ['left', 300],
     ['downed', 300],
     ['yielded', 300],
     ['quarantined', 0],
-  ] as const)('as %s leaves %i ms for last words', async (reason, lingerMs) => {
+  ] as const)('as %s keeps the transport open for %i ms for final messages', async (reason, lingerMs) => {
     const { life, run, clock } = await member({ detection: {} }, { again: undefined })
     const close = vi.spyOn(life().transport, 'close')
     life().end(reason)
@@ -275,7 +278,7 @@ describe('the end', () => {
     expect([close.mock.calls.length, clock.nextEventMs()]).toEqual([1, undefined])
   })
 
-  it('comes at once with a close, and the first reason stands', async () => {
+  it('is immediate on close(), and keeps the first reason', async () => {
     const { node, life, run, told, clock } = await member()
     life().end('downed', 'by n2')
     void node.close()
@@ -296,7 +299,7 @@ describe('the end', () => {
     expect(clock.nextEventMs()).toBeUndefined()
   })
 
-  it('comes though the transport does not close, which is asked nothing afterwards', async () => {
+  it('completes even if the transport fails to close, and stops querying the transport', async () => {
     const { node, life, run, told, logger } = await member()
     const { transport } = life()
     transport.counters = () => ({ messagesIn: 3, messagesOut: 4 })
@@ -325,7 +328,7 @@ describe('the end', () => {
     expect(told('downingWarning')).toEqual([])
   })
 
-  it('is for good where an invariant breaks on the way back', async () => {
+  it('is final if an invariant breaks during a rejoin', async () => {
     const { life, run, told } = await member({ rejoin: true })
     life().end('quarantined')
     await run()

@@ -1,4 +1,4 @@
-/** What passes from one incarnation of a node to the next, and what its user may do in between. */
+/** Tests the state that carries over between incarnations, and the commands allowed in between. */
 
 import { describe, expect, it, vi } from 'vitest'
 import type { ClusterEvent } from '../../src/core/model/model.js'
@@ -17,7 +17,7 @@ const coded = (code: string) => expect.objectContaining({ code })
 const tls = checkTls(new Authority('ours').issue({ hosts: [OWN.host] }))
 
 describe('the next incarnation', () => {
-  it('begins when the address is free and its pause is over', async () => {
+  it('starts when the address is free and the rejoin delay has passed', async () => {
     const { node, life, run, told, logger } = await member(rejoin)
     for (const [memberMs, delayMs] of [
       [0, 0],
@@ -48,7 +48,7 @@ describe('the next incarnation', () => {
     expect(node.workStopped).toBe(4)
   })
 
-  it.each([0, 300])('never begins when the node is closed %i ms after the end of the last', async (ms) => {
+  it.each([0, 300])('never starts if the node is closed %i ms after the previous one ended', async (ms) => {
     const { node, life, run, clock, told } = await member(rejoin)
     life().end('quarantined')
     await run()
@@ -62,7 +62,7 @@ describe('the next incarnation', () => {
     expect([life().hasStarted, clock.nextEventMs(), told('closed').length]).toEqual([false, undefined, 1])
   })
 
-  it('follows one that could not bind, at the same address and with the certificates that were set last', async () => {
+  it('retries a failed bind at the same address, with the latest certificates', async () => {
     const { node, life, run, places, told } = await member(rejoin)
     const setTls = vi.fn()
     life().transport.setTls = setTls
@@ -83,7 +83,7 @@ describe('the next incarnation', () => {
   })
 
   it.each([undefined, async () => [OWN]])(
-    'asks first where its cluster has gone, and remembers no members',
+    'contacts the surviving cluster first after yielding, and forgets its former members',
     async (findSeeds) => {
       const { life, run } = await member(
         {},
@@ -100,7 +100,7 @@ describe('the next incarnation', () => {
     },
   )
 
-  it('asks there as well where it is of another process', async () => {
+  it('contacts the surviving cluster first after a process restart too', async () => {
     const write = vi.fn()
     const first = await member({}, { lastMembers: { read: async () => [OTHER], write } })
     const seeds = [aMember(9).address]
@@ -112,7 +112,7 @@ describe('the next incarnation', () => {
     })
   })
 
-  it('counts on from the last, at every moment', async () => {
+  it('continues the counters of the previous one without a gap', async () => {
     const { node, life, run } = await member(rejoin)
     for (const round of [1, 2]) {
       life().transport.counters = () => ({ messagesIn: 5 })
@@ -125,7 +125,7 @@ describe('the next incarnation', () => {
     }
   })
 
-  it('watches who is still there, and tells once of who is not', async () => {
+  it('restores death watches, and reports each missing member once', async () => {
     const { node, life, run, told } = await member(rejoin)
     const [gone, dropped] = [aMember(8), aMember(9)]
     life().become('up', [OTHER, gone, dropped])
@@ -143,7 +143,7 @@ describe('the next incarnation', () => {
     expect([told('terminated'), await watch.terminated]).toMatchObject([[end], end])
   })
 
-  it('records beats for who listened before, and knows itself among all', async () => {
+  it('keeps heartbeat listeners, and excludes itself from sendToAll', async () => {
     const { node, life, run } = await member(rejoin)
     const listener = vi.fn()
     const stop = node.recordBeats(listener)
@@ -160,7 +160,7 @@ describe('the next incarnation', () => {
     ])
   })
 
-  it('does not follow one that was leaving', async () => {
+  it('does not start if the node was leaving', async () => {
     const { node, life, run, told } = await member(rejoin)
     const left = node.leave().catch((error) => error)
     life().end('quarantined', 'by n2')
@@ -173,7 +173,7 @@ describe('the next incarnation', () => {
   })
 })
 
-describe('the members that are kept', () => {
+describe('the persisted members', () => {
   function membersStore(known: readonly LastMember[] = []) {
     const written: string[] = []
     const write = (members: readonly LastMember[]) =>
@@ -222,7 +222,7 @@ describe('the members that are kept', () => {
 })
 
 describe('commands', () => {
-  it('to a cluster are refused while there is none', async () => {
+  it('that need a cluster are rejected during a rejoin', async () => {
     const { node, life } = await member(rejoin)
     const removal = node.leave(OTHER).catch((error) => error)
     life().publish({ type: 'memberRemoved', member: aMember(9), cause: 'left' })
@@ -247,7 +247,7 @@ describe('commands', () => {
       expect(command).toThrow(coded('ERR_SKEIN_CLOSED'))
   })
 
-  it('give up all that cannot be reached, and no others', async () => {
+  it('goOnWithout requires exactly the unreachable members', async () => {
     const { node, life } = await member()
     const invalid = coded('ERR_SKEIN_INVALID_OPTION')
     expect(() => node.goOnWithout([])).toThrow(invalid)
@@ -259,7 +259,7 @@ describe('commands', () => {
     expect(life().inputs.slice(1)).toEqual([{ type: 'goOnWithout' }, { type: 'quarantine', uid: OTHER.uid }])
   })
 
-  it('wait for the removal of another member as long as they are told to', async () => {
+  it('wait up to timeoutMs for the removal of another member', async () => {
     const { node, run } = await member()
     const failed = vi.fn()
     node.leave(OTHER, { timeoutMs: 50 }).catch(failed)
@@ -287,7 +287,7 @@ describe('commands', () => {
   it.each([
     { type: 'quarantined', node: { ...OTHER, reason: 'operator' } },
     { type: 'memberRemoved', member: OTHER, cause: 'downed' },
-  ] as const)('that wait for a member fail at once at $type', async (event) => {
+  ] as const)('that wait for a member fail immediately on $type', async (event) => {
     const { node, life, run } = await member()
     const failed = vi.fn()
     node.request(OTHER, 't', NOTHING).catch(failed)
@@ -297,13 +297,13 @@ describe('commands', () => {
   })
 })
 
-it('what waits on the links of all peers is added up', async () => {
+it('queuedBytes sums the outboxes of all peers', async () => {
   const { node, life } = await member()
   life().transport.peers = () => [3, 4].map((outboxBytes) => ({ outboxBytes }) as PeerStatus)
   expect(node.queuedBytes()).toEqual({ control: 7, ordinary: 0, large: 0 })
 })
 
-it('a listener hears once, or until it is taken off', async () => {
+it('once() calls a listener once, and off() removes it', async () => {
   const { node, life } = await member()
   const [once, off] = [vi.fn(), vi.fn()]
   node.once('selfPaused', once).on('selfPaused', off)

@@ -1,4 +1,4 @@
-/** Options on their way to the transport and the machine. */
+/** Tests how options reach the transport and the state machine. */
 import { getEventListeners } from 'node:events'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { startMember } from '../../src/cluster/join-as-member.js'
@@ -48,7 +48,7 @@ it.each([
   [0, 0, 9],
   [0, 9, 0],
   [5, 9, 5],
-])('a node that listens at port %i and advertises %i comes back at %i', async (listen, advertise, port) => {
+])('a node that listens on port %i and advertises %i rejoins on %i', async (listen, advertise, port) => {
   const { parts, transport } = await partsOf({
     listen: `0.0.0.0:${listen}`,
     advertise: `outside:${advertise}`,
@@ -62,7 +62,7 @@ it.each([
   ])
 })
 
-it('a version that comes later is told, and leaves no listener on the signal', async () => {
+it('a promised appVersion is published, and leaves no listener on the signal', async () => {
   const world = worldOf()
   const { signal } = new AbortController()
   const [node] = await world.form(1, { appVersion: Promise.resolve('2'), signal })
@@ -89,7 +89,7 @@ it('a node that was paused suspends its handlers until it is confirmed', async (
   expect(steps).toEqual(['note', 'fenced', 'note'])
 })
 
-it('clusters that are only to tell of each other stay apart', async () => {
+it('clusters with onOtherCluster: tell do not merge', async () => {
   const world = worldOf()
   const seeds = ['10.0.0.1:7355', '10.0.0.2:7355'] as const
   const options = {
@@ -106,7 +106,7 @@ it('clusters that are only to tell of each other stay apart', async () => {
   expect(world.nodes[0]?.counters()['events.otherCluster']).toBeGreaterThan(0)
 })
 
-it('a description shows no secret', () => {
+it('describeOptions hides secrets', () => {
   const secret = 'sixteen bytes or more'
   const described = describeOptions({
     ...BASE,
@@ -141,7 +141,7 @@ it('a description shows no secret', () => {
   expect(() => describeOptions({ ...BASE, nodeSecret: secret })).toThrow('an explicit ID')
 })
 
-it('what members compare is in order, with the settings of the strategy, and bounded in bytes', () => {
+it('the shared configuration is sorted, includes the strategy settings, and has a byte limit', () => {
   const resolve = (given: Partial<MemberOptions>) => resolveOptions({ ...BASE, ...given }, () => true).options
   const lines = configurationOf(resolve({ downing: keepMajority({ role: 'r' }), compatibility: { a: '1' } }))
   expect(lines).toEqual(lines.toSorted())
@@ -167,6 +167,6 @@ it.each([
   { settings: { a: 1, b: Number.NaN } },
   { name: 'keepOldest', downIfAlone: 1 },
   { name: 'unsafeAutoDown' },
-])('a strategy with %j is none', (change) => {
+])('a strategy with %j is rejected', (change) => {
   expect(() => downingStrategy({ ...manual(), ...change }, 'downing')).toThrow('option downing')
 })

@@ -43,7 +43,7 @@ it.each<[TransportEvent[], string, string]>([
   [
     [{ type: 'linkUp', peer: { ...a, bind: b.address }, session: 1 }],
     'connected, but it did not admit this node',
-    'If 127.0.0.1:7002 is in no cluster itself, `skein found` there founds one',
+    'If 127.0.0.1:7002 has not joined a cluster either, run `skein found` there to found one',
   ],
 ])('gives advice for the latest outcome at a seed (%#)', (events, text, advice) => {
   const outcomes = new SeedOutcomes([own.address, a.address], own.address)
@@ -55,7 +55,7 @@ it.each<[TransportEvent[], string, string]>([
   ])
 })
 
-it('a seed whose certificate is refused is not called silent', () => {
+it('a seed whose certificate is rejected is not reported as silent', () => {
   const outcomes = new SeedOutcomes([a.address])
   outcomes.note({ type: 'badInput', remote: '127.0.0.1:7002', reason: 'unauthenticated' })
   outcomes.note(gated('handshake'))

@@ -68,7 +68,7 @@ for (const transport of TRANSPORTS) {
       expect(c.peers()).toEqual([])
     })
 
-    it('an abrupt close is unreachable and still a member; down makes it removed and quarantined', async () => {
+    it('an abruptly closed node stays an unreachable member until down removes and quarantines it', async () => {
       nodes = new Nodes(transport)
       const [a, b, c] = (await nodes.form(3, { downing: manual() })) as [Membership, Membership, Membership]
       const { uid } = c.self
@@ -85,7 +85,7 @@ for (const transport of TRANSPORTS) {
       await waitFor(() => [a, b].every((node) => statuses(node.state) === 'up,up,up'))
     })
 
-    it('a duplicate nodeId is refused, and the member undisturbed', async () => {
+    it('a duplicate nodeId is refused without affecting the member', async () => {
       nodes = new Nodes(transport)
       const [a, b] = (await nodes.form(2)) as [Membership, Membership]
       const seen = [...[a, b].map(eventTypes)]
@@ -98,7 +98,7 @@ for (const transport of TRANSPORTS) {
       expect(seen.flat()).not.toContain('memberDowned')
     })
 
-    it('a strategy removes what stays away, after it has waited', async () => {
+    it('a strategy removes a member that stays unreachable for stableAfterMs', async () => {
       nodes = new Nodes(transport)
       const downing = keepMajority({ stableAfterMs: 1000 })
       const [a, b, c] = (await nodes.form(3, { downing })) as [Membership, Membership, Membership]
@@ -142,13 +142,13 @@ for (const transport of TRANSPORTS) {
       )
     })
 
-    it('another cluster name is told apart', async () => {
+    it('the error identifies a cluster name mismatch', async () => {
       nodes = new Nodes(transport)
       const a = await nodes.join({ nodeId: 'n1' })
       const options = { name: 'another', nodeId: 'n9', joinTimeoutMs: 600 }
       const error = await nodes.join(options, [a]).catch((reason) => reason)
       expect(error.code).toBe('ERR_SKEIN_JOIN_TIMEOUT')
-      expect(error.message).toContain('cluster of another name')
+      expect(error.message).toContain('cluster with a different name')
       expect(statuses(a.state)).toBe('up')
       expect(a.counters()['badInput.clusterMismatch']).toBeGreaterThan(0)
       expect(a.counters()['events.connectionRejected']).toBeGreaterThan(0)
@@ -212,7 +212,7 @@ describe('errors and their state', () => {
     expect(await b.closed).toMatchObject({ reason: 'left' })
   })
 
-  it('a leave is rejected when the node ends otherwise meanwhile', async () => {
+  it('a pending leave rejects if the node ends for another reason', async () => {
     nodes = new Nodes('memory')
     const [a, b, c] = (await nodes.form(3)) as [Membership, Membership, Membership]
     await c.close()
@@ -223,7 +223,7 @@ describe('errors and their state', () => {
     expect(await b.closed).toMatchObject({ reason: 'downed' })
   })
 
-  it('a join that waits for an unreachable member times out, names it, and leaves no ghost', async () => {
+  it('a join blocked by an unreachable member times out, names that member, and leaves no stale entry', async () => {
     nodes = new Nodes('memory')
     const [a, b, c] = (await nodes.form(3)) as [Membership, Membership, Membership]
     await c.close()
@@ -245,8 +245,8 @@ describe('errors and their state', () => {
   })
 })
 
-describe('what a node leaves behind', () => {
-  it('no listener on the signal, whichever way the join ends', async () => {
+describe('node cleanup', () => {
+  it('leaves no listener on the signal, however the join ends', async () => {
     nodes = new Nodes('memory')
     const counts = { added: 0, removed: 0 }
     const controller = new AbortController()
@@ -268,7 +268,7 @@ describe('what a node leaves behind', () => {
     expect(node.self.status).toBe('up')
   })
 
-  it('iterators end with the closed event, and on() hears it too', async () => {
+  it('iterators end with the closed event, and listeners receive it too', async () => {
     nodes = new Nodes('memory')
     const node = await nodes.join()
     const items: StreamItem[] = []

@@ -47,7 +47,7 @@ describe('what a node remembers of its cluster', () => {
     sim.runUntil(() => newcomer.state.members.length === 3, 10_000, 'it is in')
     expect(newcomer.state.self.status).toBe('joining')
     expect(names(lastMembersOf(newcomer.state, 1))).toEqual(['n1', 'n2'])
-    // These ask it for a cluster, and do not wait for its vote.
+    // Former members are contacted to find a cluster, but their votes are not awaited.
     const [first] = sim.nodes as [SimNode]
     expect(lastMembersOf(first.state, 1)?.map(({ nodeId, isFormer }) => [nodeId, isFormer])).toEqual([
       ['n1', undefined],

@@ -81,7 +81,7 @@ describe('an iterator', () => {
   })
 })
 
-it('a logger that throws keeps no event from listeners', async () => {
+it('listeners receive every event even if the logger throws', async () => {
   const bug = new Error('logger')
   const hub = hubOf({
     ...silent,
@@ -105,7 +105,7 @@ it.each([
   [5n, '5n'],
   [null, 'null'],
   [undefined, undefined],
-])('what was thrown is text in JSON: %s', (thrown, error) => {
+])('a thrown value is serialized as text in JSON: %s', (thrown, error) => {
   expect(JSON.parse(eventJson({ type: 'unitFailed', error: thrown }))).toEqual({
     at: expect.any(Number),
     type: 'unitFailed',

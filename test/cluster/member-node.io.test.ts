@@ -130,8 +130,8 @@ function openedLane() {
   return { socket, event }
 }
 
-describe('a lane that is opened to a node that ends', () => {
-  it('before it has started is closed', async () => {
+describe('an inbound lane to a closing node', () => {
+  it('is closed if the node has not started', async () => {
     const [early, late] = [openedLane(), openedLane()]
     const { node, tell } = makeNode({}, [early.event])
     const joining = node.join().catch((reason) => reason)
@@ -144,7 +144,7 @@ describe('a lane that is opened to a node that ends', () => {
     expect(await joining).toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
   })
 
-  it('while it lingers is taken, and closed with it', async () => {
+  it('is accepted while the node lingers, and closed with the node', async () => {
     const { node, tell } = makeNode()
     await node.join()
     const left = node.leave()
@@ -179,7 +179,7 @@ describe('a node whose invariants break', () => {
     expect(lines.some((line) => line.level === 'error' && line.message.includes('invariant'))).toBe(true)
   })
 
-  it('rejects a join with the fault itself', async () => {
+  it('rejects the join with the original error', async () => {
     const { node, bug, flaw } = makeNode()
     flaw.broken = true
     const uncaught = nextUncaught()
@@ -189,7 +189,7 @@ describe('a node whose invariants break', () => {
 })
 
 describe('a node in its process', () => {
-  it('installs no handlers of signals or exits', async () => {
+  it('installs no signal or exit handlers', async () => {
     const hooks = [
       'SIGINT',
       'SIGTERM',
@@ -208,7 +208,7 @@ describe('a node in its process', () => {
     expect(count()).toEqual(before)
   })
 
-  it('a throwing listener leaves the node as it was', async () => {
+  it('a throwing listener does not affect the node', async () => {
     const { node } = makeNode()
     await node.join()
     const bug = new Error('listener')

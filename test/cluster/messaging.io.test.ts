@@ -32,7 +32,7 @@ describe.each(TRANSPORTS)('messages among members, %s', (transport) => {
   const nodes = new Nodes(transport)
   afterEach(() => nodes.end())
 
-  it('finds a member by nodeId, address, uid, or as it is', async () => {
+  it('finds a member by nodeId, address, uid or member object', async () => {
     const [a, b] = await nodes.form(2, { messaging: { handlers: { echo } } })
     const { uid, nodeId, address } = b!.self
     for (const to of [nodeId, `${address.host}:${address.port}`, uid, b!.self]) {

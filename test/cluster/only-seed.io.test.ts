@@ -26,7 +26,7 @@ it.each([{}, { management: { listen: '127.0.0.1:0' } }])(
   },
 )
 
-it('gets its cluster where the time to join is shorter than that', async () => {
+it('founds its cluster even with a joinTimeoutMs below one second', async () => {
   const cluster = await joinAlone({ joinTimeoutMs: 900 })
   const { status } = cluster.self
   await cluster.close()

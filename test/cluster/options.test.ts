@@ -363,7 +363,7 @@ describe('options at their edges', () => {
     })
   }
 
-  it('a roll call is not bound by a strategy that never decides', () => {
+  it('a strategy that never decides does not limit the roll call timeout', () => {
     expect(() => resolve({ downing: manual(), rollCallTimeoutMs: 60_000 })).not.toThrow()
   })
 })
@@ -378,19 +378,19 @@ describe('unknown options', () => {
     expect(fault({ listen: { host: 'a', prot: 1 } }).path).toBe('listen.prot')
   })
 
-  it('are refused with all names when none is near', () => {
+  it('are refused with all known names if none is similar', () => {
     const { message } = fault({ zzzzzzzz: 1 })
     expect(message).toContain('one of name, listen, advertise')
   })
 
-  it('an options value that is no object is refused', () => {
+  it('options that are not an object are refused', () => {
     for (const value of [undefined, null, 'orders', []]) {
       expect(() => resolveOptions(value as unknown as MemberOptions, () => true)).toThrow(InvalidOptionError)
     }
     expect(fault({ heartbeat: 5 }).path).toBe('heartbeat')
   })
 
-  it('a long value is quoted in part', () => {
+  it('a long value is truncated in the error', () => {
     expect(fault({ nodeId: 'n'.repeat(5000) }).message.length).toBeLessThan(300)
   })
 })
@@ -409,7 +409,7 @@ describe('defaults', () => {
     expect(options.downing.name).toBe('manual')
   })
 
-  it('nodeId follows the advertised address, and is left open when the port is', () => {
+  it('nodeId defaults to the advertised address, and is unresolved until the port is known', () => {
     expect(resolve().options.nodeId).toBe('127.0.0.1:7355')
     expect(resolve({ advertise: 'db-1:0' }).options.nodeId).toBe('db-1:7355')
     expect(resolve({ advertise: 'db-1:99' }).options.nodeId).toBe('db-1:99')
@@ -426,7 +426,7 @@ describe('defaults', () => {
     expect(resolve(given).options.heartbeat.acceptablePauseMs).toBe(1000)
   })
 
-  it('follow other options, so that no default breaks a rule', () => {
+  it('are derived from other options, so that no default breaks a rule', () => {
     const slow = resolve(heartbeat({ intervalMs: 20_000 }))
     expect(slow.options.heartbeat).toMatchObject({ acceptablePauseMs: 40_000, stalledAfterMs: 40_000 })
     expect(slow.options.maxLoopStallMs).toBe(80_000)
@@ -445,7 +445,7 @@ describe('defaults', () => {
     expect(plain.origins.get('rollCallTimeoutMs')).toBe('default')
   })
 
-  it('a short time to join shortens the time to connect, where there are seeds', () => {
+  it('with seeds, a short join timeout shortens the connect timeout', () => {
     const { options, origins } = resolve({ seeds: ['a:1'], joinTimeoutMs: 1000 })
     expect([options.dial.connectTimeoutMs, origins.get('dial.connectTimeoutMs')]).toEqual([500, 'derived'])
     expect(resolve({ seeds: ['a:1'], joinTimeoutMs: 1001 }).options.dial.connectTimeoutMs).toBe(1000)

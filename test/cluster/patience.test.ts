@@ -1,11 +1,11 @@
-/** Of several that have a wish the least patient decides, and options that follow others move with them. */
+/** Tests derived timeouts: the shortest timeout of several death watches, and the default `fenceAfterMs`. */
 import { expect, it } from 'vitest'
 import { DeathWatches } from '../../src/cluster/death-watches.js'
 import { resolveOptions } from '../../src/cluster/options/resolve.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import type { Input } from '../../src/core/model/machine-io.js'
 
-it('a node is watched with the least patience of those that watch it now', async () => {
+it('a node is watched with the shortest failAfterMs of its active watches', async () => {
   const inputs: Input[] = []
   const watches = new DeathWatches((input) => inputs.push(input))
   const node = { uid: '0000000000000002', nodeId: 'n2', address: { host: 'h', port: 1 } }
@@ -31,7 +31,7 @@ it('a node is watched with the least patience of those that watch it now', async
   }
 })
 
-it('work is held after a pause as long as the quiet time, at most 5 s, unless it is said', () => {
+it('fenceAfterMs defaults to stableAfterMs, capped at 5 s', () => {
   const fenceAfterMs = (stableAfterMs: number, given = {}) => {
     const downing = keepMajority({ stableAfterMs })
     const { options, origins } = resolveOptions(

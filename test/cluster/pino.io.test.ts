@@ -1,4 +1,4 @@
-/** The option `logger` takes pino as it is. */
+/** The `logger` option accepts a pino logger without an adapter. */
 import { Writable } from 'node:stream'
 import { pino } from 'pino'
 import { afterEach, expect, it } from 'vitest'

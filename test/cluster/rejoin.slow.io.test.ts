@@ -1,4 +1,7 @@
-/** A node comes back by itself: what its users hold goes on working, the second time too, and nothing is left of the incarnations before. */
+/**
+ * Tests automatic rejoin: user handles keep working across repeated rejoins, and old incarnations leak
+ * nothing.
+ */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -56,7 +59,7 @@ const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 const bytes = (text: string): Uint8Array => Buffer.from(text)
 
 describe('a member that is downed', () => {
-  it('comes back at its address as a higher incarnation, and says so', async () => {
+  it('rejoins at the same address as a higher incarnation, and reports it', async () => {
     const [a, b] = await pair()
     const { address, uid } = b.self
     const told: string[] = []
@@ -83,14 +86,14 @@ describe('a member that is downed', () => {
     expect(delaysMs).toEqual([0, expect.toSatisfy((ms: number) => ms >= 250 && ms <= 500)])
   })
 
-  it('ends as ever without the option', async () => {
+  it('closes if rejoin is not set', async () => {
     const [a, b] = await pair({ rejoin: false })
     a.down('b')
     expect(await b.closed).toMatchObject({ reason: 'downed' })
     expect(() => b.send('a', 'x', bytes('x'))).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_CLOSED' }))
   })
 
-  it('answers, asks and hears as before', async () => {
+  it('keeps its handlers, requests and listeners working', async () => {
     const [a, b] = await pair({ messaging: { handlers: { given: () => bytes('given') } } })
     b.handle('echo', (message) => Buffer.from(message))
     a.handle('echo', (message) => Buffer.from(message))
@@ -122,7 +125,7 @@ describe('a member that is downed', () => {
     expect(types[types.indexOf('rejoining') + 1]).toBe('snapshot')
   })
 
-  it('offers again what it offered: services, topics, units', async () => {
+  it('registers its services, topics and units again', async () => {
     const [a, b] = await pair({ dataDir: join(folder, 'units') })
     const heard: string[] = []
     b.topic('news').subscribe((message) => void heard.push(text(message)))
@@ -164,7 +167,7 @@ describe('a member that is downed', () => {
     expect(one.isRunning).toBe(false)
   })
 
-  it('goes on with its sessions, and others with theirs: each message once and in order', async () => {
+  it('resumes sessions in both directions, delivering each message once and in order', async () => {
     const [a, b] = await pair()
     const heard: Record<string, string[]> = { a: [], b: [] }
     for (const node of [a, b])
@@ -182,7 +185,7 @@ describe('a member that is downed', () => {
     for (const round of [1, 2, 3]) {
       sendSome(10 * round)
       const back = downAndBack(a, b)
-      // In the turn of its end, and while it is outside.
+      // Both in the turn in which the incarnation ends and while the node rejoins.
       sendSome(10 * round + 1)
       b.once('rejoining', () => sendSome(10 * round + 2))
       await back
@@ -192,7 +195,7 @@ describe('a member that is downed', () => {
     expect(heard['b']).toEqual(expected)
   })
 
-  it('watches on whom it watched, and hears who ended meanwhile', async () => {
+  it('keeps its death watches, and reports members that ended meanwhile', async () => {
     const [a, b] = await pair()
     const c = await start('c', {}, a)
     const d = await start('d', {}, a)
@@ -211,7 +214,7 @@ describe('a member that is downed', () => {
     expect(await ofA).toBeUndefined()
   })
 
-  it('forms a cluster again with others that were downed at once', async () => {
+  it('forms a new cluster with nodes that were downed at the same time', async () => {
     const a = await start('a', { rejoin: true })
     const b = await start('b', { rejoin: true }, a)
     const c = await start('c', { rejoin: true }, a)
@@ -227,7 +230,7 @@ describe('a member that is downed', () => {
     }
   })
 
-  it('ends at once when it is told to while it is outside', async () => {
+  it('stops immediately on request while it is rejoining', async () => {
     for (const end of ['close', 'leave'] as const) {
       const [a, b] = await pair()
       const outside = new Promise((resolve) => b.once('rejoining', resolve))
@@ -243,7 +246,7 @@ describe('a member that is downed', () => {
     }
   })
 
-  it('runs its tasks before the exit when it leaves in the end', async () => {
+  it('runs its exit tasks when it finally leaves', async () => {
     const [a, b] = await pair()
     let runs = 0
     b.beforeExit(() => void runs++)

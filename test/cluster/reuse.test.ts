@@ -62,7 +62,7 @@ it('each recovery counts as one false positive, and a removal as none', () => {
   expect(tally.memberMs).toBe(6000)
 })
 
-it('a driver that has stopped wakes up no more', () => {
+it('a stopped driver does not wake up again', () => {
   const clock = new VirtualClock()
   const machine = { handle: () => [], nextDeadline: () => clock.nowMs() + 1000 } as unknown as DrivenMachine
   const outlet = { batch: (apply: () => void) => apply() } as DriverOutlet
@@ -88,7 +88,7 @@ it('counters stay monotonic across incarnations', () => {
   }
 })
 
-describe('a node that comes back', () => {
+describe('a node that rejoins', () => {
   const downed = { reason: 'downed', detail: '' } as const
   const refused = {
     reason: 'joinRefused',
@@ -97,7 +97,7 @@ describe('a node that comes back', () => {
   } as const
   const member = (memberForMs: number) => ({ memberForMs, hasJoined: true })
 
-  it('waits longer each time, and not at all once it has been a member for long', () => {
+  it('backs off on each rejoin, and resets the delay after a long membership', () => {
     const comebacks = new RejoinPolicy(true, () => 0)
     for (const _ of [1, 2]) {
       const delays = [60_000, 0, 0, 0].map((forMs) => comebacks.after(downed, member(forMs))?.delayMs)
@@ -105,7 +105,7 @@ describe('a node that comes back', () => {
     }
   })
 
-  it('may draw as many uids for each cluster that it joins, and asks there first until it has', () => {
+  it('resets the uid retry limit for each cluster it yields to, and contacts that cluster first', () => {
     const comebacks = new RejoinPolicy(true, () => 0)
     const outside = { memberForMs: undefined, hasJoined: true }
     for (const port of [1, 2]) {

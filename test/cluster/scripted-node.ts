@@ -1,4 +1,4 @@
-/** A whole node in virtual time, whose membership goes as the test says. */
+/** A complete node in virtual time, with a membership state machine that the test scripts. */
 import { setImmediate as turn } from 'node:timers/promises'
 import { onTestFinished, vi } from 'vitest'
 import type { ShellEvent, ShellEventType } from '../../src/cluster/events/events.js'
@@ -20,7 +20,7 @@ import { aMember, aState } from './views.js'
 export const OTHER = aMember(200)
 export const OWN = aMember(1).address
 
-/** One incarnation: what its machine was told, and what it is to say. */
+/** One incarnation. Records the inputs of its state machine and scripts the effects. */
 export class Life {
   readonly inputs: Input[] = []
   readonly transport: Transport
@@ -59,12 +59,12 @@ export class Life {
     downingObservation: unscripted,
   }
 
-  /** As if the transport had told it. */
+  /** Injects transport events. */
   hear(...events: TransportEvent[]): void {
     this.#sink?.(events)
   }
 
-  /** The next turn of the machine, now. */
+  /** Runs one turn of the state machine, which returns these effects. */
   act(...effects: Effect[]): void {
     this.#effects = effects
     this.hear({ type: 'probed', uid: OTHER.uid, outcome: 'alive' })
@@ -96,10 +96,10 @@ export class ScriptedNode extends MemberNode {
   }
 }
 
-/** Has begun to join, and does not listen yet. Closed when its test is over. */
+/** Returns a node that has started to join but is not listening yet. It closes when the test finishes. */
 export function starting(given: Partial<MemberOptions> = {}, parts: Partial<NodeParts> = {}) {
   const clock = new VirtualClock(1000)
-  // With a clock of its own: all timers on the other one are the node's.
+  // The network has a separate clock, so all timers on `clock` belong to the node.
   const network = new MemoryNetwork({ clock: new VirtualClock() })
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() }
   const { options } = resolveOptions({ name: 'orders', listen: OWN, logger, ...given }, () => true)
@@ -137,7 +137,7 @@ export function starting(given: Partial<MemberOptions> = {}, parts: Partial<Node
   const events: ShellEvent[] = []
   for (const type of EVENT_TYPES) node.on(type, (event) => events.push(event as ShellEvent))
   const told = (type: ShellEventType) => events.filter((event) => event.type === type)
-  /** Lets time pass, and all that follows from it at once. */
+  /** Advances virtual time and runs the resulting callbacks. */
   const run = async (ms = 0) => {
     for (const step of [0, ms, 0, 0]) {
       clock.runFor(step)

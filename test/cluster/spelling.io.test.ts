@@ -33,7 +33,7 @@ const none = undefined as never
 const listener = () => {}
 const unit = { create: () => 0, snapshot: () => new Uint8Array(), restore: () => 0 }
 
-/** The call, what is typed, and what is meant. */
+/** The call, the misspelled name and the intended name. */
 const SLIPS: readonly (readonly [call: (given: never) => unknown, typed: string, meant: string])[] = [
   [(given) => skein.keepMajority(given), 'stableAfter', 'stableAfterMs'],
   [(given) => skein.keepMajority(given), 'roles', 'role'],

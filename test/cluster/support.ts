@@ -1,4 +1,4 @@
-/** Real nodes in one process: quick timings, waiting with generous bounds, and nothing left behind. */
+/** Helpers for real nodes in one process: fast timings, generous waits and cleanup. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ShellEventType } from '../../src/cluster/events/events.js'
 import { joinAsMember } from '../../src/cluster/join-as-member.js'
@@ -43,7 +43,7 @@ export class Nodes {
     this.#transport = transport === 'memory' ? (options) => this.network.createTransport(options) : transport
   }
 
-  /** Joins through `seeds`; alone without. */
+  /** Joins through `seeds`, or founds a cluster if there are none. */
   async join(options: Partial<MemberOptions> = {}, seeds: readonly Membership[] = []): Promise<Membership> {
     const cluster = await joinAsMember({ ...this.options(seeds), ...options })
     this.#open.add(cluster)
@@ -115,7 +115,7 @@ export function recordingLogger() {
   return { lines, logger }
 }
 
-/** Where no binary is built the native half is skipped by name, unless the run demands it. */
+/** Without a built binary, native tests are reported as skipped, unless the run requires them. */
 export const NATIVE_MISSING = process.env['SKEIN_REQUIRE_NATIVE'] !== '1' && !nativeAvailable()
 
 /** Resolves with the next uncaught exception, keeping the test runner's own handlers out of it. */

@@ -14,7 +14,7 @@ const invalid = (path: string) => ({ code: 'ERR_SKEIN_INVALID_OPTION', path })
 afterEach(() => void vi.useRealTimers())
 
 describe('forming', () => {
-  it('resolves when all see all as up, the oldest first', async () => {
+  it('resolves with the nodes, oldest first, once each sees all as up', async () => {
     await using test = await testCluster(3)
     const [a, b, c] = test.nodes
     for (const node of [a, b, c]) expect(idsOf(node)).toEqual(ALL_UP)
@@ -57,7 +57,7 @@ describe('forming', () => {
     expect((await made[0]!.closed).reason).toBe('closed')
   })
 
-  it('does not wait for ever for members that never come', async () => {
+  it('times out if required members never join', async () => {
     await expect(testCluster(1, { minMembers: 2 })).rejects.toMatchObject({ code: 'ERR_SKEIN_JOIN_TIMEOUT' })
   })
 
@@ -150,7 +150,7 @@ describe('time', () => {
     await expect(test.advanceUntil(async () => JSON.parse('{'))).rejects.toThrow(SyntaxError)
   })
 
-  it('is that of `until` and `shutdown`', async () => {
+  it('also drives `until` and `shutdown`', async () => {
     await using test = await testCluster(2, { downing: manual() })
     const [a, b] = test.nodes
     const waiting = a.until(({ members }) => members.length === 3, { timeoutMs: 100_000 })
@@ -245,7 +245,7 @@ describe('closing', () => {
   })
 })
 
-it('has a seed that comes back without a dataDir found no second cluster behind a cut', async () => {
+it('a partitioned seed that rejoins without a dataDir does not found a second cluster', async () => {
   await using test = await testCluster(3, { rejoin: true })
   const [seed, b] = test.nodes
   test.cut(seed)

@@ -1,4 +1,4 @@
-/** The turns of a node's machine: when they come, and what counts of the last one. */
+/** Tests when a node's state machine runs, and how its final turn is handled. */
 
 import { expect, it, vi } from 'vitest'
 import { manual } from '../../src/core/downing/strategies/manual.js'
@@ -8,7 +8,7 @@ import { aMember } from './views.js'
 
 const NOTHING = new Uint8Array(0)
 
-it('a deadline has one timer, and another when that was early', async () => {
+it('a deadline has one timer, which is rearmed if it fires early', async () => {
   const { life, clock } = await member()
   const schedule = vi.spyOn(clock, 'schedule')
   life().machine.nextDeadline = () => 9000
@@ -20,7 +20,7 @@ it('a deadline has one timer, and another when that was early', async () => {
   expect(clock.nextEventMs()).toBe(9000)
 })
 
-it('nothing is told of what came behind the word that ends a node', async () => {
+it('inputs that follow the terminating input publish no events', async () => {
   const { life, told } = await member()
   life().machine.handle = () => [{ type: 'terminate', reason: 'downed', detail: '' }]
   life().hear({ type: 'paused', gapMs: 1 }, { type: 'message', uid: OTHER.uid, session: 1, bytes: NOTHING })
@@ -37,7 +37,7 @@ it('a node that ends in the turn in which it comes up has not joined', async () 
   expect([node.counters()['joinMs'], clock.nextEventMs()]).toEqual([0, undefined])
 })
 
-it('a node that gives up its join ends for that reason, though its machine takes it for downed', async () => {
+it('an aborted join ends as closed, even if the state machine reports downed', async () => {
   const abort = new AbortController()
   const { life, run, told } = await joining({ signal: abort.signal, rejoin: true })
   life().become('joining')
@@ -53,7 +53,7 @@ it('a node that has never been a member leaves through its machine', async () =>
   expect(life().inputs.at(-1)).toEqual({ type: 'leave', uid: node.self.uid })
 })
 
-it('a name that was sent to is refused once its member is quarantined, and all watchers hear of its end', async () => {
+it('sends to a previously resolved member fail once it is quarantined, and all its watches resolve', async () => {
   const { node, life } = await member()
   const watches = [node.watch(OTHER), node.watch(OTHER)]
   node.send(OTHER, 't', NOTHING)

@@ -34,7 +34,7 @@ interface AllOptions {
   unitRequest: Strict<skein.UnitRequestOptions>
 }
 
-test('undefined is taken by every option that may be left out', () => {
+test('every optional option accepts undefined', () => {
   expectTypeOf<
     Strict<{ readonly left?: string; readonly taken?: string | undefined; readonly must: string }>
   >().toEqualTypeOf<'left'>()

@@ -1,4 +1,6 @@
-/** A node whose clock was wrong gets in all the same: it draws again above what it is told. */
+/**
+ * A node whose clock was wrong can still join: it retries with a uid above the one that the members report.
+ */
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { RejoinPolicy } from '../../src/cluster/lifecycle/rejoin-policy.js'
 import type { Membership } from '../../src/cluster/membership.js'
@@ -13,14 +15,14 @@ afterEach(async () => {
   await nodes.end()
 })
 
-/** As another process would join: one that knows no uid of this one. */
+/** Joins with fresh modules, like another process that knows none of this process's uids. */
 async function joinElsewhere(nodeId: string, seed: Membership, options = {}): Promise<Membership> {
   vi.resetModules()
   const { joinAsMember } = await import('../../src/cluster/join-as-member.js')
   return joinAsMember({ ...nodes.options([seed]), nodeId, ...options })
 }
 
-it('after an hour ahead, corrected, on its first attempt', async () => {
+it('a node joins on its first attempt after its clock is set back by an hour', async () => {
   const a = await nodes.join({ nodeId: 'a' })
   const now = Date.now
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + HOUR_MS)
@@ -35,7 +37,7 @@ it('after an hour ahead, corrected, on its first attempt', async () => {
   expect(again.self.uid > uid).toBe(true)
   expect(performance.now() - beganMs).toBeLessThan(5000)
   await again.leave()
-  // The process remembers, and is let in at once from then on.
+  // Later joins are admitted too.
   const once = await joinElsewhere('b', a)
   await once.close()
 })
@@ -44,7 +46,7 @@ const refused = { reason: 'joinRefused', detail: 'olderIncarnation' } as const
 const outsider = { memberForMs: undefined, hasJoined: false }
 
 describe('a node that is refused as an older incarnation', () => {
-  it('draws above what it is told, a bounded number of times', () => {
+  it('retries above the reported uid, a bounded number of times', () => {
     const comebacks = new RejoinPolicy(false, () => 0)
     const next = { above: '00000000000000aa' }
     for (let i = 0; i < 16; i++)
@@ -52,7 +54,7 @@ describe('a node that is refused as an older incarnation', () => {
     expect(comebacks.after({ ...refused, next }, outsider)).toBeUndefined()
   })
 
-  it('draws an hour, a day and a month ahead where members name no uid, then fails', () => {
+  it('retries an hour, a day and a month ahead if members report no uid, then fails', () => {
     const comebacks = new RejoinPolicy(false, () => 0)
     for (const hours of [1, 24, 31 * 24])
       expect(comebacks.after(refused, outsider)).toMatchObject({ delayMs: 0, aheadMs: hours * HOUR_MS })
@@ -65,16 +67,16 @@ describe('a node that was a member', () => {
   const outside = { memberForMs: undefined, hasJoined: true }
   const timeout = { reason: 'closed', detail: '', error: new Error('no answer') } as const
 
-  it('goes on trying with growing pauses once it comes back', () => {
+  it('keeps trying to rejoin with exponential backoff', () => {
     const comebacks = new RejoinPolicy(true, () => 0)
     expect(comebacks.after({ reason: 'downed', detail: '' }, member)?.delayMs).toBe(0)
     const delaysMs = Array.from({ length: 9 }, () => comebacks.after(timeout, outside)?.delayMs)
     expect(delaysMs).toEqual([500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000, 30_000])
-    // In again for long: the next time is a first one.
+    // A long membership resets the backoff.
     expect(comebacks.after({ reason: 'quarantined', detail: '' }, member)?.delayMs).toBe(0)
   })
 
-  it('comes back without the option only where its cluster gave way', () => {
+  it('rejoins without the option only if its cluster yielded', () => {
     const comebacks = new RejoinPolicy(false, () => 0)
     for (const reason of ['left', 'downed', 'quarantined', 'closed'] as const)
       expect(comebacks.after({ reason, detail: '' }, member)).toBeUndefined()
@@ -86,10 +88,10 @@ describe('a node that was a member', () => {
     expect(comebacks.after(timeout, outside)?.delayMs).toBe(500)
   })
 
-  it('is over when it is refused for good, or an invariant broke', () => {
+  it('stops after a permanent refusal or a broken invariant', () => {
     const comebacks = new RejoinPolicy(true, () => 0)
     const duplicate = { reason: 'joinRefused', detail: 'duplicateNodeId' } as const
-    // At first the one refused for may be its own last incarnation.
+    // At first, the duplicate may be its own previous incarnation.
     for (let i = 0; i < 3; i++) expect(comebacks.after(duplicate, outside)).toBeDefined()
     expect(comebacks.after(duplicate, outside)).toBeUndefined()
     expect(comebacks.after({ ...timeout, isFault: true }, outside)).toBeUndefined()

@@ -66,7 +66,7 @@ it('a member that was silent counts as heard again until its next silence', () =
   }
   restarts.suspicion(peer.uid, true)
   context.nowMs += 100
-  // Its process has been replaced: it can say no last word.
+  // Its process has been replaced, so it cannot confirm its exit.
   restarts.answered(peer.uid, { ...peer, uid: makeUid(2000, 2) })
   context.state.changeMember(peer.uid, { status: 'down', downReason: 'replaced' })
   restarts.evaluate()

@@ -86,7 +86,7 @@ export function mustNotHaveEmitted(
   }
 }
 
-/** The step has failed unless `holds`; `what` says what was seen instead. */
+/** Fails the step unless `holds` is true. `what` describes what happened instead. */
 export function must(holds: boolean, what: string): void {
   if (!holds) throw new StepFailure(what)
 }

@@ -38,7 +38,7 @@ export interface Shortage {
   readonly resource: 'disk' | 'descriptors'
   /** False if the resource is low, but no operation fails yet. */
   readonly isExhausted: boolean
-  /** What fails, and what to do. */
+  /** Describes the failure and the remedy. */
   readonly why: string
 }
 

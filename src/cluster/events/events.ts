@@ -53,7 +53,7 @@ export type ShellEvent =
    * changes.
    */
   | { readonly type: 'bootstrapWaiting'; readonly waitsFor: string; readonly why: string }
-  /** The bootstrap is over: this node founds a cluster, or joins one through these members. */
+  /** Bootstrap has finished: this node founds a cluster, or joins one through these members. */
   | {
       readonly type: 'bootstrapDecided'
       readonly decision: 'found' | 'join'

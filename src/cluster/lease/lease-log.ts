@@ -121,7 +121,7 @@ export async function appendRecord(file: FileHandle, record: LeaseRecord): Promi
   // The leading newline terminates any torn record.
   const line = Buffer.from(`\n${json} ${sum(json)}\n`)
   const { bytesWritten } = await file.write(line)
-  if (bytesWritten < line.length) throw new Error('the record was not written whole: is the disk full?')
+  if (bytesWritten < line.length) throw new Error('the record was only partly written: is the disk full?')
   await file.datasync()
 }
 

@@ -10,7 +10,7 @@ import type { Lease } from './lease.js'
 /** Refuses every request. Used if the strategy has no lease. */
 const NO_LEASE: Lease = {
   ttlMs: LEASE_ANSWER_MS,
-  acquire: () => Promise.reject(new Error('the strategy comes without a lease')),
+  acquire: () => Promise.reject(new Error('the strategy has no lease')),
   renew: () => Promise.resolve(false),
   release: () => Promise.resolve(),
 }
@@ -83,7 +83,7 @@ export class LeaseRenewer {
         this.#renewUntil(askedAtMs + (reply.waitedMs ?? 0) + this.#lease.ttlMs)
         this.#answer({ outcome: 'granted', token: reply.token, removed })
       },
-      (error) => refuse(`the lease cannot be asked for: ${textOf(error)}`),
+      (error) => refuse(`the lease request failed: ${textOf(error)}`),
     )
   }
 
@@ -92,7 +92,7 @@ export class LeaseRenewer {
     const request = this.#request
     const token = this.#token
     const fail = (): void => {
-      if (request === this.#request) this.#lost('it did not note who is removed')
+      if (request === this.#request) this.#lost('it did not record the removed members')
     }
     if (token === undefined || this.#lease.note === undefined) return fail()
     const timer = this.#clock.schedule(LEASE_ANSWER_MS, fail)

@@ -251,7 +251,7 @@ export class Incarnation {
     this.end(ending, 0)
   }
 
-  /** Idempotent: the first reason stands. */
+  /** Idempotent: keeps the first reason. */
   end(ending: Ending, lingerMs: number): void {
     if (this.#ending !== undefined) return
     this.#ending = ending

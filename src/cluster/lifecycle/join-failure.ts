@@ -82,7 +82,9 @@ export class SeedOutcomes {
     return [
       ...(answering.length === 0
         ? []
-        : [`If ${answering.join(', ')} is in no cluster itself, \`skein found\` there founds one`]),
+        : [
+            `If ${answering.join(', ')} has not joined a cluster either, run \`skein found\` there to found one`,
+          ]),
       ...(gone.length === 0 ? [] : [`No process listens at ${gone.join(', ')}: start it`]),
       ...(silent.length === 0
         ? []
@@ -93,7 +95,7 @@ export class SeedOutcomes {
       ...(named('undialled').length === 0 ? [] : ['Raise the limit of file descriptors (ulimit -n)']),
       ...(this.#isSeed
         ? []
-        : ['If no seed will come back, list this node among its own seeds, and it founds a cluster']),
+        : ['If no seed will come back, list this node among its own seeds so that it can found a cluster']),
     ].join('. ')
   }
 
@@ -132,10 +134,10 @@ const GATES: Record<GatedReason, string> = {
 }
 
 const REFUSALS: Partial<Record<Extract<TransportEvent, { type: 'refused' }>['reason'], string>> = {
-  clusterMismatch: 'it belongs to a cluster of another name',
-  versionUnsupported: 'it speaks no common protocol version',
+  clusterMismatch: 'it belongs to a cluster with a different name',
+  versionUnsupported: 'it supports no common protocol version',
   quarantined: 'it has quarantined this incarnation',
-  sameUid: 'it is this node itself, under another name; list it as it is advertised',
+  sameUid: 'it is this node itself, under another name; list it by its advertised address',
   unauthenticated: NOT_ADMITTED,
 }
 
@@ -159,7 +161,7 @@ export function joinFailure(attempt: JoinAttempt, reason: TerminationReason, det
   const { cluster, nodeId } = attempt
   if (reason === 'joinTimeout') return joinTimeout(attempt)
   if (reason === 'joinRefused') return joinRefused(attempt, detail)
-  const text = `node ${nodeId} was ${reason} while it joined cluster ${cluster}${detail === '' ? '' : ` (${detail})`}`
+  const text = `node ${nodeId} was ${reason} while joining cluster ${cluster}${detail === '' ? '' : ` (${detail})`}`
   return new SkeinError('ERR_SKEIN_JOIN_REFUSED', `${text}. It is closed; join again as a new incarnation`, {
     retryable: true,
   })
@@ -202,7 +204,7 @@ function joinRefused(attempt: JoinAttempt, detail: string): SkeinError {
     return new SkeinError(
       'ERR_SKEIN_DUPLICATE_NODE_ID',
       `cluster ${cluster} refused node ${nodeId} at ${formatAddress(address)}: an active member has this nodeId. The ` +
-        'member is undisturbed; this node is closed. Give each node its own nodeId, or stop the member first',
+        'member is unaffected; this node is closed. Give each node its own nodeId, or stop the member first',
     )
   }
   return new SkeinError(
@@ -215,7 +217,7 @@ function joinRefused(attempt: JoinAttempt, detail: string): SkeinError {
 export function setupTimeout(nodeId: string, joinTimeoutMs: number): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_JOIN_TIMEOUT',
-    `the setup of node ${nodeId} has not ended within ${joinTimeoutMs} ms. The node joins only after it: it must not wait for members or their answers${CLOSED}`,
+    `the setup of node ${nodeId} did not finish within ${joinTimeoutMs} ms. The node joins only after setup, so setup must not wait for members or their responses${CLOSED}`,
   )
 }
 

@@ -7,7 +7,7 @@ import type { ResolvedOptions } from '../options/member-options.js'
 
 export type FirstMembers = Pick<ResolvedOptions, 'minMembers' | 'minMembersByRole'>
 
-/** Undefined for a node that does not wait for more members. */
+/** Returns undefined if the node is not waiting for more members. */
 export function formingWait(
   { formed, members }: ClusterState,
   { minMembers, minMembersByRole }: FirstMembers,
@@ -37,7 +37,7 @@ export function watchForming(
   const { formingQuietMs, formingRepeatMs } = RUNTIME_LIMITS
   const look = (): void => {
     const wait = formingWait(state(), wanted)
-    // Set first: a listener may end the node.
+    // Schedule before publishing, because a listener may close the node and cancel the timer.
     timer = clock.schedule(wait === undefined ? formingQuietMs : formingRepeatMs, look)
     if (wait !== undefined) publish(wait)
   }

@@ -119,7 +119,7 @@ export class Supervisor {
     return this.#current.machine.state()
   }
 
-  /** Undefined until the last one has ended. */
+  /** Undefined until the final incarnation has ended. */
   get ending(): Closed | undefined {
     return this.#ending
   }

@@ -40,7 +40,7 @@ export function findMember<M extends Member>(members: readonly M[], reference: N
 export function outside(): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_NOT_MEMBER',
-    'this node is in no cluster at the moment, and joins one. Nothing was done: try again when it is a member (event rejoined)',
+    'this node is rejoining and is not in a cluster at the moment. Nothing was done: try again when it is a member (event rejoined)',
     { retryable: true },
   )
 }

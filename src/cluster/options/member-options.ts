@@ -38,8 +38,9 @@ export interface MemberOptions {
    */
   readonly nodeId?: string | undefined
   /**
-   * Where to ask for admission, 1 to 64 addresses, in any order. Those that are listed may found the cluster.
-   * Default: this node's own address, which founds a cluster alone: at once on loopback, else within a second.
+   * The nodes to join through: 1 to 64 addresses, in any order. A listed node may found the cluster. Default:
+   * this node's own address, so it founds a cluster alone (immediately on loopback, otherwise within a
+   * second).
    */
   readonly seeds?: AddressListInput | undefined
   /** Labels that routers and units use to select nodes: at most 32, of 1 to 64 bytes each. Default: none. */
@@ -125,7 +126,10 @@ export interface MemberOptions {
    * Default: 5000, and at most half of `joinTimeoutMs`.
    */
   readonly seedNodeTimeoutMs?: number | undefined
-  /** Time to become a member, 100 ms to 1 h. Default 30_000; then the wait for `minMembers` alone has no end. */
+  /**
+   * The time allowed to become a member, 100 ms to 1 h. Default: 30_000. It limits the wait for `minMembers`
+   * only if set explicitly.
+   */
   readonly joinTimeoutMs?: number | undefined
   /**
    * How long a seed or former member waits for silent peers before it forms a cluster without them: 100 ms to
@@ -213,7 +217,7 @@ export interface ResolvedOptions
   extends Omit<Resolved<MemberOptions>, keyof ConvertedOptions | 'secret'>,
     ConvertedOptions {
   readonly secrets: readonly Uint8Array[] | undefined
-  /** `joinTimeoutMs` was given: it ends the wait for the first members, too. */
+  /** True if `joinTimeoutMs` was set explicitly, so it also limits the wait for `minMembers`. */
   readonly limitsForming: boolean
   /** True if the user set a heartbeat option that affects the failure detection timeout. */
   readonly isSilenceGiven: boolean

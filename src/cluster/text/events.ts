@@ -349,17 +349,17 @@ function decidedText({ decision, seeds }: EventOf<'bootstrapDecided'>): string {
     : `joins the cluster of ${seeds.map(formatAddress).join(', ')}`
 }
 
-/** What is missing, and the way out. */
+/** Describes the missing members and what to do. */
 export function formingText({ present, minMembers, missingByRole }: EventOf<'formingWaits'>): string {
   const roles = Object.entries(missingByRole).map(([role, count]) => `${count} more of role ${role}`)
   const missing = [...(present < minMembers ? [`${minMembers - present} more`] : []), ...roles].join(', ')
   const options = roles.length === 0 ? 'minMembers' : 'minMembers, minMembersByRole'
-  return `the first members come up together (${options}): there are ${present}, who wait for ${missing}. Start them, with the same name and seeds`
+  return `the first members come up together (${options}): there are ${present}, waiting for ${missing}. Start them, with the same name and seeds`
 }
 
 function foundingText({ heard, missing, foundsInMs, hasVote }: EventOf<'foundingWaits'>): string {
   if (hasVote === false) {
-    const outside = heard.length === 0 ? '' : `; waiting too, and telling for whom: ${addressesText(heard)}`
+    const outside = heard.length === 0 ? '' : `; also waiting (see their logs): ${addressesText(heard)}`
     const silent = missing.length === 0 ? '' : `; no answer from ${addressesText(missing)}`
     return (
       `other members of the last cluster decide on founding the next one${outside}${silent}. Start those that are missing; or, if no ` +

@@ -302,7 +302,7 @@ function onCreditFrame(stream: Stream, kind: DataKind, bytes: Uint8Array, from: 
   if (credit === undefined) return stream.breach('a credit that is too short')
   if (kind === DataKind.streamCredit) return stream.onCredit(credit)
   if (stream instanceof OpenedStream) stream.onAccept(credit)
-  else stream.breach('an acceptance of a stream of its own')
+  else stream.breach('an acceptance of a stream that it opened itself')
 }
 
 function readCredit(bytes: Uint8Array, from: number, to: number): number | undefined {

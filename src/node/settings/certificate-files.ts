@@ -16,7 +16,7 @@ export type CertificateSources = Readonly<Partial<Record<CertificateField, Sourc
 /** The bytes of each source, or the message of its read error. */
 export type Contents = ReadonlyMap<CertificateField, Buffer | string>
 
-/** A list of revocations may be long. */
+/** Certificate revocation lists can be large. */
 export const CERTIFICATE_FILE_BYTES_MAX = 4 * 1024 * 1024
 
 export class CertificateFiles {

@@ -30,9 +30,9 @@ export function managementFault(flags: ManagementFlags): string | undefined {
     return stray === undefined ? undefined : `${stray[1]} goes with --discovery <kind:value>`
   }
   if (management === undefined)
-    return '--discovery goes with --management <host:port>, where the other nodes ask this one'
+    return '--discovery goes with --management <host:port>, the address at which other nodes probe this one'
   if (requiredContactPoints === undefined)
-    return '--discovery goes with --required-contact-points <n>: a majority of the nodes that are to be there'
+    return '--discovery goes with --required-contact-points <n>: a majority of the expected nodes'
   return undefined
 }
 
@@ -51,7 +51,7 @@ const OF_BOOTSTRAP: readonly (readonly [isGiven: (flags: ManagementFlags) => boo
   [(flags) => flags.allowPlainContactPoints === true, '--allow-plain-contact-points'],
 ]
 
-/** Unset flags stay unset, so that the library's defaults stand. */
+/** Unset flags stay unset, so that the library's defaults apply. */
 export function managementOptions(flags: ManagementFlags): {
   readonly management: ManagementOptions | undefined
   readonly bootstrap: BootstrapOptions | undefined

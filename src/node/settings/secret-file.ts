@@ -23,7 +23,7 @@ export function readClusterSecrets(file: string): readonly string[] {
   const plain = plainLinesOrNone(bytes).filter(fits).slice(0, secretsMax)
   if (plain.length === secretsMax && !verbatim.some((line) => plain.includes(line))) {
     throw new BadSetting(
-      `each of its ${secretsMax} secrets has blanks or a byte order mark around it, which older nodes take for part of it, and there is no room to know a secret both ways. Take one line out`,
+      `each of its ${secretsMax} secrets has blanks or a byte order mark around it, which older nodes treat as part of the secret. Accepting both forms would exceed the limit. Remove one line`,
     )
   }
   return [...new Set([...plain, ...verbatim])].slice(0, secretsMax)

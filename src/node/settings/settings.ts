@@ -36,10 +36,10 @@ export function settingsFault(
 ): string | undefined {
   const fault = misplacedFlag(flags) ?? managementFault(flags)
   if (fault !== undefined || flags.managementTls !== true || certificates.node !== undefined) return fault
-  return '--management-tls goes with certificates: those of the node (--tls-dir), or a folder of its own after it'
+  return '--management-tls goes with certificates: set --tls-dir, or pass a folder as its value'
 }
 
-/** Unset flags stay unset, so that the library's defaults and their origins stand. */
+/** Unset flags stay unset, so that the library's defaults apply and are reported as defaults. */
 export function joinOptions(flags: NodeSettings): JoinOptions {
   return {
     name: flags.cluster,

@@ -233,7 +233,7 @@ export class LiveDirectory implements SyncedDirectory {
       const member = cluster.state.members.find(({ uid }) => uid === to)
       if (member !== undefined) cluster.send(member, TOPIC, encodeMessage(message))
     } catch (err) {
-      logger.debug({ err, to }, 'a message of the directory was not sent')
+      logger.debug({ err, to }, 'a directory message was not sent')
     }
   }
 

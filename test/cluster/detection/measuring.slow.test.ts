@@ -112,7 +112,7 @@ describe('the delay history', () => {
     return { memory, note }
   }
 
-  it('counts each beat once, for two generations', () => {
+  it('counts each heartbeat once, for two generations', () => {
     const { note } = rig()
     const link = new FakeLink('a').beats(199)
     note(0, link)

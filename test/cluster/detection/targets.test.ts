@@ -10,7 +10,7 @@ function resolve(given: Partial<MemberOptions>) {
 }
 
 describe('the option detection', () => {
-  it('derives interval, pause and observers, and says so', () => {
+  it('derives and reports the interval, pause and observers', () => {
     const { options, origins } = resolve({ detection: { detectWithinMs: 1000 } })
     expect(options.detection?.targets).toEqual({
       detectWithinMs: 1000,
@@ -37,7 +37,7 @@ describe('the option detection', () => {
     expect(silenceMs).toBeGreaterThan(detection!.setting.silenceMs - 1)
   })
 
-  it('comes to the same configuration on every transport', () => {
+  it('derives the same configuration on every transport', () => {
     for (const detectWithinMs of [250, 300, 500, 1000, 5000]) {
       const [native, net] = (['native', 'net'] as const).map((transport) =>
         configurationOf(resolve({ transport, detection: { detectWithinMs } }).options),
@@ -46,7 +46,7 @@ describe('the option detection', () => {
     }
   })
 
-  it('leaves observers as they are given', () => {
+  it('keeps an explicit number of observers', () => {
     const { options, origins } = resolve({ observersMax: 4, detection: { detectWithinMs: 1000 } })
     expect(options.observersMax).toBe(4)
     expect(options.detection?.setting.observers).toBe(4)

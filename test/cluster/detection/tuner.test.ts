@@ -53,7 +53,7 @@ describe('tuning', () => {
       )
     expect(told(hopeless, 0)).toEqual([false])
     expect(tuner.nearest.detectWithinMs).toBeGreaterThan(1000)
-    // As accurate as asked for, and slower.
+    // The setting meets the accuracy target but misses the detection time.
     expect(tuner.setting.expected.detectWithinMs).toBeGreaterThan(1000)
     expect(tuner.setting.expected.mistakesPerNodeDay).toBeLessThanOrEqual(0.1)
     expect(told(quiet, 200_000)).toEqual([true])

@@ -83,7 +83,7 @@ describe.each(FAILURES)('a note that %s', (_, note, ms) => {
   })
 })
 
-it('nothing is noted without a grant', () => {
+it('nothing is recorded without a grant', () => {
   const { renewer, lease, outcomes } = rig()
   renewer.note(['new'])
   expect([outcomes(), lease.note.mock.calls]).toEqual(['lost', []])
@@ -129,7 +129,7 @@ it('a synchronous error counts as a refusal', async () => {
 it.each([
   ['grant', 400],
   ['renewal', 1400],
-])('a %s lasts from when it was asked for', async (what, answeredMs) => {
+])('a %s lasts from the time of its request', async (what, answeredMs) => {
   const { lease, outcomes, run, acquire } = rig()
   const late = new Deferred<boolean>()
   lease.renew.mockReturnValue(new Promise(() => {}))

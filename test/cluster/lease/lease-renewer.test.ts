@@ -69,7 +69,7 @@ describe('the lease renewer', () => {
     renewer.acquire()
     await run(9000)
     expect(answers).toEqual([
-      { outcome: 'refused', holder: undefined, detail: 'the lease cannot be asked for: the disk is full' },
+      { outcome: 'refused', holder: undefined, detail: 'the lease request failed: the disk is full' },
     ])
   })
 
@@ -130,9 +130,7 @@ describe('the lease renewer', () => {
     expect(await renewer.fault()).toBeUndefined()
     renewer.acquire()
     await settle()
-    expect(answers).toMatchObject([
-      { outcome: 'refused', detail: expect.stringContaining('comes without a lease') },
-    ])
+    expect(answers).toMatchObject([{ outcome: 'refused', detail: expect.stringContaining('has no lease') }])
   })
 })
 

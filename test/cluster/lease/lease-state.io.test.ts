@@ -1,4 +1,4 @@
-/** Grants and notes to the millisecond, in memory and in a file. */
+/** Tests the exact timing of lease grants and notes, in memory and in a file. */
 import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -36,7 +36,7 @@ function inFile() {
   }
 }
 
-it('only the newest grant renews and notes, until it is over', () => {
+it('only the newest grant can renew and write notes, until it expires', () => {
   const state = new LeaseState()
   state.acquire('a', 0, 100)
   expect(state.acquire('a', 0, 100)?.token).toBe(2)
@@ -103,9 +103,9 @@ describe('a file', () => {
   })
 
   it.each([
-    [1, 'not written whole'],
+    [1, 'only partly written'],
     [0, 'not on disk'],
-  ])('has a record only when it is whole and on disk', async (missing, message) => {
+  ])('counts a record only once it is completely on disk', async (missing, message) => {
     const file = {
       write: async (line: Buffer) => ({ bytesWritten: line.length - missing }),
       datasync: () => Promise.reject(new Error('not on disk')),
@@ -120,7 +120,7 @@ it.each([
   ['a', 'a', 0],
   ['a', 'b', -500],
   ['', '', -500],
-])('boot %j reads a moment of boot %j as %i ms from now', (own, boot, ms) => {
+])('boot %j reads a timestamp of boot %j as %i ms from now', (own, boot, ms) => {
   vi.useFakeTimers({ toFake: ['Date', 'hrtime'] })
   onTestFinished(() => void vi.useRealTimers())
   const clock = machineClock(own)

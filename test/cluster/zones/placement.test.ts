@@ -16,7 +16,7 @@ describe('copies of a snapshot', () => {
     zone: `z${i >> 2}`,
   }))
 
-  it('go to other hosts, and of those first to other zones', () => {
+  it('are placed on other hosts, preferring other zones', () => {
     for (let unit = 0; unit < 50; unit++) {
       const order = inOrder(`unit${unit}`, nodes.slice(1), nodes.slice(0, 1))
       expect(
@@ -30,7 +30,7 @@ describe('copies of a snapshot', () => {
     }
   })
 
-  it('are made anew while a zone has none', () => {
+  it('are recreated while a zone has none', () => {
     const at = (...places: number[]) => places.map((place) => nodes[place]!)
     expect(copiesMissing(at(0, 2, 4), nodes, 3)).toBe(1)
     expect(copiesMissing(at(0, 4, 8), nodes, 3)).toBe(0)
@@ -39,7 +39,7 @@ describe('copies of a snapshot', () => {
 
 describe('a stand-by', () => {
   const job = { create: () => 0, snapshot: () => Uint8Array.of(0), restore: () => 0 }
-  // The oldest would have it.
+  // Placement by age alone would choose the oldest member.
   const sites = [
     { zone: 'a', host: 'm1' },
     { zone: 'a', host: 'm1' },
@@ -50,7 +50,7 @@ describe('a stand-by', () => {
   it.each([
     ['the coordinator', 0],
     ['another member', 1],
-  ])('of %s is on another host, and in another zone where one is', async (_, owner) => {
+  ])('of %s is on another host, and in another zone if possible', async (_, owner) => {
     for (const count of [3, 4]) {
       await using test = await testCluster(count, (i) => ({
         ...sites[i],

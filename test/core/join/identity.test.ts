@@ -1,4 +1,4 @@
-/** A nodeId that is bound to a key: who has not the key is refused before anything is done about its owner. */
+/** Tests nodeIds bound to keys: a node without the key is refused before it can affect the owner. */
 import { expect, it } from 'vitest'
 import type { IdentityProof } from '../../../src/core/model/model.js'
 import type { IdentityRules, IdentityVerdict } from '../../../src/core/model/settings.js'
@@ -65,6 +65,6 @@ it('postpones a join until the owner of the nodeId is known', () => {
   isKnown = true
   machines.runUntil(() => machines.member(first, back)?.status === 'up', 5000)
   expect(impostor.terminated).toBe('joinRefused')
-  // It asks again until it is answered, and may have done so at that moment.
+  // The node retries until it gets a response, so a retry may be in flight.
   expect(new Set(reasons(first))).toEqual(new Set(['notTheOwner']))
 })

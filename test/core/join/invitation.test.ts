@@ -1,4 +1,4 @@
-/** Outsiders that are found at a member's address are called in; only for as long as they can be meant. */
+/** A node that has not joined and is found at a member's address is invited, for a limited time. */
 import { expect, it } from 'vitest'
 import { makeUid } from '../../../src/core/model/address.js'
 import type { Effect } from '../../../src/core/model/machine-io.js'
@@ -16,7 +16,7 @@ it('ends an invitation once a newer incarnation has joined from the address', ()
     return made
   }
   machines.kill(lost)
-  // Seen once at the address of the lost one, and never again.
+  // Seen only once at the address of the lost member.
   const stillborn = { uid: makeUid(1_700_000_000_003, 3, lost.self.uid), nodeId, address }
   machines.input(member, { type: 'identityChanged', expected: lost.self.uid, actual: stillborn })
   expect(effects).toContainEqual({ type: 'connect', address, uid: stillborn.uid })

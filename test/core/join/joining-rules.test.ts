@@ -124,7 +124,7 @@ it.each([
   [2, uid(9), 0, false],
   [3, undefined, 9999, false],
   [3, undefined, 10_000, true],
-])('asks no second cluster as the same incarnation: %#', (by, founder, ms, ends) => {
+])('does not ask a second cluster to admit the same incarnation: %#', (by, founder, ms, ends) => {
   const { s, joining, ack } = setUp()
   ack(2)
   joining.linkDown(uid(2))
@@ -194,7 +194,7 @@ it.each([
   expect(step(ms + 1000).status(1)).toBe('up')
 })
 
-it('stops asking a peer that never answers, until its link is new', () => {
+it('stops asking a silent peer until it reconnects', () => {
   const { s, joining, step } = setUp()
   for (const n of range(1, 40)) step(n * 500)
   expect(s.effects()).toHaveLength(62)
@@ -202,22 +202,25 @@ it('stops asking a peer that never answers, until its link is new', () => {
   expect(s.effects()).toEqual(['initJoin 2'])
 })
 
-it.each(['joining', 'weaklyUp'] as const)('asks again while %s, and takes one answer each time', (status) => {
-  const { s, joining, ack } = admitted(status)
-  ack(3)
-  expect(ack(2).effects()).toEqual(['join 2'])
-  expect([1, 2].map(() => joining.expectsWelcome(uid(2), WELCOME))).toEqual([true, false])
-  ack(2)
-  joining.refused(uid(2), 'clusterFull', [], undefined)
-  joining.refused(uid(2), 'olderIncarnation', [], uid(5))
-  expect(s.context.ended).toBe(false)
-  ack(2)
-  joining.refused(uid(2), 'olderIncarnation', [], uid(5))
-  expect(s.context.ended).toBe(true)
-  expect(joining.nextDeadline()).toBe(30_000)
-})
+it.each(['joining', 'weaklyUp'] as const)(
+  'retries while %s, and accepts one response per attempt',
+  (status) => {
+    const { s, joining, ack } = admitted(status)
+    ack(3)
+    expect(ack(2).effects()).toEqual(['join 2'])
+    expect([1, 2].map(() => joining.expectsWelcome(uid(2), WELCOME))).toEqual([true, false])
+    ack(2)
+    joining.refused(uid(2), 'clusterFull', [], undefined)
+    joining.refused(uid(2), 'olderIncarnation', [], uid(5))
+    expect(s.context.ended).toBe(false)
+    ack(2)
+    joining.refused(uid(2), 'olderIncarnation', [], uid(5))
+    expect(s.context.ended).toBe(true)
+    expect(joining.nextDeadline()).toBe(30_000)
+  },
+)
 
-it('does not ask again when it is up, or leaves', () => {
+it('does not retry once it is up or leaving', () => {
   expect(admitted('up').ack(2).effects()).toEqual([])
   expect(admitted('up').joining.nextDeadline()).toBeUndefined()
   expect(admitted('leaving').ack(2).effects()).toEqual(['terminate left'])

@@ -1,4 +1,4 @@
-/** What a node takes from whom while it looks for a cluster. */
+/** Tests which messages a joining node accepts, and from which peers. */
 import { expect, it } from 'vitest'
 import { Machine } from '../../../src/core/machine.js'
 import { makeUid } from '../../../src/core/model/address.js'
@@ -55,7 +55,7 @@ it('the answer of a seed counts only while its link is open', () => {
       if (effect.type === 'send' && effect.message.type === 'initJoin' && linked.has(effect.to))
         take({ type: 'message', from: effect.to, session: linked.get(effect.to)!, message })
   }
-  // Turn by turn: else it takes itself for stopped.
+  // Advance in small steps, or the node would detect a process pause.
   const pass = (ms: number) => {
     for (const endMs = nowMs + ms; nowMs < endMs; nowMs += 10) take({ type: 'deadline' })
   }

@@ -16,7 +16,7 @@ import {
 const at = (port: number): Address => ({ host: '10.0.0.1', port })
 const seeds = [7000, 7001, 7002, 7003, 7004, 7005].map(at)
 
-/** Nodes that come back as new incarnations once they have given way, and ask first where they were told to. */
+/** Nodes that rejoin as new incarnations after yielding, and contact the surviving cluster first. */
 function world(options: Partial<SimulationOptions> = {}) {
   const sim = new Simulation({ seed: 1, ...options, settings: { seeds, ...options.settings } })
   sim.rules.push({

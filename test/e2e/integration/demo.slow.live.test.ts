@@ -1,4 +1,4 @@
-/** The whole demo with real processes: its structure and its outcomes. Times are for people and for the README. */
+/** Runs the whole demo with real processes. Checks its steps and outcomes, but not its timings. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { STEP_NAMES, type Summary } from '../../../src/cli/demo/report.js'
@@ -65,14 +65,14 @@ describe('skein demo --json', () => {
     expect(pids.filter(isAgent)).toEqual([])
   })
 
-  it('asks for enough nodes that a majority survives', async () => {
+  it('requires enough nodes for a majority to survive', async () => {
     const demo = new SkeinProcess(['demo', '--nodes', '2'])
     expect(await demo.ended).toBe(2)
     expect(demo.stderr.join()).toContain('3 to 20')
   })
 })
 
-/** True while an agent runs under this pid; pids are taken again, so the command line decides. */
+/** True while an agent runs under this pid. Checks the command line, because pids are reused. */
 function isAgent(pid: number): boolean {
   try {
     process.kill(pid, 0)

@@ -1,6 +1,6 @@
 /**
- * Five agents on five hosts, network namespaces of their own, and a switch between them that drops packets: what a cut costs,
- * and what it does not. Needs Linux and its tools; elsewhere it is skipped by name.
+ * Tests network partitions with five agents, each in its own network namespace, and a switch that drops
+ * packets. Requires Linux and its network tools, and is reported as skipped elsewhere.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, describe, expect, it } from 'vitest'
@@ -67,7 +67,6 @@ async function until(holds: () => boolean, timeoutMs = 90_000): Promise<void> {
   }
 }
 
-// Real processes, beside simulations that take all of the machine. Nothing else is tried again: a fresh seed that fails has found something.
 describe.skipIf(missing !== undefined)('a switch between 3 and 2 of 5 hosts fails', () => {
   it('for 30 s: the two are downed and removed, the three stay, and healing brings neither back', async () => {
     const network = await form(5000)
@@ -75,7 +74,7 @@ describe.skipIf(missing !== undefined)('a switch between 3 and 2 of 5 hosts fail
     network.cut(LEFT, RIGHT)
     await until(() => LEFT.every((host) => told(host, 'memberRemoved').size === RIGHT.length))
     for (const host of LEFT) expect(told(host, 'memberRemoved')).toEqual(ids(RIGHT))
-    // Both of the smaller side end themselves, with the code that says: restart me.
+    // Both minority nodes exit with the code that requests a restart.
     for (const host of RIGHT) expect(await (agents[host] as SkeinProcess).ended).toBe(3)
     await sleep(Math.max(0, 30_000 - (performance.now() - cutMs)))
     network.heal()

@@ -40,7 +40,7 @@ const joined = (node: string) => `    2026/01/02 03:04:05 [INFO] serf: EventMemb
 const failed = (node: string) => `    2026/01/02 03:04:05 [INFO] serf: EventMemberFailed: ${node} 127.9.0.1`
 
 describe('the views of serf agents', () => {
-  it('agree when each has told of all, and not before', () => {
+  it('agree only once each node has reported all members', () => {
     const views = new Views()
     views.note('a', joined('a'), 1)
     views.expect(['a', 'b'])
@@ -54,7 +54,7 @@ describe('the views of serf agents', () => {
     expect(views).toMatchObject({ differences: 0, changedMs: 6, falseUnreachable: 0 })
   })
 
-  it('tell a node that something was done to from one that was healthy', () => {
+  it('distinguish a node with an injected fault from a healthy one', () => {
     const views = new Views()
     for (const observer of ['a', 'b', 'c'])
       for (const node of ['a', 'b', 'c']) views.note(observer, joined(node), 1)

@@ -39,7 +39,7 @@ describe('a control socket', () => {
     expect(existsSync(door.path)).toBe(false)
   })
 
-  it('answers who it is before the node has joined, and nothing else', async () => {
+  it('reports only its identity before the node has joined', async () => {
     const door = await doors.open(undefined)
     expect(await ask(door.path, { cmd: 'who' })).toMatchObject({
       who: { pid: process.pid, cluster: 'orders', nodeId: 'n1', status: 'starting' },

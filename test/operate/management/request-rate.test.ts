@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { RequestRate } from '../../../src/operate/management/request-rate.js'
 
-test('each address has its own count, anew every second', () => {
+test('each address has its own count, which resets every second', () => {
   const rate = new RequestRate(2, 10)
   const turn = (nowMs: number) => ['a', 'a', 'a', 'b'].map((remote) => rate.admits(remote, nowMs))
   expect(turn(5000)).toEqual([true, true, false, true])

@@ -104,6 +104,6 @@ test('a bundle without its package falls back to `net`, and says what is missing
   const alone = join(scratch, 'alone.cjs')
   copyFileSync(join(project, esbuild('out/service.cjs')), alone)
   expect(run('node', [alone], scratch)).toBe(
-    `skein is part of the bundle ${alone}, and its package cannot be found from there: install it beside the bundle, or leave it out of it (--external:skein) 501 501 501\n`,
+    `skein is part of the bundle ${alone}, and its package cannot be found from there: install it beside the bundle, or exclude it from the bundle (--external:skein) 501 501 501\n`,
   )
 })

@@ -134,7 +134,7 @@ describe('a comparison', () => {
     ])
   })
 
-  it('is made anew at the join', () => {
+  it('is recreated on join', () => {
     const { at, replica } = replicaAfter(KEPT, members('a'))
     at(0, from('a', compare(replica.digest)))
     expect([replica.nextDeadline(), at(1, JOINED)]).toEqual([undefined, ['a compare?']])

@@ -19,7 +19,7 @@ function copyOf(storage: MemoryStorage): MemoryStorage {
   return copy
 }
 
-describe('a session whose receiver is gone for good', () => {
+describe('a session whose receiver is permanently gone', () => {
   for (const durable of [undefined, 'jobs'])
     it(`is given to another, and to a third one${durable === undefined ? '' : ', on disk too'}`, async () => {
       const world = new World()

@@ -22,7 +22,7 @@ it('carries values and strings in order, and queues nothing that cannot be encod
   await using session = await a.session('n2')
   session.send(job, { id: 1 })
   session.send('note', 'grüß')
-  // @ts-expect-error a bigint is no number
+  // @ts-expect-error a bigint is not a number
   expect(() => session.send(job, { id: 2n })).toThrow('cannot be encoded')
   session.send(job, { id: 3 })
   await session.flushed()

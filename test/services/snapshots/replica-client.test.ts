@@ -149,7 +149,7 @@ describe('a member that is asked', () => {
     expect(await peers.newestAt(B, [...'12345678'])).toEqual([markOf('a', 1, 2), ...Array(7)])
   })
 
-  test('is no witness once its disk is closed', async () => {
+  test('stops acting as a witness once its disk is closed', async () => {
     const { b, peers } = pair()
     vi.spyOn(b.disk, 'look').mockRejectedValue(failure('ERR_SKEIN_CLOSED'))
     expect(await peers.queryWitnesses('job')).toHaveLength(1)

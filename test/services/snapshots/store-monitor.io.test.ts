@@ -67,7 +67,7 @@ test('one failing unit is reported once, and cleared when it stops', async () =>
   expect(node.explain().snapshots?.fault).toBeUndefined()
 })
 
-test('a later claim is no fault of the store', async () => {
+test('a later claim does not count as a store failure', async () => {
   const { node, snapshots, faults, host, count } = await start()
   const job = host()
   await count()

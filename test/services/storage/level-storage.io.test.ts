@@ -61,7 +61,7 @@ test('the queue has an exact byte limit, but always admits one write', async () 
   ])
 })
 
-test('on a full disk it stays readable, and is opened anew when there is room', async () => {
+test('on a full disk it stays readable, and reopens when there is space', async () => {
   const { write, part, failOnce, faults, batches } = await makeStorage({
     reopenBytesMin: Number.POSITIVE_INFINITY,
   })

@@ -58,7 +58,7 @@ describe('a topic of values', () => {
     using _ = b.topic('strict', Line).subscribe(({ says }) => heard.push(says))
     using lines = b.topic('strict', Line).messages()
     await known('strict')
-    // @ts-expect-error a number is no text
+    // @ts-expect-error a number is not a string
     a.topic('strict', Line).publish({ says: 7 })
     a.topic('strict').publish('no JSON')
     a.topic('strict', Line).publish({ says: 'sound' })

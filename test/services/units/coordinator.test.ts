@@ -25,7 +25,7 @@ test('a unit that stops a thousand times is reassigned each time with a higher t
     cluster.pass(1000)
     expect(cluster.owners.get('one')).toEqual(['a'])
   }
-  // Four times 255, and no more terms than that takes: they are one second each.
+  // 4 × 255 assignments, using no more terms than needed. Each term counts as one second.
   expect((last - lastFence(cluster.firstFence)) / 2 ** 16).toBeLessThan(1010)
 })
 

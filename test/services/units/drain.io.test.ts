@@ -1,4 +1,4 @@
-/** Entities that ask each other while their shards are handed over. */
+/** Tests entities that send requests to each other during a shard handover. */
 import { expect, test } from 'vitest'
 import { type Cluster, manual } from '../../../src/index.js'
 import { RequestDeclined } from '../../../src/messaging/failures.js'

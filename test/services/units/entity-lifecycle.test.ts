@@ -288,7 +288,7 @@ describe('a hosted unit', () => {
     })
   })
 
-  test('may be an object of a class, and change the bytes that it is restored from', async () => {
+  test('may be a class instance, and may modify the bytes that it is restored from', async () => {
     class Job {
       readonly log: string[] = []
       readonly intervalMs = 10

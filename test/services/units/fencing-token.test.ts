@@ -16,7 +16,7 @@ import { AllocationMachine } from '../../../src/services/units/allocation/machin
 const term = fc.integer({ min: 1, max: 2 ** 32 - 2 })
 const assignmentNumber = fc.integer({ min: 0, max: 254 })
 
-test('an owner that starts a unit again and again stays below the next one, and below the next term', () => {
+test('the tokens of an owner that keeps restarting a unit stay below those of the next owner and the next term', () => {
   fc.assert(
     fc.property(
       term,

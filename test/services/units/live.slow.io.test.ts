@@ -79,7 +79,7 @@ test('the save receipt of a unit or entity lists its copies', async () => {
   expect((await unit.save({ receipt: true })).copies).toEqual([])
 })
 
-test('a singleton runs once, on the oldest, and moves when that leaves', async () => {
+test('a singleton runs only on the oldest member, and moves when that member leaves', async () => {
   const a = await start('a')
   const b = await start('b', a)
   const running = new Set<string>()

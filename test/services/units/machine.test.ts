@@ -190,7 +190,7 @@ describe('a term', () => {
     expect([pass(499), pass(1)]).toMatchObject([[], asks(2)])
   })
 
-  test('ends for a later one that units have run in, and not for itself', () => {
+  test('ends when units have run in a later term, but not in the same term', () => {
     const { node, see, tell, machine } = machineOf('a')
     node.members = [node.self]
     see()

@@ -51,7 +51,7 @@ describe('a message to a unit', () => {
     expect(told([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual(['1 to b', '2 to b', '3 to b'])
   })
 
-  it('fails at its deadline, and says for what it waited', () => {
+  it('fails at its deadline, and reports what it was waiting for', () => {
     const { room, handOver, pass } = bufferOf()
     handOver(away('a'), { deadlineMs: 500 })
     handOver({ isOpen: false, obstacle: 'start', uid: undefined, mark: 0 }, { deadlineMs: 400, unit: 'v' })
@@ -91,7 +91,7 @@ describe('a message to a unit', () => {
     expect(told([{ type: 'answered', id: 1 }])).toEqual(['2 to a', '3 to a', '4 to a'])
   })
 
-  it('on trial that is neither refused nor answered lets the others follow', () => {
+  it('sent as a trial unblocks the others if it is neither refused nor answered', () => {
     const { told, handOver, pass } = bufferOf()
     handOver(at('a'))
     handOver(at('a'))
@@ -195,7 +195,7 @@ describe('entities of one shard', () => {
       expect(under.length).toBeLessThan(ownerMessagesMax + 4 * ownerShareMin)
       lastId += 1
       expect(handOver(at('x'), { entity: 'fresh' })).toEqual([`${lastId} to x`])
-      // Each answer makes room for the next message, until all have had theirs.
+      // Each response frees room for the next message, until all are answered.
       const answered = [lastId, ...under]
       for (const id of answered)
         for (const effect of told([{ type: 'answered', id }])) answered.push(Number.parseInt(effect, 10))
@@ -250,7 +250,7 @@ class BufferWorld {
     else if (what === 'heal') this.#cut.delete(node)
     else if (what === 'stop') runs.isRunning = false
     else {
-      // A unit that starts where it was says nothing new to the directory in half of the cases.
+      // In half of the cases, a restart on the same node does not change the directory.
       if (what === 'move' || node > 0) runs.mark += 1
       if (what === 'move') runs.node = node
       runs.isRunning = true

@@ -47,7 +47,7 @@ describe('a request', () => {
     'recovered',
     'rejoining',
     'rejoined',
-  ])('looks for its owner again at %s, with the time that is left', async (type) => {
+  ])('looks up its owner again after %s, within the remaining time', async (type) => {
     const { node, job } = sender()
     node.change('b', { reachability: 'stalled' })
     void job.request(BYTES)
@@ -128,7 +128,7 @@ describe('a request', () => {
     const cause = new SkeinError(`ERR_SKEIN_${code}`, 'cut', { retryable })
     node.calls[0]?.fail(cause)
     expect(await outcome(answer)).toMatchObject({
-      ...saying(code, 'true it would be. cut'),
+      ...saying(code, 'true to allow retries. cut'),
       cause,
       retryable,
     })

@@ -1,4 +1,4 @@
-/** Shards are spread evenly, and move as seldom as they can. */
+/** Tests that shards are spread evenly with as few moves as possible. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'

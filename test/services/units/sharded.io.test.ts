@@ -104,7 +104,7 @@ test('a slow entity fills only its own buffer', async () => {
   expect(await carts.entity('slow').request(Buffer.from('x'))).toHaveLength(0)
 })
 
-test('a unit whose state cannot be restored is not said to be without an owner', async () => {
+test('a unit whose state cannot be restored is not reported as ownerless', async () => {
   const a = await start('a')
   const b = await start('b', a)
   const options = { create: () => 0, snapshot: () => Buffer.from('x'), intervalMs: 10 }

@@ -101,7 +101,7 @@ describe('a slow factory', () => {
     return { ...made, factory, job, unit, sent }
   }
 
-  test('has messages wait with their senders, and gets them in order', async () => {
+  test('leaves messages buffered at their senders, then receives them in order', async () => {
     const { node, factory, unit, sent, ask, fences } = await slow()
     const early = unit.request('0', { timeoutMs: 50 })
     for (const word of '12') unit.send(word)
@@ -139,7 +139,7 @@ describe('a slow factory', () => {
     expect(unit.stops).toBe(1)
   })
 
-  test('fails with the work that it returns', async () => {
+  test('fails if the work that it returns fails', async () => {
     const { factory, failures } = await slow()
     factory.open({ work: Promise.reject(new Error('later')) })
     await settled()
@@ -155,7 +155,7 @@ test('a factory that rejects at once has never run', async () => {
 })
 
 describe('a definition', () => {
-  test('answers beside its loop, and is stopped after that', async () => {
+  test('handles requests while its loop runs, and is stopped after the loop', async () => {
     const { work, ask } = working()
     class Poller {
       readonly steps: string[] = []

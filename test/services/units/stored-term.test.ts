@@ -80,7 +80,7 @@ describe('a member with a disk', () => {
   })
 })
 
-test('each process on one disk begins in a later term, with no record and the same clock', async () => {
+test('each restart on one disk begins in a later term, even with no record and the same clock', async () => {
   const disk = new MemoryPart()
   for (const number of [1, 2, 3]) {
     const { work, fences } = working('a', 'a', { disk })
@@ -123,7 +123,7 @@ describe('the store', () => {
     }
   })
 
-  test.each([true, false])('tries once more at its end, and leaves no timer (room: %s)', async (hasRoom) => {
+  test.each([true, false])('retries once on close, and leaves no timer (disk space: %s)', async (hasRoom) => {
     const { node, part, store } = opened()
     part.fault = new Error('full')
     store.store(termBy('a', 1))

@@ -62,7 +62,7 @@ describe('a unit that is stopped', () => {
     expect(node.waitMs).toBeUndefined()
   })
 
-  test('while it is claimed never starts', async () => {
+  test('during its claim never starts', async () => {
     const claim = gate<undefined>()
     const { supervisor, log } = await live(() => ({}), { claim: () => claim.passed })
     supervisor.stop('withdrawn')
@@ -71,7 +71,7 @@ describe('a unit that is stopped', () => {
     expect(log).toEqual(['withdrawn'])
   })
 
-  test('while it starts ends as soon as it has', async () => {
+  test('during its start ends as soon as it has started', async () => {
     const start = gate<RunningUnit>()
     const { supervisor } = await live(() => start.passed)
     supervisor.stop('closed')
@@ -226,7 +226,7 @@ describe('snapshots', () => {
     }
   })
 
-  test('may be asked for by work that has only just begun', async () => {
+  test('may be requested by work that has just started', async () => {
     const { log } = await live(({ save }) => ({ snapshot, work: save().then(() => {}) }))
     expect(log).toEqual(['started 5', 'saved'])
   })

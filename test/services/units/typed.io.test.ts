@@ -101,7 +101,7 @@ test.each(Object.keys(CARTS))('%s accepts values, rejects invalid ones, and keep
   expectTypeOf(count).toEqualTypeOf<number>()
   expect(count).toBe(3)
 
-  // @ts-expect-error: an item is a text
+  // @ts-expect-error: an item is a string
   const error = await cart.request(add, { item: 7 }).catch((error: unknown) => error)
   expect(error).toBeInstanceOf(InvalidMessageError)
   expect(error).toMatchObject({
@@ -122,11 +122,11 @@ test.each(Object.keys(CARTS))('%s accepts values, rejects invalid ones, and keep
   expect(told).toMatchObject([{ type: 'deadLetter', reason: 'refused', maybeDelivered: false }])
 })
 
-test('an invalid answer, and the invalid message of a handler to another, were handled', async () => {
+test('an invalid response, or an invalid message sent by the handler, counts as handled', async () => {
   const a = await start('a')
   const cart = CARTS['a singleton']!(a, a)
   const handle = dispatch(
-    // @ts-expect-error: it is answered with a number
+    // @ts-expect-error: the response is a number
     on(add, () => 'many'),
     on(list, () => cart.request(add, null as never).then(() => [])),
   )
@@ -142,7 +142,7 @@ test('an invalid answer, and the invalid message of a handler to another, were h
   })
 })
 
-test('a state that is bytes is not taken for the message', async () => {
+test('a byte array state is not mistaken for the message', async () => {
   const a = await start('a')
   a.host('count', {
     create: () => Uint8Array.of(7),
@@ -165,7 +165,7 @@ test('dispatch rejects invalid handler lists', () => {
   for (const make of wrong) expect(make).toThrow(InvalidOptionError)
 })
 
-test('errors say whom a message was for, and whether it may have been handled', async () => {
+test('errors name the recipient, and say whether the message may have been handled', async () => {
   const a = await start('a')
   const held = gate()
   const entered = gate()

@@ -135,7 +135,7 @@ describe('the fencing token of a unit', () => {
     ])
   })
 
-  test('is of a term above all that units have run in, also in the next incarnation', async () => {
+  test('has a term above all terms in which units have run, also after a rejoin', async () => {
     const { node, work, fences } = working()
     node.directory.put('unit/x', other(fencingToken(70, 1)))
     node.directory.put('unit/y', other('none'))

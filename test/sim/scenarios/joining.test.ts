@@ -18,7 +18,7 @@ it('#30 a node that joins itself is up, alone, leads, and agrees with itself', (
   expect(node.state).toMatchObject({ converged: true, formed: true, leader: { nodeId: 'n1' } })
 })
 
-// Whoever was told no is told yes as soon as that changes, and need not ask again.
+// A refused node is notified as soon as the answer changes, and need not ask again.
 it('#31 a node lets others in once it is a member itself', () => {
   const self = { uid: makeUid(2, 2), nodeId: 'n1', address: at(1) }
   const other = { uid: makeUid(1, 1), nodeId: 'n2', address: at(2) }
@@ -143,7 +143,7 @@ it('#37 two clusters stay two, though their nodes are connected and a member is 
   expect(sim.agree(2)).toBe(true)
 })
 
-it('#38 nobody becomes a member through a node that is none, and joining again changes nothing', () => {
+it('#38 a non-member cannot admit nodes, and joining again changes nothing', () => {
   const sim = new Simulation({ seed: 38 })
   // Neither is among its seeds, so neither may found a cluster.
   const outsider = sim.start({ settings: { seeds: [at(7999), at(7001)] } })

@@ -160,7 +160,7 @@ it('#83 the receiver acknowledges cumulatively per sender, and accepts only the 
   expect(b.delivered.map(([from]) => from)).toEqual([a, a, c].map((end) => end.self.uid))
 })
 
-it('#84 numbering starts anew with a new incarnation of the peer', () => {
+it('#84 numbering restarts with a new incarnation of the peer', () => {
   const sim = new Simulation({ seed: 84 })
   const [n1, , n3] = sim.form(3) as [SimNode, SimNode, SimNode]
   sim.command(n1, { type: 'watchDeath', uid: n3.uid, failAfterMs: undefined })

@@ -71,7 +71,7 @@ export function legend(left: number, top: number): string {
     `<g class="leader act" transform="translate(${left + 216} ${y})"><path d="M-8 0H4"/><circle cx="5" r="2.5"/></g><text x="${left + 229}" y="${y + 4}">leader acts</text>`,
     `<g class="decision act" transform="translate(${left + 320} ${y})"><path d="M-5 0L0-5L5 0L0 5Z"/></g><text x="${left + 333}" y="${y + 4}">strategy decides</text>`,
     `<g class="operator act" transform="translate(${left + 458} ${y})"><path d="M-5 4L0-5L5 4Z"/></g><text x="${left + 471}" y="${y + 4}">operator</text>`,
-    `<text x="${left}" y="${y + 26}">Upper band: membership. Lower band: reachability. Each colour is as high as the part of the other nodes that see it so.</text>`,
+    `<text x="${left}" y="${y + 26}">Upper band: membership. Lower band: reachability. The height of a colour is the share of the other nodes that see that state.</text>`,
   ]
   return [...swatches, ...lines].join('\n')
 }

@@ -93,7 +93,7 @@ export const FAULT_KINDS = {
   reset: 'every open connection between nodes and others is reset',
   // Operator actions.
   join: 'a new node starts',
-  copy: 'a second node starts with the nodeId of a living one',
+  copy: 'a second node starts with the nodeId of a running node',
   leave: 'leaves',
   restart: 'leaves, and is started again after forMs: killed first, if it is still there',
   down: 'an operator marks it as down at the first of others, else at any other member',

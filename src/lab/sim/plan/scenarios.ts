@@ -72,7 +72,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     draw: drawAmbush,
   },
   zones: {
-    description: 'a swarm in zones that fail as a whole, beside other data centres',
+    description: 'a swarm with whole-zone failures and remote data centres',
     draw: (options) => withZones(drawSwarm(options)),
   },
   quiet: scenario('a cluster forms, and nothing happens', () => []),

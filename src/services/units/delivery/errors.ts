@@ -85,7 +85,7 @@ export function broken(to: Addressee, error: unknown): unknown {
   if (!isSkeinError(error)) return error
   return new SkeinError(
     error.code,
-    `${aMessage(to)} may have been handled, and is not sent again: with idempotent: true it would be. ${textFor(to, error.message)}`,
+    `${aMessage(to)} may have been handled, and is not sent again: set idempotent: true to allow retries. ${textFor(to, error.message)}`,
     { cause: error, retryable: error.retryable },
   )
 }

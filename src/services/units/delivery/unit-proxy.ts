@@ -270,9 +270,7 @@ export class UnitMessages {
     settle: PendingMessage['settle'],
   ): number {
     try {
-      const bytes = isBytes(payload)
-        ? payload
-        : bytesOfText(payload, `what was to be sent to ${textOfAddressee(to)}`)
+      const bytes = isBytes(payload) ? payload : bytesOfText(payload, `the message to ${textOfAddressee(to)}`)
       this.#handOver(to, bytes, options, settle)
       return bytes.length
     } catch (error) {

@@ -375,7 +375,7 @@ export class Entities {
     return running + this.#unmade.length + this.#states.restingCount
   }
 
-  /** They ran before, and could not be made again. */
+  /** Entities that ran before and could not be recreated. */
   get #unmade(): readonly string[] {
     return [...this.#states.running].filter((id) => this.#residents.get(id)?.entity === undefined)
   }

@@ -76,7 +76,7 @@ describe('a Rapid cluster', () => {
     expect(testbed.meter.mistakes('node').atMs).toEqual([])
   })
 
-  test('keeps a member that one of its observers does not hear', () => {
+  test('keeps a member whose heartbeats do not reach one of its observers', () => {
     const testbed = cluster(60)
     const [subject] = testbed.subjectsOf(0)
     testbed.cut(subject!, 0)
