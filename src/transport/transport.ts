@@ -424,6 +424,8 @@ export interface Transport {
   probe(uid: Uid, address: Address): void
   /** Permanently blocks traffic to and from this incarnation. A linked peer is told the reason. */
   quarantine(uid: Uid, reason: QuarantineReason): void
+  /** A hint that this incarnation was removed, so its bookkeeping may be freed. It affects no traffic. */
+  noteRemoved?(uid: Uid): void
   /** Delivers pending events synchronously, so that a timer cannot overtake them. */
   drain(): void
   peers(): readonly PeerStatus[]

@@ -221,6 +221,7 @@ export class Driver {
     if (effect.type === 'send') {
       this.#send(effect.to, effect.message, isSendNext)
     } else if (effect.type === 'publish') {
+      if (effect.event.type === 'memberRemoved') this.#transport.noteRemoved?.(effect.event.member.uid)
       this.#publish(effect.event)
     } else if (effect.type === 'terminate') {
       this.stop()

@@ -19,13 +19,19 @@ interface Outcome {
 export class DialLog {
   private readonly outcomes = new Map<string, Outcome>()
   private readonly ownAddresses: Address[]
+  private nextSweepMs = 0
 
   constructor(self: Address) {
     this.ownAddresses = [self]
   }
 
+  get size(): number {
+    return this.outcomes.size
+  }
+
   /** `isAnswered`: a process listens there, and the handshake failed. */
   failed(address: Address, isRefused: boolean, isAnswered: boolean, nowMs: number): void {
+    if (nowMs >= this.nextSweepMs) this.sweep(nowMs)
     if (!isRefused) return this.record(address, { isRejected: isAnswered })
     const last = this.get(address)?.refused
     const continues = last !== undefined && nowMs <= last.lastMs + REFUSAL_GAP_MAX_MS
@@ -71,6 +77,15 @@ export class DialLog {
   /** F4: the handshake failed, for example over a secret or a certificate. */
   isRejected(address: Address): boolean {
     return this.get(address)?.isRejected === true
+  }
+
+  /** Drops the outcomes that no query can distinguish from a missing one: silence and expired refusals. */
+  private sweep(nowMs: number): void {
+    this.nextSweepMs = nowMs + REFUSAL_GAP_MAX_MS
+    for (const [key, { refused, isRejected, peer }] of this.outcomes) {
+      const mayContinue = refused !== undefined && nowMs <= refused.lastMs + REFUSAL_GAP_MAX_MS
+      if (!mayContinue && isRejected !== true && peer === undefined) this.outcomes.delete(key)
+    }
   }
 
   private get(address: Address): Outcome | undefined {

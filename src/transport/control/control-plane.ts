@@ -147,6 +147,10 @@ export class ControlPlane implements ControlEngine {
     return { ...this.context.counters }
   }
 
+  noteRemoved(uid: Uid): void {
+    this.peerTable.noteRemoved(uid)
+  }
+
   noteDelivered(): void {
     this.context.counters.wakeups += 1
   }

@@ -113,6 +113,10 @@ export class ControlDriver {
     this.command({ type: 'quarantine', uid, reason })
   }
 
+  noteRemoved(uid: Uid): void {
+    this.engine.noteRemoved?.(uid)
+  }
+
   setHeartbeat(heartbeat: HeartbeatOptions): void {
     this.command({ type: 'setHeartbeat', heartbeat })
   }

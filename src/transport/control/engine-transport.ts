@@ -53,6 +53,10 @@ export abstract class EngineTransport implements Transport {
     this.driver.quarantine(uid, reason)
   }
 
+  noteRemoved(uid: Uid): void {
+    this.driver.noteRemoved(uid)
+  }
+
   setHeartbeat(heartbeat: HeartbeatOptions): void {
     this.driver.setHeartbeat(heartbeat)
   }

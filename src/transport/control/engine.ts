@@ -43,6 +43,8 @@ export interface ControlEngine {
   noteDelivered(): void
   /** A message of a quarantined incarnation was dropped on its way to the sink. */
   noteQuarantinedFrame(): void
+  /** See `Transport.noteRemoved`. */
+  noteRemoved?(uid: Uid): void
   /** Watched and linked peers, ordered by uid. */
   peers(nowMs: number): readonly PeerStatus[]
   counters(): TransportCounters

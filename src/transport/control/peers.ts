@@ -12,6 +12,9 @@ import type { Watch } from './watch.js'
 /** Dial numbers are 32 bits wide and saturate. */
 export const DIAL_MAX = 0xffff_ffff
 
+/** The latest removed members keep their records, because their last connections may still be closing. */
+export const REMOVED_PEERS_KEPT = 32
+
 export class PeerRecord {
   link: Connection | undefined
   /** Advertised address of the last link. */
@@ -22,6 +25,8 @@ export class PeerRecord {
   watch: Watch | undefined
   /** A `disconnect` is pending. The link closes once neither end watches the other. */
   unwanted = false
+  /** The peer was removed from the cluster. The record is dropped once it is inactive. */
+  isObsolete = false
   loopAgeMs = 0
   rttMs = Number.NaN
 
@@ -48,6 +53,7 @@ export class PeerTable {
   private readonly inactive = new Map<Uid, PeerRecord>()
   private readonly linkedByAddress = new Map<string, PeerRecord>()
   private readonly quarantined = new Map<Uid, QuarantineReason>()
+  private readonly recentlyRemoved: Uid[] = []
 
   constructor(private readonly counters: Counters) {}
 
@@ -99,6 +105,15 @@ export class PeerTable {
     this.updateInactive(peer)
   }
 
+  /** Frees the record of a removed member after `REMOVED_PEERS_KEPT` more removals. A quarantine stays. */
+  noteRemoved(uid: Uid): void {
+    if (!this.peers.has(uid) || this.recentlyRemoved.push(uid) <= REMOVED_PEERS_KEPT) return
+    const oldest = this.peers.get(this.recentlyRemoved.shift()!)
+    if (oldest === undefined) return
+    oldest.isObsolete = true
+    this.updateInactive(oldest)
+  }
+
   quarantine(uid: Uid, reason: QuarantineReason): void {
     if (this.quarantined.has(uid)) return
     this.quarantined.set(uid, reason)
@@ -121,6 +136,10 @@ export class PeerTable {
   private updateInactive(peer: PeerRecord): void {
     this.inactive.delete(peer.uid)
     if (peer.link !== undefined || peer.watch !== undefined) return
+    if (peer.isObsolete) {
+      this.peers.delete(peer.uid)
+      return
+    }
     this.inactive.set(peer.uid, peer)
     if (this.inactive.size <= CONTROL_LINK_LIMITS.pairsMax) return
     const oldest = this.inactive.keys().next().value!

@@ -29,6 +29,7 @@ import { LaneMaintenance } from './lane-maintenance.js'
 import { incarnationGone, tooManyPeers } from './peer-errors.js'
 import { PlaneTimer } from './plane-timer.js'
 import { SegmentPool } from './segments.js'
+import { UidHistory } from './uid-history.js'
 
 export type * from './data-plane-ports.js'
 
@@ -72,7 +73,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   /** This node's own uid. Its loopback association never times out. */
   private selfUid: Uid | undefined
   /** Incarnations that have left or are quarantined. The oldest entry is evicted first. */
-  private readonly gone = new Set<Uid>()
+  private readonly gone = new UidHistory(TRANSPORT_LIMITS.quarantinedMax)
   private onDrained: (() => void) | undefined
 
   constructor(
@@ -206,7 +207,6 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   /** Ends the association with an incarnation, and prevents new ones. */
   endPeer(uid: Uid, reason: 'quarantined' | 'left'): void {
     this.gone.add(uid)
-    if (this.gone.size > TRANSPORT_LIMITS.quarantinedMax) this.gone.delete(this.gone.values().next().value!)
     const association = this.table.get(uid)
     if (association !== undefined) this.end(association, reason)
   }

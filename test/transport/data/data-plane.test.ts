@@ -323,7 +323,7 @@ describe('a peer', () => {
   it('that has left is remembered, up to a limit', () => {
     a.plane.endPeer(b.node.uid, 'left')
     for (let count = 1; count < TRANSPORT_LIMITS.quarantinedMax; count += 1)
-      a.plane.endPeer(String(count), 'left')
+      a.plane.endPeer(String(count).padStart(16, '0'), 'left')
     expect(() => a.to(b)).toThrow()
     a.plane.endPeer(c.node.uid, 'left')
     expect(a.to(b).ended).toBeUndefined()
