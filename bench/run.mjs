@@ -28,7 +28,10 @@ const GROUPS = {
       'traffic and partitions of large simulated clusters',
     ],
     simulator: ['bench/membership/simulated/quiet.mjs', 'CPU time to simulate an idle cluster'],
-    churn: ['--expose-gc bench/membership/churn/main.mjs', 'memory left by former members and by rejoins'],
+    churn: [
+      '--no-opt --min-semi-space-size=64 --single-threaded-gc bench/membership/churn/main.mjs',
+      'memory left by former members and by rejoins',
+    ],
     'vs-serf': ['bench/membership/vs-serf/main.mjs', 'formation, detection and idle cost against serf'],
     load: ['bench/membership/load/main.mjs', 'the load test on four emulated machines'],
   },
