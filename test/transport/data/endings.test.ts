@@ -85,7 +85,7 @@ it('an incarnation that is gone for good opens no lane, and is sent nothing', as
   a.plane.endPeer(b.node.uid, 'quarantined')
   const { sockets } = world.join(b.node, a.node, 'ordinary', 1)
   expect(sockets[1].destroyed).toBe(true)
-  expect(() => a.to(b)).toThrow(/nothing is exchanged/)
+  expect(() => a.to(b)).toThrow(/has left or is quarantined; nothing was queued/)
 })
 
 it('two incarnations at one address do not take the link from each other', async () => {
