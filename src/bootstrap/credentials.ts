@@ -1,10 +1,10 @@
-/** The CAs and tokens for probing contact points: those of the own management server, which all share. */
+/** The CAs and read tokens of this node's management server. All nodes share them, so probes use them. */
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
 
 export class Credentials {
   /** Tried in order until one is accepted. */
   readonly tokens: readonly string[]
-  /** Whether a contact point without TLS is probed over plain HTTP. */
+  /** Whether a node that uses TLS falls back to plain HTTP for a contact point that does not. */
   readonly allowsPlainHttp: boolean
   #context: SecureContext | undefined
 

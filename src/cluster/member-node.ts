@@ -375,7 +375,7 @@ export class MemberNode extends NodeEvents implements Membership {
         explicitFoundAloneAfterMs: this.#parts.explicitFoundAloneAfterMs,
       }),
       affiliationOf: (uid) => this.#life.machine.affiliationOf?.(uid) ?? 'forgotten',
-      toldDate: () => this.#life.machine.toldDate?.(),
+      reportedDate: () => this.#life.machine.reportedDate?.(),
       setSubscribers: (topic, handler) => this.topics.setSubscribers(topic, handler),
     }
   }

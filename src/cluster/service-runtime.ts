@@ -2,7 +2,7 @@
 
 import type { FormationFacts } from '../core/founding/formation-facts.js'
 import type { Uid } from '../core/model/address.js'
-import type { Affiliation, ToldDate } from '../core/model/model.js'
+import type { Affiliation, ReportedDate } from '../core/model/model.js'
 import type { Handler } from '../messaging/messaging.js'
 import type { Reach } from '../messaging/peers/local-reachability.js'
 import type { Logger } from '../options/types.js'
@@ -29,7 +29,7 @@ export interface ServiceRuntime {
   publish(event: ShellEvent): void
   affiliationOf?(uid: Uid): Affiliation
   /** The date reported by the member that admitted this node. */
-  toldDate?(): ToldDate | undefined
+  reportedDate?(): ReportedDate | undefined
   /** Sets the fallback handler of a topic, or removes it if `handler` is undefined. */
   setSubscribers?(topic: string, handler: Handler | undefined): void
 }

@@ -20,7 +20,7 @@ import type { FormationTracker } from './founding/formation-facts.js'
 import { isDeferrable, isDetectorEvent } from './input-kinds.js'
 import type { Uid } from './model/address.js'
 import type { Effect, Input } from './model/machine-io.js'
-import type { Affiliation, ClusterState, Member, ToldDate } from './model/model.js'
+import type { Affiliation, ClusterState, Member, ReportedDate } from './model/model.js'
 import { LATE_MS } from './model/pacing.js'
 import type { MachineSettings } from './model/settings.js'
 import { Rules } from './rules.js'
@@ -77,7 +77,7 @@ export class Machine {
     return this.components.view.self()
   }
 
-  toldDate(): ToldDate | undefined {
+  reportedDate(): ReportedDate | undefined {
     return this.context.dates.received
   }
 

@@ -183,7 +183,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#registry = new NodeRegistry(runtime, this.directory, { cluster, nodeSecret, isDurable })
     const { messageBytesMax } = options.messaging
     const topicOf = (name: string) => this.topics.ofMessages(name)
-    this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, comesBack: options.rejoin })
+    this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, rejoins: options.rejoin })
     const [{ directory }, { downing }] = [this, options]
     const detectionMs = () => this.detection().set.silenceMs
     const authority = new Authority({

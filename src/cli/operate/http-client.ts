@@ -100,7 +100,7 @@ const SILENT = 'the host may be unreachable, or its event loop blocked'
 /** Creates a client from the flags and environment. Throws `OperatorError`. */
 export function httpClient(
   url: string,
-  tokenFile: readonly string[] | undefined,
+  fileTokens: readonly string[] | undefined,
   caFile?: string,
 ): HttpClient {
   const base = URL.canParse(url) ? new URL(url) : undefined
@@ -108,7 +108,7 @@ export function httpClient(
     throw wrongUsage(`${JSON.stringify(url)} is not a management server URL; use the form http://host:7626`)
   return new HttpClient(
     base,
-    tokenFile === undefined ? tokenFromEnv() : checked(tokenFile[0]!, 'the file of --token-file'),
+    fileTokens === undefined ? tokenFromEnv() : checked(fileTokens[0]!, 'the file of --token-file'),
     authoritiesFor(base, caFile),
   )
 }

@@ -17,8 +17,8 @@ import type {
   Member,
   Message,
   Metadata,
+  ReportedDate,
   TerminationReason,
-  ToldDate,
 } from '../../core/model/model.js'
 import { BACKLOG_MS } from '../../core/model/pacing.js'
 import type { IdentityRules, LastMember } from '../../core/model/settings.js'
@@ -38,8 +38,10 @@ export interface DrivenMachine {
   /** `memberCount` and `self` avoid building the whole state. */
   memberCount(): number
   self(): Member
+  /** Whether the incarnation is or was a member of this cluster. */
   affiliationOf?(uid: Uid): Affiliation
-  toldDate?(): ToldDate | undefined
+  /** The date reported by the member that admitted this node. */
+  reportedDate?(): ReportedDate | undefined
   /** The deadline for the answer to the pending join request. */
   readonly answerDueMs?: number
   /** The join waits for the removal of a member with the same nodeId or address. */
@@ -153,7 +155,7 @@ export class Driver {
   receive(batch: readonly TransportEvent[]): void {
     if (this.#stopped) return
     const inputs: Input[] = []
-    for (const event of this.#withPresentStalls(batch)) {
+    for (const event of this.#refreshStallAges(batch)) {
       const input = event.type === 'message' ? this.#messageOf(event) : inputOf(event)
       if (input === 'malformed') {
         // Preserves the order of events.
@@ -168,7 +170,7 @@ export class Driver {
   }
 
   /** Refreshes the age in stall events that were queued while this event loop was blocked. */
-  #withPresentStalls(batch: readonly TransportEvent[]): readonly TransportEvent[] {
+  #refreshStallAges(batch: readonly TransportEvent[]): readonly TransportEvent[] {
     if (!batch.some(isStall)) return batch
     const nowMs = this.#clock.nowMs()
     if (!this.#isLate(nowMs) && nowMs >= this.#wokeMs + BACKLOG_MS) return batch

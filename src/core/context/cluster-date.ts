@@ -4,14 +4,14 @@
  * not help, since they give only start times.
  */
 import { lastUidOf, startOf, type Uid } from '../model/address.js'
-import type { ToldDate } from '../model/model.js'
+import type { ReportedDate } from '../model/model.js'
 
 /** The latest date that a uid can encode. */
 const DATE_MAX_MS = 2 ** 42 - 1
 
 export class ClusterDate {
   /** The date received from the member that admitted this node. */
-  received: ToldDate | undefined
+  received: ReportedDate | undefined
   private startedMs: number | undefined
 
   start(nowMs: number): void {

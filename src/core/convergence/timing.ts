@@ -1,4 +1,7 @@
-/** Timing constants of convergence, grouped by their main user. */
+/**
+ * Timing constants of convergence, grouped by their main user. Values that can be overridden, such as the
+ * lifetime of tombstones, are in `../model/settings.ts`.
+ */
 
 // epoch-acks.ts
 

@@ -563,7 +563,7 @@ export type { Address, Uid, UniqueAddress }
 export type Affiliation = 'member' | 'forgotten' | 'stranger'
 
 /** Another host's wall-clock time, encoded as a uid, and the local monotonic time at which it arrived. */
-export interface ToldDate {
+export interface ReportedDate {
   readonly date: Uid
   readonly atMs: number
 }

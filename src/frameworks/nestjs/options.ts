@@ -43,13 +43,18 @@ export interface NestClientOptions extends NestOptions {
 }
 
 const SHARED = { cluster: true, service: true, serializer: true, deserializer: true } as const
-const OF_SERVER = namesOf<NestServerOptions>({ ...SHARED, gracePeriodMs: true, wildcards: true })
-const OF_CLIENT = namesOf<NestClientOptions>({ ...SHARED, strategy: true, emitTo: true, waitMs: true })
+const SERVER_OPTION_NAMES = namesOf<NestServerOptions>({ ...SHARED, gracePeriodMs: true, wildcards: true })
+const CLIENT_OPTION_NAMES = namesOf<NestClientOptions>({
+  ...SHARED,
+  strategy: true,
+  emitTo: true,
+  waitMs: true,
+})
 const duration = integer(0, LIMITS.timeoutMsMax)
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function readServerOptions(options: NestServerOptions) {
-  const reader = new Reader(options, '', OF_SERVER, new Map())
+  const reader = new Reader(options, '', SERVER_OPTION_NAMES, new Map())
   return {
     ...readShared(reader),
     wildcards: reader.optional('wildcards', oneOf(WILDCARD_SYNTAXES), 'nats'),
@@ -59,7 +64,7 @@ export function readServerOptions(options: NestServerOptions) {
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function readClientOptions(options: NestClientOptions) {
-  const reader = new Reader(options, '', OF_CLIENT, new Map())
+  const reader = new Reader(options, '', CLIENT_OPTION_NAMES, new Map())
   const strategies = ['powerOfTwoChoices', 'leastInFlight', 'roundRobin'] as const
   return {
     ...readShared(reader),
@@ -70,8 +75,12 @@ export function readClientOptions(options: NestClientOptions) {
 }
 
 function readShared(reader: Reader) {
-  const serializer = reader.optional('serializer', having<Serializer>('serialize'), undefined)
-  const deserializer = reader.optional('deserializer', having<Deserializer>('deserialize'), undefined)
+  const serializer = reader.optional('serializer', objectWithMethod<Serializer>('serialize'), undefined)
+  const deserializer = reader.optional(
+    'deserializer',
+    objectWithMethod<Deserializer>('deserialize'),
+    undefined,
+  )
   return {
     cluster: reader.required('cluster', clusterSource),
     service: reader.required('service', text(LIMITS.nameBytesMax)),
@@ -79,7 +88,7 @@ function readShared(reader: Reader) {
   }
 }
 
-function having<T>(method: keyof T & string): Check<T> {
+function objectWithMethod<T>(method: keyof T & string): Check<T> {
   return (value, path) => {
     if (typeof (value as T | null)?.[method] === 'function') return value as T
     throw new InvalidOptionError(path, value, `an object with the method ${method}`)

@@ -15,7 +15,7 @@ import { LeaderActsOnAgreement } from './rules/leadership.js'
 import { OneCluster } from './rules/one-cluster.js'
 import { OneSideGoesOn, quorumOf, REFEREE } from './rules/partition-survivors.js'
 import { type Rule, Violation, violationOf } from './rules/rule.js'
-import { ForgetsTheKnown } from './rules/tombstones.js'
+import { PrunesOnlyKnownRemovals } from './rules/tombstones.js'
 import { UnitRules } from './rules/units.js'
 import { VerdictsAreTrue } from './rules/verdicts.js'
 import { SimProcesses } from './services/processes.js'
@@ -144,7 +144,7 @@ export class Run {
       new NewcomersComeIn(sim, this.truth, settings),
       new EndsHaveCauses(sim, this.oneCluster),
       new LeavingIsNoFault(sim, settings.tombstoneKeepMs / 2),
-      new ForgetsTheKnown(sim),
+      new PrunesOnlyKnownRemovals(sim),
       ...(this.units?.rules ?? []),
       ...(this.sites?.rules ?? []),
       {

@@ -173,7 +173,7 @@ export class LockTableServer {
   }
 
   #notifyAll(): void {
-    for (const uid of this.#table.owed) void this.#notify(uid)
+    for (const uid of this.#table.withUnsentVerdicts) void this.#notify(uid)
   }
 
   /** Sends at least one notice to the member, and continues until all its verdicts are delivered. */
@@ -190,7 +190,7 @@ export class LockTableServer {
         this.#table.requeue(uid, verdicts)
         await this.#pause(LIMITS.retryMs)
       }
-    } while (this.#table.owed.has(uid) && !this.#isOver && this.#memberOf(uid) !== undefined)
+    } while (this.#table.withUnsentVerdicts.has(uid) && !this.#isOver && this.#memberOf(uid) !== undefined)
     this.#notifying.delete(uid)
   }
 

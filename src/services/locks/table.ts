@@ -48,7 +48,7 @@ export class LockTable {
   /** Names whose queue has changed since `decide`. */
   readonly #changed = new Set<string>()
   /** Members with unsent verdicts. */
-  readonly owed = new Set<Uid>()
+  readonly withUnsentVerdicts = new Set<Uid>()
 
   /** All granted fencing tokens are above `lastFence`. */
   constructor(public lastFence: number) {}
@@ -90,14 +90,14 @@ export class LockTable {
   endWaits(uid: Uid): void {
     for (const claim of this.#claimants.get(uid)?.claims.values() ?? [])
       if (claim.fence === 0) this.#end(claim)
-    this.owed.delete(uid)
+    this.withUnsentVerdicts.delete(uid)
   }
 
   /** Releases all locks of a member that can no longer be running. */
   forget(uid: Uid): void {
     for (const claim of this.#claimants.get(uid)?.claims.values() ?? []) this.#end(claim)
     this.#claimants.delete(uid)
-    this.owed.delete(uid)
+    this.withUnsentVerdicts.delete(uid)
   }
 
   /** Grants the free locks. Safety: call it only after every possible holder has reported. */
@@ -114,15 +114,15 @@ export class LockTable {
     const verdicts = this.#claimants.get(uid)?.verdicts
     const taken = [...(verdicts ?? [])]
     verdicts?.clear()
-    this.owed.delete(uid)
+    this.withUnsentVerdicts.delete(uid)
     return taken
   }
 
   requeue(uid: Uid, verdicts: readonly Verdict[]): void {
     const claimant = this.#claimants.get(uid)
-    for (const [id, said] of verdicts) {
+    for (const [id, fenceOrHolder] of verdicts) {
       const claim = claimant?.claims.get(id)
-      if (claim !== undefined) this.#addVerdict(claim, claim.fence || said)
+      if (claim !== undefined) this.#addVerdict(claim, claim.fence || fenceOrHolder)
     }
   }
 
@@ -161,9 +161,9 @@ export class LockTable {
     unnotified.clear()
   }
 
-  #addVerdict({ id, of }: Claim, said: Verdict[1]): void {
-    of.verdicts.set(id, said)
-    this.owed.add(of.uid)
+  #addVerdict({ id, of }: Claim, fenceOrHolder: Verdict[1]): void {
+    of.verdicts.set(id, fenceOrHolder)
+    this.withUnsentVerdicts.add(of.uid)
   }
 
   #end(claim: Claim | undefined): void {

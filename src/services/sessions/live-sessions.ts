@@ -18,13 +18,13 @@ export interface SessionRuntime {
   readonly storage: Storage | undefined
   readonly messageBytesMax: number
   /** The option `rejoin`: the next incarnation resumes this node's sessions. */
-  readonly comesBack: boolean
+  readonly rejoins: boolean
 }
 
 /** Starts accepting sessions. Until one opens, the only cost is a registered handler. */
 export function sessionsOn(given: SessionRuntime): Sessions {
-  const { runtime, topicOf, storage, messageBytesMax, comesBack } = given
-  const sessions = new Sessions({ ...portsOf(runtime, topicOf), comesBack }, storage, messageBytesMax)
+  const { runtime, topicOf, storage, messageBytesMax, rejoins } = given
+  const sessions = new Sessions({ ...portsOf(runtime, topicOf), rejoins }, storage, messageBytesMax)
   const handler: Handler = (bytes, { from }) => sessions.onFrame(from, bytes)
   runtime.cluster.handle(SESSION_TOPIC, handler)
   runtime.shutdown?.add('flushMessages', (signal) => flush(sessions, runtime.cluster, signal))
@@ -62,10 +62,7 @@ function flush(sessions: Sessions, cluster: ServiceRuntime['cluster'], signal: A
   })
 }
 
-function portsOf(
-  runtime: ServiceRuntime,
-  topicOf: SessionRuntime['topicOf'],
-): Omit<SessionPorts, 'comesBack'> {
+function portsOf(runtime: ServiceRuntime, topicOf: SessionRuntime['topicOf']): Omit<SessionPorts, 'rejoins'> {
   const { cluster, clock, random, logger, publish } = runtime
   return {
     clock,

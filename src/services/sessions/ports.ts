@@ -18,7 +18,7 @@ export interface SessionPorts {
   readonly random: () => number
   readonly logger: Logger
   /** The next incarnation of this process resumes its sessions, even those in memory. */
-  readonly comesBack: boolean
+  readonly rejoins: boolean
   /** The configured nodeId. Undefined if it derives from the address, and so may change on restart. */
   chosenNodeId(): string | undefined
   /** Runs a task after the current synchronous code. */

@@ -23,7 +23,11 @@ import type { SessionPorts, Undelivered } from './ports.js'
 import type { DroppedMessage, SessionOutbox } from './session-outbox.js'
 import { type OutboxStore, STORED_MESSAGE_BYTES_MAX, type StoredSession, type StoreOwner } from './store.js'
 
-/** A reliable channel to one node. Messages arrive once and in order, even across reconnects. */
+/**
+ * A reliable channel to one node. Messages arrive once and in order, even across reconnects. If the receiver
+ * restarts, the session by default resumes at the first unacknowledged message. A message that was handled
+ * but not acknowledged is then delivered again.
+ */
 export interface Session extends AsyncDisposable {
   /** Identifies the session at both ends. A durable session keeps its ID across restarts. */
   readonly id: string
@@ -80,7 +84,7 @@ export interface SessionOwner extends Pick<SessionPorts, 'clock' | 'defer' | 'un
   /** Gives the session its receiver's current incarnation, if that is a member. */
   resolvePeer(session: ReliableSession): void
   messageBytesMax: number
-  readonly comesBack: boolean
+  readonly rejoins: boolean
 }
 
 /** A node: its nodeId, or a member. */
@@ -130,7 +134,7 @@ export class ReliableSession implements Session, StoreOwner {
     this.highWaterBytes = Math.min(SESSION_LIMITS.highWaterBytes, bytesMax / 2)
     this.highWaterMessages = messagesMax / 2
     const isDurable = durable !== undefined
-    const outlivesSender = isDurable || owner.comesBack
+    const outlivesSender = isDurable || owner.rejoins
     const settings = { session: id, isDurable, outlivesSender, onNewIncarnation, ageMsMax, boundTo }
     this.machine = new Outgoing(settings, outbox)
   }

@@ -52,8 +52,8 @@ export class Sessions implements SessionOwner, MembershipListener {
     return this.ports.clock
   }
 
-  get comesBack(): boolean {
-    return this.ports.comesBack
+  get rejoins(): boolean {
+    return this.ports.rejoins
   }
 
   /** See `Cluster.session`. */

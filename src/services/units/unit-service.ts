@@ -411,7 +411,9 @@ export class UnitService {
 
   #state(): AllocationInput[] {
     const { runtime } = this.#parts
-    return this.#isAwake ? [{ type: 'state', state: runtime.cluster.state, told: runtime.toldDate?.() }] : []
+    return this.#isAwake
+      ? [{ type: 'state', state: runtime.cluster.state, told: runtime.reportedDate?.() }]
+      : []
   }
 
   #submit(inputs: readonly AllocationInput[]): void {

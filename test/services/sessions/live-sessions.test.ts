@@ -16,7 +16,7 @@ function staged(storage?: MemoryStorage) {
     topicOf: (name) => cluster.topics.named(name),
     storage,
     messageBytesMax: 100_000,
-    comesBack: true,
+    rejoins: true,
   })
   const said = () =>
     cluster.send.mock.calls.splice(0).map(([{ uid }, , frame]) => ({ uid, ...readFrame(frame) }))

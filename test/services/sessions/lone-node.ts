@@ -66,14 +66,14 @@ export function batchOf(first: number, topics: string, head: Partial<BatchHead> 
   return frame
 }
 
-export function loneNode({ storage = new MemoryStorage(), comesBack = false } = {}) {
+export function loneNode({ storage = new MemoryStorage(), rejoins = false } = {}) {
   const clock = new VirtualClock()
   const members = new Map(['b', 'c'].map((nodeId) => [nodeId, senderOf(nodeId)]))
   const handlers = new Map<string, Handler>()
   const frames: (Frame & { readonly to: string })[] = []
   const ports = {
     clock,
-    comesBack,
+    rejoins,
     chosenNodeId: () => undefined,
     random: createRandom(1),
     logger: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() },

@@ -186,8 +186,8 @@ describe('members', () => {
     [false, {}, false],
     [true, {}, true],
     [false, DURABLE, true],
-  ])('learn whether a session can be resumed: rejoin %s, %j', async (comesBack, options, isDurable) => {
-    const { sessions, said } = loneNode({ comesBack })
+  ])('learn whether a session can be resumed: rejoin %s, %j', async (rejoins, options, isDurable) => {
+    const { sessions, said } = loneNode({ rejoins })
     await sessions.open({ nodeId: 'b' }, options)
     expect(said()).toMatchObject([{ kind: 'hello', to: 'b1', isDurable }])
   })

@@ -63,7 +63,7 @@ export class TestNode {
         schedule: (delayMs, task) => world.clock.schedule(delayMs, () => this.isUp && task()),
       },
       random: world.random,
-      comesBack: false,
+      rejoins: false,
       chosenNodeId: () => (world.areNamed ? this.nodeId : undefined),
       logger: { debug: ignore, info: ignore, warn, error: warn },
       defer: (run) => void world.clock.schedule(0, () => this.isUp && run()),

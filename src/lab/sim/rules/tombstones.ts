@@ -3,7 +3,7 @@ import type { Uid } from '../../../core/model/address.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
-export class ForgetsTheKnown implements Rule {
+export class PrunesOnlyKnownRemovals implements Rule {
   readonly name = 'forgetsTheKnown'
   /** The highest tombstone watermark that has been checked. */
   private floor: Uid = ''

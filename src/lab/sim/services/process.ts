@@ -168,7 +168,7 @@ export class SimProcess {
         explicitFoundAloneAfterMs: member.node.machine.formation.explicitFoundAloneAfterMs,
       }),
       affiliationOf: (uid) => member.node.machine.affiliationOf(uid),
-      toldDate: () => member.node.machine.toldDate(),
+      reportedDate: () => member.node.machine.reportedDate(),
       publish: (event) => this.observe(event),
     }
   }

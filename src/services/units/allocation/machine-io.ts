@@ -1,6 +1,6 @@
 /** The inputs and effects of the allocation machine, and the messages between members. */
 import type { Address, Uid } from '../../../core/model/address.js'
-import type { ClusterEvent, ClusterState, ToldDate } from '../../../core/model/model.js'
+import type { ClusterEvent, ClusterState, ReportedDate } from '../../../core/model/model.js'
 import type { Offer } from './offer.js'
 
 /** A coordinator's period of office. Term numbers only rise. */
@@ -75,7 +75,7 @@ export type AllocationInput =
   | { readonly type: 'leases'; readonly leases: LeaseView | undefined }
   /** Assignments from before the loss are void. */
   | { readonly type: 'leaseLost' }
-  | { readonly type: 'state'; readonly state: ClusterState; readonly told?: ToldDate | undefined }
+  | { readonly type: 'state'; readonly state: ClusterState; readonly told?: ReportedDate | undefined }
   | { readonly type: 'event'; readonly event: ClusterEvent }
   | { readonly type: 'offer'; readonly offer: Offer }
   | { readonly type: 'withdraw'; readonly group: string }

@@ -22,7 +22,7 @@ import { topicOf } from '../unit-names.js'
 import type { Entity, EntityContext, EntityFactory } from './entity.js'
 import { answerQuery, type EntityInfo } from './entity-list.js'
 import { EntityStates } from './entity-states.js'
-import { IdleTracker } from './passivation.js'
+import { IdleTracker } from './idle-tracker.js'
 
 /** An entity that is starting, running or stopping. */
 interface Resident {

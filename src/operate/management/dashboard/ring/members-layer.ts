@@ -23,7 +23,7 @@ export class MembersLayer {
   /** The origin must be the centre. If `lit` is set, other reachable members are dimmed. */
   draw(on: CanvasRenderingContext2D, scene: Scene, lit: ReadonlySet<Uid> | undefined): void {
     const { members, layout, sprites, width, height } = scene
-    if (!this.#isFresh(scene)) this.#drawAll(scene)
+    if (!this.#isFresh(scene)) this.#repaintCache(scene)
     on.globalAlpha = lit === undefined ? 1 : DIMMED
     on.drawImage(this.#canvas, -width / 2, -height / 2, width, height)
     on.globalAlpha = 1
@@ -45,7 +45,7 @@ export class MembersLayer {
     )
   }
 
-  #drawAll(scene: Scene): void {
+  #repaintCache(scene: Scene): void {
     const { members, layout, sprites, width, height } = scene
     this.#drawn = scene
     const { density } = sprites
