@@ -82,3 +82,21 @@ it('requests, sends and validates the token', async () => {
     delete process.env['SKEIN_TOKEN']
   }
 })
+
+it.each(['/#member', '/?'])('requests the same path if the URL ends in %s', async (suffix) => {
+  const paths: unknown[] = []
+  const url = await serve((request, response) => {
+    paths.push(request.url)
+    response.end('<html>')
+  })
+  await fault(url)
+  await fault(`${url}${suffix}`)
+  expect(paths).toEqual([paths[0], paths[0]])
+})
+
+it('refuses a password in the URL without printing it', async () => {
+  const url = await serve((_, response) => response.end())
+  const { message } = (await fault(url.replace('//', '//:hunter2@'))) as Error
+  expect(message).toContain('--token-file')
+  expect(message).not.toContain('hunter2')
+})

@@ -33,9 +33,9 @@ export class HttpClient {
     this.#token = token
   }
 
-  /** The server, for messages. */
+  /** The base URL. It has no fragment, which a URL copied from the dashboard may contain. */
   get place(): string {
-    return this.#base.href.replace(/\/$/, '')
+    return `${this.#base.origin}${this.#base.pathname}`.replace(/\/$/, '')
   }
 
   get headers(): Record<string, string> {
@@ -104,6 +104,8 @@ export function httpClient(
   caFile?: string,
 ): HttpClient {
   const base = URL.canParse(url) ? new URL(url) : undefined
+  // This message omits the URL, because it contains a secret.
+  if (base?.password) throw wrongUsage('the URL contains a password; use --token-file <path> or SKEIN_TOKEN')
   if (base === undefined || !/^https?:$/.test(base.protocol) || base.username !== '' || base.search !== '')
     throw wrongUsage(`${JSON.stringify(url)} is not a management server URL; use the form http://host:7626`)
   return new HttpClient(
