@@ -97,7 +97,7 @@ export class LockTableServer {
 
   #decide(): void {
     if (!this.#hasAllReports || !this.#parts.exclusive.isPermitted) void this.#watch()
-    else if (this.#table.lastFence < this.#ceiling) this.#table.decide()
+    else this.#table.decide(this.#ceiling)
     if (this.#table.lastFence + LIMITS.fencesAhead / 2 > this.#ceiling) void this.#announce()
   }
 

@@ -100,13 +100,17 @@ export class LockTable {
     this.withUnsentVerdicts.delete(uid)
   }
 
-  /** Grants the free locks. Safety: call it only after every possible holder has reported. */
-  decide(): void {
+  /**
+   * Grants free locks with fencing tokens up to `ceiling`. The rest wait for the next call. Safety: call it
+   * only after every possible holder has reported.
+   */
+  decide(ceiling: number): void {
     for (const name of this.#changed) {
+      if (this.lastFence >= ceiling) return
+      this.#changed.delete(name)
       const queue = this.#queues.get(name)
       if (queue !== undefined) this.#decideOn(queue)
     }
-    this.#changed.clear()
   }
 
   /** Removes and returns a member's unsent verdicts. Pass them to `requeue` if sending fails. */
