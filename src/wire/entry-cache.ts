@@ -6,6 +6,7 @@
 import { NO_UID, type Uid } from '../core/model/address.js'
 import type { MemberEntry, PresenceEntry, RowsEntry } from '../core/model/model.js'
 import { sameSite } from '../core/model/site.js'
+import { clearUidTexts } from './uid-text.js'
 import { clearUidCache } from './uids.js'
 
 /** Members per cache generation. The current and the previous generation are retained. */
@@ -111,4 +112,5 @@ function onTombstonesExpired(floor: Uid): void {
   highestFloor = floor
   for (const cache of [members, presences, observers]) cache.clear()
   clearUidCache()
+  clearUidTexts()
 }

@@ -22,6 +22,11 @@ export function uidText(high: number, low: number): Uid {
   return put(first, high, low, interned(hex(high) + hex(low)))
 }
 
+/** Releases the cached strings. Those still in use are formatted again on demand. */
+export function clearUidTexts(): void {
+  texts.fill('')
+}
+
 function holds(slot: number, high: number, low: number): boolean {
   return lows[slot] === low && highs[slot] === high && texts[slot] !== ''
 }

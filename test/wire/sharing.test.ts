@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import type { Delta, MemberEntry, Message } from '../../src/core/model/model.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
 import { pooled } from '../../src/wire/pool.js'
-import { uidText } from '../../src/wire/uid-text.js'
+import { clearUidTexts, uidText } from '../../src/wire/uid-text.js'
 import { at, delta, entry, presence, range, uid } from '../core/scene.js'
 
 const gossip = (parts: Partial<Delta>): Message => ({ type: 'gossip', delta: delta(parts) })
@@ -144,4 +144,10 @@ it('pooled bytes are zeros, aligned, and overlap no others', () => {
     return bytes.fill(1 + (length % 255))
   })
   expect(all.every((bytes) => bytes.every((byte) => byte === 1 + (bytes.length % 255)))).toBe(true)
+})
+
+it('formats a uid again after the cache was cleared', () => {
+  uidText(1, 2)
+  clearUidTexts()
+  expect(uidText(1, 2)).toBe('0000000100000002')
 })

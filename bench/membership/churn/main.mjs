@@ -23,6 +23,8 @@ DIRECTORY_LIMITS.removedKeepMs = TOMBSTONE_MS
 DIRECTORY_LIMITS.formerNodesKept = number('former', values.former, 1, 60_000, true)
 const { Churn } = await import('./scenario.mjs')
 
+// The first measurement allocates a buffer that would otherwise look like growth.
+await measureHeap()
 const churn = new Churn()
 await churn.form()
 console.log('The heap holds three members and their simulated disks. Data includes buffers.')
