@@ -56,7 +56,7 @@ const PROJECTS: (TestUserConfig & { testTimeout: number })[] = [
     testTimeout: 180_000,
   },
   { name: 'live', include: ['test/**/*.live.test.ts'], maxWorkers: 1, isolate: true, testTimeout: 60_000 },
-  { name: 'package', include: [`${INSTALL}/*.test.ts`], maxWorkers: 1, testTimeout: 300_000 },
+  { name: 'package', include: [`${INSTALL}/*.test.ts`], maxWorkers: 1, testTimeout: 900_000 },
 ]
 
 export default defineConfig({

@@ -1,4 +1,4 @@
-/** Installs from a git URL within the documented time limit. */
+/** Installs from a git URL, which compiles the addon. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'

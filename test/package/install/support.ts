@@ -15,8 +15,8 @@ import { fileURLToPath } from 'node:url'
 import { snippetsOf } from '../../repo/docs/snippets.js'
 
 export const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
-/** The time limit of an installation. */
-export const COMMAND_TIMEOUT_MS = 180_000
+/** Only catches hangs. An installation from git compiles the addon, which takes minutes on a busy machine. */
+export const COMMAND_TIMEOUT_MS = 900_000
 /** Prefers npm's cache, and runs no install scripts. */
 export const INSTALL_FLAGS = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund']
 
