@@ -181,7 +181,7 @@ describe('an operator', () => {
     await first.event('foundingWaits')
     const waits = {
       code: 1,
-      err: expect.stringMatching(/not joined yet: no answer from 127.*founds one.*`skein found`/),
+      err: expect.stringMatching(/not joined yet: no answer from 127.*forms one.*`skein found`/),
     }
     expect(await skein('members')).toMatchObject(waits)
     expect(await skein('found')).toMatchObject({

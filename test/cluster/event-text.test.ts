@@ -76,10 +76,10 @@ it.each<[ShellEvent, RegExp]>([
   [{ ...other, outcome: 'stays' }, /^error .*older/],
   [{ ...other, outcome: 'yields' }, /^warn/],
   [{ ...other, outcome: 'waits' }, /^warn/],
-  [waits, /^warn .*7001, and there.*never founds one without them\./],
+  [waits, /^warn .*7001, and there.*never forms one without them\./],
   [
     { ...waits, hasVote: false },
-    /^warn other members of the last cluster decide.*no answer from .*7001\. Start those/,
+    /^warn waiting for other members of the previous cluster.*no answer from .*7001\. Start the missing/,
   ],
   [
     { ...waits, heard: Array(6).fill(b.address), foundsInMs: 1 },

@@ -37,7 +37,7 @@ function ownershipText(ownership: Ownership): string {
   const { units, locks } = ownership
   const sections = [
     table(
-      ['unit', 'kind', 'state', 'node', 'shards'],
+      ['unit', 'kind', 'state', 'node', 'shard ids'],
       units,
       ({ name, kind, state, owner = '-', shards }) => [name, kind, state, owner, shardRanges(shards)],
     ),

@@ -357,24 +357,21 @@ export function formingText({ present, minMembers, missingByRole }: EventOf<'for
   return `the first members come up together (${options}): there are ${present}, waiting for ${missing}. Start them, with the same name and seeds`
 }
 
+const FOUNDING_REMEDY =
+  'Start the missing nodes. If you are sure that no cluster of this name is running, use `skein found`'
+
 function foundingText({ heard, missing, foundsInMs, hasVote }: EventOf<'foundingWaits'>): string {
   if (hasVote === false) {
     const outside = heard.length === 0 ? '' : `; also waiting (see their logs): ${addressesText(heard)}`
     const silent = missing.length === 0 ? '' : `; no answer from ${addressesText(missing)}`
-    return (
-      `other members of the last cluster decide on founding the next one${outside}${silent}. Start those that are missing; or, if no ` +
-      'cluster of this name can be running, found one now with `skein found`'
-    )
+    return `waiting for other members of the previous cluster to form the next one${outside}${silent}. ${FOUNDING_REMEDY}`
   }
   const when =
     foundsInMs === undefined
-      ? 'This node never founds one without them'
-      : `This node founds one without them in ${Math.ceil(foundsInMs / 1000)} s`
+      ? 'This node never forms one without them'
+      : `This node forms one without them in ${Math.ceil(foundsInMs / 1000)} s`
   const too = heard.length === 0 ? '' : ` (also waiting: ${addressesText(heard)})`
-  return (
-    `no answer from ${addressesText(missing)}, and there may be a cluster there. ${when}${too}. Start them; or, if no cluster ` +
-    'of this name can be running, found one now with `skein found`'
-  )
+  return `no answer from ${addressesText(missing)}, and there may be a cluster there. ${when}${too}. ${FOUNDING_REMEDY}`
 }
 
 /** The rest are counted. */
