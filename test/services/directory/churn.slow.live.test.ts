@@ -1,4 +1,7 @@
-/** What a member retains after other members have come and gone, and after it has rejoined. */
+/**
+ * What a member retains after other members have come and gone, and after it has rejoined. The heap and the
+ * entry cache are process-wide, so this file runs in a process of its own.
+ */
 import { queryObjects } from 'node:v8'
 import { expect, it } from 'vitest'
 import { Incarnation } from '../../../src/cluster/lifecycle/incarnation.js'
