@@ -232,7 +232,7 @@ test('a unit whose disks are all lost starts empty when allowed', async () => {
   const second = await start({ nodeId: 'n0', dataDir: join(folder, 'empty'), seed: witness })
   const claim = () => second.snapshots.claim('job', ownerOf(second))
   await expect.poll(() => second.directory.get('kept/job')).toBeDefined()
-  const waits = { code: 'ERR_SKEIN_STORAGE', message: expect.stringContaining('have nothing of it') }
+  const waits = { code: 'ERR_SKEIN_STORAGE', message: expect.stringContaining('have no snapshot') }
   await expect(claim()).rejects.toMatchObject(waits)
   witness.directory.remove('kept/job')
   await expect.poll(() => second.directory.get('kept/job')).toBeUndefined()
