@@ -1,4 +1,4 @@
-/** In a real server with the interface of S3: SeaweedFS, where its program `weed` is installed. */
+/** Runs the store contract against SeaweedFS, a real S3 server. Skipped unless `weed` is installed. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -37,6 +37,9 @@ describe.skipIf(spawnSync('weed', ['version']).error !== undefined)('a real serv
     }
     bucket = `http://127.0.0.1:${ports[0]}/snapshots/`
     await vi.waitFor(() => fetch(bucket, { method: 'PUT' }), { timeout: 55_000 })
+    // The server accepts connections long before it has a volume for the first object.
+    const isWritable = async () => (await fetch(`${bucket}ready`, { method: 'PUT', body: 'x' })).ok
+    await vi.waitUntil(isWritable, { timeout: 110_000 })
   })
   afterAll(() => end())
 
