@@ -37,15 +37,13 @@ describe.skipIf(spawnSync('weed', ['version']).error !== undefined)('a real serv
     }
     bucket = `http://127.0.0.1:${ports[0]}/snapshots/`
     await vi.waitFor(() => fetch(bucket, { method: 'PUT' }), { timeout: 55_000 })
-    // The server accepts connections long before it has a volume for the first object.
-    const isWritable = async () => (await fetch(`${bucket}ready`, { method: 'PUT', body: 'x' })).ok
-    await vi.waitUntil(isWritable, { timeout: 110_000 })
   })
   afterAll(() => end())
 
   storeContract('SeaweedFS', async () => {
     grounds += 1
     const store = storeOver(`${bucket}${grounds}/`)
-    return async () => objectSnapshots(store)
+    // A new server delays one of its first writes by about 20 s, until it has created its volumes.
+    return async () => objectSnapshots(store, { timeoutMs: 60_000 })
   })
 })
