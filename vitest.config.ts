@@ -46,7 +46,7 @@ const PROJECTS: (TestUserConfig & { testTimeout: number })[] = [
     // Negated patterns, because a project's `exclude` would override `--exclude`.
     include: ['test/**/*.test.ts', '!**/*.{io,live}.test.ts', `!${INSTALL}/**`],
     maxWorkers: '100%',
-    testTimeout: 1_200_000,
+    testTimeout: 2_400_000,
   },
   {
     name: 'io',

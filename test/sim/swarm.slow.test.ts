@@ -31,6 +31,6 @@ function swarm(firstSeed: number, seeds: number): Summary {
 
 const CLEAN = { summary: true, safetyViolations: 0, livenessViolations: 0 }
 
-it(`${FIXED} seeds break no rule`, { timeout: 1_200_000 }, () => {
+it(`${FIXED} seeds break no rule`, () => {
   expect(swarm(1, FIXED)).toMatchObject({ ...CLEAN, seeds: FIXED })
 })
