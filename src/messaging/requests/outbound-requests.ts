@@ -31,6 +31,15 @@ import { BurstSplitter } from './burst-splitter.js'
 import { type PendingRequest, RequestTable } from './request-table.js'
 import { type RequestTrace, requestChannel } from './request-tracing.js'
 
+let capturedResolve: PendingRequest['resolve'] | undefined
+let capturedReject: PendingRequest['reject'] | undefined
+
+/** Speed: one promise executor serves all requests, which saves a closure for each. */
+function captureSettlers(resolve: PendingRequest['resolve'], reject: PendingRequest['reject']): void {
+  capturedResolve = resolve
+  capturedReject = reject
+}
+
 export class OutboundRequests {
   private readonly table: RequestTable
   private lazySweep: Deadline | undefined
@@ -68,13 +77,16 @@ export class OutboundRequests {
     options: RequestOptions | undefined,
     isJson = false,
   ): Promise<T> {
-    return new Promise((resolve, reject) => {
-      try {
-        this.begin(topic, bytes, options, isJson, resolve as PendingRequest['resolve'], reject)
-      } catch (error) {
-        reject(about(error, this.link.sender, topic, false))
-      }
-    })
+    const promise = new Promise(captureSettlers)
+    const resolve = capturedResolve!
+    const reject = capturedReject!
+    capturedResolve = capturedReject = undefined
+    try {
+      this.begin(topic, bytes, options, isJson, resolve, reject)
+    } catch (error) {
+      reject(about(error, this.link.sender, topic, false))
+    }
+    return promise as Promise<T>
   }
 
   private askTraced(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {
@@ -127,7 +139,9 @@ export class OutboundRequests {
     this.link.endpoint.counters.requestsOut += 1
     if (deadlineMs < this.sweep.atMs) plane.set(this.sweep, deadlineMs)
     const lane = this.link.association.ordinary
+    // Splitting pays only when both ends spend time on JSON. Raw bytes are faster in one batch.
     if (
+      typeof bytes === 'string' &&
       lane?.isBlocked === false &&
       this.splitter.onRequest(this.table.size, lane.outbox.highestSentPosition)
     )
