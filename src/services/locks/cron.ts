@@ -19,6 +19,7 @@ export interface CronCoordinator {
 interface CronCluster {
   tryLock(name: string, options?: LockOptions): Promise<Lock | undefined>
   readonly directory?: Directory
+  beforeExit?(task: () => void): () => void
   explain?(): Pick<ClusterExplanation, 'authority'>
 }
 
@@ -72,9 +73,25 @@ async function outlastLateNodes(
   waitMs: number,
 ): Promise<void> {
   const skewed = sleep(SKEW_MS)
+  let spread: Promise<void> | undefined
+  const record = () => {
+    if (spread === undefined && recordRun(cluster, key)) spread = Promise.race([sleep(SPREAD_MS), skewed])
+  }
+  // Speed: the record spreads while the node hands over its units.
+  const unregister = onExit(cluster, record)
   await sleep(waitMs + SKEW_MS, signal)
-  const isLeaving = signal.reason?.code === 'ERR_SKEIN_CLOSED'
-  await (isLeaving && recordRun(cluster, key) ? Promise.race([sleep(SPREAD_MS), skewed]) : skewed)
+  unregister?.()
+  if (signal.reason?.code === 'ERR_SKEIN_CLOSED') record()
+  await (spread ?? skewed)
+}
+
+function onExit(cluster: CronCluster, task: () => void): (() => void) | undefined {
+  try {
+    return cluster.beforeExit?.(task)
+  } catch {
+    // The node closed right after the grant.
+    return undefined
+  }
 }
 
 /** Returns false if the lock is still needed. */
