@@ -50,10 +50,13 @@ export function plot({ rows, rounds, machine }, wanted) {
         }),
       ],
     })
+    // Its rules apply only to the chart's own root element, which is dropped.
+    chart.querySelector('style').remove()
     return `${text(left, TOP - 22, 'font-size="12" font-weight="600"', title)}${text(left, TOP - 7, muted, hint)}<g font-size="12" text-anchor="middle" transform="translate(${left - marginLeft} ${TOP})">${chart.innerHTML}</g>`
   })
   const caption = `Medians of ${rounds} interleaved rounds. ${machine.cpu}, ${machine.cores} cores, Node.js ${machine.node}.`
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${LABEL_WIDTH + 3 * PANEL_WIDTH} ${TOP + height + 34}" font-family="system-ui, sans-serif" fill="#0f172a">
+<title>Request rate and latency of skein and other RPC stacks</title>
 <rect width="100%" height="100%" fill="white"/>
 ${text(12, 24, 'font-size="15" font-weight="700"', 'JSON requests between two processes over loopback TCP')}
 ${panels.join('\n')}
