@@ -100,10 +100,13 @@ export class StaleObservers {
       this.recoveredMs.set(uid, Math.min(this.context.nowMs, recoveredMs + gapMs))
   }
 
+  /** Skips grace periods that have ended: only `all` removes them, and a node that is down does not call it. */
   nextDeadline(): number | undefined {
+    const graceMs = this.graceMs()
     let firstMs = Number.POSITIVE_INFINITY
-    for (const recoveredMs of this.recoveredMs.values()) firstMs = Math.min(firstMs, recoveredMs)
-    return this.recoveredMs.size === 0 ? undefined : firstMs + this.graceMs()
+    for (const recoveredMs of this.recoveredMs.values())
+      if (recoveredMs + graceMs > this.context.nowMs) firstMs = Math.min(firstMs, recoveredMs + graceMs)
+    return Number.isFinite(firstMs) ? firstMs : undefined
   }
 
   /**
