@@ -4,6 +4,7 @@ import { type ShellClock, systemClock } from '../time/clock.js'
 
 export const cleanClock: ShellClock = {
   nowMs: () => systemClock.nowMs(),
+  preciseMs: () => performance.now(),
   schedule: (delayMs, task) => systemClock.schedule(delayMs, () => inCleanContext(task)),
   loop: systemClock.loop,
 }

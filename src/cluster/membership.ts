@@ -259,6 +259,7 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   /**
    * Returns monotonic counters:
    * - those of the transport, and `badInput.<reason>`;
+   * - `work.*`: the steps, messages and gossip entries of the membership protocol;
    * - `events.<type>`, `effects.<type>`, `eventListenerErrors` and `eventStreamOverflows`;
    * - `messagesDropped.<reason>`, `deadLetters.<reason>`, `quarantined.<reason>`,
    *   `downingDecisions.<decision>`;

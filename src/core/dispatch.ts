@@ -165,9 +165,11 @@ function receiveFromMember(components: Components, peer: UniqueAddress, message:
       const delta = components.links.expandGossip(from, message)
       if (delta === undefined) return
       if (components.staleYield.hear(from, delta)) return context.drop(from, 'senderDown')
-      return entry.status === 'down'
-        ? components.exitConfirmations.receive(from, delta)
-        : state.merge(delta, from)
+      const { learned } = state.log
+      if (entry.status === 'down') components.exitConfirmations.receive(from, delta)
+      else state.merge(delta, from)
+      context.work.newEntries += state.log.learned - learned
+      return
     }
     case 'system':
       if (!context.isMember || entry === undefined || entry.status === 'removed')

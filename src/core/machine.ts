@@ -26,9 +26,11 @@ import type { MachineSettings } from './model/settings.js'
 import { Rules } from './rules.js'
 import { type ClusterFacts, explain } from './view/explain.js'
 import { type Troubles, troublesOf } from './view/troubles.js'
+import type { WorkCounts } from './work-counts.js'
 
 export class Machine {
   readonly formation: FormationTracker
+  readonly work: WorkCounts
   private readonly components: Components
   private readonly context: Context
   private readonly rules: Rules
@@ -39,6 +41,7 @@ export class Machine {
     this.components = new Components(settings)
     this.context = this.components.context
     this.formation = this.components.formation
+    this.work = this.context.work
     this.rules = new Rules(this.components)
   }
 
@@ -46,6 +49,7 @@ export class Machine {
   handle(batch: readonly Input[], nowMs: number): readonly Effect[] {
     const { context } = this
     if (context.ended) return []
+    this.work.countStep(batch)
     this.advanceClock(nowMs)
     const isUrgent = this.applyInputs(batch)
     if (!context.ended) this.rules.evaluateIfDue(isUrgent)

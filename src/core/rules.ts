@@ -55,6 +55,7 @@ export class Rules {
 
   private evaluate(): void {
     const { context, joining } = this.components
+    context.work.evaluations++
     // First, because forming a cluster makes this node a member for all the rules below.
     joining.tick()
     if (context.ended) return

@@ -3,6 +3,8 @@
 /** Monotonic milliseconds and one-shot timers. */
 export interface ShellClock {
   nowMs(): number
+  /** `nowMs` without rounding, to time short computations. A virtual clock omits it. */
+  preciseMs?(): number
   schedule(delayMs: number, task: () => void): { cancel(): void }
   /** Undefined for a virtual clock. */
   readonly loop?: EventLoop | undefined

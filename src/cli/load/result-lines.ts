@@ -17,6 +17,7 @@ import { flowText } from '../../lab/load/work/flows.js'
 import { timeText } from '../../page/words.js'
 import type { Paint } from '../style.js'
 import { tableLines } from '../table.js'
+import { workLines } from '../work-lines.js'
 import { wrapText } from '../wrap-text.js'
 
 export function setupLines({ settings, flows, replaced }: SetupFacts): string[] {
@@ -56,6 +57,7 @@ export function resultLines(result: LoadResult, paint: Paint): string[] {
     ...(Number.isFinite(line.rssKiBPerNode)
       ? [`  per node: ${cost.join(', ')}`, `  event loop lag: ${line.loopLagP99Ms} ms (p99)`]
       : []),
+    ...(line.work === undefined ? [] : workLines(line.work, '  ')),
     ...falseReports
       .slice(0, 1)
       .map(

@@ -1,8 +1,8 @@
 /** Formats the output of `skein simulate`, as text or as JSON lines. */
 import { durationText } from '../../cluster/text/duration.js'
+import { workPerNode } from '../../lab/report/work-per-node.js'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { ownSettings, planLines } from '../../lab/sim/plan/plan-lines.js'
-import { type WorkCounts, workPerNode } from '../../lab/sim/work-counts.js'
 import type { Paint } from '../style.js'
 import type { Summary } from './totals.js'
 import type { Answer, Finding, Smaller } from './worker.js'
@@ -81,10 +81,6 @@ export function summaryLine(summary: Summary, paint: Paint): string {
       ? 'never two clusters'
       : `two clusters in ${counted(twoClustersRuns)} for ${durationText(twoClustersMs)}`
   return `${counted(seeds)}: ${verdict}; ${clusters}; ${steps} steps, ${durationText(virtualMs)} of virtual time in ${durationText(wallMs)}`
-}
-
-export function workText({ steps, gossipMessages, gossipEntries }: WorkCounts): string {
-  return `per node: ${steps} steps, ${gossipMessages} gossip messages with ${gossipEntries} entries received`
 }
 
 export function counted(seeds: number): string {

@@ -5,8 +5,9 @@ import type { Plan } from '../../lab/sim/plan/plan.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../exit.js'
 import { linePrinter } from '../line-printer.js'
 import { painter, wantsColours } from '../style.js'
+import { workLines } from '../work-lines.js'
 import { SimulationProgress } from './progress.js'
-import { counted, type SeedReport, seedJson, seedLines, summaryLine, workText } from './report.js'
+import { counted, type SeedReport, seedJson, seedLines, summaryLine } from './report.js'
 import { Totals } from './totals.js'
 import { PlanWorkerPool } from './worker-pool.js'
 
@@ -76,7 +77,7 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   if (interrupted !== undefined)
     console.error(`interrupted: ${totals.seeds} of ${counted(plans.count)} completed`)
   const summary = totals.summary(performance.now() - startedMs)
-  print(json ? [JSON.stringify(summary)] : [workText(summary.perNode), summaryLine(summary, paint)])
+  print(json ? [JSON.stringify(summary)] : [...workLines(summary.perNode), summaryLine(summary, paint)])
   if (interrupted !== undefined) return EXIT[interrupted]
   if (diagram !== undefined) await drawInto(diagram, drawn)
   return totals.violated > 0 ? EXIT.failed : EXIT.done

@@ -1,5 +1,6 @@
 /** Accumulates the results of all seeds. */
-import { addWork, noWork, type WorkCounts, workPerNode } from '../../lab/sim/work-counts.js'
+import type { WorkCounters } from '../../core/work-counts.js'
+import { sumWork, type WorkPerNode, workPerNode } from '../../lab/report/work-per-node.js'
 import type { Answer } from './worker.js'
 
 export interface Summary {
@@ -17,7 +18,7 @@ export interface Summary {
   readonly twoClustersRuns: number
   readonly twoClustersMs: number
   /** Mean work per node and run. */
-  readonly perNode: WorkCounts
+  readonly perNode: WorkPerNode
 }
 
 export class Totals {
@@ -28,7 +29,7 @@ export class Totals {
   private excusedMs = 0
   private twoClustersRuns = 0
   private twoClustersMs = 0
-  private work = noWork()
+  private work: WorkCounters = {}
   private nodes = 0
   private readonly violations = { safety: 0, liveness: 0 }
 
@@ -40,7 +41,7 @@ export class Totals {
     if (excusedMs > 0) this.excusedRuns += 1
     this.twoClustersMs += twoClustersMs
     if (twoClustersMs > 0) this.twoClustersRuns += 1
-    this.work = addWork(this.work, work)
+    this.work = sumWork([this.work, work])
     this.nodes += nodesStarted
     if (finding !== undefined) this.violations[finding.kind] += 1
   }

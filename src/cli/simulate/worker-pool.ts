@@ -1,7 +1,6 @@
 /** A pool of worker threads, each of which runs one plan at a time. */
 import { Worker } from 'node:worker_threads'
 import type { Plan } from '../../lab/sim/plan/plan.js'
-import { noWork } from '../../lab/sim/work-counts.js'
 import type { Answer, Job, Smaller, WorkerMessage } from './worker.js'
 
 export interface PoolListener {
@@ -97,7 +96,7 @@ function crashAnswer({ message }: Error): Answer {
     survivors: 0,
     clusters: 0,
     twoClustersMs: 0,
-    work: noWork(),
+    work: {},
     nodesStarted: 0,
     skippedFaults: [],
     excusedMs: 0,

@@ -1,9 +1,9 @@
 /** A worker thread of `skein simulate`: runs a plan, posts the result, and shrinks the plan if it failed. */
 import { parentPort } from 'node:worker_threads'
+import type { WorkCounters } from '../../core/work-counts.js'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { type RunResult, runPlan } from '../../lab/sim/run-plan.js'
 import { type RunOutcome, shrink } from '../../lab/sim/shrink.js'
-import type { WorkCounts } from '../../lab/sim/work-counts.js'
 
 export interface Job {
   readonly plan: Plan
@@ -26,7 +26,7 @@ export interface Answer {
   readonly survivors: number
   readonly clusters: number
   readonly twoClustersMs: number
-  readonly work: WorkCounts
+  readonly work: WorkCounters
   readonly nodesStarted: number
   readonly skippedFaults: readonly string[]
   /** Time during which a rule relied on an exemption. `excuses` breaks it down by reason. */

@@ -24,6 +24,7 @@ import { BACKLOG_MS } from '../../core/model/pacing.js'
 import type { IdentityRules, LastMember } from '../../core/model/settings.js'
 import type { ClusterFacts } from '../../core/view/explain.js'
 import type { Troubles } from '../../core/view/troubles.js'
+import type { WorkCounts } from '../../core/work-counts.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Transport, TransportEvent } from '../../transport/transport.js'
 import { RUNTIME_LIMITS } from '../limits.js'
@@ -32,6 +33,7 @@ import type { LinkLayer } from './link-refs.js'
 /** What the driver needs of the core's `Machine`. */
 export interface DrivenMachine {
   readonly formation: FormationTracker
+  readonly work?: WorkCounts
   handle(batch: readonly Input[], nowMs: number): readonly Effect[]
   nextDeadline(): number | undefined
   state(): ClusterState
@@ -109,6 +111,8 @@ export class Driver {
   /** The deadline for which the timer is set. */
   #armedFor: number | undefined
   #wokeMs = Number.NEGATIVE_INFINITY
+  /** The total time in `Machine.handle`. */
+  #handleMs = 0
   readonly #effects = new Map<Effect['type'], number>()
   readonly #dropped = new Map<DropReason, number>()
 
@@ -195,9 +199,10 @@ export class Driver {
     this.#timer = undefined
   }
 
-  /** `effects.<type>` and `messagesDropped.<reason>`, both monotonic; absent while zero. */
+  /** `work.*`, `effects.<type>` and `messagesDropped.<reason>`, all monotonic; absent while zero. */
   counters(): Record<string, number> {
-    const counters: Record<string, number> = {}
+    const counters: Record<string, number> = { ...this.#machine.work?.counters() }
+    if (this.#handleMs > 0) counters['work.handleUs'] = Math.ceil(1000 * this.#handleMs)
     for (const [type, count] of this.#effects) counters[`effects.${type}`] = count
     for (const [reason, count] of this.#dropped) counters[`messagesDropped.${reason}`] = count
     return counters
@@ -209,7 +214,9 @@ export class Driver {
     this.#queue = []
     const nowMs = this.#clock.nowMs()
     if (this.#isLate(nowMs)) this.#wokeMs = nowMs
+    const startedMs = this.#clock.preciseMs?.() ?? 0
     const effects = this.#machine.handle(batch, nowMs)
+    this.#handleMs += (this.#clock.preciseMs?.() ?? 0) - startedMs
     this.#outlet.batch(() => {
       for (let i = 0; i < effects.length && !this.#stopped; i++) {
         const effect = effects[i] as Effect

@@ -27,6 +27,7 @@ import type { Verdicts } from '../reachability/aggregate.js'
 import { type CountedMembers, countMembers, type MemberCounts } from '../state/member-counts.js'
 import type { ReadonlyState } from '../state/readonly-state.js'
 import { ReplicatedState } from '../state/replicated-state.js'
+import { WorkCounts } from '../work-counts.js'
 import { ClusterDate } from './cluster-date.js'
 import { DialTargets } from './dial-targets.js'
 import { StatusTimes } from './status-times.js'
@@ -87,6 +88,7 @@ export type EffectContext = ReadonlyContext &
 export class Context {
   readonly settings: MachineSettings
   readonly state: ReplicatedState
+  readonly work = new WorkCounts()
   readonly voters: VotingMembers
   readonly overlay: Overlay
   readonly statusTimes: StatusTimes

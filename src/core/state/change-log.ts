@@ -46,6 +46,8 @@ class KindPositions {
 }
 
 export class ChangeLog implements Column {
+  /** The number of entries ever learned from neighbours. A commit mark is not an entry. */
+  learned = 0
   /** Each neighbour's bit in `knownBy`. */
   private readonly neighbours = new Map<Uid, number>()
   private next = 1
@@ -77,6 +79,7 @@ export class ChangeLog implements Column {
     const code = ITEM_KINDS.indexOf(kind)
     const marks = this.marksOf(code)
     const position = this.next++
+    if (from !== undefined && kind !== 'settled') this.learned++
     if (isUrgent) this.afterUrgent = this.next
     marks.positions[slot] = position
     marks.knownBy[slot] = from === undefined ? 0 : this.bitOf(from)

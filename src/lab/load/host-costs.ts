@@ -1,8 +1,9 @@
-/** Measures the CPU, memory, file descriptors, traffic and event loop lag of a node process. */
+/** Measures the CPU, memory, file descriptors, traffic, work and event loop lag of a node process. */
 import { statSync } from 'node:fs'
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Membership } from '../../cluster/membership.js'
 import { sharedClockMs } from '../live/shared-clock.js'
+import { sumWork, workBetween } from '../report/work-per-node.js'
 import type { HostCosts, NodeTraffic, Pulse } from './host-protocol.js'
 
 /** Sampling interval for lag. At 10 ms sampling costs as much as three nodes; at 50 ms, a third of one. */
@@ -11,13 +12,15 @@ const LAG_RESOLUTION_MS = { many: 50, few: 250 }
 const OWN_DESCRIPTORS = openDescriptors()
 const OWN_RSS_KIB = rssKiB()
 
+type Counters = ReturnType<Membership['counters']>
+
 export class CostMeter {
   private lag: IntervalHistogram | undefined
   private lagResolutionMs = 0
   private startedMs = sharedClockMs()
   private cpuAtStartMs = cpuMs()
   private descriptorsMax = 0
-  private atStart = new Map<Membership, NodeTraffic>()
+  private atStart = new Map<Membership, Counters>()
 
   constructor(private readonly nodes: ReadonlySet<Membership>) {}
 
@@ -34,7 +37,7 @@ export class CostMeter {
     this.cpuAtStartMs = cpuMs()
     this.lag?.reset()
     this.descriptorsMax = 0
-    this.atStart = new Map([...this.nodes].map((node) => [node, trafficOf(node)]))
+    this.atStart = new Map([...this.nodes].map((node) => [node, node.counters()]))
   }
 
   /** Updates the peak descriptor count. */
@@ -44,6 +47,7 @@ export class CostMeter {
 
   costs(): HostCosts {
     this.sample()
+    const readings = [...this.nodes].map((node) => [this.atStart.get(node) ?? {}, node.counters()] as const)
     return {
       elapsedMs: sharedClockMs() - this.startedMs,
       cpuMs: cpuMs() - this.cpuAtStartMs,
@@ -52,13 +56,14 @@ export class CostMeter {
       descriptors: openDescriptors() - OWN_DESCRIPTORS,
       descriptorsMax: this.descriptorsMax,
       loopLagP99Ms: this.loopLagP99Ms(),
-      nodes: [...this.nodes].map((node) => difference(trafficOf(node), this.atStart.get(node))),
+      nodes: readings.map(([before, after]) => trafficBetween(before, after)),
+      work: sumWork(readings.map(([before, after]) => workBetween(before, after))),
     }
   }
 
   pulse(): Omit<Pulse, 'nodes' | 'agreeing'> {
     let messages = 0
-    for (const node of this.nodes) messages += trafficOf(node).messages
+    for (const node of this.nodes) messages += trafficBetween({}, node.counters()).messages
     return { cpuMs: cpuMs(), rssKiB: rssKiB(), messages, loopLagP99Ms: this.loopLagP99Ms() }
   }
 
@@ -90,9 +95,8 @@ function openDescriptors(): number {
 }
 
 /** `framesOut` covers the control links: heartbeats, gossip and handshakes. */
-function trafficOf(node: Membership): NodeTraffic {
-  const counters = node.counters()
-  const of = (name: string): number => counters[name] ?? 0
+function trafficBetween(before: Counters, after: Counters): NodeTraffic {
+  const of = (name: string): number => (after[name] ?? 0) - (before[name] ?? 0)
   return {
     bytes: of('bytesOut'),
     messages: of('framesOut') + of('messagesOut'),
@@ -100,17 +104,5 @@ function trafficOf(node: Membership): NodeTraffic {
     gossip: of('effects.send'),
     sent: of('messagesOut'),
     received: of('messagesIn'),
-  }
-}
-
-function difference(now: NodeTraffic, before: NodeTraffic | undefined): NodeTraffic {
-  if (before === undefined) return now
-  return {
-    bytes: now.bytes - before.bytes,
-    messages: now.messages - before.messages,
-    beats: now.beats - before.beats,
-    gossip: now.gossip - before.gossip,
-    sent: now.sent - before.sent,
-    received: now.received - before.received,
   }
 }

@@ -1,5 +1,6 @@
 /** The commands and replies between a load test and its node processes. Times use the coordinator's clock. */
 import type { Uid } from '../../core/model/address.js'
+import type { WorkCounters } from '../../core/work-counts.js'
 import type { Expectation, Observed } from './observer.js'
 import type { NodeSetup, SetupFacts } from './setup/node-setup.js'
 import type { Notes } from './work/journal.js'
@@ -101,6 +102,8 @@ export interface HostCosts {
   readonly loopLagP99Ms: number
   /** The traffic of each local node. */
   readonly nodes: readonly NodeTraffic[]
+  /** The total membership work of those nodes. */
+  readonly work: WorkCounters
 }
 
 export interface NodeTraffic {

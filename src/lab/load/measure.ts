@@ -1,5 +1,6 @@
 /** Aggregates the measurements of all processes into one scenario result. */
 import type { Uid } from '../../core/model/address.js'
+import { type LiveWorkPerNode, liveWorkPerNode, sumWork } from '../report/work-per-node.js'
 import type { Collected, HostCosts, NodeTraffic } from './host-protocol.js'
 import {
   FALSE_REPORTS_MAX,
@@ -71,6 +72,7 @@ export function resultOf(
       timeWait,
       loopLagP99Ms,
       overloaded: loopLagP99Ms > beatIntervalMs / 2,
+      work: workOf(costs),
     },
     remark,
     agreedMs: agreedMs.map(Math.round),
@@ -97,6 +99,11 @@ export function resultOf(
     },
     coresUsed: rounded(cpuMsPerSecond / 1000),
   }
+}
+
+function workOf(costs: readonly HostCosts[]): LiveWorkPerNode | undefined {
+  const nodes = sum(costs, (host) => host.nodes.length)
+  return nodes === 0 ? undefined : liveWorkPerNode(sumWork(costs.map(({ work }) => work)), nodes)
 }
 
 /** Selects the false positives. A member that was first reported after being downed had really gone. */

@@ -1,4 +1,5 @@
 /** The result types of a load test. Their field names are the format of `--json` and `--results`. */
+import type { LiveWorkPerNode } from '../report/work-per-node.js'
 
 /** The fields that `--json` prints for every scenario. */
 export interface LoadLine {
@@ -33,6 +34,8 @@ export interface LoadLine {
   readonly loopLagP99Ms: number
   /** True if lag exceeded half the heartbeat interval, or a process did not answer by the deadline. */
   readonly overloaded: boolean
+  /** The mean membership work of the nodes that are members at the end. Absent if there are none. */
+  readonly work?: LiveWorkPerNode | undefined
 }
 
 /** The distribution over nodes of a mean rate per second. */

@@ -4,8 +4,9 @@
  */
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterEvent } from '../../core/model/model.js'
+import type { WorkCounters } from '../../core/work-counts.js'
+import { type WorkPerNode, workBetween, workPerNode } from '../report/work-per-node.js'
 import { type SimNode, Simulation } from './simulation.js'
-import { noWork, type WorkCounts, workPerNode } from './work-counts.js'
 
 /** Typical for one cloud region. */
 const LATENCY = { minMs: 0.5, maxMs: 2 }
@@ -27,6 +28,7 @@ export class LargeCluster {
   private readonly views = new Map<SimNode, ViewCounts>()
   private readonly killed = new Set<Uid>()
   private sinceMs = 0
+  private workBefore: WorkCounters = {}
 
   constructor(seed: number) {
     this.simulation = new Simulation({
@@ -48,12 +50,13 @@ export class LargeCluster {
     return this.simulation.nowMs - this.sinceMs
   }
 
-  /** Mean work per running node since the last `kill`, or since the start. */
-  get perNode(): WorkCounts {
-    return workPerNode(this.simulation.work, this.living)
+  /** Mean work per running node since the last `start` or `kill`. */
+  get perNode(): WorkPerNode {
+    return workPerNode(workBetween(this.workBefore, this.simulation.work), this.living)
   }
 
   start(count: number): void {
+    this.workBefore = this.simulation.work
     this.sinceMs = this.simulation.nowMs
     for (let i = 0; i < count; i++) {
       const view: ViewCounts = { up: 0, detected: 0, falsePositives: 0 }
@@ -69,7 +72,7 @@ export class LargeCluster {
   /** Kills nodes simultaneously, spread evenly over all but the seeds. */
   kill(count: number): void {
     this.sinceMs = this.simulation.nowMs
-    for (const { machine } of this.simulation.nodes) Object.assign(machine.work, noWork())
+    this.workBefore = this.simulation.work
     const candidates = [...this.views.keys()].slice(this.simulation.seeds.length)
     for (let i = 0; i < count; i++) {
       const node = candidates[Math.floor((i * candidates.length) / count)] as SimNode

@@ -4,6 +4,7 @@ import { changesLastMembers } from '../../cluster/founding/last-members.js'
 import { strategyOf } from '../../core/downing/by-name.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { formatAddress, type Uid } from '../../core/model/address.js'
+import type { WorkCounters } from '../../core/work-counts.js'
 import { Injector } from './injector.js'
 import { Operator } from './operator.js'
 import type { Fault, Plan, PlanSettings } from './plan/plan.js'
@@ -23,14 +24,13 @@ import { type SimNode, Simulation } from './simulation.js'
 import { siteSettings } from './sites/layout.js'
 import { Sites } from './sites/sites.js'
 import { Truth } from './truth.js'
-import type { WorkCounts } from './work-counts.js'
 
 export interface RunResult {
   readonly plan: Plan
   readonly violation: Violation | undefined
   /** Steps of all machines. */
   readonly steps: number
-  readonly work: WorkCounts
+  readonly work: WorkCounters
   /** Distinct nodeIds that were started. */
   readonly nodesStarted: number
   /** Faults that had no effect, each with the reason. */

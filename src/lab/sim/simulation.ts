@@ -10,6 +10,7 @@ import { type Address, makeUid, type Uid } from '../../core/model/address.js'
 import type { Input, LeaseAnswer } from '../../core/model/machine-io.js'
 import type { ClusterEvent } from '../../core/model/model.js'
 import { MACHINE_DEFAULTS, type MachineSettings } from '../../core/model/settings.js'
+import type { WorkCounters } from '../../core/work-counts.js'
 import type { ShellClock } from '../../time/clock.js'
 import { createRandom, forkRandom, type Random } from '../../time/random.js'
 import { VirtualClock } from '../../time/virtual-clock.js'
@@ -19,6 +20,7 @@ import { type EngineKind, MemoryNetwork } from '../../transport/memory/memory-ne
 import { nativeAvailable } from '../../transport/native/load.js'
 import type { HeartbeatOptions } from '../../transport/transport.js'
 import { decodeMessage, encodeMessage } from '../../wire/messages.js'
+import { sumWork } from '../report/work-per-node.js'
 import { AsyncRunner } from './async-runner.js'
 import { ScriptedFormation } from './formed.js'
 import { SimulatedLease, type SimulatedLeaseOptions } from './lease.js'
@@ -29,7 +31,6 @@ import { OneHolder, QuarantineHolds, RemovedStaysOut, StatusOnlyRises } from './
 import type { Rule } from './rules/rule.js'
 import { SimNode } from './sim-node.js'
 import { WatchedMachine, type Watcher } from './watched-machine.js'
-import { addWork, noWork, type WorkCounts } from './work-counts.js'
 
 export { SimNode }
 
@@ -143,8 +144,8 @@ export class Simulation {
   }
 
   /** The total over all incarnations. */
-  get work(): WorkCounts {
-    return this.nodes.reduce((sum, { machine }) => addWork(sum, machine.work), noWork())
+  get work(): WorkCounters {
+    return sumWork(this.nodes.map(({ machine }) => machine.work.counters()))
   }
 
   /** Nodes whose membership has not ended. */

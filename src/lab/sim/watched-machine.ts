@@ -1,8 +1,7 @@
-/** The production machine, extended to count its work and to show each step to a watcher. */
+/** The production machine, extended to show each step to a watcher. */
 import { Machine } from '../../core/machine.js'
 import type { Effect, Input } from '../../core/model/machine-io.js'
 import type { ClusterState } from '../../core/model/model.js'
-import { countStep, noWork } from './work-counts.js'
 
 export type Watcher = (
   inputs: readonly Input[],
@@ -14,10 +13,8 @@ export type Watcher = (
 export class WatchedMachine extends Machine {
   /** Called after each step. */
   watcher: Watcher | undefined
-  readonly work = noWork()
 
   override handle(inputs: readonly Input[], nowMs: number): readonly Effect[] {
-    countStep(this.work, inputs)
     if (this.watcher === undefined) return super.handle(inputs, nowMs)
     const before = this.state()
     const effects = super.handle(inputs, nowMs)

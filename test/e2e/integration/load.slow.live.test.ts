@@ -28,6 +28,7 @@ const KEYS = [
   'timeWait',
   'loopLagP99Ms',
   'overloaded',
+  'work',
 ]
 
 const load = (scenarios: string, ...flags: string[]) =>

@@ -7,7 +7,7 @@ function told(
   ...suspicions: readonly (readonly [uid: string, firstMs: number])[]
 ): Collected & { isVictim: boolean } {
   const counts = { disagreeing: 0, disagreedMs: 0, flaps: 0, falseUnreachable: suspicions.length }
-  const sizes = { rssKiB: 1, ownRssKiB: 0, descriptors: 1, descriptorsMax: 1 }
+  const sizes = { rssKiB: 1, ownRssKiB: 0, descriptors: 1, descriptorsMax: 1, work: {} }
   return {
     observed: {
       ...{ ...counts, agreedMs: [0], falseReports: [], views: [], sizes: [] },

@@ -8,7 +8,7 @@ import { tellCoded, tellFailure } from '../../failure.js'
 import { linePrinter } from '../../line-printer.js'
 import { StatusLine } from '../../status-line.js'
 import { type Paint, painter, wantsColours } from '../../style.js'
-import { workText } from '../report.js'
+import { workLines } from '../../work-lines.js'
 import { checkMemory, memoryMiBFor } from './memory.js'
 import type { ScaleMessage, ScalePlan, ScaleProgress, ScaleResult } from './worker.js'
 
@@ -47,7 +47,7 @@ export async function simulateScale(plan: ScalePlan, { json }: { readonly json: 
       const { result } = message
       if (!result.ok) exit = EXIT.failed
       status.clear()
-      printLine(json ? JSON.stringify(result) : resultLine(result, paint))
+      for (const line of json ? [JSON.stringify(result)] : resultLines(result, paint)) printLine(line)
     })
     worker.on('error', (error) => {
       exit = EXIT.failed
@@ -70,8 +70,12 @@ function progressText({ nodes }: ScalePlan, progress: ScaleProgress | undefined,
   return `${durationText(tookMs)} ${scenario}: ${durationText(passedMs)} of virtual time, ${agreeing} of ${nodes} agree, ${rssMiB} MiB`
 }
 
-function resultLine(result: ScaleResult, paint: Paint): string {
+function resultLines(result: ScaleResult, paint: Paint): string[] {
   const { scenario, nodes, ok, lastMs, falseUnreachable, cpuSeconds, rssMiB } = result
   const verdict = ok ? paint('green', 'one view') : paint('red', 'no common view')
-  return `${paint('bold', scenario)}: ${verdict} of ${nodes} nodes after ${durationText(lastMs)} of virtual time; ${falseUnreachable} false unreachables; ${workText(result.perNode)}; ${cpuSeconds} s CPU, ${rssMiB} MiB`
+  return [
+    `${paint('bold', scenario)}: ${verdict} of ${nodes} nodes after ${durationText(lastMs)} of virtual time; ${falseUnreachable} false unreachables`,
+    ...workLines(result.perNode, '  '),
+    `  simulator: ${cpuSeconds} s CPU, ${rssMiB} MiB`,
+  ]
 }

@@ -1,7 +1,7 @@
 /** The worker thread of the scenario `scale`. It runs synchronously and posts its progress. */
 import { parentPort, workerData } from 'node:worker_threads'
+import type { WorkPerNode } from '../../../lab/report/work-per-node.js'
 import { LargeCluster } from '../../../lab/sim/large-cluster.js'
-import type { WorkCounts } from '../../../lab/sim/work-counts.js'
 
 export interface ScalePlan {
   readonly seed: number
@@ -19,7 +19,7 @@ export interface ScaleResult {
   /** Virtual time until the last one did. */
   readonly lastMs: number
   readonly falseUnreachable: number
-  readonly perNode: WorkCounts
+  readonly perNode: WorkPerNode
   readonly cpuSeconds: number
   readonly rssMiB: number
 }

@@ -1,7 +1,8 @@
 /** Flattens a scenario result into the object that `--json` prints and that limits address by path. */
+import { liveWorkPerNode } from '../../report/work-per-node.js'
 import type { CallFigures, Costs, LoadLine, LoadResult, UnitFigures } from '../result.js'
 
-const LINE: Readonly<Record<Exclude<keyof LoadLine, 'scenario'>, true>> = {
+const LINE: Readonly<Record<Exclude<keyof LoadLine, 'scenario' | 'work'>, true>> = {
   ...{ nodes: true, ok: true, firstMs: true, p50Ms: true, p99Ms: true, lastMs: true, views: true },
   ...{ falseUnreachable: true, flaps: true, bytesPerNodeSecond: true, cpuMsPerNodeSecond: true },
   ...{ rssKiBPerNode: true, fdsPerNode: true, timeWait: true, loopLagP99Ms: true, overloaded: true },
@@ -37,16 +38,21 @@ export const PHASE_PATHS = ['before', 'during', 'after'].flatMap((phase) =>
 )
 
 /** The metrics of every test. */
-export const PLAIN_PATHS = [...Object.keys(LINE), 'downed']
+export const PLAIN_PATHS = [...Object.keys(LINE), 'downed', ...pathsOf('work', liveWorkPerNode({}, 0))]
 
 /** The metrics of a test with calls, apart from `flows.NAME.*` and `counts.NAME`. */
-export const WORK_PATHS = [
+export const CALL_PATHS = [
   'noticedMs',
   'stoodStillMs',
   ...PHASE_PATHS,
   ...Object.keys(COSTS).map((name) => `atRest.${name}`),
   ...Object.keys(UNITS).map((name) => `units.${name}`),
 ]
+
+function pathsOf(path: string, value: unknown): string[] {
+  if (typeof value !== 'object' || value === null) return [path]
+  return Object.entries(value).flatMap(([name, inner]) => pathsOf(`${path}.${name}`, inner))
+}
 
 export function figuresOf({
   line,

@@ -2,7 +2,7 @@
 import { nearest } from '../../../options/nearest.js'
 import type { LoadResult, Verdict } from '../result.js'
 import type { NamedScenario } from '../scenarios.js'
-import { figureAt, PHASE_PATHS, PLAIN_PATHS, WORK_PATHS } from './figures.js'
+import { CALL_PATHS, figureAt, PHASE_PATHS, PLAIN_PATHS } from './figures.js'
 
 const COMPARISONS = {
   '<': (a, b) => a < b,
@@ -110,7 +110,7 @@ function checkPath(path: string, { flows, hasProgram }: Measurable): void {
   const named = [...flows, ...(hasProgram && group === 'flows' ? [name] : [])]
   const known = [
     ...PLAIN_PATHS,
-    ...WORK_PATHS,
+    ...CALL_PATHS,
     ...named.flatMap((flow) => PHASE_PATHS.map((of) => `flows.${flow}.${of}`)),
   ]
   if (hasProgram && /^counts\.[\w-]+$/.test(path)) return
