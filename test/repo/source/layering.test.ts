@@ -55,8 +55,8 @@ const LAYERS: Readonly<Record<string, string>> = {
   subpaths: `${BASE} core detectors transport cluster test-cluster index`,
 
   'lab/live': 'node:',
-  'lab/report': 'node:',
-  'lab/sim': 'errors time core detectors wire transport cluster services',
+  'lab/report': 'core/work-counts node:',
+  'lab/sim': 'errors time core detectors wire transport cluster services lab/report/work-per-node',
   'lab/accuracy': `${BASE} core detectors wire transport cluster page lab/sim lab/live lab/report node:`,
   'lab/load': `${BASE} core messaging cluster node index subpaths page lab/live lab/report node:`,
   'lab/report/page': PAGE,
