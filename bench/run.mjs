@@ -34,6 +34,7 @@ const GROUPS = {
     ],
     'vs-serf': ['bench/membership/vs-serf/main.mjs', 'formation, detection and idle cost against serf'],
     load: ['bench/membership/load/main.mjs', 'the load test on four emulated machines'],
+    'compare-load': ['bench/membership/compare-load/main.mjs', 'the load test against another checkout'],
   },
   'failure detection': {
     accuracy: ['dist/cli/main.js accuracy', 'detectors and protocols on the same faults'],
