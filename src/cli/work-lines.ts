@@ -16,6 +16,6 @@ export function workLines(work: WorkPerNode | LiveWorkPerNode, indent = ''): str
       `${meanText(work.newEntries)} new entries: ${copiesPerUpdate} copies per update`,
   ].filter((text) => text !== false)
   return [`work per node: ${totals}`, ...details.map((text) => `  ${text}`)].flatMap((text) =>
-    wrapText(indent + text, `${indent}    `),
+    wrapText(indent + text, `${indent}    `).map((line) => line.replaceAll('\u00a0', ' ')),
   )
 }

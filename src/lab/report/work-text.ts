@@ -5,11 +5,11 @@ export function meanText(mean: number): string {
   return mean.toLocaleString('en', { maximumFractionDigits: mean < 1 ? 2 : mean < 100 ? 1 : 0 })
 }
 
-/** Lists the means above zero in descending order. */
+/** Lists the means above zero in descending order. A no-break space joins each to its name. */
 export function breakdownText(means: Readonly<Record<string, number>>): string {
   return Object.entries(means)
     .filter(([, mean]) => mean > 0)
     .sort(([, a], [, b]) => b - a)
-    .map(([name, mean]) => `${meanText(mean)} ${name}`)
+    .map(([name, mean]) => `${meanText(mean)}\u00a0${name}`)
     .join(', ')
 }

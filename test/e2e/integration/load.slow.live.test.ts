@@ -70,6 +70,11 @@ it('prints one line per scenario and writes the report and results', async () =>
     const [file = ''] = (await readdir(folder)).filter((name) => name.endsWith('.json'))
     const kept = JSON.parse(readFileSync(join(folder, file), 'utf8'))
     expect(kept.results.map(({ line }: { line: object }) => line)).toEqual(run.json)
+    const [formed, crashed] = kept.results.map(({ line }: { line: { work: object } }) => line.work)
+    expect(formed.messagesByType.welcome).toBeGreaterThan(0)
+    expect(crashed.messagesByType.welcome).toBe(0)
+    expect(crashed.handleMs).toBeGreaterThan(0)
+    expect(crashed.copiesPerUpdate).toBeGreaterThanOrEqual(1)
     expect(kept.run.machine).toContain('cores')
   } finally {
     await rm(folder, { recursive: true })

@@ -34,6 +34,7 @@ it.skipIf(executablePath === undefined)(
       expect(y + height).toBeLessThan(900)
       expect(await page.textContent('#users')).toContain('20 <b>ERR_SKEIN_UNREACHABLE')
       expect(await page.textContent('#downed')).toContain('node-6, node-7')
+      expect(await page.textContent('#work')).toMatch(/1\.25.*2,000\sreachability/s)
       const hidden =
         "[...document.querySelectorAll('.scroll')].filter((box) => box.scrollWidth > box.clientWidth).length"
       for (const width of [1400, 800]) {

@@ -1,6 +1,27 @@
 /** Load test result fixtures. */
 import type { Measured } from '../../../src/lab/load/report/report-data.js'
 import type { CallFigures, LoadLine, LoadResult } from '../../../src/lab/load/result.js'
+import { liveWorkPerNode } from '../../../src/lab/report/work-per-node.js'
+
+export const WORK = liveWorkPerNode(
+  {
+    'work.steps': 100,
+    'work.handleUs': 25_000,
+    'work.evaluations': 40,
+    'work.linksOpened': 6,
+    'work.newEntries': 4800,
+    'work.entriesByKind.members': 2000,
+    'work.entriesByKind.reachability': 4000,
+    'work.messagesByType.gossip': 2500,
+    'work.messagesByType.initJoin': 40,
+    'work.messagesByType.initJoinNack': 30,
+    'work.messagesByType.vector': 20,
+    'work.messagesByType.digest': 16,
+    'work.messagesByType.initJoinAck': 10,
+    'work.messagesByType.report': 4,
+  },
+  2,
+)
 
 const SPREAD = { mean: 1, p99: 1, max: 1 }
 
@@ -57,7 +78,7 @@ const PHASES = {
 }
 
 export const CUT = result(
-  { scenario: 'partition:6|2:30s' },
+  { scenario: 'partition:6|2:30s', work: WORK },
   {
     downed: ['node-6', 'node-7'].map((nodeId) => ({
       nodeId,

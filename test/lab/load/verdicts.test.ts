@@ -24,6 +24,9 @@ describe('a limit', () => {
     ['partition:6|2:30s.flows.bid.during.p99Ms>20000.5', [true]],
     ['partition.units.ownersMax!=1', [false]],
     ['partition.counts.pricesFallen==0', [true]],
+    ['partition.work.copiesPerUpdate<1.5', [true]],
+    ['partition.work.messagesByType.initJoin<20', [false]],
+    ['partition.work.entriesByKind.presences==0', [true]],
     ['*.ok==true', [true, true, true, false]],
     ['*.before.failed==0', [true, false, false]],
   ])('%s evaluates to %j', (text, holds) => {
@@ -33,6 +36,7 @@ describe('a limit', () => {
   it.each([
     'loss:0.5%.lastMs<2000',
     'crash.lastMs<2000',
+    'form.work.steps<10',
     'partition.counts.misspelt==0',
     'form.flows.other.after.lost!=1',
   ])('%s fails because it was not measured', (text) => {
@@ -43,6 +47,7 @@ describe('a limit', () => {
     ['crash.lastMs<2s', 'a number without a unit'],
     ['pause.lastMs<1', 'begin with one of form, partition, loss, crash or *'],
     ['crash.lastms<1', 'Did you mean lastMs?'],
+    ['crash.work.step<1', 'Did you mean work.steps?'],
     ['crash.noticedMs<1', 'requires --traffic or --program'],
     ['crash.counts.x<1', "Unknown metric 'counts.x'"],
   ])('%s is refused', (text, why) => {

@@ -9,6 +9,7 @@ import { COST_LABELS, drawAgreement, drawCost, drawSizes } from './plots.js'
 import { costsTable, resultsTable, setupTables } from './results.js'
 import { answerCards, limitsTable, verdictText } from './summary.js'
 import { callsTables, downedTables, unitsTable, usersDrawings } from './users.js'
+import { workTables } from './work.js'
 
 export function main(): void {
   const report = embeddedData<LoadReport>()
@@ -64,6 +65,7 @@ export function main(): void {
     '#sizes .panels': sizes.map(show),
     '#agreement .panels': agreement.map(show),
     '#growth .panels': costs().map(show),
+    '#work': workTables(results),
     '#results': [...resultsTable(results), ...costsTable(results)],
     '#setup': setupTables(report),
   })

@@ -7,7 +7,7 @@ import { outcomeText, settingText } from '../../verdicts/format.js'
 import type { LoadReport } from '../report-data.js'
 import { numbers, table } from './table.js'
 
-type Figure = { [K in keyof LoadLine]: LoadLine[K] extends number | null ? K : never }[keyof LoadLine]
+type Figure = { [K in keyof LoadLine]-?: LoadLine[K] extends number | null ? K : never }[keyof LoadLine]
 
 const NAMING: readonly Column<LoadResult>[] = [
   { heading: 'Scenario', text: ({ line }) => line.scenario },

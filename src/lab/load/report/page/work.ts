@@ -1,0 +1,46 @@
+/** Builds the tables of membership work per node. */
+import type { Column } from '../../../report/page/sortable-table.js'
+import type { LiveWorkPerNode } from '../../../report/work-per-node.js'
+import { breakdownText, meanText } from '../../../report/work-text.js'
+import type { LoadLine, LoadResult } from '../../result.js'
+import { numbers, table } from './table.js'
+
+type Row = LiveWorkPerNode & Pick<LoadLine, 'scenario' | 'nodes'>
+
+const NAMING: readonly Column<Row>[] = [
+  { heading: 'Scenario', text: ({ scenario }) => scenario },
+  numbers('Nodes', ({ nodes }) => nodes),
+]
+
+const MEANS = [
+  ['Steps', 'steps'],
+  ['Time in steps (ms)', 'handleMs'],
+  ['Rule evaluations', 'evaluations'],
+  ['Links opened', 'linksOpened'],
+  ['Messages', 'messages'],
+  ['Gossip messages', 'gossipMessages'],
+  ['Gossip entries', 'gossipEntries'],
+  ['New entries', 'newEntries'],
+] as const
+
+export function workTables(results: readonly LoadResult[]): HTMLElement[] {
+  const rows = results.flatMap(({ line: { scenario, nodes, work } }) =>
+    work === undefined ? [] : [{ scenario, nodes, ...work }],
+  )
+  return [
+    ...table('Work counts', rows, [
+      ...NAMING,
+      ...MEANS.map(([heading, name]) => numbers<Row>(heading, (row) => row[name], meanText)),
+      numbers('Copies per update', (row) => row.copiesPerUpdate, copiesText),
+    ]),
+    ...table('Messages and entries received', rows, [
+      ...NAMING,
+      { heading: 'Gossip entries by kind', text: (row) => breakdownText(row.entriesByKind) || 'none' },
+      { heading: 'Messages by type', text: (row) => breakdownText(row.messagesByType) || 'none' },
+    ]),
+  ]
+}
+
+function copiesText(copies: number): string {
+  return Number.isNaN(copies) ? 'no updates' : copies.toFixed(2)
+}
