@@ -191,6 +191,11 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#life.detection.report()
   }
 
+  /** Equals `detection().set.silenceMs`, without the cost of a report. */
+  protected silenceMs(): number {
+    return this.#life.detection.silenceMs
+  }
+
   troubles(): Troubles {
     return this.operator.troubles()
   }

@@ -185,7 +185,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     const topicOf = (name: string) => this.topics.ofMessages(name)
     this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, rejoins: options.rejoin })
     const [{ directory }, { downing }] = [this, options]
-    const detectionMs = () => this.detection().set.silenceMs
+    const detectionMs = () => this.silenceMs()
     const authority = new Authority({
       runtime,
       directory,

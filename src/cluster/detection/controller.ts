@@ -61,12 +61,17 @@ export class DetectionController {
     this.#verdicts.note(event, this.#parts.clock.nowMs())
   }
 
+  /** After how long a silent member is suspected. */
+  get silenceMs(): number {
+    return this.#tuner?.setting.silenceMs ?? silenceOf(this.#heartbeat)
+  }
+
   report(): DetectionReport {
     this.#count()
     const { intervalMs, echoEvery } = this.#heartbeat
     const watched = this.#watched()
     const setting = this.#tuner?.setting
-    const silenceMs = setting?.silenceMs ?? silenceOf(this.#heartbeat)
+    const { silenceMs } = this
     const { detection, observersMax, isSilenceGiven } = this.#options
     const fixed = isSilenceGiven ? 'given' : 'default'
     const told: Omit<DetectionReport, 'why'> = {

@@ -1,5 +1,7 @@
 /** Resolves a uid, node ID or address to a member. */
+
 import { type Address, formatAddress, parseAddress, sameAddress } from '../../core/model/address.js'
+import { memberByUid } from '../../core/model/member-index.js'
 import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -23,6 +25,8 @@ export function nameOf(reference: NodeReference): string {
 export function findMember<M extends Member>(members: readonly M[], reference: NodeReference): M {
   const name = nameOf(reference)
   const isUid = typeof reference !== 'string' && 'uid' in reference
+  const indexed = isUid ? memberByUid(members, name) : undefined
+  if (indexed !== undefined) return indexed
   const address = parseAddress(name)
   const isThere = (m: M) => address !== undefined && sameAddress(m.address, address)
   const found = members.filter((m) => m.uid === name || (!isUid && (m.nodeId === name || isThere(m))))
