@@ -27,6 +27,9 @@ const VIEW_EVENTS = [
 /** Speed: a step visits all members, so answers are collected for one millisecond per so many members. */
 const MEMBERS_PER_BATCH_MS = 20
 
+/** A call of this size carries many voters. It is not repeated while one is in flight to the same member. */
+const LARGE_CALL_BYTES = 8192
+
 export interface DriverParts {
   readonly runtime: ServiceRuntime
   readonly topic: string
@@ -41,6 +44,10 @@ export interface DriverParts {
 export class AuthorityDriver {
   readonly #timer: OneTimer
   readonly #replies = new Map<number, (bytes: Uint8Array | undefined) => void>()
+  /** Most members get the same call. */
+  readonly #encoded = new WeakMap<Message, Uint8Array>()
+  /** The members to which a large call is in flight, and whether another one was withheld meanwhile. */
+  readonly #receiving = new Map<Uid, boolean>()
   #lastTicket = 0
   #inputs: AuthorityInput[] = []
   #isQueued = false
@@ -75,7 +82,9 @@ export class AuthorityDriver {
   receive(from: Uid, message: Message): Promise<Uint8Array | undefined> | undefined {
     if (this.#isSuspended) return undefined
     const ticket = ++this.#lastTicket
-    this.submit({ type: 'message', from, message, ticket })
+    const input = { type: 'message', from, message, ticket } as const
+    if (message.type === 'wake') this.#collect(input)
+    else this.submit(input)
     return new Promise((resolve) => void this.#replies.set(ticket, resolve))
   }
 
@@ -155,12 +164,24 @@ export class AuthorityDriver {
   /** Failures need no handling here: the machine repeats what is not answered. */
   #send(to: Uid, message: Message): void {
     const { runtime, topic } = this.parts
-    runtime.cluster.request({ uid: to }, topic, encode(message), { timeoutMs: this.machine.leaseMs }).then(
+    const encoded = this.#encoded.get(message) ?? encode(message)
+    this.#encoded.set(message, encoded)
+    const isLarge = encoded.length >= LARGE_CALL_BYTES
+    if (isLarge && this.#receiving.has(to)) return void this.#receiving.set(to, true)
+    if (isLarge) this.#receiving.set(to, false)
+    // Liveness: a large call that is lost must be repeated well within one lease.
+    const timeoutMs = Math.ceil(this.machine.leaseMs / (isLarge ? 2 : 1))
+    runtime.cluster.request({ uid: to }, topic, encoded, { timeoutMs }).then(
       (bytes) => {
+        const isOwed = isLarge && this.#receiving.get(to) === true
+        if (isLarge) this.#receiving.delete(to)
         const status = decodeStatus(bytes)
         if (status !== undefined) this.#collect({ type: 'status', from: to, status })
+        // The machine awaits an answer to the withheld call, so make it call again.
+        if (isOwed) void this.receive(to, { type: 'wake' })
       },
       (error) => {
+        if (isLarge) this.#receiving.delete(to)
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER')
           this.submit({ type: 'unsupported', from: to })
       },

@@ -40,11 +40,13 @@ export class Candidate {
   #sinceMs: number
   #polledAtMs: number
 
-  /** `usedTerm`: the last term in which this node has written a record. */
+  /** `usedTerm`: the last term in which this node has written a record. `own`: the record that it has stored. */
   constructor(
     { peers, nowMs, arbiter }: Context,
     private readonly usedTerm: number,
+    private readonly own: AuthorityRecord | undefined,
   ) {
+    if (own !== undefined) peers.learn(own)
     this.#firstRound = ++peers.round
     this.#sinceMs = this.#polledAtMs = nowMs
     if (arbiter !== undefined) arbiter.isKnown = false
@@ -79,10 +81,22 @@ export class Candidate {
       peers.round += 1
     }
     const [record, term, { wait }] = [this.#record, this.#term, this]
+    // Optimisation: without a stamp, every member would return its whole record. With a `wait`, the stamp
+    // must name the winner (A8).
+    const known = record ?? (wait === undefined ? this.own : undefined)
+    const call: Prepare = {
+      type: 'prepare',
+      round: peers.round,
+      stamp: known && stampOf(known),
+      term,
+      wait,
+      legacy,
+    }
+    let withRecord: Prepare | undefined
     const callOf = ({ status }: Peer): Prepare => {
-      const patch = record && status && status.stamp === undefined ? patchOf(record) : undefined
-      const stamp = record && stampOf(record)
-      return { type: 'prepare', round: peers.round, stamp, patch, term, wait, legacy }
+      if (record === undefined || status === undefined || status.stamp !== undefined) return call
+      withRecord ??= { ...call, patch: patchOf(record) }
+      return withRecord
     }
     context.wakeAt(Math.min(peers.call(callOf, nowMs, retryMs, unsupported), this.#polledAtMs + 2 * retryMs))
   }

@@ -10,18 +10,22 @@ import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
 import { isQuorum, isQuorumOf } from './quorum.js'
 import { nextVoters } from './reconfiguration.js'
 import { type AuthorityRecord, isStampOf, stampOf, type Voter } from './record.js'
-import { patchOf, type RecordPatch } from './record-patch.js'
+import { patchOf } from './record-patch.js'
 import { expiryMs, renewalMs } from './timing.js'
+
+/** A member that has missed more records than this gets the whole record. */
+const BASES_MAX = 16
 
 export class Coordinator {
   /** The last record that a quorum has accepted in this term. */
   committed: AuthorityRecord | undefined
   /** Incarnations in the record that have released their leases. */
   readonly #released = new Set<Uid>()
-  /** The last record that this node has sent, the round in which it first did, and the record before. */
+  /** The last record that this node has sent, and the round in which it first did. */
   #record: AuthorityRecord
   #recordRound: number
-  #base: AuthorityRecord | undefined
+  /** The records before it. A member that has one of them gets only the difference. */
+  #bases: readonly AuthorityRecord[]
   /** Exists from the first commit on. */
   #grants: LeaseGrants | undefined
   #index: 'copying' | 'copied' | 'failed' | undefined
@@ -40,7 +44,7 @@ export class Coordinator {
     private readonly victory: Victory,
   ) {
     this.#record = victory.record
-    this.#base = victory.base
+    this.#bases = victory.base === undefined ? [] : [victory.base]
     this.#firstRound = this.#recordRound = ++peers.round
     this.#roundAtMs = this.#confirmedAtMs = nowMs
     this.#leaseMs = leaseMs
@@ -204,7 +208,7 @@ export class Coordinator {
   }
 
   #write({ peers }: Context, change: Partial<AuthorityRecord>): void {
-    this.#base = this.#record
+    this.#bases = [this.#record, ...this.#bases].slice(0, BASES_MAX)
     this.#record = { ...this.#record, ...change, version: this.#record.version + 1 }
     this.#recordRound = ++peers.round
     this.#index = undefined
@@ -213,7 +217,7 @@ export class Coordinator {
 
   #call(context: Context, answered: readonly AnsweredPeer[]): void {
     const { peers, arbiter, self, nowMs, retryMs } = context
-    const [record, base] = [this.#record, this.#base]
+    const record = this.#record
     if (nowMs >= this.#roundAtMs + renewalMs(this.#leaseMs)) {
       this.#roundAtMs = nowMs
       peers.round += 1
@@ -233,12 +237,13 @@ export class Coordinator {
       areAllLeased: answered.filter(({ status }) => !status.usesMargins).length === peers.all.length,
       isShutDown: this.#isShutDown,
     }
-    let difference: RecordPatch | undefined
+    const byBase = new Map<AuthorityRecord | undefined, Accept>()
     const callOf = ({ status }: Peer): Accept => {
       if (isStampOf(status?.stamp, record)) return call
-      if (base === undefined || !isStampOf(status?.stamp, base)) return { ...call, patch: patchOf(record) }
-      difference ??= patchOf(record, base)
-      return { ...call, patch: difference }
+      const base = this.#bases.find((one) => isStampOf(status?.stamp, one))
+      const withPatch = byBase.get(base) ?? { ...call, patch: patchOf(record, base) }
+      byBase.set(base, withPatch)
+      return withPatch
     }
     context.wakeAt(peers.call(callOf, nowMs, retryMs))
   }

@@ -83,8 +83,8 @@ export class AuthorityMachine {
     const { record, follower } = this
     if (record === undefined || follower.follows === undefined) return true
     // A stalled member is likely to recover, and the quorum with it.
-    const isStalled = this.#view?.members.some(({ reachability }) => reachability === 'stalled')
-    if (follower.wait !== undefined && follower.wait.reason !== 'members' && !isStalled) return true
+    const isStalled = () => this.#view?.members.some(({ reachability }) => reachability === 'stalled')
+    if (follower.wait !== undefined && follower.wait.reason !== 'members' && !isStalled()) return true
     const wasVoter =
       follower.lease.grant !== undefined || allVoters(record).some(({ id }) => id === this.voterId)
     return follower.isDismissed || !wasVoter
@@ -158,13 +158,13 @@ export class AuthorityMachine {
     if (this.#view !== undefined && view.self.uid !== this.#view.self.uid) {
       this.follower = new Follower(this.#settings, this.#acceptor, this.#emit)
       this.#role = undefined
-      this.#peers.setMembers([])
+      this.#peers.reset()
     }
     this.#view = view
     this.#leaseMs = this.#settings.leaseMs()
     this.#peers.setMembers(view.members)
     for (const uid of this.legacy) {
-      if (this.#peers.get(uid) !== undefined) continue
+      if (this.#peers.has(uid)) continue
       this.legacy.delete(uid)
       this.follower.hasNews = true
     }
@@ -172,20 +172,20 @@ export class AuthorityMachine {
   }
 
   #receive(from: Uid, message: Message, ticket: number, nowMs: number): void {
-    const peer = this.#peers.get(from)
-    if (peer !== undefined && (message.type === 'prepare' || message.type === 'accept')) {
+    const isMember = this.#peers.has(from)
+    if (isMember && (message.type === 'prepare' || message.type === 'accept')) {
       if (message.type === 'prepare' && message.legacy !== undefined) this.#noteLegacy(message.legacy)
       if (message.type === 'accept' && message.isCommitted) this.#waitsSinceMs = undefined
       return this.follower.called(from, message, ticket, this.legacy.size === 0, nowMs)
     }
     this.#emit({ type: 'reply', ticket, status: undefined })
-    if (peer === undefined) return
+    if (!isMember) return
     if (message.type === 'grant') this.follower.granted(message, nowMs)
-    else peer.isDue = true
+    else this.#peers.get(from)!.isDue = true
   }
 
   #noteLegacy(uid: Uid): void {
-    if (this.#peers.get(uid) === undefined) return
+    if (!this.#peers.has(uid)) return
     if (this.legacy.size === 0) this.#role = this.#waitsSinceMs = undefined
     this.legacy.add(uid)
     this.follower.useMargins()
@@ -210,7 +210,10 @@ export class AuthorityMachine {
 
   #coordinate(context: Context): void {
     if (this.#role instanceof Coordinator && this.#role.step(context)) return
-    const candidate = this.#role instanceof Candidate ? this.#role : new Candidate(context, this.#usedTerm)
+    const candidate =
+      this.#role instanceof Candidate
+        ? this.#role
+        : new Candidate(context, this.#usedTerm, this.#acceptor.votes.record)
     const [legacy] = this.legacy
     const waitedMs = context.nowMs - (this.#waitsSinceMs ?? context.nowMs)
     const victory = legacy === undefined ? candidate.tryToWin(context, waitedMs) : undefined

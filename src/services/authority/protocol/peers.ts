@@ -1,5 +1,7 @@
 /** The coordinator's knowledge of all members, itself included, and the rounds of calls that refresh it. */
+
 import type { Uid } from '../../../core/model/address.js'
+import { memberByUid } from '../../../core/model/member-index.js'
 import type { Member } from '../../../core/model/model.js'
 import type { Emit } from './machine-io.js'
 import type { Call, Status } from './messages.js'
@@ -20,24 +22,52 @@ export type AnsweredPeer = Peer & { readonly status: Status }
 
 export class Peers {
   round = 0
-  /** Ordered by address. */
-  all: readonly Peer[] = []
+  #members: readonly Member[] = []
+  /** Optimisation: built on demand, because only a coordinator needs it. */
+  #all: readonly Peer[] | undefined
   #byUid = new Map<Uid, Peer>()
   /** The newest record seen of each history. */
   readonly #records = new Map<string, AuthorityRecord>()
 
   constructor(private readonly emit: Emit) {}
 
+  /** Ordered by address. */
+  get all(): readonly Peer[] {
+    return this.#all ?? this.#build()
+  }
+
+  has(uid: Uid): boolean {
+    return memberByUid(this.#members, uid) !== undefined
+  }
+
   get(uid: Uid): Peer | undefined {
+    if (this.#all === undefined) this.#build()
     return this.#byUid.get(uid)
   }
 
   setMembers(members: readonly Member[]): void {
-    this.all = members.map((member) => {
-      const peer = this.get(member.uid) ?? { status: undefined, sentRound: 0, sentAtMs: 0, isDue: true }
+    this.#members = members
+    this.#all = undefined
+  }
+
+  /** Forgets all answers. */
+  reset(): void {
+    this.#byUid.clear()
+    this.#all = undefined
+  }
+
+  #build(): readonly Peer[] {
+    this.#all = this.#members.map((member) => {
+      const peer = this.#byUid.get(member.uid) ?? {
+        status: undefined,
+        sentRound: 0,
+        sentAtMs: 0,
+        isDue: true,
+      }
       return Object.assign(peer, { member })
     })
-    this.#byUid = new Map(this.all.map((peer) => [peer.member.uid, peer]))
+    this.#byUid = new Map(this.#all.map((peer) => [peer.member.uid, peer]))
+    return this.#all
   }
 
   receive(from: Uid, status: Status): void {

@@ -32,17 +32,25 @@ export function nextVoters(voters: readonly Voter[], facts: VoterFacts): readonl
     .filter((peer) => mayBecomeVoter(peer) && idOf.get(peer.member.uid) !== peer.status.id)
     .map((peer) => voterOf(peer, term))
   // Of two incarnations with one `dataDir`, only the later one can be running.
-  const outlives = (next: Voter, voter: Voter) =>
-    isSuccessor(next, voter) && (voter.since < term || next.upNumber >= voter.upNumber)
-  const isLatest = (next: Voter) =>
-    [...voters, ...added].every((other) => !isSuccessor(next, other) || outlives(next, other))
-  const joining = added.filter(isLatest)
+  const outlives = (next: Voter, voter: Voter) => voter.since < term || next.upNumber >= voter.upNumber
+  const related = indexOfSuccessors(added.length === 0 ? [] : [...voters, ...added])
+  const joining = added.filter((next) => related(next).every((other) => outlives(next, other)))
+  const replaced = new Set(joining.flatMap(related))
   const staying = voters
-    .filter((voter) => !joining.some((next) => isSuccessor(next, voter)) && !facts.hasLeft(voter))
+    .filter((voter) => !replaced.has(voter) && !facts.hasLeft(voter))
     // A8: this aborts the work of holders whose fencing tokens may be below those of the loser.
     .map((voter) => (voter.since <= loserTerm ? { ...voter, since: term } : voter))
   if (joining.length === 0 && voters.every((voter, index) => voter === staying[index])) return undefined
   return [...staying, ...joining].sort((a, b) => compareAddress(a.address, b.address))
+}
+
+/** Returns a function that lists the entries for which `isSuccessor` holds, without a scan of all voters. */
+function indexOfSuccessors(voters: readonly Voter[]): (next: Voter) => readonly Voter[] {
+  const byName = new Map<string, readonly Voter[]>()
+  const named = (name: string) => byName.get(name) ?? []
+  for (const voter of voters)
+    for (const name of [voter.id, voter.nodeId]) byName.set(name, [...named(name), voter])
+  return (next) => [...named(next.id), ...named(next.nodeId)].filter((voter) => isSuccessor(next, voter))
 }
 
 /** A6: one process at a time has a `dataDir` or an address, so a successor ends the lease at once. */

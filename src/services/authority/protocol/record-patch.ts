@@ -47,5 +47,6 @@ function pack(voters: readonly Voter[], base: readonly Voter[]): readonly PatchI
 }
 
 function unpack(items: readonly PatchItem[], base: readonly Voter[]): readonly Voter[] {
-  return items.flatMap((item) => ('id' in item ? item : base.slice(...item)))
+  // Speed: `flatMap` copies element by element, and is many times slower.
+  return ([] as Voter[]).concat(...items.map((item) => ('id' in item ? item : base.slice(...item))))
 }

@@ -1,0 +1,31 @@
+/** What leases and allocation cost in a cluster that is large enough to batch its work. Times are virtual. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
+import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
+import { deploy } from './deployment.js'
+
+const NODES = 40
+
+test('a change of coordinator transfers no whole record, and takes the reports in batches', async () => {
+  await using run = await deploy(NODES as number)
+  await run.test.advance(3000)
+  const authority = vi.spyOn(AuthorityMachine.prototype, 'handle')
+  const allocation = vi.spyOn(AllocationMachine.prototype, 'handle')
+  onTestFinished(() => void vi.restoreAllMocks())
+  await run.test.advanceUntil(run.test.nodes[0]!.leave())
+  await run.test.advanceUntil(() => run.owners().length === 1)
+
+  const patches = authority.mock.calls.flatMap(([inputs]) =>
+    inputs.flatMap((input) => {
+      if (input.type === 'status') return input.status.record ?? []
+      return input.type === 'message' && 'patch' in input.message ? (input.message.patch ?? []) : []
+    }),
+  )
+  expect(patches.length).toBeGreaterThan(NODES)
+  expect(patches.filter(({ base }) => base === undefined)).toHaveLength(0)
+  const stepsWithReports = allocation.mock.calls.filter(([inputs]) =>
+    inputs.some((input) => input.type === 'message' && input.message.type === 'report'),
+  )
+  expect(stepsWithReports.length).toBeLessThan(NODES / 3)
+  expect(run.expired.filter((nodeId) => nodeId !== 'node-0')).toEqual([])
+})
