@@ -37,6 +37,8 @@ export const UNIT_LIMITS = {
   storeTermMs: 2000,
   /** The retransmission interval of unacknowledged messages. */
   repeatMs: 500,
+  /** All members together repeat their reports at most this often, because one coordinator gets them all. */
+  repeatedReportsPerSecond: 100,
   /** The request timeout grows by `repeatMs` for each `repeatMembers` members, up to `underWayMsMax`. */
   repeatMembers: 10,
   inFlightMsMax: 10_000,

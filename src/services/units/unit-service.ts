@@ -5,6 +5,7 @@ import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
 import type { ShutdownHooks } from '../../cluster/lifecycle/shutdown-sequence.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
+import { memberByUid } from '../../core/model/member-index.js'
 import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import type { Payload } from '../../messaging/bytes.js'
@@ -25,6 +26,7 @@ import { fenceIn, ownerOf, stopsToo, UNIT_PREFIX } from './delivery/locate.js'
 import { ExclusiveTasks } from './exclusive-task.js'
 import { ALLOCATION_TOPIC, AllocationChannel } from './io/channel.js'
 import { decodeAllocation } from './io/codec.js'
+import { AllocationInbox } from './io/inbox.js'
 import { type TermDisk, TermStore } from './io/term-store.js'
 import { LeaseViews } from './lease-view.js'
 import { onMemberArrival } from './lifecycle/late-snapshots.js'
@@ -85,6 +87,7 @@ export class UnitService {
   #machine: AllocationMachine
   readonly #timer: OneTimer
   readonly #channel: AllocationChannel
+  readonly #inbox: AllocationInbox
   readonly #terms: TermStore | undefined
   readonly #permit: WorkPermit
   readonly #leases: LeaseViews | undefined
@@ -119,6 +122,7 @@ export class UnitService {
     this.#channel = new AllocationChannel(cluster, (from, message) =>
       this.#submit([{ type: 'message', from, message }]),
     )
+    this.#inbox = new AllocationInbox(given.runtime, (inputs) => this.#submit(inputs))
     this.#permit = new WorkPermit(
       given.runtime,
       given.removalMarginMs ?? 0,
@@ -151,10 +155,10 @@ export class UnitService {
       cluster.on(type, (event) => this.#learn({ type: 'event', event }))
     cluster.handle(ALLOCATION_TOPIC, (bytes, { from }) => {
       const message = decodeAllocation(bytes)
-      const isMember = cluster.state.members.some(({ uid }) => uid === from.uid)
+      const isMember = memberByUid(cluster.state.members, from.uid) !== undefined
       if (message === undefined || !isMember) return
       this.#wake()
-      this.#submit([{ type: 'message', from: from.uid, message }])
+      this.#inbox.add({ type: 'message', from: from.uid, message })
     })
   }
 
@@ -228,6 +232,7 @@ export class UnitService {
   async stop(): Promise<void> {
     this.#isIdle = true
     this.#timer.arm(undefined)
+    this.#inbox.clear()
     this.#stopAll('closed')
     const supervisors = [...this.#supervisors.values()]
     if (supervisors.length === 0) return
@@ -331,6 +336,7 @@ export class UnitService {
     const restored = { type: 'termRestored', term: this.#machine.term } as const
     this.#machine = new AllocationMachine(uid, this.clock.nowMs(), this.#terms !== undefined)
     this.#pendingInputs.length = 0
+    this.#inbox.clear()
     this.#isIdle = false
     this.#settleWatch()
     const machine = this.#machine

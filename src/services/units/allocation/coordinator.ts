@@ -7,6 +7,7 @@
  */
 
 import type { Uid } from '../../../core/model/address.js'
+import { memberByUid } from '../../../core/model/member-index.js'
 import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
 import { type Site, siteOf } from '../../../core/model/site.js'
 import { UNIT_LIMITS } from '../limits.js'
@@ -37,6 +38,12 @@ export interface DownedMember {
 /** Until when the removal margin keeps that member's units from moving. */
 export function marginEndMs({ untilMs, waivedMs = 0 }: DownedMember): number {
   return untilMs - waivedMs
+}
+
+/** A downed member that may run a given unit until `endMs`. */
+interface Margin {
+  readonly removal: DownedMember
+  readonly endMs: number
 }
 
 export class Coordinator {
@@ -281,8 +288,14 @@ export class Coordinator {
   ): void {
     const sinceMs = this.#freeSince.get(unit) ?? nowMs
     this.#freeSince.set(unit, sinceMs)
+    const margins = [...this.#downed]
+      .filter(([, removal]) => marginEndMs(removal) > nowMs && removal.units?.has(unit) !== false)
+      .map(([uid, removal]) => ({
+        removal,
+        endMs: Math.min(marginEndMs(removal), this.#endedMs(uid, removal)),
+      }))
     const free = candidates.filter(
-      (candidate) => this.#hasRoom(candidate) && !this.#mayRunOnDowned(unit, candidate, nowMs),
+      (candidate) => this.#hasRoom(candidate) && !this.#mayRunOnDowned(margins, candidate, nowMs),
     )
     const place =
       shares === undefined
@@ -320,13 +333,12 @@ export class Coordinator {
    * host gets its `home` units at once, because no partition separates the two processes. On another host it
    * could be a duplicate.
    */
-  #mayRunOnDowned(unit: string, { nodeId, host, offer }: Candidate, nowMs: number): boolean {
+  #mayRunOnDowned(margins: readonly Margin[], { nodeId, host, offer }: Candidate, nowMs: number): boolean {
     let untilMs = nowMs
-    for (const [uid, removal] of this.#downed) {
-      if (marginEndMs(removal) <= untilMs || removal.units?.has(unit) === false) continue
+    for (const { removal, endMs } of margins) {
       const isBack = removal.nodeId === nodeId && (removal.host === undefined || removal.host === host)
       if (offer.placement === 'home' && isBack) continue
-      untilMs = Math.max(untilMs, Math.min(marginEndMs(removal), this.#endedMs(uid, removal)))
+      untilMs = Math.max(untilMs, endMs)
     }
     if (untilMs > nowMs) this.#wakeAt(untilMs)
     return untilMs > nowMs
@@ -363,7 +375,7 @@ export class Coordinator {
     const member = living.get(first.uid)
     // An unreachable member keeps its units. Otherwise it would stop them needlessly when it returns.
     if (member?.reachability !== 'reachable') return false
-    const holder = candidates.find(({ uid }) => uid === first.uid)
+    const holder = memberByUid(candidates, first.uid)
     const successor =
       holder === undefined ? chooseOwner(steady, Number.POSITIVE_INFINITY) : successorOf(holder, steady)
     if (successor === undefined) return false

@@ -184,8 +184,14 @@ export class AllocationMachine {
 
   #see(state: ClusterState, nowMs: number): void {
     this.#state = state
+    this.#runner.repeatMs = Math.max(
+      UNIT_LIMITS.repeatMs,
+      (1000 * state.members.length) / UNIT_LIMITS.repeatedReportsPerSecond,
+    )
     if (state.self.status === 'up') this.#upSinceMs = Math.min(this.#upSinceMs, nowMs)
-    for (const { uid } of state.members) this.#date.see(uid, nowMs)
+    // Uids sort by their start time.
+    const newest = state.members.reduce((most, { uid }) => (uid > most ? uid : most), '')
+    if (newest !== '') this.#date.see(newest, nowMs)
     if (this.#refusals.see(state, this.#downed)) this.#runner.changed()
     this.#findCoordinator()
   }
@@ -210,13 +216,14 @@ export class AllocationMachine {
   }
 
   #findCoordinator(): void {
-    const oldest = this.#state?.members
-      .filter(({ status }) => status === 'up')
-      .reduce<ClusterState['self'] | undefined>(
-        (oldest, member) => (oldest === undefined || member.upNumber < oldest.upNumber ? member : oldest),
-        undefined,
-      )
-    const uid = this.#leases === undefined ? oldest?.uid : this.#leases.coordinator
+    const oldest = () =>
+      this.#state?.members
+        .filter(({ status }) => status === 'up')
+        .reduce<ClusterState['self'] | undefined>(
+          (oldest, member) => (oldest === undefined || member.upNumber < oldest.upNumber ? member : oldest),
+          undefined,
+        )
+    const uid = this.#leases === undefined ? oldest()?.uid : this.#leases.coordinator
     if (uid === this.#coordinatorUid) return
     this.#coordinatorUid = uid
     if (this.#runner.offersAnything || this.#runner.holds.length > 0) this.#runner.changed()

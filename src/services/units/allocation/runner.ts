@@ -23,6 +23,8 @@ export interface FailureReport {
 const NO_TERM: Term = { number: 0, coordinator: '' }
 
 export class Runner {
+  /** After how long an unacknowledged report is repeated. */
+  repeatMs: number = UNIT_LIMITS.repeatMs
   readonly #emit: (effect: AllocationEffect) => void
   readonly #offers = new Map<string, Offer>()
   /** The units that may be running here. */
@@ -183,7 +185,7 @@ export class Runner {
 
   nextDeadline(): number {
     if (this.#heard === this.#report) return Number.POSITIVE_INFINITY
-    return Math.max(this.#sentMs + UNIT_LIMITS.repeatMs, this.#storesUntilMs)
+    return Math.max(this.#sentMs + this.repeatMs, this.#storesUntilMs)
   }
 
   #store(term: Term, nowMs: number): void {

@@ -1,5 +1,7 @@
 /** Locates a unit from its directory record and the membership. */
+
 import { isUid, type Uid } from '../../../core/model/address.js'
+import { memberByUid } from '../../../core/model/member-index.js'
 import type { ClusterState } from '../../../core/model/model.js'
 import type { DirectoryRecord } from '../../directory/directory.js'
 import type { UnitLocation } from './message-buffer.js'
@@ -29,7 +31,7 @@ export function locate(
   const owner = ownerOf(record)
   if (owner === undefined) return { isOpen: false, obstacle: 'start', uid: undefined, mark }
   const { uid } = owner
-  const member = state.members.find((candidate) => candidate.uid === uid)
+  const member = memberByUid(state.members, uid)
   if (member === undefined || member.status === 'down')
     return { isOpen: false, obstacle: 'successor', uid, mark }
   if (member.reachability !== 'reachable') return { isOpen: false, obstacle: member.reachability, uid, mark }

@@ -1,8 +1,10 @@
 /**
  * Sends allocation messages. In large clusters it suppresses duplicates, to avoid overloading slow members.
  */
+
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
+import { memberByUid } from '../../../core/model/member-index.js'
 import { isSkeinError } from '../../../errors.js'
 import type { AllocationMessage } from '../allocation/machine-io.js'
 import { UNIT_LIMITS } from '../limits.js'
@@ -26,7 +28,7 @@ export class AllocationChannel {
   /** Best effort: the allocation machine repeats unacknowledged messages. */
   send(to: Uid, message: AllocationMessage): void {
     const { members } = this.#cluster.state
-    const member = members.find(({ uid }) => uid === to)
+    const member = memberByUid(members, to)
     const key = keyOf(to, message)
     if (member === undefined || member.reachability === 'unreachable' || this.#inFlight.has(key)) return
     const { repeatMs, repeatMembers, inFlightMsMax } = UNIT_LIMITS
