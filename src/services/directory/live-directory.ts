@@ -2,6 +2,7 @@
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
+import { memberByUid } from '../../core/model/member-index.js'
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { inCleanContext } from '../../platform/async-context.js'
@@ -203,7 +204,7 @@ export class LiveDirectory implements SyncedDirectory {
   /** Accepts messages only from members. Before this node has joined, it accepts `compare` from any node. */
   #accepts(from: Uid, { type }: DirectoryMessage): boolean {
     const { members, self } = this.#runtime.cluster.state
-    const isKnown = (uid: Uid) => members.some((member) => member.uid === uid)
+    const isKnown = (uid: Uid) => memberByUid(members, uid) !== undefined
     return isKnown(from) || (type === 'compare' && !isKnown(self.uid))
   }
 
@@ -230,7 +231,7 @@ export class LiveDirectory implements SyncedDirectory {
   #send(to: Uid, message: DirectoryMessage): void {
     const { cluster, logger } = this.#runtime
     try {
-      const member = cluster.state.members.find(({ uid }) => uid === to)
+      const member = memberByUid(cluster.state.members, to)
       if (member !== undefined) cluster.send(member, TOPIC, encodeMessage(message))
     } catch (err) {
       logger.debug({ err, to }, 'a directory message was not sent')

@@ -8,15 +8,26 @@ import { ringPosition } from '../../core/model/hash.js'
 /** With up to this many other members, all of them are neighbours. */
 export const NEIGHBOURS_MAX = 8
 
-export function neighboursOf(self: Uid, others: readonly Uid[]): ReadonlySet<Uid> {
-  if (others.length <= NEIGHBOURS_MAX) return new Set(others)
-  const found = new Set<Uid>()
-  for (let ring = 0; ring < NEIGHBOURS_MAX / 2; ring++) {
-    const [before, after] = besides(self, others, ring)
-    found.add(before)
-    found.add(after)
-  }
-  return found
+/**
+ * With more other members, a node uses two rings, and forwards updates only to its successors. An update
+ * then takes more hops, but reaches each member twice instead of seven times.
+ */
+export const DENSE_MAX = 128
+const SPARSE_RINGS = 2
+
+export interface Neighbours {
+  readonly all: ReadonlySet<Uid>
+  /** Those to which the node forwards the updates of other members. */
+  readonly downstream: ReadonlySet<Uid>
+}
+
+export function neighboursOf(self: Uid, others: readonly Uid[]): Neighbours {
+  if (others.length <= NEIGHBOURS_MAX) return { all: new Set(others), downstream: new Set(others) }
+  const isDense = others.length <= DENSE_MAX
+  const length = isDense ? NEIGHBOURS_MAX / 2 : SPARSE_RINGS
+  const pairs = Array.from({ length }, (_, ring) => besides(self, others, ring))
+  const all = new Set(pairs.flat())
+  return { all, downstream: isDense ? all : new Set(pairs.map(([, after]) => after)) }
 }
 
 /** Returns the predecessor and the successor of `self` on one hash ring. */

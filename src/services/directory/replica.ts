@@ -8,7 +8,7 @@
 import type { Uid } from '../../core/model/address.js'
 import type { DirectoryRecord } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
-import { NEIGHBOURS_MAX, neighboursOf } from './neighbours.js'
+import { DENSE_MAX, NEIGHBOURS_MAX, neighboursOf } from './neighbours.js'
 import { type Entry, entryOf } from './record.js'
 import { RecordMap } from './record-map.js'
 import type { DirectoryMessage, ReplicaEffect, ReplicaInput, WireRecord } from './replica-io.js'
@@ -23,7 +23,7 @@ export interface ReplicaSettings {
 
 /** Updates within this time are sent together. */
 const GATHER_MS = 1
-/** The minimum interval between pushes in a large cluster, where every update crosses every link. */
+/** The minimum interval between pushes in a large cluster, where every member forwards every update. */
 const APART_MS = 50
 /** The timeout of the initial sync. By then, a neighbour that has records has offered them repeatedly. */
 const SYNC_TIMEOUT_MS = 5000
@@ -32,6 +32,8 @@ const SYNC_TIMEOUT_MS = 5000
  * minimum interval. Under many writes digests always differ, and continuous pulls would starve the pushes.
  */
 const PULL_MS = 1000
+/** The longest that a stream of pushes can postpone a pull. */
+const PULL_DELAY_MAX_MS = 5000
 
 type RecordsMessage = Extract<DirectoryMessage, { readonly type: 'records' }>
 type BucketsMessage = Extract<DirectoryMessage, { readonly type: 'buckets' }>
@@ -48,6 +50,9 @@ export class Replica {
   #pushedAtMs = Number.NEGATIVE_INFINITY
   /** False in a small cluster, where the writer reaches all members directly. */
   #forwards = false
+  #isSparse = false
+  #pullPostponedAtMs: number | undefined
+  #downstream: ReadonlySet<Uid> = new Set()
   #pull: { readonly from: Uid; readonly untilMs: number } | undefined
   /**
    * Keys written before the first sync. They win over received records of any version. Undefined after it.
@@ -125,8 +130,7 @@ export class Replica {
   #take(input: ReplicaInput): void {
     switch (input.type) {
       case 'members':
-        this.#forwards = input.others.length > NEIGHBOURS_MAX
-        return this.#edges.replace(neighboursOf(this.#settings.self, input.others), this.#nowMs)
+        return this.#setMembers(input.others)
       case 'write':
         return this.#write(input)
       case 'joined':
@@ -140,6 +144,14 @@ export class Replica {
       case 'message':
         return this.#onMessage(input.from, input.message)
     }
+  }
+
+  #setMembers(others: readonly Uid[]): void {
+    const { all, downstream } = neighboursOf(this.#settings.self, others)
+    this.#forwards = others.length > NEIGHBOURS_MAX
+    this.#isSparse = others.length > DENSE_MAX
+    this.#downstream = downstream
+    this.#edges.replace(all, this.#nowMs)
   }
 
   #onMessage(from: Uid, message: DirectoryMessage): void {
@@ -172,8 +184,18 @@ export class Replica {
     }
     const isBusy = this.#pull !== undefined && this.#pull.untilMs > this.#nowMs
     if (isBusy && (this.#forwards || this.#pull?.from !== from)) return
+    if (this.#postponesPull()) return
+    this.#pullPostponedAtMs = undefined
     this.#pull = { from, untilMs: this.#nowMs + PULL_MS }
     this.#send(from, { type: 'buckets', buckets: this.#buckets(), isAnswer: false })
+  }
+
+  /** Optimisation: while updates are passing through, they most likely explain the difference. */
+  #postponesPull(): boolean {
+    const isPushing = this.#updates.size > 0 || this.#nowMs < this.#pushedAtMs + PULL_MS
+    if (!this.#isSparse || !isPushing || !this.isWhole(this.#nowMs)) return false
+    this.#pullPostponedAtMs ??= this.#nowMs
+    return this.#nowMs < this.#pullPostponedAtMs + PULL_DELAY_MAX_MS
   }
 
   #buckets(): ReadonlyMap<number, bigint> {
@@ -192,7 +214,8 @@ export class Replica {
   }
 
   #learn(from: Uid, { digest, records, part }: RecordsMessage): void {
-    const isPush = part === 'news'
+    // On two rings, a pull that overtakes a push must not end it.
+    const isPush = part === 'news' || (this.#isSparse && this.isWhole(this.#nowMs))
     let changes = 0
     for (const carried of records) {
       // Optimisation: in a large cluster most records are duplicates, so skip hashing them.
@@ -230,7 +253,7 @@ export class Replica {
 
   #agree(uid: Uid): void {
     this.#edges.agrees(uid)
-    this.#early = undefined
+    this.#early = this.#pullPostponedAtMs = undefined
   }
 
   #write({ key, value, text, rank = 0 }: Extract<ReplicaInput, { readonly type: 'write' }>): void {
@@ -273,7 +296,9 @@ export class Replica {
 
   #pushUpdates(): void {
     for (const to of this.#edges.uids()) {
-      const keys = [...this.#updates].filter(([, from]) => from !== to)
+      const keys = [...this.#updates].filter(
+        ([, from]) => from === undefined || (from !== to && this.#downstream.has(to)),
+      )
       const entries = keys.map(([key]) => this.#map.get(key)).filter((entry) => entry !== undefined)
       if (entries.length > 0) this.#sendRecords(to, entries, 'news')
     }

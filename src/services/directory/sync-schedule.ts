@@ -68,6 +68,8 @@ export class SyncSchedule {
     for (const [uid, neighbour] of this.#edges) {
       if (neighbour.differsSinceMs === undefined || neighbour.askAtMs > nowMs) continue
       due.push(uid)
+      // Otherwise, once `DELAY_MAX_MS` has passed, every further change would cause a comparison.
+      neighbour.differsSinceMs = nowMs
       const retryMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** neighbour.asked)
       neighbour.askAtMs = nowMs + Math.ceil(retryMs * (1 + this.#random()))
       neighbour.asked = Math.min(neighbour.asked + 1, 10)

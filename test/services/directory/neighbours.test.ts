@@ -17,7 +17,7 @@ it.each([9, 10, 40])(
       const beside = rings.flatMap((ring) =>
         [-1, 1].map((step) => ring.at((ring.indexOf(self) + step) % count)),
       )
-      expect(neighboursOf(self, others)).toEqual(new Set(count === 9 ? others : beside))
+      expect(neighboursOf(self, others).all).toEqual(new Set(count === 9 ? others : beside))
     }
   },
 )
@@ -44,4 +44,14 @@ it('a new neighbour is asked at once, and the others as before', () => {
     1500,
     [],
   ])
+})
+
+it('continuous changes cause one comparison every five seconds', () => {
+  const edges = new SyncSchedule(() => 0.5)
+  edges.replace(new Set(['a']), 0)
+  const times = Array.from({ length: 120 }, (_, i) => 100 * i).filter((nowMs) => {
+    edges.changed(true, nowMs)
+    return edges.due(nowMs).length > 0
+  })
+  expect(times).toEqual([5000, 10_000])
 })

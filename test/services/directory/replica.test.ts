@@ -218,7 +218,7 @@ describe('records are sent', () => {
     'onward only as updates in a large cluster, never back: %i others, %s',
     (count, part, isPassedOn) => {
       const others = Array.from({ length: count }, (_, at) => uidOf(at + 2))
-      const [teller, ...rest] = neighboursOf(uidOf(1), others)
+      const [teller, ...rest] = neighboursOf(uidOf(1), others).all
       const { at } = replicaAfter(
         FOUNDED,
         members(...others),
