@@ -56,6 +56,11 @@ export const RELAY_LIMITS = {
   /** Members queried per search, and the timeout of a query. */
   askedMax: 3,
   askTimeoutMs: 2500,
+  /**
+   * With more candidates, a first search queries only connected ones, if there are any. Otherwise one slow
+   * coordinator would make every member open `askedMax` lanes.
+   */
+  manyCandidates: 64,
   /** Bytes buffered between a lane and its tunnel stream. */
   tunnelBytesMax: 256 * 1024,
 } as const

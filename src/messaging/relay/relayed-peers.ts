@@ -266,7 +266,8 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     const all = this.candidates(route.link.association.uid).filter(({ uid }) => !vias.includes(uid))
     // Prefer members that are already connected, if there are enough of them.
     const open = all.filter(({ uid }) => this.endpoint.plane.get(uid)?.hasSocket === true)
-    const rest = route.misses === 0 && open.length >= 2 * LIMITS.askedMax ? open : all
+    const enough = all.length > LIMITS.manyCandidates ? 1 : 2 * LIMITS.askedMax
+    const rest = route.misses === 0 && open.length >= enough ? open : all
     const drawn: Member[] = []
     while (drawn.length < LIMITS.askedMax && rest.length > 0)
       drawn.push(...rest.splice(Math.floor(this.ports.random() * rest.length), 1))
