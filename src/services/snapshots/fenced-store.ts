@@ -12,6 +12,7 @@ import type {
   Origin,
   SnapshotBackend,
   SnapshotMeta,
+  Takeover,
   UnitRecord,
 } from './model/backend.js'
 import { compareClaims, conflictsOf } from './model/order.js'
@@ -51,7 +52,8 @@ export class FencedStore implements SnapshotStore {
 
   async #claim(unit: string, owner: SnapshotOwner, fence: number): Promise<SnapshotClaim> {
     for (let attempt = 0; attempt < SNAPSHOT_LIMITS.claimAttemptsMax; attempt += 1) {
-      const record = await this.#backend.look(unit, true)
+      const takeover = (fence > 0 && this.#backend.takeover?.()) || this.#backend
+      const record = await takeover.look(unit, true)
       // Uids rise only within a cluster. After a clock was set back, a legitimate owner may have a lower one.
       const mayBeReplaced = this.#owners.get(unit) === owner.uid && this.#backend.knowsMembers !== true
       if (fence === 0 || mayBeReplaced) refuseEarlier(unit, owner, record.claim)
@@ -64,8 +66,8 @@ export class FencedStore implements SnapshotStore {
         owner: { nodeId, uid },
         ...historyOf(record),
       }
-      const standing = await this.#backend.claim(unit, claim)
-      if (compareClaims(standing, claim) === 0) return this.#begin(unit, claim)
+      const standing = await takeover.claim(unit, claim)
+      if (compareClaims(standing, claim) === 0) return this.#begin(unit, claim, takeover)
     }
     const why = 'other nodes keep claiming it first'
     throw new SkeinError('ERR_SKEIN_FENCED', `unit ${unit} was not claimed: ${why}`, { retryable: true })
@@ -92,8 +94,8 @@ export class FencedStore implements SnapshotStore {
   /**
    * Restores the state. It reads the record again, because the previous owner could write until the claim.
    */
-  async #begin(unit: string, claim: ClaimMeta): Promise<SnapshotClaim> {
-    const record = await this.#backend.look(unit, true)
+  async #begin(unit: string, claim: ClaimMeta, takeover: Takeover): Promise<SnapshotClaim> {
+    const record = await takeover.look(unit, true)
     if (!this.#mayRestore(unit, record)) throw olderOnly(unit, record)
     this.#owners.set(unit, claim.owner.uid)
     evictOldest(this.#owners)

@@ -40,8 +40,8 @@ export const SNAPSHOT_LIMITS = {
   /** The timeout of a request to another member. */
   answerTimeoutMs: 2000,
   /**
-   * With up to this many peers, a repair queries all of them. Each further peer extends the request timeout,
-   * up to a maximum, because all lanes open at once.
+   * With up to this many peers, a claim or repair queries all of them. Each further peer extends the request
+   * timeout, up to a maximum, because all lanes may open at once.
    */
   fewMembers: 8,
   answerEachMs: 50,
@@ -64,6 +64,8 @@ export const SNAPSHOT_LIMITS = {
   handOverAgainMs: 200,
   /** The minimum interval between the immediate repairs that new members trigger. */
   repairIntervalMs: 250,
+  /** Units per request, if the coordinator reads or writes the index for their owners. */
+  indexBatchUnits: 64,
   /** Units that are repaired concurrently. */
   repairBatchUnits: 8,
   /** How long the claim of a discarded unit is retained, so that a stale owner cannot resurrect it. */

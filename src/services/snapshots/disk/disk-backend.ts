@@ -106,6 +106,14 @@ export class DiskBackend implements LocalBackend {
     return units
   }
 
+  async knownAmong(units: readonly string[]): Promise<readonly string[]> {
+    // If the folder is unreadable, `look` reports it.
+    const names = await namesIn(this.#folder).catch(() => undefined)
+    if (names === undefined) return units
+    const folders = new Set(names)
+    return folders.size === 0 ? [] : units.filter((unit) => folders.has(folderOf(unit)))
+  }
+
   async add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
     await this.#keep(unit, mark, bytes, (standing) => isDiscarded(mark, standing.discarded))
   }

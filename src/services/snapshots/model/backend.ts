@@ -78,6 +78,8 @@ export interface SnapshotBackend {
   originsAfter?(mark: SnapshotMeta): readonly Origin[] | undefined
   /** The branch of a snapshot that is saved now, and continues from this one. */
   branchAfter?(mark: SnapshotMeta | undefined): Branch | undefined
+  /** A cheaper `look` and `claim` for one claim of a unit that the coordinator has assigned. */
+  takeover?(): Takeover
   /** Reads a unit's record. With `isToClaim` the result is restored from, so it must be complete. */
   look(unit: string, isToClaim?: boolean): Promise<UnitRecord>
   /** Stores the claim if its fencing token is the highest. Resolves with the claim now in force. */
@@ -91,6 +93,8 @@ export interface SnapshotBackend {
   close(): Promise<void>
 }
 
+export type Takeover = Pick<SnapshotBackend, 'look' | 'claim'>
+
 /** A member's own disk, which also holds replicas for other members. */
 export interface LocalBackend extends SnapshotBackend {
   /** Why the last write failed, if it did. */
@@ -99,6 +103,8 @@ export interface LocalBackend extends SnapshotBackend {
   prepare?(): Promise<void>
   /** The units that have a snapshot here. */
   units(): Promise<readonly string[]>
+  /** Omits units that surely have no claim or snapshot here. Cheaper than `look`, and never rejects. */
+  knownAmong?(units: readonly string[]): Promise<readonly string[]>
   /** Stores a replica of an existing snapshot, even if the unit has a later claim. */
   add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void>
 }

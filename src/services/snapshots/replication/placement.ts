@@ -18,11 +18,14 @@ export function inOrder<T extends Sited & Pick<Member, 'nodeId'>>(
   candidates: readonly T[],
   taken: readonly Sited[],
 ): T[] {
-  const weight = ({ nodeId }: T) => hashText(`${unit}\n${nodeId}`, 0)
+  const weighted = candidates.map((candidate) => ({
+    candidate,
+    weight: hashText(`${unit}\n${candidate.nodeId}`, 0),
+  }))
   const hosts = new Set(taken.map(machineOf))
   const chosen = new Set<string>()
   const [elsewhere, rest, beside]: [T[], T[], T[]] = [[], [], []]
-  for (const candidate of [...candidates].sort((a, b) => weight(b) - weight(a))) {
+  for (const { candidate } of weighted.sort((a, b) => b.weight - a.weight)) {
     const host = machineOf(candidate)
     if (hosts.has(host)) beside.push(candidate)
     else if (chosen.has(host)) rest.push(candidate)

@@ -180,19 +180,21 @@ export class ReplicaRepair {
     const doubted: string[] = []
     for (let at = 0; at < units.length && !this.#isOver; at += repairBatchUnits) {
       const some = units.slice(at, at + repairBatchUnits)
-      const areHealthy = await Promise.all(some.map((unit) => this.#isHealthyByIndex(unit, isLeaving)))
+      const areHealthy = await Promise.all(some.map((unit) => this.#repairByIndex(unit, isLeaving)))
       doubted.push(...some.filter((_, i) => !areHealthy[i]))
+      if (isLeaving) for (const unit of some.filter((_, i) => areHealthy[i])) this.unreplicated.delete(unit)
     }
     return doubted
   }
 
-  /** True if the indexed holders alone show that this node has nothing to repair. */
-  async #isHealthyByIndex(unit: string, isLeaving: boolean): Promise<boolean> {
+  /** Contacts only the indexed holders and their replacements. Returns false if that does not suffice. */
+  async #repairByIndex(unit: string, isLeaving: boolean): Promise<boolean> {
     const { disk, peers, holders, runtime, copies } = this.#parts
     const [mark] = (await disk.look(unit)).snapshots
     if (mark === undefined) return true
     const { at = [] } = holders.of(unit) ?? {}
-    const noted = peers.places.filter(({ nodeId }) => at.includes(nodeId))
+    const { places } = peers
+    const noted = places.filter(({ nodeId }) => at.includes(nodeId))
     const known = await Promise.all(noted.map((member) => this.#ask(member, [unit])))
     const compared = known.flatMap((one) => (one === undefined ? [] : compare(one, 0, mark)))
     if (compared.some(({ order }) => order < 0)) return true
@@ -201,7 +203,15 @@ export class ReplicaRepair {
     if (!isLeaving && !isResponsible(self, mark, having)) return true
     if (having.length < noted.length || !(isLeaving || at.includes(self.nodeId))) return false
     const own = isLeaving ? [] : [self]
-    return copiesMissing([...noted, ...own], [...peers.places, ...own], copies + 1) === 0
+    const missing = copiesMissing([...noted, ...own], [...places, ...own], copies + 1)
+    if (missing === 0) return true
+    // Leavers that can only keep copies for each other must account for the absent members.
+    if (isLeaving && peers.absent.length > 0) return false
+    const others = places.filter((member) => !noted.includes(member))
+    const next = inOrder(unit, others, [...noted, ...own]).slice(0, missing)
+    const added = await Promise.all(next.map((member) => this.#ask(member, [unit])))
+    if (!added.every((one) => one !== undefined)) return false
+    return this.#restore(unit, { there: [...having, ...added], silent: 0 }, 0, isLeaving)
   }
 
   async #ask(member: Member, units: readonly string[]): Promise<Known | undefined> {

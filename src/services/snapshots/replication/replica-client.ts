@@ -2,6 +2,7 @@
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
+import { memberByUid } from '../../../core/model/member-index.js'
 import type { Member, MemberStatus } from '../../../core/model/model.js'
 import { isSkeinError, type SkeinError } from '../../../errors.js'
 import type { Stamp } from '../../authority/protocol/record.js'
@@ -13,6 +14,7 @@ import {
   collect,
   decodeReply,
   encodeRequest,
+  type IndexQuestion,
   type Question,
   type ReadRequest,
   type Verdict,
@@ -70,18 +72,34 @@ export class ReplicaClient {
     )
   }
 
-  /** Asks all of `others`, and returns the replies that arrive in time. */
-  async askAll(question: Question): Promise<readonly Answer[]> {
-    const answers = this.others.map(async (member) => ({
+  get requestTimeoutMs(): number {
+    return requestTimeoutFor(this.#cluster.state.members.length)
+  }
+
+  /** Asks all of `others`, or those in `only`. Returns the replies that arrive in time. */
+  async askAll(question: Question, only?: ReadonlySet<Uid>): Promise<readonly Answer[]> {
+    const asked = this.others.filter(({ uid }) => only?.has(uid) !== false)
+    const answers = asked.map(async (member) => ({
       member,
       answer: await this.#tryAsking(member.uid, question),
     }))
     return (await Promise.all(answers)).filter(({ answer }) => answer !== undefined)
   }
 
-  /** Sends `look` to all witnesses, and returns the replies that arrive in time. */
-  async queryWitnesses(unit: string, stamp?: Stamp): Promise<readonly Answer[]> {
-    const answers = this.witnesses.map(async (member) => ({
+  /** Waits for `timeouts` times the request timeout. Returns undefined if the request fails. */
+  async askIndex(uid: Uid, question: IndexQuestion, timeouts: number): Promise<unknown> {
+    try {
+      return await this.#ask(uid, question, WIRE_TOPICS.index, timeouts * this.requestTimeoutMs)
+    } catch (error) {
+      if (!isSkeinError(error)) throw error
+      return undefined
+    }
+  }
+
+  /** Sends `look` to all witnesses, or to those in `only`. Returns the replies that arrive in time. */
+  async queryWitnesses(unit: string, stamp?: Stamp, only?: ReadonlySet<Uid>): Promise<readonly Answer[]> {
+    const asked = this.witnesses.filter(({ uid }) => only?.has(uid) !== false)
+    const answers = asked.map(async (member) => ({
       member,
       answer: await this.#askWitness(member.uid, { type: 'look', unit, stamp }).catch((error) =>
         isRefusal(error, 'ERR_SKEIN_NO_HANDLER') ? {} : undefined,
@@ -212,12 +230,14 @@ export class ReplicaClient {
     return this.#ask(uid, question, WIRE_TOPICS.witness)
   }
 
-  async #ask(uid: Uid, question: Question, topic = WIRE_TOPICS.ask): Promise<unknown> {
+  async #ask(
+    uid: Uid,
+    question: Question | IndexQuestion,
+    topic = WIRE_TOPICS.ask,
+    timeoutMs = this.requestTimeoutMs,
+  ): Promise<unknown> {
     const control = new AbortController()
-    const options = {
-      timeoutMs: requestTimeoutFor(this.#cluster.state.members.length),
-      signal: control.signal,
-    }
+    const options = { timeoutMs, signal: control.signal }
     this.#calls.set(control, uid)
     try {
       return decodeReply(await this.#cluster.request({ uid }, topic, encodeRequest(question), options))
@@ -256,7 +276,7 @@ export class ReplicaClient {
   }
 
   #isReachable(uid: Uid): boolean {
-    return this.#cluster.state.members.some((one) => one.uid === uid && one.reachability === 'reachable')
+    return memberByUid(this.#cluster.state.members, uid)?.reachability === 'reachable'
   }
 
   /** Liveness: aborts requests to unreachable members, because a unit blocks while its save is pending. */

@@ -29,6 +29,8 @@ export const WIRE_TOPICS = {
   ask: 'skein:snapshots',
   /** The requests `look` and `holders`, for a member that stores no snapshots. */
   witness: 'skein:snapshots:witness',
+  /** The requests of `IndexRelay`. Releases before 0.3.0 do not have it. */
+  index: 'skein:snapshots:index',
   keep: 'skein:snapshots:keep',
   /** Like `keep`, for a repair. It is accepted even after a later claim. */
   copy: 'skein:snapshots:copy',
@@ -65,6 +67,29 @@ export interface WitnessReport {
   readonly successors?: unknown
 }
 
+/** A member that cannot serve one of these under `stamp` answers false. */
+export type IndexQuestion = { readonly stamp: Stamp } & (
+  | /** To the coordinator. The reply is a `Location`. */ { readonly type: 'locate'; readonly unit: string }
+  /** To the coordinator. The reply is true once a quorum has stored the entry. */
+  | { readonly type: 'publish'; readonly unit: string; readonly record: unknown }
+  /** From the coordinator. The reply has a `UnitSummary` for each unit. */
+  | { readonly type: 'survey'; readonly units: readonly string[] }
+  /** From the coordinator. The reply is true once the entries are on disk. */
+  | { readonly type: 'store'; readonly units: readonly string[]; readonly records: readonly unknown[] }
+)
+
+export interface Location extends Pick<WitnessReport, 'holders'> {
+  /** The uids of the members to query besides the indexed holders. Absent if no quorum has answered. */
+  readonly sources?: unknown
+}
+
+/** A short form of the reply to `look`. */
+export interface UnitSummary extends Pick<WitnessReport, 'holders' | 'ownHolders' | 'awaits'> {
+  readonly claim?: unknown
+  /** True if the member has a snapshot of the unit, or cannot read its disk. */
+  readonly mayHold?: unknown
+}
+
 export interface ReadRequest {
   readonly unit: string
   readonly mark: SnapshotMeta
@@ -75,16 +100,19 @@ export interface Verdict {
   readonly later?: ClaimMeta | undefined
 }
 
-const REQUEST_KEYS = jsonKeys<Question | ReadRequest>({
+const REQUEST_KEYS = jsonKeys<Question | IndexQuestion | ReadRequest>({
   type: 'type',
   unit: 'unit',
   units: 'units',
   record: 'record',
+  records: 'records',
   stamp: 'stamp',
   claim: ['claim', META_KEYS],
   mark: ['mark', META_KEYS],
 })
-const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<SnapshotMeta | UnitRecord | WitnessReport | Verdict>({
+const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<
+  SnapshotMeta | UnitRecord | WitnessReport | Verdict | Location | UnitSummary
+>({
   ...META_FIELDS,
   ...RECORD_FIELDS,
   holders: 'holders',
@@ -93,15 +121,18 @@ const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<SnapshotMeta | UnitRecord | Witne
   awaits: 'awaits',
   strangers: 'strangers',
   successors: 'successors',
+  sources: 'sources',
+  mayHold: 'mayHold',
   later: ['later', META_KEYS],
 })
 
-export const encodeRequest = (request: Question | ReadRequest) => json(REQUEST_KEYS.write(request))
+export const encodeRequest = (request: Question | IndexQuestion | ReadRequest) =>
+  json(REQUEST_KEYS.write(request))
 export const decodeRequest = (bytes: Uint8Array) => REQUEST_KEYS.read(parseJson(bytes))
 export const encodeReply = (reply: unknown) => json(REPLY_KEYS.write(reply))
 export const decodeReply = (bytes: Uint8Array) => REPLY_KEYS.read(parseJson(bytes))
 
-const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
+export const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 
 interface ServerParts {
   readonly backend: LocalBackend
@@ -207,6 +238,19 @@ async function answer(
   if (type === 'claim') return backend.claim(name, claim)
   if (type === 'discard') return { later: await backend.discard(name, claim) } satisfies Verdict
   throw new Error('malformed request for a unit')
+}
+
+/** What this disk has of each unit. */
+export async function summarizeDisk(
+  disk: LocalBackend,
+  units: readonly string[],
+): Promise<readonly UnitSummary[]> {
+  const known = new Set((await disk.knownAmong?.(units)) ?? units)
+  const summarize = async (unit: string): Promise<UnitSummary> => {
+    const record = await disk.look(unit).catch(() => undefined)
+    return { claim: record?.claim, mayHold: record?.snapshots.length !== 0 }
+  }
+  return Promise.all(units.map((unit) => (known.has(unit) ? summarize(unit) : {})))
 }
 
 async function newest(backend: SnapshotBackend, units: unknown): Promise<readonly (SnapshotMeta | null)[]> {

@@ -1,7 +1,7 @@
 /**
  * A backend that writes each snapshot to the local disk and to `copies` reachable members, chosen by the
- * unit's name. If the local disk fails, one more member gets a copy. A claim queries all members. If both
- * sides of a partition have saved, their versions reveal the conflict afterwards.
+ * unit's name. If the local disk fails, one more member gets a copy. If both sides of a partition have saved,
+ * their versions reveal the conflict afterwards.
  */
 
 import type { Member } from '../../../core/model/model.js'
@@ -16,6 +16,7 @@ import type {
   SnapshotBackend,
   SnapshotMeta,
   SnapshotPosition,
+  Takeover,
   UnitRecord,
 } from '../model/backend.js'
 import { branchAfter, losingSnapshots } from '../model/branches.js'
@@ -31,7 +32,7 @@ import { type HolderIndex, isLastFound } from './holder-index.js'
 import { inOrder } from './placement.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { Verdict } from './replica-server.js'
-import { namesOf, type Witnesses, witnessReportOf } from './witnesses.js'
+import { namesOf, type Scope, type Witnesses, witnessReportOf } from './witnesses.js'
 
 export interface ReplicatedParts {
   readonly local: SnapshotBackend
@@ -87,18 +88,41 @@ export class ReplicatedBackend implements SnapshotBackend {
     return history === undefined ? undefined : branchAfter(mark, history)
   }
 
+  takeover(): Takeover {
+    const { peers, witnesses, copies, self } = this.#parts
+    if (!witnesses.usesRelay) return this
+    // The future holders get the claim too, so that they can stand in for a failed local disk.
+    const nextHolders = (unit: string) => inOrder(unit, peers.places, [self()]).slice(0, copies)
+    let scope: Scope | undefined
+    return {
+      look: async (unit) => {
+        scope ??= { including: nextHolders(unit).map(({ uid }) => uid) }
+        const record = await this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
+        if (record.missing === undefined) return record
+        // Any member may have the best remaining snapshot.
+        scope.uids = undefined
+        return this.look(unit, true)
+      },
+      claim: (unit, claim) => this.claim(unit, claim, scope),
+    }
+  }
+
   async look(unit: string, isToClaim = false): Promise<UnitRecord> {
     const { peers, witnesses } = this.#parts
-    return this.#recordOf(
-      unit,
-      await (isToClaim ? witnesses.readQuorum(unit) : peers.askAll({ type: 'look', unit })),
-    )
+    if (isToClaim) return this.#recordOf(unit, await witnesses.readQuorum(unit))
+    const relayed = witnesses.usesRelay ? await this.lookAsOwner(unit) : undefined
+    return relayed ?? this.#recordOf(unit, await peers.askAll({ type: 'look', unit }))
   }
 
   /** The record that a new owner would find, or undefined if too few members answer. */
   async lookAsOwner(unit: string): Promise<UnitRecord | undefined> {
-    const answers = await this.#parts.witnesses.tryReadQuorum(unit)
-    return answers && this.#recordOf(unit, answers)
+    const read = async (scope?: Scope) => {
+      const answers = await this.#parts.witnesses.tryReadQuorum(unit, scope)
+      return answers && this.#recordOf(unit, answers)
+    }
+    const scope: Scope = { including: [] }
+    const record = await read(scope)
+    return record?.missing !== undefined && scope.uids !== undefined ? read() : record
   }
 
   async hasSnapshotAt(unit: string, member: Member, after?: SnapshotPosition): Promise<boolean> {
@@ -162,11 +186,11 @@ export class ReplicatedBackend implements SnapshotBackend {
     return isOver || isLastFound(holding, found) ? merged : { ...merged, missing: holding }
   }
 
-  async claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
+  async claim(unit: string, claim: ClaimMeta, scope?: Scope): Promise<ClaimMeta> {
     const { local, peers } = this.#parts
     const [standing, answers] = await Promise.all([
       orStorageError(local.claim(unit, claim)),
-      peers.askAll({ type: 'claim', unit, claim }),
+      peers.askAll({ type: 'claim', unit, claim }, scope?.uids),
     ])
     if (!(standing instanceof SkeinError) && compareClaims(standing, claim) !== 0) return standing
     const claims = answers.map(({ answer }) => answer).filter(isClaim)

@@ -1,4 +1,5 @@
 // Assembles the replicated snapshot store of a node that has a `dataDir`.
+
 import type { Explained, SnapshotFacts } from '../../../cluster/diagnostics/explanation.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../../core/downing/strategy.js'
@@ -13,9 +14,10 @@ import type { AffiliationOf } from '../model/foreign-snapshots.js'
 import type { SnapshotStore } from '../snapshot-store.js'
 import { snapshotHealth } from './health.js'
 import { HolderIndex } from './holder-index.js'
+import { IndexRelay } from './index-relay.js'
 import { ReplicaRepair } from './repair.js'
 import { ReplicaClient } from './replica-client.js'
-import { serveIndex, serveReplicas } from './replica-server.js'
+import { serveIndex, serveReplicas, summarizeDisk } from './replica-server.js'
 import { ReplicatedBackend } from './replicated-backend.js'
 import { TakeoverGuard } from './takeover-guard.js'
 import { Witnesses } from './witnesses.js'
@@ -57,7 +59,19 @@ export function replicatedSnapshots(
   cluster.once('listening', () => void disk.prepare?.())
   const peers = new ReplicaClient(runtime)
   const holders = holdersIn(runtime, directory)
-  const witnesses = new Witnesses({ runtime, peers, holders, downing, storage, authority, acceptOlder })
+  const summarize = async (units: readonly string[]) =>
+    (await summarizeDisk(disk, units)).map((one, i) => ({ ...one, awaits: witnesses.delaysFor(units[i]!) }))
+  const relay = new IndexRelay({ runtime, peers, holders, authority, summarize })
+  const witnesses: Witnesses = new Witnesses({
+    runtime,
+    peers,
+    relay,
+    holders,
+    downing,
+    storage,
+    authority,
+    acceptOlder,
+  })
   const affiliationOf = affiliationsIn(runtime)
   const takeoverGuard = witnesses.haveQuorum
     ? undefined
@@ -83,19 +97,7 @@ export function replicatedSnapshots(
   const repair: ReplicaRepair = new ReplicaRepair({ disk, copied, peers, holders, runtime, copies })
   runtime.shutdown?.add('replicateState', (signal) => repair.handOver(signal))
   runtime.shutdown?.reportRisks(() => repair.unreplicated)
-  const onMissing: OnMissing = (unit, found, { fence, version, at }) => {
-    const last = { fence, version }
-    publish({
-      type: 'snapshotMissing',
-      unit,
-      last,
-      at,
-      found: found && positionOf(found),
-      isAccepted: acceptOlder,
-    })
-    return acceptOlder
-  }
-  const store = new FencedStore(copied, publish, onMissing)
+  const store = new FencedStore(copied, publish, reportMissing(runtime, acceptOlder))
   return {
     claim: (unit, owner, fence = 0) => {
       const claim = () => store.claim(unit, owner, fence)
@@ -123,7 +125,24 @@ export function witnessSnapshots(
   directory: SyncedDirectory,
   authority?: Authority,
 ): void {
-  serveIndex(runtime.cluster, holdersIn(runtime, directory), authority)
+  const holders = holdersIn(runtime, directory)
+  serveIndex(runtime.cluster, holders, authority)
+  new IndexRelay({ runtime, peers: new ReplicaClient(runtime), holders, authority })
+}
+
+function reportMissing({ publish }: ServiceRuntime, acceptOlder: boolean): OnMissing {
+  return (unit, found, { fence, version, at }) => {
+    const last = { fence, version }
+    publish({
+      type: 'snapshotMissing',
+      unit,
+      last,
+      at,
+      found: found && positionOf(found),
+      isAccepted: acceptOlder,
+    })
+    return acceptOlder
+  }
 }
 
 function affiliationsIn(runtime: ServiceRuntime): AffiliationOf {

@@ -17,6 +17,7 @@ import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotPosition } from '../model/backend.js'
 import { formerNames, readNames } from './former-node-ids.js'
 import type { HolderIndex } from './holder-index.js'
+import type { IndexRelay } from './index-relay.js'
 import { LateJoin } from './late-join.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { WitnessReport } from './replica-server.js'
@@ -27,7 +28,16 @@ const LOOKS_MAX = 16
 /** In an older cluster, a unit without an entry counts as new, and returning nodes no longer delay it. */
 const YOUNG_MS = 60_000
 
+/** Limits the requests of one claim or repair to the members that matter for its unit. */
+export interface Scope {
+  /** Members to include in any case. */
+  readonly including: readonly Uid[]
+  /** Set by the first read through the coordinator. Undefined: all members. */
+  uids?: ReadonlySet<Uid> | undefined
+}
+
 export interface WitnessParts {
+  readonly relay: IndexRelay
   readonly runtime: ServiceRuntime
   readonly peers: ReplicaClient
   readonly holders: HolderIndex
@@ -40,6 +50,7 @@ export interface WitnessParts {
 export class Witnesses {
   readonly #runtime: ServiceRuntime
   readonly #peers: ReplicaClient
+  readonly #relay: IndexRelay
   readonly #holders: HolderIndex
   readonly #downing: DowningStrategy
   readonly #authority: Authority | undefined
@@ -47,6 +58,8 @@ export class Witnesses {
   readonly #isEnough: DowningStrategy['isEnough']
   /** For each unit, the version of its entry that a quorum has. */
   readonly #known = new Map<string, number | undefined>()
+  /** Like `#known`, for relayed writes. It outlasts membership changes, because A4 copies the index. */
+  readonly #published = new Map<string, string>()
   /** The members that have stored each entry. This avoids resending it after every membership change. */
   readonly #storedBy = new Map<
     string,
@@ -66,11 +79,21 @@ export class Witnesses {
   #formerly: Promise<readonly string[]> | undefined
   #isClosed = false
 
-  constructor({ runtime, peers, holders, downing, storage, authority, acceptOlder = false }: WitnessParts) {
+  constructor({
+    runtime,
+    peers,
+    relay,
+    holders,
+    downing,
+    storage,
+    authority,
+    acceptOlder = false,
+  }: WitnessParts) {
     this.#authority = authority
     this.#acceptOlder = acceptOlder
     this.#runtime = runtime
     this.#peers = peers
+    this.#relay = relay
     this.#holders = holders
     this.#downing = downing
     this.#founded = new AwakeTime(runtime.clock)
@@ -128,19 +151,28 @@ export class Witnesses {
 
   async witnessReport(unit: string): Promise<WitnessReport> {
     const formerly = await this.#formerly
+    return {
+      holders: this.#holders.record(unit),
+      ownHolders: this.#holders.own(unit),
+      formerly,
+      awaits: this.awaitedFor(unit),
+      successors: this.#authority?.staleStart?.successors,
+    }
+  }
+
+  /** On a founder: the nodeIds that must answer before the unit is restored. */
+  awaitedFor(unit: string): readonly string[] | undefined {
     const { uid, status } = this.#runtime.cluster.self
     // Other members may be up, and ask, before the founder sees itself as up.
     const isForming = uid === this.#founder && status === 'joining'
     const isNew =
       isForming || this.#founded.elapsedMs < SNAPSHOT_LIMITS.foundedMs || this.#hasHolderCome(unit)
-    const awaits = isNew ? this.#awaited : this.#overdue()
-    return {
-      holders: this.#holders.record(unit),
-      ownHolders: this.#holders.own(unit),
-      formerly,
-      awaits,
-      successors: this.#authority?.staleStart?.successors,
-    }
+    return isNew ? this.#awaited : this.#overdue()
+  }
+
+  /** Like `awaitedFor`, but undefined unless the next owner has to wait. */
+  delaysFor(unit: string): readonly string[] | undefined {
+    return this.#awaited.length === 0 || this.#isIndexComplete ? undefined : this.awaitedFor(unit)
   }
 
   #beginWaiting(): void {
@@ -193,20 +225,23 @@ export class Witnesses {
   }
 
   /** Reads a unit's records, and retries until a quorum answers. Rejects with `ERR_SKEIN_STORAGE`. */
-  async readQuorum(unit: string): Promise<readonly Answer[]> {
+  async readQuorum(unit: string, scope?: Scope): Promise<readonly Answer[]> {
     let answers: readonly Answer[] = []
+    const isTooEarly = () =>
+      !this.#isIndexComplete && this.#entry.mayOthersFollow && this.#holders.of(unit) === undefined
     await this.#until(`unit ${unit} was not claimed`, async () => {
-      const heard = await this.tryReadQuorum(unit)
+      if (scope !== undefined && isTooEarly()) return false
+      const heard = await this.tryReadQuorum(unit, scope)
       answers = heard ?? []
-      const isTooEarly =
-        !this.#isIndexComplete && this.#entry.mayOthersFollow && this.#holders.of(unit) === undefined
-      return heard !== undefined && !isTooEarly
+      return heard !== undefined && !isTooEarly()
     })
     return answers
   }
 
   /** One attempt of `readQuorum`. Returns undefined if too few members answer. */
-  async tryReadQuorum(unit: string): Promise<readonly Answer[] | undefined> {
+  async tryReadQuorum(unit: string, scope?: Scope): Promise<readonly Answer[] | undefined> {
+    if (scope !== undefined && this.usesRelay) return this.#readThroughRelay(unit, scope)
+    if (scope !== undefined) scope.uids = undefined
     const asked = new Set(this.#peers.witnesses.map(({ uid }) => uid))
     const quorum = this.#authority?.indexQuorum()
     let answers = await this.#peers.queryWitnesses(unit, quorum?.stamp)
@@ -228,10 +263,33 @@ export class Witnesses {
     const successors = all.map((one) => witnessReportOf(one).successors)
     if (!this.#acceptOlder && this.#authority?.staleStart?.allowsRestore(successors, heard) === false)
       return undefined
-    const awaited = all.flatMap((one) => readNames(witnessReportOf(one).awaits))
-    return awaited.every((nodeId) => heard.has(nodeId)) && !this.#lacksOlderMember(answers)
+    return haveAwaitedAnswered(all) && !this.#lacksOlderMember(answers.map(({ member }) => member))
       ? answers
       : undefined
+  }
+
+  /** True if a read with a `Scope` goes through the coordinator. */
+  get usesRelay(): boolean {
+    if (!this.#relay.isInUse) return false
+    const { members } = this.#runtime.cluster.state
+    const relay = this.#authority?.coordinator
+    return this.#isIndexComplete || !this.#lacksOlderMember(members.filter(({ uid }) => uid === relay))
+  }
+
+  /**
+   * One quorum read serves a whole claim. Safety: a unit is assigned only after its previous owner's last
+   * acknowledged save (A6), so no entry that counts can be written in between.
+   */
+  async #readThroughRelay(unit: string, scope: Scope): Promise<readonly Answer[] | undefined> {
+    const located = scope.uids ?? (await this.#relay.locate(unit))
+    if (located === undefined) return undefined
+    scope.uids = new Set([...located, ...scope.including])
+    const answers = await this.#peers.queryWitnesses(unit, undefined, scope.uids)
+    for (const one of answers) this.#holders.learn(one.member.uid, unit, witnessReportOf(one).holders)
+    const own = { member: this.#runtime.cluster.self, answer: await this.witnessReport(unit) }
+    if (this.#isIndexComplete || haveAwaitedAnswered([...answers, own])) return answers
+    scope.uids = undefined
+    return undefined
   }
 
   /**
@@ -244,17 +302,17 @@ export class Witnesses {
   }
 
   /** True if an older member must still answer. New members can form a quorum without knowing any entry. */
-  #lacksOlderMember(answers: readonly Answer[]): boolean {
+  #lacksOlderMember(heard: readonly Member[]): boolean {
     if (!this.haveQuorum || this.#holders.areHandedOver) return false
     const { members, self } = this.#runtime.cluster.state
     const isOlder = ({ upNumber }: Member) => upNumber > 0 && upNumber < self.upNumber
-    return members.some(isOlder) && !answers.some(({ member }) => isOlder(member))
+    return members.some(isOlder) && !heard.some(isOlder)
   }
 
   /** Resolves when a quorum knows the holders, at once if unchanged. Rejects with `ERR_SKEIN_STORAGE`. */
   async writeQuorum(unit: string, place: SnapshotPosition, at: readonly string[]): Promise<void> {
     const holders = this.#holders
-    if (holders.says(unit, place, at) && this.#known.get(unit) === holders.versionOf(unit)) return
+    if (holders.says(unit, place, at) && this.#isKnown(unit)) return
     await this.#until(`snapshot ${place.version} of unit ${unit} is not acknowledged`, async () => {
       // Write no entry without a reachable quorum: the next owner would wait for an unacknowledged save.
       const quorum = this.#authority?.indexQuorum()
@@ -271,13 +329,34 @@ export class Witnesses {
       if (quorum !== undefined && !isIndexed) return false
       const stored = holders.stored()
       const [isKnown] = await Promise.all([
-        version === undefined || this.#spread(unit, quorum, stored),
+        version === undefined ||
+          (quorum && this.#relay.isInUse ? this.#publish(unit, quorum) : this.#spread(unit, quorum, stored)),
         stored,
       ])
       if (isKnown) this.#known.set(unit, version)
       return isKnown
     })
     evictOldest(this.#known)
+  }
+
+  #isKnown(unit: string): boolean {
+    return (
+      this.#known.get(unit) === this.#holders.versionOf(unit) ||
+      this.#published.get(unit) === this.#entryId(unit)
+    )
+  }
+
+  /** Identifies the unit's current entry in the current history. */
+  #entryId(unit: string): string {
+    return `${this.#authority?.history} ${this.#holders.versionOf(unit)}`
+  }
+
+  async #publish(unit: string, quorum: IndexQuorum): Promise<boolean> {
+    const id = this.#entryId(unit)
+    if (!(await this.#relay.publish(unit, quorum))) return false
+    this.#published.set(unit, id)
+    evictOldest(this.#published)
+    return true
   }
 
   /** Sends the entry, and waits for a quorum. If the strategy has none, waits for all reachable members. */
@@ -347,6 +426,12 @@ export class Witnesses {
       { retryable: true },
     )
   }
+}
+
+/** True if every node that a founder waits for is among these. */
+function haveAwaitedAnswered(all: readonly Answer[]): boolean {
+  const heard = new Set(all.flatMap(namesOf))
+  return all.flatMap((one) => readNames(witnessReportOf(one).awaits)).every((nodeId) => heard.has(nodeId))
 }
 
 /** The current and former nodeIds of the member that answered. */

@@ -1,0 +1,221 @@
+/**
+ * Reads and writes the holder index through the coordinator. An optimisation for large clusters with leases:
+ * the coordinator has a lane to every member already, and serves all units that move with one quorum round.
+ *
+ * Safety does not depend on which node relays. Each round starts after the requests that it serves, and
+ * counts the same quorum of voters as the owner would (A4).
+ */
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import { isUid, type Uid } from '../../../core/model/address.js'
+import type { Member } from '../../../core/model/model.js'
+import type { Authority, IndexQuorum } from '../../authority/authority.js'
+import { isStamp } from '../../authority/codec.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import { askQuorum } from './ask-quorum.js'
+import { Batches } from './batches.js'
+import type { HolderIndex } from './holder-index.js'
+import type { ReplicaClient } from './replica-client.js'
+import {
+  checkUnit,
+  decodeRequest,
+  encodeReply,
+  type IndexQuestion,
+  type Location,
+  type UnitSummary,
+  WIRE_TOPICS,
+} from './replica-server.js'
+import { SurveyCoverage } from './survey.js'
+
+/** A round waits for further requests for one millisecond per so many members. */
+const MEMBERS_PER_GATHER_MS = 4
+/** A chosen member counts as slow after the request timeout divided by this. */
+const HEDGE_SHARE = 8
+/** In request timeouts: a relayed request may wait for the running round before its own. */
+const RELAY_TIMEOUTS = 3
+
+type Entry = readonly [unit: string, record: unknown]
+type Fields = Readonly<Record<string, unknown>>
+
+export interface RelayParts {
+  readonly runtime: ServiceRuntime
+  readonly peers: ReplicaClient
+  readonly holders: HolderIndex
+  readonly authority: Authority | undefined
+  /** What this node's disk has of each unit. Absent on a node that stores no snapshots. */
+  summarize?(units: readonly string[]): Promise<readonly UnitSummary[]>
+}
+
+export class IndexRelay {
+  readonly #parts: RelayParts
+  readonly #coverage = new SurveyCoverage()
+  readonly #reads: Batches<string, ReadonlyMap<string, readonly Uid[]> | undefined>
+  readonly #writes: Batches<Entry, boolean>
+
+  constructor(parts: RelayParts) {
+    const { cluster, clock } = parts.runtime
+    const gatherMs = () => Math.ceil(cluster.state.members.length / MEMBERS_PER_GATHER_MS)
+    this.#parts = parts
+    this.#reads = new Batches(clock, gatherMs, (units) => this.#survey([...new Set(units)]))
+    this.#writes = new Batches(clock, gatherMs, (entries) => this.#store(entries))
+    cluster.handle(WIRE_TOPICS.index, async (bytes, { from }) =>
+      encodeReply(await this.#answer(from.uid, (decodeRequest(bytes) ?? {}) as Fields)),
+    )
+  }
+
+  /** Leases apply only if no member runs an earlier release, so all members then know these requests. */
+  get isInUse(): boolean {
+    const { runtime, authority } = this.#parts
+    return (
+      runtime.cluster.state.members.length - 1 > SNAPSHOT_LIMITS.fewMembers &&
+      authority?.protection === 'leases' &&
+      authority.coordinator !== undefined &&
+      authority.indexQuorum() !== undefined
+    )
+  }
+
+  /** Reads the unit's entry from a quorum. Returns the members to query, or undefined if it needs a retry. */
+  async locate(unit: string): Promise<readonly Uid[] | undefined> {
+    const { runtime, holders, authority } = this.#parts
+    const [relay, stamp] = [authority?.coordinator, authority?.indexQuorum()?.stamp]
+    if (relay === undefined || stamp === undefined) return undefined
+    const found: Location = (await this.#ask(relay, { type: 'locate', unit, stamp }, RELAY_TIMEOUTS)) || {}
+    if (!Array.isArray(found.sources) || !this.#learn(relay, unit, found.holders)) return undefined
+    const at = [holders.of(unit), holders.own(unit)].flatMap((holding) => holding?.at ?? [])
+    const indexed = runtime.cluster.state.members.filter(({ nodeId }) => at.includes(nodeId))
+    return [...found.sources.filter(isUid), ...indexed.map(({ uid }) => uid)]
+  }
+
+  /** Resolves with true once a quorum has stored this node's entry of the unit. */
+  async publish(unit: string, { stamp }: IndexQuorum): Promise<boolean> {
+    const { holders, authority } = this.#parts
+    const relay = authority?.coordinator
+    const question = { type: 'publish', unit, record: holders.record(unit), stamp } as const
+    return relay !== undefined && (await this.#ask(relay, question, RELAY_TIMEOUTS)) === true
+  }
+
+  #ask(uid: Uid, question: IndexQuestion, timeouts = 1): Promise<unknown> {
+    const { runtime, peers } = this.#parts
+    return uid === runtime.cluster.self.uid
+      ? this.#answer(uid, question)
+      : peers.askIndex(uid, question, timeouts)
+  }
+
+  #learn(from: Uid, unit: string, record: unknown): boolean {
+    return record === undefined || this.#parts.holders.learn(from, unit, record)
+  }
+
+  async #answer(from: Uid, question: Fields): Promise<unknown> {
+    const { holders, authority } = this.#parts
+    const { type, unit, record, stamp } = question
+    if (!isStamp(stamp)) throw new Error('malformed request for the index')
+    if (type === 'survey' || type === 'store') return this.#answerAsVoter(from, question)
+    if (type !== 'locate' && type !== 'publish') throw new Error('malformed request for the index')
+    const name = checkUnit(unit, 'unit')
+    // Safety: a quorum of another history proves nothing to the caller.
+    const isSameHistory = () => authority?.history === stamp.history
+    if (!isSameHistory()) return false
+    if (type === 'publish')
+      return holders.learn(from, name, record) && (await this.#writes.add([name, record])) && isSameHistory()
+    const sources = (await this.#reads.add(name))?.get(name)
+    return isSameHistory() && ({ sources, holders: holders.record(name) } satisfies Location)
+  }
+
+  async #answerAsVoter(from: Uid, { type, units, records, stamp }: Fields): Promise<unknown> {
+    const { holders, authority, summarize } = this.#parts
+    if (!Array.isArray(units) || units.length > SNAPSHOT_LIMITS.indexBatchUnits)
+      throw new Error('malformed list of units')
+    const names = units.map((unit) => checkUnit(unit, 'units'))
+    if (authority?.isOutdated(stamp) === true) return false
+    if (type === 'store') {
+      const isMerged =
+        Array.isArray(records) && names.every((unit, i) => holders.learn(from, unit, records[i]))
+      return isMerged && holders.stored()
+    }
+    const onDisk = await summarize?.(names)
+    return names.map(
+      (unit, i): UnitSummary => ({
+        ...onDisk?.[i],
+        holders: holders.record(unit),
+        ownHolders: holders.own(unit),
+      }),
+    )
+  }
+
+  /** Merges a quorum's entries into this node's index, and returns the members to query for each unit. */
+  async #survey(units: readonly string[]): Promise<ReadonlyMap<string, readonly Uid[]> | undefined> {
+    const { runtime, authority, holders } = this.#parts
+    const quorum = authority?.indexQuorum()
+    if (quorum === undefined) return undefined
+    const heard = new Map<Uid, readonly UnitSummary[]>()
+    const merged = new Set<string>()
+    const read = async (uid: Uid): Promise<boolean> => {
+      const summaries: UnitSummary[] = []
+      for (const page of pagesOf(units)) {
+        const reply = await this.#ask(uid, { type: 'survey', units: page, stamp: quorum.stamp })
+        if (!Array.isArray(reply) || reply.length !== page.length || reply.includes(null)) return false
+        summaries.push(...reply)
+      }
+      for (const [i, { holders: record }] of summaries.entries()) {
+        // Optimisation: most members send the same entry.
+        const text = JSON.stringify(record)
+        if (!merged.has(text) && !this.#learn(uid, units[i]!, record)) return false
+        merged.add(text)
+      }
+      heard.set(uid, summaries)
+      return true
+    }
+    const needed = this.#coverage.begin(units, runtime.cluster.state.members)
+    const reads = new Map(this.#reachable().flatMap((uid) => (needed.has(uid) ? [[uid, read(uid)]] : [])))
+    const [isMet] = await Promise.all([
+      this.#askQuorum(quorum, (uid) => reads.get(uid) ?? read(uid)),
+      ...reads.values(),
+    ])
+    if (!isMet) return undefined
+    const sourcesOf = (unit: string, i: number) => {
+      const isOwn =
+        runtime.affiliationOf?.(holders.of(unit)?.owner.uid ?? runtime.cluster.self.uid) === 'member'
+      const summaries = new Map([...heard].map(([uid, all]) => [uid, all[i]!]))
+      return this.#coverage.end(unit, runtime.cluster.state.members, summaries, isOwn)
+    }
+    return new Map(units.map((unit, i) => [unit, sourcesOf(unit, i)]))
+  }
+
+  async #store(entries: readonly Entry[]): Promise<boolean> {
+    const quorum = this.#parts.authority?.indexQuorum()
+    if (quorum === undefined) return false
+    const questions = pagesOf(entries).map((page): IndexQuestion => {
+      const [units, records] = [page.map(([unit]) => unit), page.map(([, record]) => record)]
+      return { type: 'store', units, records, stamp: quorum.stamp }
+    })
+    return this.#askQuorum(quorum, async (uid) => {
+      for (const question of questions) if ((await this.#ask(uid, question)) !== true) return false
+      return true
+    })
+  }
+
+  #askQuorum(quorum: IndexQuorum, ask: (uid: Uid) => Promise<boolean>): Promise<boolean> {
+    const { runtime, peers } = this.#parts
+    const hedgeMs = Math.ceil(peers.requestTimeoutMs / HEDGE_SHARE)
+    return askQuorum({
+      members: this.#reachable(),
+      clock: runtime.clock,
+      hedgeMs,
+      isQuorum: quorum.isMetBy,
+      ask,
+    })
+  }
+
+  /** This node, and then the oldest members, which are the most likely to be voters. */
+  #reachable(): readonly Uid[] {
+    const { runtime, peers } = this.#parts
+    const rank = ({ upNumber }: Member) => upNumber || Number.MAX_SAFE_INTEGER
+    return [runtime.cluster.self, ...peers.witnesses.sort((a, b) => rank(a) - rank(b))].map(({ uid }) => uid)
+  }
+}
+
+function pagesOf<T>(items: readonly T[]): readonly (readonly T[])[] {
+  const size = SNAPSHOT_LIMITS.indexBatchUnits
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, i) =>
+    items.slice(i * size, (i + 1) * size),
+  )
+}

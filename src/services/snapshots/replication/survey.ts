@@ -1,0 +1,80 @@
+/** Decides which members a survey must ask about a unit, and which of them its next owner must query. */
+import type { Uid } from '../../../core/model/address.js'
+import type { Member } from '../../../core/model/model.js'
+import { evictOldest } from '../cache-limit.js'
+import { isClaim, isPosition } from '../format/metadata.js'
+import type { SnapshotPosition } from '../model/backend.js'
+import { newestFirst } from '../model/order.js'
+import { readNames } from './former-node-ids.js'
+import type { UnitSummary } from './replica-server.js'
+
+/**
+ * The index covers everything that members have saved under leases. But a member can bring other snapshots
+ * on its disk, from an earlier release or another history. So each incarnation is asked once about each unit.
+ */
+export class SurveyCoverage {
+  /** Numbers the members in the order in which this node has seen them. */
+  #arrivals = new Map<Uid, number>()
+  #lastArrival = 0
+  /** For each unit: the members up to the number `through` have nothing to add, except for `sources`. */
+  readonly #units = new Map<string, { readonly through: number; readonly sources: readonly Uid[] }>()
+
+  /** Starts a survey. Returns the members that have not been asked about all these units. */
+  begin(units: readonly string[], members: readonly Member[]): ReadonlySet<Uid> {
+    this.#arrivals = new Map(members.map(({ uid }) => [uid, this.#arrivals.get(uid) ?? ++this.#lastArrival]))
+    const through = units.reduce(
+      (least, unit) => Math.min(least, this.#units.get(unit)?.through ?? 0),
+      this.#lastArrival,
+    )
+    return new Set([...this.#arrivals].flatMap(([uid, arrival]) => (arrival > through ? uid : [])))
+  }
+
+  /** Completes the survey of a unit. Returns the members that know something of it, or have yet to say. */
+  end(
+    unit: string,
+    members: readonly Member[],
+    summaries: ReadonlyMap<Uid, UnitSummary>,
+    isOwnEntry: boolean,
+  ): readonly Uid[] {
+    const unheard = this.#open(unit, members).filter((uid) => !summaries.has(uid))
+    const sources = [...new Set([...unheard, ...sourcesIn(summaries, members, isOwnEntry)])]
+    this.#units.set(unit, { through: this.#lastArrival, sources })
+    evictOldest(this.#units)
+    return sources
+  }
+
+  #open(unit: string, members: readonly Member[]): readonly Uid[] {
+    const { through = 0, sources } = this.#units.get(unit) ?? {}
+    const known = new Set(sources)
+    const isNew = (uid: Uid) => (this.#arrivals.get(uid) ?? Number.POSITIVE_INFINITY) > through
+    return members.map(({ uid }) => uid).filter((uid) => isNew(uid) || known.has(uid))
+  }
+}
+
+/** Every member may have a claim, a tombstone or an index entry. One with the latest of each suffices. */
+function sourcesIn(
+  summaries: ReadonlyMap<Uid, UnitSummary>,
+  members: readonly Member[],
+  isOwnEntry: boolean,
+): readonly Uid[] {
+  const all = [...summaries]
+  const withLatest = (positionIn: (summary: UnitSummary) => unknown): Uid[] => {
+    let latest: readonly [Uid, SnapshotPosition] | undefined
+    for (const [uid, summary] of all) {
+      const position = positionIn(summary)
+      if (isPosition(position) && (latest === undefined || newestFirst(position, latest[1]) < 0))
+        latest = [uid, position]
+    }
+    return latest === undefined ? [] : [latest[0]]
+  }
+  const founders = all.filter(([, { awaits }]) => awaits !== undefined)
+  const awaited = new Set(founders.flatMap(([, { awaits }]) => readNames(awaits)))
+  return [
+    ...[...all.filter(([, { mayHold }]) => mayHold === true), ...founders].map(([uid]) => uid),
+    ...members.filter(({ nodeId }) => awaited.has(nodeId)).map(({ uid }) => uid),
+    ...withLatest(({ claim }) => claim && isClaim(claim) && { ...claim, version: 0 }),
+    ...withLatest(({ claim }) => claim && isClaim(claim) && claim.discarded),
+    // The members' own entries matter only if one from another cluster has replaced them.
+    ...(isOwnEntry ? [] : withLatest(({ ownHolders }) => ownHolders)),
+  ]
+}

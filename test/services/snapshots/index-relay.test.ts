@@ -1,0 +1,167 @@
+/** Claims and saves in a large cluster with leases, where the coordinator reads and writes the index. */
+import { expect, test } from 'vitest'
+import { keepMajority } from '../../../src/index.js'
+import type { Authority } from '../../../src/services/authority/authority.js'
+import { json, WIRE_TOPICS } from '../../../src/services/snapshots/replication/replica-server.js'
+import { failure, outcome, uidOf } from '../units/scripted-node.js'
+import { BYTES, type LinkedNode, linked, markOf, STORAGE } from './backends.js'
+
+const stamp = { history: 'one', term: 1, version: 0 }
+
+/** Fifteen voters. `1` coordinates, and `1` to `8` are its first choice of a quorum. */
+function cluster() {
+  const authority = {
+    protection: 'leases',
+    coordinator: uidOf('1'),
+    history: stamp.history,
+    indexQuorum: () => ({ stamp, isMetBy: (uids: ReadonlySet<string>) => uids.size >= 8 }),
+    isOutdated: () => false,
+  }
+  const { all } = linked('123456789abcdef', {
+    downing: keepMajority(),
+    authority: authority as unknown as Authority,
+  })
+  for (const one of all) one.members = one.members.map((member, i) => ({ ...member, upNumber: i + 1 }))
+  const node = (nodeId: string) => all.find((one) => one.nodeId === nodeId) as LinkedNode
+  /** The outcome after half of the request timeout, at most. */
+  async function soon<T>(task: Promise<T>): Promise<T> {
+    for (let ms = 0; ms < 1000 && (await outcome(task)) === 'pending'; ms += 50)
+      await Promise.all(all.map((one) => one.pass(50)))
+    return outcome(task) as Promise<T>
+  }
+  /** The number of requests of each type since the last call. */
+  function counts() {
+    const total: Record<string, number> = {}
+    for (const type of all.flatMap(({ heard }) => heard.splice(0))) total[type] = (total[type] ?? 0) + 1
+    return total
+  }
+  const claim = (nodeId: string, fence: number) => soon(node(nodeId).claim('job', fence))
+  const save = async (nodeId: string, fence: number) => soon((await claim(nodeId, fence)).save(BYTES))
+  return { all, authority, node, soon, counts, claim, save }
+}
+
+test('units on different members share one quorum read and one quorum write', async () => {
+  const { node, soon, counts } = cluster()
+  const start = async (owners: string, fence: number) => {
+    const claims = await soon(Promise.all([...owners].map((one, i) => node(one).claim(`unit-${i}`, fence))))
+    return soon(Promise.all(claims.map((claim) => claim.save(BYTES))))
+  }
+  expect(await start('abc', 10)).toEqual([1, 1, 1])
+  // The first survey of a unit asks all members.
+  expect(counts()).toEqual({ locate: 3, survey: 14, look: 12, claim: 6, keep: 6, publish: 3, store: 7 })
+  expect(await start('def', 20)).toEqual([2, 2, 2])
+  expect(counts()).toEqual({
+    locate: 3,
+    survey: 7,
+    look: 18,
+    claim: 9,
+    read: 3,
+    keep: 6,
+    publish: 3,
+    store: 7,
+  })
+})
+
+test('a further save contacts only the holders, even after a membership change', async () => {
+  const { node, soon, counts, claim } = cluster()
+  const held = await claim('a', 10)
+  await soon(held.save(BYTES))
+  counts()
+  node('a').emit('memberExited')
+  expect([await soon(held.save(BYTES)), counts()]).toEqual([2, { keep: 2 }])
+})
+
+test('a round with more units than fit into one request serves them all', async () => {
+  const { node, soon, counts } = cluster()
+  await node('f').disk.add('64', markOf('f'))
+  const claims = await soon(Promise.all(Array.from({ length: 65 }, (_, i) => node('a').claim(`${i}`, 10))))
+  expect(await soon(Promise.all(claims.map((claim) => claim.save(BYTES))))).toEqual([...Array(64).fill(1), 2])
+  expect(counts()).toMatchObject({ survey: 28, store: 14 })
+})
+
+test.each([
+  ['is silent', 'silence' as const],
+  ['fails', failure('ERR_SKEIN_UNREACHABLE')],
+  ['refuses', json(false)],
+  ['sends nonsense', json([null])],
+])('other members stand in if one of the chosen quorum %s', async (_, reply) => {
+  const { node, save } = cluster()
+  await save('a', 10)
+  node('2').instead = { survey: reply, store: reply }
+  expect(await save('b', 20)).toBe(2)
+})
+
+test('another coordinator finds the snapshot through a quorum that overlaps in one member', async () => {
+  const { authority, node, save } = cluster()
+  await save('1', 10)
+  authority.coordinator = uidOf('9')
+  for (const nodeId of '1234567') node(nodeId).instead['survey'] = json(false)
+  expect(await save('f', 20)).toBe(2)
+})
+
+test('a save waits until a quorum has its entry on disk', async () => {
+  const { all, soon, claim } = cluster()
+  for (const one of all.slice(0, 8)) one.directory.stored = async () => false
+  const saved = (await claim('a', 10)).save(BYTES)
+  expect(await soon(saved)).toBe('pending')
+  all[3]!.directory.stored = async () => true
+  expect(await soon(saved)).toBe(1)
+})
+
+test.each([
+  ['the voters know a later record', { isOutdated: () => true }],
+  ['the coordinator is in another history', { history: 'two' }],
+])('claims and saves wait if %s', async (_, change) => {
+  const { authority, soon, claim } = cluster()
+  const held = await claim('a', 10)
+  Object.assign(authority, change)
+  expect([await soon(held.save(BYTES)), await claim('b', 20)]).toEqual(['pending', 'pending'])
+})
+
+test('a claim fails if the indexed holders have lost the snapshot', async () => {
+  const { all, claim, save } = cluster()
+  await save('a', 10)
+  for (const { disk } of all) disk.records.clear()
+  expect(await claim('b', 20)).toMatchObject(STORAGE)
+})
+
+test.each([...'cdef'])('a snapshot outside the index is found once %s has joined with it', async (nodeId) => {
+  const { all, node, claim } = cluster()
+  const { members } = node('1')
+  for (const one of all) one.members = members.filter((member) => member.nodeId !== nodeId)
+  await node(nodeId).disk.add('job', markOf(nodeId, 3, 7))
+  expect((await claim('a', 10)).snapshot).toBeUndefined()
+  for (const one of all) one.members = members
+  for (const fence of [20, 30]) expect((await claim('b', fence)).snapshot?.version).toBe(7)
+})
+
+test('a discarded snapshot stays discarded, although its holders have missed that', async () => {
+  const { all, node, soon, claim } = cluster()
+  const held = await claim('a', 10)
+  await soon(held.save(BYTES))
+  const owner = all.findLast(({ disk, nodeId }) => nodeId !== 'a' && disk.records.has('job'))!
+  for (const one of all) if (one.disk.records.has('job')) one.instead['discard'] = json({})
+  await held.discard()
+  node('a').disk.records.clear()
+  expect(await claim(owner.nodeId, 20)).toMatchObject({ fence: 20, snapshot: undefined })
+})
+
+test.each(['margins', 'both'])(
+  'under the protection %s, all requests are those of 0.2.0',
+  async (protection) => {
+    const { authority, counts, save } = cluster()
+    authority.protection = protection
+    await save('a', 10)
+    expect(counts()).toEqual({ look: 28, claim: 14, keep: 2, holders: 14 })
+  },
+)
+
+test.each([
+  null,
+  { type: 'locate', unit: 'job' },
+  { type: 'locate', unit: 7, stamp },
+  { type: 'other', unit: 'job', stamp },
+  { type: 'survey', units: Array(65).fill('job'), stamp },
+])('malformed request %# is rejected', async (request) => {
+  await expect(cluster().node('1').receive('2', WIRE_TOPICS.index, json(request))).rejects.toThrow()
+})
