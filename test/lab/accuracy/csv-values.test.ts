@@ -58,6 +58,23 @@ describe('one-way CSV', () => {
     expect(() => decode(header, ...plain, row)).toThrow(cause)
   })
 
+  const sum = '12006,156000000,156004800,2000'
+  it.each([
+    ['data row 1 is a totals row', [header, sum, ...plain]],
+    ['data row 13 is a totals row', [header, ...plain, sum, '1000,13000000,13000400,2000']],
+    ['the header follows data rows', [...plain.slice(0, 2), header, ...plain.slice(2)]],
+    ['send_us is 0 or less', [HEADER, '1,-1,-1', '2,900000,900005', '3,901000,901005', '4,902000,902005']],
+  ])('reports that %s', (cause, lines) => {
+    expect(() => decode(...lines)).toThrow(cause)
+  })
+
+  it('does not mistake links with the same send times for totals', () => {
+    const lines = [0, 1, 2].flatMap((seq) =>
+      rows.map((_, link) => `${link},${seq},${1e6 * seq},${1e6 * seq + 5}`),
+    )
+    expect(decode(`link,${HEADER}`, ...lines).links).toHaveLength(12)
+  })
+
   it('rejects an interval that contradicts the send times', () => {
     expect(() => decode(header, '1,0,5,2.000', '2,2000000,2000005,2.000')).toThrow('interval_ms is 2, but')
   })
@@ -93,6 +110,30 @@ describe('round-trip CSV', () => {
       LOST,
       LOST,
       3700.5,
+    ])
+  })
+
+  const probes = (row: (i: number) => string) => Array.from({ length: 30 }, (_, i) => row(i + 1))
+  it.each([
+    ['rtt_ms is "1.200"', 'timestamp;rtt_ms', probes((i) => `${i};${i === 2 ? '1.200' : 900}`)],
+    ['an earlier rtt_ms is "1.200"', 'timestamp;rtt_ms', ['1;1.200', '2;900,5']],
+    ['timestamp_ms is "1,000"', 'timestamp_ms\trtt_ms', probes((i) => `${i},000\t7`)],
+    ['If "1,200" is one number', 'timestamp,rtt_ms,note', ['1,900,', '2,1,200,']],
+    ['timestamp is 0 or less', 'timestamp,rtt_ms', probes((i) => (i === 9 ? '-1,-1' : `${500 + i},7`))],
+    ['the average of the others', 'timestamp,rtt_ms', [...probes((i) => `${i},7`), '15.5,7']],
+    ['unit of timestamp is unclear', 'timestamp,rtt_ms', probes((i) => `${46_000 + i / 86_400},7`)],
+  ])('rejects a file with the cause: %s', (cause, header, lines) => {
+    expect(() => decode(header, ...lines)).toThrow(cause)
+  })
+
+  it('reads three decimals as a fraction if the only integers mark losses', () => {
+    const { links } = decode('timestamp;rtt_ms', ...probes((i) => `${i};${i < 30 ? -1 : '1,250'}`))
+    expect(links[0]!.arrivedMs.at(-1)).toBe(30_001.25)
+  })
+
+  it('reads a round trip with an exponent', () => {
+    expect([...decode('timestamp,rtt_ms', '1,1.25E+01', '2,5e-1').links[0]!.arrivedMs]).toEqual([
+      1012.5, 2000.5,
     ])
   })
 

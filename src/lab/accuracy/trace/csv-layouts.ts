@@ -4,6 +4,7 @@ import { type CsvNumbers, quoted } from './csv-numbers.js'
 
 /** Spellings of a missing value in R, pandas, databases and probing tools. */
 export const NO_VALUE = /^(?:|-|na|n\/a|#n\/a|nan|null|none|\\n|lost|timeout)$/i
+const SCIENTIFIC = /^-?\d(?:[.,]\d+)?e[+-]?0?\d$/i
 const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:[.,](\d+))? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/
 
 export interface CsvLayout {
@@ -45,10 +46,16 @@ function roundTrips(column: string, unitUs?: number): CsvLayout {
       const sentUs = /\d[-/:]\d/.test(time)
         ? isoTimeUs(time, column)
         : numericTimeUs(numbers.decimal(time, column), unitUs)
-      const rttMs = NO_VALUE.test(rtt) ? 0 : numbers.decimal(rtt, 'rtt_ms')
+      const rttMs = roundTripMs(rtt, numbers)
       return [rowIndex, sentUs, rttMs > 0 ? sentUs + Math.round(1000 * rttMs) : Number.NaN]
     },
   }
+}
+
+/** Returns 0 for a missing value. Unlike a timestamp, a duration is precise enough with an exponent. */
+function roundTripMs(cell: string, numbers: CsvNumbers): number {
+  if (NO_VALUE.test(cell)) return 0
+  return SCIENTIFIC.test(cell) ? Number(cell.replace(',', '.')) : numbers.decimal(cell, 'rtt_ms')
 }
 
 /** Without a unit, the magnitude tells Unix time in seconds, milliseconds, microseconds and nanoseconds apart. */

@@ -8,8 +8,8 @@ const LOST = Number.POSITIVE_INFINITY
 const INTERVAL_FACTOR_MAX = 10
 /** Smaller timestamps (before 1973) count from an arbitrary origin, so their magnitude implies no unit. */
 const UNIX_TIME_MIN_MS = 1e11
-/** Such timestamps are read as seconds only if that gives at most this interval. */
-const RELATIVE_INTERVAL_MAX_MS = 10_000
+/** Such timestamps are read as seconds only if that gives an interval in this range. */
+const RELATIVE_INTERVAL_MS = { min: 0.9, max: 10_000 }
 
 /**
  * Treats a `recv_us` of 0 or -1 as a loss, and likewise a lone negative value such as -999. Such a value
@@ -22,6 +22,7 @@ export function withLossMarkers(link: LinkTrace): LinkTrace {
     throw new BadText(
       `send_us falls to 0 or less at seq ${firstSequence + unsent}. Omit the row of a lost heartbeat whose send time is unknown`,
     )
+  if (arrivedMs[0]! <= 0 || arrivedMs[0] === LOST) refuseUnknownStart(sentMs, 'send_us')
   // A negative clock has many distinct readings, whereas a marker is a single repeated value.
   const negative = arrivedMs.find((ms) => ms < -0.001)
   const isNegativeClock = arrivedMs.some((ms) => ms < -0.001 && ms !== negative)
@@ -56,9 +57,11 @@ export function numberProbes(links: readonly LinkTrace[], hasTimeUnit: boolean):
     const order = Uint32Array.from(link.sentMs.keys()).sort((a, b) => link.sentMs[a]! - link.sentMs[b]!)
     const sentMs = Float64Array.from(order, (row) => link.sentMs[row]!)
     const intervalMs = medianGap(sentMs)
-    if (!hasTimeUnit && sentMs[0]! < UNIX_TIME_MIN_MS && intervalMs > RELATIVE_INTERVAL_MAX_MS)
+    if (link.arrivedMs[order[0]!] === LOST) refuseUnknownStart(sentMs, 'timestamp')
+    const isOdd = intervalMs < RELATIVE_INTERVAL_MS.min || intervalMs > RELATIVE_INTERVAL_MS.max
+    if (!hasTimeUnit && sentMs[0]! < UNIX_TIME_MIN_MS && isOdd)
       throw new BadText(
-        'the unit of timestamp is unclear. Name the column timestamp_s, timestamp_ms or timestamp_us',
+        'the unit of timestamp is unclear. Name the column timestamp_s, timestamp_ms or timestamp_us, or use ISO 8601',
       )
     const builder = new LinkBuilder({ ...link, intervalMs: 0 })
     let sequence = 0
@@ -76,6 +79,15 @@ export function numberProbes(links: readonly LinkTrace[], hasTimeUnit: boolean):
       throw new BadText(`the timestamps span more than ${TRACE_LIMITS.beatsMax} probes. Check for an outlier`)
     return builder.finish()
   })
+}
+
+/** A first send time of 0 or less is a loss marker, not the clock's origin, if the next one is far away. */
+function refuseUnknownStart(sentMs: Float64Array, column: string): void {
+  const next = sentMs.findIndex((ms) => ms !== sentMs[0])
+  if (sentMs[0]! <= 0 && sentMs[next]! - sentMs[0]! > INTERVAL_FACTOR_MAX * medianGap(sentMs))
+    throw new BadText(
+      `${column} is 0 or less, far from the other times. Omit the row of a lost heartbeat whose send time is unknown`,
+    )
 }
 
 /** NaN if there are no two different times. */

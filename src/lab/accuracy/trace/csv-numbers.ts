@@ -13,20 +13,39 @@ const FORMS = {
   '.': /^[+-]?(?:\d+|[1-9]\d{0,2}(?:[,\s'’]\d{3})+)(?:\.\d+)?$/,
   ',': /^[+-]?(?:\d+|[1-9]\d{0,2}(?:[.\s'’]\d{3})+)(?:,\d+)?$/,
 }
-/** After this many integers in a column, "1.200" is no longer presumed to be a fraction. */
+/** In a column with this many positive integers, "1.200" is not presumed to be a fraction. */
 const INTEGER_RUN = 10
+/** Nor is it in these columns, which usually hold whole numbers. */
+const WHOLE_COLUMNS = ['timestamp_ms', 'timestamp_us']
+const UNAMBIGUOUS = 'an unambiguous number: use a decimal point and no thousands separator'
 
 export class CsvNumbers {
   private decimalMark: Mark | undefined
+  /** The ambiguous cell from which the mark was presumed, until another cell confirms the mark. */
+  private presumed: { readonly cell: string; readonly column: string; fractions: number } | undefined
   private readonly integers = new Map<string, number>()
 
   constructor(private readonly separator: string) {}
 
   /** Learns the decimal mark from a cell that is valid with only one of the two. */
   learn(cell: string): void {
-    if (this.decimalMark !== undefined || INTEGER.test(cell)) return
+    if ((this.decimalMark !== undefined && this.presumed === undefined) || INTEGER.test(cell)) return
     const [point, comma] = [FORMS['.'].test(cell), FORMS[','].test(cell)]
-    if (point !== comma) this.decimalMark = point ? '.' : ','
+    if (point === comma) return
+    const mark = point ? '.' : ','
+    if (this.presumed !== undefined && mark !== this.decimalMark)
+      throw badNumber(this.presumed.cell, `an earlier ${this.presumed.column}`, UNAMBIGUOUS)
+    this.decimalMark = mark
+    this.presumed = undefined
+  }
+
+  /** Throws `BadText` if the rest of its column suggests that a presumed fraction was a thousand. */
+  finish(): void {
+    if (this.presumed === undefined) return
+    const { cell, column, fractions } = this.presumed
+    // A measurement with three decimals is a whole number only once in a thousand.
+    const hasIntegers = (this.integers.get(column) ?? 0) >= Math.max(INTEGER_RUN, fractions / 100)
+    if (hasIntegers || WHOLE_COLUMNS.includes(column)) throw badNumber(cell, column, UNAMBIGUOUS)
   }
 
   /** Throws `BadText` unless the cell is a safe integer. */
@@ -44,11 +63,12 @@ export class CsvNumbers {
     const integers = this.integers.get(column) ?? 0
     if (mark !== undefined && this.decimalMark === undefined) {
       const isFraction = this.separator === ',' ? mark === '.' : integers < INTEGER_RUN
-      if (!isFraction)
-        throw badNumber(cell, column, 'an unambiguous number: use a decimal point and no thousands separator')
+      if (!isFraction) throw badNumber(cell, column, UNAMBIGUOUS)
       this.decimalMark = mark
+      if (this.separator !== ',') this.presumed = { cell, column, fractions: 0 }
     }
-    if (INTEGER.test(cell)) this.integers.set(column, integers + 1)
+    if (mark !== undefined && this.presumed?.column === column) this.presumed.fractions += 1
+    if (INTEGER.test(cell) && Number(cell) > 0) this.integers.set(column, integers + 1)
     const value = this.parse(cell)
     if (Number.isFinite(value)) return value
     throw badNumber(

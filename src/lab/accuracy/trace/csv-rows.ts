@@ -5,6 +5,7 @@ import { checkInterval, numberProbes, withLossMarkers } from './csv-links.js'
 import { CsvNumbers, quoted } from './csv-numbers.js'
 import { TRACE_LIMITS } from './limits.js'
 import { readIntegers } from './read-integers.js'
+import { SummaryRows } from './summary-rows.js'
 import type { LinkTrace } from './trace.js'
 
 export const CSV_HEADING = ONE_WAY.columns.join()
@@ -18,8 +19,6 @@ const SEPARATORS = [',', ';', '\t', '|', ' ']
 const REMARK = /^\s*#(?: |$)/
 /** Labels of a spreadsheet's summary row. */
 const TOTALS = /^(?:(?:grand |sub)?totals?|sum|summe|gesamt|average|mean):?$/i
-/** In a shorter file, an ordinary row can equal the sum of the rows above it. */
-const SUMMED_ROWS_MIN = 10
 
 /** The link columns of a row. Missing values are empty or 0. */
 export interface CsvLink {
@@ -44,8 +43,8 @@ export class CsvRows {
   readonly #numbers: CsvNumbers
   /** The number of rows and the declared interval of each link so far. */
   readonly #links = new Map<string, { rows: number; intervalMs: number }>()
-  /** Recognises an unlabelled totals row, whose send time is the sum of all earlier ones. */
-  readonly #sum = { rows: 0, sentUs: 0, isLastRow: false }
+  readonly #summary = new SummaryRows()
+  #previousWidth: number | undefined
 
   private constructor(
     readonly layout: CsvLayout,
@@ -95,19 +94,27 @@ export class CsvRows {
   read(bytes: Uint8Array, from: number, until: number, row: Float64Array): boolean {
     const isPlain = this.#isPlain && this.#begun === '' && readIntegers(bytes, from, until, row, this.#width)
     if (!isPlain && !this.#readCells(bytes, from, until, row)) return false
-    const sum = this.#sum
-    sum.isLastRow = sum.rows >= SUMMED_ROWS_MIN && Math.abs(row[1]! / sum.sentUs - 1) < 1e-9
-    sum.rows += 1
-    sum.sentUs += row[1]!
+    this.#summary.add(row[1]!)
     return true
   }
 
-  get endsWithTotals(): boolean {
-    return this.#sum.isLastRow
+  /** Describes an unlabelled sum or average among the rows read. */
+  get summaryRow(): string | undefined {
+    return this.#summary.find()
+  }
+
+  /** Whether a line from above the header is data rather than a title, as after sorting the whole file. */
+  isDataRow(line: string): boolean {
+    const cells = cellsOf(line, this.#separator) ?? []
+    return (
+      cells.length === this.#width &&
+      this.#places.every((place) => /^-?\d[\d\s.,:+TZ-]*$/.test(cells[place]!))
+    )
   }
 
   /** Applies the rules that need all rows. `links` are in order of their first row. Throws `BadText`. */
   finish(links: readonly LinkTrace[]): LinkTrace[] {
+    this.#numbers.finish()
     if (this.layout.isRoundTrip) return numberProbes(links, this.layout.columns[0] !== 'timestamp')
     for (const [i, { intervalMs }] of [...this.#links.values()].entries())
       if (intervalMs > 0) checkInterval(links[i]!)
@@ -122,9 +129,9 @@ export class CsvRows {
     if (this.#begun.length > TRACE_LIMITS.lineBytesMax) throw new BadText('a quote is never closed')
     if (cells === undefined || cells.every((cell) => cell === '')) return false
     const label = cells.find((cell) => TOTALS.test(cell))
-    if (label !== undefined && this.#sum.rows > 0)
-      throw new BadText(`${quoted(label)} marks a totals row. Remove it`)
+    if (label !== undefined) throw new BadText(`${quoted(label)} marks a totals row. Remove it`)
     this.#refuseOtherWidth(cells)
+    this.#refuseSplitNumber(cells)
     const values = this.#places.map((place) => cells[place] ?? '')
     const [link = '', observer = '', subject = '', interval = ''] = this.#linkPlaces.map(
       (place) => cells[place],
@@ -142,6 +149,21 @@ export class CsvRows {
     row.set(this.layout.read(values, this.#numbers, seen.rows++))
     this.link = { link, observer, subject, intervalMs }
     return true
+  }
+
+  /** An unquoted "1,200" spills into the next column. If the last column is empty, the row still seems to fit. */
+  #refuseSplitNumber(cells: readonly string[]): void {
+    const isWider = cells.length > Math.max(this.#width, this.#previousWidth ?? 0)
+    this.#previousWidth = cells.length
+    if (!isWider || this.#separator !== ',') return
+    const split = this.#places
+      .filter((place) => !this.#places.includes(place + 1))
+      .map((place) => `${cells[place]},${cells[place + 1]}`)
+      .find((pair) => /^\d{1,3},\d{3}(?:\.\d+)?$/.test(pair))
+    if (split !== undefined)
+      throw new BadText(
+        `the row has more cells than the header. If ${quoted(split)} is one number, remove its comma`,
+      )
   }
 
   /** Rejects extra or missing cells, which would shift values into the wrong column. */

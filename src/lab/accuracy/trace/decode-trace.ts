@@ -63,7 +63,8 @@ export class TraceDecoder {
     if (this.format === 'csv' && this.beatCount === 0) throw noTrace('the file has a header but no data rows')
     if (this.format === 'tool' && this.beatCount === 0)
       throw noTrace('the file contains no replies or packets')
-    if (this.csv?.endsWithTotals === true) throw noTrace('the last row is a totals row. Remove it')
+    const summaryRow = this.csv?.summaryRow
+    if (summaryRow !== undefined) throw noTrace(`${summaryRow}. Remove it`)
     this.refuseTooManyLost()
     const links = this.columns.map(({ observer, builder }) =>
       builder.finish(Float64Array.from(this.pausesMs.get(observer) ?? [])),
@@ -140,6 +141,8 @@ export class TraceDecoder {
     if (this.firstLine === undefined && line.trimStart().startsWith('{')) return this.readHeader(line)
     this.firstLine ??= line
     this.csv = CsvRows.under(line)
+    if (this.csv?.isDataRow(this.firstLine) === true)
+      throw this.damaged('the header follows data rows. Move it to the top')
     this.tool = this.csv === undefined ? toolRowsUnder(plainSpaces(line)) : undefined
     if (this.csv !== undefined) this.format = 'csv'
     else if (this.tool !== undefined) {
