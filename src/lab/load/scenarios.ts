@@ -127,6 +127,8 @@ function wrongAmount(scenario: Scenario): string | undefined {
     (scenario.kind === 'traffic' && scenario.perSecond === 0)
   )
     return 'it would do nothing at a rate of 0'
+  if (scenario.kind === 'quota' && scenario.share === 0)
+    return 'a CPU quota must be above 0%; use pause to stop nodes'
   if (scenario.kind === 'hogs' && scenario.count > hogsMax) return `the maximum is ${hogsMax} processes`
   if (scenario.kind === 'loss' && scenario.share > 1) return 'the maximum loss is 100%'
   return undefined

@@ -1,5 +1,6 @@
 /** Injects the faults of a plan, and tracks which directed links are faulty. */
 import type { ClusterEvent } from '../../core/model/model.js'
+import { processFaultWarning } from './fault-warnings.js'
 import { type Ending, SimulatedFleet } from './fleet.js'
 import { type LinkFault, LinkFaults } from './link-faults.js'
 import type { Fault, Plan } from './plan/plan.js'
@@ -22,8 +23,6 @@ const LINK_FAULTS: Readonly<Partial<Record<Fault['kind'], LinkFault>>> = {
 
 /** These faults affect only traffic from `others` to `nodes`. */
 const ONE_WAY: ReadonlySet<Fault['kind']> = new Set(['deaf', 'lossIn'])
-
-const NEED_RUNNING_NODE: ReadonlySet<Fault['kind']> = new Set(['pause', 'block', 'clockJump', 'leave'])
 
 export class Injector {
   readonly fleet: SimulatedFleet
@@ -115,16 +114,14 @@ export class Injector {
     return missing.length === 0 ? undefined : `names nodes that never start: ${missing.join(', ')}`
   }
 
-  private whyNoEffect(fault: Fault, nodes: readonly SimNode[]): string | undefined {
-    if (fault.nodes.length === 0) return 'its list of nodes is empty'
-    if (fault.kind === 'join')
-      return nodes.length === fault.nodes.length ? 'its nodes had already started' : undefined
+  private warningAtStart(fault: Fault): string | undefined {
+    if (fault.nodes.length === 0) return 'had no effect: its list of nodes is empty'
+    const emptySide = 'had no effect: one of its sides had no node'
     // A link fault also applies to nodes that start later, so `reapplyLinkFaults` decides.
-    if (fault.kind in LINK_FAULTS) return 'one of its sides had no node'
-    if (nodes.length === 0) return 'its nodes had not started yet'
-    return NEED_RUNNING_NODE.has(fault.kind) && !nodes.some(isAwake)
-      ? 'its nodes were not running'
-      : undefined
+    if (fault.kind in LINK_FAULTS) return emptySide
+    if (fault.kind === 'reset')
+      return this.sides(fault).some((side) => side.length === 0) ? emptySide : undefined
+    return processFaultWarning(fault, (number) => this.fleet.newest([number])[0])
   }
 
   /** The fault's time or event has come. `crashBeforeSync` also waits for a disk write. */
@@ -138,8 +135,8 @@ export class Injector {
     if (this.isOver || this.begun.has(fault)) return
     this.begun.add(fault)
     const nodes = this.fleet.newest(fault.nodes)
-    const reason = this.whyNoEffect(fault, nodes)
-    if (reason !== undefined) this.skipReasons.set(fault, `had no effect: ${reason}`)
+    const reason = this.warningAtStart(fault)
+    if (reason !== undefined) this.skipReasons.set(fault, reason)
     const affected = nodes.filter((node) => this.apply(fault, node))
     const isLinkFault = fault.kind in LINK_FAULTS
     if (fault.kind === 'join') for (const number of fault.nodes) this.fleet.start(number)
@@ -199,12 +196,14 @@ export class Injector {
   }
 
   /** Issues `down` on the first of `others`, or else on any member that knows the node. */
-  private commandDown({ others, atMs }: Fault, { uid }: SimNode): void {
+  private commandDown(fault: Fault, { uid }: SimNode): void {
+    const { others, atMs } = fault
     const knows = (one: SimNode) => one.uid !== uid && one.state.members.some((m) => m.uid === uid)
     const asked = others.length > 0 ? this.fleet.newest(others).slice(0, 1) : this.sim.running.filter(knows)
     const able = asked.filter(({ ended, frozen }) => ended === undefined && !frozen)
     const issuer = able[Math.floor(atMs) % able.length]
     if (issuer !== undefined) this.sim.command(issuer, { type: 'down', uid })
+    else this.skipReasons.set(fault, 'found no running member to issue it')
   }
 
   private end(fault: Fault): void {

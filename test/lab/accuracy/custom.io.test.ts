@@ -150,6 +150,10 @@ describe('a scenario', () => {
     ],
     [cluster([{ do: 'cut', from: [1], to: [1] }]), 'the same node'],
     [cluster([{ do: 'lose', probability: 0 }]), 'its probability is 0'],
+    [
+      { links: [{ name: 'a', outages: { everyMs: 60_000, medianMs: 0 } }] },
+      'links[0].outages can never happen',
+    ],
   ])('is rejected with the location of an error: %#', (content, cause) => {
     expect(() => scenario(content)).toThrow(cause)
   })

@@ -44,6 +44,7 @@ it.each([
   ['--scenario', 'flap:0', 'at least one node'],
   ['--scenario', 'hogs:100000', 'the maximum is 1024'],
   ['--scenario', 'loss:150%', 'the maximum loss is 100%'],
+  ['--scenario', 'quota:0%', 'must be above 0%'],
   ['--scenario', 'loss:0%', 'would do nothing'],
   ['--scenario', 'pause:1:0s', 'would do nothing'],
   ['--scenario', 'crash:1,form', 'only be the first'],

@@ -90,11 +90,13 @@ const linkOf: Check<CustomLink> = (value, path) => {
 function episodesOf(spanMs: number): Check<Episodes> {
   return (value, path) => {
     const reader = readerOf(value, path, ['everyMs', 'medianMs', 'sigma'])
-    return {
+    const episodes = {
       everyMs: reader.required('everyMs', real(Math.ceil(spanMs / episodesMax), 365 * durationMsMax)),
       medianMs: reader.required('medianMs', real(0, durationMsMax)),
       sigma: reader.optional('sigma', SIGMA, 0),
     }
+    if (episodes.medianMs === 0) throw new BadText(`${path} can never happen: its medianMs is 0`)
+    return episodes
   }
 }
 
