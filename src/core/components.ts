@@ -79,18 +79,20 @@ export class Components {
   constructor(settings: MachineSettings) {
     this.context = new Context(settings)
     const { context, registry } = this
-    this.links = new GossipLinks(context, (to) => this.clusterMerge.sendCard(to))
+    const isResponsive = (uid: Uid) => this.localSuspicions.isResponsive(uid)
+    this.links = new GossipLinks(context, (to) => this.clusterMerge.sendCard(to), isResponsive)
     this.quarantine = registry.add(new Quarantine(context))
     this.staleObservers = registry.add(new StaleObservers(context))
     const isLinked = (uid: Uid) => this.links.peer(uid) !== undefined
-    this.rollCall = registry.add(new RollCall(context, { isLinked, staleObservers: this.staleObservers }))
-    this.localSuspicions = registry.add(new LocalSuspicions(context, this.quarantine, this.rollCall))
+    this.rollCall = registry.add(this.makeRollCall())
+    const follows = (uid: Uid) => this.links.follows(uid)
+    this.localSuspicions = registry.add(new LocalSuspicions(context, this.quarantine, this.rollCall, follows))
     this.verdictCache = registry.add(new VerdictCache(context, this.rollCall, this.staleObservers))
     this.directProbes = registry.add(new DirectProbes(context, this.rollCall))
     this.partitionBatching = registry.add(
       new PartitionBatching(context, this.rollCall, () => this.downing.stableSinceMs),
     )
-    this.acks = new EpochAcks(context, () => this.links.neighbours())
+    this.acks = new EpochAcks(context, this.links)
     this.scheduler = new RuleScheduler(
       context,
       () => this.acks.version,
@@ -153,6 +155,14 @@ export class Components {
     this.links.flushNow()
     this.centers?.flush()
     this.context.end(reason, detail)
+  }
+
+  private makeRollCall(): RollCall {
+    return new RollCall(this.context, {
+      isLinked: (uid) => this.links.peer(uid) !== undefined,
+      answerIsSlow: (uid) => this.links.gossipPeers.graft(uid),
+      staleObservers: this.staleObservers,
+    })
   }
 
   private makeAdmission(): Admission {

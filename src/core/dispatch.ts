@@ -28,9 +28,11 @@ export function applyInput(components: Components, input: Input): void {
       components.epochs.lost(input.to)
       return components.links.sendFailed(input.to)
     case 'suspicion':
+      components.links.gossipPeers.healthChanged()
       components.restarts.suspicion(input.uid, input.suspected)
       return components.localSuspicions.suspicion(input.uid, input.suspected, input.cause)
     case 'stalled':
+      components.links.gossipPeers.healthChanged()
       return components.localSuspicions.stalled(input.uid, input.stalled, input.loopAgeMs)
     case 'identityChanged':
       context.dials.answered(input.address ?? input.actual.address, input.actual)

@@ -111,7 +111,13 @@ function readMessage(root: Root): Message {
       const digest = root.digest() ?? malformed('digest: missing')
       const number = root.number()
       const question = number > 0 && (root.reply() ? { asks: number } : { answers: number })
-      return { type: 'digest', high: digest.high(), low: digest.low(), ...question }
+      return {
+        type: 'digest',
+        high: digest.high(),
+        low: digest.low(),
+        ...question,
+        ...(root.lazy() && { isLazy: true }),
+      }
     }
     case MessageKind.report:
       return readReport(root, new DecodeTables(root))

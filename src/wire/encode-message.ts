@@ -110,6 +110,7 @@ function encode(message: Message): Uint8Array {
         Root.addDigest(builder, createHalves(builder, message))
         if (answers !== undefined) Root.addNumber(builder, counter(answers, 'number', 1))
         Root.addReply(builder, asks !== undefined)
+        Root.addLazy(builder, message.isLazy === true)
       })
     }
     case 'report': {

@@ -63,4 +63,5 @@ export const MESSAGE_SHAPE: TableShape = {
   insists: scalar(1),
   voteless: vectorOf(2, 2, entriesMax),
   recordHolders: vectorOf(2, 2, entriesMax),
+  lazy: scalar(1),
 }

@@ -67,6 +67,7 @@ type Queries =
   | 'verdicts'
   | 'publishedStatus'
   | 'isUnreachable'
+  | 'digestMessage'
 
 /** The context of a component that only reads the shared state. */
 export interface ReadonlyContext extends Readonly<Pick<Context, Queries>> {
@@ -251,6 +252,17 @@ export class Context {
   isUnreachable(uid: Uid): boolean {
     const { status } = this.verdicts
     return status.size > 0 && status.get(uid) === 'unreachable'
+  }
+
+  /** Returns a message with the digest of this node's state. */
+  digestMessage(isLazy = false): Extract<Message, { type: 'digest' }> {
+    const { high, low } = this.state.digest
+    return isLazy ? { type: 'digest', high, low, isLazy } : { type: 'digest', high, low }
+  }
+
+  matchesDigest({ high, low }: Extract<Message, { type: 'digest' }>): boolean {
+    const { digest } = this.state
+    return digest.high === high && digest.low === low
   }
 
   emit(effect: Effect): void {

@@ -11,6 +11,7 @@
  */
 
 import { type EffectContext, nextAfter } from '../context/context.js'
+import type { GossipLinks } from '../gossip/gossip-links.js'
 import type { Uid } from '../model/address.js'
 import type { Digest, Message } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
@@ -40,7 +41,7 @@ export class EpochAcks {
   private readonly context: EffectContext
   private epoch: Epoch = NO_EPOCH
   private groups: Group[] = []
-  /** Incremented for each new ack. */
+  /** Incremented for each new ack of this node's own epoch. The rules do not act on acks that it only forwards. */
   version = 0
   /**
    * The parent in the tree: the neighbour that first delivered the epoch, or a replacement if that link was
@@ -52,10 +53,9 @@ export class EpochAcks {
   private sinceMs = 0
   private sentMs = Number.NEGATIVE_INFINITY
 
-  /** `neighbours` returns the linked members. */
   constructor(
     context: EffectContext,
-    private readonly neighbours: () => readonly Uid[],
+    private readonly links: Pick<GossipLinks, 'neighbours' | 'children'>,
   ) {
     this.context = context
   }
@@ -111,7 +111,7 @@ export class EpochAcks {
   flush(): void {
     const { self, nowMs } = this.context
     if (!this.hasUnsent || this.epoch.leader === self || nowMs < this.dueMs()) return
-    this.upstream ??= this.neighbours().find((uid) => !this.downstream.has(uid))
+    this.upstream ??= this.links.neighbours().find((uid) => !this.downstream.has(uid))
     if (this.upstream === undefined) return
     const { number, leader } = this.epoch
     for (const group of this.groups) {
@@ -145,11 +145,15 @@ export class EpochAcks {
       if (group.members.has(uid) || this.context.state.living(uid) === undefined) continue
       group.members.add(uid)
       group.unsent.push(uid)
-      this.version++
+      if (this.epoch.leader === this.context.self) this.version++
     }
   }
 
   private dueMs(): number {
+    // Wait briefly for the children, so that one message carries the acks of the whole subtree.
+    const isFirst = this.sentMs === Number.NEGATIVE_INFINITY
+    if (isFirst && this.links.children().some((uid) => uid !== this.upstream && !this.downstream.has(uid)))
+      return this.sinceMs + this.context.scaledDelayMs(PACE.suspicionUpdateMs)
     return (
       this.sentMs + this.context.settings.pushIntervalMinMs + this.context.state.members.size * PACE.pushMs
     )

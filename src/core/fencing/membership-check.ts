@@ -19,6 +19,8 @@ const ASKED_PER_ROUND = 2
 
 export class MembershipCheck {
   question: Question | undefined
+  /** The first round has passed without an answer. */
+  isOverdue = false
   private readonly asked = new Set<Uid>()
   private remaining = 0
   private nextRoundMs = 0
@@ -32,6 +34,7 @@ export class MembershipCheck {
 
   begin(question: Question | undefined): void {
     this.question = question
+    this.isOverdue &&= question !== undefined
     this.waitMs = Math.max(MEMBERSHIP_CHECK_MS, this.context.state.members.size * PACE.membershipCheckMs)
     this.asked.clear()
     this.startRound()
@@ -40,6 +43,7 @@ export class MembershipCheck {
   /** Starts the next round if it is due. Call it before `mayAsk`. */
   tick(): void {
     if (!this.isOpen || this.context.nowMs < this.nextRoundMs) return
+    this.isOverdue = true
     // All neighbours were asked. An answer may have been lost, so back off and start over.
     if (this.remaining > 0) {
       this.waitMs = Math.min(MEMBERSHIP_CHECK_MS_MAX, 2 * this.waitMs)

@@ -3,68 +3,36 @@
  * other (`gossip-peers.ts`). There are three mechanisms:
  * - Initial sync: the ends exchange version vectors, and each sends what the other lacks.
  * - Push: the link then holds a cursor into the change log, and newer changes are pushed in batches.
- * - Anti-entropy: a node periodically sends its digest to a random linked member. A mismatch starts a new
- *   vector exchange.
+ * - Anti-entropy: digests reveal what pushes have missed (`anti-entropy.ts`).
  */
 
 import { type Context, earliest } from '../context/context.js'
 import { MembershipCheck, type Question } from '../fencing/membership-check.js'
-import { NO_UID, type Uid, type UniqueAddress } from '../model/address.js'
-import { deltaOf, hasOnlyRows } from '../model/entry-factories.js'
+import type { Uid, UniqueAddress } from '../model/address.js'
+import { deltaOf } from '../model/entry-factories.js'
 import type { Delta, Message } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
-import type { ClusterIdentity } from '../state/replicated-state.js'
+import { AggregationWindow } from './aggregation-window.js'
+import { AntiEntropy, type DigestMessage } from './anti-entropy.js'
 import { CommittedSummary } from './committed-summary.js'
-import { GossipPeers, type RingPositions, ringPositionsOf } from './gossip-peers.js'
-import { RedundantSuspicions } from './redundant-suspicions.js'
-import { IDLE_DIGEST_INTERVALS, UNKNOWN_PEER_TIMEOUT_MS } from './timing.js'
-
-interface Link {
-  readonly uid: Uid
-  readonly peer: UniqueAddress
-  readonly session: number
-  readonly positions: RingPositions
-  /** This node has subscribed to the peer's updates. */
-  follows: boolean
-  /** The peer has subscribed to this node's updates. */
-  followed: boolean
-  /** The peer has everything before this position of the change log. Undefined until its vector arrives. */
-  cursor: number | undefined
-  /** The cluster identity last sent on this link. */
-  sentIdentity: ClusterIdentity | undefined
-  vectorSent: boolean
-  /** When this node last sent its vector. */
-  vectorMs: number
-  /** The peer sent its vector before this node knew it as a member, and still needs a reply. */
-  vectorOwed: boolean
-  /** When `vectorOwed` was set. */
-  owedSinceMs: number
-  /** A summary from the peer could not be expanded. Its gossip is ignored until it answers our vector. */
-  needsResync: boolean
-}
-
-/** How many digest comparisons in a row may be skipped because the state is changing. */
-const COMPARISONS_SKIPPED_MAX = 10
+import { GossipPeers } from './gossip-peers.js'
+import { Link } from './link.js'
+import { TREE_HOPS } from './timing.js'
 
 /** The number of peers to which a terminating node sends the full state, which is O(members) in size. */
 const FULL_STATE_PEERS_MAX = 3
 
-/**
- * Up to this many rows entries, resending some to a neighbour is cheaper than encoding a separate message.
- */
-const SHARED_ROWS_MAX = 64
-
 type VectorMessage = Extract<Message, { type: 'vector' }>
-type DigestMessage = Extract<Message, { type: 'digest' }>
 
 export class GossipLinks {
-  private readonly context: Context
+  readonly gossipPeers: GossipPeers
   private readonly links = new Map<Uid, Link>()
-  private readonly gossipPeers: GossipPeers
+  /** The links that carried gossip at the last `flush`. */
+  private active: readonly Link[] = []
   private readonly summary: CommittedSummary
-  private readonly redundant: RedundantSuspicions
+  private readonly window: AggregationWindow
+  private readonly antiEntropy: AntiEntropy
   private followed: ReadonlySet<Uid> = new Set()
-  private nextDigestMs: number | undefined
   private lastPushMs = Number.NEGATIVE_INFINITY
   /** The end of the change log at the last push. */
   private pushedEnd = 0
@@ -74,23 +42,22 @@ export class GossipLinks {
   /** Incremented when a link opens or closes. */
   version = 0
   private readonly membershipCheck: MembershipCheck
-  /** The end of the change log when a digest comparison was last due. */
-  private comparedEnd = 0
-  private comparisonsSkipped = 0
-  /** The number of consecutive digest intervals without a change. */
-  private idleIntervals = 0
-  /** When a digest mismatch last started a vector exchange. */
-  private comparedMs = Number.NEGATIVE_INFINITY
 
+  /** `isResponsive` says whether this node watches the peer and finds it healthy. */
   constructor(
-    context: Context,
-    private readonly offerAdmission: (to: Uid) => void,
+    private readonly context: Context,
+    offerAdmission: (to: Uid) => void,
+    isResponsive: (uid: Uid) => boolean = () => true,
   ) {
-    this.context = context
-    this.gossipPeers = new GossipPeers(context)
+    this.gossipPeers = new GossipPeers(context, isResponsive)
     this.summary = new CommittedSummary(context.state)
-    this.redundant = new RedundantSuspicions(context)
+    this.window = new AggregationWindow(context)
     this.membershipCheck = new MembershipCheck(context)
+    this.antiEntropy = new AntiEntropy(context, this.links, {
+      exchangeVectors: (link) => this.sendVector(link, true),
+      offerAdmission,
+      idle: () => this.truncateLog(),
+    })
   }
 
   /** Returns all linked peers, including non-members. */
@@ -102,35 +69,33 @@ export class GossipLinks {
     return this.links.get(uid)?.peer
   }
 
-  /** Returns the linked peers that are current members. */
+  /** Returns the linked peers that are current members, beginning with the parent in the tree. */
   neighbours(): readonly Uid[] {
-    return [...this.links.keys()].filter((uid) => this.context.state.living(uid) !== undefined)
+    const { parent } = this.gossipPeers
+    const members = [...this.links.keys()].filter((uid) => this.context.state.living(uid) !== undefined)
+    return members.sort((a, b) => Number(b === parent) - Number(a === parent))
+  }
+
+  /** Returns the peers that follow this node, and that it does not follow. */
+  children(): readonly Uid[] {
+    return this.active.filter(({ follows }) => !follows).map(({ uid }) => uid)
+  }
+
+  follows(uid: Uid): boolean {
+    return this.followed.has(uid)
   }
 
   up(peer: UniqueAddress, session: number): void {
     this.version++
     this.isDirty = true
-    this.links.set(peer.uid, {
-      uid: peer.uid,
-      peer,
-      session,
-      positions: ringPositionsOf(peer.uid),
-      follows: false,
-      followed: false,
-      cursor: undefined,
-      sentIdentity: undefined,
-      vectorSent: false,
-      vectorMs: Number.NEGATIVE_INFINITY,
-      vectorOwed: false,
-      owedSinceMs: 0,
-      needsResync: false,
-    })
+    this.links.set(peer.uid, new Link(peer, session))
   }
 
   down(uid: Uid, session: number): void {
     if (this.links.get(uid)?.session !== session) return
     this.version++
     this.links.delete(uid)
+    this.active = this.active.filter((link) => link.uid !== uid)
   }
 
   /** Handles a peer's `follow` or `unfollow`. */
@@ -149,7 +114,7 @@ export class GossipLinks {
   sendFailed(uid: Uid): void {
     const link = this.links.get(uid)
     if (link !== undefined) link.cursor = undefined
-    this.wake()
+    this.antiEntropy.hurry()
   }
 
   /**
@@ -165,9 +130,12 @@ export class GossipLinks {
     if (link?.needsResync === true && !answers) return undefined
     const whole = this.summary.expand(from, delta)
     if (link === undefined) return whole
+    if (link.follows) this.window.parentPushed()
     link.needsResync = whole === undefined
-    if (link.needsResync) this.sendVector(link, false)
-    return whole
+    if (whole !== undefined) return whole
+    this.sendVector(link, false)
+    this.antiEntropy.hurry()
+    return undefined
   }
 
   receiveVector(from: Uid, { vector, floor, reply, insists = false }: VectorMessage): void {
@@ -177,35 +145,29 @@ export class GossipLinks {
     if (!this.mayGossipWith(from) || !this.context.isMember) {
       if (!link.vectorOwed) link.owedSinceMs = this.context.nowMs
       link.vectorOwed = true
-      this.wake()
+      this.antiEntropy.hurry()
       return
     }
     const known = new Map(vector)
     // A valid vector always includes its sender.
     if (!known.has(from)) return this.context.drop(from, 'malformed')
     this.context.state.removePrunedByPeer(known, floor)
-    const whole = this.context.state.deltaFor(known, floor)
+    const lacked = this.context.state.deltaFor(known, floor)
+    const whole = this.context.isLarge ? withoutCarriedStamps(lacked) : lacked
     const delta = insists ? whole : this.summary.shorten(whole)
     if (insists || !isEmpty(delta)) this.context.send(from, { type: 'gossip', delta, answers: true })
     link.cursor = this.context.state.log.end
     this.isDirty = true
-    if (reply || (carriesGossip(link) && !link.vectorSent)) this.sendVector(link, false)
+    if (reply || (link.carriesGossip && !link.vectorSent)) this.sendVector(link, false)
     this.closeIfIdle(link)
   }
 
-  receiveDigest(from: Uid, { high, low, asks }: DigestMessage): void {
+  receiveDigest(from: Uid, message: DigestMessage): void {
     const link = this.links.get(from)
-    const { digest } = this.context.state
     // Do not sync with a non-member: its gossip would be dropped here, while it assumed delivery.
     if (link === undefined || this.context.state.living(from) === undefined) return
-    if (asks !== undefined) return this.answer(link, asks)
-    if (digest.high === high && digest.low === low) return
-    // Rate-limit the exchanges. After a partition heals, many digests differ and one exchange fixes most of
-    // them.
-    const { nowMs } = this.context
-    if (nowMs < this.comparedMs + this.context.scaledDelayMs(PACE.vectorMs)) return
-    this.comparedMs = nowMs
-    this.sendVector(link, true)
+    if (message.asks === undefined) this.antiEntropy.receive(link, message)
+    else this.answer(link, message.asks)
   }
 
   /**
@@ -225,59 +187,43 @@ export class GossipLinks {
     if (link.cursor === undefined) return this.sendVector(link, true)
     this.push(link)
     if (state.living(link.uid)?.status === 'down') return
-    this.context.send(link.uid, { ...this.ownDigest(), answers: asks })
-  }
-
-  private ownDigest(): DigestMessage {
-    const { high, low } = this.context.state.digest
-    return { type: 'digest', high, low }
+    this.context.send(link.uid, { ...this.context.digestMessage(), answers: asks })
   }
 
   /** Starts the initial sync on links that now carry gossip, and pushes changes on the others when due. */
   flush(): void {
-    const { state, nowMs } = this.context
-    if (!this.context.isMember) return
-    this.compareDigests()
-    const followed = this.gossipPeers.choose(this.links, this.version)
-    const isDue = nowMs >= (this.pushDueMs() ?? Number.POSITIVE_INFINITY)
+    const { context, gossipPeers, membershipCheck, window } = this
+    const { state, nowMs } = context
+    if (!context.isMember) return
+    this.antiEntropy.tick()
+    membershipCheck.tick()
+    const followed = gossipPeers.choose(this.links, this.version, membershipCheck.isOverdue)
     const isDirty = this.isDirty || followed !== this.followed || state.membersVersion !== this.seenVersion
-    // Fast path: nothing to send.
-    if (!isDue && !isDirty && !this.membershipCheck.isOpen) return
+    const isPushDue = nowMs >= (this.pushDueMs() ?? Number.POSITIVE_INFINITY)
+    const hasNothingToForward = this.hasNothingToForward()
+    const isDue = isPushDue || hasNothingToForward
+    if (!isDue && !isDirty && !membershipCheck.isOpen) return
     this.isDirty = false
-    this.membershipCheck.tick()
     this.followed = followed
     this.seenVersion = state.membersVersion
-    if (isDue) this.pushSharedRows()
-    for (const link of this.links.values()) this.serve(link, followed.has(link.uid), isDue)
+    const isInnerNode = gossipPeers.parent !== undefined && this.active.length > 1
+    const isWithheld = isDue && window.withholds(isInnerNode)
+    for (const link of isDirty ? this.links.values() : this.active) {
+      const follows = followed.has(link.uid)
+      this.serve(link, follows, isDue && (!isWithheld || (follows && isInnerNode)))
+    }
+    if (isDirty) this.active = [...this.links.values()].filter((link) => link.carriesGossip)
     if (!isDue) return
-    this.lastPushMs = nowMs
+    if (!hasNothingToForward) this.lastPushMs = nowMs
     this.pushedEnd = state.log.end
-    this.redundant.pushed()
   }
 
-  /**
-   * Sends one shared message to all up-to-date neighbours if only a few rows changed. An optimisation for
-   * large clusters: suspicions arrive from all directions, so each neighbour would otherwise need its own
-   * encoding.
-   */
-  private pushSharedRows(): void {
-    const { context, pushedEnd } = this
-    const { state } = context
-    if (state.rowCount === 0 || !context.isLarge || state.log.end > pushedEnd + SHARED_ROWS_MAX) return
-    const delta = state.deltaSince(pushedEnd, NO_UID)
-    if (delta === undefined || !hasOnlyRows(delta)) return
-    const identity = state.clusterIdentity()
-    const links = [...this.links.values()].filter(
-      (link) => link.cursor === pushedEnd && this.mayGossipWith(link.uid),
-    )
-    const hasIdentity = links.every(({ sentIdentity }) => sentIdentity === identity)
-    const message: Message = { type: 'gossip', delta: hasIdentity ? delta : deltaOf(delta, delta, identity) }
-    for (const link of links) {
-      link.cursor = state.log.end
-      if (state.log.isKnownBy(link.uid, pushedEnd)) continue
-      link.sentIdentity = identity
-      context.send(link.uid, message)
-    }
+  /** Whether this node is a leaf whose pending updates all came from its parent. It then needs no timer. */
+  private hasNothingToForward(): boolean {
+    const { log } = this.context.state
+    const link = this.active[0]
+    if (log.end === this.pushedEnd || this.active.length > 1 || link?.cursor === undefined) return false
+    return link.uid === this.gossipPeers.parent && log.isKnownBy(link.uid, link.cursor)
   }
 
   private serve(link: Link, follows: boolean, isDue: boolean): void {
@@ -285,28 +231,24 @@ export class GossipLinks {
     // pruned.
     if (this.context.state.members.get(link.uid)?.cause === 'downed') return this.down(link.uid, link.session)
     this.follow(link, follows)
-    if (!carriesGossip(link) || !this.mayGossipWith(link.uid)) return
-    if (!link.vectorSent) this.sendVector(link, link.vectorOwed)
+    if (!link.carriesGossip || !this.mayGossipWith(link.uid)) return
+    if (!link.vectorSent) this.sendVector(link, link.vectorOwed || link.hasUnfollowed)
     else if (isDue) this.push(link)
     const { question } = this.membershipCheck
     if (question === undefined || (question.byVector && !this.isUpToDate(link))) return
     if (!this.membershipCheck.mayAsk(link.uid)) return
     if (question.byVector) this.sendVector(link, true)
-    else this.context.send(link.uid, { ...this.ownDigest(), asks: question.number })
+    else this.context.send(link.uid, { ...this.context.digestMessage(), asks: question.number })
   }
 
   /** Returns when the next push is due on all links, or undefined if nothing has changed. */
   private pushDueMs(): number | undefined {
     const { settings, state } = this.context
-    if (state.log.end === this.pushedEnd) return undefined
-    if (this.redundant.hasOnlyRedundantChanges)
-      return this.lastPushMs + state.members.size * PACE.redundantPushMs
+    if (state.log.end === this.pushedEnd) return this.window.endMs
     const paceMs = state.log.urgentEnd > this.pushedEnd ? PACE.pushMs : PACE.answerMs
+    const intervalMs = state.members.size * paceMs
     return (
-      this.lastPushMs +
-      settings.pushIntervalMinMs +
-      state.members.size * paceMs +
-      (this.context.isLarge ? state.rowCount * PACE.rowPushMs : 0)
+      this.lastPushMs + settings.pushIntervalMinMs + intervalMs + this.context.suspicionsDelayMs() / TREE_HOPS
     )
   }
 
@@ -327,11 +269,21 @@ export class GossipLinks {
   nextDeadline(): number | undefined {
     if (!this.context.isMember) return undefined
     const checkMs = this.membershipCheck.nextDeadline()
-    return earliest(this.pushDueMs(), this.gossipPeers.nextDeadline(), this.nextDigestMs, checkMs)
+    return earliest(
+      this.pushDueMs(),
+      this.gossipPeers.nextDeadline(),
+      this.antiEntropy.nextDeadline(),
+      checkMs,
+    )
   }
 
   private follow(link: Link, follows: boolean): void {
     if (follows === link.follows) return
+    // In a tree, this link may be the peer's only path to the pending updates.
+    if (!follows && this.context.isLarge && this.mayGossipWith(link.uid)) {
+      this.push(link)
+      link.hasUnfollowed = true
+    }
     link.follows = follows
     this.context.send(link.uid, { type: follows ? 'follow' : 'unfollow' })
     this.closeIfIdle(link)
@@ -339,7 +291,7 @@ export class GossipLinks {
 
   /** Drops the cursor if neither end follows the other. A later `follow` starts a new initial sync. */
   private closeIfIdle(link: Link): void {
-    if (carriesGossip(link)) return
+    if (link.carriesGossip) return
     link.cursor = undefined
     link.vectorSent = false
   }
@@ -358,9 +310,10 @@ export class GossipLinks {
   }
 
   private sendVector(link: Link, reply: boolean): void {
-    link.vectorSent = carriesGossip(link)
+    link.vectorSent = link.carriesGossip
     link.vectorMs = this.context.nowMs
     link.vectorOwed = false
+    link.hasUnfollowed = false
     const { state } = this.context
     this.context.send(link.uid, {
       type: 'vector',
@@ -386,38 +339,6 @@ export class GossipLinks {
     this.context.send(link.uid, { type: 'gossip', delta })
   }
 
-  private compareDigests(): void {
-    const { nowMs, settings, state } = this.context
-    this.nextDigestMs ??= nowMs + settings.digestIntervalMs * (0.5 + settings.random())
-    if (this.isDirty || state.log.end !== this.comparedEnd) this.wake()
-    if (nowMs < this.nextDigestMs) return
-    this.inviteUnknownPeers()
-    const ready = [...this.links.values()].filter((link) => state.living(link.uid) !== undefined)
-    const unanswered = (link: Link): boolean =>
-      link.needsResync || (carriesGossip(link) && link.cursor === undefined)
-    const timeoutMs = this.context.scaledDelayMs(PACE.vectorMs)
-    for (const link of ready)
-      if (unanswered(link) && nowMs >= link.vectorMs + timeoutMs) this.sendVector(link, true)
-    const link = ready[Math.floor(settings.random() * ready.length)]
-    if (link !== undefined && !unanswered(link) && this.isQuiet())
-      this.context.send(link.uid, this.ownDigest())
-    const isOwed = ready.some(unanswered) || [...this.links.values()].some(({ vectorOwed }) => vectorOwed)
-    this.idleIntervals = isOwed ? 0 : this.idleIntervals + 1
-    const isIdle = this.context.isLarge && this.idleIntervals > IDLE_DIGEST_INTERVALS
-    this.nextDigestMs = nowMs + settings.digestIntervalMs * (isIdle ? IDLE_DIGEST_INTERVALS : 1)
-  }
-
-  /** Returns from the idle digest interval to the normal one. */
-  private wake(): void {
-    const { nowMs, settings } = this.context
-    const wasIdle = this.idleIntervals > IDLE_DIGEST_INTERVALS
-    this.idleIntervals = 0
-    if (!wasIdle || this.nextDigestMs === undefined) return
-    // Keep this node's phase. All members wake on the same update, and should not send digests in lockstep.
-    while (this.nextDigestMs > nowMs + settings.digestIntervalMs)
-      this.nextDigestMs -= settings.digestIntervalMs
-  }
-
   /** Frees the part of the change log that the published view and all links have consumed. */
   private truncateLog(): void {
     const { state } = this.context
@@ -426,36 +347,16 @@ export class GossipLinks {
       if (cursor !== undefined && cursor < consumed) consumed = cursor
     state.log.truncate(consumed)
   }
-
-  /**
-   * Whether to send a digest now. Updates in flight cause false mismatches, so this waits for an interval
-   * without changes, but only a bounded number of times.
-   */
-  private isQuiet(): boolean {
-    const { end } = this.context.state.log
-    if (end === this.comparedEnd) this.truncateLog()
-    const isQuiet = end === this.comparedEnd || ++this.comparisonsSkipped > COMPARISONS_SKIPPED_MAX
-    this.comparedEnd = end
-    if (isQuiet) this.comparisonsSkipped = 0
-    return isQuiet
-  }
-
-  /**
-   * Offers admission again to peers that act as members but remain unknown here. The member that admitted
-   * them probably failed before it could gossip the admission.
-   */
-  private inviteUnknownPeers(): void {
-    const { nowMs, state } = this.context
-    for (const { peer, vectorOwed, owedSinceMs } of this.links.values()) {
-      if (!vectorOwed || state.members.has(peer.uid) || nowMs < owedSinceMs + UNKNOWN_PEER_TIMEOUT_MS)
-        continue
-      this.offerAdmission(peer.uid)
-    }
-  }
 }
 
-function carriesGossip(link: Link): boolean {
-  return link.follows || link.followed
+/** Omits the stamps that the receiver takes from the entries. After a partition they are half of a delta. */
+function withoutCarriedStamps(delta: Delta): Delta {
+  if (delta.vector.length === 0) return delta
+  const stamps = new Map(delta.vector)
+  const omit = (origin: Uid, seq: number) => stamps.get(origin) === seq && stamps.delete(origin)
+  for (const { observer, seq } of delta.rows) omit(observer, seq)
+  for (const { uid, seq } of [...delta.presences, ...delta.metadata, ...delta.broadcasts]) omit(uid, seq)
+  return deltaOf({ ...delta, vector: [...stamps] }, delta, delta)
 }
 
 /** Ignores the cluster identity, which is only ever piggybacked on other content. */

@@ -1,38 +1,30 @@
 /**
  * Chooses the peers whose updates this node subscribes to (follows). If all 2K monitoring links carried
- * gossip, each change would arrive 2K times. Instead, a node follows its nearest linked peer in both
- * directions on a few rings. Each ring connects all members, and together they spread an update in O(log N)
- * hops.
+ * gossip, each change would arrive 2K times.
+ *
+ * In a small cluster, a node follows its *ring neighbours*: the nearest linked peer in both directions on a
+ * few rings. In a large one it follows only its parent in a spanning tree (`tree-parent.ts`), so that each
+ * update arrives once. It adds the ring neighbours while it has no working parent.
  */
 
-import type { ReadonlyContext } from '../context/context.js'
+import { earliest, type ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
-import { ringPosition } from '../model/hash.js'
-import { PEER_CHOICE_INTERVAL_MS } from './timing.js'
+import { GOSSIP_RINGS, type Link, type RingPositions, ringPositionsOf } from './link.js'
+import { PARENT_SYNC_MS, PEER_CHOICE_INTERVAL_MS, TREE_HOPS } from './timing.js'
+import { parentCandidates, rootOf } from './tree-parent.js'
 
-/** The rings used for gossip. They give up to six peers, half of which can fail before gossip slows down. */
-const RINGS = 3
+/** A few random links per node connect all parts of a broken tree. */
+const GRAFTS_MAX = 3
 
-/** An incarnation's position on each gossip ring. */
-export type RingPositions = readonly number[]
-
-export interface Followable {
-  readonly uid: Uid
-  readonly positions: RingPositions
-}
-
-export function ringPositionsOf(uid: Uid): RingPositions {
-  const positions: number[] = []
-  for (let ring = 0; ring < RINGS; ring++) positions.push(ringPosition(uid, ring))
-  return positions
-}
+type Followable = Pick<Link, 'uid' | 'positions'>
+type Links = ReadonlyMap<Uid, Link>
 
 /** Returns the nearest of `peers` in both directions on each ring. */
 export function neighboursOf(self: RingPositions, peers: readonly Followable[]): ReadonlySet<Uid> {
   const neighbours = new Set<Uid>()
   const [first] = peers
   if (first === undefined) return neighbours
-  for (let ring = 0; ring < RINGS; ring++) {
+  for (let ring = 0; ring < GOSSIP_RINGS; ring++) {
     const distance = (peer: Followable): number =>
       ((peer.positions[ring] as number) - (self[ring] as number)) >>> 0
     let [next, previous] = [first, first]
@@ -46,7 +38,12 @@ export function neighboursOf(self: RingPositions, peers: readonly Followable[]):
 }
 
 export class GossipPeers {
-  private readonly context: ReadonlyContext
+  /** The chosen parent in the tree. It may still be connecting. */
+  parent: Uid | undefined
+  /** When the parent was chosen, until it has synced or timed out. */
+  private syncingSinceMs: number | undefined
+  /** Subjects that this node hears, but whose roll call answer the tree has failed to deliver. */
+  private grafts: readonly Uid[] = []
   private readonly positions: RingPositions
   private chosen: ReadonlySet<Uid> = new Set()
   private chosenMs = Number.NEGATIVE_INFINITY
@@ -55,28 +52,131 @@ export class GossipPeers {
   /** The inputs have changed since the last choice. */
   private isStale = false
 
-  constructor(context: ReadonlyContext) {
-    this.context = context
+  /** `isResponsive` is this node's own judgement of a subject, which needs no gossip. */
+  constructor(
+    private readonly context: ReadonlyContext,
+    private readonly isResponsive: (uid: Uid) => boolean,
+  ) {
     this.positions = ringPositionsOf(context.self)
+  }
+
+  /** The result of `isResponsive` may have changed. */
+  healthChanged(): void {
+    this.isStale ||= this.context.isLarge
+  }
+
+  /**
+   * Follows a subject directly until no member is suspected any more. In a one-way partition, a parent sends
+   * heartbeats but hears nothing, and only missing answers reveal that.
+   */
+  graft(uid: Uid): void {
+    if (!this.context.isLarge || !this.isResponsive(uid) || this.grafts.includes(uid)) return
+    this.grafts = [...this.grafts, uid]
+    this.isStale = true
   }
 
   /**
    * Returns the peers to follow; the same set until it is chosen again. `linksVersion` changes when a link
-   * opens or closes.
+   * opens or closes. With `needsSeveral`, a parent alone is not enough.
    */
-  choose(links: ReadonlyMap<Uid, Followable>, linksVersion: number): ReadonlySet<Uid> {
-    const { state, verdicts, self, nowMs } = this.context
-    const basis = [linksVersion, state.membersVersion, verdicts, state.rows.get(self)]
-    this.isStale ||= basis.some((value, i) => value !== this.basis[i])
-    if (!this.isStale) return this.chosen
+  choose(links: Links, linksVersion: number, needsSeveral: boolean): ReadonlySet<Uid> {
+    const { state, verdicts, self, nowMs, isLarge } = this.context
+    if (isLarge) return this.chooseInTree(links, linksVersion, needsSeveral)
+    this.parent = this.syncingSinceMs = undefined
+    if (!this.hasChanged([linksVersion, state.membersVersion, verdicts, state.rows.get(self)]))
+      return this.chosen
     const hasOne = [...this.chosen].some((uid) => links.has(uid))
     if (hasOne && nowMs < this.chosenMs + PEER_CHOICE_INTERVAL_MS) return this.chosen
     this.isStale = false
-    this.basis = basis
     this.chosenMs = nowMs
     const healthy = this.healthyAmong(links)
     this.chosen = this.withOwnZone(neighboursOf(this.positions, healthy), healthy)
     return this.chosen
+  }
+
+  private hasChanged(basis: readonly unknown[]): boolean {
+    this.isStale ||= basis.some((value, i) => value !== this.basis[i])
+    this.basis = basis
+    return this.isStale
+  }
+
+  private chooseInTree(links: Links, linksVersion: number, needsSeveral: boolean): ReadonlySet<Uid> {
+    const { context, parent } = this
+    const { state, overlay, nowMs } = context
+    // The rules have yet to see a change of members, and to watch the new subjects.
+    if (!overlay.isFor(context.memberCounts().uids)) {
+      this.isStale = false
+      this.basis = []
+      if (nowMs >= (this.syncDueMs() ?? nowMs)) this.syncingSinceMs = undefined
+      return this.chosen
+    }
+    const basis = [
+      linksVersion,
+      state.membersVersion,
+      context.verdicts.status,
+      state.rows.get(context.self),
+      parent && state.rows.get(parent),
+      this.isParentSynced(links),
+      needsSeveral,
+      state.rowCount === 0,
+    ]
+    if (!this.hasChanged(basis) && nowMs < (this.syncDueMs() ?? Number.POSITIVE_INFINITY)) return this.chosen
+    this.isStale = false
+    this.chooseParent(links)
+    const chosen = this.treePeers(links, needsSeveral)
+    if (chosen.size !== this.chosen.size || [...chosen].some((uid) => !this.chosen.has(uid)))
+      this.chosen = chosen
+    return this.chosen
+  }
+
+  private chooseParent(links: Links): void {
+    const { context, parent: before } = this
+    const candidates = parentCandidates(context, before).filter((uid) => this.canRelay(uid))
+    const isSyncing = context.nowMs < (this.syncDueMs() ?? context.nowMs)
+    // A new subject gets time to connect. A parent whose link has closed has probably crashed.
+    const [best] = candidates
+    const isExpected = best === before ? isSyncing : before === undefined || !candidates.includes(before)
+    this.parent = isExpected ? best : (candidates.find((uid) => links.has(uid)) ?? best)
+    if (this.parent === undefined || this.isParentSynced(links)) this.syncingSinceMs = undefined
+    else if (this.parent !== before) this.syncingSinceMs = context.nowMs
+    else if (!isSyncing) this.syncingSinceMs = undefined
+  }
+
+  private treePeers(links: Links, needsSeveral: boolean): ReadonlySet<Uid> {
+    const { context, parent } = this
+    const isSyncing = this.syncingSinceMs !== undefined
+    // Make before break: the former peers may be the only path on which the new parent learns of this node.
+    const chosen = new Set(isSyncing ? this.chosen : [])
+    if (parent !== undefined) chosen.add(parent)
+    this.grafts = context.state.rowCount === 0 ? [] : this.grafts.filter((uid) => this.canRelay(uid))
+    for (const uid of this.grafts.filter((one) => !context.isUnreachable(one)).slice(0, GRAFTS_MAX))
+      chosen.add(uid)
+    // A root that suspects members may be in a partition without any of its children.
+    const isAttached =
+      rootOf(context) === context.self
+        ? !context.state.rows.get(context.self)?.rows.length
+        : isSyncing || this.isParentSynced(links)
+    if (!isAttached || needsSeveral)
+      for (const uid of neighboursOf(this.positions, this.healthyAmong(links))) chosen.add(uid)
+    return context.memberCounts().zones > 1 ? this.withOwnZone(chosen, this.healthyAmong(links)) : chosen
+  }
+
+  /** A member that suspects all its subjects has lost its inbound traffic, even if its heartbeats arrive. */
+  private canRelay(uid: Uid): boolean {
+    const { state, settings } = this.context
+    if (!this.isResponsive(uid) || (state.living(uid)?.status ?? 'down') === 'down') return false
+    return (state.rows.get(uid)?.rows.length ?? 0) < settings.observersMax
+  }
+
+  private isParentSynced(links: Links): boolean {
+    return this.parent !== undefined && links.get(this.parent)?.cursor !== undefined
+  }
+
+  private syncDueMs(): number | undefined {
+    const { syncingSinceMs } = this
+    return syncingSinceMs === undefined
+      ? undefined
+      : syncingSinceMs + PARENT_SYNC_MS + this.context.worstLagMs * TREE_HOPS
   }
 
   /**
@@ -91,7 +191,7 @@ export class GossipPeers {
   }
 
   nextDeadline(): number | undefined {
-    return this.isStale ? this.chosenMs + PEER_CHOICE_INTERVAL_MS : undefined
+    return earliest(this.syncDueMs(), this.isStale ? this.chosenMs + PEER_CHOICE_INTERVAL_MS : undefined)
   }
 
   /**

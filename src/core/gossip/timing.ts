@@ -1,12 +1,20 @@
 /** Timing constants of gossip, grouped by their main user. */
 
-// gossip-links.ts
+// aggregation-window.ts
 
-/**
- * After this many idle digest intervals, a large cluster multiplies the interval by the same number. Digests
- * are all that wakes its event loops.
- */
-export const IDLE_DIGEST_INTERVALS = 5
+/** The longest that a node withholds suspicions and roll call answers from its children. */
+export const AGGREGATION_MS_MAX = 300
+
+// anti-entropy.ts
+
+/** A large cluster multiplies the digest interval by this. Digests are all that wakes its idle event loops. */
+export const LARGE_DIGEST_INTERVALS = 5
+
+/** The time in which the tree delivers an update if no event loop lags. */
+export const TREE_DELIVERY_MS = 200
+
+/** The depth of the tree at 1,000 members. */
+export const TREE_HOPS = 4
 
 /** How long a peer may claim membership while unknown here. Longer than an admission takes to spread. */
 export const UNKNOWN_PEER_TIMEOUT_MS = 2000
@@ -14,7 +22,10 @@ export const UNKNOWN_PEER_TIMEOUT_MS = 2000
 // gossip-peers.ts
 
 /**
- * Minimum interval between changes of gossip peers. Each change costs a vector exchange, and nearer peers
+ * Minimum interval between changes of ring neighbours. Each change costs a vector exchange, and nearer peers
  * keep appearing while members join.
  */
 export const PEER_CHOICE_INTERVAL_MS = 100
+
+/** The time for a new parent to connect and sync, if no event loop lags. */
+export const PARENT_SYNC_MS = 1000

@@ -294,6 +294,8 @@ export type Message =
       readonly type: 'digest'
       readonly high: number
       readonly low: number
+      /** A mismatch may be due to updates in flight, so the receiver waits before it acts. */
+      readonly isLazy?: boolean | undefined
       /** The number of a membership check: the sender asks whether it is still a member. */
       readonly asks?: number | undefined
       /** Confirms the membership check with this number. The sender has sent all its updates first. */

@@ -14,12 +14,8 @@ export const PACE = {
   debounceMs: 2,
   /** Between two pushes on one link, in addition to `pushIntervalMinMs`. */
   pushMs: 0.02,
-  /** Added to that per suspicion. A partition causes a constant stream of updates as it begins or heals. */
-  rowPushMs: 0.01,
   /** Replaces `evaluateMs` and `pushMs` if the only changes are roll call answers and epoch acks. */
   answerMs: 0.1,
-  /** Before pushing further suspicions of members that are already unreachable. */
-  redundantPushMs: 2,
   /** Between two roll calls. Every member answers each one. */
   rollCallMs: 4,
   /** Added to `rollCallTimeoutMs`, because answers are batched at each hop. */

@@ -11,10 +11,8 @@ import { type UidIndex, uidIndexOf } from '../collections/uid-index.js'
 import type { Uid } from '../model/address.js'
 import { RingTopology } from './rings.js'
 
-/** The last topology built. Nodes in one process mostly know the same members, and share it. */
-let latest:
-  | { readonly topology: RingTopology; readonly uidIndex: UidIndex; readonly observersMax: number }
-  | undefined
+/** Nodes in one process mostly know the same members, and share their topology. */
+const shared = new WeakMap<UidIndex, { readonly topology: RingTopology; readonly observersMax: number }>()
 
 /** The rings kept closed during a large partition: those that gossip uses (`gossip/gossip-peers.ts`). */
 const RINGS_IN_PARTITION = 3
@@ -23,8 +21,7 @@ export class Overlay {
   private readonly observersMax: number
   private uidIndex = uidIndexOf([])
   private cachedTopology: RingTopology | undefined
-  /** Cached result of `watchedBy`, valid while all its subjects are reachable. */
-  private cachedSubjects: { readonly observer: Uid; readonly subjects: readonly Uid[] } | undefined
+  private members: readonly Uid[] = []
 
   /** `observersMax` is K, the number of rings. */
   constructor(observersMax: number) {
@@ -33,20 +30,28 @@ export class Overlay {
 
   /** Sets the current members, sorted by uid. Cheap if they have not changed. */
   update(members: readonly Uid[]): void {
+    this.members = members
     const uidIndex = uidIndexOf(members)
     if (uidIndex === this.uidIndex) return
     this.uidIndex = uidIndex
     this.cachedTopology = undefined
-    this.cachedSubjects = undefined
+  }
+
+  /** Whether `update` was last called with this list. */
+  isFor(members: readonly Uid[]): boolean {
+    return members === this.members
   }
 
   /** The full observer graph, built on demand. */
   get topology(): RingTopology {
     if (this.cachedTopology !== undefined) return this.cachedTopology
     const { uidIndex, observersMax } = this
-    if (latest?.observersMax !== observersMax || latest.uidIndex !== uidIndex)
-      latest = { topology: new RingTopology(uidIndex, observersMax), uidIndex, observersMax }
-    this.cachedTopology = latest.topology
+    const known = shared.get(uidIndex)
+    if (known?.observersMax === observersMax) this.cachedTopology = known.topology
+    else {
+      this.cachedTopology = new RingTopology(uidIndex, observersMax)
+      shared.set(uidIndex, { topology: this.cachedTopology, observersMax })
+    }
     return this.cachedTopology
   }
 
@@ -66,8 +71,7 @@ export class Overlay {
 
   /**
    * Returns the members that `observer` should watch now: K reachable successors, plus the unreachable
-   * members before them on the rings. Members that fail together thus keep a live observer. It avoids
-   * building the topology, which every membership change invalidates.
+   * members before them on the rings. Members that fail together thus keep a live observer.
    */
   watchedBy(observer: Uid, unreachable: (uid: Uid) => boolean): readonly Uid[] {
     const { uidIndex, observersMax } = this
@@ -76,14 +80,12 @@ export class Overlay {
     if (slot === undefined) return []
     if (uids.length <= observersMax + 1) return uids.filter((uid) => uid !== observer)
     // Fast path: most failures affect none of this observer's subjects.
-    if (this.cachedSubjects?.observer === observer && !this.cachedSubjects.subjects.some(unreachable))
-      return this.cachedSubjects.subjects
+    const regular = this.subjectsOf(observer)
+    if (!regular.some(unreachable)) return regular
     const chosen = new Set<Uid>()
     for (let ring = 0; ring < observersMax; ring++)
       walk(uidIndex, uidIndex.positionsOn(ring), slot, unreachable, chosen)
-    const subjects = [...chosen]
-    if (!subjects.some(unreachable)) this.cachedSubjects = { observer, subjects }
-    return subjects
+    return [...chosen]
   }
 
   /**
@@ -103,7 +105,9 @@ export class Overlay {
   }
 
   private toUids(slots: Int32Array): readonly Uid[] {
-    return Array.from(slots, (slot) => this.uidIndex.uids[slot] as Uid)
+    const uids: Uid[] = []
+    for (let i = 0; i < slots.length; i++) uids.push(this.uidIndex.uids[slots[i]!] as Uid)
+    return uids
   }
 }
 

@@ -16,6 +16,7 @@ export class RingTopology {
   /** The observers of each subject, concatenated. Those of member `i` begin at `starts[i]`. */
   private readonly observers: Int32Array
   private readonly starts: Int32Array
+  private cachedDistances: { readonly root: number; readonly distances: Int32Array } | undefined
 
   constructor(uidIndex: UidIndex, ringCount: number) {
     this.uidIndex = uidIndex
@@ -49,6 +50,25 @@ export class RingTopology {
   /** Returns the subject's observers, in uid order. */
   observersOf(subject: number): Int32Array {
     return this.observers.subarray(this.starts[subject], this.starts[subject + 1])
+  }
+
+  /** Returns for each member the number of steps from observer to subject that lead to `root`. */
+  distancesTo(root: number): Int32Array {
+    if (this.cachedDistances?.root === root) return this.cachedDistances.distances
+    const { starts, observers } = this
+    const distances = new Int32Array(this.uids.length).fill(-1)
+    distances[root] = 0
+    // A breadth-first search. The first ring alone connects all members.
+    const queue = [root]
+    for (const subject of queue)
+      for (let edge = starts[subject]!; edge < starts[subject + 1]!; edge++) {
+        const observer = observers[edge]!
+        if (distances[observer]! >= 0) continue
+        distances[observer] = distances[subject]! + 1
+        queue.push(observer)
+      }
+    this.cachedDistances = { root, distances }
+    return distances
   }
 
   private invert(): void {

@@ -56,8 +56,7 @@ export class DirectProbes {
    */
   linkUp(uid: Uid): void {
     if (!this.targets.has(uid)) return
-    const { high, low } = this.context.state.digest
-    this.context.send(uid, { type: 'digest', high, low })
+    this.context.send(uid, this.context.digestMessage())
   }
 
   nextDeadline(): number | undefined {

@@ -61,7 +61,13 @@ export class LocalSuspicions {
   private wantedFor: readonly unknown[] = []
   private publishedStatus: PublishedStatus | undefined
 
-  constructor(context: Context, quarantine: Quarantine, rollCall: RollCall) {
+  /** `isFollowed` says whether this node relies on the peer's link for gossip. */
+  constructor(
+    context: Context,
+    quarantine: Quarantine,
+    rollCall: RollCall,
+    private readonly isFollowed: (uid: Uid) => boolean = () => false,
+  ) {
     this.context = context
     this.quarantine = quarantine
     this.rollCall = rollCall
@@ -180,7 +186,9 @@ export class LocalSuspicions {
    */
   private isHandingOver(uid: Uid, health: PeerHealth): boolean {
     const { context } = this
-    if (context.isLarge || !context.isMember) return false
+    if (!context.isMember) return false
+    // The watch keeps the link open until a new parent in the gossip tree has taken over.
+    if (context.isLarge) return this.isFollowed(uid)
     const isUp = (observer: Uid) => context.state.living(observer)?.status === 'up'
     const areFew = () => context.overlay.observersOf(uid).filter(isUp).length < OBSERVERS_FEW
     health.handedOverMs ??= context.nowMs + (areFew() ? OBSERVER_HANDOVER_MS : 0)
@@ -210,6 +218,14 @@ export class LocalSuspicions {
     this.wanted = new Set([...subjects, ...ofZones].filter((uid) => !quarantine.has(uid)))
     this.wantedFor = basis
     return this.wanted
+  }
+
+  /** Whether this node watches and hears the peer, and the peer's event loop lags no more than its own. */
+  isResponsive(uid: Uid): boolean {
+    const health = this.peers.get(uid)
+    if (health === undefined || health.silent || health.gone || this.isHeld(health)) return false
+    const { nowMs, worstLagMs } = this.context
+    return nowMs - (health.stalledSinceMs ?? nowMs) <= worstLagMs * STALL_LAG_FACTOR
   }
 
   isWatching(uid: Uid): boolean {

@@ -53,6 +53,8 @@ interface PendingAnswer {
 
 export interface RollCallPorts {
   isLinked(uid: Uid): boolean
+  /** Gossip has not delivered this linked member's answer in time. */
+  answerIsSlow?(uid: Uid): void
   readonly staleObservers: Pick<StaleObservers, 'all' | 'isPartitionHealing' | 'noteLate'>
 }
 
@@ -331,8 +333,8 @@ export class RollCall {
     )
       return
     answer.asked = true
-    const { high, low } = context.state.digest
-    context.send(uid, { type: 'digest', high, low })
+    context.send(uid, context.digestMessage())
+    this.ports.answerIsSlow?.(uid)
   }
 
   /** Returns the members whose answer has timed out; the same set until it changes. */

@@ -87,6 +87,25 @@ export class ChangeLog implements Column {
     this.recent[position & (RECENT - 1)] = slot * ITEM_KINDS.length + code
   }
 
+  /**
+   * Logs the stamp of `origin` in the place of an item that carried it and is about to be replaced. Only the
+   * links that have yet to send the item then send the stamp.
+   */
+  leaveStamp(kind: ItemKind, slot: number, origin: number): void {
+    const item = this.marks[ITEM_KINDS.indexOf(kind)]
+    const position = item?.positions[slot] ?? 0
+    if (item === undefined || position === 0) return
+    const code = ITEM_KINDS.indexOf('vector')
+    const stamps = this.marksOf(code)
+    const before = stamps.positions[origin] as number
+    stamps.knownBy[origin] = item.knownBy[slot]! & (before === 0 ? -1 : stamps.knownBy[origin]!)
+    if (position < before) return
+    stamps.positions[origin] = position
+    stamps.newest = Math.max(stamps.newest, position)
+    if (position >= this.next - RECENT)
+      this.recent[position & (RECENT - 1)] = origin * ITEM_KINDS.length + code
+  }
+
   forget(kind: ItemKind, slot: number): void {
     const marks = this.marks[ITEM_KINDS.indexOf(kind)]
     if (marks !== undefined) marks.positions[slot] = 0

@@ -36,6 +36,5 @@ export interface ReadonlyState extends Readonly<Pick<ReplicatedState, Queries>> 
   readonly newest: Readonly<Omit<ReplicatedState['newest'], 'note' | 'noteRows'>>
   readonly suspicionCounts: {
     readonly bySuspect: ReadonlyMap<Uid, number>
-    readonly significantChanges: number
   }
 }

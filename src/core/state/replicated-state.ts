@@ -24,6 +24,7 @@ import type {
   PresenceEntry,
   RowsEntry,
 } from '../model/model.js'
+import { LARGE_FROM_MEMBERS } from '../model/pacing.js'
 import { ChangeLog, type ItemKind } from './change-log.js'
 import { CommittedMembers } from './committed-members.js'
 import { compareMemberEntries, hidesPromotion, statusRank } from './entry-order.js'
@@ -468,7 +469,8 @@ export class ReplicatedState {
     this.members.put(slot, entry)
     // Knowing a member implies knowing its admission stamp.
     if (this.vector.at(slot) < ADMISSION_SEQ) this.vector.put(slot, ADMISSION_SEQ)
-    if (before !== undefined && this.vector.get(before.origin) === before.seq) this.keepStamp(before.origin)
+    if (before !== undefined && this.vector.get(before.origin) === before.seq)
+      this.keepStamp(before.origin, slot, ['member'])
     this.membersVersion++
     this.logChange('member', slot, from)
     const isLiving = entry.status !== 'removed'
@@ -480,8 +482,8 @@ export class ReplicatedState {
     this.summary = undefined
     this.metadata.delete(uid)
     this.broadcasts.delete(uid)
+    if (this.vector.has(uid)) this.keepStamp(uid, slot, OWNED_KINDS)
     for (const kind of OWNED_KINDS) this.log.forget(kind, slot)
-    if (this.vector.has(uid)) this.keepStamp(uid)
     this.committed.delete(uid)
     this.log.forget('settled', slot)
   }
@@ -567,11 +569,13 @@ export class ReplicatedState {
   }
 
   /**
-   * Logs the origin's newest stamp separately after the entry that carried it was replaced. The sender of the
-   * replacement may not have that stamp.
+   * Logs the origin's newest stamp separately, because the entries in `slot` that carried it are being
+   * replaced. A small cluster sends it on all links. A large one sends it only where they were not sent.
    */
-  private keepStamp(origin: Uid): void {
-    this.log.append('vector', this.slotOf(origin), undefined, false)
+  private keepStamp(origin: Uid, slot: number, kinds: readonly ItemKind[]): void {
+    if (this.members.size < LARGE_FROM_MEMBERS)
+      this.log.append('vector', this.slotOf(origin), undefined, false)
+    else for (const kind of kinds) this.log.leaveStamp(kind, slot, this.slotOf(origin))
   }
 
   private raise(slot: number, seq: number): void {

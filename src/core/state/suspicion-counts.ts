@@ -10,24 +10,17 @@ export class SuspicionCounts {
   count = 0
   /** For each suspected member, the number of observers that report it unreachable. */
   readonly bySuspect = new Map<Uid, number>()
-  /** Incremented on every change other than one more suspicion of an already suspected member. */
-  significantChanges = 0
 
   /** Updates the totals when an observer's entry is replaced. */
   replace(before: RowsEntry | undefined, after: RowsEntry | undefined): void {
     if (after !== undefined) this.add(after, 1)
-    if (before === undefined) return
-    this.add(before, -1)
-    const kept = new Set(after?.rows.map(({ subject }) => subject))
-    if (before.rows.some(({ subject }) => !kept.has(subject))) this.significantChanges++
+    if (before !== undefined) this.add(before, -1)
   }
 
   private add({ rows }: RowsEntry, sign: 1 | -1): void {
     this.count += sign * rows.length
     for (let i = 0; i < rows.length; i++) {
-      const { subject, status, quarantine } = rows[i]!
-      if (status !== 'unreachable' || quarantine !== 'none' || !this.bySuspect.has(subject))
-        this.significantChanges++
+      const { subject, status } = rows[i]!
       if (status !== 'unreachable') continue
       const observers = (this.bySuspect.get(subject) ?? 0) + sign
       if (observers === 0) this.bySuspect.delete(subject)

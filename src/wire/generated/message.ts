@@ -471,8 +471,13 @@ recordHoldersArray():Uint16Array|null {
   return offset ? new Uint16Array(this.bb!.bytes().buffer, this.bb!.bytes().byteOffset + this.bb!.__vector(this.bb_pos + offset), this.bb!.__vector_len(this.bb_pos + offset)) : null;
 }
 
+lazy():boolean {
+  const offset = this.bb!.__offset(this.bb_pos, 94);
+  return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
+}
+
 static startMessage(builder:flatbuffers.Builder) {
-  builder.startObject(45);
+  builder.startObject(46);
 }
 
 static addKind(builder:flatbuffers.Builder, kind:MessageKind) {
@@ -927,6 +932,10 @@ static createRecordHoldersVector(builder:flatbuffers.Builder, data:number[]|Uint
 
 static startRecordHoldersVector(builder:flatbuffers.Builder, numElems:number) {
   builder.startVector(2, numElems, 2);
+}
+
+static addLazy(builder:flatbuffers.Builder, lazy:boolean) {
+  builder.addFieldInt8(45, +lazy, +false);
 }
 
 static endMessage(builder:flatbuffers.Builder):flatbuffers.Offset {

@@ -1,0 +1,76 @@
+/**
+ * Merges suspicions and roll call answers on their way through the spanning tree (rule D4). An optimisation:
+ * an update reaches the root in a few messages, but each push from there costs one message per member.
+ *
+ * A node sends these updates to its parent at once, but withholds them from its children until the parent
+ * pushes. The root pushes as soon as the suspicions decide a verdict. The window bounds both waits.
+ */
+import type { ReadonlyContext } from '../context/context.js'
+import type { Uid } from '../model/address.js'
+import { PACE } from '../model/pacing.js'
+import { AGGREGATION_MS_MAX } from './timing.js'
+import { rootOf } from './tree-parent.js'
+
+export class AggregationWindow {
+  /** When the withheld updates must be pushed. Undefined if there are none. */
+  endMs: number | undefined
+  /** `otherChanges()` at the last push to the children. */
+  private pushedChanges = -1
+  /** On the root, the number of observers that suspected each member at that push. */
+  private pushedCounts: ReadonlyMap<Uid, number> | undefined
+
+  constructor(private readonly context: ReadonlyContext) {}
+
+  /** The parent has pushed, so the next push goes to the children too. */
+  parentPushed(): void {
+    this.pushedChanges = -1
+  }
+
+  /** Decides whether to withhold the pending updates from the children. If not, the caller must push them. */
+  withholds(hasParent: boolean): boolean {
+    const { context } = this
+    const isRoot = context.isLarge && rootOf(context) === context.self
+    if ((isRoot || hasParent) && this.mayWait() && !(isRoot && this.isDecisive())) {
+      this.endMs ??=
+        context.nowMs + Math.min(context.scaledDelayMs(PACE.suspicionUpdateMs), AGGREGATION_MS_MAX)
+      if (context.nowMs < this.endMs) return true
+    }
+    this.endMs = undefined
+    this.pushedChanges = this.otherChanges()
+    this.pushedCounts = isRoot ? new Map(context.state.suspicionCounts.bySuspect) : undefined
+    return false
+  }
+
+  /** Under `any` and with zones, a few suspicions make a verdict. A suspected root may never push. */
+  private mayWait(): boolean {
+    const { context } = this
+    return (
+      this.otherChanges() === this.pushedChanges &&
+      context.settings.aggregation === 'quorum' &&
+      context.memberCounts().zones < 2 &&
+      !context.state.suspicionCounts.bySuspect.has(rootOf(context))
+    )
+  }
+
+  /** A counter that rises with every change except suspicions and answers. A new roll call raises it. */
+  private otherChanges(): number {
+    const { version, rowsVersion, rollCallVersion, membersVersion, newest } = this.context.state
+    return version - rowsVersion - rollCallVersion + membersVersion + newest.rollCall
+  }
+
+  /** Whether a majority against some member has formed or ended, and no other is still forming. */
+  private isDecisive(): boolean {
+    const { state, overlay } = this.context
+    const { bySuspect } = state.suspicionCounts
+    let hasCrossed = false
+    for (const uid of new Set([...bySuspect.keys(), ...(this.pushedCounts?.keys() ?? [])])) {
+      const before = this.pushedCounts?.get(uid) ?? 0
+      const now = bySuspect.get(uid) ?? 0
+      if (now === before) continue
+      const half = overlay.observersOf(uid).length / 2
+      if (now > before && now <= half) return false
+      hasCrossed ||= before > half !== now > half
+    }
+    return hasCrossed
+  }
+}
