@@ -7,7 +7,7 @@ import type { Components } from './components.js'
 import type { MemberMessage } from './input-kinds.js'
 import type { Uid, UniqueAddress } from './model/address.js'
 import type { Input } from './model/machine-io.js'
-import type { Delta, Message } from './model/model.js'
+import type { Message } from './model/model.js'
 import { isValidDelta } from './state/validate-delta.js'
 
 /** Passes one input to the components that it concerns. */
@@ -120,7 +120,7 @@ function receive(components: Components, from: Uid, message: Message): void {
       return components.admission.join(peer, message.request)
     case 'welcome':
       if (!isValidDelta(context.state, message.state)) return context.drop(from, 'malformed')
-      return welcomed(components, from, message.state, message.date)
+      return welcomed(components, from, message)
     case 'joinRefused':
       return components.joining.refused(from, message.reason, message.configuration, message.above)
     case 'joinPending':
@@ -170,6 +170,8 @@ function receiveFromMember(components: Components, peer: UniqueAddress, message:
       const { learned } = state.log
       if (entry.status === 'down') components.exitConfirmations.receive(from, delta)
       else state.merge(delta, from)
+      if (message.rollCalls !== undefined && entry.status !== 'down')
+        components.links.receiveAnswers(from, message.rollCalls)
       context.work.newEntries += state.log.learned - learned
       return
     }
@@ -183,13 +185,15 @@ function receiveFromMember(components: Components, peer: UniqueAddress, message:
   }
 }
 
-function welcomed(components: Components, from: Uid, state: Delta, date: Uid | undefined): void {
+function welcomed(components: Components, from: Uid, welcome: Extract<Message, { type: 'welcome' }>): void {
+  const { state, date, rollCalls } = welcome
   const { context } = components
   if (!components.joining.expectsWelcome(from, state)) return context.drop(from, 'unexpected')
   if (components.joining.isOutdatedBy(state))
     return components.joining.removed(components.links.peer(from)?.address)
   context.dates.receive(date, context.nowMs)
   context.state.merge(state, from)
+  if (rollCalls !== undefined) context.state.answers.merge(rollCalls)
   if (components.joining.done) return
   components.joining.enter()
   components.restarts.welcomed(components.joining.firstAskedMs)

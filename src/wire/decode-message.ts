@@ -7,6 +7,7 @@ import { ByteBuffer } from 'flatbuffers'
 import { CENTER_MESSAGE_KINDS } from '../core/data-centers/model.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type { ClusterCard, IdentityProof, JoinRequest, Message } from '../core/model/model.js'
+import { readBitmaps } from './answer-bitmaps.js'
 import { readAddresses, readDigest, readLineage, readUid, readUidOrNone } from './decode-cluster-state.js'
 import { readDelta, readVector } from './decode-delta.js'
 import { reasonOf } from './decode-names.js'
@@ -84,6 +85,7 @@ function readMessage(root: Root): Message {
       return {
         type: 'welcome',
         state: readDelta(root, new DecodeTables(root)),
+        ...optional('rollCalls', readBitmaps(root)),
         ...optional('date', readUid(root.above(), 'above')),
       }
     case MessageKind.joinRefused:
@@ -104,21 +106,12 @@ function readMessage(root: Root): Message {
         type: 'gossip',
         delta: readDelta(root, new DecodeTables(root)),
         ...(root.reply() && { answers: true }),
+        ...optional('rollCalls', readBitmaps(root)),
       }
     case MessageKind.vector:
       return readVectorMessage(root, new DecodeTables(root))
-    case MessageKind.digest: {
-      const digest = root.digest() ?? malformed('digest: missing')
-      const number = root.number()
-      const question = number > 0 && (root.reply() ? { asks: number } : { answers: number })
-      return {
-        type: 'digest',
-        high: digest.high(),
-        low: digest.low(),
-        ...question,
-        ...(root.lazy() && { isLazy: true }),
-      }
-    }
+    case MessageKind.digest:
+      return readDigestMessage(root)
     case MessageKind.report:
       return readReport(root, new DecodeTables(root))
     case MessageKind.system:
@@ -133,6 +126,20 @@ function readMessage(root: Root): Message {
       return readDataCenter(root, new DecodeTables(root))
     default:
       return malformed(`kind: ${kind}`)
+  }
+}
+
+function readDigestMessage(root: Root): Message {
+  const digest = root.digest() ?? malformed('digest: missing')
+  const number = root.number()
+  const rollCallHash = root.answerHash()
+  return {
+    type: 'digest',
+    high: digest.high(),
+    low: digest.low(),
+    ...(number > 0 && (root.reply() ? { asks: number } : { answers: number })),
+    ...(root.lazy() && { isLazy: true }),
+    ...(rollCallHash > 0 && { rollCallHash }),
   }
 }
 

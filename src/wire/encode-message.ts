@@ -17,6 +17,7 @@ import type {
   PresenceEntry,
   RowsEntry,
 } from '../core/model/model.js'
+import { writeBitmaps } from './answer-bitmaps.js'
 import { addLineage, createHalves, writeAddresses, writeClusterState } from './encode-cluster-state.js'
 import { EncodeTables, halvesOf, refuse, type TableOffsets } from './encode-tables.js'
 import { writeUserData } from './encode-user-data.js'
@@ -86,7 +87,7 @@ function encode(message: Message): Uint8Array {
     case 'join':
       return encodeJoin(builder, tables, message.request)
     case 'welcome':
-      return encodeDelta(builder, tables, message.type, message.state, false, () => addAbove(message.date))
+      return encodeWelcome(builder, tables, message)
     case 'joinRefused': {
       const lines = configuration(tables, message.configuration)
       const texts = lines.length === 0 ? 0 : Root.createTextsVector(builder, lines)
@@ -99,20 +100,13 @@ function encode(message: Message): Uint8Array {
     case 'joinPending':
       return finish(builder, message.type, () => Root.addPending(builder, PendingReason[message.reason]))
     case 'gossip':
-      return encodeDelta(builder, tables, message.type, message.delta, message.answers === true)
+      return encodeGossip(builder, tables, message)
     case 'dataCenter':
       return encodeDataCenter(builder, tables, message)
     case 'vector':
       return encodeVector(builder, tables, message)
-    case 'digest': {
-      const { asks, answers = asks } = message
-      return finish(builder, message.type, () => {
-        Root.addDigest(builder, createHalves(builder, message))
-        if (answers !== undefined) Root.addNumber(builder, counter(answers, 'number', 1))
-        Root.addReply(builder, asks !== undefined)
-        Root.addLazy(builder, message.isLazy === true)
-      })
-    }
+    case 'digest':
+      return encodeDigest(builder, message)
     case 'report': {
       entries(message.members.length, 'reporters')
       const reporters = Root.createReportersVector(
@@ -138,6 +132,37 @@ function encode(message: Message): Uint8Array {
       )
   }
   return finish(builder, message.type, () => {})
+}
+
+function encodeWelcome(
+  builder: Builder,
+  tables: EncodeTables,
+  { type, state, date, rollCalls }: Extract<Message, { type: 'welcome' }>,
+): Uint8Array {
+  const addBitmaps = writeBitmaps(builder, rollCalls)
+  return encodeDelta(builder, tables, type, state, false, () => {
+    addAbove(date)
+    addBitmaps?.()
+  })
+}
+
+function encodeGossip(
+  builder: Builder,
+  tables: EncodeTables,
+  { type, delta, answers = false, rollCalls }: Extract<Message, { type: 'gossip' }>,
+): Uint8Array {
+  return encodeDelta(builder, tables, type, delta, answers, writeBitmaps(builder, rollCalls))
+}
+
+function encodeDigest(builder: Builder, message: Extract<Message, { type: 'digest' }>): Uint8Array {
+  const { asks, answers = asks, isLazy = false, rollCallHash = 0 } = message
+  return finish(builder, message.type, () => {
+    Root.addDigest(builder, createHalves(builder, message))
+    if (answers !== undefined) Root.addNumber(builder, counter(answers, 'number', 1))
+    Root.addReply(builder, asks !== undefined)
+    Root.addLazy(builder, isLazy)
+    Root.addAnswerHash(builder, rollCallHash)
+  })
 }
 
 function addAbove(above: Uid | undefined): void {

@@ -64,4 +64,8 @@ export const MESSAGE_SHAPE: TableShape = {
   voteless: vectorOf(2, 2, entriesMax),
   recordHolders: vectorOf(2, 2, entriesMax),
   lazy: scalar(1),
+  answerCalls: vectorOf(4, 4, CORE_LIMITS.answerBitmapsMax),
+  answerBits: vectorOf(1, 1, CORE_LIMITS.answerBitmapsMax * Math.ceil(entriesMax / 8)),
+  answerMembers: struct(Halves.sizeOf(), 4),
+  answerHash: scalar(4),
 }

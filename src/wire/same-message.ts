@@ -7,7 +7,7 @@ type Vector = Delta['vector']
 export function isSameMessage(a: Message, b: Message): boolean {
   if (a === b) return true
   if (a.type === 'gossip' && b.type === 'gossip')
-    return a.answers === b.answers && isSameDelta(a.delta, b.delta)
+    return a.answers === b.answers && a.rollCalls === b.rollCalls && isSameDelta(a.delta, b.delta)
   if (a.type === 'vector' && b.type === 'vector')
     return (
       a.reply === b.reply &&

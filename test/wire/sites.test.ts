@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { CENTER_MESSAGE_KINDS, EMPTY_DELTA } from '../../src/core/data-centers/model.js'
+import { CENTER_MESSAGE_KINDS } from '../../src/core/data-centers/model.js'
+import { EMPTY_DELTA } from '../../src/core/model/entry-factories.js'
 import type { MemberEntry, Message } from '../../src/core/model/model.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
 

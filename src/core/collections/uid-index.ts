@@ -3,8 +3,10 @@
  * indexed by slot, so a pass over all members reads contiguous memory. Nodes in one process that know the
  * same uids share an instance.
  */
+
 import type { Uid } from '../model/address.js'
-import { half, positionOnRing, ringSalt } from '../model/hash.js'
+import { half, positionOnRing, ringSalt, VectorDigest } from '../model/hash.js'
+import type { Digest } from '../model/model.js'
 
 export class UidIndex {
   /** Sorted and distinct. */
@@ -14,6 +16,7 @@ export class UidIndex {
   readonly lows: Int32Array
   private readonly slots = new Map<Uid, number>()
   private readonly rings: Int32Array[] = []
+  private cachedDigest: Digest | undefined
 
   constructor(uids: readonly Uid[]) {
     this.uids = uids
@@ -29,6 +32,16 @@ export class UidIndex {
 
   slotOf(uid: Uid): number | undefined {
     return this.slots.get(uid)
+  }
+
+  /** Identifies this set of uids. */
+  get digest(): Digest {
+    if (this.cachedDigest !== undefined) return this.cachedDigest
+    const digest = new VectorDigest()
+    for (let slot = 0; slot < this.uids.length; slot++)
+      digest.exchange(this.highs[slot]!, this.lows[slot]!, 1, undefined)
+    this.cachedDigest = { high: digest.high, low: digest.low }
+    return this.cachedDigest
   }
 
   /** Returns each uid's `ringPosition` on the given overlay ring, as signed integers. */

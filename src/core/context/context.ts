@@ -257,12 +257,19 @@ export class Context {
   /** Returns a message with the digest of this node's state. */
   digestMessage(isLazy = false): Extract<Message, { type: 'digest' }> {
     const { high, low } = this.state.digest
-    return isLazy ? { type: 'digest', high, low, isLazy } : { type: 'digest', high, low }
+    const rollCallHash = this.rollCallHash()
+    return { type: 'digest', high, low, ...(isLazy && { isLazy }), ...(rollCallHash > 0 && { rollCallHash }) }
   }
 
-  matchesDigest({ high, low }: Extract<Message, { type: 'digest' }>): boolean {
+  matchesDigest({ high, low, rollCallHash = 0 }: Extract<Message, { type: 'digest' }>): boolean {
     const { digest } = this.state
-    return digest.high === high && digest.low === low
+    return digest.high === high && digest.low === low && this.rollCallHash() === rollCallHash
+  }
+
+  /** The bitmaps count only while no presence answers the newest roll call. Earlier releases send no hash. */
+  private rollCallHash(): number {
+    const { answers, newest } = this.state
+    return answers.newest > newest.rollCallInPresences ? answers.digest() : 0
   }
 
   emit(effect: Effect): void {

@@ -5,8 +5,8 @@
 
 import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
+import { EMPTY_DELTA } from '../model/entry-factories.js'
 import type { Delta, MemberEntry, MetadataEntry, Row } from '../model/model.js'
-import { EMPTY_DELTA } from './model.js'
 
 export class LocalMembers {
   private entries = new Map<Uid, MemberEntry>()

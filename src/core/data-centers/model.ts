@@ -57,12 +57,3 @@ export interface DataCenterMessage {
   readonly word: (typeof CENTER_MESSAGE_KINDS)[number]
   readonly delta: Delta
 }
-
-export const EMPTY_DELTA: Delta = {
-  members: [],
-  rows: [],
-  presences: [],
-  metadata: [],
-  broadcasts: [],
-  vector: [],
-}

@@ -18,6 +18,7 @@ import type { GossipLinks } from '../gossip/gossip-links.js'
 import type { MemberMessage } from '../input-kinds.js'
 import { sameAddress, type Uid } from '../model/address.js'
 import type { RollCall } from '../reachability/roll-call.js'
+import { openRollCall } from '../reachability/roll-call-entries.js'
 import { IsolatedLeaver } from './isolated-leaver.js'
 import { MinorityTimer } from './minority-timer.js'
 import { CLUSTER_SEARCH_MS } from './timing.js'
@@ -188,8 +189,8 @@ export class SelfFence {
     // Share one roll call among paused nodes. On overloaded hosts, one from each would prolong the overload.
     quorumCheck.callMs = state.newest.rollCall < rollCall ? this.rollCall.deferredUntilMs() : undefined
     if (quorumCheck.callMs !== undefined) return false
-    if (state.newest.rollCall < rollCall) state.putPresence({ ...state.ownPresence, rollCall })
-    return voters.hasQuorum((uid) => (state.presences.get(uid)?.rollCall ?? 0) >= rollCall)
+    if (state.newest.rollCall < rollCall) openRollCall(this.context, rollCall)
+    return voters.hasQuorum((uid) => state.answeredBy(uid) >= rollCall)
   }
 
   /** Ends the check if it has been answered, or if there is no member left to ask. */

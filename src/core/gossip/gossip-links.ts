@@ -9,7 +9,8 @@
 import { type Context, earliest } from '../context/context.js'
 import { MembershipCheck, type Question } from '../fencing/membership-check.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
-import { deltaOf } from '../model/entry-factories.js'
+import type { AnswerBitmaps } from '../model/answer-bitmaps.js'
+import { deltaOf, EMPTY_DELTA } from '../model/entry-factories.js'
 import type { Delta, Message } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { AggregationWindow } from './aggregation-window.js'
@@ -138,6 +139,15 @@ export class GossipLinks {
     return undefined
   }
 
+  /** Merges roll call answers. Call it after the delta that they came with, because they vouch for its content. */
+  receiveAnswers(from: Uid, received: AnswerBitmaps): void {
+    const { answers } = this.context.state
+    const link = this.links.get(from)
+    const hadAll = link?.knownAnswers === answers.bitmaps()
+    const hasAll = answers.merge(received) || hadAll
+    if (link !== undefined && hasAll) link.knownAnswers = answers.bitmaps()
+  }
+
   receiveVector(from: Uid, { vector, floor, reply, insists = false }: VectorMessage): void {
     const link = this.links.get(from)
     if (link === undefined) return
@@ -155,7 +165,11 @@ export class GossipLinks {
     const lacked = this.context.state.deltaFor(known, floor)
     const whole = this.context.isLarge ? withoutCarriedStamps(lacked) : lacked
     const delta = insists ? whole : this.summary.shorten(whole)
-    if (insists || !isEmpty(delta)) this.context.send(from, { type: 'gossip', delta, answers: true })
+    // A vector says nothing about roll call answers.
+    const rollCalls = this.context.state.answers.bitmaps()
+    link.knownAnswers = rollCalls
+    if (insists || !isEmpty(delta) || rollCalls !== undefined)
+      this.context.send(from, { type: 'gossip', delta, answers: true, ...(rollCalls && { rollCalls }) })
     link.cursor = this.context.state.log.end
     this.isDirty = true
     if (reply || (link.carriesGossip && !link.vectorSent)) this.sendVector(link, false)
@@ -220,10 +234,11 @@ export class GossipLinks {
 
   /** Whether this node is a leaf whose pending updates all came from its parent. It then needs no timer. */
   private hasNothingToForward(): boolean {
-    const { log } = this.context.state
+    const { log, answers } = this.context.state
     const link = this.active[0]
     if (log.end === this.pushedEnd || this.active.length > 1 || link?.cursor === undefined) return false
-    return link.uid === this.gossipPeers.parent && log.isKnownBy(link.uid, link.cursor)
+    if (link.uid !== this.gossipPeers.parent || link.knownAnswers !== answers.bitmaps()) return false
+    return log.isKnownBy(link.uid, link.cursor)
   }
 
   private serve(link: Link, follows: boolean, isDue: boolean): void {
@@ -328,7 +343,10 @@ export class GossipLinks {
   private push(link: Link, isLast = false): void {
     const { state } = this.context
     if (link.cursor === undefined || link.cursor >= state.log.end) return
-    const changes = state.deltaSince(link.cursor, link.uid)
+    const bitmaps = state.answers.bitmaps()
+    const rollCalls = bitmaps === link.knownAnswers ? undefined : bitmaps
+    const changes = state.deltaSince(link.cursor, link.uid) ?? (rollCalls && EMPTY_DELTA)
+    link.knownAnswers = bitmaps
     link.cursor = state.log.end
     if (changes === undefined) return
     // Send the cluster identity only when it changes: it would be a large part of a typical push.
@@ -336,7 +354,7 @@ export class GossipLinks {
     const short = isLast ? changes : this.summary.shorten(changes)
     const delta = link.sentIdentity === identity ? short : deltaOf(short, short, identity)
     link.sentIdentity = identity
-    this.context.send(link.uid, { type: 'gossip', delta })
+    this.context.send(link.uid, rollCalls ? { type: 'gossip', delta, rollCalls } : { type: 'gossip', delta })
   }
 
   /** Frees the part of the change log that the published view and all links have consumed. */

@@ -1,5 +1,7 @@
 /** The gossip state of one control link. */
+
 import type { Uid, UniqueAddress } from '../model/address.js'
+import type { AnswerBitmaps } from '../model/answer-bitmaps.js'
 import { ringPosition } from '../model/hash.js'
 import type { ClusterIdentity } from '../state/replicated-state.js'
 
@@ -25,6 +27,8 @@ export class Link {
   cursor: number | undefined
   /** The cluster identity last sent on this link. */
   sentIdentity: ClusterIdentity | undefined
+  /** The roll call answers that the peer has. */
+  knownAnswers: AnswerBitmaps | undefined
   vectorSent = false
   /** This node has unfollowed the peer. If the peer followed at the same time, its end never stopped. */
   hasUnfollowed = false

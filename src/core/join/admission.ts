@@ -244,8 +244,14 @@ export class Admission {
   welcomeJoiners(): void {
     if (this.joiners.size === 0 || this.isGathering) return
     const { state, dates, self, nowMs } = this.context
+    const rollCalls = state.answers.bitmaps()
     // Gossip does not count this as delivered: a joiner that has turned to another member drops it.
-    const message: Message = { type: 'welcome', state: state.whole(), date: dates.own(self, nowMs) }
+    const message: Message = {
+      type: 'welcome',
+      state: state.whole(),
+      date: dates.own(self, nowMs),
+      ...(rollCalls && { rollCalls }),
+    }
     for (const uid of this.joiners) {
       this.welcomedMs.set(uid, nowMs)
       this.context.send(uid, message)

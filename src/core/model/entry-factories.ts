@@ -5,6 +5,15 @@
 import type { Uid } from './address.js'
 import type { Delta, MemberEntry } from './model.js'
 
+export const EMPTY_DELTA: Delta = {
+  members: [],
+  rows: [],
+  presences: [],
+  metadata: [],
+  broadcasts: [],
+  vector: [],
+}
+
 export function stamped(entry: Omit<MemberEntry, 'origin' | 'seq'>, origin: Uid, seq: number): MemberEntry {
   const { uid, nodeId, address, roles, appVersion, site, status, upNumber, cause, downReason } = entry
   if (site !== undefined)

@@ -38,4 +38,6 @@ export const CORE_LIMITS = {
   /** Lines of the configuration that all members share. */
   configurationLinesMax: 32,
   configurationLineBytesMax: 255,
+  /** Roll calls whose answers are kept as bitmaps. A healthy member is at most one or two behind. */
+  answerBitmapsMax: 3,
 } as const

@@ -9,6 +9,7 @@
 
 import type { DataCenter, DataCenterEvent, DataCenterMessage } from '../data-centers/model.js'
 import type { Address, Uid, UniqueAddress } from './address.js'
+import type { AnswerBitmaps } from './answer-bitmaps.js'
 import type { Site } from './site.js'
 import type { ZoneEvent } from './zones.js'
 
@@ -255,7 +256,12 @@ export type Message =
   /**
    * Admits the joiner and carries the full state. `date` is the sender's wall-clock time, encoded as a uid.
    */
-  | { readonly type: 'welcome'; readonly state: Delta; readonly date?: Uid }
+  | {
+      readonly type: 'welcome'
+      readonly state: Delta
+      readonly date?: Uid
+      readonly rollCalls?: AnswerBitmaps
+    }
   /**
    * Refuses the joiner. `configuration` is the sender's if that is the reason, and otherwise empty. If
    * `above` is set, the joiner may retry with a higher uid than that.
@@ -275,7 +281,12 @@ export type Message =
    * Changes that the receiver may lack. With `answers`, it replies to a vector and does not depend on earlier
    * pushes.
    */
-  | { readonly type: 'gossip'; readonly delta: Delta; readonly answers?: boolean | undefined }
+  | {
+      readonly type: 'gossip'
+      readonly delta: Delta
+      readonly answers?: boolean | undefined
+      readonly rollCalls?: AnswerBitmaps
+    }
   /**
    * The sender's version vector, which requests what it lacks. With `reply`, it also requests the receiver's
    * vector.
@@ -294,6 +305,8 @@ export type Message =
       readonly type: 'digest'
       readonly high: number
       readonly low: number
+      /** A hash of the sender's roll call bitmap, if it has one. */
+      readonly rollCallHash?: number | undefined
       /** A mismatch may be due to updates in flight, so the receiver waits before it acts. */
       readonly isLazy?: boolean | undefined
       /** The number of a membership check: the sender asks whether it is still a member. */

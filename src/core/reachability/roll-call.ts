@@ -2,8 +2,8 @@
  * A roll call is a cluster-wide liveness probe. It finds members that no observer on this side suspects,
  * because all their observers are behind the same partition.
  *
- * A new suspicion opens one by raising a counter in the replicated state. Each member answers by copying the
- * number into its presence. A member's timeout runs from the oldest roll call that it owes, so new ones do
+ * A new suspicion opens one by raising a counter in the replicated state. Each member answers with that
+ * number (`roll-call-entries.ts`). A member's timeout runs from the oldest roll call that it owes, so new ones do
  * not extend it. A roll call continues if its opener fails.
  *
  * Every answer reaches every member, so roll calls are rate-limited, and one serves all waiting suspicions.
@@ -19,6 +19,7 @@ import { type Context, earliest, nextAfter } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
+import { answerRollCall, openRollCall } from './roll-call-entries.js'
 import { RollCallTimeout } from './roll-call-timeout.js'
 import type { StaleObservers } from './stale-observers.js'
 import { SuspicionsBySubject } from './suspicions-by-subject.js'
@@ -222,8 +223,7 @@ export class RollCall {
     const { state } = this.context
     const { rollCall } = state.newest
     this.noteCall()
-    const own = state.ownPresence
-    if (own.rollCall < rollCall) state.putPresence({ ...own, rollCall })
+    answerRollCall(this.context)
     if (rollCall !== this.trackedCall) this.track(rollCall)
   }
 
@@ -487,7 +487,7 @@ export class RollCall {
   private openNext(step = 1): void {
     const { state } = this.context
     this.deferred = undefined
-    state.putPresence({ ...state.ownPresence, rollCall: state.newest.rollCall + step })
+    openRollCall(this.context, state.newest.rollCall + step)
   }
 
   private track(newest: number): void {
@@ -510,7 +510,7 @@ export class RollCall {
   /** Creates, renews or clears the member's pending answer. */
   private trackMember(uid: Uid, newest: number): void {
     const { state, self, nowMs } = this.context
-    const answered = state.presences.get(uid)?.rollCall ?? 0
+    const answered = state.answeredBy(uid)
     const answer = this.pending.get(uid)
     if (uid !== self && answered < (answer?.call ?? 0)) return
     if (this.isLate(answer)) this.answeredLate.push(uid)

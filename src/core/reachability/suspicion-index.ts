@@ -247,10 +247,10 @@ export class SuspicionIndex {
     return slot
   }
 
-  private collectAnswers({ presences }: ReadonlyState, rollCall: number): void {
+  private collectAnswers(state: ReadonlyState, rollCall: number): void {
     const { uids } = this.topology
     for (let slot = 0; slot < uids.length; slot++)
-      if ((presences.get(uids[slot] as Uid)?.rollCall ?? 0) >= rollCall) this.flag(slot, ANSWERED)
+      if (state.answeredBy(uids[slot] as Uid) >= rollCall) this.flag(slot, ANSWERED)
   }
 
   private collectSuspicions(state: ReadonlyState): void {

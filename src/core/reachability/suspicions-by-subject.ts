@@ -76,7 +76,7 @@ export class SuspicionsBySubject {
       return this.inboundLostCache.uids
     const living = new Set<Uid>()
     for (const uid of this.bySuspect.keys())
-      if (uid === self || (state.presences.get(uid)?.rollCall ?? 0) >= rollCall) living.add(uid)
+      if (uid === self || state.answeredBy(uid) >= rollCall) living.add(uid)
     const uids = new Set<Uid>()
     if (living.size > 0)
       for (const { observer, rows } of state.rows.values())

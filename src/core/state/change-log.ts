@@ -87,6 +87,11 @@ export class ChangeLog implements Column {
     this.recent[position & (RECENT - 1)] = slot * ITEM_KINDS.length + code
   }
 
+  /** Records a change that is not urgent and has no item, so that links and rules notice it. */
+  advance(): void {
+    this.recent[this.next++ & (RECENT - 1)] = -1
+  }
+
   /**
    * Logs the stamp of `origin` in the place of an item that carried it and is about to be replaced. Only the
    * links that have yet to send the item then send the stamp.

@@ -32,10 +32,18 @@ export class HighWaterMarks {
    * have been removed.
    */
   rollCall = 0
+  /** The highest roll call in a rows entry, and in a presence. Releases before 0.3.0 see only these. */
+  rollCallInRows = 0
+  rollCallInPresences = 0
   /** True if any member has announced a cluster shutdown. */
   shuttingDown = false
 
   noteRows({ rollCall }: RowsEntry): void {
+    if (rollCall > this.rollCallInRows) this.rollCallInRows = rollCall
+    this.noteRollCall(rollCall)
+  }
+
+  noteRollCall(rollCall: number): void {
     if (rollCall > this.rollCall) this.rollCall = rollCall
   }
 
@@ -45,7 +53,8 @@ export class HighWaterMarks {
       this.startedEpoch = highest(this.startedEpoch, { number: cut, leader: uid })
     if (reportNumber >= this.ackedEpoch.number)
       this.ackedEpoch = highest(this.ackedEpoch, ackedEpochOf(presence))
-    if (rollCall > this.rollCall) this.rollCall = rollCall
+    if (rollCall > this.rollCallInPresences) this.rollCallInPresences = rollCall
+    this.noteRollCall(rollCall)
     if (shuttingDown) this.shuttingDown = true
   }
 }

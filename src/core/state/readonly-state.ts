@@ -19,6 +19,7 @@ type Queries =
   | 'ownPresence'
   | 'rowCount'
   | 'living'
+  | 'answeredBy'
   | 'tombstones'
   | 'isForgotten'
   | 'version'
@@ -33,7 +34,7 @@ export interface ReadonlyState extends Readonly<Pick<ReplicatedState, Queries>> 
   readonly digest: Digest
   readonly log: Pick<ChangeLog, 'end' | 'urgentEnd'>
   readonly committed: Pick<CommittedMembers, 'size' | 'has'>
-  readonly newest: Readonly<Omit<ReplicatedState['newest'], 'note' | 'noteRows'>>
+  readonly newest: Readonly<Omit<ReplicatedState['newest'], 'note' | 'noteRows' | 'noteRollCall'>>
   readonly suspicionCounts: {
     readonly bySuspect: ReadonlyMap<Uid, number>
   }

@@ -30,6 +30,7 @@ import { CommittedMembers } from './committed-members.js'
 import { compareMemberEntries, hidesPromotion, statusRank } from './entry-order.js'
 import { HighWaterMarks } from './high-water-marks.js'
 import { mergeLineages } from './lineage.js'
+import { RollCallAnswers } from './roll-call-answers.js'
 import { SuspicionCounts } from './suspicion-counts.js'
 import { type VectorLookup, VersionVector } from './version-vector.js'
 
@@ -91,6 +92,7 @@ export class ReplicatedState {
   readonly digest = new VectorDigest()
   readonly log = new ChangeLog(this.slots)
   readonly committed = new CommittedMembers(this.slots)
+  readonly answers: RollCallAnswers = new RollCallAnswers(this, () => this.answersChanged())
   /** The tombstone watermark: non-members up to this uid can never join. It only rises. */
   floor: Uid = NO_UID
   /** Incremented when the floor rises. */
@@ -146,6 +148,7 @@ export class ReplicatedState {
   get newest(): HighWaterMarks {
     if (this.summary === undefined) {
       this.summary = new HighWaterMarks()
+      this.summary.noteRollCall(this.answers.newest)
       for (const entry of this.rows.values()) this.summary.noteRows(entry)
       for (const entry of this.presences.values()) this.summary.note(entry)
     }
@@ -156,6 +159,12 @@ export class ReplicatedState {
   living(uid: Uid): MemberEntry | undefined {
     const entry = this.members.get(uid)
     return entry?.status === 'removed' ? undefined : entry
+  }
+
+  /** Returns the newest roll call that the member is known to have answered, or 0. */
+  answeredBy(uid: Uid): number {
+    const inPresence = this.newest.rollCallInPresences === 0 ? 0 : (this.presences.get(uid)?.rollCall ?? 0)
+    return Math.max(inPresence, this.answers.of(uid))
   }
 
   /** Returns the entries of removed members, in uid order. */
@@ -526,6 +535,13 @@ export class ReplicatedState {
     this.newest.note(entry)
     if (startedEpoch !== this.newest.startedEpoch) this.newestEpochFrom = from
     this.logChange('presence', slot, from, !isAnswer)
+  }
+
+  private answersChanged(): void {
+    this.summary?.noteRollCall(this.answers.newest)
+    this.rollCallVersion++
+    this.version++
+    this.log.advance()
   }
 
   private storeMetadata(entry: MetadataEntry, from: Uid | undefined): void {

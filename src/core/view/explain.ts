@@ -261,7 +261,8 @@ function memberFacts(
         ]),
       ],
       accusers: suspicions.get(uid) ?? [],
-      rollCall: (presence?.rollCall ?? 0) >= newest ? 'answered' : timedOut.has(uid) ? 'unheard' : 'awaited',
+      rollCall:
+        context.state.answeredBy(uid) >= newest ? 'answered' : timedOut.has(uid) ? 'unheard' : 'awaited',
       confirmed: context.verdicts.confirmed.has(uid),
       seenHere: localSuspicions.suspicionOf(uid),
       waitsFor: awaited(member, presence?.exitConfirmed ?? false, state),

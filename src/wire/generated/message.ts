@@ -476,8 +476,48 @@ lazy():boolean {
   return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
 }
 
+answerCalls(index: number):number|null {
+  const offset = this.bb!.__offset(this.bb_pos, 96);
+  return offset ? this.bb!.readUint32(this.bb!.__vector(this.bb_pos + offset) + index * 4) : 0;
+}
+
+answerCallsLength():number {
+  const offset = this.bb!.__offset(this.bb_pos, 96);
+  return offset ? this.bb!.__vector_len(this.bb_pos + offset) : 0;
+}
+
+answerCallsArray():Uint32Array|null {
+  const offset = this.bb!.__offset(this.bb_pos, 96);
+  return offset ? new Uint32Array(this.bb!.bytes().buffer, this.bb!.bytes().byteOffset + this.bb!.__vector(this.bb_pos + offset), this.bb!.__vector_len(this.bb_pos + offset)) : null;
+}
+
+answerBits(index: number):number|null {
+  const offset = this.bb!.__offset(this.bb_pos, 98);
+  return offset ? this.bb!.readUint8(this.bb!.__vector(this.bb_pos + offset) + index) : 0;
+}
+
+answerBitsLength():number {
+  const offset = this.bb!.__offset(this.bb_pos, 98);
+  return offset ? this.bb!.__vector_len(this.bb_pos + offset) : 0;
+}
+
+answerBitsArray():Uint8Array|null {
+  const offset = this.bb!.__offset(this.bb_pos, 98);
+  return offset ? new Uint8Array(this.bb!.bytes().buffer, this.bb!.bytes().byteOffset + this.bb!.__vector(this.bb_pos + offset), this.bb!.__vector_len(this.bb_pos + offset)) : null;
+}
+
+answerMembers(obj?:Halves):Halves|null {
+  const offset = this.bb!.__offset(this.bb_pos, 100);
+  return offset ? (obj || new Halves()).__init(this.bb_pos + offset, this.bb!) : null;
+}
+
+answerHash():number {
+  const offset = this.bb!.__offset(this.bb_pos, 102);
+  return offset ? this.bb!.readUint32(this.bb_pos + offset) : 0;
+}
+
 static startMessage(builder:flatbuffers.Builder) {
-  builder.startObject(46);
+  builder.startObject(50);
 }
 
 static addKind(builder:flatbuffers.Builder, kind:MessageKind) {
@@ -936,6 +976,51 @@ static startRecordHoldersVector(builder:flatbuffers.Builder, numElems:number) {
 
 static addLazy(builder:flatbuffers.Builder, lazy:boolean) {
   builder.addFieldInt8(45, +lazy, +false);
+}
+
+static addAnswerCalls(builder:flatbuffers.Builder, answerCallsOffset:flatbuffers.Offset) {
+  builder.addFieldOffset(46, answerCallsOffset, 0);
+}
+
+static createAnswerCallsVector(builder:flatbuffers.Builder, data:number[]|Uint32Array):flatbuffers.Offset;
+/**
+ * @deprecated This Uint8Array overload will be removed in the future.
+ */
+static createAnswerCallsVector(builder:flatbuffers.Builder, data:number[]|Uint8Array):flatbuffers.Offset;
+static createAnswerCallsVector(builder:flatbuffers.Builder, data:number[]|Uint32Array|Uint8Array):flatbuffers.Offset {
+  builder.startVector(4, data.length, 4);
+  for (let i = data.length - 1; i >= 0; i--) {
+    builder.addInt32(data[i]!);
+  }
+  return builder.endVector();
+}
+
+static startAnswerCallsVector(builder:flatbuffers.Builder, numElems:number) {
+  builder.startVector(4, numElems, 4);
+}
+
+static addAnswerBits(builder:flatbuffers.Builder, answerBitsOffset:flatbuffers.Offset) {
+  builder.addFieldOffset(47, answerBitsOffset, 0);
+}
+
+static createAnswerBitsVector(builder:flatbuffers.Builder, data:number[]|Uint8Array):flatbuffers.Offset {
+  builder.startVector(1, data.length, 1);
+  for (let i = data.length - 1; i >= 0; i--) {
+    builder.addInt8(data[i]!);
+  }
+  return builder.endVector();
+}
+
+static startAnswerBitsVector(builder:flatbuffers.Builder, numElems:number) {
+  builder.startVector(1, numElems, 1);
+}
+
+static addAnswerMembers(builder:flatbuffers.Builder, answerMembersOffset:flatbuffers.Offset) {
+  builder.addFieldStruct(48, answerMembersOffset, 0);
+}
+
+static addAnswerHash(builder:flatbuffers.Builder, answerHash:number) {
+  builder.addFieldInt32(49, answerHash, 0);
 }
 
 static endMessage(builder:flatbuffers.Builder):flatbuffers.Offset {

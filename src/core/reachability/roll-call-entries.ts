@@ -1,0 +1,25 @@
+/**
+ * Writes roll calls and answers to the replicated state (rule D5).
+ *
+ * A small cluster answers in presences, and a large one in bitmaps. Releases before 0.3.0 know only presences.
+ * So once any member has answered a roll call in its presence, all members do.
+ */
+import type { Context } from '../context/context.js'
+
+export function openRollCall({ state, isLarge, self }: Context, rollCall: number): void {
+  if (isLarge) state.putRows({ rows: state.rows.get(self)?.rows ?? [], rollCall })
+  else state.putPresence({ ...state.ownPresence, rollCall })
+}
+
+/** Answers the newest roll call, unless this node has done so. */
+export function answerRollCall(context: Context): void {
+  const { state, self } = context
+  const { rollCall, rollCallInPresences, rollCallInRows } = state.newest
+  const own = state.ownPresence
+  if (own.rollCall >= rollCall) return
+  if (!context.isLarge || rollCallInPresences >= rollCall) return state.putPresence({ ...own, rollCall })
+  if (state.answers.of(self) < rollCall) state.answers.add(self, rollCall)
+  // The opener has been removed. A joiner of an earlier release must still see the roll call to answer it.
+  if (rollCallInRows < rollCall && context.memberCounts().lowestUp?.uid === self)
+    openRollCall(context, rollCall)
+}
