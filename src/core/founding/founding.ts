@@ -55,6 +55,8 @@ export class Founding {
   private listeningSinceMs = NEVER
   private eligibleSinceMs = NEVER
   private foundAtMs = NEVER
+  /** The peers that may be candidates. A seed answers every joiner, and must not scan them all each time. */
+  private readonly claimants = new Set<Peer>()
 
   constructor(
     private readonly context: Context,
@@ -95,6 +97,12 @@ export class Founding {
     const { seeds, dials } = this.context
     const { isRejected = false, candidates = [] } = this.discovered ?? {}
     return isRejected || [...seeds, ...candidates].some((address) => dials.isRejected(address))
+  }
+
+  /** The peer has asked or answered. */
+  heard(peer: Peer): void {
+    const { isCandidate, answer, uid } = peer
+    if (isCandidate || (answer !== undefined && (answer.named ?? uid) === uid)) this.claimants.add(peer)
   }
 
   /** The lowest candidate that this node hears. Nodes of 0.2.0 count it as a vote. */
@@ -182,7 +190,8 @@ export class Founding {
   }
 
   private candidates(): readonly Peer[] {
-    return [...this.peers.values()].filter(
+    for (const peer of this.claimants) if (this.peers.get(peer.uid) !== peer) this.claimants.delete(peer)
+    return [...this.claimants].filter(
       (peer) => peer.isCandidate || peer.answer?.named === peer.uid || this.isLegacyFounder(peer),
     )
   }

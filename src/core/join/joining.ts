@@ -135,7 +135,9 @@ export class Joining {
 
   askedBy(from: Uid, isCandidate: boolean): void {
     const peer = this.linked.get(from)
-    if (peer !== undefined) peer.isCandidate = isCandidate
+    if (peer === undefined) return
+    peer.isCandidate = isCandidate
+    this.founding.heard(peer)
   }
 
   /** F5: the peer answered as a member of an unrelated cluster. */
@@ -273,6 +275,7 @@ export class Joining {
       this.members.delete(from)
       peer.answer = { ...word, atMs: this.context.nowMs }
       peer.unanswered = 0
+      this.founding.heard(peer)
     }
   }
 

@@ -106,13 +106,17 @@ export function sameAddress(a: Address, b: Address): boolean {
   return a.port === b.port && (a.host === b.host || normalHost(a.host) === normalHost(b.host))
 }
 
+/** True for IPv4 literals and all-numeric names, which need no normalisation. */
+function isDotted(host: string): boolean {
+  for (let i = 0; i < host.length; i++) if (host.charCodeAt(i) > 0x39) return false
+  return true
+}
+
 /** Returns a canonical `host:port`, equal for all addresses that satisfy `sameAddress`. */
 export function addressKey({ host, port }: Address): string {
   return formatAddress({ host: normalHost(host), port })
 }
 
-/** Matches IPv4 literals and all-numeric names, which need no normalisation. */
-const IPV4 = /^[\d.]+$/
 const IPV6_GROUPS = 8
 /** The prefix of IPv4-mapped IPv6 addresses. */
 const MAPPED_PREFIX = '0:0:0:0:0:ffff:'
@@ -122,7 +126,7 @@ const MAPPED_PREFIX = '0:0:0:0:0:ffff:'
  * derive from them.
  */
 export function normalHost(host: string): string {
-  if (IPV4.test(host)) return host
+  if (isDotted(host)) return host
   const lower = host.toLowerCase()
   if (!lower.includes(':')) return lower
   const known = NORMAL_IPV6.get(lower) ?? normalIpv6(lower)
