@@ -3,7 +3,7 @@
  * in parallel arrays (columns), which are reindexed together when a uid is added or released.
  */
 import type { Uid } from '../model/address.js'
-import { type UidIndex, uidIndexOf } from './uid-index.js'
+import { sameUids, type UidIndex, uidIndexOf } from './uid-index.js'
 
 /** Maps between the slots before and after a change. -1 means that there is no corresponding slot. */
 export interface SlotMove {
@@ -57,6 +57,15 @@ export function reindexedList<T>(
   return into
 }
 
+interface Transition extends SlotMove {
+  readonly after: UidIndex
+}
+
+/** The last allocation. The nodes of one process make the same one in turn. */
+let latest:
+  | { readonly before: UidIndex; readonly uids: readonly Uid[]; readonly transition: Transition }
+  | undefined
+
 export class Slots {
   uidIndex: UidIndex = uidIndexOf([])
   private readonly columns: Column[] = []
@@ -76,6 +85,7 @@ export class Slots {
 
   /** Allocates slots for the uids that have none. Each call is O(members), so batch them. */
   allocate(uids: readonly Uid[]): void {
+    if (latest?.before === this.uidIndex && sameUids(latest.uids, uids)) return this.apply(latest.transition)
     const added = uids
       .toSorted()
       .filter((uid, i, sorted) => uid !== sorted[i + 1] && this.slotOf(uid) === undefined)
@@ -91,7 +101,8 @@ export class Slots {
       after.push(uid)
     }
     while (next < added.length) after.push(added[next++] as Uid)
-    this.move(after, oldSlots)
+    latest = { before: this.uidIndex, uids, transition: this.transitionTo(after, oldSlots) }
+    this.apply(latest.transition)
   }
 
   /** Frees the uid's slot and drops its value from every column. */
@@ -101,10 +112,10 @@ export class Slots {
     const after = this.uidIndex.uids.toSpliced(slot, 1)
     const oldSlots = new Int32Array(after.length)
     for (let i = 0; i < after.length; i++) oldSlots[i] = i < slot ? i : i + 1
-    this.move(after, oldSlots)
+    this.apply(this.transitionTo(after, oldSlots))
   }
 
-  private move(uids: readonly Uid[], oldSlots: Int32Array): void {
+  private transitionTo(uids: readonly Uid[], oldSlots: Int32Array): Transition {
     const newSlots = new Int32Array(this.count).fill(-1)
     let unmoved = 0
     for (let slot = 0; slot < oldSlots.length; slot++) {
@@ -112,7 +123,11 @@ export class Slots {
       if (from >= 0) newSlots[from] = slot
       if (from === slot && unmoved === slot) unmoved++
     }
-    this.uidIndex = uidIndexOf(uids)
-    for (const column of this.columns) column.reindex({ oldSlots, newSlots, unmoved })
+    return { after: uidIndexOf(uids), oldSlots, newSlots, unmoved }
+  }
+
+  private apply(transition: Transition): void {
+    this.uidIndex = transition.after
+    for (const column of this.columns) column.reindex(transition)
   }
 }

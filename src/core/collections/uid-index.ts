@@ -57,9 +57,13 @@ export class UidIndex {
 const RECENT_MAX = 32
 
 const recent: UidIndex[] = []
+/** The list for which `recent[0]` was last returned. */
+let lastAsked: readonly Uid[] | undefined
 
 /** Returns the shared index of `uids`, which must be sorted. */
 export function uidIndexOf(uids: readonly Uid[]): UidIndex {
+  if (uids === lastAsked) return recent[0] as UidIndex
+  lastAsked = uids
   const at = recent.findIndex((uidIndex) => sameUids(uidIndex.uids, uids))
   const uidIndex = at < 0 ? new UidIndex(uids) : (recent[at] as UidIndex)
   if (at === 0) return uidIndex

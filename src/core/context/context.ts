@@ -24,7 +24,7 @@ import { Overlay } from '../overlay/overlay.js'
 import { type ZoneObservers, zoneObserversOf } from '../overlay/zone-observers.js'
 import { VotingMembers } from '../quorum/voting-members.js'
 import type { Verdicts } from '../reachability/aggregate.js'
-import { type CountedMembers, countMembers, type MemberCounts } from '../state/member-counts.js'
+import type { MemberCounts } from '../state/member-counts.js'
 import type { ReadonlyState } from '../state/readonly-state.js'
 import { ReplicatedState } from '../state/replicated-state.js'
 import { WorkCounts } from '../work-counts.js'
@@ -115,8 +115,6 @@ export class Context {
   private effects: Effect[] = []
   private hasFormed = false
   private formedVersion = -1
-  private counted: CountedMembers = countMembers([])
-  private countedVersion = -1
 
   constructor(settings: MachineSettings) {
     this.settings = settings
@@ -194,12 +192,7 @@ export class Context {
    * order, which makes iteration deterministic. Returns the same array until an entry changes.
    */
   living(): readonly MemberEntry[] {
-    const { membersVersion } = this.state
-    if (this.countedVersion !== membersVersion) {
-      this.countedVersion = membersVersion
-      this.counted = countMembers(this.state.members.values().filter((m) => m.status !== 'removed'))
-    }
-    return this.counted.members
+    return this.state.counted().members
   }
 
   get isLarge(): boolean {
@@ -208,8 +201,7 @@ export class Context {
 
   /** Returns statistics over the current members. */
   memberCounts(): MemberCounts {
-    this.living()
-    return this.counted.memberCounts
+    return this.state.counted().memberCounts
   }
 
   /** Returns undefined unless all members have a zone and there are at least two zones. */

@@ -208,8 +208,10 @@ export class Epochs {
   isUnblocked(epoch: Epoch): boolean {
     const living = this.context.living()
     const isConcluded = this.isConcluded(epoch)
-    // Fast path: without a roll call all members are confirmed, so only unreachable ones can block.
-    if (isConcluded && this.context.state.newest.rollCall === 0) return !this.isAnyAwaitedUnreachable()
+    // Fast path: if all members are confirmed, as they are without a roll call, only unreachable ones can block.
+    const { state, verdicts } = this.context
+    if (isConcluded && (state.newest.rollCall === 0 || verdicts.confirmed.size === living.length))
+      return !this.isAnyAwaitedUnreachable()
     for (let asked = 0; asked < living.length; asked++, this.lastBlockerIndex++) {
       if (this.lastBlockerIndex >= living.length) this.lastBlockerIndex = 0
       const member = living[this.lastBlockerIndex] as MemberEntry

@@ -6,9 +6,10 @@
 
 import { type Context, nextAfter } from '../context/context.js'
 import { shutdownPhase } from '../leave/cluster-shutdown.js'
-import { compareAddress, type Uid } from '../model/address.js'
+import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import { nextGeneration } from '../state/lineage.js'
+import { sortedByAddress } from '../state/member-counts.js'
 import type { Epochs } from './epochs.js'
 import { DOWN_REMOVAL_TIMEOUT_MS } from './timing.js'
 
@@ -44,10 +45,7 @@ export class LeaderActions {
       return
     }
     epochs.conclude()
-    const covered = context
-      .living()
-      .filter((m) => epochs.covers(m))
-      .sort((a, b) => compareAddress(a.address, b.address))
+    const covered = sortedByAddress(context.living()).filter((m) => epochs.covers(m))
     const handsOver = this.hasSuccessor()
     for (const member of covered) {
       if (member.status === 'down') this.removeDown(member)
@@ -105,7 +103,7 @@ export class LeaderActions {
     for (const uid of this.downSinceMs.keys())
       if (state.living(uid) === undefined) this.downSinceMs.delete(uid)
     if (this.context.count('down') === 0) return
-    for (const { uid, status } of this.context.living())
+    for (const { uid, status } of this.context.memberCounts().notUp)
       if (status === 'down' && !this.downSinceMs.has(uid)) this.downSinceMs.set(uid, nowMs)
   }
 

@@ -131,9 +131,10 @@ export class DowningDriver {
       return reachable
     }
     const members = this.hasQuorumRule ? timedMembers(context) : living
-    const areFew = !isAnyDown && members === living && reachability.size < living.length / 8
+    const downed = isAnyDown ? context.memberCounts().notUp.filter(({ status }) => status === 'down') : []
+    const areFew = reachability.size + downed.length < living.length / 8
     const suspects = areFew
-      ? [...reachability.keys()].flatMap((uid) => context.state.living(uid) ?? [])
+      ? [...reachability.keys()].flatMap((uid) => context.state.living(uid) ?? []).concat(downed)
       : undefined
     this.timing.observe(members, isReachable, context.nowMs, suspects)
     this.noteDownedMembers()
@@ -151,7 +152,7 @@ export class DowningDriver {
     // A member that downs itself has not decided for the side.
     const isDowned = ({ uid, origin, status, downReason }: MemberEntry) =>
       status === 'down' && (downReason === 'strategy' || downReason === 'operator') && origin !== uid
-    const downed = context.count('down') === 0 ? 0 : context.living().filter(isDowned).length
+    const downed = context.count('down') === 0 ? 0 : context.memberCounts().notUp.filter(isDowned).length
     if (downed > this.downed && this.hasQuorumRule) this.timing.decided()
     this.downed = downed
   }

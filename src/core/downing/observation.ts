@@ -1,9 +1,10 @@
 /** Builds the `Observation` that a downing strategy receives. */
 
 import type { ReadonlyContext } from '../context/context.js'
-import { compareAddress, type Uid } from '../model/address.js'
+import type { Uid } from '../model/address.js'
 import type { AggregationPolicy } from '../model/settings.js'
 import { collectSuspicions } from '../reachability/aggregate.js'
+import { sortedByAddress } from '../state/member-counts.js'
 import type { Observation, ObservedAccusation, ObservedMember } from './strategy.js'
 
 /** `seenBy` is used only under `any` aggregation. */
@@ -30,7 +31,7 @@ export function observedMembers(
   context: ReadonlyContext,
   isAbsent: (uid: Uid) => boolean = () => true,
 ): readonly ObservedMember[] {
-  const living = context.living().toSorted((a, b) => compareAddress(a.address, b.address))
+  const living = sortedByAddress(context.living())
   return living.map(({ uid, nodeId, address, status, roles, upNumber }) => {
     const reachable = status !== 'down' && !(context.isUnreachable(uid) && isAbsent(uid))
     return { uid, nodeId, address, status, roles, upNumber, reachable }

@@ -7,8 +7,9 @@
  */
 
 import type { ReadonlyContext } from '../context/context.js'
-import { compareAddress, type Uid } from '../model/address.js'
+import type { Uid } from '../model/address.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
+import { sortedByAddress } from '../state/member-counts.js'
 import { effectiveStatus } from '../state/member-status.js'
 import type { TimedMember } from './stable-after.js'
 import type { ObservedMember } from './strategy.js'
@@ -28,7 +29,7 @@ export function quorumObservation(
   const { voters } = context
   const members: ObservedMember[] = []
   const unreachableJoiners: MemberEntry[] = []
-  for (const member of context.living().toSorted((a, b) => compareAddress(a.address, b.address))) {
+  for (const member of sortedByAddress(context.living())) {
     const { uid, nodeId, address, roles, upNumber } = member
     const reachable = isReached(context, member) || !isAbsent(uid)
     const show = (status: MemberStatus): void =>
@@ -50,14 +51,23 @@ export function timedMembers(context: ReadonlyContext): readonly TimedMember[] {
   const living = context.living()
   if (context.count('down', 'exiting', 'leaving') === 0) return living
   const { voters } = context
-  return living.flatMap((member): TimedMember | TimedMember[] => {
+  const timed: TimedMember[] = []
+  const { notUp } = context.memberCounts()
+  let next = 0
+  for (const member of living) {
+    if (member !== notUp[next]) {
+      timed.push(member)
+      continue
+    }
+    next++
     const { uid, status } = member
-    if (status !== effectiveStatus(member)) return { uid, status: effectiveStatus(member) }
-    if (status !== 'down' && status !== 'exiting') return member
     // Under `any` the timer must restart, or a proof of life from before the member's exit would still count.
     const hasExited = context.settings.aggregation === 'quorum' && voters.isOver(member)
-    return voters.counts(member) ? { uid, status: 'up', hasExited } : []
-  })
+    if (status !== effectiveStatus(member)) timed.push({ uid, status: effectiveStatus(member) })
+    else if (status !== 'down' && status !== 'exiting') timed.push(member)
+    else if (voters.counts(member)) timed.push({ uid, status: 'up', hasExited })
+  }
+  return timed
 }
 
 /**

@@ -69,9 +69,8 @@ export class StableAfterTimer {
     const { absences } = this
     const absent = new Map<Uid, Absence>()
     let haveSomeEnded = false
-    const areSame = members === this.members
-    if (!areSame && restartsTimer(this.members, members)) this.lastChangeMs = nowMs
-    for (const member of areSame && suspects !== undefined ? this.withAbsent(suspects) : members) {
+    if (members !== this.members && restartsTimer(this.members, members)) this.lastChangeMs = nowMs
+    for (const member of suspects === undefined ? members : this.withAbsent(members, suspects)) {
       const { uid, status } = member
       const absence = absences.size === 0 ? undefined : absences.get(uid)
       const reachable = isReachable(member)
@@ -94,10 +93,13 @@ export class StableAfterTimer {
     if (!this.absent.some(counts)) this.unstableSinceMs = undefined
   }
 
-  private withAbsent(suspects: readonly TimedMember[]): readonly TimedMember[] {
-    const members = new Map(suspects.map((member) => [member.uid, member]))
-    for (const [uid, { status }] of this.absences) if (!members.has(uid)) members.set(uid, { uid, status })
-    return [...members.values()].sort((a, b) => (a.uid < b.uid ? -1 : 1))
+  private withAbsent(
+    members: readonly TimedMember[],
+    suspects: readonly TimedMember[],
+  ): readonly TimedMember[] {
+    if (suspects.length + this.absences.size === 0) return suspects
+    const uids = new Set([...suspects.map(({ uid }) => uid), ...this.absences.keys()])
+    return [...uids].sort().flatMap((uid) => find(members, uid) ?? [])
   }
 
   /**
@@ -201,14 +203,30 @@ export class StableAfterTimer {
   }
 }
 
+/** A binary search. `members` must be in uid order. */
+function find(members: readonly TimedMember[], uid: Uid): TimedMember | undefined {
+  let [low, high] = [0, members.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((members[middle] as TimedMember).uid < uid) low = middle + 1
+    else high = middle
+  }
+  return members[low]?.uid === uid ? members[low] : undefined
+}
+
 /** Whether a status change restarts the timer. Both lists are in uid order. */
 function restartsTimer(before: readonly TimedMember[], members: readonly TimedMember[]): boolean {
   let at = 0
-  for (const member of members) {
+  for (let i = 0; i < members.length; i++) {
+    const member = members[i] as TimedMember
+    if (member === before[at]) {
+      at++
+      continue
+    }
     const { uid, status, hasExited } = member
     if (hasExited === true) continue
     while (at < before.length && (before[at] as TimedMember).uid < uid) at++
-    const known = before[at]?.uid === uid ? before[at] : undefined
+    const known = before[at]?.uid === uid ? before[at++] : undefined
     if (known !== member && known?.status !== status && RESTARTS_TIMER.has(status)) return true
   }
   return false

@@ -144,7 +144,7 @@ export class FormationTracker {
   private noteMembers(): void {
     const { state, dials } = this.context
     this.membersVersion = state.membersVersion
-    if (this.recordHolder === undefined && !this.hasRecord) {
+    if (this.recordHolder === undefined && !this.hasRecord && state.newest.hasRecord) {
       const flagged = state.presences.values().find(({ hasRecord }) => hasRecord)
       this.recordHolder = flagged && state.members.get(flagged.uid)
     }

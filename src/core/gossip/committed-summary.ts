@@ -5,6 +5,7 @@
  * The receiver rebuilds the list from its own state. If a concurrent promotion or removal makes the digest
  * differ, it requests the explicit list with a vector exchange.
  */
+import { memoized } from '../collections/memoized.js'
 import type { Uid } from '../model/address.js'
 import { deltaOf } from '../model/entry-factories.js'
 import { half, VectorDigest } from '../model/hash.js'
@@ -30,6 +31,9 @@ interface LocalSummary extends Omit<ExpandedSummary, 'uids'> {
   readonly hasUnnumbered: boolean
 }
 
+/** The expansions for a member list, by `upNumber`. */
+const expansions = memoized((_: readonly MemberEntry[]) => new Map<number, ExpandedSummary>())
+
 export class CommittedSummary {
   private latest: LocalSummary | undefined
 
@@ -54,8 +58,11 @@ export class CommittedSummary {
       this.state.log.noteAllKnownBy(from, 'settled')
       return deltaOf(delta, { settled }, delta)
     }
-    const { uids, digest: expected } = this.upTo(settledTo.upNumber, delta.members)
+    const cache = delta.members.length === 0 ? expansions(this.state.counted().entries) : undefined
+    const expanded = cache?.get(settledTo.upNumber) ?? this.upTo(settledTo.upNumber, delta.members)
+    const { uids, digest: expected } = expanded
     if (!isSame(expected, settledTo.digest)) return undefined
+    cache?.set(settledTo.upNumber, expanded)
     const all = settled.length === 0 ? uids : [...new Set([...uids, ...settled])]
     return deltaOf(delta, { settled: all }, delta)
   }

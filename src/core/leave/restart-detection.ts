@@ -154,7 +154,7 @@ export class RestartDetection {
   evaluate(): void {
     const { state } = this.context
     if (this.context.count('down') > 0)
-      for (const member of this.context.living())
+      for (const member of this.context.memberCounts().notUp)
         if (this.isReplaced(member) && this.context.voters.counts(member) && !this.proven.has(member.uid))
           this.probe(member)
     for (const uid of this.probes.keys()) if (state.living(uid) === undefined) this.probes.delete(uid)

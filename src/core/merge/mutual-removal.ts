@@ -6,6 +6,7 @@
  * yields. If the counts disagree, both may yield and then found one cluster together.
  */
 
+import { memoized } from '../collections/memoized.js'
 import { type Context, earliest } from '../context/context.js'
 import { distinct } from '../founding/contacts.js'
 import {
@@ -16,7 +17,7 @@ import {
   type Uid,
   type UniqueAddress,
 } from '../model/address.js'
-import type { OtherCluster } from '../model/model.js'
+import type { MemberEntry, OtherCluster } from '../model/model.js'
 
 /** Every lost member is dialled at least once within this time. */
 const GATHER_MS = 10_000
@@ -31,6 +32,13 @@ const YIELDS_WITHIN_MS = 5000
 const LOST_MAX = 32
 
 const VACATED_MAX = 15
+
+const uidsOf = memoized((members: readonly MemberEntry[]) => new Set(members.map(({ uid }) => uid)))
+
+/** The members are in uid order, so the newest incarnation is set last. */
+const newestByNodeId = memoized(
+  (members: readonly MemberEntry[]) => new Map(members.map((m) => [m.nodeId, m.uid])),
+)
 
 interface Lost {
   readonly node: UniqueAddress
@@ -222,19 +230,18 @@ export class MutualRemoval {
   private note(): void {
     const { state, voters } = this.context
     if (this.context.count('down') > 0)
-      for (const member of this.context.living()) if (voters.isOver(member)) this.ended.add(member.uid)
+      for (const member of this.context.memberCounts().notUp)
+        if (voters.isOver(member)) this.ended.add(member.uid)
     if (state.membersVersion === this.seenVersion) return
     this.seenVersion = state.membersVersion
-    let companions: ReadonlySet<Uid> | undefined
     for (const { uid, nodeId, address, cause } of state.tombstones()) {
       if (cause === 'left' && !this.leavers.has(uid)) {
         this.leavers.add(uid)
         this.left = distinct([address, ...this.left]).slice(0, VACATED_MAX)
       }
       if (cause !== 'downed' || this.known.has(uid)) continue
-      companions ??= new Set(this.context.living().map((m) => m.uid))
       this.known.add(uid)
-      this.lost.set(uid, { node: { uid, nodeId, address }, companions })
+      this.lost.set(uid, { node: { uid, nodeId, address }, companions: uidsOf(this.context.living()) })
     }
     for (const uids of [this.known, this.ended, this.leavers])
       for (const uid of uids) if (!state.members.has(uid)) uids.delete(uid)
@@ -251,6 +258,6 @@ export class MutualRemoval {
   }
 
   private isBack({ uid, nodeId }: UniqueAddress): boolean {
-    return this.context.living().some((m) => m.nodeId === nodeId && m.uid > uid)
+    return (newestByNodeId(this.context.living()).get(nodeId) ?? NO_UID) > uid
   }
 }

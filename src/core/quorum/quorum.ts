@@ -3,13 +3,12 @@
  * reachability, so the strategy's input is cached.
  */
 
+import { memoized } from '../collections/memoized.js'
 import type { DowningStrategy, ObservedMember } from '../downing/strategy.js'
 import { compareAddress, type Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 
 export class Quorum {
-  private shown: readonly ObservedMember[] | undefined
-
   constructor(
     private readonly members: readonly MemberEntry[],
     private readonly strategy: DowningStrategy,
@@ -19,8 +18,7 @@ export class Quorum {
   isMetBy(here: ReadonlySet<Uid>): boolean {
     const { members, strategy } = this
     if (strategy.isEnough === undefined || members.every(({ uid }) => here.has(uid))) return true
-    this.shown ??= members.map(observed).sort((a, b) => compareAddress(a.address, b.address))
-    const shown = this.shown.map((member) =>
+    const shown = inAddressOrder(members).map((member) =>
       here.has(member.uid) ? member : { ...member, reachable: false },
     )
     try {
@@ -32,15 +30,10 @@ export class Quorum {
   }
 }
 
-/** Cached per entry, because entries outlive a `Quorum` and simulated nodes share them. */
-const shared = new WeakMap<MemberEntry, ObservedMember>()
+const inAddressOrder = memoized((members: readonly MemberEntry[]) =>
+  members.map(observed).sort((a, b) => compareAddress(a.address, b.address)),
+)
 
-function observed(entry: MemberEntry): ObservedMember {
-  let member = shared.get(entry)
-  if (member === undefined) {
-    const { uid, nodeId, address, status, roles, upNumber } = entry
-    member = { uid, nodeId, address, status, roles, upNumber, reachable: true }
-    shared.set(entry, member)
-  }
-  return member
+function observed({ uid, nodeId, address, status, roles, upNumber }: MemberEntry): ObservedMember {
+  return { uid, nodeId, address, status, roles, upNumber, reachable: true }
 }

@@ -8,9 +8,10 @@
  * A node's *view* is which members are up, down or have confirmed their exit. Convergence needs equal views.
  */
 
+import { memoized } from '../collections/memoized.js'
 import type { DowningStrategy } from '../downing/strategy.js'
 import type { Uid } from '../model/address.js'
-import { VectorDigest } from '../model/hash.js'
+import { half, VectorDigest } from '../model/hash.js'
 import type { Digest, MemberEntry } from '../model/model.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
 import { Quorum } from './quorum.js'
@@ -20,8 +21,22 @@ const VIEWED = { up: 1, over: 2, down: 3, downAndOver: 4, removedAsDown: 5, left
 
 interface Count {
   readonly all: readonly MemberEntry[]
-  readonly settled: readonly MemberEntry[]
-  readonly quorum: Quorum
+  readonly areAllCommitted: boolean
+}
+
+/** The voters among the members of a list, by the uids of those that do not vote. */
+const voterLists = memoized((_: readonly MemberEntry[]) => new Map<string, readonly MemberEntry[]>())
+
+/** The part of a view that depends on the entries alone: it assumes no exit confirmations and no pruning. */
+const baseView = memoized((entries: readonly MemberEntry[]) => {
+  const digest = new VectorDigest()
+  for (const entry of entries) toggle(digest, entry, false)
+  return digest
+})
+
+function toggle(digest: VectorDigest, member: MemberEntry, isOver: boolean): void {
+  const viewed = viewOf(member, isOver)
+  if (viewed !== 0) digest.exchange(half(member.uid, 0), half(member.uid, 8), viewed, undefined)
 }
 
 export class VotingMembers {
@@ -90,8 +105,7 @@ export class VotingMembers {
 
   /** Whether all voters are committed. */
   get isSettled(): boolean {
-    const { all, settled } = this.counting()
-    return all.length === settled.length || !this.asksSettled()
+    return this.counting().areAllCommitted || !this.asksSettled()
   }
 
   counted(): readonly MemberEntry[] {
@@ -100,13 +114,14 @@ export class VotingMembers {
 
   /** Whether the `reached` members may remove the other voters. */
   hasQuorum(reached: (uid: Uid) => boolean): boolean {
-    const { all, settled, quorum } = this.counting()
+    const { all } = this.counting()
     if (all.every((m) => reached(m.uid))) return true
     // No member is up yet, and no strategy continues without the founder (`initial-members.ts`).
     if (all.every((m) => m.upNumber === 0)) return false
     const here = new Set<Uid>()
     for (const { uid } of all) if (reached(uid)) here.add(uid)
-    if (!quorum.isMetBy(here) || (!this.isSettled && !this.isQuorum(settled, here))) return false
+    if (!this.isQuorum(all, here) || (!this.isSettled && !this.isQuorum(this.committedOf(all), here)))
+      return false
     return !this.mayOtherSideSurvive(all, here)
   }
 
@@ -150,55 +165,55 @@ export class VotingMembers {
   private counting(): Count {
     const { version } = this
     if (this.count?.version === version) return this.count.count
-    const all = this.state.members.values().filter((m) => this.counts(m))
-    const settled = this.committedOf(all)
-    const count = { all, settled, quorum: new Quorum(all, this.strategy) }
+    const { state } = this
+    const { members, memberCounts } = state.counted()
+    const restarted = [...this.restarted].flatMap((uid) => state.living(uid) ?? [])
+    const others = new Set([...memberCounts.notUp, ...restarted].filter((member) => !this.counts(member)))
+    const uids = [...others].map(({ uid }) => uid)
+    const lists = voterLists(members)
+    const key = uids.join()
+    const all = lists.get(key) ?? members.filter((member) => !others.has(member))
+    lists.set(key, all)
+    const committed = state.committed.size - uids.filter((uid) => state.committed.has(uid)).length
+    const count = { all, areAllCommitted: committed === all.length }
     this.count = { version, count }
     return count
   }
 
-  /** Both lists are ordered by uid, so one pass suffices. */
   private committedOf(members: readonly MemberEntry[]): readonly MemberEntry[] {
-    const { members: all, committed } = this.state
-    let place = 0
-    const chosen = members.filter((member) => {
-      while (all.at(place) !== member) place++
-      return committed.hasSlot(place)
-    })
-    // Usually all are committed, and the array is shared.
-    return chosen.length === members.length ? members : chosen
+    return members.filter(({ uid }) => this.state.committed.has(uid))
   }
 
   private digest(): Digest {
-    const { slots, members, floor } = this.state
-    const { highs, lows, uids } = slots.uidIndex
-    const digest = new VectorDigest()
-    for (let place = 0; place < uids.length; place++) {
-      const member = members.at(place)
-      // Nodes prune tombstones below the watermark at different times.
-      if (member === undefined || (member.status === 'removed' && member.uid <= floor)) continue
-      const viewed = this.viewOf(member)
-      if (viewed !== 0) digest.exchange(highs[place] as number, lows[place] as number, viewed, undefined)
+    const { entries, tombstones, memberCounts } = this.state.counted()
+    const digest = Object.assign(new VectorDigest(), baseView(entries))
+    // Nodes prune tombstones below the watermark at different times.
+    for (const tombstone of tombstones)
+      if (tombstone.uid <= this.state.floor) toggle(digest, tombstone, false)
+    for (const member of memberCounts.notUp) {
+      if (!this.isOver(member)) continue
+      toggle(digest, member, false)
+      toggle(digest, member, true)
     }
     // An all-zero digest means "no view" on the wire.
     return { high: digest.high, low: (digest.low | 1) >>> 0 }
   }
+}
 
-  private viewOf(member: MemberEntry): number {
-    switch (member.status) {
-      case 'joining':
-      case 'weaklyUp':
-        return 0
-      case 'up':
-      case 'leaving':
-        return VIEWED.up
-      case 'exiting':
-        return this.isOver(member) ? VIEWED.over : VIEWED.up
-      case 'down':
-        return this.isOver(member) ? VIEWED.downAndOver : VIEWED.down
-      case 'removed':
-        return member.cause === 'left' ? VIEWED.left : VIEWED.removedAsDown
-    }
+function viewOf(member: MemberEntry, isOver: boolean): number {
+  switch (member.status) {
+    case 'joining':
+    case 'weaklyUp':
+      return 0
+    case 'up':
+    case 'leaving':
+      return VIEWED.up
+    case 'exiting':
+      return isOver ? VIEWED.over : VIEWED.up
+    case 'down':
+      return isOver ? VIEWED.downAndOver : VIEWED.down
+    case 'removed':
+      return member.cause === 'left' ? VIEWED.left : VIEWED.removedAsDown
   }
 }
 

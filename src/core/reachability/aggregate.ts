@@ -40,7 +40,7 @@ export interface Verdicts {
 const NO_UIDS: ReadonlySet<Uid> = new Set()
 const NO_SLOTS: ReadonlySet<number> = new Set()
 
-export type Confirmed = Pick<ReadonlySet<Uid>, 'has' | typeof Symbol.iterator>
+export type Confirmed = Pick<ReadonlySet<Uid>, 'has' | 'size' | typeof Symbol.iterator>
 
 export interface ReachabilityInputs {
   readonly state: ReadonlyState
@@ -65,7 +65,7 @@ export interface ReachabilityInputs {
 
 export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
   const { state, overlay, policy, living, timedOut, stale, isAnswering = () => false, isNewObserver } = inputs
-  if (state.newest.rollCall === 0 && hasNoRows(state))
+  if (state.newest.rollCall === 0 && state.rowCount === 0)
     return { confirmed: new AllMembers(living), status: new Map(), faulty: NO_UIDS, isProvisional: false }
   const index = new SuspicionIndex(state, overlay.topology, living, timedOut, stale, isNewObserver)
   const { self, confirmed } = index
@@ -148,6 +148,10 @@ class AllMembers implements Confirmed {
 
   constructor(private readonly living: readonly MemberEntry[]) {}
 
+  get size(): number {
+    return this.living.length
+  }
+
   has(uid: Uid): boolean {
     let low = this.living[this.next]?.uid === uid ? this.next : 0
     let high = low > 0 ? low : this.living.length
@@ -164,11 +168,6 @@ class AllMembers implements Confirmed {
     for (const { uid } of this.living) yield uid
     return undefined
   }
-}
-
-function hasNoRows(state: ReadonlyState): boolean {
-  for (const { rows } of state.rows.values()) if (rows.length > 0) return false
-  return true
 }
 
 function verdictOn(

@@ -35,6 +35,10 @@ class ConfirmedMembers {
     private readonly flags: Uint8Array,
   ) {}
 
+  get size(): number {
+    return this.flags.reduce((count, flags) => count + (flags & CONFIRMED), 0)
+  }
+
   hasSlot(slot: number): boolean {
     return ((this.flags[slot] as number) & CONFIRMED) !== 0
   }

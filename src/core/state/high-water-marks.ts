@@ -37,6 +37,8 @@ export class HighWaterMarks {
   rollCallInPresences = 0
   /** True if any member has announced a cluster shutdown. */
   shuttingDown = false
+  /** True if any member has had an authority record on its disk. */
+  hasRecord = false
 
   noteRows({ rollCall }: RowsEntry): void {
     if (rollCall > this.rollCallInRows) this.rollCallInRows = rollCall
@@ -55,6 +57,7 @@ export class HighWaterMarks {
       this.ackedEpoch = highest(this.ackedEpoch, ackedEpochOf(presence))
     if (rollCall > this.rollCallInPresences) this.rollCallInPresences = rollCall
     this.noteRollCall(rollCall)
+    if (presence.hasRecord) this.hasRecord = true
     if (shuttingDown) this.shuttingDown = true
   }
 }

@@ -1,4 +1,5 @@
 /** Statistics over the current (not removed) members, computed once per member set. */
+import { memoized } from '../collections/memoized.js'
 import { compareAddress, type Uid } from '../model/address.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
 import { effectiveStatus } from './member-status.js'
@@ -14,13 +15,18 @@ export interface MemberCounts {
   readonly zones: number
   /** Sorted. */
   readonly uids: readonly Uid[]
+  /** The members that are joining or on their way out, in uid order. Most rules need to scan only these. */
+  readonly notUp: readonly MemberEntry[]
   /** The member with the lowest address among those that are up, or leaving after having been up. */
   readonly lowestUp: MemberEntry | undefined
 }
 
 /** A member set with its statistics. */
 export interface CountedMembers {
+  /** All entries, in uid order. They divide into the current `members` and the `tombstones`. */
+  readonly entries: readonly MemberEntry[]
   readonly members: readonly MemberEntry[]
+  readonly tombstones: readonly MemberEntry[]
   readonly memberCounts: MemberCounts
 }
 
@@ -30,13 +36,20 @@ const RECENT_MAX = 16
 /** Recent results, shared by the nodes of one process that hold identical entries. */
 const recent: CountedMembers[] = []
 
-export function countMembers(living: readonly MemberEntry[]): CountedMembers {
-  const known = recent.find(({ members }) => areSame(members, living))
+export function countMembers(entries: readonly MemberEntry[]): CountedMembers {
+  const known = recent.find((other) => areSame(other.entries, entries))
   if (known !== undefined) return known
-  const counted = { members: living, memberCounts: computeCounts(living) }
+  const members = entries.filter(({ status }) => status !== 'removed')
+  const tombstones = entries.filter(({ status }) => status === 'removed')
+  const counted = { entries: [...entries], members, tombstones, memberCounts: computeCounts(members) }
   if (recent.unshift(counted) > RECENT_MAX) recent.pop()
   return counted
 }
+
+/** Entries with the same address keep their order. */
+export const sortedByAddress = memoized((entries: readonly MemberEntry[]): readonly MemberEntry[] =>
+  entries.toSorted((a, b) => compareAddress(a.address, b.address)),
+)
 
 /** Compares from the end, where joiners are, to find a difference early. */
 function areSame(a: readonly MemberEntry[], b: readonly MemberEntry[]): boolean {
@@ -69,5 +82,6 @@ function computeCounts(living: readonly MemberEntry[]): MemberCounts {
   }
   counts.set('up', up)
   const uids = living.map(({ uid }) => uid)
-  return { counts, roles: [...roles].sort(), zoned, zones: zones.size, uids, lowestUp }
+  const notUp = living.filter(({ status, upNumber }) => status !== 'up' || upNumber === 0)
+  return { counts, roles: [...roles].sort(), zoned, zones: zones.size, uids, notUp, lowestUp }
 }

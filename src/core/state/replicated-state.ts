@@ -30,6 +30,7 @@ import { CommittedMembers } from './committed-members.js'
 import { compareMemberEntries, hidesPromotion, statusRank } from './entry-order.js'
 import { HighWaterMarks } from './high-water-marks.js'
 import { mergeLineages } from './lineage.js'
+import { type CountedMembers, countMembers } from './member-counts.js'
 import { RollCallAnswers } from './roll-call-answers.js'
 import { SuspicionCounts } from './suspicion-counts.js'
 import { type VectorLookup, VersionVector } from './version-vector.js'
@@ -114,6 +115,8 @@ export class ReplicatedState {
   /** Incremented when a rows entry changes. */
   rowsVersion = 0
   readonly suspicionCounts = new SuspicionCounts()
+  /** Incremented when a presence changes. */
+  presencesVersion = 0
   /** Incremented when a member's metadata changes. */
   metadataVersion = 0
   /** Incremented when a broadcasts entry changes. */
@@ -132,7 +135,8 @@ export class ReplicatedState {
   /** True once a member has acknowledged an epoch without a view digest, as 0.1.0 and older do. */
   hasSeenLegacyAck = false
 
-  private removed: { readonly version: number; readonly entries: readonly MemberEntry[] } | undefined
+  private cachedMembers = countMembers([])
+  private countedVersion = 0
 
   /** Cache for `newest`. Cleared on a removal, since the removed member may have held a maximum. */
   private summary: HighWaterMarks | undefined
@@ -169,10 +173,14 @@ export class ReplicatedState {
 
   /** Returns the entries of removed members, in uid order. */
   tombstones(): readonly MemberEntry[] {
-    const version = this.membersVersion
-    if (this.removed?.version !== version)
-      this.removed = { version, entries: this.members.values().filter(({ status }) => status === 'removed') }
-    return this.removed.entries
+    return this.counted().tombstones
+  }
+
+  /** Returns the member entries with their statistics; the same object until an entry changes. */
+  counted(): CountedMembers {
+    if (this.countedVersion !== this.membersVersion) this.cachedMembers = countMembers(this.members.values())
+    this.countedVersion = this.membersVersion
+    return this.cachedMembers
   }
 
   /** Whether the incarnation was removed and pruned, or is too old to join. */
@@ -531,6 +539,7 @@ export class ReplicatedState {
     this.hasSeenLegacyAck ||= entry.reportNumber !== 0 && entry.view === undefined
     const isAnswer = entry.rollCall <= this.newest.rollCall && onlyAnswers(before, entry)
     this.presences.put(slot, entry)
+    this.presencesVersion++
     const { startedEpoch } = this.newest
     this.newest.note(entry)
     if (startedEpoch !== this.newest.startedEpoch) this.newestEpochFrom = from

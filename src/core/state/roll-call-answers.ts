@@ -11,12 +11,12 @@ import type { Uid } from '../model/address.js'
 import type { AnswerBitmap, AnswerBitmaps } from '../model/answer-bitmaps.js'
 import { mix } from '../model/hash.js'
 import { CORE_LIMITS } from '../model/limits.js'
-import type { MemberEntry } from '../model/model.js'
+import type { CountedMembers } from './member-counts.js'
 
 /** What this class reads of the replicated state. */
 interface Members {
   readonly membersVersion: number
-  readonly members: { values(): readonly MemberEntry[] }
+  counted(): CountedMembers
 }
 
 export class RollCallAnswers {
@@ -88,8 +88,7 @@ export class RollCallAnswers {
   private renumber(): UidIndex {
     const { state, index: before, current } = this
     if (before !== undefined && state.membersVersion === this.membersVersion) return before
-    const uids: Uid[] = []
-    for (const { uid, status } of state.members.values()) if (status !== 'removed') uids.push(uid)
+    const { uids } = state.counted().memberCounts
     const index = uidIndexOf(uids)
     this.membersVersion = state.membersVersion
     this.index = index

@@ -24,6 +24,7 @@ import type {
 import { PACE } from '../model/pacing.js'
 import { DegradedLinks } from '../reachability/degraded-links.js'
 import { ZonePartitions } from '../reachability/zone-partitions.js'
+import { sortedByAddress } from '../state/member-counts.js'
 
 /**
  * How long convergence must be blocked before `convergenceBlocked`, and the minimum interval between two such
@@ -259,7 +260,7 @@ export class PublishedView {
     const { context, byUid } = this
     const changes: Change[] = []
     const { slots, members } = context.state
-    for (const slot of this.changedSlots()) {
+    for (const slot of this.presorted(this.changedSlots())) {
       const before = byUid.at(slot)
       const entry = members.at(slot)
       const after = entry === undefined || entry.status === 'removed' ? undefined : memberView(entry, context)
@@ -269,6 +270,13 @@ export class PublishedView {
       if (before !== undefined || after !== undefined) changes.push({ before, after })
     }
     return changes.sort((a, b) => byAddress((a.after ?? a.before) as Member, (b.after ?? b.before) as Member))
+  }
+
+  /** If much has changed, returns the slots of all entries by address, which makes sorting the changes linear. */
+  private presorted(slots: readonly number[]): readonly number[] {
+    const { state, isLarge } = this.context
+    if (!isLarge || slots.length < state.members.size / 4) return slots
+    return sortedByAddress(state.counted().entries).map(({ uid }) => state.slots.slotOf(uid) as number)
   }
 
   /** Returns the slots of the members that may have changed, possibly with duplicates. */
