@@ -125,8 +125,13 @@ export class Components {
     this.restarts = registry.add(this.makeRestartDetection())
     this.initialMembers = registry.add(new InitialMembers(context, this.epochs))
     const isInFlux = () => this.rollCall.isOpen() || this.staleObservers.isPartitionHealing()
-    this.view = registry.add(
-      new PublishedView(context, this.epochs, this.quarantine, this.fence, this.clusterMerge, isInFlux),
+    this.view = new PublishedView(
+      context,
+      this.epochs,
+      this.quarantine,
+      this.fence,
+      this.clusterMerge,
+      isInFlux,
     )
     this.commands = new Commands(
       context,

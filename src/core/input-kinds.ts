@@ -2,14 +2,29 @@
 import type { Input } from './model/machine-io.js'
 import type { Message } from './model/model.js'
 
+const GOSSIP: ReadonlySet<Message['type']> = new Set([
+  'gossip',
+  'report',
+  'vector',
+  'digest',
+  'follow',
+  'unfollow',
+])
+
 const DEFERRABLE: ReadonlySet<Input['type'] | Message['type']> = new Set([
   ...(['deadline', 'linkUp', 'linkDown', 'sendFailed', 'dialFailed'] as const),
-  ...(['gossip', 'report', 'vector', 'digest', 'follow', 'unfollow', 'initJoin'] as const),
+  ...GOSSIP,
+  'initJoin',
 ])
 
 /** Whether rule evaluation after this input may be batched with later inputs. */
 export function isDeferrable(input: Input): boolean {
   return DEFERRABLE.has(input.type === 'message' ? input.message.type : input.type)
+}
+
+/** Whether the input affects the rules only through the replicated state, epoch acks or their own timers. */
+export function isGossipOrDeadline(input: Input): boolean {
+  return input.type === 'message' ? GOSSIP.has(input.message.type) : input.type === 'deadline'
 }
 
 /** Whether the input comes from the failure detector. A partition produces dozens on every node. */

@@ -17,7 +17,7 @@ import { type Context, earliest } from './context/context.js'
 import { applyInput } from './dispatch.js'
 import type { Observation as DowningObservation } from './downing/strategy.js'
 import type { FormationTracker } from './founding/formation-facts.js'
-import { isDeferrable, isDetectorEvent } from './input-kinds.js'
+import { isDeferrable, isDetectorEvent, isGossipOrDeadline } from './input-kinds.js'
 import type { Uid } from './model/address.js'
 import type { Effect, Input } from './model/machine-io.js'
 import type { Affiliation, ClusterState, Member, ReportedDate } from './model/model.js'
@@ -143,11 +143,15 @@ export class Machine {
     for (const input of batch) {
       if (context.ended) break
       if (components.centers?.intercept(input) === true) continue
+      if (!isGossipOrDeadline(input)) components.scheduler.hasOtherInput = true
       // In a large cluster, the scheduler may batch detector events while there are many suspicions.
-      if (isDetectorEvent(input) && context.isLarge) components.scheduler.requestBy(context.nowMs)
-      else isUrgent ||= !isDeferrable(input)
+      if (!isDetectorEvent(input) || !context.isLarge) isUrgent ||= !isDeferrable(input)
+      else if (input.type === 'suspicion') components.scheduler.requestBy(context.nowMs)
       applyInput(components, input)
     }
+    // Most stalls on an overloaded host end before they are due to be reported, and so need no evaluation.
+    if (context.isLarge && components.localSuspicions.takeStallChange())
+      components.scheduler.requestBy(context.nowMs)
     return isUrgent
   }
 

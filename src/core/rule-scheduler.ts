@@ -7,6 +7,8 @@ import { PACE } from './model/pacing.js'
 import type { SuspicionDebounce } from './reachability/suspicion-debounce.js'
 
 export class RuleScheduler {
+  /** An input other than gossip has arrived since the last evaluation. Any rule may depend on it. */
+  hasOtherInput = false
   private atMs = Number.NEGATIVE_INFINITY
   private version = -1
   private rowsVersion = 0
@@ -28,6 +30,7 @@ export class RuleScheduler {
   done(ruleMs: number | undefined, firmMs: number | undefined): void {
     const { nowMs, state } = this.context
     this.atMs = nowMs
+    this.hasOtherInput = false
     this.version = state.version + this.acksVersion()
     this.rowsVersion = state.rowsVersion
     this.end = state.log.end
@@ -42,6 +45,7 @@ export class RuleScheduler {
   }
 
   requestBy(atMs: number | undefined): void {
+    this.hasOtherInput = true
     this.ruleMs = earliest(this.ruleMs, atMs)
   }
 

@@ -12,6 +12,9 @@
  * 5. Connect: bring watches and links in line with the membership.
  * 6. Publish: update the users' view and emit its events.
  * 7. Terminate, if this node is down or removed. Users have then seen the events that explain why.
+ *
+ * After gossip, a member of a large cluster runs only the stages whose inputs have changed (`rule-inputs.ts`).
+ * Any other input, and any timer but those of the view, runs all stages. So does every evaluation of the leader.
  */
 
 import type { Components } from './components.js'
@@ -20,6 +23,7 @@ import { ackTimeoutMs } from './convergence/epoch-acks.js'
 import { followShutdown } from './leave/cluster-shutdown.js'
 import { notePeak } from './merge/cluster-merge.js'
 import type { MemberEntry } from './model/model.js'
+import { ALL_INPUTS, MEMBERS, PRESENCES, RuleInputs, SUSPICIONS, VERDICTS } from './rule-inputs.js'
 import { checkInvariants, InvariantViolation } from './state/invariants.js'
 
 /** Limit on the rounds in one step. More would mean that the rules trigger each other forever. */
@@ -30,11 +34,15 @@ export class Rules {
   /** The members from which the overlay was last built. */
   private overlayMembers: readonly MemberEntry[] = []
   private wasMember = false
+  private readonly inputs: RuleInputs
+  /** The earliest timer of the rules, as opposed to those of the view. */
+  private timerMs: number | undefined
   /** When to release the links to the seeds after joining. */
   private seedsUntilMs: number | undefined
 
   constructor(private readonly components: Components) {
     this.context = components.context
+    this.inputs = new RuleInputs(this.context)
   }
 
   /** Evaluates the rules if an input `isUrgent`, self-fencing needs it, or the scheduler says so. */
@@ -56,33 +64,42 @@ export class Rules {
   private evaluate(): void {
     const { context, joining } = this.components
     context.work.evaluations++
+    const forced = this.mustRunAllStages() ? ALL_INPUTS : 0
     // First, because forming a cluster makes this node a member for all the rules below.
     joining.tick()
     if (context.ended) return
-    this.runToFixedPoint()
+    const hasObserved = (this.runToFixedPoint(forced) & (MEMBERS | SUSPICIONS)) !== 0
     if (!context.ended) {
-      this.connect()
+      if (hasObserved) this.connect()
       this.publish()
       if (context.settings.assertInvariants) checkInvariants(context.state)
     }
     if (!context.ended) this.terminateIfDue()
-    this.scheduleNext()
+    this.scheduleNext(hasObserved)
   }
 
-  private runToFixedPoint(): void {
-    const { context, quarantine } = this.components
+  private mustRunAllStages(): boolean {
+    const { context, scheduler, fence } = this.components
+    const isTimerDue = context.nowMs >= (this.timerMs ?? Number.POSITIVE_INFINITY)
+    return !context.isLarge || isTimerDue || scheduler.hasOtherInput || fence.isChecking
+  }
+
+  /** Returns the inputs that changed. The `forced` ones count as changed in every round. */
+  private runToFixedPoint(forced: number): number {
+    const { context, quarantine, epochs } = this.components
+    let all = 0
     for (let round = 0; ; round++) {
       const { version } = context.state
       // Quarantines feed this node's rows but are not replicated, so their changes are tracked separately.
       quarantine.evaluate()
       const quarantined = quarantine.all()
-      this.observe()
-      if (context.isMember) {
-        this.participate()
-        if (!context.ended) this.handleFailures()
-        if (!context.ended) this.lead()
-      }
-      if (context.ended || (context.state.version === version && quarantine.all() === quarantined)) return
+      let changed = forced | this.inputs.takeStateChanges()
+      if (changed & (MEMBERS | SUSPICIONS)) this.observe()
+      changed |= this.inputs.takeVerdictChanges()
+      if (context.isMember) this.act(epochs.isLeader ? ALL_INPUTS : changed)
+      all |= changed
+      if (context.ended || (context.state.version === version && quarantine.all() === quarantined)) return all
+      if (quarantine.all() !== quarantined) forced = ALL_INPUTS
       if (round === ROUNDS_MAX)
         throw new InvariantViolation('the rules did not reach a fixed point within one step')
     }
@@ -97,6 +114,24 @@ export class Rules {
       rollCall.evaluate()
     }
     verdictCache.evaluate()
+  }
+
+  private act(changed: number): void {
+    const { context, selfQuarantine, epochs, downing, fence } = this.components
+    if (changed & (MEMBERS | VERDICTS | PRESENCES)) {
+      this.participate()
+      // Epochs matter to downing only while a member has a verdict.
+      if (!context.ended && (changed !== PRESENCES || context.verdicts.status.size > 0)) this.handleFailures()
+      if (!context.ended) this.lead()
+      return
+    }
+    // An ack becomes overdue without any change.
+    epochs.acknowledge()
+    if (!(changed & SUSPICIONS)) return
+    selfQuarantine.evaluate()
+    if (context.ended) return
+    downing.observe()
+    fence.evaluate()
   }
 
   /** Precedes downing: a node that is quarantined, yields or is orphaned ends here, and decides nothing. */
@@ -169,10 +204,16 @@ export class Rules {
   }
 
   /** Load may postpone any deadline except those of self-fencing, downing and held `unreachable` events. */
-  private scheduleNext(): void {
-    const { scheduler, registry, fence, downing, partitionBatching } = this.components
+  private scheduleNext(hasObserved: boolean): void {
+    const { scheduler, registry, fence, downing, partitionBatching, view } = this.components
+    // A skipped stage keeps its timer: one that depends on lag may have moved into the past.
+    this.timerMs = earliest(
+      registry.nextDeadline(),
+      this.seedsUntilMs,
+      hasObserved ? undefined : this.timerMs,
+    )
     scheduler.done(
-      earliest(registry.nextDeadline(), this.seedsUntilMs),
+      earliest(this.timerMs, view.nextDeadline()),
       earliest(fence.nextDeadline(), downing.nextDeadline(), partitionBatching.firmDeadline()),
     )
   }

@@ -56,6 +56,10 @@ export class LocalSuspicions {
   private nextStallUpdateMs = 0
   /** When to withdraw the suspicions of recovered peers while others are still suspected. */
   private recoveriesDueMs: number | undefined
+  /** A peer may have a running timer. While this is false, no step needs to look at the peers. */
+  private mayHaveTimers = false
+  /** The stalls that were due to be reported at the last call of `takeStallChange`. */
+  private dueStalls = ''
   private wanted: ReadonlySet<Uid> = new Set()
   /** The inputs from which `wanted` was computed. */
   private wantedFor: readonly unknown[] = []
@@ -120,6 +124,18 @@ export class LocalSuspicions {
     const health = this.health(uid)
     if (health === undefined) return
     health.stalledSinceMs = stalled ? this.context.nowMs - loopAgeMs : undefined
+  }
+
+  /** Whether a stall has become long enough to be reported since the last call, or such a stall has ended. */
+  takeStallChange(): boolean {
+    if (!this.mayHaveTimers) return false
+    const before = this.dueStalls
+    this.dueStalls = ''
+    for (const [uid, health] of this.peers) {
+      const status = this.stallStatusOf(health)
+      if (status !== undefined) this.dueStalls += uid + status
+    }
+    return this.dueStalls !== before
   }
 
   /** Excludes a local pause from the age of peers' stalls, because the pause may have been a clock jump. */
@@ -191,6 +207,7 @@ export class LocalSuspicions {
     if (context.isLarge) return this.isFollowed(uid)
     const isUp = (observer: Uid) => context.state.living(observer)?.status === 'up'
     const areFew = () => context.overlay.observersOf(uid).filter(isUp).length < OBSERVERS_FEW
+    this.mayHaveTimers = true
     health.handedOverMs ??= context.nowMs + (areFew() ? OBSERVER_HANDOVER_MS : 0)
     return context.nowMs < health.handedOverMs
   }
@@ -283,7 +300,10 @@ export class LocalSuspicions {
       nextAfter(nowMs, this.nextUpdateMs, this.nextStallUpdateMs),
       this.recoveriesDueMs,
     )
+    if (!this.mayHaveTimers) return deadline
+    this.mayHaveTimers = this.dueStalls !== ''
     for (const { stalledSinceMs, heldUntilMs, handedOverMs } of this.peers.values()) {
+      this.mayHaveTimers ||= (stalledSinceMs ?? heldUntilMs ?? handedOverMs) !== undefined
       deadline = earliest(deadline, nextAfter(nowMs, handedOverMs))
       // A verdict published in this step may end the hold.
       if (heldUntilMs !== undefined && heldUntilMs > nowMs)
@@ -301,6 +321,7 @@ export class LocalSuspicions {
   }
 
   private health(uid: Uid): PeerHealth | undefined {
+    this.mayHaveTimers = true
     return this.watched.has(uid) ? this.peers.get(uid) : undefined
   }
 
@@ -334,6 +355,10 @@ export class LocalSuspicions {
     // A leaving member is expected to close its connections, so only silence counts against it.
     const expected = entry.status === 'leaving' || entry.status === 'exiting'
     if (health.silent || (health.gone && !expected) || this.isHeld(health)) return 'unreachable'
+    return this.stallStatusOf(health)
+  }
+
+  private stallStatusOf(health: PeerHealth): Row['status'] | undefined {
     if (health.stalledSinceMs === undefined) return undefined
     // Use the same arithmetic as `nextDeadline`, or rounding could keep the deadline from ever being met.
     const isStalledFor = (ms: number) => this.context.nowMs >= (health.stalledSinceMs as number) + ms
