@@ -11,7 +11,6 @@
  */
 
 import { type EffectContext, nextAfter } from '../context/context.js'
-import type { GossipLinks } from '../gossip/gossip-links.js'
 import type { Uid } from '../model/address.js'
 import type { Digest, Message } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
@@ -37,6 +36,16 @@ interface Group {
   unsent: Uid[]
 }
 
+export interface AckLinks {
+  /** Returns the peers that receive the epoch from this node, and so send their acks here. */
+  children(): readonly Uid[]
+  /**
+   * Returns a peer that has all of this node's state: its parent in the gossip tree, or else one that is not
+   * in `avoided`.
+   */
+  towardsRoot(avoided: ReadonlySet<Uid>): Uid | undefined
+}
+
 export class EpochAcks {
   private readonly context: EffectContext
   private epoch: Epoch = NO_EPOCH
@@ -50,12 +59,13 @@ export class EpochAcks {
   private upstream: Uid | undefined
   /** The children in the tree: neighbours that send their acks here. */
   private readonly downstream = new Set<Uid>()
+  private hasRerouted = false
   private sinceMs = 0
   private sentMs = Number.NEGATIVE_INFINITY
 
   constructor(
     context: EffectContext,
-    private readonly links: Pick<GossipLinks, 'neighbours' | 'children'>,
+    private readonly links: AckLinks,
   ) {
     this.context = context
   }
@@ -78,6 +88,7 @@ export class EpochAcks {
     this.groups = []
     this.downstream.clear()
     this.upstream = from
+    this.hasRerouted = false
     this.sinceMs = nowMs
     this.sentMs = Number.NEGATIVE_INFINITY
     if (addsOwnAck && epoch.leader !== self) this.add([self], this.context.voters.view())
@@ -87,7 +98,11 @@ export class EpochAcks {
     // Acks of an older epoch are useless, and a child cannot know a newer epoch before its parent.
     if (compareEpochs({ number, leader }, this.epoch) !== 0) return
     this.downstream.add(from)
+    // Acks arrive twice only after a node has replaced its upstream, which may have closed a cycle. The gossip
+    // tree has none, so this node switches to it too.
+    const isRepeated = members.some((uid) => this.has(uid, this.epoch))
     this.add(members, view)
+    if (isRepeated && !this.hasRerouted) this.reroute()
   }
 
   /** True once the leader's announcement should have arrived. */
@@ -102,8 +117,13 @@ export class EpochAcks {
   lost(peer: Uid, isAwaited: (epoch: Epoch) => boolean): void {
     if (peer !== this.upstream) return
     this.upstream = undefined
-    if (!isAwaited(this.epoch)) return
-    // The old parent may not have forwarded them, so send all acks again.
+    if (isAwaited(this.epoch)) this.reroute()
+  }
+
+  /** Sends all acks again through another peer, because the last one may not have forwarded them. */
+  private reroute(): void {
+    this.upstream = undefined
+    this.hasRerouted = true
     for (const group of this.groups) group.unsent = [...group.members]
   }
 
@@ -111,7 +131,7 @@ export class EpochAcks {
   flush(): void {
     const { self, nowMs } = this.context
     if (!this.hasUnsent || this.epoch.leader === self || nowMs < this.dueMs()) return
-    this.upstream ??= this.links.neighbours().find((uid) => !this.downstream.has(uid))
+    this.upstream ??= this.links.towardsRoot(this.downstream)
     if (this.upstream === undefined) return
     const { number, leader } = this.epoch
     for (const group of this.groups) {

@@ -6,12 +6,20 @@
  * the members below a tree node that has failed but is not suspected yet. The receiver first gives the tree
  * time to deliver, because updates in flight also cause mismatches.
  */
+
 import { type Context, earliest } from '../context/context.js'
+import { ackTimeoutMs } from '../convergence/epoch-acks.js'
 import type { Uid } from '../model/address.js'
 import type { Message } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import type { Link } from './link.js'
-import { LARGE_DIGEST_INTERVALS, TREE_DELIVERY_MS, TREE_HOPS, UNKNOWN_PEER_TIMEOUT_MS } from './timing.js'
+import {
+  IDLE_STEP_MS,
+  LARGE_DIGEST_INTERVALS,
+  TREE_DELIVERY_MS,
+  TREE_HOPS,
+  UNKNOWN_PEER_TIMEOUT_MS,
+} from './timing.js'
 
 /** How many digest comparisons in a row may be skipped because the state is changing. */
 const COMPARISONS_SKIPPED_MAX = 10
@@ -83,15 +91,22 @@ export class AntiEntropy {
   }
 
   nextDeadline(): number | undefined {
-    return earliest(this.nextRoundMs, this.announceMs(), this.repairMs())
+    const { nowMs, isLarge } = this.context
+    return earliest(
+      this.nextRoundMs,
+      this.announceMs(),
+      this.repairMs(),
+      isLarge ? nowMs + IDLE_STEP_MS : undefined,
+    )
   }
 
   private noteChanges(): void {
     const { context } = this
     const { log, rowsVersion } = context.state
     if (log.end === this.changedEnd) return
-    // Suspicions are announced sooner, so that one failure does not hide another for long.
-    const afterMs = rowsVersion === this.changedRows ? context.settings.digestIntervalMs : TREE_DELIVERY_MS
+    // Suspicions are announced soon, so that one failure does not hide another for long. Other changes come
+    // in several waves, and need to be repaired only before epoch acks time out.
+    const afterMs = rowsVersion === this.changedRows ? ackTimeoutMs(context) / 2 : TREE_DELIVERY_MS
     this.announceAfterMs = context.isLarge ? earliest(this.announceAfterMs, afterMs) : undefined
     this.changedEnd = log.end
     this.changedRows = rowsVersion

@@ -70,11 +70,17 @@ export class GossipLinks {
     return this.links.get(uid)?.peer
   }
 
-  /** Returns the linked peers that are current members, beginning with the parent in the tree. */
-  neighbours(): readonly Uid[] {
-    const { parent } = this.gossipPeers
-    const members = [...this.links.keys()].filter((uid) => this.context.state.living(uid) !== undefined)
-    return members.sort((a, b) => Number(b === parent) - Number(a === parent))
+  /** Chooses a peer for epoch acks, and pushes to it, because it ignores the acks of an unknown epoch. */
+  towardsRoot(avoided: ReadonlySet<Uid>): Uid | undefined {
+    const { parent, isParentSyncing } = this.gossipPeers
+    const synced = this.active.filter(
+      (link) => !link.isUnsynced && this.context.state.living(link.uid) !== undefined,
+    )
+    const others = isParentSyncing ? [] : synced.filter(({ uid }) => !avoided.has(uid))
+    const link =
+      synced.find(({ uid }) => uid === parent) ?? others.find(({ follows }) => follows) ?? others[0]
+    if (link !== undefined) this.push(link)
+    return link?.uid
   }
 
   /** Returns the peers that follow this node, and that it does not follow. */

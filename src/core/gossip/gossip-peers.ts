@@ -60,6 +60,10 @@ export class GossipPeers {
     this.positions = ringPositionsOf(context.self)
   }
 
+  get isParentSyncing(): boolean {
+    return this.syncingSinceMs !== undefined
+  }
+
   /** The result of `isResponsive` may have changed. */
   healthChanged(): void {
     this.isStale ||= this.context.isLarge
@@ -144,7 +148,7 @@ export class GossipPeers {
 
   private treePeers(links: Links, needsSeveral: boolean): ReadonlySet<Uid> {
     const { context, parent } = this
-    const isSyncing = this.syncingSinceMs !== undefined
+    const isSyncing = this.isParentSyncing
     // Make before break: the former peers may be the only path on which the new parent learns of this node.
     const chosen = new Set(isSyncing ? this.chosen : [])
     if (parent !== undefined) chosen.add(parent)

@@ -458,7 +458,9 @@ export class RollCall {
    */
   nextPulseMs(): number | undefined {
     const { nowMs, isLarge } = this.context
-    return isLarge && this.pending.size > this.timedOutSet.size ? nowMs + LAG_PULSE_MS : undefined
+    return isLarge && this.pending.size > this.timedOutSet.size
+      ? nowMs + Math.max(LAG_PULSE_MS, this.context.scaledDelayMs(PACE.rollCallTimeoutMs))
+      : undefined
   }
 
   private intervalMs(): number {
