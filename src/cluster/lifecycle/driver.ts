@@ -20,7 +20,7 @@ import type {
   ReportedDate,
   TerminationReason,
 } from '../../core/model/model.js'
-import { BACKLOG_MS } from '../../core/model/pacing.js'
+import { BACKLOG_MS, LARGE_FROM_MEMBERS } from '../../core/model/pacing.js'
 import type { IdentityRules, LastMember } from '../../core/model/settings.js'
 import type { ClusterFacts } from '../../core/view/explain.js'
 import type { Troubles } from '../../core/view/troubles.js'
@@ -175,7 +175,8 @@ export class Driver {
 
   /** Refreshes the age in stall events that were queued while this event loop was blocked. */
   #refreshStallAges(batch: readonly TransportEvent[]): readonly TransportEvent[] {
-    if (!batch.some(isStall)) return batch
+    // In a large cluster, other observers report the stall in time, and an overloaded host would wait here often.
+    if (!batch.some(isStall) || this.#machine.memberCount() >= LARGE_FROM_MEMBERS) return batch
     const nowMs = this.#clock.nowMs()
     if (!this.#isLate(nowMs) && nowMs >= this.#wokeMs + BACKLOG_MS) return batch
     const agesMs = new Map(this.#transport.peers().map(({ uid, loopAgeMs }) => [uid, loopAgeMs]))

@@ -18,6 +18,9 @@ import { type Contact, type Contacts, chooseContacts, DIAL_INTERVAL_MS, LISTEN_M
 /** A peer that has not answered for this long counts as missing. */
 const ANSWER_VALID_MS = 3000
 
+const BACK_OFF_LAG_FACTOR = 4
+const BACK_OFF_MS_MAX = 4000
+
 const REPORT_INTERVAL_MS = 10_000
 const NEVER = Number.POSITIVE_INFINITY
 
@@ -84,8 +87,25 @@ export class Founding {
   /** F1. The transport's own back-off grows to ten seconds. */
   dialIfDue(): void {
     if (this.context.nowMs < this.dialAtMs) return
-    this.dialAtMs = this.context.nowMs + DIAL_INTERVAL_MS
+    this.dialAtMs = this.context.nowMs + DIAL_INTERVAL_MS + this.backOffMs()
     for (const address of this.unlinked()) this.context.dialTargets.redial(address)
+  }
+
+  /**
+   * F1: a node that only joins asks less often while its event loop lags. Otherwise the joiners on an
+   * overloaded host starve the seeds. It loses no time, because a seed sends an ack when it becomes a member.
+   */
+  backOffMs(): number {
+    const mayFound = this.contacts.mayFound || this.discovered !== undefined
+    return mayFound ? 0 : Math.min(BACK_OFF_LAG_FACTOR * this.context.worstLagMs, BACK_OFF_MS_MAX)
+  }
+
+  isContact({ address, nodeId }: Peer): boolean {
+    const { dialled, others } = this.contacts
+    return (
+      dialled.some((at) => sameAddress(this.context.dials.resolve(at), address)) ||
+      others.some((contact) => contact.nodeId === nodeId)
+    )
   }
 
   unlinked(): readonly Address[] {

@@ -427,7 +427,9 @@ export class Admission {
   private welcome(uid: Uid): void {
     // Repeated requests must not extend the batch.
     if (this.joiners.has(uid)) return
-    const againMs = this.context.living().length * PACE.welcomeAgainMs
+    const againMs = this.context.isLarge
+      ? this.context.scaledDelayMs(PACE.welcomeAgainMs)
+      : this.context.living().length * PACE.welcomeAgainMs
     if (this.context.nowMs < (this.welcomedMs.get(uid) ?? Number.NEGATIVE_INFINITY) + againMs) return
     if (this.joiners.size === 0) this.batchSinceMs = this.context.nowMs
     this.newestMs = this.context.nowMs

@@ -17,6 +17,7 @@ import {
 } from '../model/address.js'
 import { differences, digestOf } from '../model/config-check.js'
 import type { Delta, Discovered, JoinRefusal, JoinRequest, MemberEntry, Message } from '../model/model.js'
+import { LARGE_FROM_MEMBERS } from '../model/pacing.js'
 import { isSameCluster } from '../state/lineage.js'
 import { effectiveStatus } from '../state/member-status.js'
 import { OrphanedJoiner } from './orphaned-joiner.js'
@@ -173,8 +174,11 @@ export class Joining {
     if (this.done) return
     const peer = { ...node, unanswered: 0 }
     this.linked.set(peer.uid, peer)
-    this.resolveNames(peer)
-    if (this.phase === 'seeking') this.inquire(peer)
+    const isOneOfMany = this.isOneOfMany(peer)
+    if (!isOneOfMany) this.resolveNames(peer)
+    // After a restart, the founder needs one answer from each former member.
+    const isAsked = !isOneOfMany || this.context.settings.lastMembers.length > 0
+    if (this.phase === 'seeking' && isAsked) this.inquire(peer)
     else if (this.phase === 'asking' && peer.uid === this.target) this.ask()
   }
 
@@ -386,7 +390,7 @@ export class Joining {
     this.foundIfDue()
     if (this.phase === 'seeking') this.founding.dialIfDue()
     if (this.done || this.retryAtMs === undefined || nowMs < this.retryAtMs) return
-    this.retryAtMs = nowMs + settings.joinRetryMs
+    this.retryAtMs = nowMs + settings.joinRetryMs + this.founding.backOffMs()
     // A link to a paused or partitioned member can stay open for a long time.
     const isSilent =
       nowMs >= this.heardMs + Math.min(settings.joinTimeoutMs * ANSWER_TIMEOUT_SHARE, this.welcomeHoldsMs)
@@ -431,7 +435,16 @@ export class Joining {
   }
 
   private askAll(): void {
-    for (const peer of this.linked.values()) this.inquire(peer)
+    for (const peer of this.linked.values()) if (!this.isOneOfMany(peer)) this.inquire(peer)
+  }
+
+  /**
+   * Whether the peer is one of many joiners that have dialled this node. F1 does not require asking it, and it
+   * sends an ack by itself when it becomes a member.
+   */
+  private isOneOfMany(peer: Peer): boolean {
+    if (this.linked.size < LARGE_FROM_MEMBERS || peer.isCandidate || this.members.has(peer.uid)) return false
+    return !this.founding.isContact(peer)
   }
 
   /** F1: asks whether the peer is a member. */
