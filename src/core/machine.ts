@@ -157,8 +157,9 @@ export class Machine {
 
   private flush(): void {
     const { acks, links, centers } = this.components
-    acks.flush()
+    // Acks come second, because their route and their wait depend on the gossip peers.
     links.flush()
+    acks.flush()
     centers?.flush()
   }
 

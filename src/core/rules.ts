@@ -14,7 +14,7 @@
  * 7. Terminate, if this node is down or removed. Users have then seen the events that explain why.
  *
  * After gossip, a member of a large cluster runs only the stages whose inputs have changed (`rule-inputs.ts`).
- * Any other input, and any timer but those of the view, runs all stages. So does every evaluation of the leader.
+ * Any other input, and any timer but those of the view and of acks, runs all stages. So does every evaluation of the leader.
  */
 
 import type { Components } from './components.js'
@@ -35,7 +35,7 @@ export class Rules {
   private overlayMembers: readonly MemberEntry[] = []
   private wasMember = false
   private readonly inputs: RuleInputs
-  /** The earliest timer of the rules, as opposed to those of the view. */
+  /** The earliest timer of the rules, except those of the view and of acks, which every evaluation serves. */
   private timerMs: number | undefined
   /** When to release the links to the seeds after joining. */
   private seedsUntilMs: number | undefined
@@ -205,7 +205,7 @@ export class Rules {
 
   /** Load may postpone any deadline except those of self-fencing, downing and held `unreachable` events. */
   private scheduleNext(hasObserved: boolean): void {
-    const { scheduler, registry, fence, downing, partitionBatching, view } = this.components
+    const { scheduler, registry, fence, downing, partitionBatching, view, epochs } = this.components
     // A skipped stage keeps its timer: one that depends on lag may have moved into the past.
     this.timerMs = earliest(
       registry.nextDeadline(),
@@ -213,7 +213,7 @@ export class Rules {
       hasObserved ? undefined : this.timerMs,
     )
     scheduler.done(
-      earliest(this.timerMs, view.nextDeadline()),
+      earliest(this.timerMs, view.nextDeadline(), epochs.ackDeadline()),
       earliest(fence.nextDeadline(), downing.nextDeadline(), partitionBatching.firmDeadline()),
     )
   }

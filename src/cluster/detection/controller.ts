@@ -27,6 +27,7 @@ export interface ControllerParts {
 
 export class DetectionController {
   readonly #options: ControllerOptions
+  #notedOthers = -1
   readonly #parts: ControllerParts
   readonly #memory: DelayHistory
   readonly #verdicts = new FalsePositiveCounter()
@@ -57,6 +58,10 @@ export class DetectionController {
   }
 
   note(event: ClusterEvent): void {
+    // A joiner publishes one of these per member in a single step, so read the clock only for the first.
+    const others = this.#parts.others()
+    if (event.type === 'memberUp' && others === this.#notedOthers) return
+    this.#notedOthers = others
     this.#count()
     this.#verdicts.note(event, this.#parts.clock.nowMs())
   }

@@ -23,14 +23,18 @@ export interface Column {
 
 /** Spare capacity of a column, as a fraction of its length and at most. It lets most joins avoid a copy. */
 const SPARE_SHARE = 0.25
-const SPARE_MAX = 256
+const SPARE_MAX = 64
+
+export function capacityFor(count: number): number {
+  return count + Math.min(Math.ceil(count * SPARE_SHARE), SPARE_MAX)
+}
 
 /** Returns a numeric column with its values at their new slots. New and spare slots hold 0. */
 export function reindexed<T extends Uint32Array | Int32Array | Float64Array>(values: T, move: SlotMove): T {
   const { oldSlots, newSlots, unmoved } = move
   if (unmoved === newSlots.length && oldSlots.length <= values.length) return values
   const make = values.constructor as new (length: number) => T
-  const into = new make(oldSlots.length + Math.min(Math.ceil(oldSlots.length * SPARE_SHARE), SPARE_MAX))
+  const into = new make(capacityFor(oldSlots.length))
   into.set(values.subarray(0, unmoved))
   for (let slot = unmoved; slot < oldSlots.length; slot++) {
     const from = oldSlots[slot] as number
@@ -48,8 +52,9 @@ export function reindexedList<T>(
     while (values.length < oldSlots.length) values.push(undefined)
     return values
   }
-  // Preallocate: an array that grows by itself takes 50% more memory.
-  const into = new Array<T | undefined>(oldSlots.length)
+  // Preallocate: an array that grows by itself takes 50% more memory. V8 keeps the spare capacity.
+  const into = new Array<T | undefined>(capacityFor(oldSlots.length))
+  into.length = oldSlots.length
   for (let slot = 0; slot < oldSlots.length; slot++) {
     const from = oldSlots[slot] as number
     into[slot] = from < 0 ? undefined : values[from]

@@ -4,7 +4,7 @@
  *
  * Each member sends its ack, with those it has received, to the neighbour that delivered the epoch. These
  * edges form a tree rooted at the leader, which announces once that all have acknowledged. If the
- * announcement is overdue, members also acknowledge by gossip.
+ * announcement is late, members send their acks again along the gossip tree, and finally by gossip.
  *
  * Unlike gossip, an ack does not bring its sender's state along. It carries a digest of the sender's view
  * instead, and acks are grouped by that digest.
@@ -16,7 +16,7 @@ import type { Digest, Message } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { sameView } from '../quorum/voting-members.js'
 import { compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'
-import { ACK_TIMEOUT_MS } from './timing.js'
+import { ACK_TIMEOUT_MS, GOSSIP_AFTER_TIMEOUTS } from './timing.js'
 
 /** Returns how long an epoch and its acks may take to travel. */
 export function ackTimeoutMs(context: EffectContext): number {
@@ -60,6 +60,7 @@ export class EpochAcks {
   /** The children in the tree: neighbours that send their acks here. */
   private readonly downstream = new Set<Uid>()
   private hasRerouted = false
+  private hasResent = false
   private sinceMs = 0
   private sentMs = Number.NEGATIVE_INFINITY
 
@@ -88,7 +89,7 @@ export class EpochAcks {
     this.groups = []
     this.downstream.clear()
     this.upstream = from
-    this.hasRerouted = false
+    this.hasRerouted = this.hasResent = false
     this.sinceMs = nowMs
     this.sentMs = Number.NEGATIVE_INFINITY
     if (addsOwnAck && epoch.leader !== self) this.add([self], this.context.voters.view())
@@ -105,7 +106,14 @@ export class EpochAcks {
     if (isRepeated && !this.hasRerouted) this.reroute()
   }
 
-  /** True once the leader's announcement should have arrived. */
+  /** Sends the acks again if the leader's announcement is late. This costs one message per member. */
+  resendIfLate(): void {
+    if (this.hasResent || this.context.nowMs < this.sinceMs + ackTimeoutMs(this.context)) return
+    this.hasResent = true
+    this.reroute()
+  }
+
+  /** True once the tree has failed twice. Gossip is the last resort: on an overloaded host it makes things worse. */
   get isOverdue(): boolean {
     return this.context.nowMs >= this.overdueMs()
   }
@@ -146,7 +154,11 @@ export class EpochAcks {
   nextDeadline(): number | undefined {
     const { nowMs } = this.context
     const waits = this.hasUnsent && this.epoch.leader !== this.context.self
-    return nextAfter(nowMs, waits ? this.dueMs() : undefined, this.overdueMs())
+    return nextAfter(
+      nowMs,
+      waits ? this.dueMs() : undefined,
+      this.context.isLarge ? undefined : this.overdueMs(),
+    )
   }
 
   private get hasUnsent(): boolean {
@@ -179,8 +191,10 @@ export class EpochAcks {
     )
   }
 
-  private overdueMs(): number {
-    return this.epoch === NO_EPOCH ? Number.POSITIVE_INFINITY : this.sinceMs + ackTimeoutMs(this.context)
+  /** Returns when to resend the acks or, after that, when to fall back to gossip. */
+  overdueMs(): number {
+    if (this.epoch === NO_EPOCH) return Number.POSITIVE_INFINITY
+    return this.sinceMs + ackTimeoutMs(this.context) * (this.hasResent ? GOSSIP_AFTER_TIMEOUTS : 1)
   }
 }
 

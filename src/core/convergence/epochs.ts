@@ -62,6 +62,8 @@ export class Epochs {
   private readonly acks: EpochAcks
   /** The epoch for which acks are being collected. */
   private tracked = NO_EPOCH
+  /** This node has acknowledged over the tree, and the leader has yet to announce the result. */
+  private awaitsConclusion = false
   private ownEpoch: OwnEpoch | undefined
   /** Index of the member that last blocked convergence. The next scan starts there. */
   private lastBlockerIndex = 0
@@ -126,13 +128,18 @@ export class Epochs {
   /** Acknowledges the highest known epoch, over the ack tree or by gossip. */
   acknowledge(): void {
     this.trackHighest()
+    this.awaitsConclusion = false
     const { state, self } = this.context
     const highest = this.highest()
     const own = state.ownPresence
     if (highest.leader === self || compareEpochs(highest, ackedEpochOf(own)) <= 0) return
-    // While a member is unreachable, the epoch cannot converge, so falling back to gossip would not help.
-    const isAwaited = !this.acks.isOverdue || this.needsNoAcks(highest) || this.isAnyAwaitedUnreachable()
-    if (this.usesAckTree() && isAwaited) return
+    if (this.usesAckTree()) {
+      // While a member is unreachable, the epoch cannot converge, so sending again would not help.
+      if (this.needsNoAcks(highest) || this.isAnyAwaitedUnreachable()) return
+      this.acks.resendIfLate()
+      this.awaitsConclusion = !this.acks.isOverdue
+      if (this.awaitsConclusion) return
+    }
     const view = this.context.voters.view()
     state.putPresence({ ...own, reportNumber: highest.number, reportLeader: highest.leader, view })
   }
@@ -398,6 +405,11 @@ export class Epochs {
       if ((this.context.state.presences.get(uid)?.reportNumber ?? 0) >= ownEpoch.number) seen.add(uid)
     }
     return seen
+  }
+
+  /** Returns when `acknowledge` must be called again. */
+  ackDeadline(): number | undefined {
+    return this.awaitsConclusion ? nextAfter(this.context.nowMs, this.acks.overdueMs()) : undefined
   }
 
   nextDeadline(): number | undefined {

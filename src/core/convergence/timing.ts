@@ -6,9 +6,12 @@
 // epoch-acks.ts
 
 /**
- * Base timeout of the ack tree, after which members acknowledge by gossip. `PACE.ackMs` is added per member.
+ * Base timeout of the ack tree, after which members resend their acks. `PACE.ackMs` is added per member.
  */
 export const ACK_TIMEOUT_MS = 1000
+
+/** After this many timeouts, members acknowledge by gossip. */
+export const GOSSIP_AFTER_TIMEOUTS = 3
 
 // epochs.ts
 

@@ -7,19 +7,27 @@
  */
 import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
-import { PACE } from '../model/pacing.js'
-import { AGGREGATION_MS_MAX } from './timing.js'
+import { LATE_MS, PACE } from '../model/pacing.js'
+import { AGGREGATION_MS_MAX, TREE_HOPS } from './timing.js'
 import { rootOf } from './tree-parent.js'
 
 export class AggregationWindow {
-  /** When the withheld updates must be pushed. Undefined if there are none. */
-  endMs: number | undefined
+  /** When the first of the withheld updates was due. */
+  private sinceMs: number | undefined
   /** `otherChanges()` at the last push to the children. */
   private pushedChanges = -1
   /** On the root, the number of observers that suspected each member at that push. */
   private pushedCounts: ReadonlyMap<Uid, number> | undefined
 
   constructor(private readonly context: ReadonlyContext) {}
+
+  /** When the withheld updates must be pushed. Undefined if there are none. */
+  get endMs(): number | undefined {
+    const { context, sinceMs } = this
+    if (sinceMs === undefined) return undefined
+    const baseMs = Math.min(context.living().length * PACE.suspicionUpdateMs, AGGREGATION_MS_MAX)
+    return sinceMs + baseMs + context.capDetectionDelay(Math.min(context.worstLagMs, LATE_MS) * TREE_HOPS)
+  }
 
   /** The parent has pushed, so the next push goes to the children too. */
   parentPushed(): void {
@@ -31,11 +39,10 @@ export class AggregationWindow {
     const { context } = this
     const isRoot = context.isLarge && rootOf(context) === context.self
     if ((isRoot || hasParent) && this.mayWait() && !(isRoot && this.isDecisive())) {
-      this.endMs ??=
-        context.nowMs + Math.min(context.scaledDelayMs(PACE.suspicionUpdateMs), AGGREGATION_MS_MAX)
-      if (context.nowMs < this.endMs) return true
+      this.sinceMs ??= context.nowMs
+      if (context.nowMs < (this.endMs as number)) return true
     }
-    this.endMs = undefined
+    this.sinceMs = undefined
     this.pushedChanges = this.otherChanges()
     this.pushedCounts = isRoot ? new Map(context.state.suspicionCounts.bySuspect) : undefined
     return false

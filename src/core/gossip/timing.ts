@@ -2,7 +2,7 @@
 
 // aggregation-window.ts
 
-/** The longest that a node withholds suspicions and roll call answers from its children. */
+/** The longest that a node withholds suspicions and roll call answers from its children, without lag. */
 export const AGGREGATION_MS_MAX = 300
 
 // anti-entropy.ts

@@ -275,7 +275,9 @@ export class Admission {
       )
       return Math.min(this.newestMs + patienceMs, this.batchSinceMs + longestMs)
     }
-    const waitMs = this.expected.size === 0 ? 0 : EXPECTED_WAIT_MS + this.expected.size * PACE.welcomeMs
+    // In a large cluster, a joiner that misses the batch costs every member a second epoch.
+    const affected = this.expected.size + (this.context.isLarge ? this.context.living().length : 0)
+    const waitMs = this.expected.size === 0 ? 0 : EXPECTED_WAIT_MS + affected * PACE.welcomeMs
     return Math.min(
       Math.max(this.batchSinceMs + waitMs, this.newestMs + size * PACE.gatherMs),
       this.batchSinceMs + WELCOME_WAIT_MS,

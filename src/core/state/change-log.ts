@@ -6,7 +6,7 @@
  * The log is compacted: each item has one position, and an update moves it to the end.
  */
 
-import { type Column, reindexed, type SlotMove, type Slots } from '../collections/slots.js'
+import { type Column, capacityFor, reindexed, type SlotMove, type Slots } from '../collections/slots.js'
 import type { Uid } from '../model/address.js'
 
 export const ITEM_KINDS = [
@@ -192,7 +192,7 @@ export class ChangeLog implements Column {
   private marksOf(code: number): KindPositions {
     const known = this.marks[code]
     if (known !== undefined) return known
-    const marks = new KindPositions(this.slots.count)
+    const marks = new KindPositions(capacityFor(this.slots.count))
     this.marks[code] = marks
     return marks
   }

@@ -8,7 +8,10 @@ const SECOND = { number: 2, leader: uid(2) }
 
 function setUp() {
   const s = new Scene(50)
-  const acks = new EpochAcks(s.context, () => [uid(3), uid(4)])
+  const acks = new EpochAcks(s.context, {
+    children: () => [],
+    towardsRoot: (avoided) => [uid(3), uid(4)].find((one) => !avoided.has(one)),
+  })
   const receive = (members: number[], view?: Digest, epoch = FIRST) =>
     acks.receive(uid(3), { type: 'report', ...epoch, members: members.map(uid), view })
   acks.begin(FIRST, uid(2), true)

@@ -5,7 +5,7 @@ import { at, peer, range, Scene, type Setup, uid } from '../scene.js'
 
 function setUp(count = 3, setup: Setup = {}) {
   const s = new Scene(count, setup)
-  const acks = new EpochAcks(s.context, () => [])
+  const acks = new EpochAcks(s.context, { children: () => [], towardsRoot: () => undefined })
   const epochs = new Epochs(s.context, acks)
   const step = s.stepper(() => epochs.startIfNeeded())
   return { s, epochs, acks, epochAt: (ms?: number) => step(ms).state.ownPresence.cut }

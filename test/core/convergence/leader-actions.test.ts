@@ -13,7 +13,10 @@ import { numberOf, peer, range, Scene, type Setup, uid } from '../scene.js'
 
 function setUp(count = 3, setup: Setup = {}) {
   const s = new Scene(count, setup)
-  const epochs = new Epochs(s.context, new EpochAcks(s.context, () => []))
+  const epochs = new Epochs(
+    s.context,
+    new EpochAcks(s.context, { children: () => [], towardsRoot: () => undefined }),
+  )
   const leader = new LeaderActions(s.context, epochs, () => new Set())
   const formation = new InitialMembers(s.context, epochs)
   const pruning = new TombstonePruning(s.context, epochs)

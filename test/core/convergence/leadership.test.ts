@@ -9,7 +9,10 @@ import { settingsOf, TestMachines, type TestNode } from '../machines.js'
 
 it('two competing leaders outbid each other only a few times a second', () => {
   const context = new Context(settingsOf({ uid: uid(0), nodeId: 'n0', address: { host: 'h', port: 1 } }))
-  const epochs = new Epochs(context, new EpochAcks(context, () => []))
+  const epochs = new Epochs(
+    context,
+    new EpochAcks(context, { children: () => [], towardsRoot: () => undefined }),
+  )
   const [, other] = play([])
   for (const subject of [0, 1]) {
     act([context.state], 0, { do: 'add', subject })

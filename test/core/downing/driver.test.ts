@@ -16,7 +16,10 @@ const REFUSED = { outcome: 'refused', holder: undefined, detail: 'taken' } as co
 
 function setUp(setup: Setup = {}, isFenced = false) {
   const s = new Scene(5, setup)
-  const epochs = new Epochs(s.context, new EpochAcks(s.context, () => []))
+  const epochs = new Epochs(
+    s.context,
+    new EpochAcks(s.context, { children: () => [], towardsRoot: () => undefined }),
+  )
   const driver = new DowningDriver(s.context, epochs, () => isFenced)
   const step = s.stepper(() => {
     for (const _ of [1, 2]) {
@@ -374,7 +377,7 @@ it('neither decides nor fences before the cluster has formed', () => {
   const s = new Scene(0)
   const driver = new DowningDriver(
     s.context,
-    new Epochs(s.context, new EpochAcks(s.context, () => [])),
+    new Epochs(s.context, new EpochAcks(s.context, { children: () => [], towardsRoot: () => undefined })),
     () => false,
   )
   const minority = new MinorityTimer(s.context, { owed: () => [] })

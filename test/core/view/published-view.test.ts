@@ -23,7 +23,10 @@ function setUp(count = 4, setup: Setup = {}) {
   const s = new Scene(count, setup)
   const { context } = s
   const links = new GossipLinks(context, () => {})
-  const epochs = new Epochs(context, new EpochAcks(context, () => []))
+  const epochs = new Epochs(
+    context,
+    new EpochAcks(context, { children: () => [], towardsRoot: () => undefined }),
+  )
   const quarantine = new Quarantine(context)
   const fence = new SelfFence(context, links, { deferredUntilMs: () => undefined, owed: () => [] })
   const clusterMerge = new ClusterMerge(

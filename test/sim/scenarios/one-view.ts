@@ -85,7 +85,7 @@ export function epochsOf(view: OneView): Epochs {
     timedOut: new Set(),
     stale: new Set(),
   })
-  return new Epochs(env, new EpochAcks(env, () => []))
+  return new Epochs(env, new EpochAcks(env, { children: () => [], towardsRoot: () => undefined }))
 }
 
 /** The members that block convergence, as in `b:unseen`. */
