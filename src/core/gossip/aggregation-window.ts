@@ -11,6 +11,9 @@ import { LATE_MS, PACE } from '../model/pacing.js'
 import { AGGREGATION_MS_MAX, TREE_HOPS } from './timing.js'
 import { rootOf } from './tree-parent.js'
 
+/** If more than this fraction of the members is suspected, the cause is probably a partition. */
+const PARTITION_SHARE = 0.1
+
 export class AggregationWindow {
   /** When the first of the withheld updates was due. */
   private sinceMs: number | undefined
@@ -35,10 +38,14 @@ export class AggregationWindow {
   }
 
   /** Decides whether to withhold the pending updates from the children. If not, the caller must push them. */
-  withholds(hasParent: boolean): boolean {
+  withholds(hasParent: boolean, hasChildren: boolean): boolean {
     const { context } = this
     const isRoot = context.isLarge && rootOf(context) === context.self
-    if ((isRoot || hasParent) && this.mayWait() && !(isRoot && this.isDecisive())) {
+    if (
+      hasChildren &&
+      this.mayWait() &&
+      (this.isPartitioned() || (isRoot ? !this.isDecisive() : hasParent && this.isRootTrusted()))
+    ) {
       this.sinceMs ??= context.nowMs
       if (context.nowMs < (this.endMs as number)) return true
     }
@@ -48,15 +55,25 @@ export class AggregationWindow {
     return false
   }
 
-  /** Under `any` and with zones, a few suspicions make a verdict. A suspected root may never push. */
+  /** Under `any` and with zones, a few suspicions make a verdict. */
   private mayWait(): boolean {
     const { context } = this
     return (
+      context.isLarge &&
       this.otherChanges() === this.pushedChanges &&
       context.settings.aggregation === 'quorum' &&
-      context.memberCounts().zones < 2 &&
-      !context.state.suspicionCounts.bySuspect.has(rootOf(context))
+      context.memberCounts().zones < 2
     )
+  }
+
+  /** A suspected root may never push. */
+  private isRootTrusted(): boolean {
+    return !this.context.state.suspicionCounts.bySuspect.has(rootOf(this.context))
+  }
+
+  /** With this many suspects, verdicts wait for a roll call anyway, and updates arrive in a constant stream. */
+  private isPartitioned(): boolean {
+    return this.context.state.suspicionCounts.bySuspect.size > this.context.living().length * PARTITION_SHARE
   }
 
   /** A counter that rises with every change except suspicions and answers. A new roll call raises it. */

@@ -137,7 +137,7 @@ export class GossipLinks {
     if (link?.needsResync === true && !answers) return undefined
     const whole = this.summary.expand(from, delta)
     if (link === undefined) return whole
-    if (link.follows) this.window.parentPushed()
+    if (from === this.gossipPeers.parent) this.window.parentPushed()
     link.needsResync = whole === undefined
     if (whole !== undefined) return whole
     this.sendVector(link, false)
@@ -226,11 +226,15 @@ export class GossipLinks {
     this.isDirty = false
     this.followed = followed
     this.seenVersion = state.membersVersion
-    const isInnerNode = gossipPeers.parent !== undefined && this.active.length > 1
-    const isWithheld = isDue && window.withholds(isInnerNode)
+    const isWithheld =
+      isDue &&
+      window.withholds(
+        gossipPeers.parent !== undefined,
+        this.active.some(({ follows }) => !follows),
+      )
     for (const link of isDirty ? this.links.values() : this.active) {
       const follows = followed.has(link.uid)
-      this.serve(link, follows, isDue && (!isWithheld || (follows && isInnerNode)))
+      this.serve(link, follows, isDue && (!isWithheld || follows))
     }
     if (isDirty) this.active = [...this.links.values()].filter((link) => link.carriesGossip)
     if (!isDue) return

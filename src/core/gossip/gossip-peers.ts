@@ -74,7 +74,7 @@ export class GossipPeers {
    * heartbeats but hears nothing, and only missing answers reveal that.
    */
   graft(uid: Uid): void {
-    if (!this.context.isLarge || !this.isResponsive(uid) || this.grafts.includes(uid)) return
+    if (!this.isResponsive(uid) || this.grafts.includes(uid)) return
     this.grafts = [...this.grafts, uid]
     this.isStale = true
   }
@@ -155,14 +155,20 @@ export class GossipPeers {
     this.grafts = context.state.rowCount === 0 ? [] : this.grafts.filter((uid) => this.canRelay(uid))
     for (const uid of this.grafts.filter((one) => !context.isUnreachable(one)).slice(0, GRAFTS_MAX))
       chosen.add(uid)
-    // A root that suspects members may be in a partition without any of its children.
+    // A root that suspects several members may be in a partition without any of its children.
     const isAttached =
       rootOf(context) === context.self
-        ? !context.state.rows.get(context.self)?.rows.length
+        ? (context.state.rows.get(context.self)?.rows.length ?? 0) <= context.settings.observersMax / 4
         : isSyncing || this.isParentSynced(links)
-    if (!isAttached || needsSeveral)
-      for (const uid of neighboursOf(this.positions, this.healthyAmong(links))) chosen.add(uid)
+    if (!isAttached || needsSeveral) for (const uid of this.substitutes(links)) chosen.add(uid)
     return context.memberCounts().zones > 1 ? this.withOwnZone(chosen, this.healthyAmong(links)) : chosen
+  }
+
+  /** Prefers subjects: this node cannot tell whether its other links still work. */
+  private substitutes(links: Links): ReadonlySet<Uid> {
+    const healthy = this.healthyAmong(links)
+    const subjects = healthy.filter(({ uid }) => this.canRelay(uid))
+    return neighboursOf(this.positions, subjects.length >= GRAFTS_MAX ? subjects : healthy)
   }
 
   /** A member that suspects all its subjects has lost its inbound traffic, even if its heartbeats arrive. */

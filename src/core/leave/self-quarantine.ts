@@ -39,6 +39,7 @@ export class SelfQuarantine {
     const { state, self } = this.context
     if (state.rowsVersion === this.seenRowsVersion) return
     this.seenRowsVersion = state.rowsVersion
+    if (!state.suspicionCounts.bySuspect.has(self)) return
     for (const { observer, rows } of state.rows.values()) {
       const cause = rows.find((row) => row.subject === self)?.quarantine ?? 'none'
       if (cause !== 'none' && !this.context.ended) this.by(observer, cause)

@@ -7,7 +7,7 @@
  * an update reaches N nodes in O(log N) hops over O(K) links per node.
  */
 
-import { type UidIndex, uidIndexOf } from '../collections/uid-index.js'
+import { sameUids, type UidIndex, uidIndexOf } from '../collections/uid-index.js'
 import type { Uid } from '../model/address.js'
 import { RingTopology } from './rings.js'
 
@@ -37,9 +37,9 @@ export class Overlay {
     this.cachedTopology = undefined
   }
 
-  /** Whether `update` was last called with this list. */
+  /** Whether `update` was last called with these members. */
   isFor(members: readonly Uid[]): boolean {
-    return members === this.members
+    return sameUids(members, this.members)
   }
 
   /** The full observer graph, built on demand. */

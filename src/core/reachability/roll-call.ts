@@ -319,7 +319,7 @@ export class RollCall {
   }
 
   /**
-   * Asks a linked member directly, once, if its answer is slow. The digest mismatch starts a full sync.
+   * Syncs with a linked member directly, once, if its answer is slow.
    * Members published as unreachable are skipped: they all return at once when a partition heals, and gossip
    * reaches them.
    */
@@ -327,14 +327,12 @@ export class RollCall {
     const { context } = this
     const answer = this.pending.get(uid)
     if (answer === undefined || answer.asked || context.publishedStatus.get(uid) === 'unreachable') return
-    if (
-      context.nowMs < answer.sinceMs + ASK_DIRECTLY_SHARE * this.timeout.timeoutMs() ||
-      !this.ports.isLinked(uid)
-    )
-      return
+    if (!this.ports.isLinked(uid)) return
+    if (context.nowMs < answer.sinceMs + ASK_DIRECTLY_SHARE * this.timeout.timeoutMs()) return
     answer.asked = true
-    context.send(uid, context.digestMessage())
-    this.ports.answerIsSlow?.(uid)
+    // Digests would wait in the links across a partition, and each would cost a full sync when it heals.
+    if (context.isLarge && context.state.rowCount > 0) this.ports.answerIsSlow?.(uid)
+    else context.send(uid, context.digestMessage())
   }
 
   /** Returns the members whose answer has timed out; the same set until it changes. */
