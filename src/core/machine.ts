@@ -133,7 +133,10 @@ export class Machine {
     // Shift the timers instead of restarting them, so that a node that lags repeatedly still reaches a
     // decision.
     this.components.registry.discountPause(nowMs - deadline)
-    this.components.fence.late(nowMs - deadline, sinceStepMs)
+    // Safety: in a large cluster the deadline may have been seconds away when the event loop stopped. Allow for
+    // no more idle time than a small cluster has between its steps.
+    const blockedMs = this.context.isLarge ? sinceStepMs - this.context.settings.digestIntervalMs : 0
+    this.components.fence.late(Math.max(nowMs - deadline, blockedMs), sinceStepMs)
   }
 
   /** Returns true if one of the inputs requires the rules to run in this step. */
@@ -170,6 +173,7 @@ export class Machine {
       evaluateAtMs === Number.POSITIVE_INFINITY ? undefined : evaluateAtMs,
       this.context.isLarge ? this.components.localSuspicions.nextDeadline() : undefined,
       this.components.rollCall.nextPulseMs(),
+      this.components.fence.nextPulseMs(),
       this.components.acks.nextDeadline(),
       this.components.links.nextDeadline(),
       this.components.centers?.dueMs(),

@@ -21,7 +21,7 @@ import type { RollCall } from '../reachability/roll-call.js'
 import { openRollCall } from '../reachability/roll-call-entries.js'
 import { IsolatedLeaver } from './isolated-leaver.js'
 import { MinorityTimer } from './minority-timer.js'
-import { CLUSTER_SEARCH_MS } from './timing.js'
+import { CLUSTER_SEARCH_MS, IDLE_STEP_MS_MAX } from './timing.js'
 
 type Cause = 'stoodStill' | 'tooFew'
 
@@ -215,6 +215,12 @@ export class SelfFence {
       this.minority.nextDeadline(),
       this.isolatedLeaver.nextDeadline(),
     )
+  }
+
+  /** Schedules an idle step in a large cluster. Only a missed deadline reveals a blocked event loop. */
+  nextPulseMs(): number | undefined {
+    const { isLarge, nowMs, settings } = this.context
+    return isLarge ? nowMs + Math.min(settings.fenceAfterMs / 2, IDLE_STEP_MS_MAX) : undefined
   }
 
   /** Asks again after a membership change, since an answer given before its sender was up did not count. */

@@ -43,3 +43,6 @@ export const QUORUM_COUNT_DELAY_SHARE = 0.25
  * as it resumes.
  */
 export const CLUSTER_SEARCH_MS = 2000
+
+/** The longest time between two steps of an idle member of a large cluster. */
+export const IDLE_STEP_MS_MAX = 5000

@@ -13,13 +13,7 @@ import type { Uid } from '../model/address.js'
 import type { Message } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import type { Link } from './link.js'
-import {
-  IDLE_STEP_MS,
-  LARGE_DIGEST_INTERVALS,
-  TREE_DELIVERY_MS,
-  TREE_HOPS,
-  UNKNOWN_PEER_TIMEOUT_MS,
-} from './timing.js'
+import { LARGE_DIGEST_INTERVALS, TREE_DELIVERY_MS, TREE_HOPS, UNKNOWN_PEER_TIMEOUT_MS } from './timing.js'
 
 /** How many digest comparisons in a row may be skipped because the state is changing. */
 const COMPARISONS_SKIPPED_MAX = 10
@@ -91,13 +85,7 @@ export class AntiEntropy {
   }
 
   nextDeadline(): number | undefined {
-    const { nowMs, isLarge } = this.context
-    return earliest(
-      this.nextRoundMs,
-      this.announceMs(),
-      this.repairMs(),
-      isLarge ? nowMs + IDLE_STEP_MS : undefined,
-    )
+    return earliest(this.nextRoundMs, this.announceMs(), this.repairMs())
   }
 
   private noteChanges(): void {

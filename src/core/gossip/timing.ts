@@ -10,9 +10,6 @@ export const AGGREGATION_MS_MAX = 300
 /** A large cluster multiplies the digest interval by this, because announcements repair most losses. */
 export const LARGE_DIGEST_INTERVALS = 15
 
-/** A node still takes a step this often. Only a missed deadline tells it that its event loop was blocked. */
-export const IDLE_STEP_MS = 5000
-
 /** The time in which the tree delivers an update if no event loop lags. */
 export const TREE_DELIVERY_MS = 200
 
