@@ -20,25 +20,21 @@ export const PACE = {
   rollCallMs: 4,
   /** Added to `rollCallTimeoutMs`, because answers are batched at each hop. */
   rollCallTimeoutMs: 1,
-  /** Between two updates of one node's suspicions. */
+  /** Between two updates of one node's suspicions, and for merging updates and acks in the tree. */
   suspicionUpdateMs: 0.5,
-  /** Between the last verdict of a batch and its publication. */
-  verdictBatchMs: 0.05,
   /** The minimum duration of a stall before it is reported, whatever the transport's threshold. */
   stallMs: 10,
   /** The most that local event loop lag adds to that. */
   stallLagMs: 20,
   /** Between two stall reports of one node. On an overloaded host, reporting stalls makes them worse. */
   stallUpdateMs: 20,
-  /** Before `convergenceBlocked` is published. */
-  blockedMs: 5,
   /** Between two epochs of one leader, per member that had to acknowledge the last one. */
   epochMs: 1,
   /** Before repeating a vector exchange. */
   vectorMs: 10,
   /** Between two rounds of a membership check. */
   membershipCheckMs: 2,
-  /** Before members fall back from the ack tree to gossip. */
+  /** For an epoch to converge. Members then resend their acks, and publish `convergenceBlocked`. */
   ackMs: 5,
   /** Before welcoming joiners, per node that is expected to join with them. */
   welcomeMs: 1,

@@ -236,7 +236,7 @@ export class PublishedView {
     const { context, byUid } = this
     return (
       CONVERGENCE_BLOCKED_AFTER_MS +
-      (context.isLarge ? context.scaledDelayMs(PACE.blockedMs) : byUid.size * PACE.blockedMs)
+      (context.isLarge ? context.scaledDelayMs(PACE.ackMs) : byUid.size * PACE.ackMs)
     )
   }
 
