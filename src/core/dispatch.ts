@@ -7,7 +7,7 @@ import type { Components } from './components.js'
 import type { MemberMessage } from './input-kinds.js'
 import type { Uid, UniqueAddress } from './model/address.js'
 import type { Input } from './model/machine-io.js'
-import type { Message } from './model/model.js'
+import type { Message } from './model/messages.js'
 import { isValidDelta } from './state/validate-delta.js'
 
 /** Passes one input to the components that it concerns. */

@@ -1,6 +1,6 @@
 /** Classifies the machine's inputs, for dispatch and for deciding how soon the rules must run. */
 import type { Input } from './model/machine-io.js'
-import type { Message } from './model/model.js'
+import type { Message } from './model/messages.js'
 
 const GOSSIP: ReadonlySet<Message['type']> = new Set([
   'gossip',

@@ -1,6 +1,6 @@
 /** Counts the work of one machine. The counts depend only on its inputs, and no rule reads them. */
 import type { Input } from './model/machine-io.js'
-import type { Message } from './model/model.js'
+import type { Message } from './model/messages.js'
 
 /** Monotonic counts by name, such as `work.steps`. A missing name means zero. */
 export type WorkCounters = Readonly<Record<string, number>>

@@ -1,6 +1,6 @@
 /** Encodes and decodes the roll call answers that accompany a delta. */
 import type { Builder } from 'flatbuffers'
-import type { AnswerBitmaps } from '../core/model/answer-bitmaps.js'
+import type { AnswerBitmaps } from '../core/model/messages.js'
 import { readDigest } from './decode-cluster-state.js'
 import { malformed, sequence } from './decode-tables.js'
 import { createHalves } from './encode-cluster-state.js'

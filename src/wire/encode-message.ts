@@ -7,13 +7,13 @@ import { Builder, type Offset } from 'flatbuffers'
 import { CENTER_MESSAGE_KINDS, type DataCenterMessage } from '../core/data-centers/model.js'
 import { NO_UID, type Uid } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
+import type { Message } from '../core/model/messages.js'
 import type {
   Delta,
   IdentityEvidence,
   IdentityProof,
   JoinRequest,
   MemberEntry,
-  Message,
   PresenceEntry,
   RowsEntry,
 } from '../core/model/model.js'

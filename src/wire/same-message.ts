@@ -1,5 +1,7 @@
 /** A cheap equality test for the encoder's cache, since a node sends the same message on several links. */
-import type { Delta, Message } from '../core/model/model.js'
+
+import type { Message } from '../core/model/messages.js'
+import type { Delta } from '../core/model/model.js'
 
 type Vector = Delta['vector']
 

@@ -1,7 +1,9 @@
 /** Random histories in which four nodes change their replicas and gossip to each other, in any order. */
+
 import fc from 'fast-check'
 import { makeUid, NO_UID } from '../../src/core/model/address.js'
 import type { Delta, MemberStatus } from '../../src/core/model/model.js'
+import { deltaFor } from '../../src/core/state/deltas.js'
 import { ReplicatedState } from '../../src/core/state/replicated-state.js'
 
 export const UIDS = [1, 2, 3, 4].map((n) => makeUid(1_700_000_000_000 + n, n))
@@ -109,7 +111,7 @@ export function play(actions: History): ReplicatedState[] {
 /** Returns the delta with which `from` answers the version vector of `to`. */
 export function answer(from: ReplicatedState, to: ReplicatedState): Delta {
   from.removePrunedByPeer(to.vector, to.floor)
-  return from.deltaFor(to.vector, to.floor)
+  return deltaFor(from, to.vector, to.floor)
 }
 
 /** Syncs all pairs of replicas until they have converged. */

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Uid } from '../../src/core/model/address.js'
-import type { Message } from '../../src/core/model/model.js'
+import type { Message } from '../../src/core/model/messages.js'
 import { messages } from '../wire/message-arbitraries.js'
 import { TestMachines } from './machines.js'
 

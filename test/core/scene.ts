@@ -13,13 +13,13 @@ import {
   type UniqueAddress,
 } from '../../src/core/model/address.js'
 import type { Effect } from '../../src/core/model/machine-io.js'
+import type { Message } from '../../src/core/model/messages.js'
 import type {
   ClusterEvent,
   Delta,
   Member,
   MemberEntry,
   MemberStatus,
-  Message,
   PresenceEntry,
   Row,
 } from '../../src/core/model/model.js'

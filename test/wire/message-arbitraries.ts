@@ -5,6 +5,7 @@
 import fc from 'fast-check'
 import { NO_UID, type Uid } from '../../src/core/model/address.js'
 import { CORE_LIMITS } from '../../src/core/model/limits.js'
+import type { Message } from '../../src/core/model/messages.js'
 import {
   type BroadcastsEntry,
   type Delta,
@@ -12,7 +13,6 @@ import {
   type JoinRefusal,
   MEMBER_STATUSES,
   type MemberEntry,
-  type Message,
   type MetadataEntry,
   NOTICES,
   type PresenceEntry,

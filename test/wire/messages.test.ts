@@ -6,12 +6,12 @@ import { describe, expect, test } from 'vitest'
 import { sampleDelta } from '../../bench/micro/sample-delta.js'
 import { NO_UID } from '../../src/core/model/address.js'
 import { CORE_LIMITS } from '../../src/core/model/limits.js'
+import type { Message } from '../../src/core/model/messages.js'
 import type {
   Broadcast,
   Delta,
   JoinRequest,
   MemberEntry,
-  Message,
   PresenceEntry,
   RowsEntry,
 } from '../../src/core/model/model.js'

@@ -1,7 +1,8 @@
 /** The codec's caches and shared buffers must not change any result. */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import type { Delta, MemberEntry, Message } from '../../src/core/model/model.js'
+import type { Message } from '../../src/core/model/messages.js'
+import type { Delta, MemberEntry } from '../../src/core/model/model.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
 import { pooled } from '../../src/wire/pool.js'
 import { clearUidTexts, uidText } from '../../src/wire/uid-text.js'

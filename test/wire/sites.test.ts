@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest'
 import { CENTER_MESSAGE_KINDS } from '../../src/core/data-centers/model.js'
 import { EMPTY_DELTA } from '../../src/core/model/entry-factories.js'
-import type { MemberEntry, Message } from '../../src/core/model/model.js'
+import type { Message } from '../../src/core/model/messages.js'
+import type { MemberEntry } from '../../src/core/model/model.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
 
 const uid = '62f3f95a000975ba'

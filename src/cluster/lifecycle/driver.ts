@@ -9,13 +9,13 @@ import type { Observation } from '../../core/downing/strategy.js'
 import type { FormationTracker } from '../../core/founding/formation-facts.js'
 import { type Address, parseAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
 import type { Effect, Input, NextIncarnation } from '../../core/model/machine-io.js'
+import type { Message } from '../../core/model/messages.js'
 import type {
   Affiliation,
   ClusterEvent,
   ClusterState,
   DropReason,
   Member,
-  Message,
   Metadata,
   ReportedDate,
   TerminationReason,

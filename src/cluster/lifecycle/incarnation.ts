@@ -5,13 +5,8 @@
  */
 import type { Address, UniqueAddress } from '../../core/model/address.js'
 import type { NextIncarnation } from '../../core/model/machine-io.js'
-import type {
-  ClusterEvent,
-  ClusterState,
-  Discovered,
-  Message,
-  TerminationReason,
-} from '../../core/model/model.js'
+import type { Message } from '../../core/model/messages.js'
+import type { ClusterEvent, ClusterState, Discovered, TerminationReason } from '../../core/model/model.js'
 import { isThenable } from '../../messaging/bytes.js'
 import type { TopicTable } from '../../messaging/dispatch/topics.js'
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'

@@ -9,12 +9,12 @@
 import { DialLog } from '../founding/dial-log.js'
 import type { Address, Uid } from '../model/address.js'
 import type { Effect, NextIncarnation } from '../model/machine-io.js'
+import type { Message } from '../model/messages.js'
 import type {
   ClusterEvent,
   DropReason,
   MemberEntry,
   MemberStatus,
-  Message,
   RowStatus,
   TerminationReason,
 } from '../model/model.js'

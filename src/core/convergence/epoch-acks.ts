@@ -12,7 +12,8 @@
 
 import { type EffectContext, nextAfter } from '../context/context.js'
 import type { Uid } from '../model/address.js'
-import type { Digest, Message } from '../model/model.js'
+import type { Message } from '../model/messages.js'
+import type { Digest } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { sameView } from '../quorum/voting-members.js'
 import { compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'

@@ -12,7 +12,8 @@ import {
   type Uid,
   type UniqueAddress,
 } from '../model/address.js'
-import type { Discovered, Message } from '../model/model.js'
+import type { Message } from '../model/messages.js'
+import type { Discovered } from '../model/model.js'
 import { type Contact, type Contacts, chooseContacts, DIAL_INTERVAL_MS, LISTEN_MS } from './contacts.js'
 
 /** A peer that has not answered for this long counts as missing. */

@@ -10,7 +10,7 @@
 import { type Context, earliest } from '../context/context.js'
 import { ackTimeoutMs } from '../convergence/epoch-acks.js'
 import type { Uid } from '../model/address.js'
-import type { Message } from '../model/model.js'
+import type { Message } from '../model/messages.js'
 import { PACE } from '../model/pacing.js'
 import type { Link } from './link.js'
 import { LARGE_DIGEST_INTERVALS, TREE_DELIVERY_MS, TREE_HOPS, UNKNOWN_PEER_TIMEOUT_MS } from './timing.js'

@@ -9,10 +9,11 @@
 import { type Context, earliest } from '../context/context.js'
 import { MembershipCheck, type Question } from '../fencing/membership-check.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
-import type { AnswerBitmaps } from '../model/answer-bitmaps.js'
 import { deltaOf, EMPTY_DELTA } from '../model/entry-factories.js'
-import type { Delta, Message } from '../model/model.js'
+import type { AnswerBitmaps, Message } from '../model/messages.js'
+import type { Delta } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
+import { deltaFor, deltaSince, wholeState, withoutCarriedStamps } from '../state/deltas.js'
 import { AggregationWindow } from './aggregation-window.js'
 import { AntiEntropy, type DigestMessage } from './anti-entropy.js'
 import { CommittedSummary } from './committed-summary.js'
@@ -168,7 +169,7 @@ export class GossipLinks {
     // A valid vector always includes its sender.
     if (!known.has(from)) return this.context.drop(from, 'malformed')
     this.context.state.removePrunedByPeer(known, floor)
-    const lacked = this.context.state.deltaFor(known, floor)
+    const lacked = deltaFor(this.context.state, known, floor)
     const whole = this.context.isLarge ? withoutCarriedStamps(lacked) : lacked
     const delta = insists ? whole : this.summary.shorten(whole)
     // A vector says nothing about roll call answers.
@@ -286,7 +287,7 @@ export class GossipLinks {
     const known = links.filter((link) => link.cursor !== undefined)
     for (const link of known) this.push(link, true)
     if (known.length > 0 || links.length === 0) return
-    const delta = this.context.state.whole()
+    const delta = wholeState(this.context.state)
     for (const { uid } of links.slice(0, FULL_STATE_PEERS_MAX))
       this.context.send(uid, { type: 'gossip', delta })
   }
@@ -355,7 +356,7 @@ export class GossipLinks {
     if (link.cursor === undefined || link.cursor >= state.log.end) return
     const bitmaps = state.answers.bitmaps()
     const rollCalls = bitmaps === link.knownAnswers ? undefined : bitmaps
-    const changes = state.deltaSince(link.cursor, link.uid) ?? (rollCalls && EMPTY_DELTA)
+    const changes = deltaSince(state, link.cursor, link.uid) ?? (rollCalls && EMPTY_DELTA)
     link.knownAnswers = bitmaps
     link.cursor = state.log.end
     if (changes === undefined) return
@@ -375,16 +376,6 @@ export class GossipLinks {
       if (cursor !== undefined && cursor < consumed) consumed = cursor
     state.log.truncate(consumed)
   }
-}
-
-/** Omits the stamps that the receiver takes from the entries. After a partition they are half of a delta. */
-function withoutCarriedStamps(delta: Delta): Delta {
-  if (delta.vector.length === 0) return delta
-  const stamps = new Map(delta.vector)
-  const omit = (origin: Uid, seq: number) => stamps.get(origin) === seq && stamps.delete(origin)
-  for (const { observer, seq } of delta.rows) omit(observer, seq)
-  for (const { uid, seq } of [...delta.presences, ...delta.metadata, ...delta.broadcasts]) omit(uid, seq)
-  return deltaOf({ ...delta, vector: [...stamps] }, delta, delta)
 }
 
 /** Ignores the cluster identity, which is only ever piggybacked on other content. */

@@ -1,8 +1,8 @@
 /** The gossip state of one control link. */
 
 import type { Uid, UniqueAddress } from '../model/address.js'
-import type { AnswerBitmaps } from '../model/answer-bitmaps.js'
 import { ringPosition } from '../model/hash.js'
+import type { AnswerBitmaps } from '../model/messages.js'
 import type { ClusterIdentity } from '../state/replicated-state.js'
 
 /** The rings used for gossip. They give up to six peers, half of which can fail before gossip slows down. */

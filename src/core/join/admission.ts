@@ -11,15 +11,10 @@ import { shutdownPhase } from '../leave/cluster-shutdown.js'
 import { type Address, NO_UID, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import { digestOf } from '../model/config-check.js'
 import { CORE_LIMITS } from '../model/limits.js'
-import type {
-  Digest,
-  IdentityEvidence,
-  JoinRefusal,
-  JoinRequest,
-  MemberEntry,
-  Message,
-} from '../model/model.js'
+import type { Message } from '../model/messages.js'
+import type { Digest, IdentityEvidence, JoinRefusal, JoinRequest, MemberEntry } from '../model/model.js'
 import { LARGE_FROM_MEMBERS, PACE } from '../model/pacing.js'
+import { wholeState } from '../state/deltas.js'
 import { ANSWER_TIMEOUT_SHARE } from './joining.js'
 
 interface PendingJoin {
@@ -248,7 +243,7 @@ export class Admission {
     // Gossip does not count this as delivered: a joiner that has turned to another member drops it.
     const message: Message = {
       type: 'welcome',
-      state: state.whole(),
+      state: wholeState(state),
       date: dates.own(self, nowMs),
       ...(rollCalls && { rollCalls }),
     }

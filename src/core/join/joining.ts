@@ -16,7 +16,8 @@ import {
   type UniqueAddress,
 } from '../model/address.js'
 import { differences, digestOf } from '../model/config-check.js'
-import type { Delta, Discovered, JoinRefusal, JoinRequest, MemberEntry, Message } from '../model/model.js'
+import type { Message } from '../model/messages.js'
+import type { Delta, Discovered, JoinRefusal, JoinRequest, MemberEntry } from '../model/model.js'
 import { LARGE_FROM_MEMBERS } from '../model/pacing.js'
 import { isSameCluster } from '../state/lineage.js'
 import { effectiveStatus } from '../state/member-status.js'

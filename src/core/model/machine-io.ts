@@ -3,14 +3,8 @@
  * the same code.
  */
 import type { Address, Uid, UniqueAddress } from './address.js'
-import type {
-  ClusterEvent,
-  Discovered,
-  Message,
-  Metadata,
-  QuarantineCause,
-  TerminationReason,
-} from './model.js'
+import type { Message } from './messages.js'
+import type { ClusterEvent, Discovered, Metadata, QuarantineCause, TerminationReason } from './model.js'
 
 export type Input =
   /** Starts to join, by default through the seeds of the settings. Later ones update seeds or discovery. */

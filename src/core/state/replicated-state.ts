@@ -11,7 +11,7 @@
 import { EntryTable } from '../collections/entry-table.js'
 import { Slots } from '../collections/slots.js'
 import { type Address, NO_UID, type Uid } from '../model/address.js'
-import { deltaOf, hasOnlyRows, stamped } from '../model/entry-factories.js'
+import { hasOnlyRows, stamped } from '../model/entry-factories.js'
 import { VectorDigest } from '../model/hash.js'
 import type {
   Broadcast,
@@ -53,9 +53,9 @@ const INITIAL_PRESENCE = {
 } as const
 
 /** Every member's first sequence number is reserved for its admission. */
-const ADMISSION_SEQ = 1
+export const ADMISSION_SEQ = 1
 
-type VectorComponent = readonly [origin: Uid, seq: number]
+export type VectorComponent = readonly [origin: Uid, seq: number]
 
 /**
  * Whether a presence update only answers a roll call or acknowledges an epoch. Every member sends such
@@ -371,35 +371,6 @@ export class ReplicatedState {
     return unknown
   }
 
-  /**
-   * Returns the changes at or after `cursor` that did not come from `peer`, or undefined if there are none.
-   * The delta does not include the cluster identity.
-   */
-  deltaSince(cursor: number, peer: Uid): Delta | undefined {
-    const members: MemberEntry[] = []
-    const rows: RowsEntry[] = []
-    const presences: PresenceEntry[] = []
-    const metadata: MetadataEntry[] = []
-    const broadcasts: BroadcastsEntry[] = []
-    const vector: VectorComponent[] = []
-    const committed: Uid[] = []
-    let isEmpty = true
-    this.log.since(cursor, peer, (kind, slot) => {
-      isEmpty = false
-      const uid = this.slots.uidIndex.uids[slot] as Uid
-      if (kind === 'member') members.push(this.members.at(slot) as MemberEntry)
-      else if (kind === 'presence') presences.push(this.presences.at(slot) as PresenceEntry)
-      else if (kind === 'vector') vector.push([uid, this.vector.at(slot)])
-      else if (kind === 'rows') rows.push(this.rows.get(uid) as RowsEntry)
-      else if (kind === 'metadata') metadata.push(this.metadata.get(uid) as MetadataEntry)
-      else if (kind === 'settled') committed.push(uid)
-      else broadcasts.push(this.broadcasts.get(uid) as BroadcastsEntry)
-    })
-    if (isEmpty) return undefined
-    const entries = { members, rows, presences, metadata, broadcasts, vector }
-    return deltaOf(entries, { settled: committed }, {})
-  }
-
   /** Returns the slots of members whose entry or metadata changed at or after `cursor`. */
   changedSince(cursor: number): number[] {
     this.viewedEnd = this.log.end
@@ -408,39 +379,6 @@ export class ReplicatedState {
       if (kind === 'member' || kind === 'metadata') slots.push(slot)
     })
     return slots
-  }
-
-  /** Returns everything that a node with this version vector and floor may lack. */
-  deltaFor(vector: VectorLookup, floor: Uid = NO_UID): Delta {
-    // Cache the last lookup: most entries have the same origin, the leader.
-    let last: Uid | undefined
-    let known: number | undefined
-    const lacks = (origin: Uid, seq: number): boolean => {
-      if (origin !== last) known = vector.get(origin)
-      last = origin
-      if (known !== undefined) return seq > known
-      // If the peer pruned the origin, it has all of that origin's changes.
-      return origin > floor || this.living(origin) !== undefined
-    }
-    const committed = this.committed.unknownTo(lacks)
-    const stamps = this.vector.above(ADMISSION_SEQ).filter(([origin, seq]) => lacks(origin, seq))
-    // Fast path: most neighbours lack nothing. Compare floors too, since pruned origins are not in the
-    // vector.
-    const isUpToDate = stamps.length === 0 && floor >= this.floor
-    // A joiner admitted behind a partition may become known only after the member that admitted it was
-    // pruned. The vector cannot show that gap, so always send such entries.
-    const isStray = ({ status, origin }: MemberEntry) =>
-      status === 'joining' && origin <= floor && !vector.has(origin)
-    const isLacked = (e: MemberEntry) => isStray(e) || (!isUpToDate && lacks(e.origin, e.seq))
-    const entries = {
-      members: isUpToDate && floor === NO_UID ? [] : this.members.values().filter(isLacked),
-      rows: [...this.rows.values()].filter((e) => lacks(e.observer, e.seq)),
-      presences: isUpToDate ? [] : this.presences.values().filter((e) => lacks(e.uid, e.seq)),
-      metadata: [...this.metadata.values()].filter((e) => lacks(e.uid, e.seq)),
-      broadcasts: [...this.broadcasts.values()].filter((e) => lacks(e.uid, e.seq)),
-      vector: stamps,
-    }
-    return deltaOf(entries, { settled: committed }, this.clusterIdentity())
   }
 
   /** Returns the same object until one of its fields changes. */
@@ -460,11 +398,6 @@ export class ReplicatedState {
    */
   compactVector(): VectorComponent[] {
     return this.vector.above(ADMISSION_SEQ, this.floor, this.self)
-  }
-
-  /** Returns the full state, for a joiner. */
-  whole(): Delta {
-    return this.deltaFor(new Map())
   }
 
   /** Whether a member's own entry is newer than the `known` one. Records its stamp in either case. */

@@ -8,9 +8,9 @@
  */
 import { type UidIndex, uidIndexOf } from '../collections/uid-index.js'
 import type { Uid } from '../model/address.js'
-import type { AnswerBitmap, AnswerBitmaps } from '../model/answer-bitmaps.js'
 import { mix } from '../model/hash.js'
 import { CORE_LIMITS } from '../model/limits.js'
+import type { AnswerBitmap, AnswerBitmaps } from '../model/messages.js'
 import type { CountedMembers } from './member-counts.js'
 
 /** What this class reads of the replicated state. */

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { NO_UID } from '../../../src/core/model/address.js'
-import type { Message } from '../../../src/core/model/model.js'
+import type { Message } from '../../../src/core/model/messages.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { TestMachines, type TestNode } from '../machines.js'
 

@@ -1,10 +1,13 @@
 /**
  * Long lists of committed members are sent as a summary. Nothing is lost if the receiver cannot expand it.
  */
+
 import { describe, expect, it } from 'vitest'
 import { CommittedSummary } from '../../../src/core/gossip/committed-summary.js'
 import { makeUid, type Uid } from '../../../src/core/model/address.js'
-import type { Delta, Message } from '../../../src/core/model/model.js'
+import type { Message } from '../../../src/core/model/messages.js'
+import type { Delta } from '../../../src/core/model/model.js'
+import { deltaSince, wholeState } from '../../../src/core/state/deltas.js'
 import { ReplicatedState } from '../../../src/core/state/replicated-state.js'
 import { TestMachines, type TestNode } from '../machines.js'
 
@@ -17,7 +20,7 @@ function committedCluster(size: number): { readonly leader: ReplicatedState; rea
   const before = leader.log.end
   leader.commit(Array.from({ length: size - 1 }, (_, i) => uid(i + 2)))
   leader.putPresence({ ...leader.ownPresence, cut: 1 })
-  return { leader, commit: leader.deltaSince(before, uid(2)) as Delta }
+  return { leader, commit: deltaSince(leader, before, uid(2)) as Delta }
 }
 
 function addUp(state: ReplicatedState, number: number, upNumber: number): void {
@@ -41,7 +44,7 @@ describe('the summary of committed members', () => {
     expect(short.settled).toBeUndefined()
     expect(short.settledTo?.upNumber).toBe(9)
     const other = new ReplicatedState(uid(2))
-    other.merge({ ...leader.whole(), settled: [] }, uid(1))
+    other.merge({ ...wholeState(leader), settled: [] }, uid(1))
     expect(new CommittedSummary(other).expand(uid(1), short)?.settled?.toSorted()).toEqual(
       [uid(1), ...(commit.settled ?? [])].toSorted(),
     )
@@ -49,7 +52,7 @@ describe('the summary of committed members', () => {
 
   it('includes the members that arrive in the same delta', () => {
     const { leader } = committedCluster(9)
-    const all = leader.whole()
+    const all = wholeState(leader)
     const { settled: _, ...rest } = all
     const short = { ...rest, settledTo: new CommittedSummary(leader).shorten(all).settledTo }
     expect(
@@ -61,11 +64,11 @@ describe('the summary of committed members', () => {
     const { leader, commit } = committedCluster(9)
     const short = new CommittedSummary(leader).shorten(commit)
     const more = new ReplicatedState(uid(2))
-    more.merge(leader.whole(), uid(1))
+    more.merge(wholeState(leader), uid(1))
     addUp(more, 20, 4)
     expect(new CommittedSummary(more).expand(uid(1), short)).toBeUndefined()
     const less = new ReplicatedState(uid(3))
-    less.merge(leader.whole(), uid(1))
+    less.merge(wholeState(leader), uid(1))
     less.changeMember(uid(5), { status: 'removed', cause: 'left' })
     expect(new CommittedSummary(less).expand(uid(1), short)).toBeUndefined()
   })

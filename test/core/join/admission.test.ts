@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { Machine } from '../../../src/core/machine.js'
 import { makeUid } from '../../../src/core/model/address.js'
-import type { Message } from '../../../src/core/model/model.js'
+import type { Message } from '../../../src/core/model/messages.js'
 import { settingsOf } from '../machines.js'
 
 const at = (port: number) => ({ host: '10.0.0.1', port })

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { StaleYield } from '../../../src/core/merge/stale-yield.js'
+import { wholeState } from '../../../src/core/state/deltas.js'
 import { at, delta, Scene, uid } from '../scene.js'
 
 const decidedBy = (n: number) => delta({ yieldsTo: [at(9)], yieldsBy: uid(n) })
@@ -29,7 +30,7 @@ it('accepts and relays the decision of a member', () => {
   const { state, staleYield } = withoutTheFourth()
   expect(staleYield.hear(uid(2), decidedBy(3))).toBe(false)
   state.merge(decidedBy(3), uid(2))
-  expect(state.whole()).toMatchObject({ yieldsTo: [at(9)], yieldsBy: uid(3) })
+  expect(wholeState(state)).toMatchObject({ yieldsTo: [at(9)], yieldsBy: uid(3) })
 })
 
 it.each(['shuts down already', 'has a released member'])('a cluster that %s ignores no member', (how) => {

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { NO_UID } from '../../../src/core/model/address.js'
 import type { Delta } from '../../../src/core/model/model.js'
+import { deltaFor, deltaSince, wholeState } from '../../../src/core/state/deltas.js'
 import { statusRank } from '../../../src/core/state/entry-order.js'
 import { ReplicatedState } from '../../../src/core/state/replicated-state.js'
 import { isValidDelta } from '../../../src/core/state/validate-delta.js'
@@ -20,7 +21,7 @@ describe('replicated state', () => {
   it('merges commutatively, associatively and idempotently', () => {
     fc.assert(
       fc.property(history, (actions) => {
-        const [a, b, c] = play(actions).map((s) => s.whole()) as [Delta, Delta, Delta, Delta]
+        const [a, b, c] = play(actions).map((s) => wholeState(s)) as [Delta, Delta, Delta, Delta]
         expect(merged(a, b)).toEqual(merged(b, a))
         expect(merged(a, b, c)).toEqual(merged(c, a, b))
         expect(merged(a, b, a, b)).toEqual(merged(a, b))
@@ -96,8 +97,8 @@ describe('replicated state', () => {
       fc.property(history, fc.nat(3), fc.nat(3), (actions, from, to) => {
         const states = play(actions)
         const [a, b] = [states[from], states[to]] as [ReplicatedState, ReplicatedState]
-        expect(isValidDelta(b, a.deltaFor(b.vector))).toBe(true)
-        expect(isValidDelta(b, a.whole())).toBe(true)
+        expect(isValidDelta(b, deltaFor(a, b.vector))).toBe(true)
+        expect(isValidDelta(b, wholeState(a))).toBe(true)
       }),
     )
   })
@@ -108,10 +109,10 @@ describe('replicated state', () => {
         const states = play(before)
         const [source] = states as [ReplicatedState]
         const copy = blank()
-        copy.merge(source.whole(), source.self)
+        copy.merge(wholeState(source), source.self)
         const cursor = source.log.end
         for (const [at, what] of after) act(states, at, what)
-        const delta = source.deltaSince(cursor, NO_UID)
+        const delta = deltaSince(source, cursor, NO_UID)
         if (delta !== undefined) copy.merge(delta, source.self)
         expect({ ...(snapshotOf(copy) as object) }).toEqual(snapshotOf(source))
       }),
@@ -125,20 +126,20 @@ describe('the change log', () => {
       [0, { do: 'add', subject: 0 }],
       [0, { do: 'presence', rollCall: 1, cut: 0 }],
     ]) as [ReplicatedState, ReplicatedState]
-    for (const neighbour of ['first', 'later']) state.merge(author.whole(), neighbour)
-    for (const neighbour of ['first', 'later']) expect(state.deltaSince(0, neighbour)).toBeUndefined()
-    expect(state.deltaSince(0, 'other')?.presences).toHaveLength(1)
+    for (const neighbour of ['first', 'later']) state.merge(wholeState(author), neighbour)
+    for (const neighbour of ['first', 'later']) expect(deltaSince(state, 0, neighbour)).toBeUndefined()
+    expect(deltaSince(state, 0, 'other')?.presences).toHaveLength(1)
     act([author], 0, { do: 'presence', rollCall: 2, cut: 0 })
-    state.merge(author.whole(), 'later')
-    expect(state.deltaSince(0, 'first')?.presences).toHaveLength(1)
-    expect(state.deltaSince(0, 'later')).toBeUndefined()
+    state.merge(wholeState(author), 'later')
+    expect(deltaSince(state, 0, 'first')?.presences).toHaveLength(1)
+    expect(deltaSince(state, 0, 'later')).toBeUndefined()
   })
 
   it('tracks senders across any number of successive neighbours', () => {
     const [author, state] = play([[0, { do: 'add', subject: 0 }]]) as [ReplicatedState, ReplicatedState]
     for (let i = 0; i < 100; i++) {
-      state.merge(author.whole(), `neighbour ${i}`)
-      expect(state.deltaSince(0, `neighbour ${i}`)).toBeUndefined()
+      state.merge(wholeState(author), `neighbour ${i}`)
+      expect(deltaSince(state, 0, `neighbour ${i}`)).toBeUndefined()
     }
   })
 })

@@ -12,6 +12,7 @@ import {
 } from '../../../src/core/model/address.js'
 import { digestOf } from '../../../src/core/model/config-check.js'
 import type { MemberEntry, PresenceEntry } from '../../../src/core/model/model.js'
+import { deltaFor, deltaSince, wholeState } from '../../../src/core/state/deltas.js'
 import { compareMemberEntries } from '../../../src/core/state/entry-order.js'
 import { HighWaterMarks } from '../../../src/core/state/high-water-marks.js'
 import { checkInvariants } from '../../../src/core/state/invariants.js'
@@ -33,7 +34,7 @@ it('keeps only the tombstone and stamp of a removed member, and nothing after pr
   const { rowsVersion } = state
   s.remove(2)
   state.merge(delta(ownEntriesOf(2)), uid(2))
-  for (const sent of [state.whole(), state.deltaSince(0, uid(9))]) {
+  for (const sent of [wholeState(state), deltaSince(state, 0, uid(9))]) {
     expect(sent).toMatchObject({
       rows: [],
       presences: [{ uid: uid(1) }],
@@ -99,7 +100,7 @@ it('sends neither entries that the neighbour also sent nor stamps that an entry 
   s.state.merge(delta({ vector: [[uid(2), 3]] }), uid(2))
   s.state.merge(changes, uid(2))
   s.state.merge(changes, uid(3))
-  expect([s.state.deltaSince(end, uid(3)), s.state.deltaSince(end, uid(4))]).toEqual([undefined, changes])
+  expect([deltaSince(s.state, end, uid(3)), deltaSince(s.state, end, uid(4))]).toEqual([undefined, changes])
 })
 
 it('sends committed members to a peer that lacks the stamp that announced them', () => {
@@ -114,7 +115,7 @@ it('sends committed members to a peer that lacks the stamp that announced them',
   state.merge(delta({ presences: [presence(2, { cut: 1 })], settled: [uid(4)] }), uid(2))
   state.merge(delta({ settled: [uid(5), uid(9)] }), uid(2))
   knowledge.push(new Map(state.vector))
-  expect(knowledge.map((known) => state.deltaFor(known).settled?.map(numberOf))).toEqual([
+  expect(knowledge.map((known) => deltaFor(state, known).settled?.map(numberOf))).toEqual([
     [3, 4, 5],
     [4, 5],
     undefined,
@@ -133,7 +134,7 @@ it('commits a joiner that one node downed while another promoted it', () => {
     }),
     uid(2),
   )
-  expect(s.state.deltaFor(s.state.vector).settled).toEqual([uid(3), uid(4)])
+  expect(deltaFor(s.state, s.state.vector).settled).toEqual([uid(3), uid(4)])
 })
 
 it('removes only members that a neighbour knew and has pruned', () => {
@@ -159,7 +160,7 @@ it('keeps the first yield target and the first reason for a status', () => {
   s.state.clusterIdentity()
   for (const n of [8, 9]) s.state.merge(delta({ yieldsTo: [at(n)] }), uid(2))
   for (const downReason of ['operator', 'strategy'] as const) s.move(2, 'down', { downReason })
-  expect(s.state.whole()).toMatchObject({ yieldsTo: [at(8)], members: [{}, { downReason: 'operator' }] })
+  expect(wholeState(s.state)).toMatchObject({ yieldsTo: [at(8)], members: [{}, { downReason: 'operator' }] })
 })
 
 it.each<[Partial<MemberEntry>, Partial<MemberEntry>]>([
@@ -237,18 +238,18 @@ it('truncates the change log only before all cursors', () => {
   const { end } = state.log
   state.putMetadata([])
   state.log.truncate(end)
-  expect(state.deltaSince(end, uid(2))?.metadata).toHaveLength(1)
+  expect(deltaSince(state, end, uid(2))?.metadata).toHaveLength(1)
   for (const _ of range(1, 256)) state.putBroadcasts(0, [])
   for (const cursor of [0, end])
-    expect(state.deltaSince(cursor, uid(2))).toMatchObject({ members: [], metadata: [{}], broadcasts: [{}] })
+    expect(deltaSince(state, cursor, uid(2))).toMatchObject({ members: [], metadata: [{}], broadcasts: [{}] })
 })
 
 it('lists unnumbered committed members beside the summary, and does not echo it to its sender', () => {
   const s = new Scene(5)
   const summary = new CommittedSummary(s.state)
-  const short = () => summary.shorten(s.state.whole())
+  const short = () => summary.shorten(wholeState(s.state))
   summary.expand(uid(2), short())
-  expect(s.state.deltaSince(0, uid(2))?.settled).toBeUndefined()
+  expect(deltaSince(s.state, 0, uid(2))?.settled).toBeUndefined()
   s.remove(3)
   s.admit(6)
   s.add(7)

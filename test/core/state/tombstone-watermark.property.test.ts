@@ -1,7 +1,9 @@
 /** Removed incarnations stay out after their tombstones are pruned. */
+
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Delta } from '../../../src/core/model/model.js'
+import { wholeState } from '../../../src/core/state/deltas.js'
 import type { ReplicatedState } from '../../../src/core/state/replicated-state.js'
 import { isValidDelta } from '../../../src/core/state/validate-delta.js'
 import {
@@ -127,8 +129,8 @@ describe('the floor', () => {
         exchange(world.members)
         for (const member of world.members) {
           const newcomer = blank()
-          expect(isValidDelta(newcomer, member.whole())).toBe(true)
-          newcomer.merge(member.whole(), member.self)
+          expect(isValidDelta(newcomer, wholeState(member))).toBe(true)
+          newcomer.merge(wholeState(member), member.self)
           expect(ofTheLiving(newcomer)).toEqual(ofTheLiving(member))
         }
       }),

@@ -2,9 +2,11 @@
  * Merging of replicated state. The state is a semilattice with a version vector, so each entry resolves its
  * own conflicts.
  */
+
 import { describe, expect, it } from 'vitest'
 import { makeUid, NO_UID } from '../../../src/core/model/address.js'
 import type { Delta, MemberStatus } from '../../../src/core/model/model.js'
+import { deltaFor } from '../../../src/core/state/deltas.js'
 import { ReplicatedState } from '../../../src/core/state/replicated-state.js'
 import { uidOf } from './one-view.js'
 
@@ -33,7 +35,7 @@ function accuse(state: ReplicatedState, ...names: string[]): void {
 
 /** As on a link: one side receives the other's version vector, and sends what is missing. */
 function tell(from: ReplicatedState, to: ReplicatedState): void {
-  to.merge(from.deltaFor(to.vector, to.floor), from.self)
+  to.merge(deltaFor(from, to.vector, to.floor), from.self)
 }
 
 /** The members that are not removed, as in `a:up b:leaving`. */
@@ -191,7 +193,7 @@ it('#18 an older copy does not restore a retracted suspicion', () => {
 describe('#19 version vectors identify missing entries', () => {
   /** What each has that the other lacks. */
   const compare = (a: ReplicatedState, b: ReplicatedState): string => {
-    const [ahead, behind] = [!isEmpty(a.deltaFor(b.vector)), !isEmpty(b.deltaFor(a.vector))]
+    const [ahead, behind] = [!isEmpty(deltaFor(a, b.vector)), !isEmpty(deltaFor(b, a.vector))]
     return ahead ? (behind ? 'concurrent' : 'after') : behind ? 'before' : 'same'
   }
 
