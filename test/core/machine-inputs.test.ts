@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { keepReferee } from '../../src/core/downing/strategies/keep-referee.js'
 import { Machine } from '../../src/core/machine.js'
 import { NO_UID } from '../../src/core/model/address.js'
@@ -181,7 +181,7 @@ it('forgets a joiner and another cluster when their links close', () => {
 it.each<Input>([unlink(2), { type: 'sendFailed', to: uid(2) }])(
   'resends its epoch ack after $type',
   (input) => {
-    const { did } = setUp(
+    const { did, run } = setUp(
       32,
       {},
       {
@@ -189,9 +189,72 @@ it.each<Input>([unlink(2), { type: 'sendFailed', to: uid(2) }])(
         presences: [presence(2, { cut: 1 })],
       },
     )
-    expect(did(input).join()).toContain('report')
+    // Its parent in the gossip tree never connects, so it syncs with the other linked member.
+    run(1050)
+    did(
+      from(3, { type: 'follow' }),
+      from(3, { type: 'vector', vector: [[uid(3), 1]], floor: NO_UID, reply: false }),
+    )
+    expect(did(input)).toContain('report 3')
   },
 )
+
+describe('a member of a large cluster', () => {
+  function follower() {
+    const members = range(1, 40).map((n) => entry(n, n === 1 ? { status: 'weaklyUp', upNumber: 0 } : {}))
+    const node = setUp(40, {}, { members, presences: [presence(2, { cut: 1 })] })
+    const observe = vi.spyOn(node.machine['components'].verdictCache, 'evaluate')
+    const decide = vi.spyOn(node.machine['components'].downing, 'decideIfDue')
+    return { ...node, stages: () => [observe, decide].map(({ mock }) => mock.calls.length > 0) }
+  }
+  const rows = [{ subject: uid(9), status: 'unreachable', quarantine: 'none' }] as const
+
+  it.each<[string, Input]>([
+    ['a duplicate', gossip({ members: [entry(5)] })],
+    ['an ack that it forwards', from(3, { type: 'report', number: 1, leader: uid(2), members: [uid(3)] })],
+    ['a digest', from(3, { type: 'digest', high: 1, low: 1, isLazy: true })],
+  ])('evaluates no rule for %s', (_, input) => {
+    const { machine, did } = follower()
+    const { evaluations } = machine.work
+    did(input)
+    expect(machine.work.evaluations).toBe(evaluations)
+  })
+
+  it.each<[string, boolean[], Input]>([
+    ['metadata', [false, false], gossip({ metadata: [{ uid: uid(3), seq: 2, metadata: [['a', 'b']] }] })],
+    ['an epoch', [false, false], gossip({ presences: [presence(2, { cut: 2, seq: 3 })] })],
+    ['one suspicion', [true, false], gossip({ rows: [{ observer: uid(3), seq: 2, rollCall: 0, rows }] })],
+    ['a status', [true, true], changed(5, { status: 'leaving' })],
+  ])('after %s, runs verdicts and downing: %j', (_, expected, input) => {
+    const { machine, run, stages } = follower()
+    const { evaluations } = machine.work
+    run(100, input)
+    expect(machine.work.evaluations).toBeGreaterThan(evaluations)
+    expect(stages()).toEqual(expected)
+  })
+
+  it('fences itself after a block that began long before its next deadline', () => {
+    const { machine, run } = setUp(40, { random: () => 0.5 })
+    run(11_990)
+    expect(machine.nextDeadline()).toBeGreaterThan(13_000)
+    expect(machine.handle([{ type: 'deadline' }], 18_000).map(summarize)).toContain('selfFenced')
+  })
+})
+
+it('as a seed, stops questioning joiners once there are many, but still asks the other seeds', () => {
+  const { did } = setUp(0, { seeds: [at(1), at(2), at(3)] })
+  const questions = (effects: string[]) => effects.filter((effect) => effect.startsWith('initJoin '))
+  expect(questions(did({ type: 'join' }, ...range(10, 110).map((n) => link(n))))).toHaveLength(31)
+  expect(questions(did(link(2)))).toEqual(['initJoin 2'])
+})
+
+it('as a joiner, asks less often while its event loop lags', () => {
+  const { machine, did } = setUp(0)
+  did({ type: 'join' }, link(2))
+  const lateMs = (machine.nextDeadline() as number) + 2000
+  expect(machine.handle([{ type: 'deadline' }], lateMs).map(summarize)).toContain('initJoin 2')
+  expect(machine.nextDeadline()).toBeGreaterThan(lateMs + 4000)
+})
 
 it('stops pushing to a peer after a failed send', () => {
   const { did } = setUp()

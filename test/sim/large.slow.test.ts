@@ -51,7 +51,7 @@ describe('a large cluster', () => {
     sim.runUntil(() => sim.agree(SIZE - 4), 60_000, 'the dead are removed, and the newcomer is up')
   })
 
-  it('compares digests a fifth as often while idle, and at the full rate after an update', () => {
+  it('compares digests every 15 s while idle, and at once after a failure', () => {
     const sim = new Simulation({ seed: 4 })
     const [node, other] = sim.startFormed(SIZE) as [SimNode, SimNode]
     const comparisonsIn = (ms: number): number => {
@@ -61,10 +61,10 @@ describe('a large cluster', () => {
       send.mockRestore()
       return count
     }
-    sim.runFor(10_000)
-    expect(comparisonsIn(20_000)).toBe(4)
+    sim.runFor(8000)
+    expect(comparisonsIn(30_000)).toBe(2)
     sim.crash(other)
-    expect(comparisonsIn(5000)).toBeGreaterThanOrEqual(3)
+    expect(comparisonsIn(600)).toBeGreaterThanOrEqual(1)
   })
 
   it('needs no roll call when only a few members crash', () => {

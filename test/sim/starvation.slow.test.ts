@@ -12,7 +12,7 @@ it('sixty CPU-starved nodes form a cluster and converge', () => {
     settings: { joinTimeoutMs: 600_000 },
   })
   const nodes = Array.from({ length: 60 }, () => sim.start())
-  const loops = new SharedLoops(sim, nodes, 2, 8)
+  const loops = new SharedLoops(sim, nodes, 2, 14)
   let longestMs = 0
   const isAtRest = (): boolean => {
     const turnMs = Math.max(...loops.turnsMs)

@@ -264,6 +264,7 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
     .map(({ high, low, number, isQuestion }) => ({
       ...{ type: 'digest' as const, high, low },
       ...(number > 0 && (isQuestion ? { asks: number } : { answers: number })),
+      ...(high % 2 === 1 && { isLazy: true, rollCallHash: high }),
     })),
   deltas.map((state) => ({
     type: 'welcome' as const,
@@ -271,6 +272,18 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
     ...(state.members[1] && { date: state.members[1].uid }),
   })),
   deltas.map((delta) => ({ type: 'gossip' as const, delta })),
+  fc
+    .tuple(deltas, counter(1), fc.uint8Array({ minLength: 1 }), fc.boolean())
+    .map(([delta, number, bits, isWelcome]) => {
+      const calls = [
+        { number, bits },
+        { number: 1, bits: bits.toReversed() },
+      ]
+      const rollCalls = { members: { high: number, low: 7 }, calls }
+      return isWelcome
+        ? { type: 'welcome' as const, state: delta, rollCalls }
+        : { type: 'gossip' as const, delta, rollCalls }
+    }),
   fc.tuple(deltas, fc.boolean()).map(([{ vector }, reply]) => ({
     type: 'vector' as const,
     vector,

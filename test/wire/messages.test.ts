@@ -247,7 +247,7 @@ describe('the schema', () => {
     })
     const told = Object.entries(MESSAGE_SHAPE).map(([name, field]) => [name, field.kind, ...sizeOf(field)])
     expect(told).toEqual(expected)
-    expect(expected).toHaveLength(45)
+    expect(expected).toHaveLength(50)
   })
 })
 

@@ -6,6 +6,7 @@
 import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { PACE } from '../model/pacing.js'
+import { ROUND_TRIP_HOPS } from '../reachability/timing.js'
 import { MEMBERSHIP_CHECK_MS, MEMBERSHIP_CHECK_MS_MAX } from './timing.js'
 
 export interface Question {
@@ -19,8 +20,9 @@ const ASKED_PER_ROUND = 2
 
 export class MembershipCheck {
   question: Question | undefined
-  /** The first round has passed without an answer. */
+  /** No answer has come, although even lagging peers have had time for one. */
   isOverdue = false
+  private sinceMs = 0
   private readonly asked = new Set<Uid>()
   private remaining = 0
   private nextRoundMs = 0
@@ -33,6 +35,7 @@ export class MembershipCheck {
   }
 
   begin(question: Question | undefined): void {
+    if (!this.isOpen) this.sinceMs = this.context.nowMs
     this.question = question
     this.isOverdue &&= question !== undefined
     this.waitMs = Math.max(MEMBERSHIP_CHECK_MS, this.context.state.members.size * PACE.membershipCheckMs)
@@ -43,7 +46,7 @@ export class MembershipCheck {
   /** Starts the next round if it is due. Call it before `mayAsk`. */
   tick(): void {
     if (!this.isOpen || this.context.nowMs < this.nextRoundMs) return
-    this.isOverdue = true
+    this.isOverdue ||= this.context.nowMs >= this.sinceMs + this.context.worstLagMs * ROUND_TRIP_HOPS
     // All neighbours were asked. An answer may have been lost, so back off and start over.
     if (this.remaining > 0) {
       this.waitMs = Math.min(MEMBERSHIP_CHECK_MS_MAX, 2 * this.waitMs)

@@ -105,7 +105,7 @@ export class GossipPeers {
   }
 
   private chooseInTree(links: Links, linksVersion: number, needsSeveral: boolean): ReadonlySet<Uid> {
-    const { context, parent } = this
+    const { context } = this
     const { state, overlay, nowMs } = context
     // The rules have yet to see a change of members, and to watch the new subjects.
     if (!overlay.isFor(context.memberCounts().uids)) {
@@ -114,19 +114,21 @@ export class GossipPeers {
       if (nowMs >= (this.syncDueMs() ?? nowMs)) this.syncingSinceMs = undefined
       return this.chosen
     }
-    const basis = [
+    const basis = () => [
       linksVersion,
       state.membersVersion,
       context.verdicts.status,
       state.rows.get(context.self),
-      parent && state.rows.get(parent),
+      this.parent && state.rows.get(this.parent),
       this.isParentSynced(links),
       needsSeveral,
       state.rowCount === 0,
     ]
-    if (!this.hasChanged(basis) && nowMs < (this.syncDueMs() ?? Number.POSITIVE_INFINITY)) return this.chosen
+    if (!this.hasChanged(basis()) && nowMs < (this.syncDueMs() ?? Number.POSITIVE_INFINITY))
+      return this.chosen
     this.isStale = false
     this.chooseParent(links)
+    this.basis = basis()
     const chosen = this.treePeers(links, needsSeveral)
     if (chosen.size !== this.chosen.size || [...chosen].some((uid) => !this.chosen.has(uid)))
       this.chosen = chosen

@@ -331,7 +331,7 @@ export class RollCall {
     if (context.nowMs < answer.sinceMs + ASK_DIRECTLY_SHARE * this.timeout.timeoutMs()) return
     answer.asked = true
     // Digests would wait in the links across a partition, and each would cost a full sync when it heals.
-    if (context.isLarge && context.state.rowCount > 0) this.ports.answerIsSlow?.(uid)
+    if (context.isLarge) this.ports.answerIsSlow?.(uid)
     else context.send(uid, context.digestMessage())
   }
 

@@ -6,10 +6,10 @@ import { range, Scene, uid } from '../scene.js'
 const FIRST = { number: 1, leader: uid(2) }
 const SECOND = { number: 2, leader: uid(2) }
 
-function setUp() {
+function setUp(children: readonly number[] = []) {
   const s = new Scene(50)
   const acks = new EpochAcks(s.context, {
-    children: () => [],
+    children: () => children.map(uid),
     towardsRoot: (avoided) => [uid(3), uid(4)].find((one) => !avoided.has(one)),
   })
   const receive = (members: number[], view?: Digest, epoch = FIRST) =>
@@ -26,13 +26,41 @@ it('forwards each ack of the current epoch once, subject to a rate limit', () =>
   const { version } = acks
   receive([3, 3, 99])
   receive([5], undefined, SECOND)
-  expect(acks.version).toBeGreaterThan(version)
+  expect(acks.version).toBe(version)
   expect(acks.nextDeadline()).toBe(6)
   expect(step(5).sent()).toEqual([])
   expect(step(6).sent()).toEqual([{ type: 'report', ...FIRST, members: [uid(3)] }])
-  expect(acks.nextDeadline()).toBe(1250)
-  s.time(1250)
-  expect([acks.isOverdue, acks.nextDeadline()]).toEqual([true, undefined])
+  expect(acks.nextDeadline()).toBeUndefined()
+})
+
+it('sends one message for its subtree once all children have acknowledged', () => {
+  const { s, receive, step } = setUp([3])
+  expect(step().sent()).toEqual([])
+  receive([3, 7], s.context.voters.view())
+  expect(step(1).sent()).toMatchObject([{ members: [1, 3, 7].map(uid) }])
+})
+
+it('does not wait long for a silent child', () => {
+  const { acks, step } = setUp([3])
+  expect(acks.nextDeadline()).toBe(25)
+  expect(step(25).effects()).toEqual(['report 2'])
+})
+
+it('leaves a cycle when its own ack comes back', () => {
+  const { s, receive, step } = setUp()
+  step().effects()
+  receive([1, 3], s.context.voters.view())
+  expect(step(10).effects()).toEqual(['report 4'])
+})
+
+it('resends once after a timeout, and gives up on the tree after three', () => {
+  const { s, acks, step } = setUp()
+  step().effects()
+  const resend = s.stepper(() => [acks.resendIfLate(), acks.flush()])
+  expect([1249, 1250, 3749].map((ms) => resend(ms).effects().join())).toEqual(['', 'report 3', ''])
+  expect(acks.isOverdue).toBe(false)
+  s.time(3750)
+  expect(acks.isOverdue).toBe(true)
 })
 
 it('resends all acks to a neighbour other than its children when the parent is lost', () => {
@@ -84,5 +112,6 @@ it('sends nothing as the leader, or when it acknowledges by gossip', () => {
   expect(step().effects()).toEqual([])
   acks.begin(own, undefined, true)
   receive([3], undefined, own)
+  expect(acks.version).toBe(1)
   expect(step().effects()).toEqual([])
 })

@@ -192,7 +192,7 @@ it('finds the members alive since a given time with a single epoch', () => {
 it.each([
   [31, 'quorum', '', 0],
   [32, 'any', '', 0],
-  [32, 'quorum', '', 1160],
+  [32, 'quorum', '', 3480],
   [32, 'quorum', 'concluded', undefined],
   [32, 'quorum', 'missing', undefined],
 ] as const)(
@@ -203,6 +203,6 @@ it.each([
     s.setPresence(2, { cut: 1 })
     if (how === 'concluded') s.ack(2)
     if (how === 'missing') s.setVerdicts([3])
-    expect([0, 1159, 1160].find((ms) => step(ms).state.ownPresence.reportNumber === 1)).toBe(expected)
+    expect([0, 1160, 3479, 3480].find((ms) => step(ms).state.ownPresence.reportNumber === 1)).toBe(expected)
   },
 )

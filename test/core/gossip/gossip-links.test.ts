@@ -28,6 +28,8 @@ function setUp(count = 3) {
     return s
   }
   links.up(peer(2), 1)
+  // In a large cluster, this node is the root and follows no peer.
+  if (s.context.isLarge) links.receiveFollow(uid(2), true)
   step()
   vector(2)
   step().effects()
@@ -39,7 +41,7 @@ it('closes a link only for the matching session, or when its peer is downed and 
   links.up(peer(3), 2)
   links.up(peer(9), 3)
   links.down(uid(3), 1)
-  expect(links.neighbours()).toEqual([uid(2), uid(3)])
+  expect(links.peers()).toEqual([peer(2), peer(3), peer(9)])
   const { version } = links
   s.remove(2)
   s.remove(3, 'left')
@@ -62,20 +64,22 @@ it('rate-limits pushes, delays answers longer, and sends the lineage once', () =
   expect(step(12).sent()).toEqual([
     { type: 'gossip', delta: delta({ metadata: [...s.state.metadata.values()] }) },
   ])
-  expect(links.nextDeadline()).toBe(1000)
+  // Only the announcement remains.
+  expect(links.nextDeadline()).toBe(637)
 })
 
 it('stops pushing after a failed send, and retries the vector exchange at intervals', () => {
   const { links, step, update } = setUp(150)
   links.sendFailed(uid(2))
   update()
-  expect([10, 1000, 2000, 3000, 4000].map((ms) => step(ms).effects().join())).toEqual([
-    '',
-    '',
-    'vector 2',
-    '',
-    'vector 2',
-  ])
+  expect(
+    [10, 1000, 2000, 3000, 4000].map((ms) =>
+      step(ms)
+        .effects()
+        .filter((one) => one !== 'digest 2')
+        .join(),
+    ),
+  ).toEqual(['', '', 'vector 2', '', 'vector 2'])
 })
 
 it('repeats the initial sync whenever a link carries gossip again', () => {
@@ -260,41 +264,6 @@ it('follows the nearest peer in both directions on each ring', () => {
   ].map((positions, n) => ({ uid: uid(n), positions }))
   expect([...neighboursOf([10, 10, 10], peers)].map(numberOf)).toEqual([1, 2, 3, 5, 4])
 })
-
-it('in a large cluster, sends suspicions as one shared message to the neighbours that lack any', () => {
-  const { s, links, step, vector } = setUp(50)
-  links.up(peer(3), 2)
-  links.receiveFollow(uid(3), true)
-  step()
-  vector(3)
-  step().effects()
-  for (const n of [2, 3]) s.suspects(n, [20])
-  const [one, other] = step(200)
-    .sent()
-    .filter(({ type }) => type === 'gossip')
-  expect(one).toEqual({ type: 'gossip', delta: delta({ rows: [...s.state.rows.values()] }) })
-  expect(other).toBe(one)
-  s.suspects(2, [20, 21])
-  expect(step(300).effects()).toEqual(['gossip 3'])
-})
-
-it.each<[string, number, (s: Scene) => void]>([
-  ['another suspicion of it', 200, (s) => s.suspects(9, [20])],
-  ['a suspicion of another member', 110, (s) => s.suspects(9, [20, 21])],
-  ['a withdrawn suspicion', 110, (s) => s.suspects(3, [])],
-  ['a stall', 110, (s) => s.suspects(9, [20], 'stalled')],
-  ['another change', 110, (s) => s.state.putMetadata([])],
-])(
-  "after pushing an unreachable member's suspicions at 100 ms, pushes %s at %i ms",
-  (_, expected, change) => {
-    const { s, step } = setUp(50)
-    for (const n of range(3, 8)) s.suspects(n, [20])
-    s.setVerdicts([20])
-    expect(step(100).effects()).toEqual(['gossip 2'])
-    change(s)
-    expect([110, 199, 200].filter((ms) => step(ms).effects().includes('gossip 2'))).toEqual([expected])
-  },
-)
 
 it('keeps pending suspicions in the change log even if all neighbours have synced them', () => {
   const { s, step, vector } = setUp(1200)

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { neighboursOf, ringPositionsOf } from '../../../src/core/gossip/gossip-peers.js'
+import { neighboursOf } from '../../../src/core/gossip/gossip-peers.js'
+import { ringPositionsOf } from '../../../src/core/gossip/link.js'
 import { makeUid, type Uid } from '../../../src/core/model/address.js'
 import type { MemberStatus } from '../../../src/core/model/model.js'
 import { Overlay } from '../../../src/core/overlay/overlay.js'

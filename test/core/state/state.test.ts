@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { uidIndexOf } from '../../../src/core/collections/uid-index.js'
 import { CommittedSummary } from '../../../src/core/gossip/committed-summary.js'
-import { ringPositionsOf } from '../../../src/core/gossip/gossip-peers.js'
+import { ringPositionsOf } from '../../../src/core/gossip/link.js'
 import {
   addressKey,
   isUid,
