@@ -80,6 +80,7 @@ export function applyInput(components: Components, input: Input): void {
 function linkUp(components: Components, peer: UniqueAddress, session: number): void {
   const { context } = components
   if (components.quarantine.has(peer.uid)) return context.drop(peer.uid, 'removedIncarnation')
+  if (components.links.peer(peer.uid) !== undefined) components.epochs.lost(peer.uid)
   components.links.up(peer, session)
   context.dials.linkUp(peer)
   components.rollCall.ask(peer.uid)

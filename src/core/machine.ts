@@ -160,7 +160,7 @@ export class Machine {
 
   private flush(): void {
     const { acks, links, centers } = this.components
-    // Acks come second, because their route and their wait depend on the gossip peers.
+    // In this order, because the route of the acks and their wait depend on the gossip peers.
     links.flush()
     acks.flush()
     centers?.flush()

@@ -14,7 +14,7 @@
  * 7. Terminate, if this node is down or removed. Users have then seen the events that explain why.
  *
  * After gossip, a member of a large cluster runs only the stages whose inputs have changed (`rule-inputs.ts`).
- * Any other input, and any timer but those of the view and of acks, runs all stages. So does every evaluation of the leader.
+ * Any other input, and any timer but those of the view and of acks, runs all stages. The leader always runs 2 to 4.
  */
 
 import type { Components } from './components.js'
@@ -206,7 +206,7 @@ export class Rules {
   /** Load may postpone any deadline except those of self-fencing, downing and held `unreachable` events. */
   private scheduleNext(hasObserved: boolean): void {
     const { scheduler, registry, fence, downing, partitionBatching, view, epochs } = this.components
-    // A skipped stage keeps its timer: one that depends on lag may have moved into the past.
+    // The timers of Observe and Connect depend on lag, and may have moved into the past while those were skipped.
     this.timerMs = earliest(
       registry.nextDeadline(),
       this.seedsUntilMs,

@@ -88,3 +88,11 @@ it('spreads updates past a root whose event loop is blocked', () => {
   const knows = (node: SimNode) => node === root || node.eventsOf('metadataChanged').length > 0
   sim.runUntil(() => nodes.every(knows), 3500, 'all have the metadata')
 })
+
+it('keeps its quorum when an operator downs most members at once', () => {
+  const sim = new Simulation({ seed: 1, watched: false })
+  const nodes = sim.startFormed(40)
+  sim.runFor(1500)
+  for (const { uid } of nodes.slice(10)) sim.command(nodes[0] as SimNode, { type: 'down', uid })
+  sim.runUntil(() => sim.running.length === 10 && sim.agree(10), 4000, 'the ten others remain')
+})

@@ -94,11 +94,13 @@ export class Founding {
 
   /**
    * F1: a node that only joins asks less often while its event loop lags. Otherwise the joiners on an
-   * overloaded host starve the seeds. It loses no time, because a seed sends an ack when it becomes a member.
+   * overloaded host starve the seeds. It loses no time, because a linked seed sends an ack once it is a member.
    */
   backOffMs(): number {
     const mayFound = this.contacts.mayFound || this.discovered !== undefined
-    return mayFound ? 0 : Math.min(BACK_OFF_LAG_FACTOR * this.context.worstLagMs, BACK_OFF_MS_MAX)
+    return mayFound || this.unlinked().length > 0
+      ? 0
+      : Math.min(BACK_OFF_LAG_FACTOR * this.context.worstLagMs, BACK_OFF_MS_MAX)
   }
 
   isContact({ address, nodeId }: Peer): boolean {

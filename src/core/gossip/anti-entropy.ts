@@ -41,6 +41,8 @@ export class AntiEntropy {
   private changedMs = Number.NEGATIVE_INFINITY
   /** How long the state must rest before it is announced. Undefined if it has been announced. */
   private announceAfterMs: number | undefined
+  /** When that delay was chosen. Constant updates postpone the announcement by only two more delays. */
+  private announceSinceMs = 0
   /** A neighbour whose digest differed, and when. Any update that arrives meanwhile clears it. */
   private mismatch: { readonly uid: Uid; readonly atMs: number } | undefined
 
@@ -94,7 +96,11 @@ export class AntiEntropy {
     if (log.end === this.changedEnd) return
     // Suspicions are announced soon, so that one failure does not hide another for long. Other changes come
     // in several waves, and need to be repaired only before epoch acks time out.
-    const afterMs = rowsVersion === this.changedRows ? ackTimeoutMs(context) / 2 : TREE_DELIVERY_MS
+    const afterMs =
+      rowsVersion === this.changedRows
+        ? (this.announceAfterMs ?? ackTimeoutMs(context) / 2)
+        : TREE_DELIVERY_MS
+    if (afterMs < (this.announceAfterMs ?? Number.POSITIVE_INFINITY)) this.announceSinceMs = context.nowMs
     this.announceAfterMs = context.isLarge ? earliest(this.announceAfterMs, afterMs) : undefined
     this.changedEnd = log.end
     this.changedRows = rowsVersion
@@ -103,15 +109,18 @@ export class AntiEntropy {
   }
 
   private announceMs(): number | undefined {
-    return this.announceAfterMs === undefined
-      ? undefined
-      : this.changedMs + this.withLag(this.announceAfterMs)
+    if (this.announceAfterMs === undefined) return undefined
+    const delayMs = this.withLag(this.announceAfterMs)
+    return Math.min(this.changedMs, this.announceSinceMs + 2 * delayMs) + delayMs
   }
 
   /** Announces to the successor on the first ring, so that every member receives one announcement. */
   private announce(): void {
     const { context } = this
-    this.announceAfterMs = undefined
+    // A receiver ignores announcements while it is changing, so the last one must follow a rest.
+    const hasRested = context.nowMs >= this.changedMs + this.withLag(this.announceAfterMs ?? 0)
+    this.announceAfterMs = hasRested ? undefined : ackTimeoutMs(context) / 2
+    this.announceSinceMs = context.nowMs
     const own = context.state.rows.get(context.self)?.rows ?? []
     const isUsable = (uid: Uid) => this.links.has(uid) && !own.some(({ subject }) => subject === uid)
     const successor = context.overlay.subjectsOf(context.self).find(isUsable)

@@ -97,6 +97,8 @@ export class GossipLinks {
     this.version++
     this.isDirty = true
     this.links.set(peer.uid, new Link(peer, session))
+    // Safety: pushes may have been lost with a replaced socket, so its cursor must not be used again.
+    this.active = this.active.filter((link) => link.uid !== peer.uid)
   }
 
   down(uid: Uid, session: number): void {
@@ -286,10 +288,27 @@ export class GossipLinks {
     const links = [...this.links.values()].filter((link) => this.mayGossipWith(link.uid))
     const known = links.filter((link) => link.cursor !== undefined)
     for (const link of known) this.push(link, true)
-    if (known.length > 0 || links.length === 0) return
+    const others = known.length === 0 ? links : this.witnesses(links)
+    if (others.length === 0) return
     const delta = wholeState(this.context.state)
-    for (const { uid } of links.slice(0, FULL_STATE_PEERS_MAX))
+    for (const { uid } of others.slice(0, FULL_STATE_PEERS_MAX))
       this.context.send(uid, { type: 'gossip', delta })
+  }
+
+  /**
+   * Returns further peers for the exit confirmation of a downed node. In a tree its only peer may be ending
+   * too, and the survivors may need the confirmation for their quorum.
+   */
+  private witnesses(links: readonly Link[]): readonly Link[] {
+    const { context } = this
+    if (!context.isLarge || context.selfEntry?.status !== 'down') return []
+    const staying = links.filter(
+      ({ uid }) => context.state.living(uid)?.status === 'up' && !context.isUnreachable(uid),
+    )
+    // An operator downs members one by one, so a peer that is still up may be the next.
+    const isCovered =
+      context.selfEntry.downReason !== 'operator' && staying.some(({ cursor }) => cursor !== undefined)
+    return isCovered ? [] : staying.filter(({ cursor }) => cursor === undefined)
   }
 
   nextDeadline(): number | undefined {

@@ -120,6 +120,7 @@ export class GossipPeers {
       context.verdicts.status,
       state.rows.get(context.self),
       this.parent && state.rows.get(this.parent),
+      this.parent && this.isResponsive(this.parent),
       this.isParentSynced(links),
       needsSeveral,
       state.rowCount === 0,

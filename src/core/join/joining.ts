@@ -294,7 +294,11 @@ export class Joining {
   /** A member is verifying or removing an older incarnation. */
   pending(from: Uid): void {
     if (this.linked.has(from)) this.speaks(from)
-    if (from === this.target) this.heardMs = this.pendingMs = this.context.nowMs
+    if (from !== this.target) return
+    const { nowMs, settings } = this.context
+    this.heardMs = this.pendingMs = nowMs
+    // The member acts only for a joiner that keeps asking, so end any back-off.
+    this.retryAtMs = earliest(this.retryAtMs, nowMs + settings.joinRetryMs)
   }
 
   /** Whether `from` was asked for admission, and `state` includes this node. */

@@ -38,6 +38,6 @@ export const CORE_LIMITS = {
   /** Lines of the configuration that all members share. */
   configurationLinesMax: 32,
   configurationLineBytesMax: 255,
-  /** Roll calls whose answers are kept as bitmaps. A healthy member is at most one or two behind. */
-  answerBitmapsMax: 3,
+  /** Roll calls whose answers are kept as bitmaps. An answer to an older one no longer counts. */
+  answerBitmapsMax: 8,
 } as const

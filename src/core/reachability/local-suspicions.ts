@@ -237,7 +237,7 @@ export class LocalSuspicions {
     return this.wanted
   }
 
-  /** Whether this node watches and hears the peer, and the peer's event loop lags no more than its own. */
+  /** Whether this node watches and hears the peer, and the peer's event loop does not lag much more than its own. */
   isResponsive(uid: Uid): boolean {
     const health = this.peers.get(uid)
     if (health === undefined || health.silent || health.gone || this.isHeld(health)) return false

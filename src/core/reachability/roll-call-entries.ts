@@ -17,7 +17,11 @@ export function answerRollCall(context: Context): void {
   const { rollCall, rollCallInPresences, rollCallInRows } = state.newest
   const own = state.ownPresence
   if (own.rollCall >= rollCall) return
-  if (!context.isLarge || rollCallInPresences >= rollCall) return state.putPresence({ ...own, rollCall })
+  if (!context.isLarge || own.rollCall < rollCallInPresences) {
+    // Repeating that number, and not a newer one, lets the cluster return to bitmaps after an upgrade.
+    state.putPresence({ ...own, rollCall: context.isLarge ? rollCallInPresences : rollCall })
+    if (state.ownPresence.rollCall === rollCall) return
+  }
   if (state.answers.of(self) < rollCall) state.answers.add(self, rollCall)
   // The opener has been removed. A joiner of an earlier release must still see the roll call to answer it.
   if (rollCallInRows < rollCall && context.memberCounts().lowestUp?.uid === self)

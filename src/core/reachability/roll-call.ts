@@ -319,7 +319,8 @@ export class RollCall {
   }
 
   /**
-   * Syncs with a linked member directly, once, if its answer is slow.
+   * Acts once if the answer of a linked member is slow. A digest starts a full sync with it. In a large
+   * cluster, only directly probed members get one, and gossip may add a link to the others (D2).
    * Members published as unreachable are skipped: they all return at once when a partition heals, and gossip
    * reaches them.
    */
@@ -331,7 +332,9 @@ export class RollCall {
     if (context.nowMs < answer.sinceMs + ASK_DIRECTLY_SHARE * this.timeout.timeoutMs()) return
     answer.asked = true
     // Digests would wait in the links across a partition, and each would cost a full sync when it heals.
-    if (context.isLarge) this.ports.answerIsSlow?.(uid)
+    const member = context.state.living(uid)
+    const isProbed = member !== undefined && context.dialTargets.isTarget('rollCall', member.address)
+    if (context.isLarge && !isProbed) this.ports.answerIsSlow?.(uid)
     else context.send(uid, context.digestMessage())
   }
 

@@ -65,9 +65,7 @@ export class RollCallAnswers {
     const known = this.current?.calls ?? []
     const merged = new Map(known.map((call) => [call.number, call]))
     for (const call of received) merged.set(call.number, union(merged.get(call.number) ?? call, call))
-    const calls = [...merged.values()]
-      .sort((a, b) => b.number - a.number)
-      .slice(0, CORE_LIMITS.answerBitmapsMax)
+    const calls = withoutSuperseded([...merged.values()].sort((a, b) => b.number - a.number))
     if (calls.some((call, i) => call !== known[i])) {
       this.current = { members: digest, calls }
       this.changed()
@@ -104,6 +102,17 @@ export class RollCallAnswers {
     this.current = { members: index.digest, calls }
     return index
   }
+}
+
+/** Drops the roll calls whose members have all answered a newer one. `calls` are in descending order. */
+function withoutSuperseded(calls: readonly AnswerBitmap[]): readonly AnswerBitmap[] {
+  const kept: AnswerBitmap[] = []
+  let newer: AnswerBitmap | undefined
+  for (const call of calls) {
+    if (newer === undefined || !covers(newer, call)) kept.push(call)
+    newer = union(newer ?? call, call)
+  }
+  return kept.slice(0, CORE_LIMITS.answerBitmapsMax)
 }
 
 function emptyBitmap({ uids }: UidIndex): Uint8Array {

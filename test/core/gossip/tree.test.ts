@@ -118,6 +118,33 @@ it.each([
   ).toEqual(expected)
 })
 
+it('D3: constant updates do not postpone the announcement of a suspicion for long', () => {
+  const { s, step } = leaf()
+  s.suspects(3, [20])
+  const announces = (ms: number) => {
+    s.state.putMetadata([])
+    return step(ms)
+      .sent()
+      .some(({ type }) => type === 'digest')
+  }
+  expect(range(10, 20).find((tenths) => announces(tenths * 100))).toBe(16)
+})
+
+it('pushes nothing on a replaced link before it has synced again', () => {
+  const { s, links, parent } = leaf()
+  s.state.putMetadata([])
+  links.up(peer(numberOf(parent)), 2)
+  expect(links.towardsRoot(new Set())).toBeUndefined()
+  expect(s.effects()).toEqual([])
+})
+
+it('confirms its exit to other members if its parent is downed with it', () => {
+  const { s, links, parent } = leaf()
+  for (const n of [numberOf(parent), SIZE]) s.move(n, 'down', { downReason: 'strategy' })
+  links.flushNow()
+  expect(s.effects().filter((effect) => effect !== `gossip ${numberOf(parent)}`)).toHaveLength(3)
+})
+
 describe('D4', () => {
   function suspecting(self: number) {
     const s = new Scene(SIZE, { self: peer(self) })

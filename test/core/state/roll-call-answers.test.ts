@@ -25,14 +25,13 @@ it('merges to the same answers in any order, and never invents one', () => {
       const [ofA, ofB] = [bitmapsOf(a), bitmapsOf(b)]
       a.state.answers.merge(ofB)
       b.state.answers.merge(ofA)
-      expect(bitmapsOf(a)).toEqual(bitmapsOf(b))
+      expect(a.state.answers.digest()).toBe(b.state.answers.digest())
       const all = [...left, ...right]
-      const kept = [...new Set(all.map(([, call]) => call))].sort().slice(-3)
-      const newestOf = (n: number) =>
-        Math.max(0, ...all.flatMap(([by, call]) => (by === n && kept.includes(call) ? call : [])))
-      expect(range(1, SIZE).map((n) => a.state.answeredBy(uid(n)))).toEqual(range(1, SIZE).map(newestOf))
+      const newestOf = (n: number) => Math.max(0, ...all.flatMap(([by, call]) => (by === n ? call : [])))
+      for (const { state } of [a, b])
+        expect(range(1, SIZE).map((n) => state.answeredBy(uid(n)))).toEqual(range(1, SIZE).map(newestOf))
       const { version } = a.state
-      expect(a.state.answers.merge(bitmapsOf(b))).toBe(true)
+      a.state.answers.merge(ofB)
       expect(a.state.version).toBe(version)
     }),
     { seed: 1, numRuns: 30 },
@@ -89,6 +88,10 @@ it('answers in its presence too once a member of an earlier release has, but onl
   expect(s.context.matchesDigest({ type: 'digest', ...s.state.digest })).toBe(true)
   openRollCall(s.context, 2)
   expect(answer()).toEqual([2, 1])
+  // That member's answer arrives only after the next roll call has opened.
+  openRollCall(s.context, 3)
+  s.setPresence(2, { rollCall: 2 })
+  expect(answer()).toEqual([3, 2])
 })
 
 it('keeps a roll call visible to earlier releases after its opener is removed', () => {
