@@ -1,7 +1,7 @@
 // A shop for `skein load --program`: sharded carts that fetch prices through a router.
-//   npx skein load --nodes 1000 --program shop.mjs --scenario form,crash:10
+//   npx skein load --nodes 300 --program shop.mjs --scenario form,crash:10
 // Options: --program-options '{"perSecond":20,"shards":64,"carts":2000,"persist":false}'.
-// `persist` also needs --data-dir.
+// `persist` also needs --data-dir. Each node needs over 40 descriptors, so raise --processes for 1,000 nodes.
 // It imports nothing, so that any release can run it for comparison.
 
 const encode = (number) => Buffer.from(`${number}`)
