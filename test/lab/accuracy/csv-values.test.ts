@@ -156,6 +156,7 @@ describe('round-trip CSV', () => {
     ['0,5\n200,5', 'the unit of timestamp is unclear'],
     ['1,5\n1,6\n2,5', 'the same timestamp'],
     ['01/02/2026 10:00,5', 'expected Unix time or ISO 8601'],
+    ['2026-02-30T10:00:00Z,5', 'expected Unix time or ISO 8601'],
   ])('rejects the ambiguous rows %j', (rows, cause) => {
     expect(() => decode('timestamp,rtt_ms', rows)).toThrow(cause)
   })

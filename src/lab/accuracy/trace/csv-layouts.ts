@@ -68,7 +68,8 @@ function isoTimeUs(cell: string, column: string): number {
   const [, date, time, fraction = '0', zone = 'Z'] = ISO_TIME.exec(cell) ?? []
   const offset = zone.replace('UTC', 'Z').replace(/^[+-]\d\d$/, '$&:00')
   const ms = date === undefined ? Number.NaN : Date.parse(`${date}T${time}${offset}`)
-  if (Number.isNaN(ms))
+  // `Date.parse` reads 30 February as a day in March.
+  if (Number.isNaN(ms) || !new Date(`${date}T00:00Z`).toISOString().startsWith(date as string))
     throw new BadText(
       `${column} is ${quoted(cell)}: expected Unix time or ISO 8601, such as 2026-01-31T12:00:00.250Z`,
     )
