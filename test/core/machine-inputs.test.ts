@@ -233,6 +233,13 @@ describe('a member of a large cluster', () => {
     expect(stages()).toEqual(expected)
   })
 
+  it('requests a second admission only after the first has had time to spread', () => {
+    const { did, run } = follower()
+    expect(did(from(3, { type: 'initJoinAck' }))).not.toContain('join 3')
+    run(1200)
+    expect(did(from(3, { type: 'initJoinAck' }))).toContain('join 3')
+  })
+
   it('fences itself after a block that began long before its next deadline', () => {
     const { machine, run } = setUp(40, { random: () => 0.5 })
     run(11_990)

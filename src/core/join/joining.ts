@@ -5,6 +5,7 @@
  */
 
 import { type Context, earliest } from '../context/context.js'
+import { ackTimeoutMs } from '../convergence/epoch-acks.js'
 import type { FormationTracker } from '../founding/formation-facts.js'
 import { FOUNDING_REASONS, Founding, type FoundingReason, type Peer } from '../founding/founding.js'
 import {
@@ -41,6 +42,7 @@ export class Joining {
   private readonly context: Context
   private phase: Phase = 'idle'
   private startedMs = 0
+  private enteredMs = 0
   private retryAtMs: number | undefined
   private target: Uid | undefined
   /** The cluster that was last asked for admission. */
@@ -337,6 +339,7 @@ export class Joining {
   /** Completes the join, after admission or founding. */
   enter(): void {
     this.phase = 'done'
+    this.enteredMs = this.context.nowMs
     const { metadata } = this.context.settings
     if (metadata.length > 0) this.context.state.putMetadata(metadata)
   }
@@ -466,6 +469,9 @@ export class Joining {
     const { selfEntry, state } = this.context
     const standing = selfEntry && effectiveStatus(selfEntry)
     if (standing !== 'joining' && standing !== 'weaklyUp') return
+    // The admission is still spreading, and a second one would cost every member another epoch. A member that
+    // never learns of it repeats its offer.
+    if (this.context.isLarge && this.context.nowMs < this.enteredMs + ackTimeoutMs(this.context)) return
     const isKnownThere = this.orphanedJoiner.hasAsked(from)
     const isSameFounder = isKnownThere && founder !== undefined && founder === state.lineage?.founder
     if (state.living(from) === undefined && !isSameFounder) return
