@@ -66,6 +66,9 @@ export const SNAPSHOT_LIMITS = {
   repairIntervalMs: 250,
   /** Units per request, if the coordinator reads or writes the index for their owners. */
   indexBatchUnits: 64,
+  /** Units per round, and waiting rounds of reads or of writes. The coordinator refuses further requests. */
+  indexRoundUnits: 256,
+  indexRoundsMax: 16,
   /** Units that are repaired concurrently. */
   repairBatchUnits: 8,
   /** How long the claim of a discarded unit is retained, so that a stale owner cannot resurrect it. */

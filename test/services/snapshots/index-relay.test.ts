@@ -2,8 +2,9 @@
 import { expect, test } from 'vitest'
 import { keepMajority } from '../../../src/index.js'
 import type { Authority } from '../../../src/services/authority/authority.js'
+import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { json, WIRE_TOPICS } from '../../../src/services/snapshots/replication/replica-server.js'
-import { failure, outcome, uidOf } from '../units/scripted-node.js'
+import { failure, gate, lower, outcome, uidOf } from '../units/scripted-node.js'
 import { BYTES, type LinkedNode, linked, markOf, STORAGE } from './backends.js'
 
 const stamp = { history: 'one', term: 1, version: 0 }
@@ -23,9 +24,9 @@ function cluster() {
   })
   for (const one of all) one.members = one.members.map((member, i) => ({ ...member, upNumber: i + 1 }))
   const node = (nodeId: string) => all.find((one) => one.nodeId === nodeId) as LinkedNode
-  /** The outcome after half of the request timeout, at most. */
-  async function soon<T>(task: Promise<T>): Promise<T> {
-    for (let ms = 0; ms < 1000 && (await outcome(task)) === 'pending'; ms += 50)
+  /** The outcome after at most `withinMs`, by default half of the request timeout. */
+  async function soon<T>(task: Promise<T>, withinMs = 1000): Promise<T> {
+    for (let ms = 0; ms < withinMs && (await outcome(task)) === 'pending'; ms += 50)
       await Promise.all(all.map((one) => one.pass(50)))
     return outcome(task) as Promise<T>
   }
@@ -37,7 +38,12 @@ function cluster() {
   }
   const claim = (nodeId: string, fence: number) => soon(node(nodeId).claim('job', fence))
   const save = async (nodeId: string, fence: number) => soon((await claim(nodeId, fence)).save(BYTES))
-  return { all, authority, node, soon, counts, claim, save }
+  /** Sends an index entry to the coordinator, and returns the reply. */
+  async function publish(unit: string, version = 1) {
+    const request = { type: 'publish', unit, record: { key: `kept/${unit}`, version }, stamp }
+    return JSON.parse(`${await node('1').receive('a', WIRE_TOPICS.index, json(request))}`)
+  }
+  return { all, authority, node, soon, counts, claim, save, publish }
 }
 
 test('units on different members share one quorum read and one quorum write', async () => {
@@ -144,6 +150,109 @@ test('a discarded snapshot stays discarded, although its holders have missed tha
   await held.discard()
   node('a').disk.records.clear()
   expect(await claim(owner.nodeId, 20)).toMatchObject({ fence: 20, snapshot: undefined })
+})
+
+test.each([
+  ['only its own snapshot', []],
+  ['an older snapshot of the winner too', [{ ...markOf('2', 5), branch: { history: 'one', forks: [] } }]],
+])('the winning history comes first if the index names a loser that has %s', async (_, older) => {
+  const { all, node, soon, claim, save } = cluster()
+  // The winner's holders are outside the coordinator's quorum, and are not the next holders.
+  await save('a', 10)
+  const [winner] = node('a').disk.records.get('job')!.snapshots
+  const holder = all.findLast(({ disk }) => !disk.records.has('job'))!
+  for (const { disk } of all) disk.records.clear()
+  await holder.disk.add('job', { ...winner!, from: 1, version: 2 })
+  const loser = { ...markOf('2', 15, 4), branch: { history: 'two', forks: [] } }
+  for (const mark of [...older, loser]) await node('2').disk.add('job', mark)
+  node('2').believe(loser, '2')
+  expect((await soon(node('a').store.history('job')))[0]?.fence).toBe(10)
+  expect((await claim('a', 20)).snapshot?.fence).toBe(10)
+  expect(node('a').events).toMatchObject([{ type: 'snapshotConflict', other: { fence: 15 } }])
+})
+
+test("a claim completes although the coordinator's disk has stalled", async () => {
+  const { node, soon } = cluster()
+  node('1').disk.look = () => gate<never>().passed
+  node('1').instead = { look: 'silence', claim: 'silence' }
+  expect(await soon(node('a').claim('job', 10), 10_000)).toMatchObject({ fence: 10 })
+})
+
+test("a write without a quorum ends although the coordinator's disk has stalled", async () => {
+  const { all, node, soon, publish } = cluster()
+  node('1').directory.stored = () => gate<never>().passed
+  for (const one of all) one.instead = { store: json(false) }
+  expect(await soon(publish('job'), 3000)).toBe(false)
+  for (const one of all) one.instead = {}
+  expect(await soon(publish('job'))).toBe(true)
+})
+
+test('a repeated entry is written once, and does not displace a later one', async () => {
+  const { node, soon, counts, publish } = cluster()
+  await soon(Promise.all(Array.from({ length: 100 }, (_, i) => publish('job', i === 50 ? 2 : 1))))
+  expect([counts(), node('2').directory.get('kept/job')?.version]).toEqual([{ store: 7 }, 2])
+})
+
+test('the coordinator answers after each bounded round, and refuses what exceeds its queue', async () => {
+  lower(SNAPSHOT_LIMITS, { indexRoundUnits: 2, indexRoundsMax: 2 })
+  const { node, soon, publish } = cluster()
+  const replies = [...'uvwxyzu'].map((unit) => publish(unit))
+  await node('1').pass(4)
+  expect(await Promise.all(replies.map(outcome))).toEqual([
+    true,
+    true,
+    'pending',
+    'pending',
+    false,
+    false,
+    true,
+  ])
+  expect(node('1').warnings).toEqual([expect.stringContaining('queue is full')])
+  expect(await soon(Promise.all([replies[2], publish('y')]))).toEqual([true, true])
+})
+
+test.each(['fails after the survey', 'fails after an earlier survey', 'is removed'])(
+  'a discarded snapshot stays discarded if the source of its tombstone %s',
+  async (fault) => {
+    const { all, node, soon, claim } = cluster()
+    await claim('2', 1)
+    // These two are outside the coordinator's quorum, and are not the next holders.
+    const [source, other] = all.filter(({ disk }) => !disk.records.has('job')).slice(-2)
+    const { members } = node('1')
+    // A member that returns to the coordinator's view is surveyed again.
+    node('1').members = members.filter(({ nodeId }) => nodeId !== source!.nodeId && nodeId !== other!.nodeId)
+    await claim('2', 2)
+    node('1').members = members
+    const mark = { ...markOf('2', 10), branch: { history: 'one', forks: [] } }
+    await node('2').disk.add('job', mark)
+    for (const one of [source!, other!]) await one.disk.claim('job', { ...mark, discarded: mark })
+    if (fault !== 'fails after the survey') expect(await soon(node('2').store.history('job'))).toEqual([])
+    source!.instead['look'] = failure('ERR_SKEIN_TIMEOUT')
+    if (fault === 'is removed')
+      for (const one of all) one.members = members.filter(({ nodeId }) => nodeId !== source!.nodeId)
+    expect(await claim('2', 20)).toMatchObject({ fence: 20, snapshot: undefined })
+  },
+)
+
+test('an unreachable bystander does not make the owner ask all members', async () => {
+  const { all, counts, save } = cluster()
+  for (const one of all) one.change('f', { reachability: 'unreachable' })
+  expect([await save('a', 10), counts()]).toMatchObject([1, { look: 4, claim: 2 }])
+})
+
+test('a founder does not wait for a node that has returned under another nodeId', async () => {
+  const { all, node, claim } = cluster()
+  await claim('a', 10)
+  node('1').emit('clusterFounded', { returning: ['old'] })
+  all.findLast(({ disk }) => !disk.records.has('job'))!.instead['look'] = json({ formerly: ['old'] })
+  expect(await claim('a', 20)).toMatchObject({ fence: 20 })
+})
+
+test("a member that sends one unit's entry for another does not count towards the quorum", async () => {
+  const { all, node, soon } = cluster()
+  const summary = { holders: { key: 'kept/x', version: 1 } }
+  for (const one of all) one.instead['survey'] = json([summary, summary])
+  expect(await soon(Promise.race([...'xy'].map((unit) => node('a').claim(unit, 10))))).toBe('pending')
 })
 
 test.each(['margins', 'both'])(

@@ -24,7 +24,7 @@ import {
   type UnitSummary,
   WIRE_TOPICS,
 } from './replica-server.js'
-import { SurveyCoverage } from './survey.js'
+import { type Located, SurveyCoverage } from './survey.js'
 
 /** A round waits for further requests for one millisecond per so many members. */
 const MEMBERS_PER_GATHER_MS = 4
@@ -48,15 +48,15 @@ export interface RelayParts {
 export class IndexRelay {
   readonly #parts: RelayParts
   readonly #coverage = new SurveyCoverage()
-  readonly #reads: Batches<string, ReadonlyMap<string, readonly Uid[]> | undefined>
+  readonly #reads: Batches<string, ReadonlyMap<string, Located> | undefined>
   readonly #writes: Batches<Entry, boolean>
 
   constructor(parts: RelayParts) {
-    const { cluster, clock } = parts.runtime
+    const { cluster } = parts.runtime
     const gatherMs = () => Math.ceil(cluster.state.members.length / MEMBERS_PER_GATHER_MS)
     this.#parts = parts
-    this.#reads = new Batches(clock, gatherMs, (units) => this.#survey([...new Set(units)]))
-    this.#writes = new Batches(clock, gatherMs, (entries) => this.#store(entries))
+    this.#reads = new Batches(parts.runtime, gatherMs, (units) => this.#survey(units))
+    this.#writes = new Batches(parts.runtime, gatherMs, (entries) => this.#store(entries))
     cluster.handle(WIRE_TOPICS.index, async (bytes, { from }) =>
       encodeReply(await this.#answer(from.uid, (decodeRequest(bytes) ?? {}) as Fields)),
     )
@@ -74,15 +74,17 @@ export class IndexRelay {
   }
 
   /** Reads the unit's entry from a quorum. Returns the members to query, or undefined if it needs a retry. */
-  async locate(unit: string): Promise<readonly Uid[] | undefined> {
+  async locate(unit: string): Promise<Located | undefined> {
     const { runtime, holders, authority } = this.#parts
     const [relay, stamp] = [authority?.coordinator, authority?.indexQuorum()?.stamp]
     if (relay === undefined || stamp === undefined) return undefined
     const found: Location = (await this.#ask(relay, { type: 'locate', unit, stamp }, RELAY_TIMEOUTS)) || {}
-    if (!Array.isArray(found.sources) || !this.#learn(relay, unit, found.holders)) return undefined
+    if (!Array.isArray(found.sources) || !Array.isArray(found.required)) return undefined
+    if (!this.#learn(relay, unit, found.holders)) return undefined
     const at = [holders.of(unit), holders.own(unit)].flatMap((holding) => holding?.at ?? [])
     const indexed = runtime.cluster.state.members.filter(({ nodeId }) => at.includes(nodeId))
-    return [...found.sources.filter(isUid), ...indexed.map(({ uid }) => uid)]
+    const sources = [...found.sources.filter(isUid), ...indexed.map(({ uid }) => uid)]
+    return { sources, required: found.required.filter(isUid) }
   }
 
   /** Resolves with true once a quorum has stored this node's entry of the unit. */
@@ -95,9 +97,14 @@ export class IndexRelay {
 
   #ask(uid: Uid, question: IndexQuestion, timeouts = 1): Promise<unknown> {
     const { runtime, peers } = this.#parts
-    return uid === runtime.cluster.self.uid
-      ? this.#answer(uid, question)
-      : peers.askIndex(uid, question, timeouts)
+    if (uid !== runtime.cluster.self.uid) return peers.askIndex(uid, question, timeouts)
+    // Liveness: rounds are serial, so a stalled local disk must count as a silent member.
+    return new Promise((resolve, reject) => {
+      const timer = runtime.clock.schedule(timeouts * peers.requestTimeoutMs, () => resolve(undefined))
+      this.#answer(uid, question)
+        .finally(() => timer.cancel())
+        .then(resolve, reject)
+    })
   }
 
   #learn(from: Uid, unit: string, record: unknown): boolean {
@@ -115,9 +122,13 @@ export class IndexRelay {
     const isSameHistory = () => authority?.history === stamp.history
     if (!isSameHistory()) return false
     if (type === 'publish')
-      return holders.learn(from, name, record) && (await this.#writes.add([name, record])) && isSameHistory()
-    const sources = (await this.#reads.add(name))?.get(name)
-    return isSameHistory() && ({ sources, holders: holders.record(name) } satisfies Location)
+      return (
+        holders.learn(from, name, record) &&
+        (await this.#writes.add([name, record])) === true &&
+        isSameHistory()
+      )
+    const located = (await this.#reads.add(name))?.get(name)
+    return isSameHistory() && ({ ...located, holders: holders.record(name) } satisfies Location)
   }
 
   async #answerAsVoter(from: Uid, { type, units, records, stamp }: Fields): Promise<unknown> {
@@ -142,22 +153,25 @@ export class IndexRelay {
   }
 
   /** Merges a quorum's entries into this node's index, and returns the members to query for each unit. */
-  async #survey(units: readonly string[]): Promise<ReadonlyMap<string, readonly Uid[]> | undefined> {
+  async #survey(units: readonly string[]): Promise<ReadonlyMap<string, Located> | undefined> {
     const { runtime, authority, holders } = this.#parts
     const quorum = authority?.indexQuorum()
     if (quorum === undefined) return undefined
     const heard = new Map<Uid, readonly UnitSummary[]>()
+    const pages = pagesOf(units)
     const merged = new Set<string>()
     const read = async (uid: Uid): Promise<boolean> => {
       const summaries: UnitSummary[] = []
-      for (const page of pagesOf(units)) {
-        const reply = await this.#ask(uid, { type: 'survey', units: page, stamp: quorum.stamp })
-        if (!Array.isArray(reply) || reply.length !== page.length || reply.includes(null)) return false
+      const replies = await Promise.all(
+        pages.map((page) => this.#ask(uid, { type: 'survey', units: page, stamp: quorum.stamp })),
+      )
+      for (const [i, reply] of replies.entries()) {
+        if (!Array.isArray(reply) || reply.length !== pages[i]!.length || reply.includes(null)) return false
         summaries.push(...reply)
       }
       for (const [i, { holders: record }] of summaries.entries()) {
         // Optimisation: most members send the same entry.
-        const text = JSON.stringify(record)
+        const text = `${i} ${JSON.stringify(record)}`
         if (!merged.has(text) && !this.#learn(uid, units[i]!, record)) return false
         merged.add(text)
       }
@@ -188,8 +202,8 @@ export class IndexRelay {
       return { type: 'store', units, records, stamp: quorum.stamp }
     })
     return this.#askQuorum(quorum, async (uid) => {
-      for (const question of questions) if ((await this.#ask(uid, question)) !== true) return false
-      return true
+      const replies = await Promise.all(questions.map((question) => this.#ask(uid, question)))
+      return replies.every((reply) => reply === true)
     })
   }
 

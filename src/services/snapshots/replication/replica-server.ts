@@ -81,6 +81,8 @@ export type IndexQuestion = { readonly stamp: Stamp } & (
 export interface Location extends Pick<WitnessReport, 'holders'> {
   /** The uids of the members to query besides the indexed holders. Absent if no quorum has answered. */
   readonly sources?: unknown
+  /** The sources that must answer, because they stand for other members. */
+  readonly required?: unknown
 }
 
 /** A short form of the reply to `look`. */
@@ -122,6 +124,7 @@ const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<
   strangers: 'strangers',
   successors: 'successors',
   sources: 'sources',
+  required: 'required',
   mayHold: 'mayHold',
   later: ['later', META_KEYS],
 })

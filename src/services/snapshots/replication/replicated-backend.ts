@@ -98,10 +98,9 @@ export class ReplicatedBackend implements SnapshotBackend {
       look: async (unit) => {
         scope ??= { including: nextHolders(unit).map(({ uid }) => uid) }
         const record = await this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
-        if (record.missing === undefined) return record
-        // Any member may have the best remaining snapshot.
-        scope.uids = undefined
-        return this.look(unit, true)
+        if (!this.#needsFullRead(record, scope)) return record
+        scope.isFull = true
+        return this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
       },
       claim: (unit, claim) => this.claim(unit, claim, scope),
     }
@@ -122,7 +121,17 @@ export class ReplicatedBackend implements SnapshotBackend {
     }
     const scope: Scope = { including: [] }
     const record = await read(scope)
-    return record?.missing !== undefined && scope.uids !== undefined ? read() : record
+    return record !== undefined && this.#needsFullRead(record, scope) ? read() : record
+  }
+
+  /**
+   * Whether a member outside the scope may have a better snapshot. Safety: if another history has the highest
+   * token, its index entry may have replaced the one that named this history's holders (A8).
+   */
+  #needsFullRead({ missing, snapshots }: UnitRecord, { uids }: Scope): boolean {
+    const [highest] = snapshots.toSorted(newestFirst)
+    const isForeign = highest !== undefined && highest.branch?.history !== this.#parts.history?.()
+    return uids !== undefined && (missing !== undefined || isForeign)
   }
 
   async hasSnapshotAt(unit: string, member: Member, after?: SnapshotPosition): Promise<boolean> {

@@ -8,20 +8,31 @@ import { newestFirst } from '../model/order.js'
 import { readNames } from './former-node-ids.js'
 import type { UnitSummary } from './replica-server.js'
 
+export interface Located {
+  /** The members that know something of the unit, or have yet to say. */
+  readonly sources: readonly Uid[]
+  /** The sources that must answer, because they stand for other members. */
+  readonly required: readonly Uid[]
+}
+
 /**
  * The index covers everything that members have saved under leases. But a member can bring other snapshots
- * on its disk, from an earlier release or another history. So each incarnation is asked once about each unit.
+ * on its disk, from an earlier release or another history. So each incarnation is asked about each unit.
  */
 export class SurveyCoverage {
   /** Numbers the members in the order in which this node has seen them. */
   #arrivals = new Map<Uid, number>()
   #lastArrival = 0
   /** For each unit: the members up to the number `through` have nothing to add, except for `sources`. */
-  readonly #units = new Map<string, { readonly through: number; readonly sources: readonly Uid[] }>()
+  readonly #units = new Map<string, Located & { readonly through: number }>()
 
   /** Starts a survey. Returns the members that have not been asked about all these units. */
   begin(units: readonly string[], members: readonly Member[]): ReadonlySet<Uid> {
     this.#arrivals = new Map(members.map(({ uid }) => [uid, this.#arrivals.get(uid) ?? ++this.#lastArrival]))
+    const reachable = new Set(members.flatMap((one) => (one.reachability === 'reachable' ? one.uid : [])))
+    // Safety: any member may know what a lost source stood for.
+    for (const unit of units)
+      if (this.#units.get(unit)?.required.some((uid) => !reachable.has(uid))) this.#units.delete(unit)
     const through = units.reduce(
       (least, unit) => Math.min(least, this.#units.get(unit)?.through ?? 0),
       this.#lastArrival,
@@ -29,18 +40,20 @@ export class SurveyCoverage {
     return new Set([...this.#arrivals].flatMap(([uid, arrival]) => (arrival > through ? uid : [])))
   }
 
-  /** Completes the survey of a unit. Returns the members that know something of it, or have yet to say. */
+  /** Completes the survey of a unit. */
   end(
     unit: string,
     members: readonly Member[],
     summaries: ReadonlyMap<Uid, UnitSummary>,
     isOwnEntry: boolean,
-  ): readonly Uid[] {
+  ): Located {
     const unheard = this.#open(unit, members).filter((uid) => !summaries.has(uid))
-    const sources = [...new Set([...unheard, ...sourcesIn(summaries, members, isOwnEntry)])]
-    this.#units.set(unit, { through: this.#lastArrival, sources })
+    const earlier = this.#units.get(unit)?.required.filter((uid) => !summaries.has(uid)) ?? []
+    const required = [...new Set([...earlier, ...requiredIn(summaries, isOwnEntry)])]
+    const sources = [...new Set([...unheard, ...sourcesIn(summaries, members), ...required])]
+    this.#units.set(unit, { through: this.#lastArrival, sources, required })
     evictOldest(this.#units)
-    return sources
+    return { sources, required }
   }
 
   #open(unit: string, members: readonly Member[]): readonly Uid[] {
@@ -51,27 +64,29 @@ export class SurveyCoverage {
   }
 }
 
-/** Every member may have a claim, a tombstone or an index entry. One with the latest of each suffices. */
-function sourcesIn(
-  summaries: ReadonlyMap<Uid, UnitSummary>,
-  members: readonly Member[],
-  isOwnEntry: boolean,
-): readonly Uid[] {
+/** The holders, the founders, and the members that those wait for. */
+function sourcesIn(summaries: ReadonlyMap<Uid, UnitSummary>, members: readonly Member[]): readonly Uid[] {
   const all = [...summaries]
+  const founders = all.filter(([, { awaits }]) => awaits !== undefined)
+  const awaited = new Set(founders.flatMap(([, { awaits }]) => readNames(awaits)))
+  return [
+    ...[...all.filter(([, { mayHold }]) => mayHold === true), ...founders].map(([uid]) => uid),
+    ...members.filter(({ nodeId }) => awaited.has(nodeId)).map(({ uid }) => uid),
+  ]
+}
+
+/** Every member may have a claim, a tombstone or an index entry. One with the latest of each suffices. */
+function requiredIn(summaries: ReadonlyMap<Uid, UnitSummary>, isOwnEntry: boolean): readonly Uid[] {
   const withLatest = (positionIn: (summary: UnitSummary) => unknown): Uid[] => {
     let latest: readonly [Uid, SnapshotPosition] | undefined
-    for (const [uid, summary] of all) {
+    for (const [uid, summary] of summaries) {
       const position = positionIn(summary)
       if (isPosition(position) && (latest === undefined || newestFirst(position, latest[1]) < 0))
         latest = [uid, position]
     }
     return latest === undefined ? [] : [latest[0]]
   }
-  const founders = all.filter(([, { awaits }]) => awaits !== undefined)
-  const awaited = new Set(founders.flatMap(([, { awaits }]) => readNames(awaits)))
   return [
-    ...[...all.filter(([, { mayHold }]) => mayHold === true), ...founders].map(([uid]) => uid),
-    ...members.filter(({ nodeId }) => awaited.has(nodeId)).map(({ uid }) => uid),
     ...withLatest(({ claim }) => claim && isClaim(claim) && { ...claim, version: 0 }),
     ...withLatest(({ claim }) => claim && isClaim(claim) && claim.discarded),
     // The members' own entries matter only if one from another cluster has replaced them.

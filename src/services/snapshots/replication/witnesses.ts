@@ -34,6 +34,10 @@ export interface Scope {
   readonly including: readonly Uid[]
   /** Set by the first read through the coordinator. Undefined: all members. */
   uids?: ReadonlySet<Uid> | undefined
+  /** Those of `uids` that must answer. */
+  required?: readonly Uid[]
+  /** Set once `uids` have proved insufficient. All further reads then ask all members. */
+  isFull?: boolean
 }
 
 export interface WitnessParts {
@@ -240,7 +244,7 @@ export class Witnesses {
 
   /** One attempt of `readQuorum`. Returns undefined if too few members answer. */
   async tryReadQuorum(unit: string, scope?: Scope): Promise<readonly Answer[] | undefined> {
-    if (scope !== undefined && this.usesRelay) return this.#readThroughRelay(unit, scope)
+    if (scope !== undefined && !scope.isFull && this.usesRelay) return this.#readThroughRelay(unit, scope)
     if (scope !== undefined) scope.uids = undefined
     const asked = new Set(this.#peers.witnesses.map(({ uid }) => uid))
     const quorum = this.#authority?.indexQuorum()
@@ -281,15 +285,21 @@ export class Witnesses {
    * acknowledged save (A6), so no entry that counts can be written in between.
    */
   async #readThroughRelay(unit: string, scope: Scope): Promise<readonly Answer[] | undefined> {
-    const located = scope.uids ?? (await this.#relay.locate(unit))
-    if (located === undefined) return undefined
-    scope.uids = new Set([...located, ...scope.including])
+    if (scope.uids === undefined) {
+      const located = await this.#relay.locate(unit)
+      if (located === undefined) return undefined
+      scope.uids = new Set([...located.sources, ...scope.including])
+      scope.required = located.required
+    }
     const answers = await this.#peers.queryWitnesses(unit, undefined, scope.uids)
     for (const one of answers) this.#holders.learn(one.member.uid, unit, witnessReportOf(one).holders)
     const own = { member: this.#runtime.cluster.self, answer: await this.witnessReport(unit) }
-    if (this.#isIndexComplete || haveAwaitedAnswered([...answers, own])) return answers
-    scope.uids = undefined
-    return undefined
+    const all = [...answers, own]
+    const isHeard = (uid: Uid) => all.some(({ member }) => member.uid === uid)
+    if (scope.required?.every(isHeard) && (this.#isIndexComplete || haveAwaitedAnswered(all))) return answers
+    // Any member may have the tombstone of a silent source, or be an awaited node under a new nodeId.
+    scope.isFull = true
+    return this.tryReadQuorum(unit, scope)
   }
 
   /**
