@@ -455,13 +455,11 @@ export class RollCall {
 
   /**
    * Schedules an idle step while a large cluster awaits answers. Only a missed deadline reveals event loop
-   * lag.
+   * lag. The interval must not grow with lag: the time before the deadline counts against the other members.
    */
   nextPulseMs(): number | undefined {
     const { nowMs, isLarge } = this.context
-    return isLarge && this.pending.size > this.timedOutSet.size
-      ? nowMs + Math.max(LAG_PULSE_MS, this.context.scaledDelayMs(PACE.rollCallTimeoutMs))
-      : undefined
+    return isLarge && this.pending.size > this.timedOutSet.size ? nowMs + LAG_PULSE_MS : undefined
   }
 
   private intervalMs(): number {
