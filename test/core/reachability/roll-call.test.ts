@@ -268,6 +268,12 @@ it('in a large cluster, keeps a member timed out when local lag grows later', ()
   expect(rollCalls.nextPulseMs()).toBeUndefined()
 })
 
+it('in a large cluster, measures lag just as often while it lags', () => {
+  const { s, rollCalls } = setUpAnswered([])
+  s.context.worstLagMs = 10_000
+  expect(rollCalls.nextPulseMs()).toBe(250)
+})
+
 it('in a large cluster, waits while an answer is expected, and one more timeout after the last', () => {
   const { s, timedOut } = setUpAnswered([4])
   expect(timedOut(2500)).toEqual([])
