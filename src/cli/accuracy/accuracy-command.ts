@@ -44,7 +44,7 @@ export function accuracyCommand(): Command {
   const command = new Command('accuracy')
     .description('compare failure detectors by detection time and false-positive rate')
     .enablePositionalOptions()
-    .option('--quick', 'run a short sample of every scenario (about a minute)', false)
+    .option('--quick', 'run a short sample of every scenario (one to three minutes)', false)
     .option(
       '--scenarios <ids>',
       'scenario ids or files, such as S0,S5a,./wifi.json (default: all)',
