@@ -131,7 +131,7 @@ export class OnDemandDialer {
   private redial({ association }: PeerLink): void {
     const { plane } = this.endpoint
     if (association.linked || association.ended !== undefined) return
-    plane.releaseLink(association)
+    plane.dials.releaseLink(association)
     for (const lane of association.lanes()) if (lane.isNeeded) plane.queued(association, lane)
   }
 
@@ -156,7 +156,7 @@ export class OnDemandDialer {
     if (association.hasSocket || association.ended !== undefined) return
     if (plane.isClosing) return plane.end(association, 'closed')
     const { backoffWatchedMaxMs } = this.dial
-    if (!association.hasWork) plane.releaseLink(association)
+    if (!association.hasWork) plane.dials.releaseLink(association)
     else if (event.retryInMs > backoffWatchedMaxMs && !outage.isRefusing)
       plane.set(outage.redial, outage.failedAtMs + backoffWatchedMaxMs)
   }

@@ -93,7 +93,7 @@ export class Relay {
     const { plane, self } = this.endpoint
     const socket = new TunnelSocket(via.uid)
     try {
-      const dial = plane.takeDial(this.linkTo(peer).lane(name))
+      const dial = plane.dials.takeDial(this.linkTo(peer).lane(name))
       const headers = { from: self!.uid, to: peer.uid, lane: name, dial: String(dial) }
       socket.readFrom(this.linkTo(via).stream(TOPIC, socket.outgoing(), { headers }))
       this.adopt(peer, name, dial, self!.uid, socket)

@@ -245,7 +245,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     association.awaitsRelay = !isGone && !route.isHopeless
     route.relayedTicks += 1
     if (route.relayedTicks >= LIMITS.logTicks && route.logged !== 'relayed') this.logRelayed(route)
-    if (route.isTimeForDirect()) this.endpoint.plane.dialDirect(association)
+    if (route.isTimeForDirect()) this.endpoint.plane.dials.dialDirect(association)
   }
 
   private candidates(to: Uid): Member[] {

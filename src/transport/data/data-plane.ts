@@ -25,6 +25,7 @@ import type {
   RelayMonitor,
 } from './data-plane-ports.js'
 import { Lane, type LaneFault, type LaneOwner } from './lane.js'
+import { LaneDials } from './lane-dials.js'
 import { LaneMaintenance } from './lane-maintenance.js'
 import { incarnationGone, tooManyPeers } from './peer-errors.js'
 import { PlaneTimer } from './plane-timer.js'
@@ -34,8 +35,6 @@ import { UidHistory } from './uid-history.js'
 export type * from './data-plane-ports.js'
 
 type EventOf<T> = Extract<TransportEvent, { type: T }>
-
-const DIAL_MAX = 0xffff_ffff
 
 export class DataPlane<T, C extends AssociationClient<T>> {
   readonly counters = {
@@ -47,25 +46,16 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     associationsEnded: 0,
   }
   relayMonitor: RelayMonitor<C> | undefined
+  readonly dials: LaneDials<T, C>
   private readonly table = new AssociationTable<T, C>()
   private readonly timer = new PlaneTimer((atMs) => this.ports.arm(atMs))
   private readonly pool = new SegmentPool()
   private readonly owner: LaneOwner<T>
-  private readonly onRetry = (association: Association<T, C>) => this.reopen(association)
-  private readonly onLost = (association: Association<T, C>) => {
-    if (association.isOnlyProbed) return
-    // Extend the wait once by the local timer lag, because the peer's answer may be waiting unread.
-    const ownMs = Math.min(this.timer.lateMs - association.lateMs, this.options.unreachableTimeoutMs)
-    association.lateMs = Number.POSITIVE_INFINITY
-    if (ownMs > 0) this.set(association.lost, this.turnMs + ownMs)
-    else this.end(association, 'unreachable')
-  }
   private dirty: Lane<T>[] = []
   private flushPosted = false
   private inBatch = false
   private readonly maintenance: LaneMaintenance<T, C>
   private openLanes = 0
-  private dialsMade = 0
   private nextEpoch = 1
   private turnMs = 0
   private closing = false
@@ -79,10 +69,21 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   constructor(
     private readonly options: DataPlaneOptions,
     private readonly ports: DataPlanePorts,
-    private readonly transport: LaneDialler,
+    transport: LaneDialler,
     private readonly user: DataPlaneUser<T, C>,
   ) {
     this.owner = this.makeOwner()
+    this.dials = new LaneDials<T, C>(options.unreachableTimeoutMs, transport, this.timer, {
+      turnMs: () => this.turnMs,
+      random: () => ports.random(),
+      associations: () => this.table.values(),
+      isSelf: ({ uid }) => uid === this.selfUid,
+      onFailing: ({ client }) => this.relayMonitor?.watch(client),
+      onReopen: () => {
+        this.counters.lanesReopened += 1
+      },
+      onLost: (association) => this.end(association, 'unreachable'),
+    })
     this.maintenance = this.makeMaintenance()
   }
 
@@ -160,26 +161,10 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     }
     if (lane.socket === undefined) {
       this.nowMs()
-      return this.requestSocket(association, lane)
+      return this.dials.requestSocket(association, lane)
     }
     if (lane.outbox.unsentBytes >= DATA_LIMITS.flushBytes && !lane.isBlocked) lane.flush()
     else this.markDirty(lane)
-  }
-
-  /** Dials a relayed lane directly. On success, the direct socket replaces the relayed one. */
-  dialDirect(association: Association<T, C>): void {
-    const lane = association.lanes().find(({ socket }) => socket?.via !== undefined)
-    if (lane !== undefined) this.requestSocket(association, lane)
-  }
-
-  /**
-   * Allocates a dial number. The shared counter makes it outrank sockets that the peer may still hold from an
-   * earlier association.
-   */
-  takeDial(lane: Lane<T>): number {
-    this.dialsMade += 1
-    lane.dialHighest = Math.min(DIAL_MAX, Math.max(lane.dialHighest + 1, this.dialsMade))
-    return lane.dialHighest
   }
 
   /**
@@ -194,7 +179,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (association.isLost) this.timer.clear(association.lost)
     this.table.remove(association)
     // Release the link before the callbacks, which may connect to the same address again.
-    this.releaseLink(association)
+    this.dials.releaseLink(association)
     for (const lane of association.lanes()) {
       this.dropSocket(lane)
       this.abandon(association, lane, reason)
@@ -237,7 +222,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       case 'laneOpened':
         return this.onLaneOpened(event)
       case 'laneFailed':
-        return this.onLaneFailed(event)
+        return this.dials.onFailed(this.table.get(event.uid), event)
       case 'quarantinedBy':
         return this.endPeer(event.uid, 'quarantined')
       case 'identityChanged':
@@ -279,22 +264,6 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     drained?.()
   }
 
-  /** Releases the control link, then requests it again for other incarnations at the same address. */
-  releaseLink(association: Association<T, C>): void {
-    if (!association.wanted) return
-    association.wanted = false
-    const name = addressKey(association.address)
-    this.transport.disconnect(association.address)
-    for (const other of this.table.values()) {
-      if (other.wanted && addressKey(other.address) === name) this.connect(other)
-    }
-  }
-
-  private connect(association: Association<T, C>): void {
-    if (association.uid === '') this.transport.connect(association.address)
-    else this.transport.connect(association.address, association.uid)
-  }
-
   private stopIfDrained(): void {
     if (this.onDrained === undefined) return
     for (const association of this.table.values()) {
@@ -315,7 +284,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   private create(uid: Uid, address: Address): Association<T, C> {
-    const association = new Association<T, C>(uid, address, this.onRetry, this.onLost)
+    const association = new Association<T, C>(uid, address, this.dials.onRetry, this.dials.onLost)
     association.client = this.user.clientOf(association)
     this.table.add(association)
     const former = this.table.at(addressKey(address))
@@ -334,7 +303,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     association.linked = true
     association.gatedUntilMs = undefined
     association.nodeId = peer.nodeId
-    this.openNext(association)
+    this.dials.openNext(association)
   }
 
   private onLinkDown(uid: Uid): void {
@@ -343,7 +312,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (association === undefined) return
     association.linked = false
     for (const lane of association.lanes()) lane.mayBeHalfOpen = true
-    if (association.hasWork) this.startLost(association)
+    if (association.hasWork) this.dials.startLost(association)
   }
 
   private onGated({ address, reason, retryInMs }: EventOf<'gated'>): void {
@@ -393,63 +362,8 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       const oldest = table.laneUsedLeastRecently()
       if (oldest !== undefined) this.closeIfIdle(...oldest)
     }
-    this.openNext(association)
-    if (event.socket.via === undefined) this.dialDirect(association)
-  }
-
-  private onLaneFailed({ uid, lane: name, reason }: EventOf<'laneFailed'>): void {
-    const association = this.table.get(uid)
-    const lane = association?.laneOf(name)
-    if (association === undefined || lane === undefined) return
-    if (association.opening === lane) association.opening = undefined
-    association.lacksDescriptors = reason === 'noDescriptors'
-    if (lane.socket === undefined) this.planReopen(association)
-  }
-
-  /** Gets a socket for the lane: requests the control link, and dials the lane once the link is up. */
-  private requestSocket(association: Association<T, C>, lane: Lane<T>): void {
-    if (association.ended !== undefined) return
-    if (!association.wanted) {
-      association.wanted = true
-      this.connect(association)
-    }
-    if (!association.linked) return this.startLost(association)
-    if (association.opening !== undefined || association.isRetrying) return
-    this.open(association, lane)
-  }
-
-  private open(association: Association<T, C>, lane: Lane<T>): void {
-    association.opening = lane
-    this.startLost(association)
-    this.transport.openLane(association.uid, lane.name, this.takeDial(lane))
-  }
-
-  private openNext(association: Association<T, C>): void {
-    for (const lane of association.lanes()) {
-      if (lane.socket === undefined && lane.isNeeded) this.requestSocket(association, lane)
-    }
-  }
-
-  private startLost(association: Association<T, C>): void {
-    if (association.isLost || association.hasSocket || association.uid === this.selfUid) return
-    association.lateMs = this.timer.lateMs
-    this.set(association.lost, this.turnMs + this.options.unreachableTimeoutMs)
-  }
-
-  private planReopen(association: Association<T, C>): void {
-    if (!association.hasWork || association.ended !== undefined) return
-    this.startLost(association)
-    this.relayMonitor?.watch(association.client)
-    if (association.isRetrying) return
-    const { reopenMinMs, reopenMaxMs } = DATA_LIMITS
-    const capMs = Math.min(reopenMaxMs, reopenMinMs * 2 ** Math.min(association.failures, 16))
-    association.failures += 1
-    this.set(association.retry, this.turnMs + reopenMinMs / 2 + this.ports.random() * capMs)
-  }
-
-  private reopen(association: Association<T, C>): void {
-    this.counters.lanesReopened += 1
-    this.openNext(association)
+    this.dials.openNext(association)
+    if (event.socket.via === undefined) this.dials.dialDirect(association)
   }
 
   private associationOf(lane: Lane<T>): Association<T, C> {
@@ -497,7 +411,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       // A reconnect cannot repair inconsistent positions, so restart the stream.
       if (how === 'badPosition') this.abandon(association, lane, 'peerReset')
     }
-    this.planReopen(association)
+    this.dials.planReopen(association)
     if (this.closing) this.stopIfDrained()
   }
 
@@ -575,7 +489,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       replace: (association, lane) => {
         this.counters.lanesStuck += 1
         this.dropSocket(lane)
-        this.planReopen(association)
+        this.dials.planReopen(association)
       },
       closeIfIdle: (association, lane) => this.closeIfIdle(association, lane),
       queued: (association, lane) => this.queued(association, lane),
@@ -588,8 +502,8 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     this.counters.lanesClosedIdle += 1
     this.dropSocket(lane)
     // The other lane may be waiting for a socket of its own.
-    if (association.hasWork) this.planReopen(association)
-    else if (!association.hasSocket) this.releaseLink(association)
+    if (association.hasWork) this.dials.planReopen(association)
+    else if (!association.hasSocket) this.dials.releaseLink(association)
   }
 
   /** Sets a deadline. The messaging layer shares this timer. */

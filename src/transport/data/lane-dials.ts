@@ -1,0 +1,125 @@
+/** Gets sockets for lanes: requests the control link, dials one lane per peer at a time, and retries. */
+import { addressKey } from '../../core/model/address.js'
+import { DATA_LIMITS } from '../limits.js'
+import type { DataLane } from '../transport.js'
+import type { Association } from './association.js'
+import type { LaneDialler } from './data-plane-ports.js'
+import type { Lane } from './lane.js'
+import type { PlaneTimer } from './plane-timer.js'
+
+export interface DialPorts<T, C> {
+  /** The data plane's latest clock reading. */
+  turnMs(): number
+  random(): number
+  associations(): Iterable<Association<T, C>>
+  isSelf(association: Association<T, C>): boolean
+  /** A lane with pending work has lost its socket, or its dial has failed. */
+  onFailing(association: Association<T, C>): void
+  onReopen(): void
+  /** The association has had no socket for `unreachableTimeoutMs`. */
+  onLost(association: Association<T, C>): void
+}
+
+const DIAL_MAX = 0xffff_ffff
+
+export class LaneDials<T, C> {
+  private dialsMade = 0
+
+  constructor(
+    private readonly unreachableTimeoutMs: number,
+    private readonly transport: LaneDialler,
+    private readonly timer: PlaneTimer,
+    private readonly ports: DialPorts<T, C>,
+  ) {}
+
+  readonly onRetry = (association: Association<T, C>): void => {
+    this.ports.onReopen()
+    this.openNext(association)
+  }
+
+  readonly onLost = (association: Association<T, C>): void => {
+    if (association.isOnlyProbed) return
+    // Extend the wait once by the local timer lag, because the peer's answer may be waiting unread.
+    const ownMs = Math.min(this.timer.lateMs - association.lateMs, this.unreachableTimeoutMs)
+    association.lateMs = Number.POSITIVE_INFINITY
+    if (ownMs > 0) this.timer.set(association.lost, this.ports.turnMs() + ownMs)
+    else this.ports.onLost(association)
+  }
+
+  /**
+   * Allocates a dial number. The shared counter makes it outrank sockets that the peer may still hold from an
+   * earlier association.
+   */
+  takeDial(lane: Lane<T>): number {
+    this.dialsMade += 1
+    lane.dialHighest = Math.min(DIAL_MAX, Math.max(lane.dialHighest + 1, this.dialsMade))
+    return lane.dialHighest
+  }
+
+  /** Gets a socket for the lane: requests the control link, and dials the lane once the link is up. */
+  requestSocket(association: Association<T, C>, lane: Lane<T>): void {
+    if (association.ended !== undefined) return
+    if (!association.wanted) {
+      association.wanted = true
+      this.connect(association)
+    }
+    if (!association.linked) return this.startLost(association)
+    if (association.opening !== undefined || association.isRetrying) return
+    association.opening = lane
+    this.startLost(association)
+    this.transport.openLane(association.uid, lane.name, this.takeDial(lane))
+  }
+
+  /** Dials a relayed lane directly. On success, the direct socket replaces the relayed one. */
+  dialDirect(association: Association<T, C>): void {
+    const lane = association.lanes().find(({ socket }) => socket?.via !== undefined)
+    if (lane !== undefined) this.requestSocket(association, lane)
+  }
+
+  openNext(association: Association<T, C>): void {
+    for (const lane of association.lanes()) {
+      if (lane.socket === undefined && lane.isNeeded) this.requestSocket(association, lane)
+    }
+  }
+
+  onFailed(association: Association<T, C> | undefined, failure: { lane: DataLane; reason: string }): void {
+    const lane = association?.laneOf(failure.lane)
+    if (association === undefined || lane === undefined) return
+    if (association.opening === lane) association.opening = undefined
+    association.lacksDescriptors = failure.reason === 'noDescriptors'
+    if (lane.socket === undefined) this.planReopen(association)
+  }
+
+  startLost(association: Association<T, C>): void {
+    if (association.isLost || association.hasSocket || this.ports.isSelf(association)) return
+    association.lateMs = this.timer.lateMs
+    this.timer.set(association.lost, this.ports.turnMs() + this.unreachableTimeoutMs)
+  }
+
+  planReopen(association: Association<T, C>): void {
+    if (!association.hasWork || association.ended !== undefined) return
+    this.startLost(association)
+    this.ports.onFailing(association)
+    if (association.isRetrying) return
+    const { reopenMinMs, reopenMaxMs } = DATA_LIMITS
+    const capMs = Math.min(reopenMaxMs, reopenMinMs * 2 ** Math.min(association.failures, 16))
+    association.failures += 1
+    this.timer.set(association.retry, this.ports.turnMs() + reopenMinMs / 2 + this.ports.random() * capMs)
+  }
+
+  /** Releases the control link, then requests it again for other incarnations at the same address. */
+  releaseLink(association: Association<T, C>): void {
+    if (!association.wanted) return
+    association.wanted = false
+    const name = addressKey(association.address)
+    this.transport.disconnect(association.address)
+    for (const other of this.ports.associations()) {
+      if (other.wanted && addressKey(other.address) === name) this.connect(other)
+    }
+  }
+
+  private connect(association: Association<T, C>): void {
+    if (association.uid === '') this.transport.connect(association.address)
+    else this.transport.connect(association.address, association.uid)
+  }
+}
