@@ -9,7 +9,6 @@ import type { DowningStrategy } from '../../../core/downing/strategy.js'
 import { compareAddress, type Uid } from '../../../core/model/address.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
-import { AwakeTime } from '../../../time/awake-time.js'
 import type { Authority, IndexQuorum } from '../../authority/authority.js'
 import type { Storage } from '../../storage/storage.js'
 import { evictOldest } from '../cache-limit.js'
@@ -18,15 +17,12 @@ import type { SnapshotPosition } from '../model/backend.js'
 import { formerNames, readNames } from './former-node-ids.js'
 import type { HolderIndex } from './holder-index.js'
 import type { IndexRelay } from './index-relay.js'
-import { LateJoin } from './late-join.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { WitnessReport } from './replica-server.js'
+import { ReturningMembers } from './returning-members.js'
 
 /** How often a write checks for a quorum before all replies have arrived. */
 const LOOKS_MAX = 16
-
-/** In an older cluster, a unit without an entry counts as new, and returning nodes no longer delay it. */
-const YOUNG_MS = 60_000
 
 /** Limits the requests of one claim or repair to the members that matter for its unit. */
 export interface Scope {
@@ -69,17 +65,7 @@ export class Witnesses {
     string,
     { readonly version: number | undefined; readonly uids: readonly Uid[] }
   >()
-  /** How long this founder has waited for former members. Process pauses do not count. */
-  readonly #founded: AwakeTime
-  /** This node's uid when it formed a cluster. */
-  #founder: Uid | undefined
-  /** The time since each awaited node first joined. */
-  readonly #came = new Map<string, AwakeTime>()
-  readonly #entry: LateJoin
-  #foundedAtMs = 0
-  #awaited: readonly string[] = []
-  /** The awaited nodes that answered during formation. */
-  #returning: ReadonlySet<string> = new Set()
+  readonly #returning: ReturningMembers
   #formerly: Promise<readonly string[]> | undefined
   #isClosed = false
 
@@ -100,8 +86,7 @@ export class Witnesses {
     this.#relay = relay
     this.#holders = holders
     this.#downing = downing
-    this.#founded = new AwakeTime(runtime.clock)
-    this.#entry = new LateJoin(runtime)
+    this.#returning = new ReturningMembers(runtime, holders, this.quorumTimeoutMs)
     // With `downAll` no side survives, and any node may restart first, so all members are required.
     this.#isEnough = downing.name === 'downAll' ? () => false : downing.isEnough?.bind(downing)
     runtime.cluster.once('listening', () => {
@@ -111,35 +96,11 @@ export class Witnesses {
         holders.knownNodeIds(),
       )
     })
-    runtime.cluster.on('clusterFounded', ({ returning = [] }) => {
-      this.#founder = runtime.cluster.self.uid
-      this.#stopWaiting()
-      // A founder that has lost its disk has no index to take names from.
-      this.#awaited = returning
-      this.#returning = new Set(returning)
-      this.#beginWaiting()
-    })
-    // Restart the wait: `minMembers` may have delayed the founder, and others may find it only now.
-    runtime.cluster.on('memberUp', ({ member }) => {
-      if (member.uid === this.#founder) this.#beginWaiting()
-    })
-    // After a process pause, the founder admits no node until it is confirmed. So restart the wait then.
-    let wasWaiting = false
-    runtime.cluster.on('selfFenced', () => {
-      const waitsLonger = this.#awaited.some((nodeId) => this.#isOnItsWay(nodeId))
-      wasWaiting = this.#founded.elapsedMs <= (waitsLonger ? this.quorumTimeoutMs : SNAPSHOT_LIMITS.foundedMs)
-    })
-    runtime.cluster.on('selfConfirmed', () => {
-      if (wasWaiting) this.#beginWaiting()
-    })
-    for (const type of ['memberJoined', 'memberUp'] as const)
-      runtime.cluster.on(type, ({ member }) => this.#noteComing(member.nodeId))
     // After these events, the members that have an entry may no longer be a quorum.
     for (const type of ['memberUp', 'memberExited', 'memberDowned', 'memberRemoved'] as const)
       runtime.cluster.on(type, () => this.#known.clear())
     runtime.cluster.on('closed', () => {
       this.#isClosed = true
-      this.#stopWaiting()
     })
   }
 
@@ -159,80 +120,20 @@ export class Witnesses {
       holders: this.#holders.record(unit),
       ownHolders: this.#holders.own(unit),
       formerly,
-      awaits: this.awaitedFor(unit),
+      awaits: this.#returning.awaitedFor(unit),
       successors: this.#authority?.staleStart?.successors,
     }
   }
 
-  /** On a founder: the nodeIds that must answer before the unit is restored. */
-  awaitedFor(unit: string): readonly string[] | undefined {
-    const { uid, status } = this.#runtime.cluster.self
-    // Other members may be up, and ask, before the founder sees itself as up.
-    const isForming = uid === this.#founder && status === 'joining'
-    const isNew =
-      isForming || this.#founded.elapsedMs < SNAPSHOT_LIMITS.foundedMs || this.#hasHolderCome(unit)
-    return isNew ? this.#awaited : this.#overdue()
-  }
-
-  /** Like `awaitedFor`, but undefined unless the next owner has to wait. */
+  /** On a founder: the nodeIds that the unit's next owner has to wait for, if any. */
   delaysFor(unit: string): readonly string[] | undefined {
-    return this.#awaited.length === 0 || this.#isIndexComplete ? undefined : this.awaitedFor(unit)
-  }
-
-  #beginWaiting(): void {
-    this.#foundedAtMs = this.#runtime.clock.nowMs()
-    this.#awaited = [...new Set([...this.#holders.knownNodeIds(), ...this.#awaited])]
-    if (this.#awaited.length > 0)
-      this.#founded.start(Math.max(SNAPSHOT_LIMITS.foundedMs, this.quorumTimeoutMs))
-  }
-
-  #stopWaiting(): void {
-    for (const time of [this.#founded, ...this.#came.values()]) time.stop()
-    this.#came.clear()
-  }
-
-  #noteComing(nodeId: string): void {
-    const { cluster, clock } = this.#runtime
-    if (!this.#awaited.includes(nodeId) || this.#came.has(nodeId) || cluster.self.uid !== this.#founder)
-      return
-    const time = new AwakeTime(clock)
-    time.start(SNAPSHOT_LIMITS.foundedMs)
-    this.#came.set(nodeId, time)
-  }
-
-  /**
-   * True if a holder from an earlier cluster has just joined. It may have stopped before the other holders,
-   * which may be about to join with newer state.
-   */
-  #hasHolderCome(unit: string): boolean {
-    // If this node stopped before the first snapshot, any awaited node may be a holder.
-    const isYoung = this.#runtime.clock.nowMs() < this.#foundedAtMs + YOUNG_MS
-    const { owner, at = isYoung ? [...this.#came.keys()] : [] } = this.#holders.of(unit) ?? {}
-    const hasJustCome = (nodeId: string) => Number.isFinite(this.#came.get(nodeId)?.elapsedMs)
-    return at.some(hasJustCome) && !this.#runtime.cluster.state.members.some(({ uid }) => uid === owner?.uid)
-  }
-
-  /**
-   * The nodes that are known to have returned. If they fall silent, wait until they can have been removed.
-   */
-  #overdue(): readonly string[] | undefined {
-    if (this.#founded.elapsedMs >= this.quorumTimeoutMs) return undefined
-    const { cluster } = this.#runtime
-    const here = new Set(cluster.state.members.map(({ nodeId }) => nodeId))
-    const overdue = this.#awaited.filter((nodeId) => here.has(nodeId) || this.#isOnItsWay(nodeId))
-    return overdue.length > 0 ? overdue : undefined
-  }
-
-  #isOnItsWay(nodeId: string): boolean {
-    const isFounder = this.#runtime.cluster.self.uid === this.#founder
-    return isFounder && this.#returning.has(nodeId) && !this.#came.has(nodeId)
+    return this.#returning.areAwaited && !this.#isIndexComplete ? this.#returning.awaitedFor(unit) : undefined
   }
 
   /** Reads a unit's records, and retries until a quorum answers. Rejects with `ERR_SKEIN_STORAGE`. */
   async readQuorum(unit: string, scope?: Scope): Promise<readonly Answer[]> {
     let answers: readonly Answer[] = []
-    const isTooEarly = () =>
-      !this.#isIndexComplete && this.#entry.mayOthersFollow && this.#holders.of(unit) === undefined
+    const isTooEarly = () => !this.#isIndexComplete && this.#returning.mayBringState(unit)
     await this.#until(`unit ${unit} was not claimed`, async () => {
       if (scope !== undefined && isTooEarly()) return false
       const heard = await this.tryReadQuorum(unit, scope)
@@ -255,21 +156,18 @@ export class Witnesses {
     if (answers.some(({ answer }) => answer === false)) return undefined
     const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.witnessReport(unit) }]
     for (const one of answers) this.#holders.learn(one.member.uid, unit, witnessReportOf(one).holders)
+    const uids = all.map(({ member }) => member.uid)
+    if (!this.#isQuorum(uids, quorum)) return undefined
+    return this.#isIndexComplete || this.#haveEarlierHoldersAnswered(answers, all) ? answers : undefined
+  }
+
+  /** The further conditions of a read if the index may lack the snapshots of an earlier cluster. */
+  #haveEarlierHoldersAnswered(others: readonly Answer[], all: readonly Answer[]): boolean {
     const heard = new Set(all.flatMap(namesOf))
-    if (
-      !this.#isQuorum(
-        all.map(({ member }) => member.uid),
-        quorum,
-      )
-    )
-      return undefined
-    if (this.#isIndexComplete) return answers
     const successors = all.map((one) => witnessReportOf(one).successors)
     if (!this.#acceptOlder && this.#authority?.staleStart?.allowsRestore(successors, heard) === false)
-      return undefined
-    return haveAwaitedAnswered(all) && !this.#lacksOlderMember(answers.map(({ member }) => member))
-      ? answers
-      : undefined
+      return false
+    return haveAwaitedAnswered(all) && !this.#lacksOlderMember(others.map(({ member }) => member))
   }
 
   /** True if a read with a `Scope` goes through the coordinator. */

@@ -1,0 +1,133 @@
+/**
+ * The waits of a new cluster for members of the previous one, which may be about to return with newer
+ * snapshots. They are a best effort, and are needed only while the holder index may be incomplete.
+ */
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import type { Uid } from '../../../core/model/address.js'
+import { AwakeTime } from '../../../time/awake-time.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { HolderIndex } from './holder-index.js'
+import { LateJoin } from './late-join.js'
+
+/** In an older cluster, a unit without an entry counts as new, and returning nodes no longer delay it. */
+const YOUNG_MS = 60_000
+
+export class ReturningMembers {
+  readonly #runtime: ServiceRuntime
+  readonly #holders: HolderIndex
+  readonly #removalMs: number
+  /** How long this founder has waited for former members. Process pauses do not count. */
+  readonly #founded: AwakeTime
+  /** This node's uid when it formed a cluster. */
+  #founder: Uid | undefined
+  /** The time since each awaited node first joined. */
+  readonly #arrivals = new Map<string, AwakeTime>()
+  readonly #lateJoin: LateJoin
+  #foundedAtMs = 0
+  #awaited: readonly string[] = []
+  /** The awaited nodes that answered during formation. */
+  #returning: ReadonlySet<string> = new Set()
+
+  /** `removalMs`: how long the downing strategy may take to remove a silent member. */
+  constructor(runtime: ServiceRuntime, holders: HolderIndex, removalMs: number) {
+    this.#runtime = runtime
+    this.#holders = holders
+    this.#removalMs = removalMs
+    this.#founded = new AwakeTime(runtime.clock)
+    this.#lateJoin = new LateJoin(runtime)
+    runtime.cluster.on('clusterFounded', ({ returning = [] }) => {
+      this.#founder = runtime.cluster.self.uid
+      this.#stopWaiting()
+      // A founder that has lost its disk has no index to take names from.
+      this.#awaited = returning
+      this.#returning = new Set(returning)
+      this.#beginWaiting()
+    })
+    // Restart the wait: `minMembers` may have delayed the founder, and others may find it only now.
+    runtime.cluster.on('memberUp', ({ member }) => {
+      if (member.uid === this.#founder) this.#beginWaiting()
+    })
+    // After a process pause, the founder admits no node until it is confirmed. So restart the wait then.
+    let wasWaiting = false
+    runtime.cluster.on('selfFenced', () => {
+      const waitsLonger = this.#awaited.some((nodeId) => this.#isOnItsWay(nodeId))
+      wasWaiting = this.#founded.elapsedMs <= (waitsLonger ? this.#removalMs : SNAPSHOT_LIMITS.foundedMs)
+    })
+    runtime.cluster.on('selfConfirmed', () => {
+      if (wasWaiting) this.#beginWaiting()
+    })
+    for (const type of ['memberJoined', 'memberUp'] as const)
+      runtime.cluster.on(type, ({ member }) => this.#noteArrival(member.nodeId))
+    runtime.cluster.on('closed', () => this.#stopWaiting())
+  }
+
+  /** True if this node has founded a cluster, and knew of former members then. */
+  get areAwaited(): boolean {
+    return this.#awaited.length > 0
+  }
+
+  /** True if the unit has no known state, and this node joined so late that a holder may be just behind it. */
+  mayBringState(unit: string): boolean {
+    return this.#lateJoin.mayOthersFollow && this.#holders.of(unit) === undefined
+  }
+
+  /** On a founder: the nodeIds that must answer before the unit is restored. */
+  awaitedFor(unit: string): readonly string[] | undefined {
+    const { uid, status } = this.#runtime.cluster.self
+    // Other members may be up, and ask, before the founder sees itself as up.
+    const isForming = uid === this.#founder && status === 'joining'
+    const isNew =
+      isForming || this.#founded.elapsedMs < SNAPSHOT_LIMITS.foundedMs || this.#hasHolderArrived(unit)
+    return isNew ? this.#awaited : this.#overdue()
+  }
+
+  #beginWaiting(): void {
+    this.#foundedAtMs = this.#runtime.clock.nowMs()
+    this.#awaited = [...new Set([...this.#holders.knownNodeIds(), ...this.#awaited])]
+    if (this.#awaited.length > 0) this.#founded.start(Math.max(SNAPSHOT_LIMITS.foundedMs, this.#removalMs))
+  }
+
+  #stopWaiting(): void {
+    for (const time of [this.#founded, ...this.#arrivals.values()]) time.stop()
+    this.#arrivals.clear()
+  }
+
+  #noteArrival(nodeId: string): void {
+    const { cluster, clock } = this.#runtime
+    if (!this.#awaited.includes(nodeId) || this.#arrivals.has(nodeId) || cluster.self.uid !== this.#founder)
+      return
+    const time = new AwakeTime(clock)
+    time.start(SNAPSHOT_LIMITS.foundedMs)
+    this.#arrivals.set(nodeId, time)
+  }
+
+  /**
+   * True if a holder from an earlier cluster has just joined. It may have stopped before the other holders,
+   * which may be about to join with newer state.
+   */
+  #hasHolderArrived(unit: string): boolean {
+    // If this node stopped before the first snapshot, any awaited node may be a holder.
+    const isYoung = this.#runtime.clock.nowMs() < this.#foundedAtMs + YOUNG_MS
+    const { owner, at = isYoung ? [...this.#arrivals.keys()] : [] } = this.#holders.of(unit) ?? {}
+    const hasJustArrived = (nodeId: string) => Number.isFinite(this.#arrivals.get(nodeId)?.elapsedMs)
+    return (
+      at.some(hasJustArrived) && !this.#runtime.cluster.state.members.some(({ uid }) => uid === owner?.uid)
+    )
+  }
+
+  /**
+   * The nodes that are known to have returned. If they fall silent, wait until they can have been removed.
+   */
+  #overdue(): readonly string[] | undefined {
+    if (this.#founded.elapsedMs >= this.#removalMs) return undefined
+    const { cluster } = this.#runtime
+    const here = new Set(cluster.state.members.map(({ nodeId }) => nodeId))
+    const overdue = this.#awaited.filter((nodeId) => here.has(nodeId) || this.#isOnItsWay(nodeId))
+    return overdue.length > 0 ? overdue : undefined
+  }
+
+  #isOnItsWay(nodeId: string): boolean {
+    const isFounder = this.#runtime.cluster.self.uid === this.#founder
+    return isFounder && this.#returning.has(nodeId) && !this.#arrivals.has(nodeId)
+  }
+}
