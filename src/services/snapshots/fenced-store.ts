@@ -160,7 +160,7 @@ class FencedClaim implements SnapshotClaim {
         origins: this.#origins,
         branch: this.#backend.branchAfter?.(this.restored),
       }
-      this.#refuseIf(await this.#backend.keep(this.#unit, mark, bytes))
+      this.#refuseIf(await this.#backend.write(this.#unit, mark, bytes))
       return mark.version
     })
   }

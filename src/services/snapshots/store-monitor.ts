@@ -56,15 +56,15 @@ export class StoreMonitor {
     return {
       fence,
       snapshot,
-      save: (bytes) => this.#write(unit, claim.save(bytes)),
+      save: (bytes) => this.#monitor(unit, claim.save(bytes)),
       discard: () => claim.discard(),
     }
   }
 
   /** Reports the first failure, and no other until all failing units have saved again. */
-  async #write(unit: string, write: Promise<number>): Promise<number> {
+  async #monitor(unit: string, save: Promise<number>): Promise<number> {
     try {
-      const version = await write
+      const version = await save
       this.#failing.delete(unit)
       return version
     } catch (error) {

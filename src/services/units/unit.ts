@@ -34,7 +34,7 @@ export interface UnitContext {
 export type UnitAnswer = Payload | undefined | void
 
 /** Persists a state as it is when the write begins. See `UnitContext.save`. */
-export type KeepState = (state: UnitState) => Promise<number | undefined>
+export type SaveState = (state: UnitState) => Promise<number | undefined>
 
 /** Called just before a message is handled. Throws if it has expired or must not be handled here. */
 export type RefuseLate = () => void
@@ -51,7 +51,7 @@ export interface RunningUnit {
     | undefined
   /** Serializes the state. Called between messages, or by `context.save()`. */
   readonly snapshot?: (() => Uint8Array | Promise<Uint8Array>) | undefined
-  /** An alternative to `snapshot`: the unit saves itself through the `keep` argument of `start`. */
+  /** An alternative to `snapshot`: the unit saves itself through the `saveState` argument of `start`. */
   readonly save?: (() => Promise<number | undefined>) | undefined
   /** The background work. It should resolve soon after the signal aborts. */
   readonly work?: Promise<void> | undefined
@@ -68,10 +68,10 @@ export interface UnitProgram {
   readonly abandonAfterMs?: number | undefined
   /** Called for each message that is refused because the unit is stopping. */
   refused?(unit: string, bytes: Uint8Array): void
-  /** `keep` is for units that implement `save`. It is undefined if the unit is not persisted. */
+  /** `saveState` is for units that implement `save`. It is undefined if the unit is not persisted. */
   start(
     context: UnitContext,
     snapshot: Uint8Array | undefined,
-    keep: KeepState | undefined,
+    saveState: SaveState | undefined,
   ): RunningUnit | Promise<RunningUnit>
 }

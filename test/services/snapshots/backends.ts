@@ -42,7 +42,7 @@ export class MemoryBackend implements LocalBackend {
     return (await this.#merge(unit, claim, [])).claim!
   }
 
-  async keep(unit: string, mark: SnapshotMeta) {
+  async write(unit: string, mark: SnapshotMeta) {
     const later = forbids((await this.look(unit)).claim, mark)
     if (later === undefined) await this.add(unit, mark)
     return later

@@ -60,8 +60,8 @@ test('a claim is replaced only by a higher fencing token', async () => {
 test('a snapshot implies its claim, and an older replica leaves the claim unchanged', async () => {
   const { backend } = await disk()
   for (const fence of [2, 3]) {
-    await backend.keep('job', markOf('b', fence), BYTES)
-    expect(await backend.keep('job', MARK, BYTES)).toMatchObject({ fence })
+    await backend.write('job', markOf('b', fence), BYTES)
+    expect(await backend.write('job', MARK, BYTES)).toMatchObject({ fence })
   }
   await backend.add('job', MARK, BYTES)
   expect(await backend.look('job')).toMatchObject({ claim: { fence: 3 }, snapshots: [{}, {}, MARK] })
@@ -70,7 +70,7 @@ test('a snapshot implies its claim, and an older replica leaves the claim unchan
 test('the origins of a snapshot are there after a restart', async () => {
   const { backend, open } = await disk()
   const mark = { ...markOf('b', 2), origins: [{ fence: 1, uid: MARK.owner.uid, version: 7 }] }
-  await backend.keep('job', mark, BYTES)
+  await backend.write('job', mark, BYTES)
   await backend.close()
   expect((await open().look('job')).snapshots).toEqual([mark])
 })
@@ -96,7 +96,7 @@ test('a duplicate snapshot evicts no other, and leftovers are deleted', async ()
   const { backend, names, write, path } = await disk([MARK], [MARK, second])
   await write('y.unfinished', MARK)
   await mkdir(path('x.unfinished'))
-  await backend.keep('job', second, BYTES)
+  await backend.write('job', second, BYTES)
   expect(await names()).toEqual([fileOf(MARK), fileOf(second), claimOf(MARK), 'x.unfinished'])
 })
 
@@ -131,7 +131,7 @@ test('a damaged claim still fences, and is reported once', async () => {
   const { backend, path, faults } = await disk([later])
   await writeFile(path(claimOf(later)), 'x')
   for (const _ of [1, 2])
-    expect(await backend.keep('job', MARK, BYTES)).toMatchObject({ fence: 2, owner: { uid: uidOf('b') } })
+    expect(await backend.write('job', MARK, BYTES)).toMatchObject({ fence: 2, owner: { uid: uidOf('b') } })
   expect(faults).toHaveLength(1)
 })
 
@@ -180,7 +180,7 @@ test('close finishes running operations, and rejects new ones', async () => {
   const { backend, open } = await disk()
   await backend.look('job')
   const kept = vi.fn()
-  void backend.keep('job', MARK, BYTES).then(kept)
+  void backend.write('job', MARK, BYTES).then(kept)
   await new Promise(setImmediate)
   await backend.close()
   expect(kept).toHaveBeenCalled()

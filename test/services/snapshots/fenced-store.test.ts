@@ -98,13 +98,13 @@ describe('a store', () => {
 
   test('never reuses a version, and passes on only a completed discard', async () => {
     const { store, backend } = stored()
-    const keep = vi.spyOn(backend, 'keep').mockRejectedValueOnce(boom)
+    const write = vi.spyOn(backend, 'write').mockRejectedValueOnce(boom)
     vi.spyOn(backend, 'discard').mockRejectedValueOnce(boom)
     const claim = await store.claim('job', A)
     for (const method of ['save', 'discard', 'save', 'discard', 'save'] as const)
       await outcome(claim[method](BYTES))
     await (await store.claim('job', A)).save(BYTES)
-    expect(keep.mock.calls.map(([, mark]) => [mark.version, mark.discarded?.version])).toEqual([
+    expect(write.mock.calls.map(([, mark]) => [mark.version, mark.discarded?.version])).toEqual([
       [1, undefined],
       [2, undefined],
       [3, 2],
@@ -148,7 +148,7 @@ describe('the object backend', () => {
     const { store, backend } = bucket()
     store.put.mockResolvedValue(false)
     await expect(backend.claim('job', MARK)).rejects.toMatchObject(STORAGE)
-    await expect(backend.keep('job', MARK, BYTES)).rejects.toMatchObject(STORAGE)
+    await expect(backend.write('job', MARK, BYTES)).rejects.toMatchObject(STORAGE)
     expect(store.put).toHaveBeenCalledTimes(33)
   })
 
@@ -182,7 +182,7 @@ describe('the object backend', () => {
       objects.set(RECORD, json({ claim, snapshots: [], unused: [null] }))
       expect([
         await backend.claim('job', markOf('c', 2)),
-        await backend.keep('job', MARK, BYTES),
+        await backend.write('job', MARK, BYTES),
         objects.size,
       ]).toEqual([later, later, 1])
     },
@@ -200,9 +200,9 @@ describe('the object backend', () => {
   test('deletes uncommitted and discarded snapshots', async () => {
     const { backend, store, objects } = bucket()
     await backend.claim('job', MARK)
-    await backend.keep('job', MARK, BYTES)
+    await backend.write('job', MARK, BYTES)
     store.get.mockRejectedValueOnce(boom)
-    await outcome(backend.keep('job', markOf('a', 1, 2), BYTES))
+    await outcome(backend.write('job', markOf('a', 1, 2), BYTES))
     const next = new ObjectBackend(store, 'skein/')
     await next.claim('job', markOf('b', 2))
     expect(objects.size).toBe(2)

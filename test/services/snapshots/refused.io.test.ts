@@ -41,12 +41,12 @@ test('an owner fenced by a replica is then fenced by its own disk', async () => 
   onTestFinished(() => local.close())
   const later = { fence: 5, owner: owner('b', 2), from: 0 }
   // Another node has claimed the unit during a partition.
-  const peers = { places: [memberOf('b')], give: async () => ({ later }) }
+  const peers = { places: [memberOf('b')], write: async () => ({ later }) }
   const holders = { note: () => expect.fail('nothing was kept'), of: () => undefined }
   const parts = { local, peers, holders, copies: 2, self: () => memberOf('a') }
   const copied = new ReplicatedBackend(parts as unknown as ReplicatedParts)
   const mark = { fence: 3, owner: owner('a', 1), from: 0, version: 1, savedAtMs: 0 }
-  expect(await copied.keep('job', mark, bytes('late'))).toEqual(later)
+  expect(await copied.write('job', mark, bytes('late'))).toEqual(later)
   // It is cut off again.
-  expect(await local.keep('job', { ...mark, version: 2 }, bytes('later'))).toMatchObject({ fence: 5 })
+  expect(await local.write('job', { ...mark, version: 2 }, bytes('later'))).toMatchObject({ fence: 5 })
 })

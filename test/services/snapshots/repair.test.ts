@@ -267,7 +267,7 @@ describe('new holders', () => {
     b.instead['keep'] = LATE
     const claim = await a.claim()
     await claim.save(BYTES)
-    if (begun !== '') vi.spyOn(a.disk, 'keep').mockReturnValueOnce(gate<undefined>().passed)
+    if (begun !== '') vi.spyOn(a.disk, 'write').mockReturnValueOnce(gate<undefined>().passed)
     await outcome(claim.save(BYTES))
     if (begun.endsWith('ago')) await (await a.claim('other')).save(BYTES)
     await round(a)

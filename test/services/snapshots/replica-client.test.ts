@@ -97,7 +97,7 @@ describe('another member', () => {
     b.instead = { keep: 'silence', read: 'silence' }
     void peers.readAt(B, 'job', MARK)
     expect(a.waitMs).toBe(224_749)
-    const given = peers.give(B, 'keep', [BYTES, new Uint8Array(10_001)])
+    const given = peers.write(B, 'keep', [BYTES, new Uint8Array(10_001)])
     expect(a.waitMs).toBe(10_003)
     await a.pass(10_003)
     expect(await outcome(given)).toBeUndefined()

@@ -24,10 +24,10 @@ test.each(['objects', 'files'])('an earlier owner can do nothing to the %s of th
   onTestFinished(() => backend.close())
   const [stale, next] = [markOf('a', 2), markOf('b', 2)]
   await backend.claim('job', next)
-  await backend.keep('job', next, BYTES)
+  await backend.write('job', next, BYTES)
   const refusals = [
     await backend.discard('job', { ...stale, discarded: stale }),
-    await backend.keep('job', stale, BYTES),
+    await backend.write('job', stale, BYTES),
     await backend.claim('job', stale),
   ]
   expect(refusals.map((claim) => claim?.owner.nodeId)).toEqual([...'bbb'])

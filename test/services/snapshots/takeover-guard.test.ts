@@ -74,7 +74,7 @@ describe('a snapshot of another cluster', () => {
     const { a, b, all } = linked('ab')
     for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
     const other = { ...markOf('b', 9, 6), from }
-    await b.disk.keep('job', other)
+    await b.disk.write('job', other)
     a.believe(own, 'bc')
     a.believe(other, 'b')
     expect(await a.claim('job', 256).catch((error) => error)).toMatchObject(outcome)
@@ -91,8 +91,8 @@ describe('a snapshot of another cluster', () => {
       for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
       const origins = [markOf('c', 7, 40), markOf('a', 1, version)].map(originOf)
       const other = { ...markOf('b', 9, 60), from: 50, origins }
-      await b.disk.keep('job', other)
-      for (const mark of older) await a.disk.keep('job', mark)
+      await b.disk.write('job', other)
+      for (const mark of older) await a.disk.write('job', mark)
       a.believe(own, 'bc')
       a.believe(other, 'b')
       expect(await a.claim('job', 256).catch((error) => error)).toMatchObject(outcome)
@@ -111,8 +111,8 @@ describe('a snapshot of another cluster', () => {
     for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
     const diskOf = (nodeId?: string) => all.find((node) => node.nodeId === nodeId)!.disk
     const bare = { ...markOf('b', 9, 60), from: 50 }
-    await diskOf(one).keep('job', bare)
-    await diskOf(next).keep('job', { ...bare, origins: [originOf(markOf('a', 1, 4))] })
+    await diskOf(one).write('job', bare)
+    await diskOf(next).write('job', { ...bare, origins: [originOf(markOf('a', 1, 4))] })
     a.believe(own, 'bc')
     a.believe(bare, 'bc')
     await expect(a.claim('job', 256)).rejects.toMatchObject(STORAGE)
@@ -122,7 +122,7 @@ describe('a snapshot of another cluster', () => {
     const { a, b, all } = linked('ab')
     for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
     const other = markOf('c', 9, 6)
-    await b.disk.keep('job', other)
+    await b.disk.write('job', other)
     for (const fence of [256, 512]) {
       await (await a.claim('job', fence)).save(BYTES)
       expect((await b.disk.look('job')).snapshots[0]).toMatchObject({ fence, origins: [originOf(other)] })

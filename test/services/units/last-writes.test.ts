@@ -140,7 +140,7 @@ describe('a hosted unit', () => {
 test('a shared write stores the last bytes, and only saves with changes get its version', async () => {
   const save = vi.fn(async (_bytes: Uint8Array) => 7)
   const writer = new StateWriter({ fence: 1, snapshot: undefined, save, discard: async () => {} })
-  const saves = [1, 1, 2, 2].map((byte) => writer.writeBytes(Uint8Array.of(byte)))
+  const saves = [1, 1, 2, 2].map((byte) => writer.saveBytes(Uint8Array.of(byte)))
   expect([await Promise.all(saves), save.mock.calls]).toEqual([
     [7, undefined, 7, undefined],
     [[Uint8Array.of(2)]],

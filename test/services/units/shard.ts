@@ -29,7 +29,7 @@ export function shard(
   const writer = new StateWriter({ fence: 1, snapshot: undefined, save, discard: async () => {} })
   const entities = new Entities(factory, context, kept, {
     clock,
-    keep: (state) => writer.write(state),
+    saveState: (state) => writer.save(state),
     intervalMs: INTERVAL_MS,
     passivateAfterMs,
     snapshotIdle,

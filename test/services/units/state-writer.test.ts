@@ -31,7 +31,7 @@ test('saves in one turn share one write of the last state', async () => {
   for (const round of [1, 2]) {
     const saves = [1, 2, 3].map(async () => {
       state.revision += 1
-      return writer.write(state)
+      return writer.save(state)
     })
     await next()
     expect(await Promise.all(saves)).toEqual([round, round, round])
@@ -43,26 +43,26 @@ test('a save during a write goes into the next write', async () => {
   const { written, writer, next } = storeOf()
   const state = stateOf()
   state.revision = 1
-  const first = writer.write(state)
+  const first = writer.save(state)
   await new Promise(setImmediate)
   await new Promise(setImmediate)
   state.revision = 2
-  const second = writer.write(state)
+  const second = writer.save(state)
   await next()
   expect([await first, written]).toEqual([1, ['1']])
   await next()
   expect([await second, written]).toEqual([2, ['1', '2']])
-  expect(await writer.write(state)).toBeUndefined()
+  expect(await writer.save(state)).toBeUndefined()
 })
 
 test('a failed write rejects all its saves, and the next write includes their changes', async () => {
   const { written, writer, next } = storeOf()
   const state = stateOf()
   state.revision = 1
-  const both = Promise.allSettled([writer.write(state), writer.write(state)])
+  const both = Promise.allSettled([writer.save(state), writer.save(state)])
   await next(new Error('no room'))
   expect((await both).map(({ status }) => status)).toEqual(['rejected', 'rejected'])
-  const again = writer.write(state)
+  const again = writer.save(state)
   await next()
   expect([await again, written]).toEqual([1, ['1']])
 })

@@ -96,20 +96,20 @@ export class OpenDisk implements LocalBackend, Storage {
   }
 
   async claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
-    return (await this.write(unit, claim, ({ fence }) => fence >= claim.fence)) ?? claim
+    return (await this.change(unit, claim, ({ fence }) => fence >= claim.fence)) ?? claim
   }
 
-  keep(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
-    return this.write(unit, mark, (standing) => forbids(standing, mark) !== undefined, { mark, bytes })
+  write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
+    return this.change(unit, mark, (standing) => forbids(standing, mark) !== undefined, { mark, bytes })
   }
 
   async add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
-    await this.write(unit, mark, ({ discarded }) => isDiscarded(mark, discarded), { mark, bytes })
+    await this.change(unit, mark, ({ discarded }) => isDiscarded(mark, discarded), { mark, bytes })
   }
 
   /** Discarded snapshots stay on the disk, but the claim hides them. */
   discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
-    return this.write(unit, claim, (standing) => forbids(standing, claim) !== undefined)
+    return this.change(unit, claim, (standing) => forbids(standing, claim) !== undefined)
   }
 
   close(): Promise<void> {
@@ -120,7 +120,7 @@ export class OpenDisk implements LocalBackend, Storage {
     return this.disk.snapshots.get(unit) ?? []
   }
 
-  private write(
+  private change(
     unit: string,
     { fence, owner, from, discarded }: ClaimMeta,
     isRefused: (standing: ClaimMeta) => boolean,

@@ -2,7 +2,7 @@
  * One run of a simulated unit, from its start to its stop. It counts steps, saves them, and sometimes fails.
  */
 import { isSkeinError } from '../../../errors.js'
-import type { KeepState, RunningUnit, UnitContext } from '../../../services/units/unit.js'
+import type { RunningUnit, SaveState, UnitContext } from '../../../services/units/unit.js'
 import type { SimNode } from '../sim-node.js'
 import { isAwake } from '../truth.js'
 import type { SimProcess } from './process.js'
@@ -31,7 +31,7 @@ export class UnitRun {
     readonly process: SimProcess,
     private readonly context: UnitContext,
     snapshot: Uint8Array | undefined,
-    private readonly keep: KeepState | undefined,
+    private readonly keep: SaveState | undefined,
   ) {
     const { runs } = process.all
     this.unit = context.name

@@ -115,14 +115,14 @@ export class DiskBackend implements LocalBackend {
   }
 
   async add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
-    await this.#keep(unit, mark, bytes, (standing) => isDiscarded(mark, standing.discarded))
+    await this.#writeSnapshot(unit, mark, bytes, (standing) => isDiscarded(mark, standing.discarded))
   }
 
-  keep(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
-    return this.#keep(unit, mark, bytes, (standing) => forbids(standing, mark) !== undefined)
+  write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
+    return this.#writeSnapshot(unit, mark, bytes, (standing) => forbids(standing, mark) !== undefined)
   }
 
-  #keep(
+  #writeSnapshot(
     unit: string,
     mark: SnapshotMeta,
     bytes: Uint8Array,

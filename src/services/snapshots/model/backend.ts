@@ -84,11 +84,11 @@ export interface SnapshotBackend {
   look(unit: string, isToClaim?: boolean): Promise<UnitRecord>
   /** Stores the claim if its fencing token is the highest. Resolves with the claim now in force. */
   claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta>
-  /** Saves a snapshot. Resolves with undefined, or with the later claim that has fenced the writer. */
-  keep(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined>
+  /** Writes a snapshot. Resolves with undefined, or with the later claim that has fenced the writer. */
+  write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined>
   /** Returns undefined if it is missing or damaged. With `isToClaim`, may reject to prevent a fallback. */
   read(unit: string, mark: SnapshotMeta, isToClaim?: boolean): Promise<Uint8Array | undefined>
-  /** Deletes all snapshots, but retains the claim and its tombstone. Resolves like `keep`. */
+  /** Deletes all snapshots, but retains the claim and its tombstone. Resolves like `write`. */
   discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined>
   close(): Promise<void>
 }

@@ -69,7 +69,7 @@ export class ObjectBackend implements SnapshotBackend {
     return standing ?? claim
   }
 
-  async keep(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
+  async write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
     const key = this.#key(unit, mark)
     const whole = Buffer.concat([await snapshotHeader(unit, mark, bytes), bytes])
     this.#unused.touch(unit, [mark])

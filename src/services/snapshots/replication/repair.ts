@@ -241,22 +241,22 @@ export class ReplicaRepair {
     const lacking = compared.filter(({ order }) => order > 0)
     const all = [...lacking.map(({ member }) => member), ...taken]
     const missing = copiesMissing(taken, all, copies + 1)
-    const given = missing === 0 ? [] : await this.#give(unit, mark, { missing, lacking, taken })
-    if (given === undefined) return true
-    if (given === 'later') {
+    const accepted = missing === 0 ? [] : await this.#copy(unit, mark, { missing, lacking, taken })
+    if (accepted === undefined) return true
+    if (accepted === 'later') {
       this.#scheduleRound(SNAPSHOT_LIMITS.repairAfterMs)
       return !isLeaving
     }
-    const isNoted = this.#note(unit, mark, [...taken, ...given], { holders, lacking })
-    if (isLeaving) return isNoted && taken.length + given.length >= Math.min(copies, there.length + silent)
-    return isNoted && given.length === missing
+    const isNoted = this.#note(unit, mark, [...taken, ...accepted], { holders, lacking })
+    if (isLeaving) return isNoted && taken.length + accepted.length >= Math.min(copies, there.length + silent)
+    return isNoted && accepted.length === missing
   }
 
   /**
    * Copies the snapshot, and returns the members that accepted it. Returns undefined if it is gone or may be
    * outdated, and `later` if too few members answer to decide that.
    */
-  async #give(
+  async #copy(
     unit: string,
     mark: SnapshotMeta,
     to: {
@@ -280,12 +280,12 @@ export class ReplicaRepair {
     // must not get one that may be older.
     const barred = record.missing?.at ?? []
     const candidates = to.lacking.map(({ member }) => member).filter(({ nodeId }) => !barred.includes(nodeId))
-    const given: Member[] = []
+    const accepted: Member[] = []
     for (const member of inOrder(unit, candidates, to.taken)) {
-      if (given.length === to.missing) break
-      if (await peers.copyTo(byUid.get(member.uid)!, unit, mark, bytes)) given.push(member)
+      if (accepted.length === to.missing) break
+      if (await peers.copyTo(byUid.get(member.uid)!, unit, mark, bytes)) accepted.push(member)
     }
-    return record.missing === undefined ? given : undefined
+    return record.missing === undefined ? accepted : undefined
   }
 
   /** Adds holders to the index, unless the writer may have saved since. Returns false if it needs a retry. */

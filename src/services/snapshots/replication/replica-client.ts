@@ -176,7 +176,7 @@ export class ReplicaClient {
   /**
    * Sends a new snapshot (`keep`) or a repair (`copy`). Returns undefined if the member does not store it.
    */
-  async give(
+  async write(
     { uid }: Member,
     topic: 'keep' | 'copy',
     parts: readonly [header: Uint8Array, bytes: Uint8Array],
@@ -195,7 +195,7 @@ export class ReplicaClient {
     bytes: Uint8Array,
   ): Promise<boolean> {
     const header = await snapshotHeader(unit, mark, bytes)
-    const verdict = await this.give(member, canRepair ? 'copy' : 'keep', [header, bytes])
+    const verdict = await this.write(member, canRepair ? 'copy' : 'keep', [header, bytes])
     return verdict !== undefined && verdict.later === undefined
   }
 

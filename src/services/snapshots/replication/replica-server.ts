@@ -151,7 +151,7 @@ export function serveReplicas(cluster: Membership, parts: ServerParts): void {
   cluster.handle(WIRE_TOPICS.ask, async (bytes, { from }) =>
     encodeReply(await answer(parts, from.uid, decodeRequest(bytes))),
   )
-  const taking = (keep: (file: Buffer) => Promise<Verdict>): StreamHandler =>
+  const taking = (write: (file: Buffer) => Promise<Verdict>): StreamHandler =>
     async function* (incoming) {
       let ownBytes = 0
       try {
@@ -163,7 +163,7 @@ export function serveReplicas(cluster: Membership, parts: ServerParts): void {
             throw new Error('too many snapshots are being received')
           chunks.push(chunk)
         }
-        yield encodeReply(await keep(Buffer.concat(chunks)))
+        yield encodeReply(await write(Buffer.concat(chunks)))
       } finally {
         incomingBytes -= ownBytes
       }
@@ -172,7 +172,7 @@ export function serveReplicas(cluster: Membership, parts: ServerParts): void {
     WIRE_TOPICS.keep,
     taking(async (file) => {
       const { unit, mark, bytes } = await read(file)
-      return { later: await backend.keep(unit, mark, bytes) }
+      return { later: await backend.write(unit, mark, bytes) }
     }),
   )
   cluster.handleStream(

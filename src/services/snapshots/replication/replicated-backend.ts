@@ -207,7 +207,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     return claims.reduce(later, claim)
   }
 
-  async keep(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
+  async write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
     const { local, peers, holders, witnesses, copies, self } = this.#parts
     this.#begun.delete(unit)
     this.#begun.set(unit, mark)
@@ -218,13 +218,13 @@ export class ReplicatedBackend implements SnapshotBackend {
     const copy = async (): Promise<Kept | undefined> => {
       // If a member fails, try the next candidate.
       for (let to = candidates.shift(); to !== undefined; to = candidates.shift()) {
-        const verdict = await peers.give(to, 'keep', [header, bytes])
+        const verdict = await peers.write(to, 'keep', [header, bytes])
         if (verdict !== undefined) return { nodeId: to.nodeId, later: verdict.later }
       }
       return undefined
     }
     const [standing, ...given] = await Promise.all([
-      orStorageError(local.keep(unit, mark, bytes)),
+      orStorageError(local.write(unit, mark, bytes)),
       ...Array.from({ length: copies }, copy),
     ])
     const isRefused = standing instanceof SkeinError

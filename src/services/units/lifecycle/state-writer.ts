@@ -23,7 +23,7 @@ interface Write {
 export class StateWriter {
   readonly #claim: SnapshotClaim
   readonly #loop: EventLoop | undefined
-  /** The last state passed to `writeBytes`. */
+  /** The last state passed to `saveBytes`. */
   #lastBytes: { readonly revision: number; readonly bytes: Uint8Array } | undefined
   /** The revision that is persisted. */
   #savedRevision = 0
@@ -44,18 +44,18 @@ export class StateWriter {
   }
 
   /** Copies the bytes, because the unit may modify them afterwards. */
-  writeBytes(bytes: Uint8Array): Promise<number | undefined> {
+  saveBytes(bytes: Uint8Array): Promise<number | undefined> {
     const last = this.#lastBytes
-    if (last !== undefined && Buffer.compare(last.bytes, bytes) === 0) return this.write(stateOf(last))
+    if (last !== undefined && Buffer.compare(last.bytes, bytes) === 0) return this.save(stateOf(last))
     this.#lastBytes = { revision: (last?.revision ?? 0) + 1, bytes: new Uint8Array(bytes) }
-    return this.write(stateOf(this.#lastBytes))
+    return this.save(stateOf(this.#lastBytes))
   }
 
   /**
    * Resolves when this state or a later one is persisted. The result is the version, or undefined if an
    * earlier call covers the same revision.
    */
-  write(state: UnitState): Promise<number | undefined> {
+  save(state: UnitState): Promise<number | undefined> {
     const next = this.#next
     if (next === undefined) return this.#begin(state)
     const { revision } = state
@@ -72,7 +72,7 @@ export class StateWriter {
       .then(() => {
         this.#next = undefined
         // One write serves several callers, so the store must not see the async context of the first.
-        return inCleanContext(() => this.#put(next.state))
+        return inCleanContext(() => this.#saveIfChanged(next.state))
       })
     const next: Write = { state, revision: state.revision, done }
     this.#next = next
@@ -80,7 +80,7 @@ export class StateWriter {
     return done
   }
 
-  async #put(state: UnitState): Promise<number | undefined> {
+  async #saveIfChanged(state: UnitState): Promise<number | undefined> {
     const { revision } = state
     if (revision === this.#savedRevision) return undefined
     const version = await this.#claim.save(state.bytes())

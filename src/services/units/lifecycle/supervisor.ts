@@ -21,7 +21,7 @@ import { Mailbox } from '../delivery/mailbox.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { withReceipt } from '../save.js'
 import { Drain } from '../sharding/handoff-drain.js'
-import type { KeepState, RefuseLate, RunningUnit, UnitContext, UnitProgram } from '../unit.js'
+import type { RefuseLate, RunningUnit, SaveState, UnitContext, UnitProgram } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 import { abandoned, isCode, responseWithheld, STARTING, saveFenced } from './errors.js'
 import { LateSnapshotCheck } from './late-snapshots.js'
@@ -192,7 +192,7 @@ export class UnitSupervisor {
         // Start the write before the next message can modify the bytes. A slow snapshot must not replace a
         // later one.
         if (incarnation.newest === undefined || asked > incarnation.newest.asked)
-          incarnation.newest = { asked, written: this.#written(writer.writeBytes(bytes)) }
+          incarnation.newest = { asked, written: this.#written(writer.saveBytes(bytes)) }
         written = incarnation.newest.written
       })
     } finally {
@@ -321,13 +321,13 @@ export class UnitSupervisor {
       save: withReceipt(save, () => this.copies()),
     }
     const writer = claim && new StateWriter(claim, loop)
-    const keep =
+    const saveState =
       writer &&
       (async (state: UnitState) => {
         refuseIfLost()
-        return this.#written(writer.write(state))
+        return this.#written(writer.save(state))
       })
-    const begun = this.#begin(context, claim?.snapshot, keep)
+    const begun = this.#begin(context, claim?.snapshot, saveState)
     const unit = await (this.#program.mayRunInStart === true ? Promise.race([begun, turnEnds(loop)]) : begun)
     incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer }
     if (incarnation.isStarting) incarnation.unit = { work: this.#finishStart(incarnation, begun) }
@@ -380,10 +380,10 @@ export class UnitSupervisor {
   async #begin(
     context: UnitContext,
     snapshot: Snapshot | undefined,
-    keep: KeepState | undefined,
+    saveState: SaveState | undefined,
   ): Promise<RunningUnit> {
     try {
-      const started = this.#program.start(context, snapshot && new Uint8Array(snapshot.bytes), keep)
+      const started = this.#program.start(context, snapshot && new Uint8Array(snapshot.bytes), saveState)
       const { abandonAfterMs, mayRunInStart } = this.#program
       if (abandonAfterMs === undefined || mayRunInStart === true) return await started
       const late = () => abandoned(this.name, `start within abandonAfterMs (${abandonAfterMs} ms)`)

@@ -17,7 +17,7 @@ import { readEntityMessage } from '../delivery/protocol.js'
 import { abandoned } from '../lifecycle/errors.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { withReceipt } from '../save.js'
-import type { KeepState, RefuseLate, UnitContext } from '../unit.js'
+import type { RefuseLate, SaveState, UnitContext } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 import type { Entity, EntityContext, EntityFactory } from './entity.js'
 import { answerQuery, type EntityInfo } from './entity-list.js'
@@ -41,7 +41,7 @@ interface Resident {
 export interface EntityPorts {
   readonly clock: ShellClock
   /** Persists the shard. Undefined unless `remember` is true. */
-  readonly keep: KeepState | undefined
+  readonly saveState: SaveState | undefined
   /** Other members that have the shard's snapshot. */
   readonly copies: () => readonly string[] | undefined
   /** The interval between snapshots. */
@@ -131,8 +131,8 @@ export class Entities {
 
   /** Collects and saves the states that may have changed. See `UnitContext.save`. */
   async save(): Promise<number | undefined> {
-    const { keep } = this.#ports
-    if (keep === undefined) return undefined
+    const { saveState } = this.#ports
+    if (saveState === undefined) return undefined
     // A stopping shard takes its final snapshot.
     const isLast = this.#context.signal.aborted
     if (isLast) this.#stoppingSinceMs ??= this.#ports.clock.nowMs()
@@ -146,9 +146,12 @@ export class Entities {
     const hasAll = slow.length === 0 || (await this.#settleSoon(slow))
     // Save each state as it arrives, because the node may exit first. The write below retries failures.
     if (isLast && !hasAll)
-      await Promise.allSettled([keep(this.#states), ...slow.map((one) => one.then(() => keep(this.#states)))])
+      await Promise.allSettled([
+        saveState(this.#states),
+        ...slow.map((one) => one.then(() => saveState(this.#states))),
+      ])
     if (isLast) this.#isOver = true
-    return keep(this.#states)
+    return saveState(this.#states)
   }
 
   /** Waits briefly for the promises. Resolves with false if some are still pending. */
@@ -217,7 +220,8 @@ export class Entities {
     refuseLate()
     this.#touched?.add(resident)
     const answer = await withHeaders(resident.context!, headers, () => entity.handle(message))
-    if (!this.#isOver || (this.#ports.keep === undefined && !this.#hasStopped)) return answer ?? undefined
+    if (!this.#isOver || (this.#ports.saveState === undefined && !this.#hasStopped))
+      return answer ?? undefined
     throw new Error(
       `${resident.id} has moved to another node meanwhile, and what this message did is not saved`,
     )
@@ -262,7 +266,7 @@ export class Entities {
     resident.entity = made
     resident.context = context
     this.#touched?.add(resident)
-    if (this.#ports.keep !== undefined) this.#states.wake(id)
+    if (this.#ports.saveState !== undefined) this.#states.wake(id)
     return made
   }
 
@@ -281,12 +285,12 @@ export class Entities {
 
   /** Bypasses the mailbox, because the entity's handler may await the save. */
   async #saveOne(resident: Resident): Promise<number | undefined> {
-    const { keep } = this.#ports
-    if (keep === undefined) return undefined
+    const { saveState } = this.#ports
+    if (saveState === undefined) return undefined
     const isAsked = resident.entity !== undefined
     await this.#ask(resident)
     if (this.#hasStopped) throw notHere(resident.id)
-    const version = await keep(this.#states)
+    const version = await saveState(this.#states)
     return isAsked ? version : undefined
   }
 
@@ -357,7 +361,7 @@ export class Entities {
     const { id, mailbox, entity } = resident
     const end = async () => {
       if (resident.entity === undefined || (entity !== undefined && resident.entity !== entity)) return
-      if (this.#ports.keep !== undefined) {
+      if (this.#ports.saveState !== undefined) {
         const asked = ++resident.asked
         const told = await resident.entity.snapshot?.()
         // A newer state was saved meanwhile. Try again after the queued messages.

@@ -94,11 +94,11 @@ export function sharded(
     isPersisted,
     refused: (shard, bytes) => running.get(shard)?.refused(bytes),
     intervalMs,
-    start: async (context, kept, keep) => {
+    start: async (context, kept, saveState) => {
       if (count !== undefined) await count.verify(context.name, context.fence)
       const entities = new Entities(factory, context, kept, {
         clock: units.clock,
-        keep,
+        saveState,
         copies: () => units.supervisor(context.name)?.copies(),
         intervalMs,
         passivateAfterMs,
