@@ -372,6 +372,7 @@ export class MemberNode extends NodeEvents implements Membership {
       clock,
       random,
       logger,
+      dateMs: () => Date.now(),
       publish: (event) => this.#hub.publish(event),
       formation: formationFacts({
         tracker: () => this.#life.machine.formation,

@@ -2,34 +2,67 @@
 
 import type { FormationFacts } from '../core/founding/formation-facts.js'
 import type { Uid } from '../core/model/address.js'
-import type { Affiliation, ReportedDate } from '../core/model/model.js'
-import type { Handler } from '../messaging/messaging.js'
+import type { Affiliation, ClusterState, Member, ReportedDate } from '../core/model/model.js'
+import type { Payload } from '../messaging/bytes.js'
+import type {
+  Handler,
+  MessageStream,
+  RequestOptions,
+  SendOptions,
+  StreamHandler,
+  StreamOptions,
+} from '../messaging/messaging.js'
 import type { Reach } from '../messaging/peers/local-reachability.js'
+import type { ListenOptions } from '../messaging/registration.js'
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
-import type { ShellEvent } from './events/events.js'
+import type { EventOf, ShellEvent, ShellEventType } from './events/events.js'
 import type { ShutdownHooks } from './lifecycle/shutdown-sequence.js'
-import type { Membership } from './membership.js'
 
 export type { Affiliation }
 
+/** One incarnation of a member. */
+export interface Recipient {
+  readonly uid: Uid
+}
+
+/** The part of `Membership` that services use. Each member behaves as it is documented there. */
+export interface ServiceCluster {
+  readonly self: Member
+  /** Available from the `listening` event on. */
+  readonly state: ClusterState
+  readonly closed: Promise<unknown>
+  on<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): void
+  on<T extends ShellEventType>(
+    type: T,
+    listener: (event: EventOf<T>) => void,
+    options: ListenOptions,
+  ): () => void
+  once<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): void
+  off<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): void
+  handle(topic: string, handler: Handler, options?: ListenOptions): () => void
+  handleStream(topic: string, handler: StreamHandler): void
+  send(to: Recipient, topic: string, bytes: Payload, options?: SendOptions): boolean
+  request(to: Recipient, topic: string, bytes: Payload, options?: RequestOptions): Promise<Uint8Array>
+  stream(to: Recipient, topic: string, source: AsyncIterable<Payload>, options?: StreamOptions): MessageStream
+}
+
 export interface ServiceRuntime {
-  /** Its state is available from the `listening` event on. */
-  readonly cluster: Membership
-  /** Local reachability of peers. If undefined, only the cluster-wide view is available. */
-  readonly reach?: Reach
+  readonly cluster: ServiceCluster
+  /** Local reachability of peers. */
+  readonly reach: Reach
   readonly clock: ShellClock
   /** From 0 to 1. */
   readonly random: () => number
   readonly logger: Logger
-  /** Absent where services run without a node that can leave. */
-  readonly shutdown?: ShutdownHooks
-  /** Absent where services run without a membership machine. */
-  readonly formation?: FormationFacts
+  readonly shutdown: ShutdownHooks
+  readonly formation: FormationFacts
+  /** The host's wall clock, in milliseconds since 1970. */
+  dateMs(): number
   publish(event: ShellEvent): void
-  affiliationOf?(uid: Uid): Affiliation
+  affiliationOf(uid: Uid): Affiliation
   /** The date reported by the member that admitted this node. */
-  reportedDate?(): ReportedDate | undefined
+  reportedDate(): ReportedDate | undefined
   /** Sets the fallback handler of a topic, or removes it if `handler` is undefined. */
-  setSubscribers?(topic: string, handler: Handler | undefined): void
+  setSubscribers(topic: string, handler: Handler | undefined): void
 }

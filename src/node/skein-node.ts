@@ -19,46 +19,31 @@ import type { ResolvedOptions } from '../cluster/options/member-options.js'
 import type { UniqueAddress } from '../core/model/address.js'
 import { oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { Authority } from '../services/authority/authority.js'
+import { createServices, type Services } from '../services/assembly/services.js'
 import type { Directory } from '../services/directory/directory.js'
 import type { KnownNode } from '../services/directory/known-node.js'
-import { LiveDirectory } from '../services/directory/live-directory.js'
+import type { LiveDirectory } from '../services/directory/live-directory.js'
 import { NodeRegistry } from '../services/directory/node-registry.js'
-import { LiveElection } from '../services/locks/election.js'
 import type { Election, Lock, LockOptions } from '../services/locks/lock.js'
-import { Locks } from '../services/locks/locks.js'
-import type { LockRuntime } from '../services/locks/table-server.js'
-import { localInventory } from '../services/ownership/inventory.js'
-import { OwnershipService } from '../services/ownership/ownership-service.js'
 import { sessionsOn } from '../services/sessions/live-sessions.js'
 import type { SessionOptions } from '../services/sessions/options.js'
 import type { ResumeAfter } from '../services/sessions/receiver.js'
 import type { Session } from '../services/sessions/session.js'
 import type { Sessions, SessionTarget } from '../services/sessions/sessions.js'
 import { diskBackendIn } from '../services/snapshots/disk/disk-backend.js'
-import {
-  type ReplicatedStore,
-  replicatedSnapshots,
-  witnessSnapshots,
-} from '../services/snapshots/replication/replicated-snapshots.js'
 import type { SnapshotStore } from '../services/snapshots/snapshot-store.js'
-import { StoreMonitor } from '../services/snapshots/store-monitor.js'
 import type { StorageFault } from '../services/storage/faults.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
 import type { Storage } from '../services/storage/storage.js'
 import { LazyServices } from '../services/topics/lazy-services.js'
 import type { ServiceRegistry } from '../services/topics/registry.js'
 import type { TopicSource } from '../services/topics/topic.js'
-import { recordFailures } from '../services/units/delivery/failures.js'
 import type { Unit } from '../services/units/delivery/unit-proxy.js'
 import { type HostedUnit, type HostOptions, host } from '../services/units/host.js'
-import { marginsOf } from '../services/units/lease-view.js'
 import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 import { recordedShardCount } from '../services/units/sharding/shard-count.js'
-import { serveShardLocations } from '../services/units/sharding/shard-locations.js'
 import { type Sharded, type ShardedOptions, sharded } from '../services/units/sharding/sharded.js'
 import { type SingletonDefinition, type SingletonHandle, singleton } from '../services/units/singleton.js'
-import { UnitService } from '../services/units/unit-service.js'
 import type { CertificateOptions } from '../transport/transport.js'
 
 /** A running cluster member, as returned by `joinCluster`. */
@@ -154,20 +139,14 @@ export class SkeinNode extends MemberNode implements Cluster {
   readonly #registry: NodeRegistry
   readonly #sessions: Sessions
   readonly #tools: LazyServices
-  readonly #authority: Authority
-  readonly #ownership: OwnershipService
-  readonly #units: UnitService
+  readonly #services: Services
   readonly #storage: Storage | undefined
-  /** The replicated store on the members' disks. It closes with this node. */
-  readonly #ownSnapshots: ReplicatedStore | undefined
-  readonly #watch: StoreMonitor | undefined
   readonly #shortages: ResourceMonitor | undefined
   readonly #server: NodeResources['server']
   readonly #allClosed: Promise<Closed>
-  #locks: Locks | undefined
 
   constructor(
-    { storage, snapshots, gauges, server, arbiter, acceptOlderSnapshots: acceptOlder = false }: NodeResources,
+    { storage, snapshots, gauges, server, arbiter, acceptOlderSnapshots = false }: NodeResources,
     options: ResolvedOptions,
     identity: NodeIdentity,
     parts: NodeParts,
@@ -176,60 +155,26 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#storage = storage
     this.#server = server
     const runtime = this.runtime()
-    this.directory = new LiveDirectory(runtime, identity, storage)
+    const { name: cluster, nodeSecret, downing } = options
+    this.#services = createServices(runtime, {
+      identity,
+      clusterName: cluster,
+      downing,
+      detectionMs: () => this.silenceMs(),
+      disk: storage && { storage, openSnapshots: (onFault) => diskBackendIn(storage.dataDir, onFault) },
+      snapshots,
+      acceptOlderSnapshots,
+      arbiter,
+    })
+    this.directory = this.#services.directory
+    this.snapshots = this.#services.snapshots
     this.directory.onChange(() => this.changed())
-    const { name: cluster, nodeSecret } = options
     const isDurable = storage !== undefined
     this.#registry = new NodeRegistry(runtime, this.directory, { cluster, nodeSecret, isDurable })
     const { messageBytesMax } = options.messaging
     const topicOf = (name: string) => this.topics.ofMessages(name)
     this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, rejoins: options.rejoin })
-    const [{ directory }, { downing }] = [this, options]
-    const detectionMs = () => this.silenceMs()
-    const authority = new Authority({
-      runtime,
-      directory,
-      clusterName: cluster,
-      downing,
-      storage,
-      arbiter,
-      detectionMs,
-    })
-    this.#authority = authority
-    this.#tools = new LazyServices(runtime, directory, () => authority.waitText)
-    // Safety: an arbiter grants leases without a quorum of members, so their disks could all be stale.
-    this.#ownSnapshots =
-      storage && snapshots === undefined && arbiter === undefined
-        ? replicatedSnapshots(runtime, this.directory, {
-            disk: diskBackendIn(storage.dataDir, (fault) => this.reportStorageFault(fault)),
-            storage,
-            downing,
-            authority,
-            acceptOlder,
-          })
-        : undefined
-    if (this.#ownSnapshots === undefined) witnessSnapshots(runtime, directory, authority)
-    this.snapshots = snapshots ?? this.#ownSnapshots
-    const own = this.#ownSnapshots
-    // The local disk store reports its own faults.
-    const onFault = own === undefined ? (fault: StorageFault) => this.reportStorageFault(fault) : () => {}
-    this.#watch = this.snapshots && new StoreMonitor(this.snapshots, onFault)
-    if (this.#watch !== undefined) this.on('unitStopped', ({ unit }) => this.#watch?.forget(unit))
-    this.#units = new UnitService(
-      {
-        runtime,
-        directory,
-        disk: storage?.part('units'),
-        snapshots: this.#watch?.watched,
-        hasSnapshotAt: own?.hasSnapshotAt,
-        authority,
-        ...marginsOf(downing),
-      },
-      identity,
-    )
-    this.#ownership = this.#serveOwnership()
-    recordFailures(runtime, directory, (unit) => this.#units.supervisor(unit) !== undefined)
-    serveShardLocations(this, directory)
+    this.#tools = new LazyServices(runtime, this.directory, () => this.#services.authority.waitText)
     this.#shortages = gauges && this.#watchShortages(gauges)
     this.#allClosed = this.#closeAll()
   }
@@ -253,9 +198,7 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   override async join(fallbackReason?: string): Promise<void> {
     try {
-      await this.directory.load()
-      await this.#authority.load()
-      await this.#units.load()
+      await this.#services.load()
     } catch (error) {
       await this.close()
       throw error
@@ -277,12 +220,12 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   host<State>(name: string, options: HostOptions<State>): HostedUnit {
     this.refuseIfEnded()
-    return host(this.#units, name, options)
+    return host(this.#services.units, name, options)
   }
 
   singleton(name: string, definition: SingletonDefinition): SingletonHandle {
     this.refuseIfEnded()
-    return singleton(this.#units, name, definition)
+    return singleton(this.#services.units, name, definition)
   }
 
   sharded(name: string, options: ShardedOptions): Sharded {
@@ -291,10 +234,10 @@ export class SkeinNode extends MemberNode implements Cluster {
     const stored = {
       directory,
       snapshots,
-      isExternal: snapshots !== this.#ownSnapshots,
+      isExternal: this.#services.hasExternalSnapshots,
       self: () => this.self,
     }
-    return sharded(this.#units, this.#tools, name, options, stored)
+    return sharded(this.#services.units, this.#tools, name, options, stored)
   }
 
   shardedProxy(name: string, options: ShardedProxyOptions = {}): Promise<ShardedProxy> {
@@ -302,7 +245,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       this.refuseIfEnded()
       return recordedShardCount(this.directory, name)
     }
-    return openProxy(name, options, { post: this.#tools, clock: this.#units.clock, hostedShards })
+    return openProxy(name, options, { post: this.#tools, clock: this.#services.units.clock, hostedShards })
   }
 
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
@@ -315,53 +258,37 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   election(name: string): Election {
     this.refuseIfEnded()
-    return new LiveElection(name, this.#lockRuntime(), this.#units)
+    return this.#services.election(name)
   }
 
   async #takeLock(name: string, options: LockOptions, isTry: boolean): Promise<Lock | undefined> {
     this.refuseIfEnded()
-    this.#locks ??= new Locks(this.#lockRuntime(), this.#units)
-    return this.#locks.take(name, options, isTry)
-  }
-
-  #serveOwnership(): OwnershipService {
-    return new OwnershipService({
-      runtime: this.runtime(),
-      directory: this.directory,
-      inventory: (prefix) => localInventory(this.#units, this.#locks, prefix),
-      waitText: () => this.#authority.waitText,
-    })
+    return this.#services.locks.take(name, options, isTry)
   }
 
   protected override queryOwnership(options: OwnershipOptions): Promise<Ownership> {
-    return this.#ownership.query(options)
+    return this.#services.ownership.query(options)
   }
 
   protected override authorityFacts(): AuthorityFacts | undefined {
-    return this.#authority.facts()
-  }
-
-  #lockRuntime(): LockRuntime {
-    return { runtime: this.runtime(), directory: this.directory, exclusive: this.#units.exclusive }
+    return this.#services.authority.facts()
   }
 
   protected override identityRules(self: UniqueAddress): ReturnType<NodeRegistry['rules']> {
     return this.#registry.rules(self)
   }
 
-  /** Safety: once this node has ended, another node may take over its units. */
   protected override stopWork(): void {
-    void this.#units.stop()
-    this.#authority.stop()
+    this.#services.stop()
   }
 
   override found(): boolean {
-    return super.found() || this.#authority.force()
+    return super.found() || this.#services.authority.force()
   }
 
   override goOnWithout(nodes: readonly NodeReference[]): void {
     super.goOnWithout(nodes)
-    this.#authority.allowOverride()
+    this.#services.authority.allowOverride()
   }
 
   override setTls(tls: CertificateOptions, of: 'node' | 'management' = 'node'): void {
@@ -373,15 +300,15 @@ export class SkeinNode extends MemberNode implements Cluster {
   }
 
   override counters(): Readonly<Record<string, number>> {
-    const own = { ...this.directory.counters(), ...this.#sessions.allCounters(), ...this.#tools.counters() }
-    return { ...super.counters(), ...own, ...this.#ownSnapshots?.counters(), ...this.#watch?.counters() }
+    const own = { ...this.#services.counters(), ...this.#sessions.allCounters(), ...this.#tools.counters() }
+    return { ...super.counters(), ...own }
   }
 
   override explain(): ClusterExplanation {
     const explanation = super.explain()
-    const snapshots = (this.#ownSnapshots ?? this.#watch)?.facts()
+    const snapshots = this.#services.snapshotFacts()
     const shortages = this.#shortages?.facts() ?? []
-    const authority = this.#authority.facts()
+    const authority = this.#services.authority.facts()
     return {
       ...explanation,
       ...(authority && { authority }),
@@ -410,10 +337,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     const closed = await super.closed
     this.#shortages?.stop()
     await this.#sessions.close()
-    await this.#units.close()
-    await this.#authority.close()
-    await this.directory.close()
-    await this.#ownSnapshots?.close()
+    await this.#services.close()
     await this.#storage?.close()
     return closed
   }

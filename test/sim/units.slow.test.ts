@@ -45,10 +45,10 @@ const MAJORITY_DIES = { kind: 'crash', atMs: 10_000, nodes: [1, 2, 3] }
 it.each([
   ['a partition outlasts the default foundAloneAfterMs', SEEDS_PARTITIONED, {}, []],
   ['it outlasts an explicit one', SEEDS_PARTITIONED, { explicitFoundAlone: true }, ['timeout']],
-  ['most seeds restart behind it without disks', SEEDS_PARTITIONED, { dataDir: 'lost' }, ['firstStart']],
-  ['they do so with an arbiter', SEEDS_PARTITIONED, { dataDir: 'lost', arbiter: true }, []],
+  ['most seeds restart behind it without disks', SEEDS_PARTITIONED, { dataDir: 'none' }, ['firstStart']],
+  ['they do so with an arbiter', SEEDS_PARTITIONED, { dataDir: 'none', arbiter: true }, []],
   ['a durable majority dies', MAJORITY_DIES, {}, ['override']],
-  ['a volatile majority dies', MAJORITY_DIES, { dataDir: 'lost', rejoin: true }, ['lostVoters']],
+  ['a volatile majority dies', MAJORITY_DIES, { dataDir: 'none', rejoin: true }, ['lostVoters']],
 ])('starts only the expected histories when %s', async (_, fault, more, expected) => {
   const settings = { shards: 1, foundAloneAfterMs: 20_000, ...more }
   const run = new Run(

@@ -141,8 +141,13 @@ export class SimulatedFleet {
     const host = this.hostOf(node)
     // It has been restarted already, or was a duplicate.
     if (host?.lives.at(-1) !== node) return
-    if (losesDisk || this.plan.settings.dataDir === 'lost') host.stored = []
+    if (losesDisk || this.plan.settings.dataDir !== 'kept') host.stored = []
     this.run(host, isElsewhere ? this.nextAddress() : node.address)
+  }
+
+  /** The wall clock of the node's host. */
+  dateOf(node: SimNode): number {
+    return Math.floor(EPOCH_MS + this.sim.nowMs + (this.hostOf(node)?.aheadMs ?? 0))
   }
 
   /** Shifts the wall clock of the node's host. */

@@ -7,7 +7,6 @@ import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { authorityText, authorityWaitText } from '../../cluster/text/authority.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
-import type { FormationFacts } from '../../core/founding/formation-facts.js'
 import type { Uid } from '../../core/model/address.js'
 import type { SyncedDirectory } from '../directory/directory.js'
 import { type Register, registerIn, type Storage } from '../storage/storage.js'
@@ -293,10 +292,10 @@ export class Authority {
       isDurable: this.#register !== undefined && arbiter === undefined,
       hasArbiter: arbiter !== undefined,
       marginMs: stableAfterMs + downRemovalMarginMs,
-      formation: runtime.formation as FormationFacts,
+      formation: runtime.formation,
       leaseMs: () => leaseTimeMs(stableAfterMs, detectionMs()),
       termMin: () => this.#user?.termMin() ?? 0,
-      isOwnCluster: (uid) => runtime.affiliationOf?.(uid) === 'member',
+      isOwnCluster: (uid) => runtime.affiliationOf(uid) === 'member',
     }
   }
 

@@ -123,12 +123,12 @@ export class AuthorityDriver {
     const effects = this.machine.handle(inputs, clock.nowMs())
     this.#timer.arm(this.machine.nextDeadline())
     for (const effect of effects) this.#apply(effect)
-    formation?.probe(this.machine.probed)
-    if (this.machine.hasDurableRecord) formation?.announceRecord()
+    formation.probe(this.machine.probed)
+    if (this.machine.hasDurableRecord) formation.announceRecord()
     this.parts.stepped()
     if (this.#isVoting !== this.machine.mayExit) return
     this.#isVoting = !this.machine.mayExit
-    formation?.setVoting(this.#isVoting)
+    formation.setVoting(this.#isVoting)
   }
 
   #apply(effect: AuthorityEffect): void {

@@ -1,5 +1,5 @@
 /** Where leases do not apply, a node that was paused asks other members whether it is still one of them. */
-import type { Membership } from '../../cluster/membership.js'
+import type { ServiceCluster } from '../../cluster/service-runtime.js'
 import { isSkeinError } from '../../errors.js'
 
 const TOPIC = 'skein:member'
@@ -9,7 +9,7 @@ const ASKED_MAX = 3
 const TIMEOUT_MS = 2000
 
 /** `isViewCurrent` is false if this node may have missed a removal itself. */
-export function serveMembership(cluster: Membership, isViewCurrent: () => boolean): void {
+export function serveMembership(cluster: ServiceCluster, isViewCurrent: () => boolean): void {
   cluster.handle(TOPIC, (_bytes, { from }) => {
     const isMember = cluster.state.members.some(({ uid, status }) => uid === from.uid && status !== 'down')
     return isMember && isViewCurrent() ? YES : NO
@@ -17,7 +17,7 @@ export function serveMembership(cluster: Membership, isViewCurrent: () => boolea
 }
 
 /** Resolves with true if any member confirms, or if this node is the only member. Never rejects. */
-export async function askMembership(cluster: Membership): Promise<boolean> {
+export async function askMembership(cluster: ServiceCluster): Promise<boolean> {
   const { members, self } = cluster.state
   const others = members.filter(({ uid }) => uid !== self.uid)
   if (others.length === 0) return true

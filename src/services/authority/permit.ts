@@ -29,7 +29,7 @@ export class WorkPermit {
     private readonly runtime: ServiceRuntime,
     marginMs: number,
     private readonly onRevoked: () => void,
-    private readonly authority?: Pick<Authority, 'protection' | 'hasLease' | 'waitText'>,
+    private readonly authority: Pick<Authority, 'protection' | 'hasLease' | 'waitText'>,
   ) {
     const { clock, cluster } = runtime
     const ports = { clock, ask: () => askMembership(cluster), lost: () => this.revoke(), changed: this.#wake }
@@ -42,11 +42,11 @@ export class WorkPermit {
   }
 
   get usesLease(): boolean {
-    return this.authority !== undefined && this.authority.protection !== 'margins'
+    return this.authority.protection !== 'margins'
   }
 
   get isValid(): boolean {
-    const isCovered = this.usesLease ? this.authority?.hasLease === true : this.#pauses.isWithinLimit
+    const isCovered = this.usesLease ? this.authority.hasLease : this.#pauses.isWithinLimit
     return isCovered && !this.runtime.cluster.state.fenced
   }
 
@@ -127,7 +127,7 @@ export class WorkPermit {
 
   #fenced(unit: string): SkeinError {
     const cause = this.usesLease ? 'has lost its lease' : 'was paused or partitioned for too long'
-    const wait = this.authority?.waitText
+    const wait = this.authority.waitText
     return new SkeinError(
       'ERR_SKEIN_FENCED',
       `this node ${cause}, so it no longer saves or answers for ${unit}. The next owner continues from the last snapshot${wait === undefined ? '' : `; ${wait}`}`,

@@ -75,7 +75,7 @@ export class StaleStart {
     if (unmet !== undefined && this.#isOverdue(unmet)) this.#override()
     const awaited = unmet === undefined || this.#isSettled() ? undefined : unmet
     this.wait = awaited && { ...waitFor('members', awaited), reason: 'newerState' }
-    this.runtime.formation?.probe(awaited?.map(({ address }) => address) ?? [])
+    this.runtime.formation.probe(awaited?.map(({ address }) => address) ?? [])
     if (this.wait === undefined) this.notice.ended()
     else this.notice.waits(this.wait)
     return this.wait === undefined
@@ -100,8 +100,8 @@ export class StaleStart {
 
   #isOverdue(missing: readonly Successor[]): boolean {
     const { formation } = this.runtime
-    if (formation?.firstStart().isForced !== undefined) return true
-    if (formation?.explicitFoundAloneAfterMs === undefined) return false
+    if (formation.firstStart().isForced !== undefined) return true
+    if (formation.explicitFoundAloneAfterMs === undefined) return false
     const allRefuse = missing.every(
       ({ address }) => (formation.absenceOf(address).refusedForMs ?? 0) >= ALL_REFUSE_MS,
     )
@@ -119,7 +119,7 @@ export class StaleStart {
   #endsWait({ key, value }: DirectoryRecord): boolean {
     if (key !== OVERRIDE_KEY && !key.startsWith(HOLDERS_PREFIX)) return false
     const { uid } = fieldsOf(value)
-    return isUid(uid) && this.runtime.affiliationOf?.(uid) === 'member'
+    return isUid(uid) && this.runtime.affiliationOf(uid) === 'member'
   }
 
   #store(successors: readonly Successor[]): void {

@@ -46,7 +46,7 @@ export class LockTableServer {
     const { signal } = this.#control
     this.#parts = given
     this.#fence = fence
-    this.#table = new LockTable(Date.now() * LIMITS.fencesPerMs)
+    this.#table = new LockTable(given.runtime.dateMs() * LIMITS.fencesPerMs)
     void this.#announce()
     cluster.handle(TABLE_TOPIC, (bytes, { from }) => this.#receive(from.uid, bytes), { signal })
     for (const type of ['memberDowned', 'memberRemoved'] as const)

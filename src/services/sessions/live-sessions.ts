@@ -27,7 +27,7 @@ export function sessionsOn(given: SessionRuntime): Sessions {
   const sessions = new Sessions({ ...portsOf(runtime, topicOf), rejoins }, storage, messageBytesMax)
   const handler: Handler = (bytes, { from }) => sessions.onFrame(from, bytes)
   runtime.cluster.handle(SESSION_TOPIC, handler)
-  runtime.shutdown?.add('flushMessages', (signal) => flush(sessions, runtime.cluster, signal))
+  runtime.shutdown.add('flushMessages', (signal) => flush(sessions, runtime.cluster, signal))
   return sessions
 }
 

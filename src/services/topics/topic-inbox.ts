@@ -47,7 +47,7 @@ export class TopicInbox {
       throw error
     }
     this.#subscribers.set(topic, subscribers)
-    this.#runtime.setSubscribers?.(topic, this.#receiveSent)
+    this.#runtime.setSubscribers(topic, this.#receiveSent)
     this.#listen()
     let isOver = false
     return () => {
@@ -58,7 +58,7 @@ export class TopicInbox {
       if (left.length > 0 && !this.#entries.isOver) return this.#entries.set(topic, left)
       this.#entries.delete(topic)
       this.#subscribers.delete(topic)
-      this.#runtime.setSubscribers?.(topic, undefined)
+      this.#runtime.setSubscribers(topic, undefined)
     }
   }
 

@@ -130,7 +130,7 @@ export class Topics {
     const first = this.#turns.get(all) ?? this.#turn
     this.#turns.set(all, first + 1)
     const { reach } = this.#runtime
-    const members = reach?.isClear === false ? nearestOf(all, ({ uid }) => reach.distanceOf(uid)) : all
+    const members = reach.isClear ? all : nearestOf(all, ({ uid }) => reach.distanceOf(uid))
     for (let step = 0; ; step++) {
       const member = members[(first + step) % members.length]!
       const fault = this.#send(member, frame, options)

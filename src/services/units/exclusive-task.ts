@@ -15,7 +15,7 @@ const TOPIC = 'skein:may-run'
 export interface ExclusiveTaskPorts {
   readonly runtime: ServiceRuntime
   readonly permit: WorkPermit
-  readonly authority: Authority | undefined
+  readonly authority: Authority
   /** The removal margin of the downing strategy. */
   readonly marginMs: number
   /** All nodes that may run exclusive work. Undefined unless this node is the coordinator. */
@@ -55,7 +55,7 @@ export class ExclusiveTasks {
   serve(): void {
     this.#ports.runtime.cluster.handle(TOPIC, (bytes, { from }) => {
       // Safety: a deposed coordinator does not know the holders that its successor has added.
-      const isCurrent = Number(Buffer.from(bytes).toString()) <= (this.#ports.authority?.committed?.term ?? 0)
+      const isCurrent = Number(Buffer.from(bytes).toString()) <= (this.#ports.authority.committed?.term ?? 0)
       const uids = isCurrent && this.isPermitted ? this.#ports.fromCoordinator() : undefined
       return JSON.stringify(uids?.includes(from.uid) ? uids : null)
     })
@@ -63,23 +63,23 @@ export class ExclusiveTasks {
 
   /** False while leases apply and this node has none. A lock granted then would not be covered by it. */
   get mayClaim(): boolean {
-    return !this.#ports.permit.usesLease || this.#ports.authority?.leaseTerm !== undefined
+    return !this.#ports.permit.usesLease || this.#ports.authority.leaseTerm !== undefined
   }
 
   /** Why exclusive work waits, and what to do. */
   get waitText(): string | undefined {
-    return this.#ports.authority?.waitText
+    return this.#ports.authority.waitText
   }
 
   /** False if leases apply and that member can hold none. */
   mayHold(uid: Uid): boolean {
-    const record = this.#ports.authority?.record
+    const record = this.#ports.authority.record
     return record === undefined || holdersOf(record).has(uid)
   }
 
   /** Exchanges the ceiling of the fencing tokens with a quorum. Resolves with false if that has failed. */
-  async synchronizeCeiling(): Promise<boolean> {
-    return (await this.#ports.authority?.synchronizeIndex()) ?? true
+  synchronizeCeiling(): Promise<boolean> {
+    return this.#ports.authority.synchronizeIndex()
   }
 
   leaseChanged(): void {
@@ -108,9 +108,9 @@ export class ExclusiveTasks {
     const { cluster } = this.#ports.runtime
     const up = cluster.state.members.filter(({ status }) => status === 'up')
     const { authority, permit } = this.#ports
-    const uid = permit.usesLease ? authority?.coordinator : up.sort((a, b) => a.upNumber - b.upNumber)[0]?.uid
+    const uid = permit.usesLease ? authority.coordinator : up.sort((a, b) => a.upNumber - b.upNumber)[0]?.uid
     if (uid === undefined) return undefined
-    const term = `${authority?.record?.term ?? ''}`
+    const term = `${authority.record?.term ?? ''}`
     try {
       const answer = await cluster.request({ uid }, TOPIC, term, { timeoutMs: UNIT_LIMITS.requestTimeoutMs })
       const uids: unknown = JSON.parse(Buffer.from(answer).toString())

@@ -73,8 +73,7 @@ export interface UnitServiceParts {
   readonly hasSnapshotAt?: ((unit: string, member: Member, after?: Snapshot) => Promise<boolean>) | undefined
   /** The removal margin of the downing strategy. */
   readonly removalMarginMs?: number | undefined
-  /** Undefined: leases never apply. */
-  readonly authority?: Authority | undefined
+  readonly authority: Authority
   /** How long others wait after a removal where leases apply. */
   readonly takeoverDelayMs?: number | undefined
 }
@@ -90,7 +89,7 @@ export class UnitService {
   readonly #inbox: AllocationInbox
   readonly #terms: TermStore | undefined
   readonly #permit: WorkPermit
-  readonly #leases: LeaseViews | undefined
+  readonly #leases: LeaseViews
   readonly #groups = new Map<string, Group>()
   readonly #supervisors = new Map<string, UnitSupervisor>()
   readonly #records: OwnerRecords
@@ -129,8 +128,8 @@ export class UnitService {
       () => this.#stopAll('fenced'),
       authority,
     )
-    this.#leases = authority && new LeaseViews(authority, given.takeoverDelayMs ?? 0)
-    authority?.attach({
+    this.#leases = new LeaseViews(authority, given.takeoverDelayMs ?? 0)
+    authority.attach({
       termMin: () => this.#machine.termMin(clock.nowMs()),
       changed: () => this.#onLeaseChange(),
       lost: () => this.#onLeaseLost(),
@@ -149,7 +148,7 @@ export class UnitService {
       if (member.uid === this.#self.uid) void this.#onSelfDowned()
     })
     cluster.on('closed', () => this.#end())
-    if (given.runtime.shutdown !== undefined) this.#addShutdownTasks(given.runtime.shutdown)
+    this.#addShutdownTasks(given.runtime.shutdown)
     // Even a node without units answers and tracks removals, because it may become the coordinator.
     for (const type of ['memberRemoved', 'clusterFounded'] as const)
       cluster.on(type, (event) => this.#learn({ type: 'event', event }))
@@ -254,12 +253,12 @@ export class UnitService {
   async #onSelfDowned(): Promise<void> {
     const machine = this.#machine
     await this.stop()
-    if (machine === this.#machine && this.#supervisors.size === 0) await this.#parts.authority?.release()
+    if (machine === this.#machine && this.#supervisors.size === 0) await this.#parts.authority.release()
   }
 
   #onLeaseChange(): void {
     this.#permit.refresh()
-    if (this.#leases?.hasChanged() !== true) return
+    if (!this.#leases.hasChanged()) return
     this.#submit(this.#leaseView())
     this.exclusive.leaseChanged()
   }
@@ -273,7 +272,7 @@ export class UnitService {
   }
 
   #leaseView(): AllocationInput[] {
-    return this.#leases === undefined ? [] : [{ type: 'leases', leases: this.#leases.current }]
+    return [{ type: 'leases', leases: this.#leases.current }]
   }
 
   #stopAll(reason: UnitStopReason): void {
@@ -320,7 +319,7 @@ export class UnitService {
     if (this.#permit.usesLease) this.#onLeaseLost()
     else if (!this.#isIdle && !this.#machine.isReleased)
       await new Promise<void>((resolve) => void this.#released.push(resolve))
-    if (machine === this.#machine) await this.#parts.authority?.release()
+    if (machine === this.#machine) await this.#parts.authority.release()
   }
 
   #end(): void {
@@ -353,7 +352,7 @@ export class UnitService {
   #wake(): void {
     if (this.#isAwake) return
     this.#isAwake = true
-    this.#parts.authority?.start()
+    this.#parts.authority.start()
     const { cluster } = this.#parts.runtime
     for (const type of MOVES) cluster.on(type, () => this.#learn())
     for (const type of [
@@ -418,7 +417,7 @@ export class UnitService {
   #state(): AllocationInput[] {
     const { runtime } = this.#parts
     return this.#isAwake
-      ? [{ type: 'state', state: runtime.cluster.state, told: runtime.reportedDate?.() }]
+      ? [{ type: 'state', state: runtime.cluster.state, told: runtime.reportedDate() }]
       : []
   }
 
@@ -433,7 +432,7 @@ export class UnitService {
   #apply(effect: AllocationEffect): void {
     if (effect.type === 'send') return this.#channel.send(effect.to, effect.message)
     if (effect.type === 'storeTerm') return this.#terms?.store(effect.term)
-    if (effect.type === 'endTerm') return this.#parts.authority?.endTerm(effect.term)
+    if (effect.type === 'endTerm') return this.#parts.authority.endTerm(effect.term)
     if (effect.type === 'differs') return this.#reportMismatch(effect.group)
     const { unit } = effect
     if (effect.type === 'stop') return this.#supervisors.get(unit)?.stop(effect.reason)
@@ -544,7 +543,7 @@ export class UnitService {
     refuseIfDraining()
     const refuseLate = () => {
       refuseIfDraining()
-      if (this.#permit.usesLease && !this.#parts.authority?.hasLease)
+      if (this.#permit.usesLease && !this.#parts.authority.hasLease)
         throw new RequestDeclined('it is renewing its lease')
       if (isGivenUp(context, this.clock.nowMs()))
         throw new RequestExpired(`${UNIT_TOPIC}/${name}`, message.length)

@@ -39,6 +39,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   'services/units': `${SERVICE} core/downing services/directory services/authority services/snapshots services/topics node:`,
   'services/locks': `${SERVICE} services/directory services/authority services/units`,
   'services/ownership': `${SERVICE} services/directory services/units services/locks`,
+  'services/assembly': `${SERVICE} core services`,
   'services/topics': `${SERVICE} services/directory services/units/delivery`,
 
   'operate/control-socket': `${BASE} core transport cluster node:`,
@@ -56,7 +57,8 @@ const LAYERS: Readonly<Record<string, string>> = {
 
   'lab/live': 'node:',
   'lab/report': 'core/work-counts node:',
-  'lab/sim': 'errors time core detectors wire transport cluster services lab/report/work-per-node',
+  'lab/sim':
+    'errors time options core detectors wire transport messaging cluster services lab/report/work-per-node node:',
   'lab/accuracy': `${BASE} core detectors wire transport cluster page lab/sim lab/live lab/report node:`,
   'lab/load': `${BASE} core messaging cluster node index subpaths page lab/live lab/report node:`,
   'lab/report/page': PAGE,

@@ -1,10 +1,9 @@
 /** After a pause, an owner withholds its output, and stops unless a member confirms its membership. */
-import { EventEmitter } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import type { ServiceRuntime } from '../../../src/cluster/service-runtime.js'
 import { SkeinError } from '../../../src/errors.js'
 import { PAUSE_ALLOWANCE_MS, WorkPermit } from '../../../src/services/authority/permit.js'
 import type { ShellClock } from '../../../src/time/clock.js'
+import { member, ScriptedNode } from '../units/scripted-node.js'
 
 const MARGIN_MS = 10_000
 const LIMIT_MS = MARGIN_MS + PAUSE_ALLOWANCE_MS
@@ -47,36 +46,22 @@ class Loop implements ShellClock {
   }
 }
 
-const member = (nodeId: string, given = {}) => ({
-  nodeId,
-  uid: nodeId,
-  status: 'up',
-  reachability: 'reachable',
-  upNumber: 1,
-  ...given,
-})
-
-class Node extends EventEmitter {
+class Node extends ScriptedNode {
   readonly loop = new Loop()
-  state = { members: [member('a'), member('b')], self: member('a'), fenced: false }
   /** The response of the other member. Undefined means silence. */
   word: Uint8Array | SkeinError | undefined
   asked = 0
   stops = 0
-  handler: ((bytes: Uint8Array, context: object) => Uint8Array) | undefined
   readonly permit = new WorkPermit(
-    { cluster: this, clock: this.loop } as unknown as ServiceRuntime,
+    { ...this.runtime, clock: this.loop },
     MARGIN_MS,
     () => {
       this.stops += 1
     },
+    this.authorityWithoutLeases(),
   )
 
-  handle(_topic: string, handler: (bytes: Uint8Array, context: object) => Uint8Array): void {
-    this.handler = handler
-  }
-
-  async request(): Promise<Uint8Array> {
+  override async request(): Promise<Uint8Array> {
     this.asked += 1
     if (this.word instanceof Uint8Array) return this.word
     throw this.word ?? new SkeinError('ERR_SKEIN_TIMEOUT', 'no answer')
@@ -84,7 +69,7 @@ class Node extends EventEmitter {
 }
 
 function running(): Node {
-  const node = new Node()
+  const node = new Node('ab')
   node.permit.setInUse(true)
   return node
 }
@@ -163,7 +148,7 @@ test('repeated event loop lag stops the units', async () => {
 
 test('occasional lag stops nothing, even with no member to ask', async () => {
   const node = running()
-  node.state = { ...node.state, members: [member('a'), member('b', { reachability: 'unreachable' })] }
+  node.members = [member('a'), member('b', { reachability: 'unreachable' })]
   for (let i = 0; i < 50; i++) {
     node.loop.stall(1500)
     await node.loop.turn(60_000)
@@ -174,14 +159,14 @@ test('occasional lag stops nothing, even with no member to ask', async () => {
 
 test('a lone member needs no confirmation', async () => {
   const node = running()
-  node.state = { ...node.state, members: [member('a')] }
+  node.members = [member('a')]
   node.loop.stall(LIMIT_MS + 1000)
   await node.loop.turn(PATIENCE_MS)
   expect([node.stops, node.permit.isValid]).toEqual([0, true])
 })
 
 test('a confirmation ends the wait, even if another pause precedes the next tick', async () => {
-  const node = new Node()
+  const node = new Node('ab')
   node.word = Uint8Array.of(1)
   node.permit.setInUse(true)
   for (let stalls = 0; stalls < 3; stalls++) {
@@ -193,8 +178,9 @@ test('a confirmation ends the wait, even if another pause precedes the next tick
 
 test('confirms only members, and only while its own permit is valid', () => {
   const node = running()
-  const wordFor = (uid: string) => node.handler?.(Uint8Array.of(), { from: { uid } })[0]
-  expect([wordFor('b'), wordFor('stranger')]).toEqual([1, 0])
+  const wordFor = (nodeId: string) =>
+    (node.deliver('skein:member', Uint8Array.of(), member(nodeId)) as Uint8Array)[0]
+  expect([wordFor('b'), wordFor('f')]).toEqual([1, 0])
   node.loop.stall(LIMIT_MS + 1000)
   expect(wordFor('b')).toBe(0)
 })

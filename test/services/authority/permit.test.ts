@@ -10,7 +10,7 @@ import { failure, gate, outcome, ScriptedNode, settled, uidOf } from '../units/s
 function owner(nodeIds = 'ab') {
   const node = new ScriptedNode(nodeIds)
   const lost = vi.fn()
-  const permit = new WorkPermit(node.runtime, 0, lost)
+  const permit = new WorkPermit(node.runtime, 0, lost, node.authorityWithoutLeases())
   permit.setInUse(true)
   /** Advances to the next tick, which tolerates 10 ms of lag. */
   const lose = (ms: number) => {

@@ -1,5 +1,6 @@
 /** The directory between its cluster, its disk and its listeners. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import type { Member } from '../../../src/core/model/model.js'
 import { decodeMessage, encodeMessage } from '../../../src/services/directory/codec.js'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
 import { RecordMap } from '../../../src/services/directory/record-map.js'
@@ -22,17 +23,17 @@ function staged({ storage = new MemoryStorage(), isListening = true } = {}) {
     clock.runFor(ms)
     return cluster.send.mock.calls
       .splice(0)
-      .map(([{ nodeId }, , bytes]) => `${nodeId} ${decodeMessage(bytes)?.type}`)
+      .map(([to, , bytes]) => `${(to as Member).nodeId} ${decodeMessage(Buffer.from(bytes))?.type}`)
   }
   const hear = (message: DirectoryMessage, from = 2) =>
-    cluster.receive(TOPIC, encodeMessage(message), memberOf(from))
+    cluster.deliver(TOPIC, encodeMessage(message), memberOf(from))
   return { ...node, directory, storage, runFor, hear }
 }
 
 describe('members', () => {
   it('are compared with once the node listens, if reachable', () => {
     const { directory, cluster, runFor } = staged({ isListening: false })
-    cluster.change({
+    cluster.setState({
       members: [
         memberOf(1),
         memberOf(2),
@@ -60,7 +61,7 @@ describe('members', () => {
     directory.put('k', 1)
     runFor(1)
     for (const member of [memberOf(4), memberOf(5)]) {
-      cluster.change({ members: [...cluster.state.members, member] })
+      cluster.setState({ members: [...cluster.state.members, member] })
       hear(records([]))
       expect(runFor(0)).toEqual([])
       const before = clock.eventCount
@@ -75,7 +76,7 @@ describe('members', () => {
     ['memberUp', 2],
   ])('are not awaited by a lone node (%s, %i members)', (type, count) => {
     const { directory, cluster } = staged()
-    cluster.change({ members: cluster.state.members.slice(0, count) })
+    cluster.setState({ members: cluster.state.members.slice(0, count) })
     cluster.emit(type, { member: memberOf(1, { uid: uidOf(1) }) })
     expect(directory.isWhole).toBe(false)
     cluster.emit(type, { member: cluster.self })
@@ -86,7 +87,7 @@ describe('members', () => {
     const { directory, cluster, runFor, hear } = staged()
     cluster.emit('memberUp', { member: cluster.self })
     for (const number of [2, 3]) {
-      cluster.change({ members: [cluster.self, memberOf(number)] })
+      cluster.setState({ members: [cluster.self, memberOf(number)] })
       directory.ask()
       expect(cluster.send).not.toHaveBeenCalled()
       expect(runFor(0)).toEqual([`n${number} compare`])
@@ -111,7 +112,7 @@ describe('members', () => {
     const { directory, cluster, runFor, logger } = staged()
     cluster.send.mockImplementationOnce(throwing(new Error('full')))
     directory.put('k', 1)
-    cluster.change({ members: [cluster.self, memberOf(3)] })
+    cluster.setState({ members: [cluster.self, memberOf(3)] })
     expect(runFor(1)).toEqual(['n2 compare', 'n3 compare', 'n3 records'])
     expect(logger.debug).toHaveBeenCalledOnce()
   })
@@ -120,9 +121,9 @@ describe('members', () => {
 it('a non-member may only send compare, and only before this node joins', () => {
   const { directory, cluster, hear } = staged()
   hear(compare(7n), 9)
-  cluster.receive(TOPIC, Buffer.from('?'))
+  cluster.deliver(TOPIC, Buffer.from('?'), memberOf(2))
   expect(directory.counters()).toEqual({ directoryMalformed: 1, directoryRefused: 1 })
-  cluster.change({ members: [] })
+  cluster.setState({ members: [] })
   hear(compare(7n), 9)
   hear(records([carried('k', 1)]), 9)
   expect([directory.counters(), directory.list('')]).toEqual([

@@ -129,14 +129,14 @@ describe('a node', () => {
   ])('records the removal of an incarnation if it is the leader (%#)', (leader, member, seenAtMs) => {
     const { directory, cluster } = staged()
     directory.put('node/n2', noteOf(2, 1))
-    cluster.change({ leader: memberOf(leader) })
+    cluster.setState({ leader: memberOf(leader) })
     cluster.emit('memberRemoved', { member })
     expect(directory.get('node/n2')?.value).toEqual(noteOf(2, seenAtMs))
   })
 
   it('lists current and former members in order, with their units', () => {
     const { directory, cluster, registry } = staged()
-    cluster.change({ members: [memberOf(1, { status: 'leaving', roles: ['r'] }), memberOf(3)] })
+    cluster.setState({ members: [memberOf(1, { status: 'leaving', roles: ['r'] }), memberOf(3)] })
     const written = {
       'node/n2': noteOf(2, 1),
       'node/n3': noteOf(9, 1),
@@ -179,7 +179,7 @@ describe('impostors', () => {
 
   it('are reported during the initial sync if the member was already up', () => {
     const { directory, cluster, events } = staged()
-    cluster.change({ self: memberOf(1, { upNumber: 4 }) })
+    cluster.setState({ self: memberOf(1, { upNumber: 4 }) })
     cluster.emit('memberUp', { member: cluster.self })
     const note = (nodeId: string, by: number, upNumberMax: number) =>
       directory.put(`impostor/${nodeId}`, {

@@ -19,9 +19,9 @@ function staged(storage?: MemoryStorage) {
     rejoins: true,
   })
   const said = () =>
-    cluster.send.mock.calls.splice(0).map(([{ uid }, , frame]) => ({ uid, ...readFrame(frame) }))
+    cluster.send.mock.calls.splice(0).map(([{ uid }, , frame]) => ({ uid, ...readFrame(Buffer.from(frame)) }))
   const hear = (...frames: Buffer[]) => {
-    for (const frame of frames) cluster.receive(SESSION_TOPIC, frame)
+    for (const frame of frames) cluster.deliver(SESSION_TOPIC, frame, memberOf(2))
   }
   return { ...node, sessions, said, hear }
 }
@@ -32,7 +32,7 @@ it.each(['memberJoined', 'memberWeaklyUp', 'memberUp', 'reachable'])(
     const { sessions, cluster, said } = staged()
     const { id } = await sessions.open('n4')
     const members = [memberOf(9), ...[65, 67, 66].map((uid) => memberOf(4, { uid: uidOf(uid) }))]
-    cluster.change({ members })
+    cluster.setState({ members })
     cluster.emit(type, { member: members[1], members: members.slice(0, 2) })
     expect(said()).toMatchObject([{ kind: 'hello', uid: uidOf(67), isDurable: true, session: id }])
   },
@@ -71,10 +71,10 @@ it.each([{ fenced: true }, { members: [] }])('handlers wait while %j', (change) 
   const { state } = cluster
   const handler = vi.fn()
   cluster.handle('t', handler)
-  cluster.change(change)
+  cluster.setState(change)
   hear(helloFrame(SESSION, 1, false), batchOf(1, 't'))
   expect(handler).not.toHaveBeenCalled()
-  cluster.change(state)
+  cluster.setState(state)
   clock.runFor(50)
   expect(handler).toHaveBeenCalledOnce()
 })
@@ -110,7 +110,7 @@ it('a frame refused by a full outbox is resent, and other errors propagate', asy
 it("a receiver's removal during a rejoin is detected", async () => {
   const { sessions, cluster } = staged()
   const session = await sessions.open('n2', { onNewIncarnation: 'fail' })
-  cluster.change({ members: [cluster.self] })
+  cluster.setState({ members: [cluster.self] })
   cluster.emit('rejoined')
   await expect(session.flushed()).rejects.toThrow('was removed')
 })
@@ -122,7 +122,7 @@ it.each([
 ])('an outbox created as %s sends %i hellos under another nodeId', async (nodeId, greetings) => {
   const storage = new MemoryStorage()
   const [first, next] = [staged(storage), staged(storage)]
-  first.cluster.change({ self: memberOf(1, { nodeId }) })
+  first.cluster.setState({ self: memberOf(1, { nodeId }) })
   await (await first.sessions.open('n2', { durable: 'jobs' })).close()
   await next.sessions.open('n2', { durable: 'jobs' })
   expect(next.said()).toHaveLength(greetings)

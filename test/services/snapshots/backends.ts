@@ -1,7 +1,9 @@
 /** Members with in-memory snapshots, instant messaging and injectable faults. */
 
+import type { Recipient } from '../../../src/cluster/service-runtime.js'
 import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
 import { SkeinError } from '../../../src/errors.js'
+import { bytesFor, type Payload, text } from '../../../src/messaging/bytes.js'
 import type {
   ClaimMeta,
   LocalBackend,
@@ -16,7 +18,7 @@ import {
   replicatedSnapshots,
 } from '../../../src/services/snapshots/replication/replicated-snapshots.js'
 import type { Storage } from '../../../src/services/storage/storage.js'
-import { type CallOptions, failure, ScriptedNode, uidOf } from '../units/scripted-node.js'
+import { type CallOptions, contextOf, failure, member, ScriptedNode, uidOf } from '../units/scripted-node.js'
 
 export const BYTES = Uint8Array.of(7)
 export const STORAGE = { code: 'ERR_SKEIN_STORAGE', retryable: true }
@@ -78,11 +80,12 @@ export class MemoryBackend implements LocalBackend {
   }
 }
 
-type Chunks = AsyncIterable<Uint8Array>
+async function* chunksOf(source: AsyncIterable<Payload> | readonly []): AsyncIterable<Uint8Array> {
+  for await (const chunk of source) yield bytesFor('stream', chunk)
+}
 
 export class LinkedNode extends ScriptedNode {
   readonly disk = new MemoryBackend()
-  readonly streams = new Map<string, (incoming: Chunks) => Chunks>()
   /** The types of the received requests and streams. */
   readonly heard: string[] = []
   readonly signals: AbortSignal[] = []
@@ -91,28 +94,30 @@ export class LinkedNode extends ScriptedNode {
   all: readonly LinkedNode[] = []
   store!: ReplicatedStore
 
-  handleStream(topic: string, handler: (incoming: Chunks) => Chunks): void {
-    this.streams.set(topic, handler)
-  }
-
-  override request(to: { uid: string }, topic: string, bytes: Uint8Array, options: CallOptions) {
-    return this.#call(to.uid, JSON.parse(`${bytes}`).type, options, (peer) =>
+  override request(to: Recipient, topic: string, payload: Payload, options: CallOptions = {}) {
+    const bytes = bytesFor(topic, payload)
+    return this.#call(to.uid, JSON.parse(text(bytes)).type, options, (peer) =>
       peer.receive(this.nodeId, topic, bytes),
     )
   }
 
-  stream(to: { uid: string }, topic: string, source: Chunks, options: CallOptions) {
-    const answer = this.#call(to.uid, topic.split(':').at(-1)!, options, async (peer) => {
-      const handler = peer.streams.get(topic)
-      if (handler === undefined) throw failure('ERR_SKEIN_NO_HANDLER')
-      return collect(handler(source), 10_000)
-    })
+  override stream(to: Recipient, topic: string, source: AsyncIterable<Payload>, options: CallOptions = {}) {
+    const answer = this.#call(to.uid, topic.split(':').at(-1)!, options, (peer) =>
+      peer.receiveStream(this.nodeId, topic, source),
+    )
     return {
       sent: answer.then(() => {}),
+      cancel: () => {},
       async *[Symbol.asyncIterator]() {
         yield await answer
       },
     }
+  }
+
+  async receiveStream(from: string, topic: string, source: AsyncIterable<Payload>): Promise<Uint8Array> {
+    const handler = this.topics.named(topic).streamHandler
+    if (handler === undefined) throw failure('ERR_SKEIN_NO_HANDLER')
+    return collect(chunksOf((await handler(chunksOf(source), contextOf(topic, member(from)))) ?? []), 10_000)
   }
 
   claim(unit = 'job', fence = 0) {
@@ -163,6 +168,7 @@ export function linked(nodeIds: string, options: LinkOptions = {}) {
     node.all = all
     node.store = replicatedSnapshots(node.runtime, node.directory, {
       acceptOlder: false,
+      authority: node.authorityWithoutLeases(),
       ...options,
       disk: node.disk,
       storage,

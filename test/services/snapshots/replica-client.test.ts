@@ -1,11 +1,12 @@
 /** The requests and replies of the replication protocol. */
 import { describe, expect, test, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
+import { TopicTable } from '../../../src/messaging/dispatch/topics.js'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import { snapshotHeader } from '../../../src/services/snapshots/format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { ReplicaClient } from '../../../src/services/snapshots/replication/replica-client.js'
-import { collect, json, WIRE_TOPICS } from '../../../src/services/snapshots/replication/replica-server.js'
+import { json, WIRE_TOPICS } from '../../../src/services/snapshots/replication/replica-server.js'
 import { witnessSnapshots } from '../../../src/services/snapshots/replication/replicated-snapshots.js'
 import { failure, gate, lower, member, outcome, settled } from '../units/scripted-node.js'
 import { BYTES, type LinkedNode, linked, markOf } from './backends.js'
@@ -41,8 +42,7 @@ describe('another member', () => {
     b.instead = { look: boom, newest: boom, read: boom, copy: boom, holders: boom }
     await expect(ask(peers)).rejects.toBe(boom)
     b.instead = {}
-    b.handlers.clear()
-    b.streams.clear()
+    b.topics = new TopicTable()
     expect(await ask(peers)).toEqual(result)
     b.heard.length = 0
     await Promise.all([peers.askAll(LOOK), peers.queryWitnesses('job')])
@@ -126,7 +126,7 @@ describe('a member that is asked', () => {
     async function* source() {
       yield* chunks
     }
-    return collect(node.streams.get(WIRE_TOPICS[topic])!(source()), 10_000)
+    return node.receiveStream('a', WIRE_TOPICS[topic], source())
   }
 
   test.each([
@@ -160,8 +160,8 @@ describe('a member that is asked', () => {
     async (hasDisk) => {
       const { b, peers } = pair()
       if (!hasDisk) {
-        b.handlers.clear()
-        witnessSnapshots(b.runtime, b.directory)
+        b.topics = new TopicTable()
+        witnessSnapshots(b.runtime, b.directory, b.authorityWithoutLeases())
       }
       const holders = { key: 'kept/job', version: 1 }
       expect([

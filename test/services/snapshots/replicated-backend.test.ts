@@ -260,7 +260,7 @@ describe('witnesses', () => {
 
   test('are shown to the strategy in the order of their addresses', async () => {
     const { a, b } = linked('ab', { downing: { isEnough: ([first]) => first?.reachable === true } })
-    a.members.reverse()
+    a.members = a.members.toReversed()
     b.instead['look'] = LATE
     expect(await outcome(a.claim())).toMatchObject({ fence: 1 })
   })

@@ -22,7 +22,7 @@ it('unregistering affects only its own registration', () => {
 
 it('ready providers come first, and the list is cached until a change', () => {
   const { registry, found, says, cluster } = staged()
-  cluster.change({
+  cluster.setState({
     members: [
       memberOf(2, { status: 'leaving' }),
       memberOf(3, { reachability: 'stalled' }),
@@ -59,7 +59,7 @@ it.each([
   registry.subscribe('s', listener)
   clock.runFor(0)
   const member = memberOf(2, { metadataVersion: 1 })
-  cluster.change({ members: [member] })
+  cluster.setState({ members: [member] })
   cluster.emit(type, { member, uid: cluster.self.uid })
   clock.runFor(0)
   expect(listener).toHaveBeenLastCalledWith([{ member, metadata: {} }])
@@ -91,7 +91,7 @@ it('a router follows offers and members, and keeps a member that is the same', (
   const [first] = router.members()
   says(3, { s: {} })
   expect([router.members().length, router.members()[0] === first]).toEqual([2, true])
-  cluster.change({ members: [memberOf(3)] })
+  cluster.setState({ members: [memberOf(3)] })
   expect(router.members()).toMatchObject([{ nodeId: 'n3', roles: ['s'] }])
 })
 

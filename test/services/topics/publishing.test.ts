@@ -29,9 +29,9 @@ function staged(groups = [''], random?: () => number) {
   const node = stagedServices('topics/', random)
   const { cluster, tools, says, clock, directory } = node
   for (const number of [2, 3]) says(number, { t: groups, u: groups })
-  const sentTo = () => cluster.send.mock.calls.splice(0).map(([{ nodeId }]) => nodeId)
+  const sentTo = () => cluster.send.mock.calls.splice(0).map(([to]) => (to as Member).nodeId)
   const receive = (audience: TopicAudience) =>
-    cluster.receive(PUBLISHED_TOPIC, framed(topicHead(audience, 't'), BYTES))
+    cluster.deliver(PUBLISHED_TOPIC, framed(topicHead(audience, 't'), BYTES), memberOf(2))
   const written = () => {
     clock.runFor(0)
     return directory.get('topics/n1')?.value
@@ -47,11 +47,11 @@ describe('a publication', () => {
     [{ reachability: 'unreachable' }, 1],
   ])('goes to a member that is %j %i times, and for a group to another first', (state, times) => {
     const { topic, cluster, says, sentTo } = staged(['', 'g'])
-    cluster.change({ members: [memberOf(2, state)] })
+    cluster.setState({ members: [memberOf(2, state)] })
     expect([topic.publish(BYTES, {}), topic.publish(BYTES, { onePerGroup: false }), sentTo().length]).toEqual(
       [2 * times, times, 3 * times],
     )
-    cluster.change({ members: [memberOf(2, state), memberOf(3)] })
+    cluster.setState({ members: [memberOf(2, state), memberOf(3)] })
     says(2, { t: ['g'] })
     for (const _ of [1, 2]) topic.publish(BYTES)
     expect(sentTo()).toEqual(['n3', 'n3', 'n3', 'n3'])
@@ -91,7 +91,7 @@ describe('a publication', () => {
   ])('uses round robin from a random start, across cluster changes (%#)', (random, order) => {
     const { topic, sentTo, cluster } = staged(['g'], () => random)
     topic.publish(BYTES)
-    cluster.change({})
+    cluster.setState({})
     topic.publish(BYTES)
     expect(sentTo()).toEqual(order)
   })
@@ -125,7 +125,7 @@ describe('an incoming message', () => {
     await Promise.resolve()
     const context = { from: memberOf(2), topic: 't' }
     expect([last.mock.calls, events]).toEqual([
-      [[BYTES, context]],
+      [[BYTES, { ...context, headers: {} }]],
       Array(2).fill({ type: 'handlerFailed', error, ...context }),
     ])
   })
@@ -134,7 +134,7 @@ describe('an incoming message', () => {
     const { topic, receive, events, cluster } = staged()
     topic.subscribe(() => {})
     receive({ type: 'group', group: 'g' })
-    cluster.receive(PUBLISHED_TOPIC, topicHead({ type: 'group', group: '' }, 't'))
+    cluster.deliver(PUBLISHED_TOPIC, topicHead({ type: 'group', group: '' }, 't'), memberOf(2))
     expect(events).toEqual([lost('noHandler', 2, 7), lost('refused', 2, 4, PUBLISHED_TOPIC)])
   })
 })

@@ -70,7 +70,7 @@ describe('a coordinator requests reports', () => {
     expect(report('a', JOB, earlier)).toEqual([])
     expect(report('b', JOB, { term: { ...earlier.term, number: 5 } })).toEqual([])
     expect(report('b', JOB, earlier)).toEqual(['ask b'])
-    node.members.push(member('c'))
+    node.members = [...node.members, member('c')]
     expect(pass()).toEqual(['ask c'])
     expect(report('b', JOB, earlier)).toEqual(['ask b'])
     expect([...'ab'].map((one) => coordinator.unitsOf(uidOf(one)))).toEqual([new Set(), undefined])
@@ -205,7 +205,7 @@ describe('assignments', () => {
     node.change('b', { appVersion: '2' })
     report('a', SHARDS, { holds: unitsOf(SHARDS) })
     report('b', SHARDS)
-    node.members.pop()
+    node.members = node.members.slice(0, -1)
     pass(1000)
     const { rolloutMs } = UNIT_LIMITS
     expect([coordinator.nextDeadline(), pass(rolloutMs - 1), pass(1)]).toEqual([

@@ -68,7 +68,7 @@ async function busy() {
   ask('shop#0', entityHead('slow')).catch(() => {})
   await settled()
   handled.length = 0
-  node.members.push(member('b'), member('c', { status: 'exiting' }))
+  node.members = [...node.members, member('b'), member('c', { status: 'exiting' })]
   const send = (from: string, id = 'stock') =>
     node.receive(from, 'skein:unit', framed(unitHead('shop#0'), entityHead(id))).catch((error) => error)
   return {
@@ -92,7 +92,7 @@ test.each([
   supervisor.stop('handedOver')
   supervisor.stop(reason)
   expect([await send(from), handled]).toEqual(
-    isHandled ? [undefined, ['stock']] : [expect.any(RequestDeclined), []],
+    isHandled ? [new Uint8Array(), ['stock']] : [expect.any(RequestDeclined), []],
   )
 })
 

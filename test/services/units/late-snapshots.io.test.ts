@@ -109,7 +109,7 @@ test('members that become weakly up together are checked once each, in one pass'
   onMemberArrival(node.runtime.cluster, ({ nodeId }) => met.push(nodeId))
   for (const nodeIds of ['bcd', 'ef']) {
     const batch = [...nodeIds].map((nodeId) => member(nodeId, { status: 'weaklyUp', upNumber: 0 }))
-    node.members.push(...batch)
+    node.members = [...node.members, ...batch]
     for (const newcomer of batch) node.emit('memberWeaklyUp', { member: newcomer })
   }
   expect(met).toEqual([...'bcdef'])

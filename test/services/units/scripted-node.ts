@@ -1,13 +1,34 @@
 /** A service runtime that the test controls: members, events, requests, the directory and the clock. */
 
 import { EventEmitter } from 'node:events'
-import { onTestFinished } from 'vitest'
-import type { ShellEvent } from '../../../src/cluster/events/events.js'
+import { onTestFinished, vi } from 'vitest'
+import type { ShellEvent, ShellEventType } from '../../../src/cluster/events/events.js'
+import type { Listener } from '../../../src/cluster/events/hub.js'
 import { ShutdownSequence } from '../../../src/cluster/lifecycle/shutdown-sequence.js'
-import type { ServiceRuntime } from '../../../src/cluster/service-runtime.js'
+import type {
+  Affiliation,
+  Recipient,
+  ServiceCluster,
+  ServiceRuntime,
+} from '../../../src/cluster/service-runtime.js'
+import { manual } from '../../../src/core/downing/strategies/manual.js'
+import type { FormationFacts } from '../../../src/core/founding/formation-facts.js'
 import type { ClusterState, Member } from '../../../src/core/model/model.js'
 import { SkeinError } from '../../../src/errors.js'
+import { bytesFor, type Payload } from '../../../src/messaging/bytes.js'
+import { TopicTable } from '../../../src/messaging/dispatch/topics.js'
+import type {
+  BorrowedBytes,
+  Handler,
+  MessageContext,
+  MessageStream,
+  RequestOptions,
+  StreamHandler,
+} from '../../../src/messaging/messaging.js'
+import { DISTANCE } from '../../../src/messaging/peers/local-reachability.js'
+import { type ListenOptions, registered } from '../../../src/messaging/registration.js'
 import { silent } from '../../../src/options/network.js'
+import { Authority } from '../../../src/services/authority/authority.js'
 import type {
   DirectoryRecord,
   JsonValue,
@@ -20,17 +41,19 @@ export const uidOf = (nodeId: string) => nodeId.padStart(16, '0')
 
 /** `a` is the oldest. */
 export function member(nodeId: string, given: Partial<Member> = {}): Member {
-  const [address, upNumber] = [{ host: nodeId, port: 7000 }, Number.parseInt(nodeId, 16) - 9]
   return {
     nodeId,
     uid: uidOf(nodeId),
-    address,
-    upNumber,
-    status: 'up',
-    reachability: 'reachable',
+    address: { host: nodeId, port: 7000 },
+    roles: [],
     appVersion: '',
+    status: 'up',
+    upNumber: Number.parseInt(nodeId, 16) - 9,
+    metadata: {},
+    metadataVersion: 0,
+    reachability: 'reachable',
     ...given,
-  } as Member
+  }
 }
 
 /** Waits for all work that needs no timer. A write takes one event loop turn, and may trigger another. */
@@ -111,10 +134,7 @@ export class MapDirectory implements SyncedDirectory {
   }
 }
 
-export interface CallOptions {
-  readonly timeoutMs?: number
-  readonly signal?: AbortSignal
-}
+export type CallOptions = RequestOptions
 
 interface Call extends CallOptions {
   readonly uid: string
@@ -124,74 +144,177 @@ interface Call extends CallOptions {
   fail(error: unknown): void
 }
 
-type Handler = (bytes: Uint8Array, context: { from: Member }) => Uint8Array | Promise<Uint8Array>
+/** A node that has founded nothing, and knows nothing about absent nodes. */
+const FORMATION: FormationFacts = {
+  firstStart: () => ({ isAllowed: false, missingSeeds: [], missesRemembered: false, isForced: undefined }),
+  absenceOf: () => ({ refusedForMs: undefined, isUndiscovered: false }),
+  probe: () => {},
+  setVoting: () => {},
+  announceRecord: () => {},
+  explicitFoundAloneAfterMs: undefined,
+}
 
-export class ScriptedNode extends EventEmitter {
+const STATE = {
+  cluster: 'test',
+  unreachable: [],
+  stalled: [],
+  leader: undefined,
+  roleLeaders: {},
+  formed: true,
+  shutdown: 'none',
+  fenced: false,
+  converged: true,
+  blockers: [],
+  quarantined: [],
+  otherClusters: [],
+} as const
+
+export class ScriptedNode implements ServiceCluster {
   readonly clock = new VirtualClock()
   readonly directory: MapDirectory
   readonly events: ShellEvent[] = []
   readonly warnings: string[] = []
+  readonly logger = {
+    debug: vi.fn(),
+    info: vi.fn(),
+    warn: vi.fn((_facts: object, text: string) => void this.warnings.push(text)),
+    error: vi.fn(),
+  }
   /** Its requests, for the test to answer. */
   readonly calls: Call[] = []
-  readonly handlers = new Map<string, Handler>()
-  members: Member[]
-  fenced = false
+  readonly send = vi.fn((_to: Recipient, _topic: string, _bytes: Payload) => true)
+  topics = new TopicTable()
+  readonly #listeners = new EventEmitter().setMaxListeners(0)
+  readonly closed = new Promise((resolve) => this.once('closed', resolve))
+  #state: ClusterState
   /** Time that has passed while no timer ran. */
   stalledMs = 0
+  random = () => 0
+  affiliationOf = (_uid: string): Affiliation => 'forgotten'
   readonly shutdown = new ShutdownSequence(this.clock, silent)
   readonly exit = () => this.shutdown.run(20_000)
-  readonly runtime = {
+  readonly runtime: ServiceRuntime = {
     cluster: this,
-    shutdown: this.shutdown,
+    reach: { version: 0, isClear: true, distanceOf: () => DISTANCE.direct },
     clock: {
       nowMs: () => this.clock.nowMs() + this.stalledMs,
-      schedule: this.clock.schedule.bind(this.clock),
+      schedule: (delayMs, task) => this.clock.schedule(delayMs, task),
     },
-    logger: { warn: (_facts: object, text: string) => void this.warnings.push(text) },
-    publish: (event: ShellEvent) => void this.events.push(event),
-  } as unknown as ServiceRuntime
+    random: () => this.random(),
+    logger: this.logger,
+    shutdown: this.shutdown,
+    formation: FORMATION,
+    dateMs: () => Date.now(),
+    publish: (event) => void this.events.push(event),
+    affiliationOf: (uid) => this.affiliationOf(uid),
+    reportedDate: () => undefined,
+    setSubscribers: (topic, handler) => this.topics.setSubscribers(topic, handler),
+  }
 
+  /** `members` can be a string with one letter for each. */
   constructor(
-    nodeIds = 'a',
+    members: string | readonly Member[] = 'a',
     readonly nodeId = 'a',
   ) {
-    super()
-    this.members = [...nodeIds].map((one) => member(one))
+    const all = typeof members === 'string' ? [...members].map((one) => member(one)) : members
+    this.#state = { ...STATE, members: all, self: all.find((one) => one.nodeId === nodeId) ?? member(nodeId) }
     this.directory = new MapDirectory(nodeId)
   }
 
-  get self(): Member {
-    return this.members.find(({ nodeId }) => nodeId === this.nodeId)!
+  /** The same object until the test changes it, as on a real node. */
+  get state(): ClusterState {
+    return this.#state
   }
 
-  get state(): ClusterState {
-    return { members: this.members, self: this.self, fenced: this.fenced } as unknown as ClusterState
+  get self(): Member {
+    return this.#state.self
+  }
+
+  get members(): readonly Member[] {
+    return this.#state.members
+  }
+
+  set members(members: readonly Member[]) {
+    this.setState({ members, self: members.find(({ nodeId }) => nodeId === this.nodeId) ?? this.self })
+  }
+
+  set fenced(fenced: boolean) {
+    this.setState({ fenced })
+  }
+
+  setState(state: Partial<ClusterState>): void {
+    this.#state = { ...this.#state, ...state }
   }
 
   change(nodeId: string, changes: Partial<Member>): void {
     this.members = this.members.map((one) => (one.nodeId === nodeId ? { ...one, ...changes } : one))
   }
 
-  handle(topic: string, handler: Handler): void {
-    if (this.handlers.has(topic)) throw new Error(`${topic} has a handler`)
-    this.handlers.set(topic, handler)
+  /** The authority service under a strategy without a quorum, where leases never apply. */
+  authorityWithoutLeases(): Authority {
+    const { runtime, directory } = this
+    const given = { clusterName: 'test', downing: manual(), storage: undefined, detectionMs: () => 0 }
+    return new Authority({ runtime, directory, ...given })
   }
 
-  async receive(from: string, topic: string, bytes: Uint8Array): Promise<Uint8Array> {
-    const handler = this.handlers.get(topic)
+  on<T extends ShellEventType>(type: T, listener: Listener<T>, options?: ListenOptions): () => void {
+    return registered(() => {
+      this.#listeners.on(type, listener)
+      return () => this.off(type, listener)
+    }, options?.signal)
+  }
+
+  once<T extends ShellEventType>(type: T, listener: Listener<T>): void {
+    this.#listeners.once(type, listener)
+  }
+
+  off<T extends ShellEventType>(type: T, listener: Listener<T>): void {
+    this.#listeners.off(type, listener)
+  }
+
+  /** `fields` need contain only what the listeners read. */
+  emit(type: string, fields?: object): void {
+    this.#listeners.emit(type, fields)
+  }
+
+  listenerCount(type: string): number {
+    return this.#listeners.listenerCount(type)
+  }
+
+  handle(topic: string, handler: Handler, options?: ListenOptions): () => void {
+    return registered(() => this.topics.handle(topic, handler), options?.signal)
+  }
+
+  handleStream(topic: string, handler: StreamHandler): void {
+    this.topics.handleStream(topic, handler)
+  }
+
+  /** Calls the topic's handler, and returns its result unchanged. */
+  deliver(topic: string, bytes: Uint8Array, from: Member): ReturnType<Handler> {
+    const { handler } = this.topics.named(topic)
     if (handler === undefined) throw failure('ERR_SKEIN_NO_HANDLER')
-    return handler(bytes, { from: member(from) })
+    return handler(bytes as BorrowedBytes, contextOf(topic, from))
   }
 
-  request(
-    { uid }: { uid: string },
-    topic: string,
-    bytes: Uint8Array,
-    options: CallOptions,
-  ): Promise<Uint8Array> {
+  /** Calls the topic's handler with a request, and returns the bytes of its response. */
+  async receive(from: string, topic: string, bytes: Uint8Array): Promise<Uint8Array> {
+    return bytesFor(topic, (await this.deliver(topic, bytes, member(from))) ?? new Uint8Array())
+  }
+
+  request({ uid }: Recipient, topic: string, payload: Payload, options?: CallOptions): Promise<Uint8Array> {
     const { passed, open, fail } = gate<Uint8Array>()
-    this.calls.push({ uid, topic, bytes, open, fail, ...options })
+    this.calls.push({ uid, topic, bytes: bytesFor(topic, payload), open, fail, ...options })
     return passed
+  }
+
+  /** No member accepts streams. */
+  stream(
+    _to: Recipient,
+    _topic: string,
+    _source: AsyncIterable<Payload>,
+    _options?: CallOptions,
+  ): MessageStream {
+    throw failure('ERR_SKEIN_NO_HANDLER')
   }
 
   /** Advances the clock one timer at a time. */
@@ -210,4 +333,8 @@ export class ScriptedNode extends EventEmitter {
     const atMs = this.clock.nextEventMs()
     return atMs === undefined ? undefined : atMs - this.clock.nowMs()
   }
+}
+
+export function contextOf(topic: string, from: Member): MessageContext {
+  return { from, topic, lane: 'ordinary', headers: {}, signal: new AbortController().signal }
 }

@@ -2,7 +2,7 @@
 import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
 import { unitHead } from '../../../src/services/units/delivery/protocol.js'
 import { UnitService, type UnitServiceParts } from '../../../src/services/units/unit-service.js'
-import { ScriptedNode, uidOf } from './scripted-node.js'
+import { member, ScriptedNode, uidOf } from './scripted-node.js'
 
 export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServiceParts> = {}) {
   const node = new ScriptedNode(nodeIds, self)
@@ -30,11 +30,11 @@ export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServicePar
   }
   const { runtime, directory } = node
   const work = new UnitService(
-    { runtime, directory, snapshots, ...given },
+    { runtime, directory, snapshots, authority: node.authorityWithoutLeases(), ...given },
     { nodeId: self, uid: uidOf(self) },
   )
-  const ask = (unit: string, ...parts: Uint8Array[]) =>
-    node.receive('a', 'skein:unit', Buffer.concat([unitHead(unit), ...parts]))
+  const ask = async (unit: string, ...parts: Uint8Array[]) =>
+    node.deliver('skein:unit', Buffer.concat([unitHead(unit), ...parts]), member('a'))
   const fences = () => node.events.flatMap((event) => (event.type === 'unitStarted' ? [event.fence] : []))
   const stops = () => node.events.flatMap((event) => (event.type === 'unitStopped' ? [event.reason] : []))
   const failures = () => node.events.filter((event) => event.type === 'unitFailed')

@@ -1,33 +1,28 @@
 /** One supervised unit, with a store and a clock that the test controls. */
 import { describe, expect, test } from 'vitest'
-import type { ShellEvent } from '../../../src/cluster/events/events.js'
-import type { ServiceRuntime } from '../../../src/cluster/service-runtime.js'
 import { SkeinError } from '../../../src/errors.js'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
 import type { Snapshot } from '../../../src/services/snapshots/snapshot-store.js'
 import { UnitSupervisor } from '../../../src/services/units/lifecycle/supervisor.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { RunningUnit, UnitContext } from '../../../src/services/units/unit.js'
-import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import { waitFor } from '../../cluster/support.js'
+import { ScriptedNode } from './scripted-node.js'
 
 /** A unit whose store takes one snapshot at a time, as the real ones do. */
 function live(
   start: (context: UnitContext, snapshot: Uint8Array | undefined) => RunningUnit,
   fault?: () => void,
 ) {
-  const clock = new VirtualClock()
-  const events: ShellEvent[] = []
+  const { clock, events, runtime } = new ScriptedNode()
   const kept: string[] = []
   const owned: number[] = []
   let isWriting = false
-  const logger = { debug() {}, info() {}, warn() {}, error() {} }
-  const runtime = { clock, logger, publish: (event: ShellEvent) => void events.push(event) }
   const supervisor = new UnitSupervisor(
     'unit',
     { isPersisted: true, intervalMs: 1000, start },
     {
-      runtime: runtime as unknown as ServiceRuntime,
+      runtime,
       claim: async (fence) => ({
         fence,
         snapshot: snapshotOf(kept),

@@ -1,52 +1,37 @@
 /** One node of three, when the others leave or make conflicting offers. */
-import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
-import type { ClusterState } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/core/model/model.js'
+import { bytesFor, type Payload } from '../../../src/messaging/bytes.js'
 import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
 import type { AllocationInput } from '../../../src/services/units/allocation/machine-io.js'
 import { unitsOf } from '../../../src/services/units/allocation/offer.js'
 import { decodeAllocation, encodeAllocation } from '../../../src/services/units/io/codec.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
-import { UnitService, type UnitServiceParts } from '../../../src/services/units/unit-service.js'
-import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { UnitService } from '../../../src/services/units/unit-service.js'
+import { member, ScriptedNode } from './scripted-node.js'
 
 const MARGIN_MS = 2000
 const OFFER = { group: 'shards', placement: 'spread', shards: 12, standBy: undefined } as const
 
-const members = ['a', 'b', 'c'].map((nodeId, index) => ({
-  nodeId,
-  uid: `00000000000000a${index}`,
-  address: { host: nodeId, port: 7000 },
-  status: 'up',
-  reachability: 'reachable',
-  upNumber: index + 1,
-}))
+const members = ['a', 'b', 'c'].map((nodeId, index) => member(nodeId, { uid: `00000000000000a${index}` }))
 
-function stateOf(nodeIds: string): ClusterState {
-  const left = members.filter(({ nodeId }) => nodeIds.includes(nodeId))
-  return { members: left, self: left[0], fenced: false } as unknown as ClusterState
-}
+const only = (nodeIds: string) => members.filter(({ nodeId }) => nodeIds.includes(nodeId))
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 /** The unit service of node `a`, with allocation machines for two other members. */
-class Trio extends EventEmitter {
-  readonly clock = new VirtualClock()
+class Trio extends ScriptedNode {
   readonly others = new Map(members.slice(1).map(({ uid }) => [uid, new AllocationMachine(uid, 0)]))
   readonly work: UnitService
   readonly differing: string[] = []
   /** The units in the last report of node `a`. */
   holds: readonly string[] = []
-  state = stateOf('abc')
-  #receive: ((bytes: Uint8Array, context: object) => void) | undefined
 
   constructor(stop: () => Promise<void> = async () => {}) {
-    super()
-    const logger = { debug() {}, info() {}, warn() {}, error() {} }
-    const runtime = { cluster: this, clock: this.clock, logger, publish() {} }
-    const directory = { get() {}, put() {}, list: () => [], onChange() {} }
-    const { nodeId, uid } = members[0] as (typeof members)[0]
-    this.work = new UnitService({ runtime, directory } as unknown as UnitServiceParts, { nodeId, uid })
+    super(members)
+    const { runtime, directory } = this
+    const authority = this.authorityWithoutLeases()
+    this.work = new UnitService({ runtime, directory, authority, snapshots: undefined }, this.self)
     this.work.offer(OFFER, { isPersisted: false, intervalMs: 1000, start: () => ({ stop }) })
     for (const uid of this.others.keys())
       this.tell(uid, [
@@ -55,29 +40,25 @@ class Trio extends EventEmitter {
       ])
   }
 
-  handle(topic: string, receive: (bytes: Uint8Array, context: object) => void): void {
-    if (topic === 'skein:work') this.#receive = receive
-  }
-
-  beforeExit(): void {}
-
-  async request({ uid }: { uid: string }, _topic: string, bytes: Uint8Array): Promise<void> {
-    const message = decodeAllocation(bytes)
+  override async request({ uid }: { uid: string }, topic: string, payload: Payload): Promise<Uint8Array> {
+    const message = decodeAllocation(bytesFor(topic, payload))
     if (message?.type === 'report') this.holds = message.holds
     const from = members[0]?.uid ?? ''
     if (message !== undefined) queueMicrotask(() => this.tell(uid, [{ type: 'message', from, message }]))
+    return new Uint8Array()
   }
 
   tell(uid: string, inputs: readonly AllocationInput[]): void {
     for (const effect of this.others.get(uid)?.handle(inputs, this.clock.nowMs()) ?? []) {
-      if (effect.type === 'send') this.#receive?.(encodeAllocation(effect.message), { from: { uid } })
+      if (effect.type === 'send')
+        this.deliver('skein:work', encodeAllocation(effect.message), member('b', { uid }))
       if (effect.type === 'differs') this.differing.push(effect.group)
       if (effect.type === 'stop')
         queueMicrotask(() => this.tell(uid, [{ type: 'stopped', unit: effect.unit }]))
     }
   }
 
-  async pass(ms: number): Promise<void> {
+  override async pass(ms: number): Promise<void> {
     for (let passedMs = 0; passedMs < ms; passedMs += 500) {
       this.clock.runFor(500)
       await turn()
@@ -90,7 +71,7 @@ test('waits for a member that left with units still running', async () => {
   await trio.pass(10_000)
   const held = trio.work.countOf('shards')
   const [, member] = members
-  trio.state = stateOf('ac')
+  trio.members = only('ac')
   trio.emit('memberRemoved', { type: 'memberRemoved', member, cause: 'left' })
   await trio.pass(UNIT_LIMITS.detectionSkewMs - 500)
   expect(trio.work.countOf('shards')).toBe(held)
@@ -100,7 +81,7 @@ test('waits for a member that left with units still running', async () => {
 
 test('a member with a conflicting offer gets no unit, and is notified', async () => {
   const trio = new Trio()
-  const [, , { uid }] = members as [object, object, { uid: string }]
+  const [, , { uid }] = members as [Member, Member, Member]
   trio.tell(uid, [{ type: 'offer', offer: { ...OFFER, shards: 4 } }])
   await trio.pass(10_000)
   expect(trio.others.get(uid)?.holds).toEqual([])
@@ -115,7 +96,7 @@ test('the margins of members that are removed together start before any assignme
   expect(others.every((count) => count > 0)).toBe(true)
   expect(held + others.reduce((sum, count) => sum + count, 0)).toBe(unitsOf(OFFER).length)
 
-  trio.state = stateOf('a')
+  trio.members = only('a')
   for (const member of members.slice(1))
     trio.emit('memberRemoved', {
       type: 'memberRemoved',

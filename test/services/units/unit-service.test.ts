@@ -226,7 +226,7 @@ describe('other members', () => {
     const { node } = working('ab', 'b')
     await say(node, { type: 'ask', term }, 'f')
     await node.receive('a', 'skein:work', Uint8Array.of(1))
-    expect(node.handlers.has('skein:unit')).toBe(false)
+    expect(node.topics.named('skein:unit').handler).toBeUndefined()
     node.emit('memberRemoved', { type: 'memberRemoved', member: member('c'), cause: 'downed' })
     await settled()
     await say(node, { type: 'ask', term })

@@ -46,8 +46,11 @@ export interface PlanSettings {
   /** How many of the first nodes are seeds. */
   readonly seeds: number
   readonly seedOrder: SeedOrder
-  /** `kept`: disks survive restarts. `lost`: every process starts empty, and voters are volatile. */
-  readonly dataDir: 'kept' | 'lost'
+  /**
+   * `kept`: disks survive restarts. `lost`: every process starts with an empty one. `none`: nodes have no disk,
+   * so voters are volatile and units save nothing.
+   */
+  readonly dataDir: 'kept' | 'lost' | 'none'
   /** How long a node waits for silent contacts before it founds a cluster. 0: forever. */
   readonly foundAloneAfterMs: number
   /** Treats `foundAloneAfterMs` as set by the user, so that it may also start a new history (A7c). */

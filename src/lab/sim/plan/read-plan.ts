@@ -22,7 +22,7 @@ const CHOICES: Readonly<Partial<Record<keyof PlanSettings, readonly string[]>>> 
   aggregation: ['quorum', 'any'],
   strategy: DOWNING_NAMES,
   seedOrder: SEED_ORDERS,
-  dataDir: ['kept', 'lost'],
+  dataDir: ['kept', 'lost', 'none'],
 }
 
 /** Settings that are left out have their defaults. Throws `BadPlan`. */

@@ -92,7 +92,7 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
     loopback: false,
     seeds: randomInteger(random, 1, PLAN_LIMITS.seedsMax),
     seedOrder: pick(random, SEED_ORDERS),
-    dataDir: random() < 0.9 ? 'kept' : 'lost',
+    dataDir: dataDirAt(random()),
     foundAloneAfterMs: pick(random, [0, 120_000]),
     explicitFoundAlone: false,
     arbiter: false,
@@ -200,4 +200,9 @@ function drawFault(
       return { kind: stays ? 'crash' : kind, atMs, forMs, nodes: [node], others: [] }
     }
   }
+}
+
+function dataDirAt(draw: number): PlanSettings['dataDir'] {
+  if (draw < 0.9) return 'kept'
+  return draw < 0.95 ? 'none' : 'lost'
 }

@@ -1,23 +1,37 @@
 /** The cluster API that services see in a simulated process: state, events, a clock and messaging. */
+import { EventEmitter } from 'node:events'
+import type { Closed, ShellEvent, ShellEventType } from '../../../cluster/events/events.js'
+import type { Listener } from '../../../cluster/events/hub.js'
+import type { Recipient, ServiceCluster } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../../core/model/model.js'
 import { SkeinError, type SkeinErrorCode } from '../../../errors.js'
+import { bytesFor, type Payload } from '../../../messaging/bytes.js'
+import { TopicTable } from '../../../messaging/dispatch/topics.js'
+import { RequestDeclined } from '../../../messaging/failures.js'
+import type {
+  BorrowedBytes,
+  Handler,
+  MessageStream,
+  RequestOptions,
+  StreamHandler,
+  StreamOptions,
+} from '../../../messaging/messaging.js'
+import { type ListenOptions, registered } from '../../../messaging/registration.js'
 import type { ShellClock } from '../../../time/clock.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import type { ServiceNetwork } from './network.js'
 
 type Chunks = AsyncIterable<Uint8Array>
-type Handler = (bytes: Uint8Array, context: { readonly from: SimNode }) => unknown
-type Emitted = { readonly type: string; readonly [field: string]: unknown }
 type Outcome = Uint8Array | SkeinErrorCode
-type Target = { readonly uid: Uid }
-type RequestOptions = { readonly timeoutMs?: number; readonly signal?: AbortSignal }
 
 /** A message is lost only when its connection breaks. The caller learns of that after this time. */
 const BROKEN_MS = 5000
 const NOTHING = new Uint8Array()
+/** A handler is not told that its caller has given up. */
+const NEVER_ABORTED = new AbortController().signal
 
-export class SimulatedMember {
+export class SimulatedMember implements ServiceCluster {
   readonly clock: ShellClock = {
     nowMs: () => Math.round(this.node.clock.nowMs() + this.aheadMs),
     schedule: (delayMs, task) => this.schedule(Math.max(1, delayMs), task),
@@ -27,8 +41,9 @@ export class SimulatedMember {
   isOver = false
   /** The offset that keeps the process's clock continuous across incarnations. */
   private aheadMs = 0
-  private readonly listeners = new Map<string, Set<(event: Emitted) => void>>()
-  private readonly handlers = new Map<string, Handler>()
+  private readonly events = new EventEmitter().setMaxListeners(0)
+  private readonly topics = new TopicTable()
+  readonly closed = new Promise((resolve) => this.once('closed', resolve))
   /** Pending events of the node. They are delivered before any other task. */
   private readonly pendingEvents: (() => void)[] = []
   /** Messages that arrived while the node was fenced. */
@@ -51,44 +66,59 @@ export class SimulatedMember {
     return this.state.self
   }
 
-  on(type: string, listener: (event: Emitted) => void): void {
-    this.listeners.set(type, (this.listeners.get(type) ?? new Set()).add(listener))
+  on<T extends ShellEventType>(type: T, listener: Listener<T>, options?: ListenOptions): () => void {
+    return registered(() => {
+      this.events.on(type, listener)
+      return () => this.off(type, listener)
+    }, options?.signal)
   }
 
-  once(type: string, listener: (event: Emitted) => void): void {
-    const first = (event: Emitted) => {
-      this.listeners.get(type)?.delete(first)
-      listener(event)
-    }
-    this.on(type, first)
+  once<T extends ShellEventType>(type: T, listener: Listener<T>): void {
+    this.events.once(type, listener)
   }
 
-  handle(topic: string, handler: Handler): void {
-    this.handlers.set(topic, handler)
+  off<T extends ShellEventType>(type: T, listener: Listener<T>): void {
+    this.events.off(type, listener)
+  }
+
+  handle(topic: string, handler: Handler, options?: ListenOptions): () => void {
+    return registered(() => this.topics.handle(topic, handler), options?.signal)
   }
 
   /** Each direction of a stream is sent as one message. */
-  handleStream(topic: string, handler: (incoming: Chunks) => Chunks): void {
-    this.handle(topic, (bytes) => whole(handler(chunksOf(bytes))))
+  handleStream(topic: string, handler: StreamHandler): void {
+    this.handle(topic, async (bytes, context) => whole((await handler(chunksOf(bytes), context)) ?? []))
   }
 
-  stream(to: Target, topic: string, source: Chunks, options: RequestOptions): Chunks {
-    const sent = whole(source).then((bytes) => this.request(to, topic, bytes, options))
-    return Object.assign(chunksOf(sent), { sent })
+  stream(
+    to: Recipient,
+    topic: string,
+    source: AsyncIterable<Payload>,
+    options?: StreamOptions,
+  ): MessageStream {
+    const cancelled = new AbortController()
+    const cancel = () => cancelled.abort()
+    options?.signal?.addEventListener('abort', cancel)
+    const answer = whole(source).then((bytes) => this.request(to, topic, bytes, { signal: cancelled.signal }))
+    const sent = answer.then(() => {})
+    // A caller may read only the answer.
+    sent.catch(() => {})
+    return Object.assign(chunksOf(answer), { sent, cancel })
   }
 
-  send({ uid }: Target, topic: string, bytes: Uint8Array): void {
+  send({ uid }: Recipient, topic: string, payload: Payload): boolean {
     const from = this.node
-    this.carry(from, uid, topic, (other) => other.handlers.get(topic)?.(bytes, { from }))
+    this.carry(from, uid, topic, (other) => other.call(from, topic, bytesFor(topic, payload)))
+    return true
   }
 
   request(
-    { uid }: Target,
+    { uid }: Recipient,
     topic: string,
-    bytes: Uint8Array,
-    { timeoutMs, signal }: RequestOptions,
+    payload: Payload,
+    { timeoutMs, signal }: RequestOptions = {},
   ): Promise<Uint8Array> {
-    const from = this.node
+    const [from, bytes] = [this.node, bytesFor(topic, payload)]
     return new Promise((resolve, reject) => {
       const settle = (outcome: Outcome) => {
         if (!this.requests.delete(settle)) return
@@ -117,8 +147,8 @@ export class SimulatedMember {
     if (this.pendingEvents.push(task) === 1) this.schedule(0, () => {})
   }
 
-  emit(event: Emitted): void {
-    for (const listener of this.listeners.get(event.type) ?? []) listener(event)
+  emit(event: ShellEvent): void {
+    this.events.emit(event.type, event)
   }
 
   deliver(event: ClusterEvent): void {
@@ -127,28 +157,33 @@ export class SimulatedMember {
       this.removed.add(event.member.uid)
       for (const [settle, uid] of this.requests) if (uid === event.member.uid) settle('ERR_SKEIN_QUARANTINED')
     }
-    this.emit({ ...event })
+    this.emit(event)
   }
 
   /** Continues the process as a new incarnation. */
   moveTo(node: SimNode): void {
     this.aheadMs += this.node.clock.nowMs() - node.clock.nowMs()
-    const reason = this.node.ended
+    const reason = this.node.ended as Closed['reason']
     this.node = node
     this.removed.clear()
     this.held.length = 0
     this.soon(() => {
       for (const settle of this.requests.keys()) settle('ERR_SKEIN_CLOSED')
-      this.emit({ type: 'rejoining', uid: node.uid, reason })
+      this.emit({ type: 'rejoining', uid: node.uid, reason, detail: '', delayMs: 0 })
     })
   }
 
+  private call(from: SimNode, topic: string, bytes: Uint8Array): ReturnType<Handler> {
+    const context = { from, topic, lane: 'ordinary', headers: {}, signal: NEVER_ABORTED } as const
+    return this.topics.named(topic).handler?.(bytes as BorrowedBytes, context)
+  }
+
   private async answer(from: SimNode, topic: string, bytes: Uint8Array): Promise<Outcome> {
-    const handler = this.handlers.get(topic)
-    if (handler === undefined) return 'ERR_SKEIN_NO_HANDLER'
+    if (this.topics.named(topic).handler === undefined) return 'ERR_SKEIN_NO_HANDLER'
     try {
-      return ((await handler(bytes, { from })) as Uint8Array | undefined) ?? NOTHING
+      return bytesFor(topic, (await this.call(from, topic, bytes)) ?? NOTHING)
     } catch (error) {
+      if (error instanceof RequestDeclined) return 'ERR_SKEIN_NO_HANDLER'
       if (!(error instanceof SkeinError)) this.sim.runner.fail(error)
       return 'ERR_SKEIN_REMOTE_ERROR'
     }
@@ -200,8 +235,8 @@ async function* chunksOf(bytes: Uint8Array | Promise<Uint8Array>): Chunks {
   yield await bytes
 }
 
-async function whole(chunks: Chunks): Promise<Uint8Array> {
+async function whole(chunks: AsyncIterable<Payload> | readonly []): Promise<Uint8Array> {
   const all: Uint8Array[] = []
-  for await (const chunk of chunks) all.push(chunk)
+  for await (const chunk of chunks) all.push(Buffer.from(chunk))
   return Buffer.concat(all)
 }

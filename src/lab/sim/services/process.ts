@@ -1,6 +1,4 @@
-/**
- * A simulated process with the production directory, authority, snapshots and units, wired as in a live node.
- */
+/** A simulated process, with the services of a live node. */
 
 import { silenceOf } from '../../../cluster/detection/targets.js'
 import type { EventOf } from '../../../cluster/events/events.js'
@@ -8,12 +6,11 @@ import { ShutdownSequence } from '../../../cluster/lifecycle/shutdown-sequence.j
 import { RUNTIME_LIMITS } from '../../../cluster/limits.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { formationFacts } from '../../../core/founding/formation-facts.js'
-import { Authority } from '../../../services/authority/authority.js'
-import { LiveDirectory } from '../../../services/directory/live-directory.js'
-import { replicatedSnapshots } from '../../../services/snapshots/replication/replicated-snapshots.js'
-import { marginsOf } from '../../../services/units/lease-view.js'
+import { DISTANCE, type Reach } from '../../../messaging/peers/local-reachability.js'
+import { createServices, type Services } from '../../../services/assembly/services.js'
+import type { Authority } from '../../../services/authority/authority.js'
+import type { LiveDirectory } from '../../../services/directory/live-directory.js'
 import { UNIT_LIMITS } from '../../../services/units/limits.js'
-import { UnitService } from '../../../services/units/unit-service.js'
 import { HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
 import type { Step } from '../rules/rule.js'
 import type { SimNode } from '../simulation.js'
@@ -30,6 +27,9 @@ const FULL = { share: 0.001, forMs: 15_000 }
 /** These units save no state, so no disk records their fencing tokens. */
 const STATELESS: ReadonlySet<string> = new Set(['singleton', 'home-n2'])
 
+/** Relays are not simulated. */
+const DIRECT: Reach = { version: 0, isClear: true, distanceOf: () => DISTANCE.direct }
+
 const ignore = () => {}
 const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
 
@@ -39,7 +39,7 @@ export class SimProcess {
   /** The latest `snapshotMissing` event of each unit. */
   readonly missingSnapshots = new Map<string, EventOf<'snapshotMissing'>>()
   readonly authority: Authority
-  private readonly work: UnitService
+  readonly services: Services
   private readonly open: OpenDisk
   private readonly shutdown: ShutdownSequence
   private fullUntilMs = 0
@@ -53,56 +53,30 @@ export class SimProcess {
     const member = new SimulatedMember(node, sim, all.network, (uid) => all.byUid.get(uid)?.member)
     this.shutdown = new ShutdownSequence(member.clock, logger)
     const runtime = this.runtimeOf(member)
-    const { downing } = sim
-    const self = { cluster: 'simulation', nodeId: node.nodeId, uid: node.uid }
     this.member = member
     this.open = new OpenDisk(
       disk,
       () => this.sync(),
       () => sim.nowMs,
     )
-    const directory = new LiveDirectory(runtime, self, this.open)
-    const storage = all.plan.settings.dataDir === 'kept' ? this.open : undefined
-    const authority = new Authority({
-      runtime,
-      directory,
-      clusterName: self.cluster,
-      downing,
-      storage,
-      arbiter: all.arbiter?.connect(() => this.sleep(all.plan.settings.latencyMaxMs)),
+    this.services = createServices(runtime, {
+      identity: { nodeId: node.nodeId, uid: node.uid },
+      clusterName: 'simulation',
+      downing: sim.downing,
       detectionMs: () => silenceOf(HEARTBEAT_DEFAULTS),
+      disk:
+        all.plan.settings.dataDir === 'none'
+          ? undefined
+          : { storage: this.open, openSnapshots: () => this.open },
+      snapshots: undefined,
+      acceptOlderSnapshots: false,
+      arbiter: all.arbiter?.connect(() => this.sleep(all.plan.settings.latencyMaxMs)),
       onCommitted: (record) => all.notify((rule) => rule.committed?.(this, record)),
     })
-    this.authority = authority
-    // As in a live node, an arbiter rules out snapshots on the members' disks.
-    const snapshots =
-      all.arbiter !== undefined
-        ? undefined
-        : replicatedSnapshots(runtime, directory, {
-            disk: this.open,
-            storage: this.open,
-            downing,
-            authority,
-            acceptOlder: false,
-          })
-    this.directory = directory
-    this.work = new UnitService(
-      {
-        runtime,
-        directory,
-        disk: this.open.part('units'),
-        snapshots,
-        hasSnapshotAt: snapshots?.hasSnapshotAt,
-        authority,
-        ...marginsOf(downing),
-      },
-      self,
-    )
+    this.directory = this.services.directory
+    this.authority = this.services.authority
     sim.runner.notePromises()
-    void directory
-      .load()
-      .then(() => Promise.all([authority.load(), this.work.load()]))
-      .then(() => this.offer())
+    void this.services.load().then(() => this.offer())
   }
 
   get isDiskFull(): boolean {
@@ -115,7 +89,9 @@ export class SimProcess {
     for (const input of inputs) {
       if (input.type !== 'dialFailed') continue
       const reason = input.isRefused ? 'refused' : 'timeout'
-      member.soon(() => member.emit({ type: 'gated', address: input.address, reason }))
+      member.soon(() =>
+        member.emit({ type: 'gated', address: input.address, reason, attempts: 1, retryInMs: 0 }),
+      )
     }
     for (const event of events) {
       member.soon(() => member.deliver(event))
@@ -123,13 +99,13 @@ export class SimProcess {
     }
     if (!effects.some(({ type }) => type === 'terminate')) return
     member.soon(() => {
-      void this.work.stop()
-      this.authority.stop()
+      this.services.stop()
       this.shutdown.cancel()
       const { fleet, plan } = this.all
       const reason = node.ended
       const isExpelled = reason === 'downed' || reason === 'quarantined'
-      if (reason === 'left' || (isExpelled && !plan.settings.rejoin)) member.emit({ type: 'closed', reason })
+      if (reason === 'left' || (isExpelled && !plan.settings.rejoin))
+        member.emit({ type: 'closed', reason, detail: '' })
       // A closing process finishes its pending writes.
       if (!fleet.returning.has(node))
         member.clock.schedule(SYNC_MS, () => {
@@ -155,8 +131,8 @@ export class SimProcess {
   private runtimeOf(member: SimulatedMember): ServiceRuntime {
     const { sim, random } = this.all
     return {
-      // Implements only the part that these services use.
-      cluster: member as unknown as ServiceRuntime['cluster'],
+      cluster: member,
+      reach: DIRECT,
       clock: member.clock,
       random,
       logger,
@@ -169,7 +145,12 @@ export class SimProcess {
       }),
       affiliationOf: (uid) => member.node.machine.affiliationOf(uid),
       reportedDate: () => member.node.machine.reportedDate(),
-      publish: (event) => this.observe(event),
+      dateMs: () => this.all.fleet.dateOf(member.node),
+      setSubscribers: ignore,
+      publish: (event) => {
+        this.observe(event)
+        member.emit(event)
+      },
     }
   }
 
@@ -183,10 +164,11 @@ export class SimProcess {
   }
 
   private offer(): void {
-    this.member.emit({ type: 'listening' })
+    const { nodeId, uid, address } = this.member.node
+    this.member.emit({ type: 'listening', self: { nodeId, uid, address }, transport: 'memory' })
     for (const offer of this.all.offersOf(this.member.node))
-      this.work.offer(offer, {
-        isPersisted: this.all.arbiter === undefined && !STATELESS.has(offer.group),
+      this.services.units.offer(offer, {
+        isPersisted: this.services.snapshots !== undefined && !STATELESS.has(offer.group),
         intervalMs: UNIT_LIMITS.snapshotIntervalMs,
         start: async (context, snapshot, keep) => {
           const run = new UnitRun(this, context, snapshot, keep)

@@ -49,7 +49,7 @@ export class SimProcesses implements Rule {
     readonly faultOf: FaultOf,
   ) {
     const { arbiter, dataDir } = plan.settings
-    this.areVotersDurable = dataDir === 'kept' && !arbiter
+    this.areVotersDurable = dataDir !== 'none' && !arbiter
     this.units = this.offersOf({ nodeId: 'n1' }).flatMap(unitsOf)
     this.arbiter = arbiter ? new SimulatedArbiter() : undefined
     this.random = createRandom(plan.seed ^ SALT)

@@ -40,7 +40,7 @@ export interface RelayParts {
   readonly runtime: ServiceRuntime
   readonly peers: ReplicaClient
   readonly holders: HolderIndex
-  readonly authority: Authority | undefined
+  readonly authority: Authority
   /** What this node's disk has of each unit. Absent on a node that stores no snapshots. */
   summarize?(units: readonly string[]): Promise<readonly UnitSummary[]>
 }
@@ -67,7 +67,7 @@ export class IndexRelay {
     const { runtime, authority } = this.#parts
     return (
       runtime.cluster.state.members.length - 1 > SNAPSHOT_LIMITS.fewMembers &&
-      authority?.protection === 'leases' &&
+      authority.protection === 'leases' &&
       authority.coordinator !== undefined &&
       authority.indexQuorum() !== undefined
     )
@@ -76,7 +76,7 @@ export class IndexRelay {
   /** Reads the unit's entry from a quorum. Returns the members to query, or undefined if it needs a retry. */
   async locate(unit: string): Promise<Located | undefined> {
     const { runtime, holders, authority } = this.#parts
-    const [relay, stamp] = [authority?.coordinator, authority?.indexQuorum()?.stamp]
+    const [relay, stamp] = [authority.coordinator, authority.indexQuorum()?.stamp]
     if (relay === undefined || stamp === undefined) return undefined
     const found: Location = (await this.#ask(relay, { type: 'locate', unit, stamp }, RELAY_TIMEOUTS)) || {}
     if (!Array.isArray(found.sources) || !Array.isArray(found.required)) return undefined
@@ -90,7 +90,7 @@ export class IndexRelay {
   /** Resolves with true once a quorum has stored this node's entry of the unit. */
   async publish(unit: string, { stamp }: IndexQuorum): Promise<boolean> {
     const { holders, authority } = this.#parts
-    const relay = authority?.coordinator
+    const relay = authority.coordinator
     const question = { type: 'publish', unit, record: holders.record(unit), stamp } as const
     return relay !== undefined && (await this.#ask(relay, question, RELAY_TIMEOUTS)) === true
   }
@@ -119,7 +119,7 @@ export class IndexRelay {
     if (type !== 'locate' && type !== 'publish') throw new Error('malformed request for the index')
     const name = checkUnit(unit, 'unit')
     // Safety: a quorum of another history proves nothing to the caller.
-    const isSameHistory = () => authority?.history === stamp.history
+    const isSameHistory = () => authority.history === stamp.history
     if (!isSameHistory()) return false
     if (type === 'publish')
       return (
@@ -136,7 +136,7 @@ export class IndexRelay {
     if (!Array.isArray(units) || units.length > SNAPSHOT_LIMITS.indexBatchUnits)
       throw new Error('malformed list of units')
     const names = units.map((unit) => checkUnit(unit, 'units'))
-    if (authority?.isOutdated(stamp) === true) return false
+    if (authority.isOutdated(stamp)) return false
     if (type === 'store') {
       const isMerged =
         Array.isArray(records) && names.every((unit, i) => holders.learn(from, unit, records[i]))
@@ -155,7 +155,7 @@ export class IndexRelay {
   /** Merges a quorum's entries into this node's index, and returns the members to query for each unit. */
   async #survey(units: readonly string[]): Promise<ReadonlyMap<string, Located> | undefined> {
     const { runtime, authority, holders } = this.#parts
-    const quorum = authority?.indexQuorum()
+    const quorum = authority.indexQuorum()
     if (quorum === undefined) return undefined
     const heard = new Map<Uid, readonly UnitSummary[]>()
     const pages = pagesOf(units)
@@ -187,7 +187,7 @@ export class IndexRelay {
     if (!isMet) return undefined
     const sourcesOf = (unit: string, i: number) => {
       const isOwn =
-        runtime.affiliationOf?.(holders.of(unit)?.owner.uid ?? runtime.cluster.self.uid) === 'member'
+        runtime.affiliationOf(holders.of(unit)?.owner.uid ?? runtime.cluster.self.uid) === 'member'
       const summaries = new Map([...heard].map(([uid, all]) => [uid, all[i]!]))
       return this.#coverage.end(unit, runtime.cluster.state.members, summaries, isOwn)
     }
@@ -195,7 +195,7 @@ export class IndexRelay {
   }
 
   async #store(entries: readonly Entry[]): Promise<boolean> {
-    const quorum = this.#parts.authority?.indexQuorum()
+    const quorum = this.#parts.authority.indexQuorum()
     if (quorum === undefined) return false
     const questions = pagesOf(entries).map((page): IndexQuestion => {
       const [units, records] = [page.map(([unit]) => unit), page.map(([, record]) => record)]

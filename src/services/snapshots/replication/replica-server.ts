@@ -1,6 +1,6 @@
 /** The replication protocol, and its server side. A malformed request is rejected and changes nothing. */
 
-import type { Membership } from '../../../cluster/membership.js'
+import type { ServiceCluster } from '../../../cluster/service-runtime.js'
 import { isSkeinError, SkeinError } from '../../../errors.js'
 import { text } from '../../../options/checks.js'
 import { type JsonKeys, jsonKeys } from '../../../wire/json-keys.js'
@@ -22,7 +22,7 @@ import type { ClaimMeta, LocalBackend, SnapshotBackend, SnapshotMeta, UnitRecord
 import { type AffiliationOf, foreignOwnersIn } from '../model/foreign-snapshots.js'
 import type { HolderIndex } from './holder-index.js'
 
-type StreamHandler = Parameters<Membership['handleStream']>[1]
+type StreamHandler = Parameters<ServiceCluster['handleStream']>[1]
 
 /** Requests are JSON. Streams carry snapshots in their file format, including the checksums. */
 export const WIRE_TOPICS = {
@@ -140,12 +140,12 @@ export const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 interface ServerParts {
   readonly backend: LocalBackend
   readonly holders: HolderIndex
-  readonly authority?: Authority | undefined
+  readonly authority: Authority
   readonly affiliationOf: AffiliationOf
   witnessReport(unit: string): Promise<WitnessReport>
 }
 
-export function serveReplicas(cluster: Membership, parts: ServerParts): void {
+export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void {
   const { backend } = parts
   let incomingBytes = 0
   cluster.handle(WIRE_TOPICS.ask, async (bytes, { from }) =>
@@ -195,11 +195,11 @@ export function serveReplicas(cluster: Membership, parts: ServerParts): void {
 }
 
 /** Serves the index on a member that stores no snapshots, but still counts towards the quorum. */
-export function serveIndex(cluster: Membership, holders: HolderIndex, authority?: Authority): void {
+export function serveIndex(cluster: ServiceCluster, holders: HolderIndex, authority: Authority): void {
   cluster.handle(WIRE_TOPICS.witness, async (bytes, { from }) => {
     const { type, unit, record, stamp } = (decodeRequest(bytes) ?? {}) as Readonly<Record<string, unknown>>
     const name = checkUnit(unit, 'unit')
-    if (authority?.isOutdated(stamp) === true) return encodeReply(false)
+    if (authority.isOutdated(stamp)) return encodeReply(false)
     if (type === 'holders')
       return encodeReply(holders.learn(from.uid, name, record) && (await mayAcknowledge(holders, stamp)))
     return encodeReply({
@@ -230,7 +230,7 @@ async function answer(
   const { type, unit, units, claim, record, stamp } = (question ?? {}) as Readonly<Record<string, unknown>>
   if (type === 'newest') return newest(backend, units)
   const name = checkUnit(unit, 'unit')
-  if (authority?.isOutdated(stamp) === true) return false
+  if (authority.isOutdated(stamp)) return false
   if (type === 'look') {
     const found = await backend.look(name).catch(holders.of(name) && nothingFromDisk)
     const strangers = foreignOwnersIn(found, affiliationOf)

@@ -45,8 +45,7 @@ export interface ReplicatedOptions {
   /** The option `acceptOlderSnapshots`. */
   readonly acceptOlder: boolean
   readonly copies?: number
-  /** Undefined: leases never apply. */
-  readonly authority?: Authority | undefined
+  readonly authority: Authority
 }
 
 /** Creates the store, and starts accepting replicas from other members. Files are created on first use. */
@@ -91,12 +90,12 @@ export function replicatedSnapshots(
     copies,
     affiliationOf,
     self: () => cluster.self,
-    history: () => authority?.history,
+    history: () => authority.history,
     refused: () => repair.refused(),
   })
   const repair: ReplicaRepair = new ReplicaRepair({ disk, copied, peers, holders, runtime, copies })
-  runtime.shutdown?.add('replicateState', (signal) => repair.handOver(signal))
-  runtime.shutdown?.reportRisks(() => repair.unreplicated)
+  runtime.shutdown.add('replicateState', (signal) => repair.handOver(signal))
+  runtime.shutdown.reportRisks(() => repair.unreplicated)
   const store = new FencedStore(copied, publish, reportMissing(runtime, acceptOlder))
   return {
     claim: (unit, owner, fence = 0) => {
@@ -123,7 +122,7 @@ export function replicatedSnapshots(
 export function witnessSnapshots(
   runtime: ServiceRuntime,
   directory: SyncedDirectory,
-  authority?: Authority,
+  authority: Authority,
 ): void {
   const holders = holdersIn(runtime, directory)
   serveIndex(runtime.cluster, holders, authority)
@@ -146,7 +145,7 @@ function reportMissing({ publish }: ServiceRuntime, acceptOlder: boolean): OnMis
 }
 
 function affiliationsIn(runtime: ServiceRuntime): AffiliationOf {
-  return (uid) => runtime.affiliationOf?.(uid) ?? 'forgotten'
+  return (uid) => runtime.affiliationOf(uid)
 }
 
 function holdersIn(runtime: ServiceRuntime, directory: SyncedDirectory): HolderIndex {

@@ -43,7 +43,7 @@ export interface WitnessParts {
   readonly holders: HolderIndex
   readonly downing: DowningStrategy
   readonly storage: Storage
-  readonly authority?: Authority | undefined
+  readonly authority: Authority
   readonly acceptOlder?: boolean
 }
 
@@ -53,7 +53,7 @@ export class Witnesses {
   readonly #relay: IndexRelay
   readonly #holders: HolderIndex
   readonly #downing: DowningStrategy
-  readonly #authority: Authority | undefined
+  readonly #authority: Authority
   readonly #acceptOlder: boolean
   readonly #isEnough: DowningStrategy['isEnough']
   /** For each unit, the version of its entry that a quorum has. */
@@ -121,7 +121,7 @@ export class Witnesses {
       ownHolders: this.#holders.own(unit),
       formerly,
       awaits: this.#returning.awaitedFor(unit),
-      successors: this.#authority?.staleStart?.successors,
+      successors: this.#authority.staleStart?.successors,
     }
   }
 
@@ -148,7 +148,7 @@ export class Witnesses {
     if (scope !== undefined && !scope.isFull && this.usesRelay) return this.#readThroughRelay(unit, scope)
     if (scope !== undefined) scope.uids = undefined
     const asked = new Set(this.#peers.witnesses.map(({ uid }) => uid))
-    const quorum = this.#authority?.indexQuorum()
+    const quorum = this.#authority.indexQuorum()
     let answers = await this.#peers.queryWitnesses(unit, quorum?.stamp)
     // A member that has joined meanwhile may be the only remaining one with the entry.
     if (this.#peers.witnesses.some(({ uid }) => !asked.has(uid)))
@@ -165,7 +165,7 @@ export class Witnesses {
   #haveEarlierHoldersAnswered(others: readonly Answer[], all: readonly Answer[]): boolean {
     const heard = new Set(all.flatMap(namesOf))
     const successors = all.map((one) => witnessReportOf(one).successors)
-    if (!this.#acceptOlder && this.#authority?.staleStart?.allowsRestore(successors, heard) === false)
+    if (!this.#acceptOlder && this.#authority.staleStart?.allowsRestore(successors, heard) === false)
       return false
     return haveAwaitedAnswered(all) && !this.#lacksOlderMember(others.map(({ member }) => member))
   }
@@ -174,7 +174,7 @@ export class Witnesses {
   get usesRelay(): boolean {
     if (!this.#relay.isInUse) return false
     const { members } = this.#runtime.cluster.state
-    const relay = this.#authority?.coordinator
+    const relay = this.#authority.coordinator
     return this.#isIndexComplete || !this.#lacksOlderMember(members.filter(({ uid }) => uid === relay))
   }
 
@@ -205,8 +205,8 @@ export class Witnesses {
    * snapshot (A4), so the waits for returning members are unnecessary.
    */
   get #isIndexComplete(): boolean {
-    const record = this.#authority?.indexQuorum() && this.#authority.record
-    return record !== undefined && this.#runtime.affiliationOf?.(record.history.startedBy) !== 'member'
+    const record = this.#authority.indexQuorum() && this.#authority.record
+    return record !== undefined && this.#runtime.affiliationOf(record.history.startedBy) !== 'member'
   }
 
   /** True if an older member must still answer. New members can form a quorum without knowing any entry. */
@@ -223,7 +223,7 @@ export class Witnesses {
     if (holders.says(unit, place, at) && this.#isKnown(unit)) return
     await this.#until(`snapshot ${place.version} of unit ${unit} is not acknowledged`, async () => {
       // Write no entry without a reachable quorum: the next owner would wait for an unacknowledged save.
-      const quorum = this.#authority?.indexQuorum()
+      const quorum = this.#authority.indexQuorum()
       if (
         !this.#isQuorum(
           this.#peers.witnesses.map(({ uid }) => uid),
@@ -256,7 +256,7 @@ export class Witnesses {
 
   /** Identifies the unit's current entry in the current history. */
   #entryId(unit: string): string {
-    return `${this.#authority?.history} ${this.#holders.versionOf(unit)}`
+    return `${this.#authority.history} ${this.#holders.versionOf(unit)}`
   }
 
   async #publish(unit: string, quorum: IndexQuorum): Promise<boolean> {
@@ -325,7 +325,7 @@ export class Witnesses {
       await new Promise<void>((resolve) => void clock.schedule(witnessesAgainMs, resolve))
     }
     const why = isMember()
-      ? (this.#authority?.waitText ??
+      ? (this.#authority.waitText ??
         `too few members answer for ${this.#downing.name}, and the others may continue without this node`)
       : 'this node is no longer a member'
     throw new SkeinError(

@@ -157,7 +157,9 @@ const MOVES = [
 ] as const
 
 /** The part of a member that sending needs. A client supplies it too. */
-export interface ProxyRuntime extends Pick<ServiceRuntime, 'clock' | 'logger' | 'shutdown'> {
+export interface ProxyRuntime extends Pick<ServiceRuntime, 'clock' | 'logger'> {
+  /** A client has no shutdown sequence. */
+  readonly shutdown?: ServiceRuntime['shutdown']
   readonly cluster: {
     readonly state: Pick<ClusterState, 'members'>
     request(

@@ -1,5 +1,5 @@
 /** Tells clients, which have no directory, the records that locate the shards of one name. */
-import type { Membership } from '../../../cluster/membership.js'
+import type { ServiceCluster } from '../../../cluster/service-runtime.js'
 import type { Directory, DirectoryRecord } from '../../directory/directory.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import { FAILURE_PREFIX } from '../delivery/failures.js'
@@ -9,7 +9,7 @@ import { SHARD_COUNT_PREFIX } from './shard-count.js'
 /** The request is the name. The response is a JSON array of `[key, value, version]`. */
 export const LOCATIONS_TOPIC = 'skein:shards'
 
-export function serveShardLocations(cluster: Membership, directory: Directory): void {
+export function serveShardLocations(cluster: ServiceCluster, directory: Directory): void {
   cluster.handle(LOCATIONS_TOPIC, (bytes) => {
     const name = Buffer.from(bytes).toString()
     const records = [UNIT_PREFIX, FAILURE_PREFIX]

@@ -66,8 +66,9 @@ export class HistoriesHaveReasons implements ServiceRule {
 
   /** Seeds that never started are left out, which makes the check stricter than G2. */
   private doesG2Apply(atMs: number): boolean {
-    const { sim, byUid, areVotersDurable } = this.processes
-    if (!areVotersDurable || sim.nodes.some(({ hasLostDisk }) => hasLostDisk)) return false
+    const { sim, plan, byUid, areVotersDurable } = this.processes
+    const isDiskLost = plan.settings.dataDir === 'lost' || sim.nodes.some(({ hasLostDisk }) => hasLostDisk)
+    if (!areVotersDurable || isDiskLost) return false
     const seeds = sim.nodes.filter(({ address }) => sim.seeds.some((seed) => sameAddress(seed, address)))
     return seeds.every(({ uid }) => byUid.get(uid)?.disk.votes.some((vote) => vote.atMs < atMs))
   }

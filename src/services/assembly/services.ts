@@ -1,0 +1,186 @@
+/** Assembles the services that do exclusive work. Live nodes and the simulator both use it. */
+import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
+import type { Arbiter } from '../../cluster/lease/arbiter.js'
+import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { DowningStrategy } from '../../core/downing/strategy.js'
+import { Authority } from '../authority/authority.js'
+import type { AuthorityRecord } from '../authority/protocol/record.js'
+import { LiveDirectory } from '../directory/live-directory.js'
+import { LiveElection } from '../locks/election.js'
+import type { Election } from '../locks/lock.js'
+import { Locks } from '../locks/locks.js'
+import type { LockRuntime } from '../locks/table-server.js'
+import { localInventory } from '../ownership/inventory.js'
+import { OwnershipService } from '../ownership/ownership-service.js'
+import type { LocalBackend } from '../snapshots/model/backend.js'
+import {
+  type ReplicatedStore,
+  replicatedSnapshots,
+  witnessSnapshots,
+} from '../snapshots/replication/replicated-snapshots.js'
+import type { SnapshotStore } from '../snapshots/snapshot-store.js'
+import { StoreMonitor } from '../snapshots/store-monitor.js'
+import type { OnFault } from '../storage/faults.js'
+import type { Storage } from '../storage/storage.js'
+import { recordFailures } from '../units/delivery/failures.js'
+import { marginsOf } from '../units/lease-view.js'
+import { serveShardLocations } from '../units/sharding/shard-locations.js'
+import { UnitService } from '../units/unit-service.js'
+
+/** A node's `dataDir`. */
+export interface ServiceDisk {
+  /** The caller closes it, after the services. */
+  readonly storage: Storage
+  /** Called only if the node keeps snapshots on its disk. */
+  openSnapshots(onFault: OnFault): LocalBackend
+}
+
+export interface ServiceResources {
+  readonly identity: NodeIdentity
+  readonly clusterName: string
+  readonly downing: DowningStrategy
+  /** After how long a silent member is suspected. */
+  detectionMs(): number
+  /** Undefined: the node is a volatile voter, and holds no snapshots. */
+  readonly disk: ServiceDisk | undefined
+  /** An external snapshot store. Undefined: snapshots go to the members' disks. */
+  readonly snapshots: SnapshotStore | undefined
+  readonly acceptOlderSnapshots: boolean
+  readonly arbiter: Arbiter | undefined
+  /** Called on the coordinator for each committed record. */
+  readonly onCommitted?: (record: AuthorityRecord) => void
+}
+
+/** Creates the services, and registers their handlers. Call `load` before the node joins. */
+export function createServices(runtime: ServiceRuntime, resources: ServiceResources): Services {
+  return new Services(runtime, resources)
+}
+
+export type { Services }
+
+class Services {
+  readonly directory: LiveDirectory
+  readonly authority: Authority
+  /** Undefined if no snapshot storage is configured. */
+  readonly snapshots: SnapshotStore | undefined
+  readonly units: UnitService
+  readonly ownership: OwnershipService
+  readonly #runtime: ServiceRuntime
+  /** The store on the members' disks. Unlike an external store, it closes with the services. */
+  readonly #replicated: ReplicatedStore | undefined
+  readonly #monitor: StoreMonitor | undefined
+  #locks: Locks | undefined
+
+  constructor(runtime: ServiceRuntime, resources: ServiceResources) {
+    const { identity, clusterName, downing, detectionMs, disk, arbiter, onCommitted } = resources
+    const storage = disk?.storage
+    const directory = new LiveDirectory(runtime, identity, storage)
+    const authority = new Authority({
+      runtime,
+      directory,
+      clusterName,
+      downing,
+      storage,
+      arbiter,
+      detectionMs,
+      onCommitted,
+    })
+    this.#runtime = runtime
+    this.directory = directory
+    this.authority = authority
+    this.#replicated = this.#replicate(resources)
+    if (this.#replicated === undefined) witnessSnapshots(runtime, directory, authority)
+    this.snapshots = resources.snapshots ?? this.#replicated
+    this.#monitor = this.snapshots && this.#monitorStore(this.snapshots)
+    this.units = new UnitService(
+      {
+        runtime,
+        directory,
+        disk: storage?.part('units'),
+        snapshots: this.#monitor?.watched,
+        hasSnapshotAt: this.#replicated?.hasSnapshotAt,
+        authority,
+        ...marginsOf(downing),
+      },
+      identity,
+    )
+    this.ownership = new OwnershipService({
+      runtime,
+      directory,
+      inventory: (prefix) => localInventory(this.units, this.#locks, prefix),
+      waitText: () => authority.waitText,
+    })
+    recordFailures(runtime, directory, (unit) => this.units.supervisor(unit) !== undefined)
+    serveShardLocations(runtime.cluster, directory)
+  }
+
+  get hasExternalSnapshots(): boolean {
+    return this.snapshots !== this.#replicated
+  }
+
+  /** Created on first use, because a node that uses locks offers to host the lock table. */
+  get locks(): Locks {
+    this.#locks ??= new Locks(this.#lockRuntime(), this.units)
+    return this.#locks
+  }
+
+  election(name: string): Election {
+    return new LiveElection(name, this.#lockRuntime(), this.units)
+  }
+
+  /** Reads what the services have stored. Rejects with `ERR_SKEIN_STORAGE`. */
+  async load(): Promise<void> {
+    await this.directory.load()
+    await this.authority.load()
+    await this.units.load()
+  }
+
+  /** Safety: call it when an incarnation ends, because another node may then take over its work. */
+  stop(): void {
+    void this.units.stop()
+    this.authority.stop()
+  }
+
+  /** Call it after the node has closed. Resolves when all pending writes have finished. */
+  async close(): Promise<void> {
+    await this.units.close()
+    await this.authority.close()
+    await this.directory.close()
+    await this.#replicated?.close()
+  }
+
+  counters(): Readonly<Record<string, number>> {
+    return { ...this.directory.counters(), ...this.#replicated?.counters(), ...this.#monitor?.counters() }
+  }
+
+  snapshotFacts(): Explained<SnapshotFacts> | undefined {
+    return (this.#replicated ?? this.#monitor)?.facts()
+  }
+
+  readonly #reportFault: OnFault = (fault) => this.#runtime.publish({ type: 'storageFault', ...fault })
+
+  #replicate(resources: ServiceResources): ReplicatedStore | undefined {
+    const { disk, snapshots, arbiter, downing, acceptOlderSnapshots } = resources
+    // Safety: an arbiter grants leases without a quorum of members, so their disks could all be stale.
+    if (disk === undefined || snapshots !== undefined || arbiter !== undefined) return undefined
+    return replicatedSnapshots(this.#runtime, this.directory, {
+      disk: disk.openSnapshots(this.#reportFault),
+      storage: disk.storage,
+      downing,
+      authority: this.authority,
+      acceptOlder: acceptOlderSnapshots,
+    })
+  }
+
+  #monitorStore(store: SnapshotStore): StoreMonitor {
+    // The local disk reports its own faults.
+    const monitor = new StoreMonitor(store, this.hasExternalSnapshots ? this.#reportFault : () => {})
+    this.#runtime.cluster.on('unitStopped', ({ unit }) => monitor.forget(unit))
+    return monitor
+  }
+
+  #lockRuntime(): LockRuntime {
+    return { runtime: this.#runtime, directory: this.directory, exclusive: this.units.exclusive }
+  }
+}
