@@ -1,9 +1,14 @@
 /**
  * The append-only log behind `fileLease`. The kernel orders the appends, and every process replays them in
  * that order to find the holder. No lock is needed, so a crash cannot leave one behind.
+ *
+ * Only the sync of a record waits for Node's thread pool, which the application may keep busy. The other
+ * calls are synchronous: the file is small, local and in the page cache.
  */
 
-import { type FileHandle, open, rename, unlink } from 'node:fs/promises'
+import { closeSync, fdatasync, fstatSync, openSync, readSync, renameSync, statSync, writeSync } from 'node:fs'
+import { unlink } from 'node:fs/promises'
+import { promisify } from 'node:util'
 import { SkeinError } from '../../errors.js'
 import type { MachineClock, Moment } from '../../platform/host-clock.js'
 import { crc32c } from '../../wire/crc32c.js'
@@ -32,6 +37,12 @@ export interface LeaseView {
   readonly nowMs: number
   /** The grant of the request whose ID was passed to `read`, if that request succeeded. */
   readonly granted: Grant | undefined
+}
+
+/** The part of a `FileHandle` that an append needs. */
+export interface LogFile {
+  write(line: Buffer): Promise<{ readonly bytesWritten: number }>
+  datasync(): Promise<void>
 }
 
 /** The holder compacts the log above this size. */
@@ -65,7 +76,7 @@ export class LeaseLog {
 
   /** Replays the log. Rejects if it is corrupt. */
   async read(id?: string): Promise<LeaseView> {
-    const text = await this.#use((file) => readAll(file, this.#path))
+    const text = await withFile(this.#path, 'a+', (fd) => readAll(fd, this.#path))
     const state = new LeaseState()
     let granted: Grant | undefined
     for (const line of text.split('\n')) {
@@ -79,7 +90,7 @@ export class LeaseLog {
 
   /** Rejects on a partial write, for example on a full disk. Readers skip the torn record. */
   append(request: LeaseRequest): Promise<void> {
-    return this.#use((file) => appendRecord(file, { ...request, at: this.#clock.now() }))
+    return this.#write(this.#path, 'a+', request)
   }
 
   /**
@@ -87,36 +98,42 @@ export class LeaseLog {
    * appends are lost, but would have been refused anyway. Errors are ignored.
    */
   async shorten({ state, nowMs }: LeaseView): Promise<void> {
-    if ((await this.#use((file) => file.stat())).size <= LEASE_LOG_BYTES_LONG) return
+    if ((statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0) <= LEASE_LOG_BYTES_LONG) return
     const draft = `${this.#path}.${process.pid}.new`
     const { grant, token, removed } = state
     const held = grant === undefined ? {} : { holder: grant.holder, leftMs: grant.untilMs - nowMs }
     try {
-      const file = await open(draft, 'w')
-      try {
-        await appendRecord(file, { op: 'state', token, ...held, removed, at: this.#clock.now() })
-      } finally {
-        await file.close()
-      }
-      await rename(draft, this.#path)
+      await this.#write(draft, 'w', { op: 'state', token, ...held, removed })
+      renameSync(draft, this.#path)
     } catch {
       await unlink(draft).catch(() => {})
     }
   }
 
-  /** Opens or creates the file for each operation, because compaction replaces it. */
-  async #use<T>(task: (file: FileHandle) => Promise<T>): Promise<T> {
-    const file = await open(this.#path, 'a+')
-    try {
-      return await task(file)
-    } finally {
-      await file.close()
-    }
+  #write(path: string, flags: string, request: LeaseRequest): Promise<void> {
+    return withFile(path, flags, (fd) => appendRecord(logFile(fd), { ...request, at: this.#clock.now() }))
+  }
+}
+
+/** Opens or creates the file for each operation, because compaction replaces it. */
+async function withFile<T>(path: string, flags: string, task: (fd: number) => T | Promise<T>): Promise<T> {
+  const fd = openSync(path, flags)
+  try {
+    return await task(fd)
+  } finally {
+    closeSync(fd)
+  }
+}
+
+function logFile(fd: number): LogFile {
+  return {
+    write: async (line) => ({ bytesWritten: writeSync(fd, line) }),
+    datasync: () => promisify(fdatasync)(fd),
   }
 }
 
 /** Uses one write, so that records never interleave, and syncs, so that no token is granted twice. */
-export async function appendRecord(file: FileHandle, record: LeaseRecord): Promise<void> {
+export async function appendRecord(file: LogFile, record: LeaseRecord): Promise<void> {
   const json = `${START}${JSON.stringify(RECORD_KEYS.write(record)).slice(1)}`
   // The leading newline terminates any torn record.
   const line = Buffer.from(`\n${json} ${sum(json)}\n`)
@@ -125,13 +142,13 @@ export async function appendRecord(file: FileHandle, record: LeaseRecord): Promi
   await file.datasync()
 }
 
-async function readAll(file: FileHandle, path: string): Promise<string> {
-  const { size } = await file.stat()
+function readAll(fd: number, path: string): string {
+  const { size } = fstatSync(fd)
   if (size > LEASE_LOG_BYTES_MAX) throw damaged(path, `it has ${size} bytes`)
   const buffer = Buffer.alloc(size)
   let length = 0
   while (length < size) {
-    const { bytesRead } = await file.read(buffer, length, size - length, length)
+    const bytesRead = readSync(fd, buffer, length, size - length, length)
     if (bytesRead === 0) break
     length += bytesRead
   }

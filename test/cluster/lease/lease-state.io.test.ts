@@ -1,6 +1,5 @@
 /** Tests the exact timing of lease grants and notes, in memory and in a file. */
 import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
-import type { FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -110,9 +109,9 @@ describe('a file', () => {
       write: async (line: Buffer) => ({ bytesWritten: line.length - missing }),
       datasync: () => Promise.reject(new Error('not on disk')),
     }
-    await expect(
-      appendRecord(file as unknown as FileHandle, { op: 'release', token: 1, at: machineClock().now() }),
-    ).rejects.toThrow(message)
+    await expect(appendRecord(file, { op: 'release', token: 1, at: machineClock().now() })).rejects.toThrow(
+      message,
+    )
   })
 })
 
