@@ -1,12 +1,20 @@
 /** A client of etcd's v3 JSON gateway, with authentication and failover between endpoints. */
-import { Agent as HttpAgent } from 'node:http'
-import { Agent as HttpsAgent } from 'node:https'
+import type { Agent } from 'node:http'
 import { urlToHttpOptions } from 'node:url'
 import type { ErrorFactory } from '../discovery/discovery.js'
-import { exchange, type HttpResponse, jsonIn, statusText } from '../discovery/http.js'
+import {
+  exchange,
+  FailedAttempt,
+  failedExchange,
+  failedStatus,
+  type HttpResponse,
+  jsonIn,
+  statusText,
+} from '../discovery/http.js'
+import { agentFor } from './agent.js'
+import { type Answer, untilAnswered } from './attempts.js'
 import type { EtcdSettings } from './etcd-options.js'
 import { ARBITER_LIMITS } from './limits.js'
-import { withDeadline } from './requests.js'
 
 /** The fields of range and transaction responses that skein reads. The gateway omits default values. */
 interface EtcdReply {
@@ -15,84 +23,110 @@ interface EtcdReply {
   readonly succeeded?: boolean
 }
 
-interface Outcome {
-  readonly reply: EtcdReply
-  /** An earlier attempt failed after it may have reached etcd. */
-  readonly mayBeRepeated: boolean
-}
-
 /** Invalid request or login, invalid token, and missing permission. etcd has applied nothing. */
 const REJECTED = [400, 401, 403]
-const NOT_SENT = ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN']
+
+const REMEDIES = {
+  full: 'etcd has reached its storage quota. Compact and defragment it, run `etcdctl alarm disarm`, and set --auto-compaction-retention',
+  rejected:
+    'Check `username` and `password`, that the user has readwrite permission for the key, and that a client certificate has no common name',
+  noGateway:
+    "skein needs etcd's JSON gateway. Set `enable-grpc-gateway: true` in etcd's configuration, and use a client URL of etcd 3.4 or later",
+  unavailable: 'Check `endpoints` and `tls`, and that etcd (3.4 or later) is running and has a quorum',
+}
 
 export class EtcdClient {
   readonly #endpoints: readonly EtcdEndpoint[]
-  readonly #attemptMs: number
+  readonly #timeoutMs: number
   /** Index of the endpoint that the next call tries first. */
   #preferred = 0
 
   constructor(settings: EtcdSettings) {
     this.#endpoints = settings.endpoints.map((url) => new EtcdEndpoint(url, settings))
-    this.#attemptMs = Math.floor(settings.timeoutMs / settings.endpoints.length)
+    this.#timeoutMs = settings.timeoutMs
   }
 
-  /** Tries each endpoint at most once. The request must be safe to repeat. */
-  async call(
+  /** Tries the endpoints in turn until the deadline. The request must be safe to repeat. */
+  call(
     path: string,
     body: object,
     errors: ErrorFactory,
     signal: AbortSignal | undefined,
-  ): Promise<Outcome> {
-    const { length } = this.#endpoints
-    const first = this.#preferred
-    const failures: string[] = []
-    let mayBeRepeated = false
-    let isRejected = false
-    for (let attempt = 0; attempt < length && !signal?.aborted; attempt += 1) {
-      const index = (first + attempt) % length
-      const endpoint = this.#endpoints[index]!
-      try {
-        const response = await withDeadline(this.#attemptMs, signal, (deadline) =>
-          endpoint.call(path, body, deadline),
-        )
-        const reply = jsonIn<EtcdReply>(response)
-        if (response.status === 200 && typeof reply?.header?.revision === 'string')
-          return { reply: reply as EtcdReply, mayBeRepeated }
-        if (REJECTED.includes(response.status)) isRejected = true
-        else mayBeRepeated = true
-        failures.push(`${endpoint.url.origin}: unexpected response ${statusText(response)}`)
-      } catch (error) {
-        const { code = '', message } = (error ?? {}) as NodeJS.ErrnoException
-        mayBeRepeated ||= !NOT_SENT.includes(code)
-        failures.push(`${endpoint.url.origin}: ${message || code}`)
-      }
+  ): Promise<Answer<EtcdReply>> {
+    const servers = this.#endpoints.length
+    const timeoutMs = this.#timeoutMs
+    const endpoints = [
+      ...this.#endpoints.slice(this.#preferred),
+      ...this.#endpoints.slice(0, this.#preferred),
+    ]
+    const attempt = async (server: number, ended: AbortSignal) => {
+      const endpoint = endpoints[server]!
+      const index = this.#endpoints.indexOf(endpoint)
+      const outcome = await endpoint.attempt(path, body, ended)
+      if (!(outcome instanceof FailedAttempt)) this.#preferred = index
       // Liveness: also after an abort, or a caller with a short deadline would never pass a silent endpoint.
-      if (this.#preferred === index) this.#preferred = (index + 1) % length
+      else if (this.#preferred === index) this.#preferred = (index + 1) % servers
+      return outcome
     }
-    if (signal?.aborted) throw errors.aborted(signal)
-    const remedy = isRejected
-      ? 'Check `username` and `password`, that the user has readwrite permission for the key, and that a client certificate has no common name'
-      : 'Check `endpoints` and `tls`, and that etcd (3.4 or later) is running and has a quorum'
-    throw errors.failed(isRejected ? 'refused' : 'unavailable', `${failures.join('; ')}. ${remedy}`)
+    const explain = (failures: readonly (FailedAttempt | undefined)[]) => {
+      const details = endpoints.map(
+        ({ url }, server) => failures[server]?.detail ?? `${url.origin}: no response within ${timeoutMs} ms`,
+      )
+      const specific = failures.find((failure) => failure instanceof EtcdRefusal)
+      const remedy = specific?.remedy ?? REMEDIES.unavailable
+      return errors.failed(specific?.reason ?? 'unavailable', `${details.join('; ')}. ${remedy}`)
+    }
+    return untilAnswered({ timeoutMs, errors, servers, attempt, explain }, signal)
   }
+}
+
+/** A response of a running etcd that tells the operator what to change. */
+class EtcdRefusal extends FailedAttempt {
+  constructor(
+    detail: string,
+    readonly remedy: string,
+    traits: Partial<Pick<FailedAttempt, 'reason' | 'isTransient'>> = {},
+  ) {
+    super(detail, traits)
+  }
+}
+
+function explainStatus({ origin }: URL, response: HttpResponse): FailedAttempt {
+  const detail = `${origin}: unexpected response ${statusText(response)}`
+  if (response.body.includes('database space exceeded')) return new EtcdRefusal(detail, REMEDIES.full)
+  if (response.status === 404) return new EtcdRefusal(detail, REMEDIES.noGateway)
+  if (!REJECTED.includes(response.status)) return failedStatus(detail, response)
+  // Even a new token is outdated if a user or role has changed since the login.
+  const isTransient = /invalid auth token|revision of auth store is old/.test(response.body)
+  return new EtcdRefusal(detail, REMEDIES.rejected, { reason: 'refused', isTransient })
 }
 
 /** The connections and the authentication token for one etcd member. */
 class EtcdEndpoint {
   readonly url: URL
   readonly #user: EtcdSettings['user']
-  readonly #agent: HttpAgent
+  readonly #agent: Agent
   #token: string | undefined
 
   constructor(url: URL, { user, secureContext }: EtcdSettings) {
-    const options = { keepAlive: true, timeout: ARBITER_LIMITS.idleConnectionMs }
     this.url = url
     this.#user = user
-    this.#agent =
-      url.protocol === 'https:' ? new HttpsAgent({ ...options, secureContext }) : new HttpAgent(options)
+    this.#agent = agentFor(url.protocol, secureContext)
   }
 
-  async call(path: string, body: object, signal: AbortSignal): Promise<HttpResponse> {
+  async attempt(path: string, body: object, signal: AbortSignal): Promise<EtcdReply | FailedAttempt> {
+    try {
+      const response = await this.#postAsUser(path, body, signal)
+      const reply = jsonIn<EtcdReply>(response)
+      const isReply = response.status === 200 && typeof reply?.header?.revision === 'string'
+      return isReply ? (reply as EtcdReply) : explainStatus(this.url, response)
+    } catch (error) {
+      const cause = error as NodeJS.ErrnoException
+      return failedExchange(`${this.url.origin}: ${cause.message || cause.code}`, cause)
+    }
+  }
+
+  async #postAsUser(path: string, body: object, signal: AbortSignal): Promise<HttpResponse> {
     if (this.#user === undefined) return this.#post(path, body, signal)
     if (this.#token !== undefined) {
       const response = await this.#post(path, body, signal, this.#token)
@@ -114,9 +148,7 @@ class EtcdEndpoint {
     const headers = token === undefined ? {} : { authorization: token }
     const target = urlToHttpOptions(new URL(`/v3/${path}`, this.url))
     const options = { ...target, method: 'POST', headers, agent: this.#agent, signal }
-    const response = await exchange(options, body, responseBytesMax).catch((error) => {
-      throw signal.aborted ? signal.reason : error
-    })
+    const response = await exchange(options, body, responseBytesMax)
     if (response === undefined) throw new Error(`the response exceeds ${responseBytesMax} bytes`)
     return response
   }

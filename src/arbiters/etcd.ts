@@ -4,7 +4,7 @@ import type { Lease } from '../cluster/lease/lease.js'
 import { EtcdClient } from './etcd-client.js'
 import { type EtcdLeaseOptions, readEtcdOptions } from './etcd-options.js'
 import { leaseOn } from './lease.js'
-import { arbiterErrors, valueBytes } from './requests.js'
+import { arbiterErrors, conflict, valueBytes } from './requests.js'
 
 /**
  * An arbiter and lease on etcd 3.4 or later. It creates its keys on first use. Every renewal adds a revision,
@@ -32,7 +32,7 @@ function etcdKey(client: EtcdClient, name: string): Arbiter {
     description,
     async read(signal) {
       // A range request is linearizable by default.
-      const { reply } = await client.call('kv/range', { key }, errors, signal)
+      const { value: reply } = await client.call('kv/range', { key }, errors, signal)
       const entry = reply.kvs?.[0]
       if (entry === undefined) return undefined
       const { value = '', mod_revision: revision } = entry ?? {}
@@ -46,14 +46,8 @@ function etcdKey(client: EtcdClient, name: string): Arbiter {
         compare: [{ key, target: 'MOD', result: 'EQUAL', mod_revision: revision ?? '0' }],
         success: [{ request_put: { key, value: valueBytes(value, errors).toString('base64') } }],
       }
-      const { reply, mayBeRepeated } = await client.call('kv/txn', transaction, errors, signal)
-      if (reply.succeeded === true) return reply.header.revision
-      if (!mayBeRepeated) return undefined
-      // The conflict may be with this call's own first attempt.
-      throw errors.failed(
-        'unavailable',
-        'an endpoint failed during a write, so its outcome is unknown. Read the key again',
-      )
+      const { value: reply, mayBeRepeated } = await client.call('kv/txn', transaction, errors, signal)
+      return reply.succeeded === true ? reply.header.revision : conflict(mayBeRepeated, errors)
     },
   }
 }

@@ -1,12 +1,10 @@
 /** An arbiter that stores its value in an annotation of a Kubernetes Lease object. */
 import { randomUUID } from 'node:crypto'
-import { Agent } from 'node:https'
-import { promisify } from 'node:util'
-import { gunzip, gzip } from 'node:zlib'
+import { gunzipSync, gzipSync } from 'node:zlib'
 import type { Arbiter } from '../cluster/lease/arbiter.js'
 import type { Lease } from '../cluster/lease/lease.js'
 import type { ErrorFactory } from '../discovery/discovery.js'
-import { type HttpResponse, jsonIn } from '../discovery/http.js'
+import { FailedAttempt, type HttpResponse, jsonIn } from '../discovery/http.js'
 import {
   type ApiRequest,
   type ApiSettings,
@@ -16,10 +14,13 @@ import {
   qualifiedName,
   readApiSettings,
 } from '../discovery/kubernetes-api.js'
+import { CachedCredentials } from '../discovery/service-account.js'
 import { namesOf, Reader } from '../options/reader.js'
+import { agentFor } from './agent.js'
+import { type Answer, untilAnswered } from './attempts.js'
 import { leaseOn } from './lease.js'
 import { ARBITER_LIMITS, type ArbiterTimeOptions, readTimes } from './limits.js'
-import { arbiterErrors, valueBytes, withDeadline } from './requests.js'
+import { arbiterErrors, conflict, valueBytes } from './requests.js'
 
 export interface KubernetesLeaseOptions extends KubernetesApiOptions, ArbiterTimeOptions {
   /** Name of the Lease object, unique to this cluster. `leaseMajority` uses a second one, `<name>.downing`. */
@@ -64,24 +65,24 @@ export function kubernetesLease(options: KubernetesLeaseOptions): Arbiter & Leas
 function leaseObject(name: string, settings: ApiSettings, timeoutMs: number): Arbiter {
   const description = `Kubernetes Lease ${qualifiedName(settings, name)}`
   const errors = arbiterErrors(description)
-  const client = new KubernetesClient(settings, LEASES, errors)
-  const agent = new Agent({ keepAlive: true, timeout: ARBITER_LIMITS.idleConnectionMs })
-  const send = (request: ApiRequest, signal: AbortSignal | undefined) =>
-    withDeadline(timeoutMs, signal, (deadline) => client.request(request, agent, deadline))
+  const send = sender(settings, timeoutMs, errors)
   return {
     description,
     async read(signal) {
-      const response = await send({ method: 'GET', suffix: `/${name}`, accept: [200, 404] }, signal)
+      const { value: response } = await send(
+        { method: 'GET', suffix: `/${name}`, accept: [200, 404] },
+        signal,
+      )
       // Safety: a 404 from a proxy does not prove that the object is absent.
       if (jsonIn<{ reason: unknown }>(response)?.reason === 'NotFound') return undefined
       const { revision, annotations } = parseLease(response, errors)
-      return { value: await decodeValue(annotations, errors), revision }
+      return { value: decodeValue(annotations, errors), revision }
     },
     async compareAndSwap(revision, value, signal) {
       // Safety: without the uid, an update of a deleted Lease would create it again.
       const [uid, resourceVersion] = revision?.split('/') ?? []
       if (revision !== undefined && !(uid && resourceVersion)) return undefined
-      const annotations = { ...(await encodeValue(value, errors)), [WRITE_ID]: randomUUID() }
+      const annotations = { ...encodeValue(value, errors), [WRITE_ID]: randomUUID() }
       const body = {
         apiVersion: `${LEASES.group}/v1`,
         kind: 'Lease',
@@ -91,9 +92,33 @@ function leaseObject(name: string, settings: ApiSettings, timeoutMs: number): Ar
         revision === undefined
           ? { method: 'POST', suffix: '', body, accept: [201, 409] }
           : { method: 'PUT', suffix: `/${name}`, body, accept: [200, 409] }
-      const response = await send(request, signal)
-      return response.status === 409 ? undefined : parseLease(response, errors).revision
+      const { value: response, mayBeRepeated } = await send(request, signal)
+      return response.status === 409 ? conflict(mayBeRepeated, errors) : parseLease(response, errors).revision
     },
+  }
+}
+
+/** Returns a function that repeats a request after transient failures. */
+function sender(settings: ApiSettings, timeoutMs: number, errors: ErrorFactory) {
+  const client = new KubernetesClient(settings, LEASES, errors)
+  const agent = agentFor('https:')
+  const account = new CachedCredentials(settings, errors)
+  account.refresh()
+  const explain = ([failure]: readonly (FailedAttempt | undefined)[]) =>
+    errors.failed(
+      failure?.reason ?? 'unavailable',
+      failure?.detail ?? `no response within ${timeoutMs} ms. Check that the server is running and reachable`,
+      failure?.cause,
+    )
+  return (request: ApiRequest, signal: AbortSignal | undefined): Promise<Answer<HttpResponse>> => {
+    const attempt = async (_: number, ended: AbortSignal) => {
+      const connection = { server: client.server(), credentials: await account.get(), agent }
+      const outcome = await client.attempt(request, connection, ended)
+      // The token or the certificate authority may have changed.
+      if (outcome instanceof FailedAttempt) account.refresh()
+      return outcome
+    }
+    return untilAnswered({ timeoutMs, errors, servers: 1, attempt, explain }, signal)
   }
 }
 
@@ -108,11 +133,12 @@ function parseLease(response: HttpResponse, errors: ErrorFactory) {
   return { revision: `${uid}/${resourceVersion}`, annotations: (annotations ?? {}) as Annotations }
 }
 
-async function encodeValue(value: string, errors: ErrorFactory): Promise<Annotations> {
+/** Compresses synchronously, because Node's thread pool may be busy. */
+function encodeValue(value: string, errors: ErrorFactory): Annotations {
   const { plainBytesMax, annotationBytesMax } = ARBITER_LIMITS
   const bytes = valueBytes(value, errors)
   if (bytes.length <= plainBytesMax) return { [VALUE]: value }
-  const compressed = (await promisify(gzip)(bytes)).toString('base64')
+  const compressed = gzipSync(bytes).toString('base64')
   if (compressed.length <= annotationBytesMax) return { [COMPRESSED_VALUE]: compressed }
   throw errors.failed(
     'tooMuch',
@@ -120,14 +146,14 @@ async function encodeValue(value: string, errors: ErrorFactory): Promise<Annotat
   )
 }
 
-async function decodeValue(annotations: Annotations, errors: ErrorFactory): Promise<string> {
+function decodeValue(annotations: Annotations, errors: ErrorFactory): string {
   const { [VALUE]: plain, [COMPRESSED_VALUE]: compressed } = annotations
   if (typeof plain === 'string') return plain
   if (typeof compressed !== 'string')
     throw errors.failed('malformed', 'the object exists, but skein did not create it. Choose another name')
   try {
     const limit = { maxOutputLength: ARBITER_LIMITS.valueBytesMax }
-    return (await promisify(gunzip)(Buffer.from(compressed, 'base64'), limit)).toString()
+    return gunzipSync(Buffer.from(compressed, 'base64'), limit).toString()
   } catch (error) {
     throw errors.failed(
       'malformed',

@@ -38,31 +38,43 @@ export function leaseOn(store: Arbiter, ttlMs: number): Required<Lease> {
 
   async function acquire(holder: string): Promise<LeaseReply> {
     const startedAtMs = performance.now()
-    for (let attempt = 0; attempt < ARBITER_LIMITS.attemptsMax; attempt += 1) {
+    let expiredRevision: string | undefined
+    for (let attempt = 1; attempt <= ARBITER_LIMITS.attemptsMax; attempt += 1) {
       const stored = await load(store)
-      if (stored?.record.holder !== undefined && stored.record.holder !== holder) {
+      const isHeld = stored?.record.holder !== undefined && stored.record.holder !== holder
+      if (isHeld && stored.revision !== expiredRevision) {
         // After the first attempt, the record has just changed, so its holder is alive.
-        if (attempt > 0) return { granted: false, holder: stored.record.holder }
+        if (attempt > 1) return { granted: false, holder: stored.record.holder }
         // Liveness: a node that is refused downs its side, so it must first rule out a crashed holder.
         if (!(await staysUnchanged(store, stored))) continue
+        expiredRevision = stored.revision
       }
       const token = (stored?.record.token ?? 0) + 1
-      const value = encode({ token, holder, client, ttlMs, removed: stored?.record.removed ?? [] })
+      const record = { token, holder, client, ttlMs, removed: stored?.record.removed ?? [] }
       const waitedMs = performance.now() - startedAtMs
-      if ((await store.compareAndSwap(stored?.revision, value)) !== undefined)
-        return { granted: true, token, waitedMs }
+      if (await write(stored, record, attempt)) return { granted: true, token, waitedMs }
     }
     throw contended(store)
   }
 
+  /** Resolves with false after a conflict or an unknown outcome. The caller then reads the record again. */
+  async function write(stored: Stored | undefined, record: LeaseRecord, attempt: number): Promise<boolean> {
+    try {
+      return (await store.compareAndSwap(stored?.revision, encode(record))) !== undefined
+    } catch (error) {
+      if (error instanceof SkeinError && error.retryable && attempt < ARBITER_LIMITS.attemptsMax) return false
+      throw error
+    }
+  }
+
   /** Rewrites the record while the grant of `token` is current. Otherwise resolves with undefined. */
   async function update(token: number, change: (record: LeaseRecord) => Partial<LeaseRecord>) {
-    for (let attempt = 0; attempt < ARBITER_LIMITS.attemptsMax; attempt += 1) {
+    for (let attempt = 1; attempt <= ARBITER_LIMITS.attemptsMax; attempt += 1) {
       const stored = await load(store)
       if (stored?.record.holder === undefined) return undefined
       if (stored.record.token !== token || stored.record.client !== client) return undefined
       const record = { ...stored.record, ...change(stored.record) }
-      if ((await store.compareAndSwap(stored.revision, encode(record))) !== undefined) return record
+      if (await write(stored, record, attempt)) return record
     }
     throw contended(store)
   }
@@ -81,16 +93,34 @@ export function leaseOn(store: Arbiter, ttlMs: number): Required<Lease> {
   }
 }
 
-/** Waits until the grant has expired. Resolves with false as soon as a poll finds another revision. */
-async function staysUnchanged(store: Arbiter, { record, revision }: Stored): Promise<boolean> {
-  const expiresAtMs = performance.now() + record.ttlMs * CLOCK_DRIFT
-  for (;;) {
-    const waitMs = Math.min(record.ttlMs / POLLS_PER_TTL, expiresAtMs - performance.now())
-    await new Promise((resolve) => setTimeout(resolve, Math.max(0, Math.ceil(waitMs))))
-    // The caller's compare-and-swap detects a renewal since the last poll.
-    if (performance.now() >= expiresAtMs) return true
-    if ((await store.read())?.revision !== revision) return false
-  }
+/**
+ * Waits until the grant has expired. Resolves with false as soon as a poll finds another revision. The
+ * caller's compare-and-swap detects any renewal, so a poll that fails or hangs does not matter.
+ */
+function staysUnchanged(store: Arbiter, { record, revision }: Stored): Promise<boolean> {
+  return new Promise((resolve) => {
+    const expiresAtMs = performance.now() + record.ttlMs * CLOCK_DRIFT
+    const polls = new AbortController()
+    let timer: NodeJS.Timeout | undefined
+    const end = (isUnchanged: boolean) => {
+      clearTimeout(timer)
+      polls.abort()
+      resolve(isUnchanged)
+    }
+    const wait = () => {
+      const waitMs = Math.min(record.ttlMs / POLLS_PER_TTL, expiresAtMs - performance.now())
+      timer = setTimeout(poll, Math.max(0, Math.ceil(waitMs)))
+    }
+    const poll = () => {
+      if (performance.now() >= expiresAtMs) return end(true)
+      wait()
+      store.read(polls.signal).then(
+        (stored) => stored?.revision === revision || end(false),
+        () => {},
+      )
+    }
+    wait()
+  })
 }
 
 async function load(store: Arbiter): Promise<Stored | undefined> {

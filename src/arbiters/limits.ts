@@ -14,15 +14,22 @@ export const ARBITER_LIMITS = {
   endpointsMax: 9,
   idleConnectionMs: 30_000,
   timeoutMs: 4000,
+  /** Another attempt starts beside one that is this old. The time doubles once all servers are silent. */
+  silenceMs: 1000,
+  /** While no server responds, a request starts at least this many attempts within `timeoutMs`. */
+  silentAttemptsMin: 4,
+  /** The pause after a failed attempt doubles between these bounds. */
+  retryMinMs: 25,
+  retryMaxMs: 250,
   ttlMs: 3000,
   /** Taking over an abandoned lease takes one `ttlMs`, and `leaseMajority` waits 5 s for a grant. */
   ttlMsMax: 4000,
-  /** Conflicting writes after which a lease operation fails. */
+  /** Conflicting or unconfirmed writes after which a lease operation fails. */
   attemptsMax: 8,
 } as const
 
 export interface ArbiterTimeOptions {
-  /** Deadline for one read or write, from 100 to 60,000 ms. Default: 4,000. */
+  /** Deadline for one read or write, including its retries, from 100 to 60,000 ms. Default: 4,000. */
   readonly timeoutMs?: number | undefined
   /**
    * For `leaseMajority` only: how long a grant lasts without renewal, from 300 to 4,000 ms. It must be less

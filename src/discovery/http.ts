@@ -1,12 +1,61 @@
 /** One HTTP request with a size-limited response. Used for the Kubernetes API and for etcd. */
 import { request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
 import { request as httpsRequest, type RequestOptions } from 'node:https'
+import type { DiscoveryFailure } from './discovery.js'
 import { DISCOVERY_LIMITS } from './limits.js'
 
 export interface HttpResponse {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly body: string
+}
+
+/** Why a request got no usable response, and what that means for repeating it. */
+export class FailedAttempt {
+  readonly reason: DiscoveryFailure
+  readonly detail: string
+  readonly cause: unknown
+  /** The same request may succeed without an operator's help. */
+  readonly isTransient: boolean
+  /** The server may have executed the request. */
+  readonly mayBeApplied: boolean
+  /** How long the server has asked its client to wait. */
+  readonly retryAfterMs: number
+
+  constructor(detail: string, traits: Partial<Omit<FailedAttempt, 'detail'>>) {
+    this.detail = detail
+    this.reason = traits.reason ?? 'unavailable'
+    this.cause = traits.cause
+    this.isTransient = traits.isTransient ?? false
+    this.mayBeApplied = traits.mayBeApplied ?? false
+    this.retryAfterMs = traits.retryAfterMs ?? 0
+  }
+}
+
+const NOT_SENT = ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN']
+const INTERRUPTED = ['ECONNRESET', 'ECONNABORTED', 'EPIPE', 'ETIMEDOUT', 'EHOSTUNREACH', 'ENETUNREACH']
+
+/** Classifies a rejection of `exchange`. Errors of TLS and of the HTTP parser are permanent. */
+export function failedExchange(detail: string, cause: NodeJS.ErrnoException): FailedAttempt {
+  const mayBeApplied = !NOT_SENT.includes(cause.code ?? '')
+  const isTransient = !mayBeApplied || INTERRUPTED.includes(cause.code ?? '')
+  return new FailedAttempt(detail, { cause, isTransient, mayBeApplied })
+}
+
+/** Classifies a status that the caller does not handle. */
+export function failedStatus(detail: string, { status, headers }: HttpResponse): FailedAttempt {
+  const isTransient = status === 408 || status === 429 || status >= 500
+  const retryAfterMs = isTransient ? parseRetryAfter(headers['retry-after'] ?? '') : 0
+  const backoff =
+    retryAfterMs > 0 ? `: backing off for ${Math.ceil(retryAfterMs / 1000)} s (Retry-After)` : ''
+  const mayBeApplied = status < 400 || status >= 500
+  return new FailedAttempt(detail + backoff, { isTransient, retryAfterMs, mayBeApplied })
+}
+
+/** The API server sends seconds; a proxy in front of it may send a date. Returns 0 for anything else. */
+function parseRetryAfter(header: string): number {
+  const waitMs = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - Date.now()
+  return waitMs > 0 ? Math.min(waitMs, DISCOVERY_LIMITS.apiRetryAfterMaxMs) : 0
 }
 
 /** Sends `json`, if given. Resolves with undefined as soon as the response exceeds `bytesMax`. */

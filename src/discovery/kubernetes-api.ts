@@ -1,13 +1,19 @@
 /** A client of the Kubernetes API that authenticates as the pod's service account. */
-import type { Agent } from 'node:https'
-import { join } from 'node:path'
+import type { Agent } from 'node:http'
 import { type Check, type Endpoint, endpoint, text } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import type { Reader } from '../options/reader.js'
 import type { ErrorFactory } from './discovery.js'
-import { exchange, type HttpResponse, statusText } from './http.js'
+import {
+  exchange,
+  FailedAttempt,
+  failedExchange,
+  failedStatus,
+  type HttpResponse,
+  statusText,
+} from './http.js'
 import { DISCOVERY_LIMITS } from './limits.js'
-import { readWhole } from './read-whole.js'
+import { type AccountSettings, type Credentials, readCredentials } from './service-account.js'
 
 /** How to reach the Kubernetes API. Inside a pod, the defaults are sufficient. */
 export interface KubernetesApiOptions {
@@ -19,10 +25,8 @@ export interface KubernetesApiOptions {
   readonly accountFolder?: string | undefined
 }
 
-export interface ApiSettings {
-  readonly namespace: string | undefined
+export interface ApiSettings extends AccountSettings {
   readonly server: Endpoint | undefined
-  readonly folder: string
 }
 
 /** A namespaced v1 resource, and the RBAC verbs that the caller needs for it. */
@@ -41,6 +45,12 @@ export interface ApiRequest {
   readonly accept: readonly number[]
   /** Socket inactivity timeout. Omit it if the signal has a deadline. */
   readonly silenceMs?: number
+}
+
+interface Connection {
+  readonly server: Endpoint
+  readonly credentials: Credentials
+  readonly agent: Agent
 }
 
 const ACCOUNT_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount'
@@ -69,7 +79,7 @@ export class KubernetesClient {
   readonly #resource: Resource
   readonly #errors: ErrorFactory
   /** After a `Retry-After`, requests fail locally with the same error until that time has passed. */
-  #backoff: { readonly untilMs: number; readonly error: Error } | undefined
+  #backoff: { readonly untilMs: number; readonly failure: FailedAttempt } | undefined
 
   constructor(settings: ApiSettings, resource: Resource, errors: ErrorFactory) {
     this.#settings = settings
@@ -77,68 +87,69 @@ export class KubernetesClient {
     this.#errors = errors
   }
 
-  async request(
+  /** Sends the request once, with the current files of the service account. */
+  async request(request: ApiRequest, agent: Agent, signal: AbortSignal): Promise<HttpResponse> {
+    const server = this.server()
+    const credentials = await readCredentials(this.#settings, this.#errors, signal)
+    const outcome = await this.attempt(request, { server, credentials, agent }, signal)
+    if (!(outcome instanceof FailedAttempt)) return outcome
+    if (signal.aborted) throw this.#errors.aborted(signal)
+    throw this.#errors.failed(outcome.reason, outcome.detail, outcome.cause)
+  }
+
+  async attempt(
     { method, suffix, body, accept, silenceMs: timeout }: ApiRequest,
-    agent: Agent,
+    { server: { host, port = 443 }, credentials: { token, ca, namespace }, agent }: Connection,
     signal: AbortSignal,
-  ): Promise<HttpResponse> {
+  ): Promise<HttpResponse | FailedAttempt> {
     const { pageBytesMax } = DISCOVERY_LIMITS
-    const { host, port = 443 } = this.#settings.server ?? this.#inClusterServer()
-    // The kubelet rotates the token while the pod runs, so each request reads it again.
-    const [token, ca] = await Promise.all([
-      this.#readMounted('token', signal),
-      this.#readMounted('ca.crt', signal),
-    ])
-    const namespace = this.#settings.namespace ?? (await this.#readMounted('namespace', signal))
-    if (this.#backoff !== undefined && performance.now() < this.#backoff.untilMs) throw this.#backoff.error
+    const retryAfterMs = (this.#backoff?.untilMs ?? 0) - performance.now()
+    if (this.#backoff !== undefined && retryAfterMs > 0)
+      return new FailedAttempt(this.#backoff.failure.detail, { isTransient: true, retryAfterMs })
     const { group, name } = this.#resource
     const path = `/apis/${group}/v1/namespaces/${encodeURIComponent(namespace)}/${name}${suffix}`
     const headers = { authorization: `Bearer ${token}` }
     // Like kubectl, trust ca.crt even if it is an intermediate authority whose root is absent.
     const trust = { ca, allowPartialTrustChain: true }
     const options = { host, port, method, path, headers, agent, signal, timeout, ...trust }
-    const response = await exchange(options, body, pageBytesMax).catch((error) => {
-      if (signal.aborted) throw this.#errors.aborted(signal)
-      throw this.#errors.failed(
-        'unavailable',
+    const response = await exchange(options, body, pageBytesMax).catch((error) =>
+      failedExchange(
         `cannot reach the Kubernetes API (${error.message || error.code}). Check the API server, its certificate and the pod's network policy`,
         error,
-      )
-    })
+      ),
+    )
     if (response === undefined)
-      throw this.#errors.failed('tooMuch', `a response of the Kubernetes API exceeds ${pageBytesMax} bytes`)
-    if (!accept.includes(response.status)) throw this.#statusError(response, namespace)
-    return response
+      return new FailedAttempt(`a response of the Kubernetes API exceeds ${pageBytesMax} bytes`, {
+        reason: 'tooMuch',
+      })
+    if (response instanceof FailedAttempt || accept.includes(response.status)) return response
+    return this.#explainStatus(response, namespace)
   }
 
-  #statusError(response: HttpResponse, namespace: string): Error {
-    const { status, headers } = response
-    const { failed } = this.#errors
+  #explainStatus(response: HttpResponse, namespace: string): FailedAttempt {
     const cause = `the Kubernetes API answers ${statusText(response)}`
-    if (status === 401)
-      return failed(
-        'refused',
+    // The token may just have been rotated.
+    if (response.status === 401)
+      return new FailedAttempt(
         `${cause}: check that this pod's service account exists and its token is mounted`,
+        { reason: 'refused', isTransient: true },
       )
-    if (status === 403) {
+    if (response.status === 403) {
       const { group, name, verbs } = this.#resource
       const rule = `{ apiGroups: ["${group}"], resources: ["${name}"], verbs: ["${verbs.join('", "')}"] }`
-      return failed(
-        'refused',
+      return new FailedAttempt(
         `${cause}: bind a Role in namespace ${namespace} with the rule ${rule} to this pod's service account`,
+        { reason: 'refused' },
       )
     }
-    const waitMs = status === 429 || status >= 500 ? retryAfterMs(headers['retry-after'] ?? '') : 0
-    if (waitMs === 0) return failed('unavailable', cause)
-    const error = failed(
-      'unavailable',
-      `${cause}: backing off for ${Math.ceil(waitMs / 1000)} s (Retry-After)`,
-    )
-    this.#backoff = { untilMs: performance.now() + waitMs, error }
-    return error
+    const failure = failedStatus(cause, response)
+    if (failure.retryAfterMs > 0)
+      this.#backoff = { untilMs: performance.now() + failure.retryAfterMs, failure }
+    return failure
   }
 
-  #inClusterServer(): Endpoint {
+  server(): Endpoint {
+    if (this.#settings.server !== undefined) return this.#settings.server
     const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env
     if (host !== undefined && port !== undefined) return { host, port: Number(port) }
     throw this.#errors.failed(
@@ -146,17 +157,4 @@ export class KubernetesClient {
       'KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set. Outside a pod, set the option `server`',
     )
   }
-
-  async #readMounted(name: string, signal: AbortSignal): Promise<string> {
-    const file = join(this.#settings.folder, name)
-    const content = (await readWhole(this.#errors, file, DISCOVERY_LIMITS.credentialBytesMax, signal)).trim()
-    if (content === '') throw this.#errors.failed('malformed', `${file} is empty`)
-    return content
-  }
-}
-
-/** The API server sends seconds; a proxy in front of it may send a date. Returns 0 for anything else. */
-function retryAfterMs(header: string): number {
-  const waitMs = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - Date.now()
-  return waitMs > 0 ? Math.min(waitMs, DISCOVERY_LIMITS.apiRetryAfterMaxMs) : 0
 }

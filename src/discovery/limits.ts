@@ -19,6 +19,8 @@ export const DISCOVERY_LIMITS = {
   pagesMax: 64,
   /** Size of a mounted token or certificate file. */
   credentialBytesMax: 1024 * 1024,
+  /** An arbiter reads these files again when they are this old, and after a failed request. */
+  credentialRefreshMs: 60_000,
   /** Socket inactivity timeout of a Kubernetes lookup. */
   apiSilenceMs: 10_000,
   /** A longer `Retry-After` is shortened to this. */

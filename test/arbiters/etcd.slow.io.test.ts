@@ -21,7 +21,7 @@ async function post({ endpoints }: Etcd, path: string, body: unknown, headers = 
     headers,
   })
   expect(response.status).toBe(200)
-  return (await response.json()) as { token?: string }
+  return (await response.json()) as { token?: string; leader?: string; header?: { member_id: string } }
 }
 
 describe.skipIf(!HAS_ETCD)('one member', () => {
@@ -73,10 +73,40 @@ test.skipIf(!HAS_ETCD)(
     await expect(open(etcd, { timeoutMs: 1500 }).read()).rejects.toMatchObject({
       code: 'ERR_SKEIN_ARBITER',
       retryable: true,
-      message: expect.stringMatching(/ECONNREFUSED.*no response within 500 ms.*has a quorum/),
+      message: expect.stringMatching(/ECONNREFUSED.*no response within 1500 ms.*has a quorum/),
     })
   },
 )
+
+test.skipIf(!HAS_ETCD)('grants the lease through one endpoint while etcd elects a leader', async () => {
+  const etcd = await startEtcd({ members: 3 })
+  onTestFinished(etcd.end)
+  const statuses = await Promise.all(
+    etcd.endpoints.map((url) => post({ ...etcd, endpoints: [url] }, 'maintenance/status', {})),
+  )
+  const leader = statuses.findIndex(({ header, leader }) => header?.member_id === leader)
+  const lease = open(etcd, { endpoints: [etcd.endpoints[(leader + 1) % 3]!] })
+  etcd.processes[leader]!.kill('SIGKILL')
+  expect(await lease.acquire('a', () => {})).toMatchObject({ granted: true })
+})
+
+test.skipIf(!HAS_ETCD)('names compaction as the remedy for a full etcd', async () => {
+  const etcd = await startEtcd({ flags: ['--quota-backend-bytes=500000'] })
+  onTestFinished(etcd.end)
+  const arbiter = open(etcd)
+  const fill = async () => {
+    let revision: string | undefined
+    for (let write = 0; write < 1000; write += 1)
+      revision = await arbiter.compareAndSwap(revision, 'x'.repeat(100_000))
+  }
+  await expect(fill()).rejects.toThrow(/space exceeded.*Compact and defragment/)
+})
+
+test.skipIf(!HAS_ETCD)('names a disabled JSON gateway', async () => {
+  const etcd = await startEtcd({ hasGateway: false })
+  onTestFinished(etcd.end)
+  await expect(open(etcd).read()).rejects.toThrow('enable-grpc-gateway: true')
+})
 
 test.skipIf(!HAS_ETCD)(
   'verifies the server by an intermediate authority, and sends a client certificate',

@@ -18,15 +18,21 @@ export interface Etcd {
 export async function startEtcd({
   members = 1,
   tls,
+  flags: extraFlags = [],
+  hasGateway = true,
 }: {
   members?: number
   tls?: TlsOptions
+  flags?: readonly string[]
+  hasGateway?: boolean
 } = {}): Promise<Etcd> {
   const programs = new Programs()
   const ports = await freePorts(2 * members)
   const endpoints = ports.slice(members).map((port) => `${tls ? 'https' : 'http'}://127.0.0.1:${port}`)
   const peers = ports.slice(0, members).map((port) => `http://127.0.0.1:${port}`)
   const flags = [
+    ...extraFlags,
+    `--enable-grpc-gateway=${hasGateway}`,
     '--unsafe-no-fsync',
     '--bcrypt-cost=4',
     '--log-level=error',
@@ -51,7 +57,10 @@ export async function startEtcd({
   )
   try {
     for (const url of endpoints)
-      await programs.until(() => etcdLease({ endpoints: [url], key: 'ready', tls }).read())
+      await programs.until(
+        (): Promise<unknown> =>
+          hasGateway ? etcdLease({ endpoints: [url], key: 'ready', tls }).read() : fetch(`${url}/health`),
+      )
   } catch (error) {
     await programs.end()
     throw error

@@ -4,6 +4,7 @@ import { leaseOn } from '../../src/arbiters/lease.js'
 import type { Lease } from '../../src/cluster/lease/lease.js'
 import { LeaseRenewer } from '../../src/cluster/lease/lease-renewer.js'
 import { memoryArbiter } from '../../src/cluster/lease/memory-arbiter.js'
+import { SkeinError } from '../../src/errors.js'
 import { RealClock } from '../../src/time/virtual-clock.js'
 
 beforeEach(() => void vi.useFakeTimers())
@@ -83,4 +84,39 @@ test.each(['', 'null', '{"lease":1}'])('the foreign value %j is not overwritten'
 test('endless conflicts end in an error', async () => {
   const store = { ...memoryArbiter(), compareAndSwap: async () => undefined }
   await expect(acquire(leaseOn(store, 300), 'a')).rejects.toThrow('8 writes in a row conflicted')
+})
+
+test.each([true, false])(
+  'a takeover reads again after an unconfirmed write (applied: %s)',
+  async (isApplied) => {
+    const { store } = await held()
+    let failures = 1
+    const lease = leaseOn(
+      {
+        ...store,
+        async compareAndSwap(revision, value) {
+          if (failures-- <= 0) return store.compareAndSwap(revision, value)
+          if (isApplied) await store.compareAndSwap(revision, value)
+          throw new SkeinError('ERR_SKEIN_ARBITER', 'outcome unknown', { retryable: true })
+        },
+      },
+      300,
+    )
+    const reply = acquire(lease, 'b')
+    await vi.advanceTimersByTimeAsync(3060)
+    expect(await reply).toMatchObject({ granted: true, token: isApplied ? 3 : 2 })
+    failures = 1
+    expect(await lease.note(isApplied ? 3 : 2, ['x'])).toEqual(['x'])
+  },
+)
+
+test.each([
+  ['fail', () => Promise.reject(new Error('overloaded'))],
+  ['hang', () => new Promise<never>(() => {})],
+])('polls that %s do not delay a takeover', async (_, poll) => {
+  const { store } = await held()
+  let reads = 0
+  const reply = acquire(leaseOn({ ...store, read: () => (reads++ === 0 ? store.read() : poll()) }, 300), 'b')
+  await vi.advanceTimersByTimeAsync(3060)
+  expect(await reply).toMatchObject({ granted: true, token: 2 })
 })

@@ -44,14 +44,20 @@ export class ArbiterClient {
       }
       const fail = (why: string) =>
         finish({ type: 'failed', detail: `${this.arbiter.description}: ${why}`.slice(0, TEXT_LENGTH_MAX) })
+      const late = `no answer within ${timeoutMs} ms`
       this.#abort = () => {
-        fail(`no answer within ${timeoutMs} ms`)
+        fail(late)
         control.abort()
       }
-      const timer = this.clock.schedule(timeoutMs, this.#abort)
-      task(control.signal).then(finish, (error) =>
-        fail(error instanceof Error ? error.message : String(error)),
-      )
+      let timer = this.clock.schedule(timeoutMs, () => {
+        // An arbiter that is still retrying rejects at once, with the cause of its failed attempts.
+        timer = this.clock.schedule(0, () => fail(late))
+        control.abort()
+      })
+      task(control.signal).then(finish, (error) => {
+        const cause = error instanceof Error ? error.message : String(error)
+        fail(control.signal.aborted ? `${late} (${cause})` : cause)
+      })
     })
   }
 }

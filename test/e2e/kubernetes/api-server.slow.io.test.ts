@@ -176,7 +176,9 @@ describe.skipIf(!areInstalled('kube-apiserver', 'etcd'))('a real API server', ()
       await programs.until(() => arbiter.read())
       server.kill('SIGKILL')
       await once(server, 'exit')
-      await expect(open().read()).rejects.toThrow(/cannot reach the Kubernetes API .*ECONNREFUSED/)
+      await expect(open({ timeoutMs: 2000 }).read()).rejects.toThrow(
+        /cannot reach the Kubernetes API .*ECONNREFUSED/,
+      )
     })
   })
 })

@@ -47,13 +47,22 @@ test.each([
 test.each([
   ['refuses', () => Promise.reject(new Error('connection refused')), 'connection refused'],
   ['is silent', () => new Promise<never>(() => {}), 'no answer within'],
+  [
+    'retries until it is aborted',
+    (signal?: AbortSignal) =>
+      new Promise<never>((_, reject) =>
+        signal?.addEventListener('abort', () => reject(new Error('overloaded'))),
+      ),
+    'overloaded',
+  ],
 ])('while the arbiter %s, leases run out and callers are told why', async (_, fail, cause) => {
   const store = memoryArbiter()
   let isDown = false
   const arbiter: Arbiter = {
     description: store.description,
-    read: () => (isDown ? fail() : store.read()),
-    compareAndSwap: (revision, value) => (isDown ? fail() : store.compareAndSwap(revision, value)),
+    read: (signal) => (isDown ? fail(signal) : store.read()),
+    compareAndSwap: (revision, value, signal) =>
+      isDown ? fail(signal) : store.compareAndSwap(revision, value),
   }
   await using run = await deploy(2, { downing, arbiter })
   const [a, b] = run.test.nodes

@@ -1,0 +1,44 @@
+/** The HTTP agent for an arbiter's store. */
+import { type LookupAddress, lookup } from 'node:dns'
+import { Agent as HttpAgent } from 'node:http'
+import { Agent as HttpsAgent } from 'node:https'
+import type { LookupFunction } from 'node:net'
+import type { SecureContext } from 'node:tls'
+import { ARBITER_LIMITS } from './limits.js'
+
+/** Use one agent per server. */
+export function agentFor(protocol: string, secureContext?: SecureContext): HttpAgent {
+  const options = { keepAlive: true, timeout: ARBITER_LIMITS.idleConnectionMs, lookup: cachedLookup() }
+  return protocol === 'https:'
+    ? new HttpsAgent({ ...options, ...(secureContext && { secureContext }) })
+    : new HttpAgent(options)
+}
+
+/**
+ * Answers with the last known addresses of one host, and looks it up again for the next connection. A lookup
+ * waits for Node's thread pool and for the name server, and a lease must not.
+ */
+function cachedLookup(): LookupFunction {
+  let known: Promise<LookupAddress[]> | undefined
+  let running: Promise<LookupAddress[]> | undefined
+  return (host, options, callback) => {
+    if (running === undefined) {
+      const started = new Promise<LookupAddress[]>((resolve, reject) =>
+        lookup(host, { ...options, all: true }, (error, all) => (error ? reject(error) : resolve(all))),
+      )
+      running = started
+      void started
+        .then(() => {
+          known = started
+        })
+        .catch(() => {})
+        .finally(() => {
+          running = undefined
+        })
+    }
+    ;(known ?? running).then(
+      (all) => (options.all ? callback(null, all) : callback(null, all[0]!.address, all[0]!.family)),
+      (error) => callback(error, []),
+    )
+  }
+}
