@@ -10,7 +10,7 @@ namespace {
 
 // The version of event records, codes and arguments. Must equal `ADDON_LAYOUT` in
 // src/transport/native/addon.ts.
-constexpr int kLayout = 5;
+constexpr int kLayout = 6;
 
 Napi::Object Init(Napi::Env env, Napi::Object exports) {
   if (!skein::binding::CheckHost(env)) return exports;

@@ -3,7 +3,9 @@
 // and then frees it.
 #pragma once
 
+#include <span>
 #include <unordered_map>
+#include <vector>
 
 #include "../io/js_loop.h"
 #include "lane_bindings.h"
@@ -25,6 +27,11 @@ class EnvState {
 
   io::JsLoop* Loop() { return &loop_; }
   LaneBindings* Lanes() { return &lanes_; }
+  // Scratch space that all of the simulator's control planes share for their logs.
+  std::span<uint8_t> LogMemory() {
+    log_memory_.resize(64 * 1024);
+    return log_memory_;
+  }
   // Registers a running transport, which keeps the process alive until it is removed.
   void Add(const io::NodeHost* host, TransportWrap* transport);
   void Remove(const io::NodeHost* host);
@@ -41,6 +48,7 @@ class EnvState {
   napi_env env_;
   io::JsLoop loop_;
   LaneBindings lanes_;
+  std::vector<uint8_t> log_memory_;
   std::unordered_map<const void*, TransportWrap*> open_;  // keyed by NodeHost
   napi_async_cleanup_hook_handle hook_ = nullptr;
 };

@@ -45,13 +45,21 @@ core::Bytes RangeOf(napi_env env, napi_value array, napi_value from_value, napi_
   return {static_cast<const uint8_t*>(data) + from, end - from};
 }
 
+// Returns null unless `value` is an attached ArrayBuffer of the size of the receive buffer.
+uint8_t* MemoryOf(napi_env env, napi_value value) {
+  void* memory = nullptr;
+  size_t bytes = 0;
+  napi_get_arraybuffer_info(env, value, &memory, &bytes);
+  return bytes == core::limits::kLaneReceiveBytes ? static_cast<uint8_t*>(memory) : nullptr;
+}
+
 }  // namespace
 
 Napi::Object LaneBindings::Define() {
   const Napi::Env env(env_);
   Napi::Object lanes = Napi::Object::New(env);
   const std::pair<const char*, napi_callback> functions[] = {
-      {"start", Start},           {"attach", Attach},     {"write", Write},
+      {"start", Start},           {"setBuffer", SetBuffer}, {"attach", Attach}, {"write", Write},
       {"setReading", SetReading}, {"shutdown", Shutdown}, {"destroy", Destroy}};
   for (const auto& [name, callback] : functions) {
     napi_value function = nullptr;
@@ -71,20 +79,17 @@ void LaneBindings::Close(void (*on_closed)(void* data), void* data) {
 napi_value LaneBindings::Start(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info);
   LaneBindings* lanes = arguments.lanes;
-  void* buffer = nullptr;
-  size_t bytes = 0;
   napi_valuetype type = napi_undefined;
   uv_loop_t* loop = nullptr;
-  napi_get_arraybuffer_info(env, arguments.values[0], &buffer, &bytes);
   napi_typeof(env, arguments.values[1], &type);
   napi_get_uv_event_loop(env, &loop);
-  const bool typed = bytes == core::limits::kLaneReceiveBytes && type == napi_function && loop != nullptr;
+  const bool typed = MemoryOf(env, arguments.values[0]) != nullptr && type == napi_function && loop != nullptr;
   const auto on_event = [](void* data, int32_t index, io::LaneEvent event, uint32_t count) {
     return static_cast<LaneBindings*>(data)->OnEvent(index, event, count);
   };
-  const auto size = static_cast<uint32_t>(bytes);
-  auto* memory = static_cast<uint8_t*>(buffer);
-  if (!typed || lanes->table_.IsStarted() || lanes->table_.Start(loop, memory, size, on_event, lanes) != 0) {
+  const auto buffer = [](void* data) { return static_cast<LaneBindings*>(data)->Buffer(); };
+  constexpr uint32_t size = core::limits::kLaneReceiveBytes;
+  if (!typed || lanes->table_.IsStarted() || lanes->table_.Start(loop, buffer, size, on_event, lanes) != 0) {
     napi_throw_type_error(env, nullptr, "lanes.start(buffer, onEvent), once");
     return nullptr;
   }
@@ -94,6 +99,25 @@ napi_value LaneBindings::Start(napi_env env, napi_callback_info info) {
   napi_create_string_latin1(env, "SKEINLANES", NAPI_AUTO_LENGTH, &name);
   napi_async_init(env, nullptr, name, &lanes->context_);
   return nullptr;
+}
+
+napi_value LaneBindings::SetBuffer(napi_env env, napi_callback_info info) {
+  const Arguments<1> arguments(env, info);
+  napi_ref& buffer = arguments.lanes->buffer_;
+  if (buffer == nullptr || MemoryOf(env, arguments.values[0]) == nullptr) return nullptr;
+  napi_delete_reference(env, std::exchange(buffer, nullptr));
+  napi_create_reference(env, arguments.values[0], 1, &buffer);
+  return nullptr;
+}
+
+uint8_t* LaneBindings::Buffer() const {
+  napi_handle_scope scope = nullptr;
+  napi_value buffer = nullptr;
+  if (napi_open_handle_scope(env_, &scope) != napi_ok) return nullptr;
+  napi_get_reference_value(env_, buffer_, &buffer);
+  uint8_t* const memory = MemoryOf(env_, buffer);
+  napi_close_handle_scope(env_, scope);
+  return memory;
 }
 
 uint32_t LaneBindings::OnEvent(int32_t index, io::LaneEvent event, uint32_t bytes) {

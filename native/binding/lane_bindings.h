@@ -19,12 +19,15 @@ class LaneBindings {
 
  private:
   static napi_value Start(napi_env env, napi_callback_info info);
+  static napi_value SetBuffer(napi_env env, napi_callback_info info);
   static napi_value Attach(napi_env env, napi_callback_info info);
   static napi_value Write(napi_env env, napi_callback_info info);
   static napi_value SetReading(napi_env env, napi_callback_info info);
   static napi_value Shutdown(napi_env env, napi_callback_info info);
   static napi_value Destroy(napi_env env, napi_callback_info info);
 
+  // JavaScript can detach the buffer at any time, so its address is never stored.
+  uint8_t* Buffer() const;
   uint32_t OnEvent(int32_t index, io::LaneEvent event, uint32_t bytes);
 
   napi_env env_;

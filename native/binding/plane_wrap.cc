@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <cstring>
+#include <cstring>
 #include <limits>
 #include <vector>
 
 #include "../core/limits.h"
 #include "../io/node_host.h"
 #include "../io/openssl_auth.h"
+#include "env_state.h"
 #include "plane_values.h"
 #include "values.h"
 
@@ -80,7 +82,8 @@ PlaneWrap::PlaneWrap(const Napi::CallbackInfo& info) : Napi::ObjectWrap<PlaneWra
   }
   auto memory = info[1].As<Napi::ArrayBuffer>();
   memory_ = Napi::Persistent(memory);
-  log_ = std::make_unique<EffectLog>(std::span(static_cast<uint8_t*>(memory.Data()), memory.ByteLength()));
+  const std::span<uint8_t> scratch = EnvState::Of(info.Env())->LogMemory();
+  log_ = std::make_unique<EffectLog>(scratch.first(std::min(scratch.size(), memory.ByteLength())));
   core::ControlPlaneOptions options = PlaneOptionsOf(info[0].As<Napi::Object>());
   if (!options.secrets.empty()) auth_ = std::make_unique<SeededAuth>(options.random_seed);
   plane_ = std::make_unique<core::ControlPlane>(std::move(options), log_.get(), &counters_, auth_.get());
@@ -107,6 +110,11 @@ Napi::Value PlaneWrap::EndLog(Napi::Env env) {
   std::vector<uint8_t> spilled;
   const size_t bytes = log_->End(&spilled);
   if (bytes == 0) return BytesToValue(env, spilled);
+  // JavaScript can detach `memory_` at any time, so the log is copied there only now.
+  const core::Bytes log = EnvState::Of(env)->LogMemory().first(bytes);
+  Napi::ArrayBuffer memory = memory_.Value();
+  if (memory.ByteLength() < bytes) return BytesToValue(env, log);
+  std::memcpy(memory.Data(), log.data(), bytes);
   return Napi::Number::New(env, static_cast<double>(bytes));
 }
 

@@ -1,7 +1,9 @@
 // Forwards JavaScript calls to a NodeHost. Only Send, Available and Consume are on the message path.
 #include "transport_wrap.h"
 
+#include <algorithm>
 #include <bit>
+#include <cstring>
 #include <utility>
 
 #include "../core/limits.h"
@@ -70,15 +72,16 @@ Napi::Value TransportWrap::Start(const Napi::CallbackInfo& info) {
     Napi::TypeError::New(env, "start(ring, onWake)").ThrowAsJavaScriptException();
     return env.Undefined();
   }
-  io::ControlThread* thread = host_ == nullptr ? io::ControlThread::Acquire() : nullptr;
-  if (thread == nullptr) return Napi::Boolean::New(env, false);
+  if (host_ != nullptr) return Napi::Boolean::New(env, false);
   Napi::ArrayBuffer ring = info[0].As<Napi::ArrayBuffer>();
+  ring_bytes_ = static_cast<uint32_t>(ring.ByteLength());
+  memory_.reset(static_cast<uint8_t*>(std::calloc(ring_bytes_, 1)));
+  io::ControlThread* thread = memory_ != nullptr ? io::ControlThread::Acquire() : nullptr;
+  if (thread == nullptr) return Napi::Boolean::New(env, false);
   ring_ = Napi::Reference<Napi::ArrayBuffer>::New(ring, 1);
   on_wake_ = Napi::Persistent(info[1].As<Napi::Function>());
   EnvState* state = EnvState::Of(env);
-  auto* memory = static_cast<uint8_t*>(ring.Data());
-  const auto bytes = static_cast<uint32_t>(ring.ByteLength());
-  host_ = std::make_shared<io::NodeHost>(options_, thread, state->Loop(), memory, bytes);
+  host_ = std::make_shared<io::NodeHost>(options_, thread, state->Loop(), memory_.get(), ring_bytes_);
   attached_ = true;
   // Prevent garbage collection while the control thread writes to the ring.
   Ref();
@@ -93,6 +96,7 @@ void TransportWrap::Abandon() {
   host_->Abandon();
   io::ControlThread::Release();
   EnvState::Of(Env())->Remove(host_.get());
+  memory_.reset();
   ring_.Reset();
   on_wake_.Reset();
   Unref();
@@ -184,14 +188,27 @@ void TransportWrap::Close(const Napi::CallbackInfo&) {
 }
 
 Napi::Value TransportWrap::Available(const Napi::CallbackInfo& info) {
-  const uint64_t end = attached_ ? host_->Ring().Available() : 0;
-  return Napi::Number::New(info.Env(), static_cast<double>(end));
+  return attached_ ? Publish(info.Env(), host_->Ring().Available()) : Napi::Number::New(info.Env(), 0);
+}
+
+Napi::Value TransportWrap::Publish(Napi::Env env, uint64_t end) {
+  if (published_ < end) {
+    Napi::ArrayBuffer ring = ring_.Value();
+    auto* to = ring.ByteLength() == ring_bytes_ ? static_cast<uint8_t*>(ring.Data()) : nullptr;
+    while (to != nullptr && published_ < end) {
+      const uint64_t offset = published_ % ring_bytes_;
+      const uint64_t count = std::min(end - published_, ring_bytes_ - offset);
+      std::memcpy(to + offset, memory_.get() + offset, count);
+      published_ += count;
+    }
+  }
+  return Napi::Number::New(env, static_cast<double>(published_));
 }
 
 Napi::Value TransportWrap::Consume(const Napi::CallbackInfo& info) {
   if (!attached_ || !info[0].IsNumber()) return info[0];
   const auto position = static_cast<uint64_t>(info[0].As<Napi::Number>().Int64Value());
-  return Napi::Number::New(info.Env(), static_cast<double>(host_->Ring().Consume(position)));
+  return Publish(info.Env(), host_->Ring().Consume(position));
 }
 
 void TransportWrap::Rewake(const Napi::CallbackInfo&) {

@@ -2,6 +2,7 @@
 // control thread, and it keeps itself and the ring alive.
 #pragma once
 
+#include <cstdlib>
 #include <memory>
 
 #include "../io/node_host.h"
@@ -50,7 +51,14 @@ class TransportWrap final : public Napi::ObjectWrap<TransportWrap> {
   Napi::Value Peers(const Napi::CallbackInfo& info);
   Napi::Value Counters(const Napi::CallbackInfo& info);
 
+  // Copies the ring's new events, up to position `end`, to the same offsets of `ring_`. Returns `end`.
+  Napi::Value Publish(Napi::Env env, uint64_t end);
+
   io::NodeOptions options_;
+  // The control thread writes to `memory_` and never to `ring_`, which JavaScript could detach.
+  std::unique_ptr<uint8_t, void (*)(void*)> memory_{nullptr, std::free};
+  uint32_t ring_bytes_ = 0;
+  uint64_t published_ = 0;
   Napi::Reference<Napi::ArrayBuffer> ring_;
   Napi::FunctionReference on_wake_;
   // Set from start on; after Abandon only its counters are still read.

@@ -1,5 +1,5 @@
 // The inbox: a single-producer, single-consumer queue of events from the control thread to JavaScript. It is
-// a ring in a JavaScript ArrayBuffer, plus a bounded overflow queue. While the overflow is in use, only the
+// a ring that the binding copies out, plus a bounded overflow queue. While the overflow is in use, only the
 // consumer writes to the ring, so neither thread waits for the other to copy.
 #pragma once
 

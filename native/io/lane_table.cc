@@ -59,14 +59,15 @@ struct LaneTable::Lane {
   bool TlsHasEnded() const { return tls != nullptr && tls->State() != TlsState::kOpen; }
 };
 
-int LaneTable::Start(uv_loop_t* loop, uint8_t* buffer, uint32_t buffer_bytes, OnEvent on_event, void* data) {
+int LaneTable::Start(uv_loop_t* loop, BufferOf buffer_of, uint32_t buffer_bytes, OnEvent on_event,
+                     void* data) {
   const int status = uv_idle_init(loop, &idle_);
   if (status != 0) return status;
   ++handles_;
   idle_.data = this;
   uv_unref(reinterpret_cast<uv_handle_t*>(&idle_));
   loop_ = loop;
-  buffer_ = buffer;
+  buffer_of_ = buffer_of;
   buffer_bytes_ = buffer_bytes;
   on_event_ = on_event;
   data_ = data;
@@ -292,17 +293,18 @@ void LaneTable::Receive(Lane* lane) {
   // Offset the ciphertext by one record, so that all of it can be decrypted in place, including a record that
   // the session has partly buffered. Polling would not report data left in the session.
   const uint32_t at = lane->tls == nullptr ? kept : kept + tls_limits::kRecordBytesMax;
-  if (at >= buffer_bytes_) return End(lane, LaneEvent::kError);
+  uint8_t* const buffer = buffer_of_(data_);
+  if (buffer == nullptr || at >= buffer_bytes_) return End(lane, LaneEvent::kError);
   ssize_t count;
   do {
-    count = recv(lane->socket.Get(), buffer_ + at, buffer_bytes_ - at, MSG_DONTWAIT);
+    count = recv(lane->socket.Get(), buffer + at, buffer_bytes_ - at, MSG_DONTWAIT);
   } while (count < 0 && errno == EINTR);
   if (count < 0 && WouldBlock(errno)) return;
   if (count < 0) return End(lane, EndOf(errno));
   // EOF, from the peer's FIN or from BreakWrites.
   if (count == 0) return End(lane, lane->failure);
   if (lane->tls == nullptr) return Deliver(lane, kept + static_cast<uint32_t>(count));
-  const size_t opened = lane->tls->Open({buffer_ + at, static_cast<size_t>(count)}, buffer_ + kept, &sealed_);
+  const size_t opened = lane->tls->Open({buffer + at, static_cast<size_t>(count)}, buffer + kept, &sealed_);
   // Reading can produce output: an alert, or the answer to a key update.
   if (!sealed_.empty()) SendSealed(lane);
   opened == 0 ? EndIfTlsHas(lane) : Deliver(lane, kept + static_cast<uint32_t>(opened));
@@ -318,10 +320,20 @@ void LaneTable::EndIfTlsHas(Lane* lane) {
 void LaneTable::Deliver(Lane* lane, uint32_t bytes) {
   const int32_t index = lane->index;
   lane->deferred = false;
-  if (lane->kept.count != 0) std::memcpy(buffer_, lane->kept.bytes.get(), lane->kept.count);
+  if (lane->kept.count != 0) {
+    uint8_t* const buffer = buffer_of_(data_);
+    if (buffer == nullptr) return End(lane, LaneEvent::kError);
+    std::memcpy(buffer, lane->kept.bytes.get(), lane->kept.count);
+  }
   const uint32_t taken = std::min(on_event_(data_, index, LaneEvent::kData, bytes), bytes);
   if ((lane = Find(index)) == nullptr) return;
-  lane->kept.Assign({buffer_ + taken, bytes - taken});
+  if (taken == bytes) {
+    lane->kept.Assign({});
+  } else {
+    const uint8_t* const buffer = buffer_of_(data_);
+    if (buffer == nullptr) return End(lane, LaneEvent::kError);
+    lane->kept.Assign({buffer + taken, bytes - taken});
+  }
   // If the buffer is full and nothing was consumed, the frame can never complete.
   lane->kept.count == buffer_bytes_ ? End(lane, LaneEvent::kError) : EndIfTlsHas(lane);
 }

@@ -38,13 +38,15 @@ class LaneTable {
   // For kData, returns how many bytes of the receive buffer it consumed. It may call any method, including
   // Destroy for its own lane.
   using OnEvent = uint32_t (*)(void* data, int32_t index, LaneEvent event, uint32_t bytes);
+  // Returns the receive buffer, or null if JavaScript has detached it. Valid only until the next OnEvent.
+  using BufferOf = uint8_t* (*)(void* data);
 
   LaneTable() = default;
   LaneTable(const LaneTable&) = delete;
   LaneTable& operator=(const LaneTable&) = delete;
 
-  // Call once. `buffer` must stay valid until Close. Returns a libuv status.
-  int Start(uv_loop_t* loop, uint8_t* buffer, uint32_t buffer_bytes, OnEvent on_event, void* data);
+  // Call once. Returns a libuv status.
+  int Start(uv_loop_t* loop, BufferOf buffer_of, uint32_t buffer_bytes, OnEvent on_event, void* data);
   bool IsStarted() const { return loop_ != nullptr; }
   // Closes every lane; calls back when libuv holds no handle of this table, perhaps at once.
   void Close(void (*on_closed)(void* data), void* data);
@@ -96,7 +98,7 @@ class LaneTable {
   void OnHandleClosed();
 
   uv_loop_t* loop_ = nullptr;
-  uint8_t* buffer_ = nullptr;
+  BufferOf buffer_of_ = nullptr;
   uint32_t buffer_bytes_ = 0;
   OnEvent on_event_ = nullptr;
   void* data_ = nullptr;

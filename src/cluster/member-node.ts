@@ -104,7 +104,7 @@ export class MemberNode extends NodeEvents implements Membership {
     const { logger } = options
     this.#hub = hub
     this.#beats = new HeartbeatRecorder(transport)
-    const topics = new TopicTable(options.messaging.handlers, true, options.messaging.lendBytes)
+    const topics = new TopicTable(options.messaging.handlers, true, options.messaging)
     this.#shutdown = new ShutdownSequence(clock, logger)
     const isReachable = (uid: string) =>
       this.state.members.some((one) => one.uid === uid && one.reachability !== 'unreachable')

@@ -76,7 +76,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     private readonly ports: EndpointPorts,
     transport: LaneDialler,
     private readonly emit: (event: MessagingEvent) => void,
-    readonly topics = new TopicTable(options.handlers, false, options.lendBytes),
+    readonly topics = new TopicTable(options.handlers, false, options),
   ) {
     this.plane = new DataPlane(options, ports, transport, this)
     this.backlog = new Backlog(() => ports.nowMs(), ports.loop)

@@ -96,9 +96,8 @@ export interface Messaging<To> {
     options?: ListenOptions,
   ): Registration
   /**
-   * Registers the handler of a topic and returns a function that removes it. The bytes are valid until
-   * `handler` returns or first awaits; see `copyBytes`. Throws `ERR_SKEIN_INVALID_OPTION` if the topic
-   * already has a handler.
+   * Registers the handler of a topic and returns a function that removes it. A synchronous `handler` only
+   * borrows its bytes; see `copyBytes`. Throws `ERR_SKEIN_INVALID_OPTION` if the topic already has a handler.
    */
   handle(topic: string, handler: Handler, options?: ListenOptions): Registration
   /** Registers the stream handler of a topic (one per topic) and returns a function that removes it. */

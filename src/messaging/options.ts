@@ -40,7 +40,7 @@ export interface MessagingOptions {
    * Default true.
    */
   readonly lendBytes?: boolean | undefined
-  /** Overwrites borrowed bytes when the handler returns, to expose code that retains them. Default false. */
+  /** Overwrites borrowed bytes when a synchronous handler returns, to expose misuse. Default false. */
   readonly debugPoison?: boolean | undefined
   /**
    * Further properties of a handler's error to send to the caller, for example `['status', 'stack']`. They

@@ -7,9 +7,9 @@ import type { MessageHeaders } from './headers.js'
 declare const borrowed: unique symbol
 
 /**
- * A view into a receive buffer, valid until the handler returns or reaches its first `await`. To keep the
- * bytes, call `copyBytes` or set `lendBytes: false`. `debugPoison` overwrites them with 0xDB once they become
- * invalid.
+ * The bytes of a message. They stay valid if the handler returns a promise. Otherwise they are a view into a
+ * receive buffer, valid until the handler returns. To keep or transfer them, call `copyBytes` or set
+ * `lendBytes: false`. `debugPoison` overwrites them with 0xDB once they become invalid.
  */
 export type BorrowedBytes = Uint8Array & { readonly [borrowed]: true }
 

@@ -67,7 +67,7 @@ export const CONTROL_LINK_LIMITS = {
 /** Limits of the `native` transport. */
 export const NATIVE_LIMITS = {
   /** The event ring of each transport, a power of two. Overflow is queued, up to `inboxBytesMax`. */
-  ringBytes: 256 * 1024,
+  ringBytes: 128 * 1024,
   /** Batches delivered to the sink before yielding to the event loop. */
   drainRoundsMax: 64,
   /** The receive buffer shared by all lanes of an event loop. A lane's unconsumed bytes must be fewer. */

@@ -211,7 +211,7 @@ describe('borrowed bytes', () => {
     expect(kept).toEqual([POISONED, pattern(8), POISONED, pattern(8)])
   })
 
-  it('are poisoned at the first await of an async handler', async () => {
+  it('are not poisoned for an async handler', async () => {
     const { world, a, b } = pair()
     const seen: Uint8Array[] = []
     b.endpoint.topics.handle('t', async (bytes) => {
@@ -221,7 +221,7 @@ describe('borrowed bytes', () => {
     })
     a.to(b).send('t', pattern(8))
     await world.pass(100)
-    expect(seen).toEqual([pattern(8), POISONED])
+    expect(seen).toEqual([pattern(8), pattern(8)])
   })
 
   it('are poisoned when the handler throws', async () => {

@@ -1,5 +1,6 @@
 /** `withCodec`: wraps a byte messaging API so that it sends and receives values. */
 
+import { readsAtOnce } from '../dispatch/lending.js'
 import { NO_HEADERS } from '../headers.js'
 import type {
   ByteContext,
@@ -108,10 +109,11 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
   handle(topic: string, handler: TypedHandler<In, Out>): () => void {
     const encode = (answer: Out | undefined | void): Uint8Array | undefined =>
       answer === undefined ? undefined : encodeValue(this.#answered, topic, answer as Out)
-    return this.#messaging.handle(topic, (bytes, context) => {
+    const ofBytes = (bytes: Uint8Array, context: ByteContext) => {
       const answer = handler(decodeValue(this.#asked, topic, bytes), withHeaders(context))
       return answer instanceof Promise ? answer.then(encode) : encode(answer)
-    })
+    }
+    return this.#messaging.handle(topic, this.#asked.borrows === false ? readsAtOnce(ofBytes) : ofBytes)
   }
 
   handleStream(topic: string, handler: TypedStreamHandler<In, Out>): () => void {

@@ -6,7 +6,8 @@ export interface Codec<T> {
   /** The name shown in error messages, for example `json`. */
   readonly name: string
   /**
-   * True if decoded values refer to the input bytes. A handler must then not retain its value. Default false.
+   * True if decoded values refer to the input bytes. A synchronous handler must then not retain its value.
+   * Setting it to false saves async handlers a copy of each message.
    */
   readonly borrows?: boolean | undefined
   /** Encodes a value or throws. The codec must not modify the returned bytes later. */

@@ -19,8 +19,8 @@ export interface FlatbuffersCodecOptions<T> {
   /** The schema's four-character `file_identifier`. It is written on encoding and required on decoding. */
   readonly identifier?: string | undefined
   /**
-   * If true, `decode` reads the receive buffer in place and handlers must not retain the value. Default
-   * false.
+   * If true, `decode` reads the receive buffer in place and synchronous handlers must not retain the value.
+   * Default false.
    */
   readonly borrows?: boolean | undefined
   /** The initial size of the builder. Default 1024. */

@@ -24,6 +24,7 @@ export function jsonCodec<T = any>(options: JsonCodecOptions<T> = {}): Codec<T> 
   const { validate } = options
   return {
     name: 'json',
+    borrows: false,
     encode: (value) => ENCODER.encode(stringifyJson(value)),
     decode(bytes) {
       const value = parseJson(bytes, 0, bytes.length)

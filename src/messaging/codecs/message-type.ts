@@ -4,6 +4,7 @@ import { oneOf } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import { isThenable } from '../bytes.js'
+import { readsAtOnce } from '../dispatch/lending.js'
 import { expectsResponse, InterceptedContext } from '../dispatch/message-context.js'
 import { checkTopic } from '../dispatch/topics.js'
 import type { Handler, MessageContext } from '../types.js'
@@ -129,7 +130,7 @@ export function handlerOf(type: MessageType, handler: MessageHandler<unknown, un
   const respond = (result: unknown) => (result === undefined ? undefined : payloadOf(output, result))
   const handleLater = (value: Promise<unknown>, context: MessageContext) =>
     value.then((late) => handler(late, context))
-  return (bytes, context) => {
+  const ofBytes: Handler = (bytes, context) => {
     const value = input.read(bytes, refuse)
     const result = value instanceof Promise ? handleLater(value, context) : handler(value, context)
     // The result for a one-way message is never sent, so it need not be encodable.
@@ -138,4 +139,5 @@ export function handlerOf(type: MessageType, handler: MessageHandler<unknown, un
     if (context instanceof InterceptedContext) return answerOf(type, result)
     return isThenable(result) ? Promise.resolve(result).then(respond) : respond(result)
   }
+  return input.borrows === false ? readsAtOnce(ofBytes) : ofBytes
 }

@@ -45,6 +45,8 @@ export interface Coding<Value, Given = Value> {
   readonly stringify?: ((value: Given) => string) | undefined
   /** True if `read` only parses JSON and runs no application code, so it can work on the receive buffer. */
   readonly isPlainJson?: boolean | undefined
+  /** False if values never refer to the bytes that they were read from. */
+  readonly borrows?: boolean | undefined
 }
 
 /** Limits the issues reported, since every element of a large array can have one. */
@@ -68,6 +70,7 @@ export function codingOf<Value, Given>(
   const stringify = codec === JSON_CODEC ? (value: Given) => stringifyFor(topic, value) : undefined
   return {
     stringify,
+    borrows: codec.borrows,
     isPlainJson: codec === JSON_CODEC && schema === undefined,
     encode: (value) =>
       stringify === undefined ? encodeValue(codec, topic, value) : Buffer.from(stringify(value)),

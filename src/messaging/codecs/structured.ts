@@ -10,6 +10,7 @@ import type { Codec } from './codec.js'
 
 export const STRUCTURED_CODEC: Codec<unknown> = {
   name: 'structured',
+  borrows: false,
   encode: (value) => serialize(checkDepth(value)),
   // Decode a copy, because the Buffers and typed arrays in the result are views of the input.
   decode: (bytes) =>

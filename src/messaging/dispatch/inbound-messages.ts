@@ -3,7 +3,6 @@ import type { DataLane } from '../../transport/transport.js'
 import { isThenable } from '../bytes.js'
 import type { MessageHeaders } from '../headers.js'
 import type { Link } from '../ports.js'
-import { POISON } from '../requests/inbound-requests.js'
 import type { BorrowedBytes } from '../types.js'
 import { InboundContext } from './message-context.js'
 import { RESERVED_TOPICS, type Topic } from './topics.js'
@@ -14,14 +13,12 @@ export class InboundMessages {
 
   constructor(private readonly link: Link) {}
 
-  /** `lent` is true if the bytes are in a receive buffer, which is reused after the handler returns. */
   onMessage(
     lane: DataLane,
     named: Topic | undefined,
     bytes: Uint8Array,
     from: number,
     to: number,
-    lent: boolean,
     headers: MessageHeaders | undefined,
   ): void {
     const { link } = this
@@ -43,7 +40,6 @@ export class InboundMessages {
     } catch (error) {
       endpoint.handlerFailed(error, context)
     }
-    if (lent && endpoint.options.debugPoison) view.fill(POISON)
   }
 
   /** A separate method, because a closure in `onMessage` would cost an allocation for every message. */

@@ -3,9 +3,10 @@
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
-import type { BorrowedBytes, Handler, StreamHandler, Topic } from '../types.js'
+import type { Handler, StreamHandler, Topic } from '../types.js'
 import { EarlyArrivals } from './early-arrivals.js'
 import { Interceptors } from './interceptors.js'
+import { lendTo, withOwnBytes, withPoison } from './lending.js'
 
 /**
  * The prefix of internal topics. Their services retransmit or report losses, so they produce no dead letters.
@@ -42,7 +43,7 @@ export class TopicTable {
   constructor(
     handlers: Readonly<Record<string, Handler>> = {},
     awaitsProgram = false,
-    private readonly lendsBytes = true,
+    private readonly lending = { lendBytes: true, debugPoison: false },
   ) {
     if (awaitsProgram)
       this.early = new EarlyArrivals(
@@ -141,10 +142,16 @@ export class TopicTable {
   }
 
   private wrapped(name: string, handler: Handler): Handler {
-    if (!isApplicationTopic(name)) return handler
+    const own = this.withBytes(name, handler)
+    return this.interceptors.isOn && isApplicationTopic(name) ? this.interceptors.around(own) : own
+  }
+
+  private withBytes(name: string, handler: Handler): Handler {
+    const { lendBytes, debugPoison } = this.lending
     // Units copy their messages anyway.
-    const own = this.lendsBytes || name === UNIT_TOPIC ? handler : withOwnBytes(handler)
-    return this.interceptors.isOn ? this.interceptors.around(own) : own
+    if (!lendBytes && isApplicationTopic(name) && name !== UNIT_TOPIC) return withOwnBytes(handler)
+    if (debugPoison) return withPoison(handler)
+    return name === UNIT_TOPIC || name === ASK_TOPIC ? handler : lendTo(handler)
   }
 
   private claim(name: string, field: 'handler' | 'streamHandler', handler: unknown): Topic {
@@ -168,12 +175,6 @@ export class TopicTable {
     this.wrap(topic)
     if (topic.handler === undefined && topic.streamHandler === undefined) this.handled.delete(topic.name)
   }
-}
-
-/** Wraps a handler so that it gets a copy. Messages on the large lane already own their memory. */
-function withOwnBytes(handler: Handler): Handler {
-  return (bytes, context) =>
-    handler(context.lane === 'large' ? bytes : (new Uint8Array(bytes) as BorrowedBytes), context)
 }
 
 /** Throws `ERR_SKEIN_INVALID_OPTION` for an invalid topic name. */

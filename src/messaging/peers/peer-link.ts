@@ -337,7 +337,7 @@ export class PeerLink implements Link {
     const headers = this.nextHeaders === undefined ? undefined : this.takeHeaders(lane.name)
     switch (kind) {
       case MESSAGE:
-        return this.messages.onMessage(lane.name, topic, bytes, from, to, true, headers)
+        return this.messages.onMessage(lane.name, topic, bytes, from, to, headers)
       case REQUEST:
         return this.inbound.onRequest(lane.name, topic, correlation, flags, bytes, from, to, true, headers)
       case RESPONSE:
@@ -447,7 +447,7 @@ export class PeerLink implements Link {
     if (whole === undefined) return
     const { length } = whole.bytes
     if (whole.kind === MESSAGE)
-      this.messages.onMessage(lane.name, whole.topic, whole.bytes, 0, length, false, whole.headers)
+      this.messages.onMessage(lane.name, whole.topic, whole.bytes, 0, length, whole.headers)
     else if (whole.kind === REQUEST)
       this.inbound.onRequest(
         lane.name,

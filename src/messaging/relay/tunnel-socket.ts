@@ -102,7 +102,8 @@ export class TunnelSocket implements LaneSocket {
       const whole = new Uint8Array((rest?.length ?? 0) + next.value.length)
       if (rest !== undefined) whole.set(rest)
       whole.set(next.value, rest?.length ?? 0)
-      rest = whole.subarray(this.handler.onData(whole, 0, whole.length))
+      const taken = this.handler.onData(whole, 0, whole.length)
+      rest = taken < whole.length ? whole.subarray(taken) : undefined
     }
   }
 }

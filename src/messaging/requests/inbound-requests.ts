@@ -11,7 +11,6 @@ import type { Link } from '../ports.js'
 import type { BorrowedBytes, Handler } from '../types.js'
 import type { WaitingRequest } from './backlog.js'
 
-export const POISON = 0xdb
 const NO_BYTES = new Uint8Array(0)
 
 export class InboundRequests {
@@ -58,7 +57,6 @@ export class InboundRequests {
     }
     const view = endpoint.views.view(bytes, from, to) as BorrowedBytes
     this.begin(handler, correlation, context, view)
-    if (lent && endpoint.options.debugPoison) view.fill(POISON)
   }
 
   private noteRepeated(): void {

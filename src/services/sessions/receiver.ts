@@ -8,6 +8,7 @@ import type { BorrowedBytes, MessageContext, Sender } from '../../messaging/mess
 import { ViewMaker } from '../../messaging/view-maker.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { sharedController } from '../../options/signals.js'
+import { share } from '../../platform/shared-buffers.js'
 import { EntryReader } from './entries.js'
 import type { Delivery, Incoming } from './incoming.js'
 import { SESSION_LIMITS } from './limits.js'
@@ -116,6 +117,7 @@ export class SessionReceiver {
   private begin(delivery: Delivery, isBorrowed: boolean): void {
     this.delivery = delivery
     this.isBorrowed = isBorrowed
+    share(delivery.bytes.buffer)
     this.reader.start(delivery.bytes, delivery.at)
     this.sequence = delivery.first - 1
   }
@@ -274,6 +276,7 @@ export class SessionReceiver {
     const { reader } = this
     const from = this.isPending ? reader.from : reader.to
     reader.bytes = Buffer.from(reader.bytes.subarray(from))
+    share(reader.bytes.buffer)
     reader.from -= from
     reader.to -= from
   }

@@ -1,4 +1,5 @@
 /** Holds the local subscribers of one topic, and selects the recipients of each message. */
+import { lendTo } from '../../messaging/dispatch/lending.js'
 import type { BorrowedBytes, MessageContext } from '../../messaging/messaging.js'
 import type { TopicAudience } from './topic-frame.js'
 import { NO_GROUP } from './topic-plan.js'
@@ -6,10 +7,7 @@ import { NO_GROUP } from './topic-plan.js'
 /** The context that a subscriber receives with each message. */
 export type TopicContext = Pick<MessageContext, 'from' | 'topic' | 'headers' | 'session'>
 
-/**
- * A subscriber. Its result is ignored; an error or rejection emits `handlerFailed`. Bytes are borrowed: they
- * are valid until the function returns or first awaits.
- */
+/** A subscriber. Its result is ignored; an error or rejection emits `handlerFailed`. */
 export type TopicHandler<Value = BorrowedBytes> = (value: Value, context: TopicContext) => unknown
 
 export class Subscribers {
@@ -19,8 +17,9 @@ export class Subscribers {
 
   /** Returns a function that unsubscribes. */
   add(group: string, handler: TopicHandler): () => void {
+    const borrower = lendTo(handler)
     // Wrap the handler, so that the same function can subscribe twice.
-    const own: TopicHandler = (bytes, context) => handler(bytes, context)
+    const own: TopicHandler = (bytes, context) => borrower(bytes, context)
     this.#groups.set(group, [...this.#of(group), own])
     return () => {
       const rest = this.#of(group).filter((other) => other !== own)

@@ -2,6 +2,7 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isThenable } from '../../messaging/bytes.js'
 import { refusedIssues } from '../../messaging/codecs/invalid-message.js'
+import { readsAtOnce } from '../../messaging/dispatch/lending.js'
 import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import type {
@@ -12,6 +13,7 @@ import type {
   Sender,
 } from '../../messaging/messaging.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { share } from '../../platform/shared-buffers.js'
 import { SERVICE_LIMITS } from './limits.js'
 import type { MemberEntries } from './member-entries.js'
 import { Subscribers, type TopicContext, type TopicHandler } from './subscribers.js'
@@ -47,7 +49,7 @@ export class TopicInbox {
       throw error
     }
     this.#subscribers.set(topic, subscribers)
-    this.#runtime.setSubscribers(topic, this.#receiveSent)
+    this.#runtime.setSubscribers(topic, readsAtOnce(this.#receiveSent))
     this.#listen()
     let isOver = false
     return () => {
@@ -66,7 +68,8 @@ export class TopicInbox {
   #listen(): void {
     if (this.#isListening) return
     this.#isListening = true
-    this.#runtime.cluster.handle(PUBLISHED_TOPIC, (bytes, context) => this.#receive(bytes, context))
+    // `Subscribers` decides for each subscriber whether it needs a copy.
+    this.#runtime.cluster.handle(PUBLISHED_TOPIC, readsAtOnce(this.#receive.bind(this)))
   }
 
   #receive(bytes: BorrowedBytes, { from, headers }: MessageContext): Promise<void> | undefined {
@@ -114,6 +117,7 @@ function callEach(
   failed: (error: unknown, context: TopicContext) => void,
 ): Promise<void> | undefined {
   let all: Promise<unknown> | undefined
+  if (handlers.length > 1) share(bytes.buffer)
   for (const handler of handlers) {
     try {
       const result = handler(bytes, context)

@@ -1,7 +1,9 @@
 /** Creates the topic iterators of a node, and ends them when the node closes. */
+
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { SkeinError } from '../../errors.js'
 import type { Coding } from '../../messaging/codecs/shape.js'
+import { readsAtOnce } from '../../messaging/dispatch/lending.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { copyBytes } from '../../messaging/messaging.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
@@ -93,10 +95,10 @@ function feeder(reader: TopicReader<unknown>, values: OrderedDecoder | undefined
       reader.push({ value, bytes, from, release })
     })
   }
-  return (lent, context) => {
+  return readsAtOnce((lent, context) => {
     // Copy before decoding, because some codecs return views of their input.
     const bytes = copyBytes(lent)
     if (values === undefined) return keep(bytes, bytes.length, context)
     return values.read(bytes, (value) => keep(value, bytes.length, context))
-  }
+  })
 }

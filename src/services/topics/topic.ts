@@ -63,10 +63,7 @@ export interface TypedTopic<Value, Given = Value> {
 
 /** A topic of bytes. Strings are published as UTF-8. */
 export interface Topic extends TypedTopic<Uint8Array, Payload> {
-  /**
-   * Like `TypedTopic.subscribe`. The bytes are borrowed: they are valid until `handler` returns or first
-   * awaits.
-   */
+  /** Like `TypedTopic.subscribe`. A synchronous `handler` only borrows its bytes; see `BorrowedBytes`. */
   subscribe(handler: TopicHandler, options?: SubscribeOptions): Registration
 }
 

@@ -1,10 +1,13 @@
 /** Publish/subscribe. Every member knows all subscriptions, and sends only to nodes with subscribers. */
+
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
 import { bytesOfText, isBytes } from '../../messaging/bytes.js'
 import { type AnyMessageType, typeOf } from '../../messaging/codecs/message-type.js'
+import type { Coding } from '../../messaging/codecs/shape.js'
 import { codingOf, type Shape } from '../../messaging/codecs/shape.js'
+import { readsAtOnce } from '../../messaging/dispatch/lending.js'
 import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
 import { checkHeaders } from '../../messaging/headers.js'
 import type { SendOptions } from '../../messaging/messaging.js'
@@ -79,7 +82,7 @@ export class Topics {
       subscribe: (handler, options = {}) => {
         if (typeof handler !== 'function') throw new InvalidOptionError('handler', handler, 'a function')
         const { group, signal } = readSubscription(new Reader(options, '', ['group', 'signal'], new Map()))
-        const ofBytes = coding === undefined ? handler : ofValues(handler, new OrderedDecoder(topic, coding))
+        const ofBytes = coding === undefined ? handler : ofValues(handler, topic, coding)
         return registered(() => this.#inbox.subscribe(topic, ofBytes, group), signal)
       },
       messages,
@@ -173,8 +176,10 @@ function bytesToPublish(topic: string, value: unknown): Uint8Array {
   return isBytes(value) ? value : bytesOfText(value, `the value published to ${JSON.stringify(topic)}`)
 }
 
-function ofValues(handler: TopicHandler<unknown>, values: OrderedDecoder): TopicHandler {
-  return (bytes, context) => values.read(bytes, (value) => handler(value, context))
+function ofValues(handler: TopicHandler<unknown>, topic: string, coding: Coding<unknown>): TopicHandler {
+  const values = new OrderedDecoder(topic, coding)
+  const ofBytes: TopicHandler = (bytes, context) => values.read(bytes, (value) => handler(value, context))
+  return coding.borrows === false ? readsAtOnce(ofBytes) : ofBytes
 }
 
 function readPublishOptions(options: PublishOptions): Publishing {

@@ -4,6 +4,7 @@
  * The lane parses, checks and acknowledges incoming frames. It never throws because of a peer.
  */
 import { inCleanContext } from '../../platform/async-context.js'
+import { share } from '../../platform/shared-buffers.js'
 import {
   BODY_AT,
   CORRELATION_AT,
@@ -358,7 +359,7 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   /** Handles the complete frames in `bytes[from..to)`. Returns the bytes consumed, or a fault. */
-  private takeFrames(bytes: Uint8Array, from: number, to: number): number | LaneFault {
+  private takeFrames(bytes: Uint8Array, from: number, to: number): number | LaneFault | 'error' {
     const { socket, receiver } = this
     const offset = bytes.byteOffset
     const view = this.viewOf(bytes.buffer)
@@ -389,6 +390,8 @@ export class Lane<T> implements LaneSocketHandler {
         receiver.onFrame(this, kind, (head >>> 8) & 0xff, topic, correlation, bytes, at + BODY_AT, end)
         // If the handler closed the socket, discard the remaining bytes.
         if (this.socket !== socket) return to - from
+        // If it detached the buffer, the peer must resend them on a new socket.
+        if (bytes.length === 0 && end < to) return 'error'
       } else {
         const fault = this.takeOwn(kind, view, bytes, at, end)
         if (fault !== undefined) return fault
@@ -506,7 +509,7 @@ export class Lane<T> implements LaneSocketHandler {
   private viewOf(buffer: ArrayBufferLike): DataView {
     if (buffer !== this.viewedBuffer) {
       this.viewedBuffer = buffer
-      this.view = new DataView(buffer)
+      this.view = new DataView(share(buffer))
     }
     return this.view!
   }

@@ -2,6 +2,7 @@
  * A lane socket on a simulated stream. While the simulated event loop is blocked, it delivers nothing and the
  * kernel buffers fill.
  */
+import { isReused, receiveBuffer } from '../../platform/shared-buffers.js'
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
 import type { MemoryStream, StreamHandler } from './memory-stream.js'
 
@@ -74,7 +75,7 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
   onOpened(): void {}
 
   onData(bytes: Uint8Array): void {
-    const whole = new Uint8Array(this.rest.length + bytes.length)
+    const whole = receiveBuffer(this.rest.length + bytes.length)
     whole.set(this.rest)
     whole.set(bytes, this.rest.length)
     this.show(whole)
@@ -117,8 +118,8 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
     }
     if (!this.canCall || !this.wantsReading) return
     if (this.unread.length === 0) return this.stream.setReading(true)
-    // `Buffer.slice` would not copy.
-    const first = new Uint8Array(this.unread)
+    const first = receiveBuffer(this.unread.length)
+    first.set(this.unread)
     this.unread = NOTHING
     this.show(first)
     this.postResume()
@@ -127,8 +128,8 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
   /** Delivers the bytes and then overwrites them, like a reused receive buffer. */
   private show(bytes: Uint8Array): void {
     const taken = this.handler!.onData(bytes, 0, bytes.length)
-    this.rest = this.over ? NOTHING : bytes.slice(taken)
-    bytes.fill(POISON)
+    this.rest = this.over || taken >= bytes.length ? NOTHING : bytes.slice(taken)
+    if (bytes.length > 0 && isReused(bytes.buffer)) bytes.fill(POISON)
   }
 
   private end(how: LaneEnd): void {

@@ -9,7 +9,7 @@ import type { DialOptions, HeartbeatOptions, PeerStatus, TlsOptions } from '../t
 import type { LaneSockets } from './lane-sockets.js'
 
 /** Layout of events and arguments; must equal `kLayout` in `native/binding/addon.cc`. */
-export const ADDON_LAYOUT = 5
+export const ADDON_LAYOUT = 6
 
 /** Flattened transport options. Times in milliseconds. */
 export interface NativeOptions {
@@ -79,6 +79,8 @@ export interface NativeLanes {
    * prepended to the next data.
    */
   start(buffer: ArrayBuffer, onEvent: (index: number, event: number, bytes: number) => number): void
+  /** Replaces the buffer. While the buffer is detached, a lane that has data ends with an error. */
+  setBuffer(buffer: ArrayBuffer): void
   attach(index: number): void
   /** How many bytes of `bytes[from..to)` the kernel took. */
   write(index: number, bytes: Uint8Array, from: number, to: number): number

@@ -2,6 +2,7 @@
  * Wraps the addon's lanes as `LaneSocket`s. The addon polls them on this realm's event loop, reads into one
  * shared buffer, and calls back with the lane's index.
  */
+import { isReused, receiveBuffer } from '../../platform/shared-buffers.js'
 import type { LaneEnd, LaneSocket, LaneSocketHandler, TcpEnds } from '../lane-socket.js'
 import { NATIVE_LIMITS } from '../limits.js'
 import type { Addon, NativeHandle, NativeLanes, NativeUnix } from './addon.js'
@@ -55,7 +56,9 @@ class NativeLaneSocket implements LaneSocket {
 }
 
 export class LaneSockets {
-  private readonly bytes: Uint8Array
+  private bytes = receiveBuffer(NATIVE_LIMITS.laneReceiveBytes)
+  /** Caches `bytes.buffer` for speed. */
+  private buffer = this.bytes.buffer
   private readonly sockets: (NativeLaneSocket | undefined)[] = []
 
   /** Returns this realm's table. It is stored on the addon, because this module may be loaded twice. */
@@ -68,9 +71,7 @@ export class LaneSockets {
     readonly lanes: NativeLanes,
     readonly unix: NativeUnix,
   ) {
-    const buffer = new ArrayBuffer(NATIVE_LIMITS.laneReceiveBytes)
-    this.bytes = new Uint8Array(buffer)
-    lanes.start(buffer, (index, event, bytes) => this.onEvent(index, event, bytes))
+    lanes.start(this.buffer, (index, event, bytes) => this.onEvent(index, event, bytes))
   }
 
   /** Adopts a socket from the control thread. Returns undefined if it is gone or cannot be polled. */
@@ -97,10 +98,22 @@ export class LaneSockets {
   /** Returns how many of the first `bytes` bytes of the receive buffer were taken. */
   private onEvent(index: number, event: number, bytes: number): number {
     const handler = this.sockets[index & SLOT_MASK]?.handler
-    if (handler === undefined) return 0
-    if (event === DATA) return handler.onData(this.bytes, 0, bytes)
-    if (event === WRITABLE) handler.onWritable()
-    else handler.onEnd(ENDS[event - 2]!)
-    return 0
+    try {
+      if (event === DATA) return handler?.onData(this.bytes, 0, bytes) ?? 0
+      if (event === WRITABLE) handler?.onWritable()
+      else handler?.onEnd(ENDS[event - 2]!)
+      return 0
+    } finally {
+      if (this.bytes.length === 0 || !isReused(this.buffer)) this.replaceBuffer(bytes)
+    }
+  }
+
+  /** Replaces a retired or detached buffer. The addon takes the unconsumed bytes from the new one. */
+  private replaceBuffer(used: number): void {
+    const old = this.bytes
+    this.bytes = receiveBuffer(NATIVE_LIMITS.laneReceiveBytes)
+    this.buffer = this.bytes.buffer
+    if (old.length > 0) this.bytes.set(old.subarray(0, used))
+    this.lanes.setBuffer(this.buffer)
   }
 }

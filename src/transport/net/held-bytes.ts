@@ -1,4 +1,5 @@
 /** Buffers the bytes that a lane's handler has not consumed, usually the start of one frame. */
+import { isReused, receiveBuffer } from '../../platform/shared-buffers.js'
 import { FRAME_LENGTH_BYTES } from '../../wire/frame.js'
 
 /** A lane retains an empty buffer up to this size. */
@@ -8,6 +9,11 @@ const SPARE_BYTES_MAX = 256 * 1024
 
 const NONE = new Uint8Array(0)
 let spare = NONE
+
+/** False once a handler has retired or detached the buffer. */
+function isReusable(bytes: Uint8Array): boolean {
+  return bytes.length > 0 && isReused(bytes.buffer)
+}
 
 export class HeldBytes {
   /** The first `length` bytes are valid. */
@@ -41,8 +47,14 @@ export class HeldBytes {
   /** Removes the first `count` bytes. */
   drop(count: number): void {
     this.length -= count
-    if (this.length > 0) this.bytes.copyWithin(0, count, count + this.length)
-    else if (this.bytes.length > KEPT_BYTES_MAX) this.clear()
+    const { bytes } = this
+    if (!isReusable(bytes)) {
+      const to = count + this.length
+      this.bytes = NONE
+      this.length = 0
+      this.append(bytes, count, to)
+    } else if (this.length > 0) bytes.copyWithin(0, count, count + this.length)
+    else if (bytes.length > KEPT_BYTES_MAX) this.clear()
   }
 
   /** Discards the bytes and releases the buffer. */
@@ -55,11 +67,13 @@ export class HeldBytes {
 
   private grow(length: number): void {
     const { bytes } = this
+    // A handler that closes its lane retires the buffer only after it has become the spare.
+    if (!isReusable(spare)) spare = NONE
     if (length > KEPT_BYTES_MAX && length <= spare.length) {
       this.bytes = spare
       spare = NONE
     } else {
-      this.bytes = new Uint8Array(2 ** Math.ceil(Math.log2(length)))
+      this.bytes = receiveBuffer(2 ** Math.ceil(Math.log2(length)))
     }
     this.bytes.set(bytes.subarray(0, this.length))
   }

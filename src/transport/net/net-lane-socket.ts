@@ -152,8 +152,9 @@ export class NetLaneSocket implements LaneSocket {
       }
     }
     if (from === chunk.length) return
-    const taken = this.reading ? this.handler!.onData(chunk, from, chunk.length) : 0
-    if (!this.over) held.append(chunk, from + taken, chunk.length)
+    const { length } = chunk
+    const taken = this.reading ? this.handler!.onData(chunk, from, length) : 0
+    if (!this.over) held.append(chunk, from + taken, length)
   }
 
   private offerHeld(): void {

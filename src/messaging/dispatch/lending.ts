@@ -1,0 +1,82 @@
+/**
+ * Decides whether a handler gets a view into the receive buffer or a copy. A view is safe only for a handler
+ * that finishes before it returns, so the decision follows what the handler has done so far.
+ */
+import { isReused, isShared, retire, share } from '../../platform/shared-buffers.js'
+import { isBytes, isThenable } from '../bytes.js'
+import { Slab } from '../requests/slab.js'
+import type { BorrowedBytes, Handler } from '../types.js'
+
+type Borrower<Context, Result> = (bytes: BorrowedBytes, context: Context) => Result
+
+const POISON = 0xdb
+const SLAB = new Slab(32 * 1024, 4096)
+const READING_AT_ONCE = new WeakSet<object>()
+
+/** Declares that nothing refers to a handler's bytes after it has returned, even if it returns a promise. */
+export function readsAtOnce<T extends object>(handler: T): T {
+  READING_AT_ONCE.add(handler)
+  return handler
+}
+
+/**
+ * Wraps a handler so that its bytes stay valid whenever it returns a promise. Its first call gets a copy, and
+ * later calls get views for as long as it is synchronous. If it then returns a promise, the receive buffer is
+ * retired. From its first promise on, it gets copies.
+ */
+export function lendTo<Context, Result>(handler: Borrower<Context, Result>): Borrower<Context, Result> {
+  if (READING_AT_ONCE.has(handler)) return handler
+  let copy: ((bytes: Uint8Array) => Uint8Array) | undefined = trialCopy
+  return (lent, context) => {
+    const bytes = copy === undefined ? lent : (copy(lent) as BorrowedBytes)
+    const { length } = bytes
+    const result = handler(bytes, context)
+    if (bytes.length !== length) copy = ownCopy
+    else if (copy === lastingCopy || copy === ownCopy) return result
+    else if (result !== undefined && isThenable(result)) {
+      retire(bytes.buffer)
+      copy = lastingCopy
+    } else if (length > 0) copy = undefined
+    return result
+  }
+}
+
+/** A copy that refuses a transfer like the view, but harms no other message if the handler detaches it. */
+function trialCopy(bytes: Uint8Array): Uint8Array {
+  if (!isShared(bytes.buffer)) return bytes
+  const copy = new Uint8Array(bytes)
+  share(copy.buffer)
+  return copy
+}
+
+function lastingCopy(bytes: Uint8Array): Uint8Array {
+  return isReused(bytes.buffer) ? SLAB.copyOf(bytes) : bytes
+}
+
+/** For a handler that has detached its bytes. */
+function ownCopy(bytes: Uint8Array): Uint8Array {
+  return isShared(bytes.buffer) ? new Uint8Array(bytes) : bytes
+}
+
+/** Implements `lendBytes: false`. Messages on the large lane already own their memory. */
+export function withOwnBytes(handler: Handler): Handler {
+  return (bytes, context) =>
+    handler(context.lane === 'large' ? bytes : (new Uint8Array(bytes) as BorrowedBytes), context)
+}
+
+/** Implements `debugPoison`: overwrites the bytes unless the handler returns a promise. */
+export function withPoison(handler: Handler): Handler {
+  return (lent, context) => {
+    if (context.lane === 'large') return handler(lent, context)
+    const bytes = new Uint8Array(lent)
+    share(bytes.buffer)
+    let result: ReturnType<Handler>
+    try {
+      result = handler(bytes as Uint8Array as BorrowedBytes, context)
+      // The response may be a view of the bytes.
+      return isBytes(result) ? new Uint8Array(result) : result
+    } finally {
+      if (bytes.length > 0 && !isThenable(result)) bytes.fill(POISON)
+    }
+  }
+}
