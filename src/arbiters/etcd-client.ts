@@ -21,6 +21,7 @@ interface EtcdReply {
   readonly header: { readonly revision: string }
   readonly kvs?: readonly { readonly value?: unknown; readonly mod_revision?: unknown }[]
   readonly succeeded?: boolean
+  readonly responses?: readonly { readonly response_range?: Pick<EtcdReply, 'kvs'> }[]
 }
 
 /** Invalid request or login, invalid token, and missing permission. etcd has applied nothing. */
@@ -46,10 +47,12 @@ export class EtcdClient {
     this.#timeoutMs = settings.timeoutMs
   }
 
-  /** Tries the endpoints in turn until the deadline. The request must be safe to repeat. */
+  /**
+   * Tries the endpoints in turn until the deadline. Each round uses the next of the equivalent `requests`,
+   * which must be safe to repeat.
+   */
   call(
-    path: string,
-    body: object,
+    requests: readonly { readonly path: string; readonly body: object }[],
     errors: ErrorFactory,
     signal: AbortSignal | undefined,
   ): Promise<Answer<EtcdReply>> {
@@ -59,7 +62,9 @@ export class EtcdClient {
       ...this.#endpoints.slice(this.#preferred),
       ...this.#endpoints.slice(0, this.#preferred),
     ]
+    let attempts = 0
     const attempt = async (server: number, ended: AbortSignal) => {
+      const { path, body } = requests[Math.floor(attempts++ / servers) % requests.length]!
       const endpoint = endpoints[server]!
       const index = this.#endpoints.indexOf(endpoint)
       const outcome = await endpoint.attempt(path, body, ended)

@@ -28,12 +28,17 @@ function etcdKey(client: EtcdClient, name: string): Arbiter {
   const description = `etcd key ${name}`
   const errors = arbiterErrors(description)
   const key = Buffer.from(name).toString('base64')
+  // Both are linearizable. After an election, etcd 3.4 can block all range requests for 7 s. A transaction
+  // that contains another one goes through the Raft log instead, and creates no revision.
+  const reads = [
+    { path: 'kv/range', body: { key } },
+    { path: 'kv/txn', body: { success: [{ request_range: { key } }, { request_txn: {} }] } },
+  ]
   return {
     description,
     async read(signal) {
-      // A range request is linearizable by default.
-      const { value: reply } = await client.call('kv/range', { key }, errors, signal)
-      const entry = reply.kvs?.[0]
+      const { value: reply } = await client.call(reads, errors, signal)
+      const entry = (reply.responses?.[0]?.response_range ?? reply).kvs?.[0]
       if (entry === undefined) return undefined
       const { value = '', mod_revision: revision } = entry ?? {}
       if (typeof value !== 'string' || typeof revision !== 'string')
@@ -46,7 +51,11 @@ function etcdKey(client: EtcdClient, name: string): Arbiter {
         compare: [{ key, target: 'MOD', result: 'EQUAL', mod_revision: revision ?? '0' }],
         success: [{ request_put: { key, value: valueBytes(value, errors).toString('base64') } }],
       }
-      const { value: reply, mayBeRepeated } = await client.call('kv/txn', transaction, errors, signal)
+      const { value: reply, mayBeRepeated } = await client.call(
+        [{ path: 'kv/txn', body: transaction }],
+        errors,
+        signal,
+      )
       return reply.succeeded === true ? reply.header.revision : conflict(mayBeRepeated, errors)
     },
   }

@@ -35,6 +35,19 @@ describe.skipIf(!HAS_ETCD)('one member', () => {
 
   arbiterContract((options) => open(etcd, options), erase)
 
+  test('reads through the Raft log while range requests are blocked', async () => {
+    const proxy = createServer(async (request, response) => {
+      if (request.url === '/v3/kv/txn')
+        response.end(JSON.stringify(await post(etcd, 'kv/txn', await json(request))))
+    })
+    onTestFinished(() => void proxy.close())
+    await once(proxy.listen(0, '127.0.0.1'), 'listening')
+    const arbiter = open(etcd, { endpoints: [`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`] })
+    expect(await arbiter.read()).toBeUndefined()
+    const revision = await arbiter.compareAndSwap(undefined, 'value')
+    expect(await arbiter.read()).toEqual({ value: 'value', revision })
+  })
+
   test('a write whose response is lost is not reported as a conflict', async () => {
     const proxy = createServer(async (request, response) => {
       await post(etcd, 'kv/txn', await json(request))
