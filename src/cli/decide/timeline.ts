@@ -2,7 +2,10 @@
 import { decide, decideDownAll } from '../../core/downing/decide.js'
 import { type Due, StableAfterTimer } from '../../core/downing/stable-after.js'
 import type { Observation, ObservedAccusation } from '../../core/downing/strategy.js'
+import { decideWhileUnstable, sparesQuorum } from '../../core/downing/unstable-side.js'
 import type { MemberStatus } from '../../core/model/model.js'
+import { countingRule } from '../../core/quorum/side-quorum.js'
+import { counts, isDownable } from '../../core/state/member-status.js'
 import { type Check, integer } from '../../options/checks.js'
 import { type Answer, answerOf } from './answer.js'
 import { decideQuarantine } from './moment.js'
@@ -139,9 +142,26 @@ function step(replay: Replay, event: TimelineEvent): Answer | undefined {
   if (due === undefined) return undefined
   const observation = replay.observation(atMs)
   const { strategy } = replay.situation
+  if (due === 'downAll' && isSpared(replay.situation, observation))
+    return passDeadline(replay, observation, atMs)
   const decided = due === 'downAll' ? decideDownAll(observation) : decide(strategy, observation)
   replay.timing.strategyRan(atMs, decided.down.length > 0)
   return answerOf(decided, observation)
+}
+
+function isSpared({ strategy }: Situation, { members }: Observation): boolean {
+  const counted = members.filter(counts)
+  const reached = new Set(counted.filter((m) => m.reachable).map((m) => m.uid))
+  return sparesQuorum(strategy) && countingRule(strategy).isEnough?.(counted, reached) === true
+}
+
+/** At the down-all deadline, the leader of a quorum downs the members that have been unreachable for long. */
+function passDeadline({ timing, now }: Replay, observation: Observation, atMs: number): Answer | undefined {
+  timing.decided()
+  if (now.leader !== now.self) return undefined
+  const isOverdue = (uid: string) => atMs > (timing.absentSinceMs(uid) ?? atMs) + now.strategy.stableAfterMs
+  const down = observation.members.filter((m) => isDownable(m) && isOverdue(m.uid))
+  return answerOf(decideWhileUnstable(down), observation)
 }
 
 const timelineEvent: Check<TimelineEvent> = (value, path) => {

@@ -8,6 +8,8 @@ import type { DowningStrategy, Observation, ObservedMember, Verdict } from './st
 /** A verdict with the members that it downs, ordered by address. */
 export interface Decided extends Verdict {
   readonly down: readonly ObservedMember[]
+  /** Other unreachable members may remain undecided, so `stableAfterMs` keeps running. */
+  readonly isPartial?: boolean
 }
 
 const REVERSED: Readonly<Record<DowningDecision, DowningDecision>> = {

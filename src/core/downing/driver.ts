@@ -28,12 +28,14 @@ import { hasOnlyJoiners, isReached, quorumObservation, timedMembers } from './qu
 import { StableAfterTimer, type TimedMember } from './stable-after.js'
 import type { LeaseTerms, Observation } from './strategy.js'
 import { DOWN_ALL_SKEW_MS } from './timing.js'
+import { sparesQuorum, UnstableSide } from './unstable-side.js'
 import { decideForSide, isAllowed } from './verdict-checks.js'
 
 export class DowningDriver {
   private readonly context: Context
   private readonly epochs: Epochs
   readonly timing: StableAfterTimer
+  private readonly unstableSide: UnstableSide
   private readonly lease: LeaseHolder
   private readonly acquireDelay: AcquireDelay
   private readonly sideConfirmation: SideConfirmation
@@ -64,6 +66,7 @@ export class DowningDriver {
     this.context = context
     this.epochs = epochs
     this.timing = new StableAfterTimer(context.settings.downing)
+    this.unstableSide = new UnstableSide(context, this.timing)
     this.lease = new LeaseHolder(context)
     this.possiblyUp = new PossiblyUpJoiners(context)
     this.acquireDelay = new AcquireDelay(context, epochs, this.timing, this.lease)
@@ -163,6 +166,9 @@ export class DowningDriver {
     lease.tick(this.needsLease || this.sideConfirmation.isOpen)
     if (lease.isPending) return
     if (this.holdsLease && lease.purpose !== 'order' && hasOnlyJoiners(context)) lease.release()
+    this.decideIfUnstable()
+    if (lease.isPending) return
+    this.unstableSide.passDeadline()
     if (this.decidesPerNode) return this.decideOwnSideIfDue()
     const due = timing.due(context.nowMs, this.ownStatus, this.leads, this.holdsLease)
     if (due === undefined) return this.prepareDecision()
@@ -172,13 +178,24 @@ export class DowningDriver {
     this.actOrRequestLease(isAllowed(context, observation, decided) ? decided : reverse(decided, observation))
   }
 
+  /** On the leader of a side with a quorum, downs long-unreachable members without waiting for stability. */
+  private decideIfUnstable(): void {
+    const { context, timing, lease } = this
+    if (timing.absent.length === 0 || !this.leads || !context.formed || !mayDecide(this.ownStatus)) return
+    if (context.nowMs > (timing.decideAtMs() ?? 0) || this.sideConfirmation.isOpen) return
+    const decided = this.unstableSide.decisionIfDue(this.holdsLease)
+    if (decided === undefined) return
+    if (lease.token === undefined) this.act(decided)
+    else this.actWithLease(decided, lease.token)
+  }
+
   /**
-   * Applies the down-all decision. With a lease strategy, this node downs only itself: the lease holder
-   * survives, and would mistake other `down` entries for removals that the lease has recorded.
+   * Applies the down-all decision. If another side may survive, this node downs only itself. A lease holder
+   * would also mistake other `down` entries for removals that the lease has recorded.
    */
   private downAllAsUnstable(all: Decided): void {
-    const mayOneStay = this.context.settings.downing.decidesByLease === true
-    if (mayOneStay) this.downSelf(all)
+    const { downing } = this.context.settings
+    if (downing.decidesByLease === true || sparesQuorum(downing)) this.downSelf(all)
     else this.act(all)
   }
 
@@ -259,8 +276,12 @@ export class DowningDriver {
     if (decided.lease === undefined || uids.length === 0) return this.act(decided)
     if (hasOnlyJoiners(this.context)) return this.forgoLease()
     if (lease.token === undefined) return this.requestLease(decided, this.termsFor(uids, decided.lease))
-    const verdict = withToken(decided, lease.token)
-    if (lease.ensureRecorded(uids)) this.act(verdict)
+    this.actWithLease(decided, lease.token)
+  }
+
+  private actWithLease(decided: Decided, token: number): void {
+    const verdict = { ...decided, evidence: { ...decided.evidence, leaseToken: token } }
+    if (this.lease.ensureRecorded(decided.down.map((m) => m.uid))) this.act(verdict)
     else this.unrecorded = verdict
   }
 
@@ -410,6 +431,7 @@ export class DowningDriver {
   nextDeadline(): number | undefined {
     const { nowMs } = this.context
     return earliest(
+      this.timing.absent.length > 0 && this.leads ? this.unstableSide.nextDeadline() : undefined,
       this.lease.isPending ? undefined : this.timing.nextDeadline(nowMs),
       nextAfter(nowMs, this.proofDueAtMs(), this.acquireDelay.dueAtMs()),
       this.sideConfirmation.nextDeadline(),
@@ -428,6 +450,12 @@ export class DowningDriver {
       downAllAtMs: this.holdsLease ? undefined : this.timing.downAllAtMs(),
       lease: this.lease.isPending,
     }
+  }
+
+  /** Whether this node would survive the down-all deadline, and when its leader then decides at the latest. */
+  outlook(): { readonly isSpared: boolean; readonly decidesByMs: number | undefined } {
+    const { isSpared } = this.unstableSide
+    return { isSpared, decidesByMs: isSpared || this.holdsLease ? this.unstableSide.dueAtMs() : undefined }
   }
 
   /** When `stableAfterMs` began, or undefined if no decision is pending. */
@@ -480,7 +508,8 @@ export class DowningDriver {
     const { decidesByLease = false } = context.settings.downing
     const isDowned = (uid: Uid): boolean => context.state.members.get(uid)?.status === 'down'
     const down = decided.down.filter((m) => decidesByLease || !isDowned(m.uid))
-    this.timing.strategyRan(context.nowMs, down.length > 0)
+    if (decided.isPartial === true) this.timing.decided()
+    else this.timing.strategyRan(context.nowMs, down.length > 0)
     this.sideConfirmation.reset()
     // With a quorum rule, an empty list means that the targets are already down and await convergence.
     const isAwaited = this.hasQuorumRule && decision !== 'downNothing'
@@ -512,8 +541,4 @@ export class DowningDriver {
       evidence,
     })
   }
-}
-
-function withToken(decided: Decided, token: number): Decided {
-  return { ...decided, evidence: { ...decided.evidence, leaseToken: token } }
 }

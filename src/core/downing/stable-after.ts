@@ -1,7 +1,7 @@
 /**
  * The two downing timers. The strategy runs once its inputs have been unchanged for `stableAfterMs`. If
- * reachability keeps changing for a further `downAllWhenUnstableMs`, all members go down instead. Every node
- * runs the timers, because any node may become responsible for the decision.
+ * reachability keeps changing for a further `downAllWhenUnstableMs`, the down-all deadline ends the wait
+ * (see `unstable-side.ts`). Every node runs the timers, because any node may become responsible for the decision.
  */
 
 import { earliest } from '../context/context.js'
@@ -17,7 +17,7 @@ export interface TimedMember {
   readonly hasExited?: boolean
 }
 
-interface Absence extends TimedMember {
+export interface Absence extends TimedMember {
   sinceMs: number
 }
 
@@ -34,8 +34,8 @@ export class StableAfterTimer {
   private members: readonly TimedMember[] = []
   /** The unreachable members. */
   private absences = new Map<Uid, Absence>()
-  /** The unreachable members that can be downed. */
-  private absent: readonly Absence[] = []
+  /** The unreachable members that can be downed. Only `observe` writes it. */
+  absent: readonly Absence[] = []
   private lastChangeMs = 0
   /** When a joiner's reachability last changed. It delays only decisions that concern joiners alone. */
   private joinerChangeMs = 0
@@ -142,6 +142,15 @@ export class StableAfterTimer {
     this.unstableSinceMs = undefined
   }
 
+  /** Lets the down-all timer run from `sinceMs`. If that is undefined, the next change starts it. */
+  restartDownAll(sinceMs: number | undefined): void {
+    this.unstableSinceMs = sinceMs
+  }
+
+  absentSinceMs(uid: Uid): number | undefined {
+    return this.absences.get(uid)?.sinceMs
+  }
+
   /** Restarts all running timers. */
   restart(nowMs: number): void {
     this.discountPause(Number.POSITIVE_INFINITY, nowMs)
@@ -194,8 +203,8 @@ export class StableAfterTimer {
   }
 
   /**
-   * Returns the time after which all members but a lease holder go down, unless all voters are reachable by
-   * then or a decision has downed a member.
+   * Returns the down-all deadline. It lapses if all voters are reachable by then, or a decision has downed a
+   * member.
    */
   downAllAtMs(): number | undefined {
     if (this.unstableAfterMs === 0 || this.unstableSinceMs === undefined) return undefined

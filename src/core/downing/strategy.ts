@@ -77,9 +77,14 @@ export interface DowningStrategy {
   readonly settings?: Readonly<Record<string, string | number | boolean>>
   /**
    * If reachability keeps changing for `stableAfterMs` plus this time, every member except a lease holder
-   * goes down, because nodes with different views cannot decide safely. Default 0: never.
+   * goes down, as in Akka. See `defaultUnstableMs` for the exception. Default 0: never.
    */
   readonly downAllWhenUnstableMs?: number
+  /**
+   * The default that a built-in strategy derived, if the user set no `downAllWhenUnstableMs`. While the two
+   * are equal, a side with a quorum survives that deadline.
+   */
+  readonly defaultUnstableMs?: number
   /**
    * Safety delay before restarting the work of a member that was downed, or became unreachable while leaving.
    * Reported in `memberRemoved`. Default `stableAfterMs`.

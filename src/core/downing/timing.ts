@@ -3,7 +3,7 @@
 /** Members detect one partition, and so start their downing timers, within this time of each other. */
 const DETECTION_SKEW_MS = 2000
 
-// driver.ts
+// driver.ts, unstable-side.ts
 
 /** The down-all deadlines of the members of one side differ by at most this. */
 export const DOWN_ALL_SKEW_MS = DETECTION_SKEW_MS

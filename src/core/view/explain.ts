@@ -3,7 +3,7 @@
  * it. The I/O layer turns them into text.
  */
 
-import type { ReadonlyContext } from '../context/context.js'
+import { earliest, type ReadonlyContext } from '../context/context.js'
 import type { DowningDriver } from '../downing/driver.js'
 import type { Admission } from '../join/admission.js'
 import { compareAddress, type Uid, type UniqueAddress } from '../model/address.js'
@@ -118,7 +118,8 @@ export interface DowningFacts {
   /** Time until the strategy decides, if nothing changes. Undefined if no decision is pending. */
   readonly decidesInMs: number | undefined
   /**
-   * Time until all members are downed if reachability stays unstable. Undefined if that timer is not running.
+   * Time until this side goes down if reachability stays unstable. Undefined if that timer is not running, or
+   * if this side would survive it because it has a quorum.
    */
   readonly downsAllInMs: number | undefined
   /** True if this node's decision is waiting for the lease to be granted or refused. */
@@ -166,6 +167,7 @@ export function explain(components: ExplainedComponents, nowMs: number): Cluster
   const { formed, shutdown, fenced } = state
   const { minMembers, minMembersByRole, downing: strategy } = context.settings
   const { decideAtMs, downAllAtMs, lease } = downing.waitsFor()
+  const { isSpared, decidesByMs } = downing.outlook()
   const blockedSinceMs = view.blockedSince()
   const age = (sinceMs: number): number => Math.max(0, nowMs - sinceMs)
   const left = (atMs: number | undefined) => (atMs === undefined ? undefined : Math.max(0, atMs - nowMs))
@@ -183,8 +185,8 @@ export function explain(components: ExplainedComponents, nowMs: number): Cluster
       strategy: strategy.name,
       stableAfterMs: strategy.stableAfterMs,
       undecided: state.unreachable.filter(isUndecided).map((m) => m.uid),
-      decidesInMs: left(decideAtMs),
-      downsAllInMs: left(downAllAtMs),
+      decidesInMs: left(earliest(decideAtMs, decidesByMs)),
+      downsAllInMs: left(isSpared ? undefined : downAllAtMs),
       awaitsLease: lease,
       responsible: state.leader?.uid,
       notEnough: notEnough(context),

@@ -114,12 +114,86 @@ it('does not treat a member that downs itself as a decision', () => {
 it.each([
   ['quorum', [1]],
   ['any', [2, 3, 4, 5, 1]],
-] as const)('under %s, downs %j if reachability stays unstable', (aggregation, all) => {
-  const { s, step, miss } = setUp({ aggregation })
+] as const)('under %s, downs %j at an explicit down-all deadline', (aggregation, all) => {
+  const downing = keepMajority({ stableAfterMs: 5000, downAllWhenUnstableMs: 4000 })
+  const { s, step, miss } = setUp({ aggregation, downing })
   miss(5)
   s.time(4500)
   miss(4)
   expect(step(9001).events()).toMatchObject([{ decision: 'downAll', down: all.map((n) => peer(n)) }])
+})
+
+it.each(['quorum', 'any'] as const)(
+  'under %s, downs each member of an unstable cluster only after its own stableAfterMs',
+  (aggregation) => {
+    const { s, driver, step, miss, down } = setUp({ aggregation })
+    miss(5)
+    s.time(4500)
+    miss(4, 5)
+    step(7000)
+    expect([down(), driver.nextDeadline()]).toEqual([[], 7001])
+    expect(step(7001).events()).toMatchObject([{ down: [peer(5)], evidence: { unstable: true } }])
+    expect(step(9500).events()).toEqual([])
+    step(9501)
+    expect(down()).toEqual([4, 5])
+  },
+)
+
+it.each(['quorum', 'any'] as const)(
+  'under %s, downs only itself at the default deadline if it has no quorum',
+  (aggregation) => {
+    const { s, step, miss, down } = setUp({ aggregation })
+    miss(4, 5)
+    s.time(4500)
+    miss(3, 4, 5)
+    expect(step(9000).events()).toEqual([])
+    expect(step(9001).events()).toMatchObject([{ decision: 'downAll' }])
+    expect(down()).toEqual([1])
+  },
+)
+
+it('has a new deadline if it loses its quorum after the first', () => {
+  const { s, step, miss, down } = setUp({ self: peer(2) })
+  const flap = (atMs: number, ...missed: number[]) => {
+    s.time(atMs)
+    miss(...missed)
+  }
+  flap(0, 5)
+  flap(4500, 4, 5)
+  step(9001)
+  flap(9200, 3, 4, 5)
+  flap(14_000, 1, 3, 4, 5)
+  step(18_200)
+  expect(down()).toEqual([])
+  step(18_201)
+  expect(down()).toEqual([2])
+})
+
+it('takes an overridden default as explicit', () => {
+  const downing = { ...keepMajority({ stableAfterMs: 5000 }), downAllWhenUnstableMs: 3000 }
+  const { s, step, miss, down } = setUp({ downing })
+  miss(5)
+  s.time(4500)
+  miss(4, 5)
+  step(8001)
+  expect(down()).toEqual([1])
+})
+
+it('waits for a lease holder only until one member has been unreachable for the whole deadline', () => {
+  const { s, step, miss, down } = setUp({ downing: LEASE, self: peer(2) })
+  miss(5)
+  for (const [atMs, missed] of [
+    [4000, [4]],
+    [8000, [4, 5]],
+    [12_500, [4]],
+  ] as const) {
+    s.time(atMs)
+    miss(...missed)
+  }
+  step(17_000)
+  expect(down()).toEqual([])
+  step(17_001)
+  expect(down()).toEqual([2])
 })
 
 it.each(['quorum', 'any'] as const)(

@@ -93,6 +93,23 @@ describe('timelines', () => {
     expect(FILE.timelines.length).toBe(8)
   })
 
+  it.each([
+    [['D'], { decision: 'DownUnreachable', down: ['E'] }],
+    [['C', 'D'], { decision: 'DownAll' }],
+  ])('apply the default deadline if E and later %j are unreachable', (ids, expected) => {
+    const all = ['A', 'B', 'C', 'D', 'E']
+    const events = [
+      { t: 0, type: 'memberUp', ids: all },
+      { t: 0, type: 'leaderChanged', leader: 'A' },
+      { t: 0, type: 'unreachable', ids: ['E'] },
+      { t: 17_000, type: 'unreachable', ids },
+      { t: 35_001, type: 'tick' },
+    ]
+    const members = all.map((id) => ({ id, status: 'Up' }))
+    const timelines = [{ id: 'two crashes', strategy: 'keepMajority', self: 'A', members, events }]
+    expect([...decideFile(JSON.stringify({ timelines }))]).toMatchObject([expected])
+  })
+
   for (const { id, events, note } of FILE.timelines) {
     it(`${id}${note === '' ? '' : `: ${note}`}`, () => {
       const acts = events.filter((event) => event.down !== undefined && event.down.length > 0)

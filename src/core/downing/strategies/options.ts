@@ -10,8 +10,9 @@ export interface DowningOptions {
    */
   readonly stableAfterMs?: number | undefined
   /**
-   * If reachability keeps changing for `stableAfterMs` plus this time, all members except a lease holder go
-   * down. Default: three quarters of `stableAfterMs`, at least 4_000. 0 or false disables it.
+   * If reachability keeps changing for `stableAfterMs` plus this time, the wait ends. By default, that is
+   * three quarters of `stableAfterMs`, at least 4_000, and only a side without a quorum goes down. If you set
+   * it, all members except a lease holder go down. 0 or false disables it.
    */
   readonly downAllWhenUnstableMs?: number | false | undefined
   /**
@@ -27,13 +28,15 @@ export function timesOf(
   unstableMinMs = UNSTABLE_MIN_MS,
 ): Required<
   Pick<DowningStrategy, 'stableAfterMs' | 'downAllWhenUnstableMs' | 'downRemovalMarginMs' | 'isMarginDefault'>
-> {
+> &
+  Pick<DowningStrategy, 'defaultUnstableMs'> {
   const { stableAfterMs = STABLE_AFTER_MS } = options
   const derivedMs = Math.max(unstableMinMs, Math.floor((stableAfterMs * 3) / 4))
   const unstable = options.downAllWhenUnstableMs ?? derivedMs
   return {
     stableAfterMs,
     downAllWhenUnstableMs: unstable === false ? 0 : unstable,
+    ...(options.downAllWhenUnstableMs === undefined && { defaultUnstableMs: derivedMs }),
     downRemovalMarginMs: options.downRemovalMarginMs ?? stableAfterMs,
     isMarginDefault: options.downRemovalMarginMs === undefined,
   }

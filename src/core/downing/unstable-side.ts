@@ -1,0 +1,110 @@
+/**
+ * The default rule for the down-all deadline: a side with a quorum survives it, and its leader downs the
+ * members that have been unreachable for `stableAfterMs`.
+ *
+ * The removal margin still holds. No member is downed sooner than a stable decision would down it. A node
+ * that loses its quorum starts the timer, and downs itself at the deadline.
+ *
+ * Under a lease strategy, only the holder downs members. The other members of a majority wait for it, but only
+ * until one member has been unreachable for the whole time: that member may hold the lease instead.
+ */
+
+import { earliest, nextAfter, type ReadonlyContext } from '../context/context.js'
+import type { Uid } from '../model/address.js'
+import type { MemberEntry } from '../model/model.js'
+import { isQuorumSide } from '../quorum/side-quorum.js'
+import { counts, isDownable } from '../state/member-status.js'
+import type { Decided } from './decide.js'
+import { isReached } from './quorum-observation.js'
+import type { Absence, StableAfterTimer } from './stable-after.js'
+import type { DowningStrategy, ObservedMember } from './strategy.js'
+import { DOWN_ALL_SKEW_MS } from './timing.js'
+
+/** False if the strategy has no quorum rule, or the user has set `downAllWhenUnstableMs`. */
+export function sparesQuorum(strategy: DowningStrategy): boolean {
+  const { isEnough, downAllWhenUnstableMs = 0, defaultUnstableMs } = strategy
+  return isEnough !== undefined && downAllWhenUnstableMs === defaultUnstableMs
+}
+
+export function decideWhileUnstable(down: readonly ObservedMember[]): Decided {
+  const why =
+    'reachability keeps changing, so this side, which has a quorum, downs only the members that have been unreachable for stableAfterMs'
+  return { decision: 'downUnreachable', evidence: { unstable: true, why }, down, isPartial: true }
+}
+
+export class UnstableSide {
+  private readonly applies: boolean
+  private readonly usesLease: boolean
+
+  constructor(
+    private readonly context: ReadonlyContext,
+    private readonly timing: StableAfterTimer,
+  ) {
+    const { downing } = context.settings
+    this.applies = sparesQuorum(downing)
+    this.usesLease = downing.decidesByLease === true
+  }
+
+  /** Whether this node would survive the deadline with its current verdicts, without help from a lease. */
+  get isSpared(): boolean {
+    return this.applies && !this.usesLease && this.hasQuorum()
+  }
+
+  /** Stops or extends an expired down-all timer, if this side has a quorum. */
+  passDeadline(): void {
+    const { context, timing } = this
+    if (!this.applies || context.nowMs <= (timing.downAllAtMs() ?? Number.POSITIVE_INFINITY)) return
+    if (this.hasQuorum()) timing.restartDownAll(this.usesLease ? this.longestSinceMs() : undefined)
+  }
+
+  /**
+   * Returns the time after which the leader downs members. It is shortly before the deadline, so that the
+   * decision stops the timers of members that would not survive it: earlier releases, and those without the
+   * lease. An earlier deadline or decision does not postpone it for a member that is still unreachable.
+   */
+  dueAtMs(): number | undefined {
+    const sinceMs = this.applies ? this.longestSinceMs() : undefined
+    if (sinceMs === undefined) return undefined
+    const { stableAfterMs, downAllWhenUnstableMs = 0 } = this.context.settings.downing
+    const overdueAtMs = sinceMs + stableAfterMs
+    const deadlineMs = earliest(this.timing.downAllAtMs(), overdueAtMs + downAllWhenUnstableMs) as number
+    return Math.max(overdueAtMs, deadlineMs - DOWN_ALL_SKEW_MS)
+  }
+
+  /** Returns the leader's decision, if one is due. */
+  decisionIfDue(holdsLease: boolean): Decided | undefined {
+    const { nowMs, settings, state } = this.context
+    if (nowMs <= (this.dueAtMs() ?? Number.POSITIVE_INFINITY)) return undefined
+    if (!(this.usesLease ? holdsLease : this.hasQuorum())) return undefined
+    const overdue = this.undecided().filter(({ sinceMs }) => nowMs > sinceMs + settings.downing.stableAfterMs)
+    return decideWhileUnstable(
+      overdue.map(({ uid }) => ({ ...(state.living(uid) as MemberEntry), reachable: false })),
+    )
+  }
+
+  /** For the leader. No timer is needed if a stable decision comes first. */
+  nextDeadline(): number | undefined {
+    const dueAtMs = this.dueAtMs()
+    if (dueAtMs === undefined || dueAtMs >= (this.timing.decideAtMs() ?? 0)) return undefined
+    // `decisionIfDue` compares strictly, so wake up one millisecond later.
+    return nextAfter(this.context.nowMs, dueAtMs + 1)
+  }
+
+  private longestSinceMs(): number | undefined {
+    return earliest(...this.undecided().flatMap((absence) => (counts(absence) ? [absence.sinceMs] : [])))
+  }
+
+  /** The unreachable members that need a decision. One that is down by command still needs the lease. */
+  private undecided(): readonly Absence[] {
+    return this.timing.absent.filter(({ uid }) => {
+      const member = this.context.state.living(uid)
+      if (member === undefined) return false
+      return isDownable(member) || (this.usesLease && this.context.voters.counts(member))
+    })
+  }
+
+  private hasQuorum(): boolean {
+    const { context } = this
+    return isQuorumSide(context, (uid: Uid) => isReached(context, context.state.living(uid) as MemberEntry))
+  }
+}
