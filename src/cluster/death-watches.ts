@@ -6,8 +6,9 @@ import { Deferred } from '../time/deferred.js'
 
 export interface WatchOptions {
   /**
-   * Declares the node failed, and quarantines it, once it has been unreachable for this long (1 s to 1 h). It
-   * must then restart to return. By default, only a graceful exit or a removal ends the watch.
+   * Ends the watch as `failed` once the node has been unreachable for this long (1 s to 1 h). If a quorum
+   * cannot reach the node either, it is quarantined and must restart to return. By default, only a graceful
+   * exit or a removal ends the watch.
    */
   readonly failAfterMs?: number | undefined
 }

@@ -20,6 +20,7 @@ import { Admission } from './join/admission.js'
 import { InitialMembers } from './join/initial-members.js'
 import { Joining } from './join/joining.js'
 import { DeathWatch } from './leave/death-watch.js'
+import { DownRequests } from './leave/down-requests.js'
 import { ExitConfirmations } from './leave/exit-confirmations.js'
 import { Leaving } from './leave/leaving.js'
 import { Quarantine } from './leave/quarantine.js'
@@ -63,6 +64,7 @@ export class Components {
   readonly downing: DowningDriver
   readonly system: SystemMessages
   readonly deathWatch: DeathWatch
+  readonly downRequests: DownRequests
   readonly broadcasts: Broadcasts
   readonly fence: SelfFence
   readonly leaving: Leaving
@@ -111,10 +113,13 @@ export class Components {
     this.downing = registry.add(new DowningDriver(context, this.epochs, isFenced))
     const deliver = this.receiveNotice.bind(this)
     this.system = registry.add(new SystemMessages(context, this.quarantine, { isLinked, deliver }))
+    this.downRequests = registry.add(
+      new DownRequests(context, this.quarantine, this.rollCall, this.downing.timing),
+    )
     this.deathWatch = registry.add(
       new DeathWatch(context, {
         send: (node, notice) => this.system.send(node, notice),
-        failed: (node) => this.quarantine.add(node, 'deathWatch'),
+        failed: ({ uid }, failAfterMs) => this.downRequests.add(uid, failAfterMs),
       }),
     )
     this.broadcasts = registry.add(new Broadcasts(context))
@@ -132,6 +137,7 @@ export class Components {
       this.fence,
       this.clusterMerge,
       isInFlux,
+      (uid) => this.downRequests.extraMarginMs(uid),
     )
     this.commands = new Commands(
       context,

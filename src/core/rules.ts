@@ -148,13 +148,14 @@ export class Rules {
 
   private handleFailures(): void {
     const { restarts, downing, leaving, deathWatch, system } = this.components
-    const { fence, exitConfirmations, initialMembers, formation } = this.components
+    const { fence, exitConfirmations, initialMembers, formation, downRequests } = this.components
     // Before downing, because a proven restart changes which members vote.
     restarts.evaluate()
     downing.observe()
     downing.decideIfDue()
     if (leaving.confirmExit()) deathWatch.announceExit()
     deathWatch.checkTimeouts()
+    downRequests.evaluate()
     system.evaluate()
     // After downing, so that a node that has just downed itself does not resume its work.
     fence.evaluate()

@@ -33,11 +33,13 @@ it('watches of one node have independent timeouts and cancellation', async () =>
   first.unwatch()
   first.unwatch()
   expect(await first.terminated).toBeUndefined()
+  const quarantined = new Promise((done) => a.once('quarantined', done))
   await c.close()
   const cause = 'failed'
   expect(await hasty.terminated).toMatchObject({ cause })
-  // The quarantine applies to all watchers.
+  // The first timeout ends all watches of the node.
   expect(await patient.terminated).toMatchObject({ cause })
+  await quarantined
   expect(a.state.quarantined).toMatchObject([{ nodeId: 'n3', reason: 'deathWatch' }])
   expect(a.state.members).toHaveLength(3)
 })

@@ -110,15 +110,22 @@ it('terminates when a member quarantines it, and ignores the rest of the batch',
     observer: uid(n),
     seq: 5,
     rollCall: 0,
-    rows: [{ subject: uid(1), status: 'unreachable', quarantine: 'deathWatch' } as const],
+    rows: [{ subject: uid(1), status: 'unreachable', quarantine: 'operator' } as const],
   }))
   expect(setUp().events(gossip({ rows }))).toEqual([
-    { type: 'thisNodeQuarantined', by: peer(2), reason: 'deathWatch' },
+    { type: 'thisNodeQuarantined', by: peer(2), reason: 'operator' },
   ])
   expect(setUp(0).run(0, { type: 'join' }, by(2)).at(-1)).toMatchObject({
     detail: 'removedIncarnation',
     next: { above: uid(1), seeds: [at(2)] },
   })
+})
+
+it("survives a death watch's quarantine while the other members are a quorum", () => {
+  const { did } = setUp()
+  const by = (n: number): Input => ({ type: 'quarantinedBy', ...peer(n), reason: 'deathWatch' })
+  expect(did(by(2), by(2))).not.toContain('terminate quarantined')
+  expect(did(by(3))).toContain('terminate quarantined')
 })
 
 it('resends a command to its target until acknowledged, and warns if there is no quorum', () => {
@@ -145,11 +152,13 @@ it('notifies its watchers when its work is done, and terminates five seconds lat
   expect(run(1).map(summarize)).toContain('terminate left')
 })
 
-it('quarantines a member whose death watch times out, unless the watch was cancelled', () => {
+it('ends a death watch that times out, and quarantines no member without a quorum', () => {
   const { machine, run, did } = setUp()
   for (const n of [2, 3]) did({ type: 'watchDeath', uid: uid(n), failAfterMs: 100 })
-  run(2000, { type: 'unwatchDeath', uid: uid(2) }, silence(2), silence(3))
-  expect(machine.state().quarantined).toEqual([{ ...peer(3), reason: 'deathWatch' }])
+  const effects = run(2000, { type: 'unwatchDeath', uid: uid(2) }, silence(2), silence(3))
+  expect(effects.map(summarize).filter((name) => name === 'terminated')).toHaveLength(1)
+  run(2000)
+  expect(machine.state().quarantined).toEqual([])
 })
 
 it('releases its seeds after joining, in a large cluster after the ack timeout', () => {

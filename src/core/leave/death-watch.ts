@@ -1,7 +1,7 @@
 /**
  * Death watch: publishes `terminated` when a watched member announces its exit or is removed. With
  * `failAfterMs`, a watch also fires after the member has been unreachable for that long, and this node then
- * quarantines it. Without that option, unreachability alone never fires a watch.
+ * asks for it to be downed (`down-requests.ts`). Without that option, unreachability alone never fires a watch.
  */
 
 import { type EffectContext, earliest } from '../context/context.js'
@@ -17,8 +17,8 @@ interface Watch {
 
 export interface DeathWatchHooks {
   send(node: UniqueAddress, notice: Notice): void
-  /** Called when a watch times out. The node must then be quarantined. */
-  failed(node: UniqueAddress): void
+  /** Called when a watch times out. */
+  failed(node: UniqueAddress, failAfterMs: number): void
 }
 
 export class DeathWatch {
@@ -78,7 +78,7 @@ export class DeathWatch {
       if (failAfterMs === undefined || unreachableSinceMs === undefined) continue
       if (nowMs < unreachableSinceMs + failAfterMs) continue
       this.fire(node.uid, 'failed')
-      this.hooks.failed(node)
+      this.hooks.failed(node, failAfterMs)
     }
   }
 

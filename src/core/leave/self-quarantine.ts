@@ -5,10 +5,13 @@ import type { Joining } from '../join/joining.js'
 import type { ClusterMerge } from '../merge/cluster-merge.js'
 import type { Address, Uid } from '../model/address.js'
 import type { QuarantineCause, TerminationReason } from '../model/model.js'
+import { isQuorumSide } from '../quorum/side-quorum.js'
 import { endsByQuarantine } from '../state/member-status.js'
 
 export class SelfQuarantine {
   private seenRowsVersion = -1
+  /** The members whose death watch has quarantined this node. */
+  private readonly watchers = new Set<Uid>()
 
   constructor(
     private readonly context: EffectContext,
@@ -25,6 +28,7 @@ export class SelfQuarantine {
     if (at !== undefined) this.clusterMerge.refusedBy(by, at)
     const entry = this.context.state.living(by)
     if (entry === undefined || !endsByQuarantine(this.context.selfEntry?.status, entry.status)) return
+    if (reason === 'deathWatch' && this.outlastsWatchOf(by)) return
     const { uid, nodeId, address } = entry
     // The admitting member may have failed before it gossiped the admission. This joiner then looks removed,
     // but never was.
@@ -32,6 +36,17 @@ export class SelfQuarantine {
       return this.joining.removed(address)
     this.context.publish({ type: 'thisNodeQuarantined', by: { uid, nodeId, address }, reason })
     this.end('quarantined', `${nodeId} has quarantined this incarnation: ${reason}`)
+  }
+
+  /**
+   * An earlier release quarantines without a quorum. A watcher that had one also downs this node. So the
+   * quarantine alone ends it only if the remaining members are no quorum.
+   */
+  private outlastsWatchOf(watcher: Uid): boolean {
+    const { context, watchers } = this
+    if (context.settings.downing.isEnough === undefined) return false
+    watchers.add(watcher)
+    return isQuorumSide(context, (uid) => !watchers.has(uid))
   }
 
   /** Checks whether any member's row says that it has quarantined this node. */

@@ -152,6 +152,7 @@ export class PublishedView {
     fence: SelfFence,
     clusterMerge: ClusterMerge,
     isInFlux: () => boolean,
+    private readonly extraMarginMs: (uid: Uid) => number = () => 0,
   ) {
     this.context = context
     this.epochs = epochs
@@ -397,7 +398,7 @@ export class PublishedView {
         member: { ...before, status: 'removed' },
         cause,
         ...(cause === 'downed' && { reason }),
-        ...(mayRunOn && { downRemovalMarginMs: removalMarginMs(context) }),
+        ...(mayRunOn && { downRemovalMarginMs: removalMarginMs(context) + this.extraMarginMs(before.uid) }),
       })
     }
     for (const { before, after: member } of changes) {

@@ -64,8 +64,9 @@ describe('#90 a watch with failAfterMs', () => {
     expect(ends(n1)).toEqual([])
     sim.runFor(400)
     expect(ends(n1)).toEqual([['n3', 'failed']])
+    sim.runFor(1000)
     expect(quarantines(n1)).toEqual([['n3', 'deathWatch']])
-    // The quarantine is local to the watcher, and the node is still a member.
+    // Under manual downing, the quarantine is local to the watcher, and the node is still a member.
     expect(quarantines(n2)).toEqual([])
     expect(n2.state.members).toHaveLength(3)
   })
