@@ -11,6 +11,7 @@ import type { Fault, Plan, PlanSettings } from './plan/plan.js'
 import { LeavingIsNoFault } from './rules/departures.js'
 import { DecidesOnTruth, EndsHaveCauses, QuietBeforeDowning, ReplacesOnlyTheGone } from './rules/downing.js'
 import type { Exemption } from './rules/exemptions.js'
+import { HealthyMembersStay } from './rules/healthy-members.js'
 import { NewcomersComeIn } from './rules/joining.js'
 import { LeaderActsOnAgreement } from './rules/leadership.js'
 import { OneCluster } from './rules/one-cluster.js'
@@ -139,6 +140,7 @@ export class Run {
       this.oneCluster,
       new DecidesOnTruth(verdicts),
       new QuietBeforeDowning(settings),
+      new HealthyMembersStay(plan),
       new LeaderActsOnAgreement(sim),
       new ReplacesOnlyTheGone(sim, this.truth),
       new NewcomersComeIn(sim, this.truth, settings),
@@ -258,7 +260,7 @@ function downingOf({ settings, nodes }: Plan): DowningStrategy {
   return strategyOf({
     name: settings.strategy,
     stableAfterMs: settings.stableAfterMs,
-    downAllWhenUnstableMs: settings.downAllWhenUnstableMs,
+    downAllWhenUnstableMs: settings.explicitDownAll ? settings.downAllWhenUnstableMs : undefined,
     quorumSize: quorumOf(nodes),
     referee: formatAddress(REFEREE),
   })

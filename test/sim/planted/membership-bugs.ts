@@ -24,6 +24,16 @@ export const MEMBERSHIP_BUGS: readonly Bug[] = [
       ),
   },
   {
+    rule: 'healthyMembersStay',
+    title: 'the default down-all deadline ends a side with a quorum',
+    plant: () => swapStrategy(keepMajority({ stableAfterMs: 10_000, downAllWhenUnstableMs: 7500 })),
+    plan: {
+      nodes: 5,
+      settings: { stableAfterMs: 10_000, explicitDownAll: false },
+      faults: [fault('crash', [4]), fault('crash', [5], 0, 18_500)],
+    },
+  },
+  {
     rule: 'removedStaysOut',
     title: 'a removal is published twice',
     plant: () => mapEvents((event) => (event.type === 'memberRemoved' ? [event, event] : [event])),

@@ -25,6 +25,8 @@ export interface PlanSettings {
   readonly stableAfterMs: number
   /** 0: never. */
   readonly downAllWhenUnstableMs: number
+  /** False: the strategy derives that time instead, and a side with a quorum survives the deadline. */
+  readonly explicitDownAll: boolean
   readonly aggregation: AggregationPolicy
   readonly observersMax: number
   readonly latencyMinMs: number

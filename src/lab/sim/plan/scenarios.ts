@@ -6,6 +6,7 @@ import { drawAmbush } from './ambush.js'
 import { withBusyLoop } from './busy-loops.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import { withAuthorityFaults } from './recovery-faults.js'
+import { drawStaggered } from './staggered.js'
 import { drawSwarm, type PlanOptions } from './swarm.js'
 import { withZones } from './zones.js'
 
@@ -21,6 +22,7 @@ export const PLAN_DEFAULTS: PlanSettings = {
   strategy: 'keepMajority',
   stableAfterMs: 5000,
   downAllWhenUnstableMs: 4000,
+  explicitDownAll: true,
   aggregation: 'quorum',
   observersMax: 10,
   latencyMinMs: 0.1,
@@ -74,6 +76,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   zones: {
     description: 'a swarm with whole-zone failures and remote data centres',
     draw: (options) => withZones(drawSwarm(options)),
+  },
+  staggered: {
+    description: 'two or three crashes and pauses at random distances, beside a healthy quorum',
+    draw: (options) => drawStaggered(options, PLAN_DEFAULTS),
   },
   quiet: scenario('a cluster forms, and nothing happens', () => []),
   partition: scenario('every 90 s a network partition of 20 to 45 s', (random, nodes, faultsMs) =>

@@ -75,6 +75,7 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
     strategy: drawStrategy(random),
     stableAfterMs: pick(random, [3000, 5000, 10_000]),
     downAllWhenUnstableMs: pick(random, [0, 4000, 8000]),
+    explicitDownAll: true,
     aggregation: pick(random, ['quorum', 'quorum', 'any'] as const),
     observersMax: pick(random, [2, 4, 10]),
     latencyMinMs: 0.1,

@@ -13,7 +13,8 @@ const PUBLISHED_WITHIN_MS = 2000
 
 /**
  * A strategy decides only after the reachability of all voting members has been stable for `stableAfterMs` on
- * the deciding node. It downs a joiner only after that joiner has been unreachable for as long.
+ * the deciding node. It downs a joiner, or any member at the down-all deadline, only after that one has been
+ * unreachable for as long.
  */
 export class QuietBeforeDowning implements Rule {
   readonly name = 'quietBeforeDowning'
@@ -46,13 +47,14 @@ export class QuietBeforeDowning implements Rule {
       if (event.type !== 'downingDecision' || event.decision === 'downAll') continue
       // The other side won the lease and survives, so this side must not wait.
       if (event.evidence['lease'] === 'refused' || event.evidence['lease'] === 'removed') continue
+      const isEachJudged = !before.formed || event.evidence['unstable'] === true
       const isJudgedAlone = (member: Member): boolean =>
-        !before.formed || (event.decision === 'downUnreachable' && isJoiner(member))
+        isEachJudged || (event.decision === 'downUnreachable' && isJoiner(member))
       const silent = event.down
         .filter(isJudgedAlone)
         .map(({ uid }) => this.silentSince(node).get(uid) ?? nowMs)
       const notedAfterMs = event.evidence['leaseToken'] === undefined ? 0 : (this.notedAfterMs.get(node) ?? 0)
-      const sinceMs = Math.max(before.formed ? (this.changedMs.get(node) ?? 0) : 0, ...silent)
+      const sinceMs = Math.max(isEachJudged ? 0 : (this.changedMs.get(node) ?? 0), ...silent)
       const quietMs = Math.max(notedAfterMs, nowMs - sinceMs)
       if (quietMs < stableAfterMs - PUBLISHED_WITHIN_MS)
         throw new Violation(
