@@ -147,7 +147,7 @@ Napi::Value ReadFrames(const Napi::CallbackInfo& info) {
 }
 
 // TypeScript's lane names, indexed by wire code.
-constexpr std::array<const char*, 3> kLaneNames = {"control", "ordinary", "large"};
+constexpr std::array<const char*, 5> kLaneNames = {"control", "ordinary", "large", "system", "systemLarge"};
 
 Napi::Value EncodeHelloBody(const Napi::CallbackInfo& info) {
   const auto object = info[0].As<Napi::Object>();
@@ -168,6 +168,7 @@ Napi::Value EncodeHelloBody(const Napi::CallbackInfo& info) {
   const std::string lane = object.Has("lane") ? TextOf(object, "lane") : kLaneNames[0];
   hello.lane = static_cast<core::Lane>(std::find(kLaneNames.begin(), kLaneNames.end(), lane) - kLaneNames.begin());
   hello.host_tag = UidOf(object.Get("hostTag"));
+  hello.has_system_lanes = object.Get("hasSystemLanes").ToBoolean();
   const core::Bytes nonce = BytesOf(object.Get("nonce"));
   if (nonce.size() == sizeof(core::Nonce)) hello.nonce = core::Load<core::Nonce>(nonce.data());
   return BytesToValue(info.Env(), core::EncodeHelloBody(hello));
@@ -190,6 +191,7 @@ Napi::Value DecodeHelloBody(const Napi::CallbackInfo& info) {
   object.Set("dialed", EndpointToValue(env, hello->dialed));
   if (hello->lane != core::Lane::kControl) object.Set("lane", kLaneNames[static_cast<size_t>(hello->lane)]);
   if (hello->nonce.has_value()) object.Set("nonce", BytesToValue(env, *hello->nonce));
+  if (hello->has_system_lanes) object.Set("hasSystemLanes", true);
   if (hello->host_tag != 0) object.Set("hostTag", UidToValue(env, hello->host_tag));
   return object;
 }

@@ -98,6 +98,7 @@ core::ControlPlaneOptions PlaneOptionsOf(const Napi::Object& object) {
   options.dial = DialOf(object.Get("dial").As<Napi::Object>());
   options.random_seed = UidOf(object.Get("randomSeed"));
   options.host_tag = UidOf(object.Get("hostTag"));
+  options.has_system_lanes = object.Get("hasSystemLanes").ToBoolean();
   options.secrets = SecretsOf(object.Get("secrets"));
   return options;
 }

@@ -63,6 +63,8 @@ struct ControlPlaneOptions {
   uint64_t random_seed = 0;
   // Identifies this host in lane hellos. With 0, lanes stay on TCP.
   uint64_t host_tag = 0;
+  // Tells peers that the owner of this plane accepts the system lanes.
+  bool has_system_lanes = false;
 };
 
 // One entry of `peers()`.

@@ -52,6 +52,7 @@ Hello ControlPlane::OwnHello(const Connection& connection, const Endpoint& diale
   hello.advertised = options_.advertised;
   hello.dialed = dialed;
   if (connection.lane != Lane::kControl) hello.host_tag = options_.host_tag;
+  hello.has_system_lanes = options_.has_system_lanes;
   if (WantsProofs()) AddNonce(&hello);
   return hello;
 }
@@ -270,6 +271,7 @@ void ControlPlane::EmitLinkUp(const Connection& connection) {
   event.uid = connection.peer.uid;
   event.session = connection.session;
   event.connection = connection.id;
+  event.on = connection.peer.has_system_lanes;
   event.peer = &connection.peer;
   Emit(event);
 }

@@ -32,7 +32,7 @@ void ControlPlane::OpenLane(Uid uid, Lane lane, uint32_t dial, uint64_t now_us) 
   const Pair* pair = FindPair(uid);
   if (pair == nullptr || pair->link == 0) return EmitLaneFailed(uid, lane, dial, LaneFailedReason::kNoLink);
   // The peer would reject this lane or dial number.
-  if (lane == Lane::kControl || lane > Lane::kLarge || dial == 0) {
+  if (lane == Lane::kControl || lane > Lane::kSystemLarge || dial == 0) {
     return EmitLaneFailed(uid, lane, dial, LaneFailedReason::kHandshake);
   }
   if (lane_dials_ >= limits::kLaneDialsMax) {

@@ -18,7 +18,8 @@ const char* NameOf(BadInputReason reason) {
 
 PeerIdentity IdentityOf(Hello&& hello) {
   return {hello.uid, std::move(hello.node_id), std::move(hello.advertised), std::move(hello.bind),
-          hello.host_tag};
+          hello.host_tag,
+          hello.has_system_lanes};
 }
 
 }  // namespace skein::core

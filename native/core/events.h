@@ -89,6 +89,7 @@ struct PeerIdentity {
   Endpoint address;  // the advertised address
   Endpoint bind;
   uint64_t host_tag = 0;
+  bool has_system_lanes = false;
 };
 
 PeerIdentity IdentityOf(Hello&& hello);

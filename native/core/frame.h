@@ -29,7 +29,10 @@ enum class FrameKind : uint8_t {
   kGoodbye = 10,
 };
 
-enum class Lane : uint8_t { kControl = 0, kOrdinary = 1, kLarge = 2 };
+enum class Lane : uint8_t { kControl = 0, kOrdinary = 1, kLarge = 2, kSystem = 3, kSystemLarge = 4 };
+
+// A bit of a hello's features: the sender accepts the system lanes.
+inline constexpr uint64_t kFeatureSystemLanes = 1;
 
 inline constexpr uint8_t kFlagEchoWanted = 1;
 // Of a hello: a nonce follows the strings, and in an ack the proofs follow the nonce.

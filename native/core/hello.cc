@@ -69,6 +69,7 @@ std::vector<uint8_t> EncodeHelloBody(const Hello& hello) {
   body.version_min = hello.version_min;
   body.version_max = hello.version_max;
   body.uid = hello.uid;
+  body.features = hello.has_system_lanes ? kFeatureSystemLanes : 0;
   body.host_tag = hello.host_tag;
   body.dial = hello.dial;
   body.lane = hello.lane;
@@ -103,11 +104,12 @@ bool HasHelloMagic(Bytes body) {
 std::optional<Hello> DecodeHelloBody(Bytes bytes, Bytes* after) {
   if (bytes.size() < sizeof(HelloBody)) return std::nullopt;
   const auto body = Load<HelloBody>(bytes.data());
-  if (body.uid == 0 || body.dial == 0 || body.lane > Lane::kLarge) return std::nullopt;
+  if (body.uid == 0 || body.dial == 0 || body.lane > Lane::kSystemLarge) return std::nullopt;
   Hello hello;
   hello.version_min = body.version_min;
   hello.version_max = body.version_max;
   hello.uid = body.uid;
+  hello.has_system_lanes = (body.features & kFeatureSystemLanes) != 0;
   hello.host_tag = body.host_tag;
   hello.dial = body.dial;
   hello.lane = body.lane;

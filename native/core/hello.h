@@ -37,6 +37,7 @@ struct Hello {
   std::optional<Nonce> nonce;
   // The sender's host and network namespace, if the lane may move to a Unix socket. Otherwise 0.
   uint64_t host_tag = 0;
+  bool has_system_lanes = false;
 };
 
 // Body of a hello. The caller has checked its own strings against the limits.

@@ -90,7 +90,7 @@ TEST("a lane fails immediately without a link, or with an invalid lane or dial n
   a.plane->OpenLane(b.uid, Lane::kOrdinary, 1, world.now_us);
   CHECK(a.Last(EventType::kLaneFailed)->reason == static_cast<uint8_t>(LaneFailedReason::kNoLink));
   for (const auto& [lane, dial] :
-       {std::pair(Lane::kControl, 1u), std::pair(static_cast<Lane>(3), 1u), std::pair(Lane::kLarge, 0u)}) {
+       {std::pair(Lane::kControl, 1u), std::pair(static_cast<Lane>(5), 1u), std::pair(Lane::kLarge, 0u)}) {
     Linked pair(1);
     const size_t dials = pair.a.dialled.size();
     pair.Open(pair.a, pair.b, lane, dial);

@@ -10,6 +10,7 @@ export type {
   BadInputReason,
   CertificateFault,
   DataLane,
+  LaneName,
   DialOptions,
   HeartbeatOptions,
   LaneCarrier,

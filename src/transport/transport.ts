@@ -69,6 +69,9 @@ export type CertificateFault =
 /** A connection for user messages. Each lane has its own socket, separate from the control link. */
 export type DataLane = 'ordinary' | 'large'
 
+/** Any lane that a transport can open. The system lanes carry skein's own traffic, such as leases and locks. */
+export type LaneName = DataLane | 'system' | 'systemLarge'
+
 /**
  * Why a lane stayed on TCP although both processes report the same host:
  * - `noSocket`: the Unix socket failed, for lack of file descriptors or because of a sandbox.
@@ -85,6 +88,8 @@ export type LaneCarrier = 'tcp' | 'unix' | 'member'
 /** A data lane that is open. */
 export interface LaneStatus {
   readonly lane: DataLane
+  /** Set if the lane carries skein's own traffic instead of user messages. */
+  readonly isSystem?: true
   readonly over: LaneCarrier
   /** Why the lane stayed on TCP although both ends tried a Unix socket. */
   readonly whyNotUnix?: WhyNotUnix
@@ -175,6 +180,8 @@ export interface TransportOptions {
   readonly dial: DialOptions
   /** Uses Unix sockets for lanes to peers on this host that also enable it. Default false. */
   readonly unixSockets?: boolean
+  /** Tells peers that this node accepts the system lanes. Members and clients set it. Default false. */
+  readonly hasSystemLanes?: boolean
   /**
    * Shared secrets for mutual authentication: 1 to 4, each of 16 to 256 bytes. Two nodes connect if they have
    * any secret in common. To rotate, add the new secret everywhere, then remove the old one. Default: none,
@@ -235,7 +242,10 @@ export type LinkDownReason =
 
 export type TransportEvent =
   /** A control link is up. Each new socket increments `session`. Messages of earlier sessions may be lost. */
-  | { readonly type: 'linkUp'; readonly peer: PeerHello; readonly session: number }
+  | {
+ readonly type: 'linkUp'; readonly peer: PeerHello; readonly session: number
+ /** The peer accepts the system lanes. Releases before 0.4.0 do not. */
+ readonly hasSystemLanes?: true }
   /** The link is down, and is redialled if still needed. Replacing a socket emits only `linkUp`. */
   | {
       readonly type: 'linkDown'
@@ -305,7 +315,7 @@ export type TransportEvent =
   | {
       readonly type: 'laneOpened'
       readonly peer: PeerHello
-      readonly lane: DataLane
+      readonly lane: LaneName
       readonly dial: number
       readonly dialler: Uid
       readonly socket: LaneSocket
@@ -316,7 +326,7 @@ export type TransportEvent =
   | {
       readonly type: 'laneFailed'
       readonly uid: Uid
-      readonly lane: DataLane
+      readonly lane: LaneName
       readonly dial: number
       readonly reason: 'noLink' | 'refused' | 'timeout' | 'unreachable' | 'handshake' | 'noDescriptors'
     }
@@ -410,7 +420,7 @@ export interface Transport {
    * Dials a data lane to a linked peer's advertised address. Exactly one `laneOpened` or `laneFailed`
    * follows. On success, the peer also gets a `laneOpened`.
    */
-  openLane(uid: Uid, lane: DataLane, dial: number): void
+  openLane(uid: Uid, lane: LaneName, dial: number): void
   /** Starts monitoring a peer: maintains a link, requests heartbeats and reports suspicion. Idempotent. */
   watch(uid: Uid, address: Address): void
   unwatch(uid: Uid): void

@@ -5,9 +5,10 @@
 import { ByteBuffer } from 'flatbuffers'
 import { type Address, isUid, type Uid } from '../core/model/address.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
-import type { DataLane } from '../transport/transport.js'
+import type { LaneName } from '../transport/transport.js'
 import { bitsToUid, encodeFrame, type FrameKind, Lane, uidToBits, viewOf } from './frame.js'
 import { Hello as HelloStruct } from './generated/hello.js'
+import { HelloFeature } from './generated/hello-feature.js'
 import { HelloFlag } from './generated/hello-flag.js'
 
 /** "SKN1" read as bytes. */
@@ -27,11 +28,13 @@ export interface Hello {
   /** The address that the dialler dialled; echoed by the ack. */
   readonly dialed: Address
   /** The data lane to open. Absent for a control link. */
-  readonly lane?: DataLane
+  readonly lane?: LaneName
   /** The random challenge that the peer's proof must cover. Present only if the sender has secrets. */
   readonly nonce?: Uint8Array
   /** 16 hex digits for the sender's host and network namespace, if the lane may move to a Unix socket. */
   readonly hostTag?: string
+  /** The sender accepts the system lanes. */
+  readonly hasSystemLanes?: true
 }
 
 /** What follows the nonce of an ack. */
@@ -63,6 +66,7 @@ export function encodeHelloBody(hello: Hello): Uint8Array {
   view.setUint16(4, hello.versionMin, true)
   view.setUint16(6, hello.versionMax, true)
   view.setBigUint64(8, uidToBits(hello.uid), true)
+  if (hello.hasSystemLanes === true) view.setUint8(16, HelloFeature.systemLanes)
   if (hello.hostTag !== undefined) view.setBigUint64(24, uidToBits(hello.hostTag), true)
   view.setUint32(32, hello.dial, true)
   view.setUint8(36, hello.lane === undefined ? Lane.control : Lane[hello.lane])
@@ -112,7 +116,7 @@ export function decodeHello(body: Uint8Array): Hello | undefined {
   const struct = new HelloStruct().__init(0, new ByteBuffer(body))
   const uid = bitsToUid(struct.uid())
   const lane = struct.lane()
-  if (!isUid(uid) || lane > Lane.large || struct.dial() === 0) return undefined
+  if (!isUid(uid) || lane > Lane.systemLarge || struct.dial() === 0) return undefined
   const texts = readStrings(body, [
     [struct.clusterLength(), TRANSPORT_LIMITS.clusterNameBytesMax],
     [struct.nodeIdLength(), TRANSPORT_LIMITS.nodeIdBytesMax],
@@ -142,9 +146,10 @@ export function decodeHello(body: Uint8Array): Hello | undefined {
     bind: { host: bindHost, port: struct.bindPort() },
     advertised: { host: advertisedHost, port: struct.advertisedPort() },
     dialed: { host: dialedHost, port: struct.dialedPort() },
-    ...(lane === Lane.control ? {} : { lane: Lane[lane] as DataLane }),
+    ...(lane === Lane.control ? {} : { lane: Lane[lane] as LaneName }),
     ...(nonce === undefined ? {} : { nonce }),
     ...(hostTag === 0n ? {} : { hostTag: bitsToUid(hostTag) }),
+    ...((struct.features() & BigInt(HelloFeature.systemLanes)) === 0n ? {} : { hasSystemLanes: true }),
   }
 }
 

@@ -2,7 +2,7 @@
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
-import type { DataLane } from '../transport.js'
+import type { LaneName } from '../transport.js'
 import { Connection } from './connection.js'
 import type { ConnectionId } from './io.js'
 import type { PlaneContext } from './plane-context.js'
@@ -10,7 +10,7 @@ import type { Target } from './targets.js'
 
 interface LaneDial {
   readonly uid: Uid
-  readonly lane: DataLane
+  readonly lane: LaneName
   readonly dial: number
   readonly address: Address
 }

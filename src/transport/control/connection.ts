@@ -2,7 +2,7 @@
 import type { Address, Uid } from '../../core/model/address.js'
 import type { Deadline } from '../../time/deadlines.js'
 import type { Hello } from '../../wire/hello.js'
-import type { DataLane, PeerHello } from '../transport.js'
+import type { LaneName, PeerHello } from '../transport.js'
 import type { Transcript } from './auth.js'
 import { FrameBuffer } from './frame-buffer.js'
 import type { ConnectionId } from './io.js'
@@ -40,7 +40,7 @@ export class Connection {
   session = 0
 
   /** The data lane, or undefined for a control link. An acceptor learns it from the hello. */
-  lane: DataLane | undefined
+  lane: LaneName | undefined
 
   /** Dialler: the dialled address, and the incarnation expected there, if any. */
   address: Address | undefined

@@ -66,7 +66,8 @@ export class ControlLinks {
     connection.phase = 'linked'
     this.peers.setLink(peer, connection, hello.advertised)
     context.counters.linksUp += 1
-    context.emit({ type: 'linkUp', peer: peerHello(connection), session: connection.session })
+    const features = hello.hasSystemLanes && { hasSystemLanes: true as const }
+    context.emit({ type: 'linkUp', peer: peerHello(connection), session: connection.session, ...features })
     // Notify the watcher first, because the dialler reads its `redial` flag.
     this.watcher.onLinkUp(peer)
     this.dialler.onLinkUp(peer)

@@ -6,7 +6,7 @@ import type { Address, Uid } from '../../core/model/address.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
 import type {
-  DataLane,
+  LaneName,
   HeartbeatOptions,
   PeerStatus,
   QuarantineReason,
@@ -99,7 +99,7 @@ export class ControlDriver {
     this.command({ type: 'probe', uid, address })
   }
 
-  openLane(uid: Uid, lane: DataLane, dial: number): void {
+  openLane(uid: Uid, lane: LaneName, dial: number): void {
     this.command({ type: 'openLane', uid, lane, dial })
   }
 

@@ -1,7 +1,7 @@
 /** Base class of the `net` and `memory` transports. Forwards every command to a `ControlDriver`. */
 import type { Address, Uid } from '../../core/model/address.js'
 import type {
-  DataLane,
+  LaneName,
   HeartbeatOptions,
   PeerStatus,
   QuarantineReason,
@@ -33,7 +33,7 @@ export abstract class EngineTransport implements Transport {
     return this.driver.send(uid, bytes)
   }
 
-  openLane(uid: Uid, lane: DataLane, dial: number): void {
+  openLane(uid: Uid, lane: LaneName, dial: number): void {
     this.driver.openLane(uid, lane, dial)
   }
 

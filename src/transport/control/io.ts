@@ -5,7 +5,7 @@
 import type { Address, Uid } from '../../core/model/address.js'
 import type {
   BadInputReason,
-  DataLane,
+  LaneName,
   HeartbeatOptions,
   PeerHello,
   QuarantineReason,
@@ -44,7 +44,7 @@ export type Input =
   | { readonly type: 'watch'; readonly uid: Uid; readonly address: Address }
   | { readonly type: 'unwatch'; readonly uid: Uid }
   | { readonly type: 'probe'; readonly uid: Uid; readonly address: Address }
-  | { readonly type: 'openLane'; readonly uid: Uid; readonly lane: DataLane; readonly dial: number }
+  | { readonly type: 'openLane'; readonly uid: Uid; readonly lane: LaneName; readonly dial: number }
   | { readonly type: 'quarantine'; readonly uid: Uid; readonly reason: QuarantineReason }
   | { readonly type: 'setHeartbeat'; readonly heartbeat: HeartbeatOptions }
   | { readonly type: 'recordBeats'; readonly on: boolean }
@@ -74,7 +74,7 @@ export type Effect =
       readonly type: 'handOver'
       readonly connection: ConnectionId
       readonly peer: PeerHello
-      readonly lane: DataLane
+      readonly lane: LaneName
       readonly dial: number
       readonly dialler: Uid
       readonly unread: Uint8Array

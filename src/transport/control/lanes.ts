@@ -5,7 +5,7 @@
 import type { Uid } from '../../core/model/address.js'
 import { encodeFrame, FrameKind } from '../../wire/frame.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
-import type { DataLane } from '../transport.js'
+import type { LaneName } from '../transport.js'
 import { type Connection, peerHello } from './connection.js'
 import type { ConnectionTable } from './connection-table.js'
 import type { DialFailure } from './io.js'
@@ -25,7 +25,7 @@ export class Lanes {
   ) {}
 
   /** Dials a lane to a linked peer, at the address that it advertises. */
-  open(uid: Uid, lane: DataLane, dial: number): void {
+  open(uid: Uid, lane: LaneName, dial: number): void {
     const { context } = this
     if (context.closing) return
     const peer = this.peers.get(uid)
@@ -90,7 +90,7 @@ export class Lanes {
     }
   }
 
-  private raiseFailed(uid: Uid, lane: DataLane, dial: number, reason: LaneFailure): void {
+  private raiseFailed(uid: Uid, lane: LaneName, dial: number, reason: LaneFailure): void {
     this.context.counters.laneDialsFailed += 1
     this.context.emit({ type: 'laneFailed', uid, lane, dial, reason })
   }

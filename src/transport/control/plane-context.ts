@@ -134,7 +134,7 @@ export class PlaneContext {
 
   /** Builds this node's hello or hello ack, with a fresh nonce if it has secrets. */
   ownHello({ dial, lane }: Connection, dialed: Address): Hello {
-    const { identity, hostTag } = this.options
+    const { identity, hostTag, hasSystemLanes } = this.options
     const nonce = this.admission?.newNonce()
     return {
       versionMin: PROTOCOL_VERSION_MIN,
@@ -148,6 +148,7 @@ export class PlaneContext {
       dialed,
       ...(lane === undefined ? {} : { lane }),
       ...(lane === undefined || hostTag === undefined ? {} : { hostTag }),
+      ...(hasSystemLanes === true && { hasSystemLanes }),
       ...(nonce === undefined ? {} : { nonce }),
     }
   }

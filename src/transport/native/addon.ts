@@ -26,6 +26,7 @@ export interface NativeOptions {
   readonly randomSeed: string
   /** 16 hex digits that identify this host in lane hellos. Without it, lanes stay on TCP. */
   readonly hostTag?: string | undefined
+  readonly hasSystemLanes?: boolean | undefined
   /** The addon copies these. An empty list disables authentication by secret. */
   readonly secrets: readonly Uint8Array[]
 }

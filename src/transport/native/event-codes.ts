@@ -2,7 +2,7 @@
 import { BAD_INPUT_REASONS } from '../control/counters.js'
 import type {
   CertificateFault,
-  DataLane,
+  LaneName,
   LinkDownReason,
   QuarantineReason,
   RefusalReason,
@@ -86,7 +86,7 @@ export const SECRET_MISMATCHES: readonly (SecretMismatch | undefined)[] = [
 ]
 
 /** By wire code; 0 is the control lane. */
-export const DATA_LANES: readonly (DataLane | undefined)[] = [undefined, 'ordinary', 'large']
+export const DATA_LANES: readonly (LaneName | undefined)[] = [undefined, 'ordinary', 'large', 'system', 'systemLarge']
 
 export const QUARANTINE_REASONS: readonly (QuarantineReason | undefined)[] = [
   undefined,

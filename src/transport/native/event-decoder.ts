@@ -4,7 +4,7 @@
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import { uidText } from '../../wire/uid-text.js'
-import type { CertificateFault, DataLane, PeerHello, Stranger, TransportEvent } from '../transport.js'
+import type { CertificateFault, LaneName, PeerHello, Stranger, TransportEvent } from '../transport.js'
 import {
   BAD_INPUT_REASONS,
   CERTIFICATE_FAULTS,
@@ -31,7 +31,7 @@ export type LifecycleEvent =
 export interface LaneHandOver {
   readonly type: 'laneHandOver'
   readonly peer: PeerHello
-  readonly lane: DataLane
+  readonly lane: LaneName
   readonly dial: number
   readonly dialler: Uid
   readonly handOver: number
@@ -115,7 +115,7 @@ export class EventDecoder {
     const ms = view.getFloat64(at + 32, true)
     switch (code) {
       case EventCode.linkUp:
-        return { type: 'linkUp', peer: this.peerAt(at), session }
+        return { type: 'linkUp', peer: this.peerAt(at), session, ...(this.isOn(at) && { hasSystemLanes: true }) }
       case EventCode.linkDown:
         return { type: 'linkDown', uid, session, reason: named(LINK_DOWN_REASONS, this.reasonAt(at)) }
       case EventCode.suspicion: {
@@ -205,7 +205,7 @@ export class EventDecoder {
     return this.view.getUint32(at + 20, true)
   }
 
-  private laneAt(at: number): DataLane {
+  private laneAt(at: number): LaneName {
     return named(DATA_LANES, this.view.getUint8(at + 7))
   }
 

@@ -22,6 +22,7 @@ export function toNativeOptions(options: TransportOptions, randomSeed: string): 
     heartbeat,
     dial,
     randomSeed,
+    ...(options.hasSystemLanes === true && { hasSystemLanes: true }),
     secrets: options.secrets ?? [],
   }
 }

@@ -13,7 +13,7 @@ import { requireTls } from '../option-checks.js'
 import { OwnCertificate } from '../own-certificate.js'
 import { checkTls } from '../tls-options.js'
 import type {
-  DataLane,
+  LaneName,
   HeartbeatOptions,
   PeerStatus,
   QuarantineReason,
@@ -115,9 +115,9 @@ class NativeTransport implements Transport {
     this.command(() => this.native.probe(uid, address.host, address.port))
   }
 
-  openLane(uid: Uid, lane: DataLane, dial: number): void {
+  openLane(uid: Uid, lane: LaneName, dial: number): void {
     const code = DATA_LANES.indexOf(lane)
-    if (code < 1) throw invalidOption('lane', lane, `'ordinary' or 'large'; none was opened`)
+    if (code < 1) throw invalidOption('lane', lane, `'ordinary', 'large', 'system' or 'systemLarge'; none was opened`)
     this.command(() => this.native.openLane(uid, code, dial))
   }
 

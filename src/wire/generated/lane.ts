@@ -3,5 +3,7 @@
 export enum Lane {
   control = 0,
   ordinary = 1,
-  large = 2
+  large = 2,
+  system = 3,
+  systemLarge = 4
 }
