@@ -59,7 +59,7 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
   const dial = options.dial ?? { backoffMaxMs: DIAL_DEFAULTS.backoffWatchedMaxMs }
   const diary = new SeedOutcomes(contacts)
   const place = await placeOf(reader, contacts)
-  const client = new LiveClient(prepareTransport({ ...rest, dial, ...place }), contacts, {
+  const client = new LiveClient(prepareTransport({ ...rest, dial, ...place }, true), contacts, {
     zone,
     host: place.advertise.host,
     tls: readAdmission(reader).tls,

@@ -12,9 +12,9 @@ import { AllMembers } from '../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.js'
 import { timeoutCheck } from '../messaging/check-options.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
+import { Endpoints } from '../messaging/endpoints.js'
 import { peerText } from '../messaging/failures.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
-import { LiveEndpoint } from '../messaging/live-endpoint.js'
 import type { Peer, RequestOptions, Sender } from '../messaging/messaging.js'
 import { type AnyTopic, Messenger } from '../messaging/messenger.js'
 import { OnDemandDialer } from '../messaging/peers/dial-on-demand.js'
@@ -34,14 +34,7 @@ import { inCleanContext } from '../platform/async-context.js'
 import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 import { systemClock } from '../time/clock.js'
 import { Deadline } from '../time/deadlines.js'
-import { withLanes } from '../transport/data/lane-status.js'
-import type {
-  CertificateOptions,
-  PeerStatus,
-  TlsOptions,
-  Transport,
-  TransportEvent,
-} from '../transport/transport.js'
+import type { CertificateOptions, PeerStatus, TlsOptions, TransportEvent } from '../transport/transport.js'
 import type { ClientEvent, ClusterClient } from './client.js'
 import { Follower } from './follower.js'
 import { isInUse, PauseRecovery } from './pause-recovery.js'
@@ -64,9 +57,10 @@ interface ClientSettings {
 
 export class LiveClient extends Messenger<NodeReference> implements ClusterClient {
   readonly #parts: PreparedTransport
-  readonly #live: LiveEndpoint
+  readonly #endpoints: Endpoints
   readonly #endpoint: MessagingEndpoint
   readonly #callees: OnDemandDialer
+  readonly #systemCallees: OnDemandDialer
   readonly #allMembers: AllMembers
   readonly #follower: Follower
   readonly #recovery: PauseRecovery
@@ -89,10 +83,6 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     const { transport, messaging, dial, identity } = parts
     const wishes = new LinkRefs(transport)
     const forContacts = wishes.layer()
-    const dialler = {
-      ...wishes.layer(),
-      openLane: (...lane: Parameters<Transport['openLane']>) => transport.openLane(...lane),
-    }
     const environment = {
       clock: systemClock,
       defer: (run: () => void) => process.nextTick(run),
@@ -100,10 +90,16 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     }
     this.#parts = parts
     this.#state = { self: { uid: identity.uid, zone }, members: [] }
-    this.#live = new LiveEndpoint(messaging, environment, dialler, (event) => this.#tell(event))
-    const { endpoint } = this.#live
+    this.#endpoints = new Endpoints(messaging, {
+      ...environment,
+      transport,
+      links: () => wishes.layer(),
+      emit: (event) => this.#tell(event),
+    })
+    const endpoint = this.#endpoints.user
     this.#endpoint = endpoint
     this.#callees = new OnDemandDialer(endpoint, transport, dial)
+    this.#systemCallees = new OnDemandDialer(this.#endpoints.system, transport, dial)
     const linkTo = (member: Sender) => this.#linkTo(member)
     this.#allMembers = new AllMembers(
       { endpoint, state: () => ({ members: this.members, quarantined: [] }), linkTo },
@@ -130,7 +126,11 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
         clock: systemClock,
         publish: (event) => parts.log.warn({ event }, event.message),
       })
-    this.serve(endpoint.topics, (to) => linkTo(findMember(this.members, to)))
+    this.serve(
+      endpoint.topics,
+      (to) => linkTo(findMember(this.members, to)),
+      (to, isStream) => this.#systemLinkTo(findMember(this.members, to), isStream),
+    )
   }
 
   get members(): readonly Member[] {
@@ -159,7 +159,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     const address = await starting
     if (this.#closing !== undefined) return
     const { uid, nodeId } = this.#parts.identity
-    this.#live.introduce({ uid, nodeId, address, bind: address })
+    this.#endpoints.introduce({ uid, nodeId, address, bind: address })
     this.#recovery.start()
     this.#certificate?.start()
     this.#follower.search()
@@ -271,11 +271,11 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   }
 
   peers(): readonly PeerStatus[] {
-    return this.#closing === undefined ? withLanes(this.#parts.transport.peers(), this.#endpoint.plane) : []
+    return this.#closing === undefined ? this.#endpoints.withLanes(this.#parts.transport.peers()) : []
   }
 
   counters(): Readonly<Record<string, number>> {
-    return { ...this.#parts.transport.counters(), ...this.#endpoint.allCounters() }
+    return { ...this.#parts.transport.counters(), ...this.#endpoints.allCounters() }
   }
 
   setTls(tls: CertificateOptions): void {
@@ -311,7 +311,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   }
 
   async #poll(to: Sender, topic: string, version: string, options: RequestOptions): Promise<Uint8Array> {
-    const link = this.#linkTo(to)
+    const link = this.#systemLinkTo(to)
     this.#polls.set(link, (this.#polls.get(link) ?? 0) + 1)
     try {
       return await link.request(topic, version, options)
@@ -321,9 +321,9 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   }
 
   #onPause(pauseMs: number): void {
-    const { plane } = this.#endpoint
-    for (const { client: link } of [...plane.associations()])
-      if (!isInUse(link, this.#polls.get(link) ?? 0, pauseMs)) plane.end(link.association, 'unreachable')
+    for (const { plane } of this.#endpoints.both)
+      for (const { client: link } of [...plane.associations()])
+        if (!isInUse(link, this.#polls.get(link) ?? 0, pauseMs)) plane.end(link.association, 'unreachable')
     this.#follower.refresh()
   }
 
@@ -333,13 +333,25 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     return this.#callees.of(member)
   }
 
+  #systemLinkTo(member: Sender, isStream = false): PeerLink {
+    this.#refuseIfClosed()
+    this.#recovery.check()
+    return this.#calleesOf(this.#endpoints.forSystem(member, isStream)).of(member)
+  }
+
+  #calleesOf({ isSystem }: MessagingEndpoint): OnDemandDialer {
+    return isSystem ? this.#systemCallees : this.#callees
+  }
+
   #refuseIfClosed(): void {
     if (this.#closing !== undefined)
       throw new SkeinError('ERR_SKEIN_CLOSED', 'this client is closed; nothing was done')
   }
 
   #receive(event: TransportEvent): void {
-    this.#callees.onTransportEvent(event)
+    this.#endpoints.onTransportEvent(event, (endpoint, own) =>
+      this.#calleesOf(endpoint).onTransportEvent(own),
+    )
     if (event.type === 'linkDown') this.#linked.delete(event.uid)
     if (event.type !== 'linkUp') return
     this.#linked.set(event.peer.uid, event.peer)
@@ -354,7 +366,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       const uids = new Set(members.map(({ uid }) => uid))
       const gone = before.filter(({ uid }) => !uids.has(uid))
       this.#allMembers.onUnreachable(members.filter(({ reachability }) => reachability === 'unreachable'))
-      for (const { uid } of gone) this.#endLater(uid)
+      for (const { uid } of gone) for (const endpoint of this.#endpoints.both) this.#endLater(endpoint, uid)
       this.#tell({ type: 'membersChanged', members })
     }
     const { contact } = this
@@ -374,8 +386,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
    * Ends the association with a removed member after a grace period, since its last responses may still
    * arrive. The uid is not banned: a new contact may simply not know the member yet.
    */
-  #endLater(uid: Uid): void {
-    const { plane } = this.#endpoint
+  #endLater({ plane }: MessagingEndpoint, uid: Uid): void {
     const association = plane.get(uid)
     if (association === undefined) return
     const end = () => this.members.some((member) => member.uid === uid) || plane.end(association, 'left')
@@ -403,7 +414,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     this.#certificate?.stop()
     for (const look of [...this.#looks]) look()
     await this.#starting?.catch(() => {})
-    await this.#endpoint.close(
+    await this.#endpoints.close(
       (delayMs, task) => systemClock.schedule(delayMs, task),
       MESSAGING_LIMITS.closeTimeoutMs,
     )

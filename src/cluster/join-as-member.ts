@@ -67,6 +67,7 @@ export async function startMember<Node extends MemberNode>(
       heartbeat: options.heartbeat,
       dial: options.dial,
       unixSockets: options.unixSockets,
+      hasSystemLanes: true,
       ...admissionOf({ ...options, tls }),
     })
   const { requiredContactPoints } = environment

@@ -108,13 +108,25 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#shutdown = new ShutdownSequence(clock, logger)
     const isReachable = (uid: string) =>
       this.state.members.some((one) => one.uid === uid && one.reachability !== 'unreachable')
-    drainOnShutdown(this.#shutdown, { clock, logger, isReachable, endpoint: () => this.#life.endpoint })
+    drainOnShutdown(this.#shutdown, {
+      clock,
+      logger,
+      isReachable,
+      endpoints: () => this.#life.endpoints.both,
+    })
     const state = () => this.state
     this.#removals = new Removals(this.#hub, clock, state)
     this.#health = new HealthWatch(this.#hub)
     this.#incarnations = new Supervisor(options, identity, parts, this.#staying(topics))
-    this.#members = new MemberMessaging(this.#life.endpoint, identity.uid, state, random, logger)
-    this.serve(topics, (to) => this.#linkTo(to))
+    this.#members = new MemberMessaging(this.#life.endpoints, identity.uid, state, random, logger)
+    this.serve(
+      topics,
+      (to) => this.#linkTo(to),
+      (to, isStream) => {
+        this.refuseIfEnded()
+        return this.#members.systemLinkTo(to, isStream)
+      },
+    )
     serveView(this)
     if (!options.isLoggerGiven) emitWarnings(identity.nodeId, hub, clock, state)
     if (!options.isDowningGiven) warnOfDefaultDowning(hub, clock, state)
@@ -347,9 +359,9 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#life.peers()
   }
 
-  queuedBytes(): Readonly<Record<'control' | DataLane, number>> {
+  queuedBytes(): Readonly<Record<'control' | DataLane | 'system', number>> {
     const control = this.peers().reduce((sum, { outboxBytes }) => sum + outboxBytes, 0)
-    return { control, ...this.#life.endpoint.queuedBytes() }
+    return { control, ...this.#life.endpoints.queuedBytes() }
   }
 
   recordBeats(listener: BeatListener): () => void {
@@ -436,8 +448,8 @@ export class MemberNode extends NodeEvents implements Membership {
         this.#members.stop()
         this.stopWork()
       },
-      moveTo: ({ endpoint, identity, transport }) => {
-        this.#members.moveTo(endpoint, identity.uid)
+      moveTo: ({ endpoints, identity, transport }) => {
+        this.#members.moveTo(endpoints, identity.uid)
         this.#beats.moveTo(transport)
       },
     }

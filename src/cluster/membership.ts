@@ -251,7 +251,7 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   peers(): readonly PeerStatus[]
 
   /** Returns the outbound bytes for all peers that are unwritten or, on data lanes, unacknowledged. */
-  queuedBytes(): Readonly<Record<'control' | DataLane, number>>
+  queuedBytes(): Readonly<Record<'control' | DataLane | 'system', number>>
 
   /** @deprecated `cluster.operator.recordBeats(listener)` */
   recordBeats(listener: BeatListener): () => void

@@ -20,7 +20,7 @@ import { timeoutCheck } from './check-options.js'
 import { refusedIssues } from './codecs/invalid-message.js'
 import { createCounters } from './counters.js'
 import type { InboundContext } from './dispatch/message-context.js'
-import { checkTopic, type Topic, TopicTable } from './dispatch/topics.js'
+import { checkTopic, RELAY_TOPIC, type Topic, TopicTable } from './dispatch/topics.js'
 import { RequestDeclined, RequestExpired } from './failures.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import type { ResolvedMessagingOptions } from './options.js'
@@ -42,6 +42,8 @@ export type MessagingEvent =
       readonly type: 'laneRejected'
       readonly peer: Sender
       readonly lane: DataLane
+      /** Set if the lane carries skein's own traffic. */
+      readonly isSystem?: true
       readonly reason: LaneFault
     }
 
@@ -65,6 +67,8 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   self: PeerHello | undefined
   /** Whose new requests and streams this node refuses while it leaves the cluster. */
   refuses: 'none' | 'others' | 'all' = 'none'
+  /** Resolves the relay topic. Each endpoint has its own relay, and shares all other handlers. */
+  readonly relayTopics: TopicTable
   readonly backlog: Backlog
   private readonly expired: ExpiredRequests
   private sampledAtMs = Number.NEGATIVE_INFINITY
@@ -77,7 +81,10 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     transport: LaneDialler,
     private readonly emit: (event: MessagingEvent) => void,
     readonly topics = new TopicTable(options.handlers, false, options),
+    /** True if this endpoint carries skein's own traffic. See `Endpoints`. */
+    readonly isSystem = false,
   ) {
+    this.relayTopics = isSystem ? new TopicTable() : topics
     this.plane = new DataPlane(options, ports, transport, this)
     this.backlog = new Backlog(() => ports.nowMs(), ports.loop)
     this.expired = new ExpiredRequests({
@@ -188,7 +195,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   // ---- DataPlaneUser
 
   topicOf(name: string): Topic {
-    return this.topics.named(name)
+    return (name === RELAY_TOPIC ? this.relayTopics : this.topics).named(name)
   }
 
   clientOf(association: Association<Topic, PeerLink>): PeerLink {
@@ -196,7 +203,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   }
 
   laneRejected(peer: Sender, lane: DataLane, reason: LaneFault): void {
-    this.emit({ type: 'laneRejected', peer, lane, reason })
+    this.emit({ type: 'laneRejected', peer, lane, reason, ...(this.isSystem && { isSystem: true }) })
   }
 
   /** Returns the monotonic counters of this layer and of the data plane. */

@@ -36,6 +36,7 @@ export class LiveEndpoint {
     private readonly transport: LaneDialler,
     emit: (event: MessagingEvent) => void,
     topics?: TopicTable,
+    isSystem = false,
   ) {
     const { clock, defer, random } = environment
     const timer = new OneTimer(clock, () => inCleanContext(() => this.endpoint.plane.onDeadline()))
@@ -49,7 +50,7 @@ export class LiveEndpoint {
       onRead: poll?.onRead,
       onWrite: poll?.onWrite,
     }
-    this.endpoint = new MessagingEndpoint(options, ports, this.dialler(), emit, topics)
+    this.endpoint = new MessagingEndpoint(options, ports, this.dialler(), emit, topics, isSystem)
   }
 
   /** Sets this node's identity. From then on it can address itself like any peer, over in-memory lanes. */

@@ -8,7 +8,7 @@ import { checkRequest, checkSend, checkStream } from './call-options.js'
 import { type AnyMessageType, handlerOf, type MessageHandler, typeOf } from './codecs/message-type.js'
 import { payloadOf } from './codecs/shape.js'
 import type { Interceptor } from './dispatch/interceptors.js'
-import type { TopicTable } from './dispatch/topics.js'
+import { isSystemTopic, type TopicTable } from './dispatch/topics.js'
 import { about } from './failures.js'
 import type {
   Handler,
@@ -29,11 +29,18 @@ export type AnyTopic = string | AnyMessageType
 export abstract class Messenger<To> implements Messaging<To> {
   #topics!: TopicTable
   #resolve!: (to: To) => PeerLink
+  #resolveSystem!: (to: To, isStream: boolean) => PeerLink
 
   /**
    * Must be called once, before any other method. `resolve` looks up a recipient and throws if it is unknown.
+   * `resolveSystem` does the same for skein's own topics.
    */
-  protected serve(topics: TopicTable, resolve: (to: To) => PeerLink): void {
+  protected serve(
+    topics: TopicTable,
+    resolve: (to: To) => PeerLink,
+    resolveSystem: (to: To, isStream: boolean) => PeerLink = resolve,
+  ): void {
+    this.#resolveSystem = resolveSystem
     this.#topics = topics
     this.#resolve = resolve
   }
@@ -68,7 +75,7 @@ export abstract class Messenger<To> implements Messaging<To> {
 
   stream(to: To, topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream {
     if (options !== undefined) checkStream(options, topic)
-    return this.#linkFor(to, topic).stream(topic, source, options)
+    return this.#linkFor(to, topic, true).stream(topic, source, options)
   }
 
   peer(to: To): Peer {
@@ -97,9 +104,9 @@ export abstract class Messenger<To> implements Messaging<To> {
     return registered(() => this.#topics.interceptors.add(interceptor), signalOf(options))
   }
 
-  #linkFor(to: To, topic: string): PeerLink {
+  #linkFor(to: To, topic: string, isStream = false): PeerLink {
     try {
-      return this.#resolve(to)
+      return isSystemTopic(topic) ? this.#resolveSystem(to, isStream) : this.#resolve(to)
     } catch (error) {
       throw about(error, undefined, topic, false)
     }

@@ -162,7 +162,10 @@ export interface PreparedTransport {
  * Validates the options and creates the transport. Throws `ERR_SKEIN_INVALID_OPTION` or
  * `ERR_SKEIN_ADDON_LOAD`.
  */
-export function prepareTransport(options: MessageTransportOptions): PreparedTransport {
+export function prepareTransport(
+  options: MessageTransportOptions,
+  hasSystemLanes = false,
+): PreparedTransport {
   const reader = new Reader(options, '', KNOWN, new Map())
   const name = reader.optional('name', text(TRANSPORT_LIMITS.clusterNameBytesMax), 'transport')
   const { listen, advertise, nodeId } = readAddresses(reader)
@@ -185,6 +188,7 @@ export function prepareTransport(options: MessageTransportOptions): PreparedTran
     heartbeat,
     dial,
     unixSockets,
+    hasSystemLanes,
     ...admissionOf(admission),
   })
   return { transport, identity, log, dial, messaging }

@@ -243,9 +243,12 @@ export type LinkDownReason =
 export type TransportEvent =
   /** A control link is up. Each new socket increments `session`. Messages of earlier sessions may be lost. */
   | {
- readonly type: 'linkUp'; readonly peer: PeerHello; readonly session: number
- /** The peer accepts the system lanes. Releases before 0.4.0 do not. */
- readonly hasSystemLanes?: true }
+      readonly type: 'linkUp'
+      readonly peer: PeerHello
+      readonly session: number
+      /** The peer accepts the system lanes. Releases before 0.4.0 do not. */
+      readonly hasSystemLanes?: true
+    }
   /** The link is down, and is redialled if still needed. Replacing a socket emits only `linkUp`. */
   | {
       readonly type: 'linkDown'

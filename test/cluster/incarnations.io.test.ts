@@ -300,7 +300,7 @@ describe('commands', () => {
 it('queuedBytes sums the outboxes of all peers', async () => {
   const { node, life } = await member()
   life().transport.peers = () => [3, 4].map((outboxBytes) => ({ outboxBytes }) as PeerStatus)
-  expect(node.queuedBytes()).toEqual({ control: 7, ordinary: 0, large: 0 })
+  expect(node.queuedBytes()).toEqual({ control: 7, ordinary: 0, large: 0, system: 0 })
 })
 
 it('once() calls a listener once, and off() removes it', async () => {

@@ -7,7 +7,7 @@ import { MemberMessaging } from '../../src/cluster/messaging/member-messaging.js
 import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { silent } from '../../src/options/network.js'
-import { addEndpoint, bytesOf, type EndpointNode, textOf } from '../messaging/endpoint-world.js'
+import { addEndpoint, bytesOf, type EndpointNode, endpointsOf, textOf } from '../messaging/endpoint-world.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { Nodes } from './support.js'
 
@@ -30,7 +30,7 @@ function finish(world: LaneWorld, { endpoint }: EndpointNode, withinMs: number) 
   drainOnShutdown(shutdown, {
     clock: world.clock,
     logger: silent,
-    endpoint: () => endpoint,
+    endpoints: () => [endpoint],
     isReachable: () => true,
   })
   void shutdown.run(withinMs).then(() => told.push(endpoint.owed()))
@@ -111,7 +111,7 @@ describe('a member that has left', () => {
   function members(a: EndpointNode, b: EndpointNode) {
     const state = { members: [] } as unknown as ClusterState
     const messaging = new MemberMessaging(
-      a.endpoint,
+      endpointsOf(a),
       a.node.uid,
       () => state,
       () => 0.5,

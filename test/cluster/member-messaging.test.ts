@@ -3,7 +3,13 @@ import { describe, expect, it } from 'vitest'
 import { MemberMessaging } from '../../src/cluster/messaging/member-messaging.js'
 import type { ClusterState, Member } from '../../src/core/model/model.js'
 import { DATA_LIMITS } from '../../src/transport/limits.js'
-import { addEndpoint, bytesOf, type EndpointNode, eventsOf } from '../messaging/endpoint-world.js'
+import {
+  addEndpoint,
+  bytesOf,
+  type EndpointNode,
+  endpointsOf,
+  eventsOf,
+} from '../messaging/endpoint-world.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 
 const memberOf = ({ node }: EndpointNode) =>
@@ -18,7 +24,7 @@ function three() {
   ]
   const state = { members: [a, b, c].map(memberOf) } as unknown as ClusterState
   const members = new MemberMessaging(
-    a.endpoint,
+    endpointsOf(a),
     a.node.uid,
     () => state,
     () => 0.5,

@@ -2,6 +2,7 @@
 
 import type { TopicTable } from '../../src/messaging/dispatch/topics.js'
 import { MessagingEndpoint, type MessagingEvent } from '../../src/messaging/endpoint.js'
+import { Endpoints } from '../../src/messaging/endpoints.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
 import type { PeerLink } from '../../src/messaging/peers/peer-link.js'
@@ -69,6 +70,24 @@ export function addEndpoint(
     to: (other) => endpoint.plane.ensure(other.node.uid, other.node.address, other.node.hello.nodeId).client,
   }
   return made
+}
+
+/** Pairs a node's endpoint with a system endpoint that stays idle. */
+export function endpointsOf({ node, endpoint: user }: EndpointNode): Endpoints {
+  const system = new MessagingEndpoint(
+    OPTIONS,
+    { ...node.ports, arm() {} },
+    node,
+    () => {},
+    user.topics,
+    true,
+  )
+  return Object.assign(Object.create(Endpoints.prototype), {
+    user,
+    system,
+    both: [user, system],
+    sharing: new Map(),
+  })
 }
 
 export function eventsOf<T extends MessagingEvent['type']>(

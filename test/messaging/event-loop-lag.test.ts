@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import type { Member } from '../../src/core/model/model.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { RelayedPeers } from '../../src/messaging/relay/relayed-peers.js'
+import { RouteLog } from '../../src/messaging/relay/route-log.js'
 import type { Logger } from '../../src/options/types.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addEndpoint, type EndpointNode, eventsOf, pattern, textOf } from './endpoint-world.js'
@@ -17,7 +18,12 @@ function withDetours(world: LaneWorld, count: number) {
     ({ node }) => ({ ...node.hello, status: 'up', reachability: 'reachable' }) as unknown as Member,
   )
   const logger = { info() {}, warn() {} } as unknown as Logger
-  new RelayedPeers(a.endpoint, { members: () => members, random: () => 0, logger, changed() {} })
+  new RelayedPeers(a.endpoint, {
+    members: () => members,
+    random: () => 0,
+    log: new RouteLog(logger),
+    changed() {},
+  })
   for (const { endpoint } of others) endpoint.topics.handle('t', () => {})
   return { a, others }
 }

@@ -136,7 +136,7 @@ describe('hello', () => {
   it.each([
     ['no uid', (view: DataView) => view.setBigUint64(8, 0n, true)],
     ['no dial number', (view: DataView) => view.setUint32(32, 0, true)],
-    ['an unknown lane', (view: DataView) => view.setUint8(36, Lane.large + 1)],
+    ['an unknown lane', (view: DataView) => view.setUint8(36, Lane.systemLarge + 1)],
     ['a nonce that is promised only', (view: DataView) => view.setUint8(37, HelloFlag.proof)],
     ['a cluster name above its limit', (view: DataView) => view.setUint16(38, 256, true)],
     ['lengths beyond the body', (view: DataView) => view.setUint16(50, 200, true)],

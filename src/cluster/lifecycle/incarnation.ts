@@ -9,12 +9,11 @@ import type { Message } from '../../core/model/messages.js'
 import type { ClusterEvent, ClusterState, Discovered, TerminationReason } from '../../core/model/model.js'
 import { isThenable } from '../../messaging/bytes.js'
 import type { TopicTable } from '../../messaging/dispatch/topics.js'
-import type { MessagingEndpoint } from '../../messaging/endpoint.js'
+import type { MessagingEvent } from '../../messaging/endpoint.js'
+import { Endpoints } from '../../messaging/endpoints.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
-import { LiveEndpoint } from '../../messaging/live-endpoint.js'
 import type { ShellClock } from '../../time/clock.js'
 import { Deferred } from '../../time/deferred.js'
-import { withLanes } from '../../transport/data/lane-status.js'
 import type { Transport, TransportCounters, TransportEvent } from '../../transport/transport.js'
 import { DetectionController } from '../detection/controller.js'
 import type { HeartbeatRecorder } from '../diagnostics/heartbeat-recorder.js'
@@ -101,7 +100,7 @@ const SENDS_FINAL_MESSAGES: ReadonlySet<TerminationReason> = new Set(['left', 'd
 export class Incarnation {
   readonly identity: NodeIdentity
   readonly transport: Transport
-  readonly endpoint: MessagingEndpoint
+  readonly endpoints: Endpoints
   readonly detection: DetectionController
   readonly #options: ResolvedOptions
   readonly #parts: IncarnationParts
@@ -109,7 +108,6 @@ export class Incarnation {
   /** The addresses that the previous incarnation was sent to. They precede the seeds. */
   #firstSeeds: readonly Address[] = []
   readonly #linkRefs: LinkRefs
-  readonly #live: LiveEndpoint
   readonly #lease: LeaseRenewer
   readonly #joinDeadline: JoinDeadline
   readonly #closed = new Deferred<void>()
@@ -148,18 +146,13 @@ export class Incarnation {
     this.#holder = holder
     this.#linkRefs = new LinkRefs(parts.transport)
     const { clock, defer, random, transport } = parts
-    const dialler = {
-      ...this.#linkRefs.layer(),
-      openLane: (...lane: Parameters<Transport['openLane']>) => transport.openLane(...lane),
-    }
-    this.#live = new LiveEndpoint(
+    const links = () => this.#linkRefs.layer()
+    const emit = (event: MessagingEvent) => holder.hub.publish(withOwnTopic(event))
+    this.endpoints = new Endpoints(
       options.messaging,
-      { clock, defer, random },
-      dialler,
-      (event) => holder.hub.publish(withOwnTopic(event)),
+      { clock, defer, random, transport, links, emit },
       holder.topics,
     )
-    this.endpoint = this.#live.endpoint
     this.#lease = new LeaseRenewer(leaseOf(options.downing), identity.uid, clock, (answer) =>
       this.submit({ type: 'lease', answer }),
     )
@@ -271,7 +264,7 @@ export class Incarnation {
     const { messagesIn: gossipIn = 0, messagesOut: gossipOut = 0 } = transport
     return {
       ...transport,
-      ...this.endpoint.allCounters(),
+      ...this.endpoints.allCounters(),
       ...this.#driver?.counters(),
       gossipIn,
       gossipOut,
@@ -284,7 +277,7 @@ export class Incarnation {
   }
 
   peers(): ReturnType<Transport['peers']> {
-    return this.#finalCounters === undefined ? withLanes(this.transport.peers(), this.endpoint.plane) : []
+    return this.#finalCounters === undefined ? this.endpoints.withLanes(this.transport.peers()) : []
   }
 
   #makeMachine(address: Address): DrivenMachine {
@@ -305,7 +298,7 @@ export class Incarnation {
     // It was ended while binding, and `end` closes the transport.
     if (this.#ending !== undefined) return
     const self = { address, ...this.identity }
-    this.#live.introduce({ ...self, bind: address })
+    this.endpoints.introduce({ ...self, bind: address })
     this.#address = address
     const settingUp = this.#setUp(address)
     if (settingUp !== undefined) await settingUp
@@ -388,7 +381,7 @@ export class Incarnation {
     }
     for (const event of batch) {
       // Also after the end: an unclaimed lane socket would keep the process alive.
-      this.endpoint.plane.onTransportEvent(event)
+      this.endpoints.onTransportEvent(event)
       if (this.#ending !== undefined) continue
       this.#joinDeadline.note(event)
       this.#holder.beats.note(event)
@@ -419,8 +412,8 @@ export class Incarnation {
     }
     this.#holder.noted(event)
     this.detection.note(event)
-    if (event.type === 'selfFenced') this.endpoint.plane.hold(true)
-    else if (event.type === 'selfConfirmed') this.endpoint.plane.hold(false)
+    if (event.type === 'selfFenced' || event.type === 'selfConfirmed')
+      for (const { plane } of this.endpoints.both) plane.hold(event.type === 'selfFenced')
     else if (event.type === 'foundingWaits') this.#joinDeadline.waitsToFound()
     else if (event.type === 'memberExited' && event.member.uid === this.identity.uid) this.#finishWork()
     this.#holder.hub.publish(event)
@@ -471,7 +464,7 @@ export class Incarnation {
         }
       })
     }
-    await this.endpoint.close(
+    await this.endpoints.close(
       (delayMs, task) => clock.schedule(delayMs, task),
       MESSAGING_LIMITS.closeTimeoutMs,
     )

@@ -14,8 +14,8 @@ import type { ShutdownHooks } from './shutdown-sequence.js'
 export interface DrainPorts {
   readonly clock: ShellClock
   readonly logger: Logger
-  /** The endpoint of the current incarnation. */
-  endpoint(): MessagingEndpoint
+  /** The endpoints of the current incarnation. */
+  endpoints(): readonly MessagingEndpoint[]
   /** True if a connection to that node can be expected to open. */
   isReachable(uid: Uid): boolean
 }
@@ -28,29 +28,29 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
   }
   // Units take messages until they are handed over, in a later phase.
   const areAnswered = (owed: readonly string[]) => owed.every((topic) => topic === UNIT_TOPIC)
+  const owedTo = (whom: 'others' | 'all') => ports.endpoints().flatMap((endpoint) => endpoint.owed(whom))
+  const refuse = (whom: 'others' | 'all') => {
+    for (const endpoint of ports.endpoints()) endpoint.refuses = whom
+  }
+  const allOf = (conditions: readonly (() => boolean)[]) => () => conditions.every((holds) => holds())
 
-  shutdown.add('stopTakingWork', () => {
-    ports.endpoint().refuses = 'others'
-  })
-  shutdown.add('finishRequests', (signal) =>
-    until(signal, () => areAnswered(ports.endpoint().owed('others'))),
-  )
+  shutdown.add('stopTakingWork', () => refuse('others'))
+  shutdown.add('finishRequests', (signal) => until(signal, () => areAnswered(owedTo('others'))))
   shutdown.add('finishLocalWork', async (signal) => {
-    const endpoint = ports.endpoint()
-    endpoint.refuses = 'all'
-    await until(signal, () => areAnswered(endpoint.owed()))
+    refuse('all')
+    await until(signal, () => areAnswered(owedTo('all')))
     // Units may still call this node's handlers while they stop.
-    endpoint.refuses = 'others'
+    refuse('others')
   })
   shutdown.add('flushMessages', async (signal) => {
-    const endpoint = ports.endpoint()
-    endpoint.refuses = 'all'
-    const isProbed = endpoint.probeBeforeLeaving()
+    const endpoints = ports.endpoints()
+    refuse('all')
+    const isProbed = allOf(endpoints.map((endpoint) => endpoint.probeBeforeLeaving()))
     const probedByMs = clock.nowMs() + MESSAGING_LIMITS.lastCallMs
     await until(signal, () => isProbed() || clock.nowMs() >= probedByMs)
-    await until(signal, () => !endpoint.hasUnsent(ports.isReachable))
-    await until(signal, endpoint.arrival())
-    const owed = endpoint.owed()
+    await until(signal, () => !endpoints.some((endpoint) => endpoint.hasUnsent(ports.isReachable)))
+    await until(signal, allOf(endpoints.map((endpoint) => endpoint.arrival())))
+    const owed = owedTo('all')
     if (owed.length === 0) return
     logger.warn(
       { topics: [...new Set(owed)].slice(0, RUNTIME_LIMITS.owedTopicsTold) },

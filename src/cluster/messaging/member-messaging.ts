@@ -8,6 +8,7 @@ import { AllMembers } from '../../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../../messaging/broadcast/answers.js'
 import type { Payload } from '../../messaging/bytes.js'
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
+import type { Endpoints } from '../../messaging/endpoints.js'
 import { encodeHeaders } from '../../messaging/headers.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import type { DeadLetterReason, SendOptions } from '../../messaging/messaging.js'
@@ -15,6 +16,7 @@ import type { AnyTopic } from '../../messaging/messenger.js'
 import type { Distance, Reach } from '../../messaging/peers/local-reachability.js'
 import type { PeerLink } from '../../messaging/peers/peer-link.js'
 import { RelayedPeers } from '../../messaging/relay/relayed-peers.js'
+import { RouteLog } from '../../messaging/relay/route-log.js'
 import { createRouter, type Router, type RouterPorts } from '../../messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../messaging/routing/router-options.js'
 import { silent } from '../../options/network.js'
@@ -26,10 +28,11 @@ import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 
 export class MemberMessaging implements Reach {
   version = 0
-  #detours: RelayedPeers
+  /** One for each endpoint. */
+  #detours: readonly RelayedPeers[]
   #allMembers: AllMembers
   readonly #logger: Logger
-  #endpoint: MessagingEndpoint
+  #endpoints: Endpoints
   #self: Uid
   readonly #state: () => ClusterState
   readonly #random: () => number
@@ -38,38 +41,42 @@ export class MemberMessaging implements Reach {
   #namedIn: ClusterState | undefined
 
   constructor(
-    endpoint: MessagingEndpoint,
+    endpoints: Endpoints,
     self: Uid,
     state: () => ClusterState,
     random: () => number,
     logger: Logger = silent,
   ) {
-    this.#endpoint = endpoint
+    this.#endpoints = endpoints
     this.#self = self
     this.#state = state
     this.#random = random
     this.#logger = logger
     this.#detours = this.#makeDetours()
-    this.#allMembers = new AllMembers({ endpoint, state }, true)
+    this.#allMembers = new AllMembers({ endpoint: endpoints.user, state }, true)
+  }
+
+  get #endpoint(): MessagingEndpoint {
+    return this.#endpoints.user
   }
 
   get isClear(): boolean {
-    return this.#detours.isClear
+    return this.#detours.every(({ isClear }) => isClear)
   }
 
   distanceOf(uid: Uid): Distance {
-    return this.#detours.distanceOf(uid)
+    return Math.max(...this.#detours.map((detours) => detours.distanceOf(uid))) as Distance
   }
 
-  /** Switches to the endpoint of a new incarnation. */
-  moveTo(endpoint: MessagingEndpoint, self: Uid): void {
-    this.#endpoint = endpoint
+  /** Switches to the endpoints of a new incarnation. */
+  moveTo(endpoints: Endpoints, self: Uid): void {
+    this.#endpoints = endpoints
     this.#self = self
     this.#named.clear()
-    this.#detours.close()
+    for (const detours of this.#detours) detours.close()
     this.#detours = this.#makeDetours()
     this.#allMembers.close()
-    this.#allMembers = new AllMembers({ endpoint, state: this.#state }, true)
+    this.#allMembers = new AllMembers({ endpoint: endpoints.user, state: this.#state }, true)
     this.version += 1
   }
 
@@ -91,6 +98,13 @@ export class MemberMessaging implements Reach {
     const link = this.#linkToMember(findMember(membersFor(name, state), reference))
     this.#named.set(name, link)
     return link
+  }
+
+  /** Returns the link for skein's own traffic to a member. Throws `ERR_SKEIN_NOT_MEMBER`. */
+  systemLinkTo(reference: NodeReference, isStream: boolean): PeerLink {
+    const member = findMember(membersFor(nameOf(reference), this.#state()), reference)
+    const { plane } = this.#endpoints.forSystem(member, isStream)
+    return plane.ensure(member.uid, member.address, member.nodeId).client
   }
 
   /** Validates the message first, so that an invalid one is sent to no member. */
@@ -142,30 +156,35 @@ export class MemberMessaging implements Reach {
   /** Handles a removal in another data centre. If its cause is unknown, the member may reappear. */
   #endAbroad({ member: { uid }, cause }: RemovedMember): void {
     if (cause !== 'unknown') return this.#end(uid, cause === 'left' ? 'left' : 'quarantined')
-    const { plane } = this.#endpoint
-    const association = plane.get(uid)
-    if (association !== undefined) plane.end(association, 'left')
+    for (const { plane } of this.#endpoints.both) {
+      const association = plane.get(uid)
+      if (association !== undefined) plane.end(association, 'left')
+    }
   }
 
-  #makeDetours(): RelayedPeers {
-    return new RelayedPeers(this.#endpoint, {
+  #makeDetours(): readonly RelayedPeers[] {
+    const ports = {
       members: () => this.#state().members,
       random: this.#random,
-      logger: this.#logger,
+      log: new RouteLog(this.#logger),
       changed: () => {
         this.version += 1
       },
-    })
+    }
+    const endpoints = this.#endpoints
+    return [new RelayedPeers(endpoints.user, ports), new RelayedPeers(endpoints.system, ports, endpoints)]
   }
 
   #end(uid: Uid, reason: 'left' | 'quarantined'): void {
-    this.#detours.forget(uid)
+    for (const detours of this.#detours) detours.forget(uid)
+    this.#endpoints.forget(uid)
     this.#allMembers.forget(uid)
-    const { plane } = this.#endpoint
-    // Allow a grace period: a departed member's last responses can arrive after the news of its removal.
-    if (reason === 'left' && plane.get(uid)?.client.isWaiting === true)
-      plane.set(new Deadline(() => plane.endPeer(uid, reason)), plane.nowMs() + MESSAGING_LIMITS.farewellMs)
-    else plane.endPeer(uid, reason)
+    for (const { plane } of this.#endpoints.both) {
+      // Allow a grace period: a departed member's last responses can arrive after the news of its removal.
+      if (reason === 'left' && plane.get(uid)?.client.isWaiting === true)
+        plane.set(new Deadline(() => plane.endPeer(uid, reason)), plane.nowMs() + MESSAGING_LIMITS.farewellMs)
+      else plane.endPeer(uid, reason)
+    }
   }
 
   #linkToMember(member: Member): PeerLink {

@@ -26,6 +26,26 @@ export function isApplicationTopic(topic: string): boolean {
   return !topic.startsWith(RESERVED_TOPICS) || topic === PUBLISHED_TOPIC || topic === UNIT_TOPIC
 }
 
+/** Carries the messages of reliable sessions. */
+export const SESSION_TOPIC = 'skein:session'
+
+const FOR_USERS: ReadonlySet<string> = new Set([
+  PUBLISHED_TOPIC,
+  RELAY_TOPIC,
+  ASK_TOPIC,
+  UNIT_TOPIC,
+  SESSION_TOPIC,
+])
+const COLON = 0x3a
+
+/** True for the topics that use the system lanes: internal ones that carry no application messages. */
+export function isSystemTopic(topic: string): boolean {
+  // Speed: one character rules out almost every application topic.
+  if (typeof topic !== 'string' || topic.length <= RESERVED_TOPICS.length) return false
+  if (topic.charCodeAt(RESERVED_TOPICS.length - 1) !== COLON) return false
+  return topic.startsWith(RESERVED_TOPICS) && !FOR_USERS.has(topic)
+}
+
 export type { Topic }
 
 export class TopicTable {

@@ -6,6 +6,7 @@ import { isUid, type Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { Deadline } from '../../time/deadlines.js'
+import { isDataLane } from '../../transport/data/association.js'
 import type { DataLane } from '../../transport/transport.js'
 import { RELAY_TOPIC } from '../dispatch/topics.js'
 import type { MessagingEndpoint } from '../endpoint.js'
@@ -30,7 +31,15 @@ const NO_TIMEOUT = { timeoutMs: MESSAGING_LIMITS.timeoutMsMax }
 export const REACH = { no: 0, reaches: 1, carries: 2 } as const
 export type ReachResult = (typeof REACH)[keyof typeof REACH]
 
+/** The system endpoint's way to peers whose system traffic uses the user lanes. `Endpoints` implements it. */
+export interface UserLanes {
+  readonly user: MessagingEndpoint
+  isShared(uid: Uid): boolean
+  detour(uid: Uid): void
+}
+
 export interface RelayPorts {
+  readonly fallback: UserLanes | undefined
   member(uid: Uid): Member | undefined
   /** True if this node knows of no problem with its direct route to the member. */
   isDirect(uid: Uid): boolean
@@ -48,10 +57,10 @@ export class Relay {
     private readonly ports: RelayPorts,
   ) {
     this.unregister = [
-      endpoint.topics.handle(TOPIC, async (bytes) =>
+      endpoint.relayTopics.handle(TOPIC, async (bytes) =>
         Uint8Array.of(await this.answer(Buffer.from(bytes).toString())),
       ),
-      endpoint.topics.handleStream(
+      endpoint.relayTopics.handleStream(
         TOPIC,
         (incoming, context) => this.take(incoming, context) ?? Promise.resolve(),
       ),
@@ -81,7 +90,7 @@ export class Relay {
         plane.set(late, plane.nowMs() + RELAY_LIMITS.askTimeoutMs)
         void asked.then(resolve, reject).finally(() => plane.clear(late))
       })
-      if (result === REACH.carries && this.endpoint.options.relay) return result
+      if (result === REACH.carries && this.endpoint.options.relay && !this.isShared(via.uid)) return result
       return result === REACH.carries || result === REACH.reaches ? REACH.reaches : REACH.no
     } catch {
       return REACH.no
@@ -91,6 +100,7 @@ export class Relay {
   /** Tunnels a lane to `peer` through `via`. Returns false if the stream cannot be opened. */
   open(peer: Member, name: DataLane, via: Member): boolean {
     const { plane, self } = this.endpoint
+    if (this.isShared(via.uid) || this.isShared(peer.uid)) return false
     const socket = new TunnelSocket(via.uid)
     try {
       const dial = plane.dials.takeDial(this.linkTo(peer).lane(name))
@@ -105,7 +115,13 @@ export class Relay {
   }
 
   private linkTo({ uid, address, nodeId }: Member): PeerLink {
-    return this.endpoint.plane.ensure(uid, address, nodeId).client
+    const { plane } = this.isShared(uid) ? this.ports.fallback!.user : this.endpoint
+    return plane.ensure(uid, address, nodeId).client
+  }
+
+  /** Whether this is the system relay, and has no lane to the member. It can query it, but not tunnel to it. */
+  private isShared(uid: Uid): boolean {
+    return this.ports.fallback?.isShared(uid) === true
   }
 
   private async answer(uid: Uid): Promise<ReachResult> {
@@ -115,7 +131,7 @@ export class Relay {
     if (member?.reachability !== 'reachable' || !this.ports.isDirect(uid)) return REACH.no
     const result = await this.call(member).catch(() => REACH.no)
     if (isLeaving) return REACH.no
-    return result === REACH.carries && !options.relay ? REACH.reaches : result
+    return result === REACH.carries && (!options.relay || this.isShared(uid)) ? REACH.reaches : result
   }
 
   private async call(member: Member): Promise<ReachResult> {
@@ -141,10 +157,10 @@ export class Relay {
     const { from = '', to = '', lane, dial } = context.headers
     const { self, options } = this.endpoint
     const [opener, target] = [this.ports.member(from), this.ports.member(to)]
-    const isLane = lane === 'ordinary' || lane === 'large'
     const isDial = /^[1-9]\d{0,9}$/.test(dial ?? '') && Number(dial) <= 0xffff_ffff
-    if (!options.relay || !isLane || !isDial || !isUid(from) || from === self?.uid) return undefined
+    if (!options.relay || !isDataLane(lane) || !isDial || !isUid(from) || from === self?.uid) return undefined
     if (opener === undefined || target === undefined || !this.ports.member(context.from.uid)) return undefined
+    if (this.isShared(to)) return undefined
     if (to !== self?.uid) return from === context.from.uid ? this.carry(incoming, target, context) : undefined
     const socket = new TunnelSocket(context.from.uid)
     socket.readFrom(incoming)

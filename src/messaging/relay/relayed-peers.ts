@@ -7,27 +7,24 @@
  */
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
-import type { Logger } from '../../options/types.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { RelayMonitor } from '../../transport/data/data-plane-ports.js'
 import type { MessagingEndpoint } from '../endpoint.js'
-import { peerText } from '../failures.js'
 import { DISTANCE, type Distance } from '../peers/local-reachability.js'
 import type { PeerLink } from '../peers/peer-link.js'
 import { RELAY_LIMITS as LIMITS } from './limits.js'
-import { REACH, type ReachResult, Relay } from './relay.js'
+import { REACH, type ReachResult, Relay, type UserLanes } from './relay.js'
 import { Route, type SearchOutcome } from './route.js'
+import type { RouteLog } from './route-log.js'
 import { TunnelSocket } from './tunnel-socket.js'
 
 export interface RelayedPeersPorts {
   members(): readonly Member[]
   random(): number
-  readonly logger: Logger
+  readonly log: RouteLog
   /** The distance of a member has changed. */
   changed(): void
 }
-
-const ADVICE = 'Check the network between the two: routes, firewalls, network policies'
 
 export class RelayedPeers implements RelayMonitor<PeerLink> {
   private readonly routes = new Map<PeerLink, Route>()
@@ -38,8 +35,6 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
    * acknowledged.
    */
   private readonly threshold = new WeakMap<PeerLink, { readonly ticks: number; readonly untilMs: number }>()
-  /** Lost peers that have been logged. Each probe can create a new `Route`, which must not log them again. */
-  private readonly loggedLost = new Set<Uid>()
   private readonly deadline = new Deadline(() => this.tickAll())
   private readonly lostDeadline = new Deadline(() => this.probeLost())
   private readonly relay: Relay
@@ -55,8 +50,11 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
   constructor(
     private readonly endpoint: MessagingEndpoint,
     private readonly ports: RelayedPeersPorts,
+    /** Given for the system endpoint. */
+    private readonly fallback?: UserLanes,
   ) {
     this.relay = new Relay(endpoint, {
+      fallback,
       member: (uid) => this.member(uid),
       isDirect: (uid) => this.distanceOf(uid) === DISTANCE.direct,
       onTunnel: (link) => this.onTunnel(link),
@@ -74,6 +72,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
   }
 
   distanceOf(uid: Uid): Distance {
+    if (this.fallback?.isShared(uid) === true) return DISTANCE.direct
     const distance = this.distances.get(uid) ?? DISTANCE.direct
     if (distance === DISTANCE.lost) this.probe(uid)
     return distance
@@ -82,6 +81,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
   /** Clears the state of a removed member. */
   forget(uid: Uid): void {
     this.note(uid, DISTANCE.direct)
+    this.ports.log.forget(this, uid)
   }
 
   watch(link: PeerLink): void {
@@ -115,7 +115,6 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     const known = this.routes.get(link)
     if (known !== undefined) return known
     const route = new Route(link)
-    if (this.loggedLost.has(link.association.uid)) route.logged = 'cutOff'
     link.association.isWatched = true
     this.routes.set(link, route)
     this.scheduleTick()
@@ -173,6 +172,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     // The cluster state already tracks a member that is unreachable for all, including its recovery.
     const isLost = ended === 'unreachable' && isMissed && this.member(uid)?.reachability === 'reachable'
     this.note(uid, isLost ? DISTANCE.lost : DISTANCE.direct)
+    if (!isLost) this.ports.log.forget(this, uid)
     // Make routers query the distance again, which triggers a new probe.
     if (isLost) this.ports.changed()
   }
@@ -182,7 +182,6 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     if (distance === DISTANCE.direct) this.distances.delete(uid)
     else this.distances.set(uid, distance)
     if (distance === DISTANCE.lost) this.probeLostLater()
-    else this.loggedLost.delete(uid)
     this.ports.changed()
   }
 
@@ -209,6 +208,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
    */
   private probe(uid: Uid): void {
     const { plane } = this.endpoint
+    if (this.fallback?.isShared(uid) === true) return this.forget(uid)
     if (plane.isClosing || plane.get(uid)?.hasWork === true) return
     const member = this.member(uid)
     const link = member && plane.ensureIfRoom(uid, member.address, member.nodeId)?.client
@@ -227,9 +227,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     if (route.vias.length > 0) return
     route.isRelayed = false
     route.relayedTicks = 0
-    if (route.logged !== undefined)
-      this.ports.logger.info({ peer: link.sender }, `${peerText(link.sender)} is reached directly again`)
-    route.logged = undefined
+    this.ports.log.direct(this, link.sender)
   }
 
   /**
@@ -244,7 +242,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     }
     association.awaitsRelay = !isGone && !route.isHopeless
     route.relayedTicks += 1
-    if (route.relayedTicks >= LIMITS.logTicks && route.logged !== 'relayed') this.logRelayed(route)
+    if (route.relayedTicks >= LIMITS.logTicks) this.logRelayed(route)
     if (route.isTimeForDirect()) this.endpoint.plane.dials.dialDirect(association)
   }
 
@@ -310,26 +308,21 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     const { via } = outcome
     const peer = this.member(link.association.uid)
     if (peer && via && route.silentLanes.every(({ name }) => this.relay.open(peer, name, via))) return
+    const isCutOff = outcome.result === REACH.reaches && (route.isGated || route.quiet >= LIMITS.cutOffTicks)
+    // An earlier release on the path can still relay the user lanes.
+    if (isCutOff && this.fallback !== undefined) return this.fallback.detour(link.association.uid)
     route.misses += 1
     route.rest = LIMITS.graceTicks
     if (route.isRelayed && peer?.reachability === 'reachable' && route.misses < LIMITS.missesMax) return
     route.isHopeless = true
     route.rest = LIMITS.againTicks
-    if (outcome.result === REACH.reaches && (route.isGated || route.quiet >= LIMITS.cutOffTicks))
-      this.cutOff(route)
+    if (isCutOff) this.cutOff(route)
     if (route.isGated) link.onUnreachable()
   }
 
-  private cutOff(route: Route): void {
-    const { link } = route
+  private cutOff({ link }: Route): void {
     link.onCutOff()
-    if (route.logged === 'cutOff') return
-    route.logged = 'cutOff'
-    this.loggedLost.add(link.association.uid)
-    this.ports.logger.warn(
-      { peer: link.sender },
-      `${peerText(link.sender)} responds to other members but not to this node, and no member can relay (an earlier release, or messaging.relay is off). Requests to it are refused, and routers skip it. ${ADVICE}`,
-    )
+    this.ports.log.cutOff(this, link.sender)
   }
 
   private onTunnel(link: PeerLink): void {
@@ -339,13 +332,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
 
   private logRelayed(route: Route): void {
     const via = route.vias.map((uid) => this.member(uid)?.nodeId)[0]
-    if (via === undefined) return
-    route.logged = 'relayed'
-    const peer = route.link.sender
-    this.ports.logger.warn(
-      { peer, via },
-      `${peerText(peer)} and this node do not reach each other, though ${via} reaches both. Messages are relayed until the link recovers, and routers prefer others. ${ADVICE}`,
-    )
+    if (via !== undefined) this.ports.log.relayed(this, route.link.sender, via)
   }
 }
 

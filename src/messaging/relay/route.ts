@@ -33,8 +33,6 @@ export class Route {
   /** True from the first tunnel until all lanes are direct again. */
   isRelayed = false
   relayedTicks = 0
-  /** The last state that was logged. */
-  logged: 'relayed' | 'cutOff' | undefined
   private readonly arrivals = [0, 0]
   private readonly quiets = [0, 0]
   private switches = 0

@@ -5,8 +5,7 @@ import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { SessionLoss } from './outgoing-io.js'
 
-/** The reserved topic of session frames. */
-export const SESSION_TOPIC = 'skein:session'
+export { SESSION_TOPIC } from '../../messaging/dispatch/topics.js'
 
 /** A live view of a topic's current handler. */
 export interface HandledTopic {

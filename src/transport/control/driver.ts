@@ -6,8 +6,8 @@ import type { Address, Uid } from '../../core/model/address.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
 import type {
-  LaneName,
   HeartbeatOptions,
+  LaneName,
   PeerStatus,
   QuarantineReason,
   SendResult,

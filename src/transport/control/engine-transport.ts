@@ -1,8 +1,8 @@
 /** Base class of the `net` and `memory` transports. Forwards every command to a `ControlDriver`. */
 import type { Address, Uid } from '../../core/model/address.js'
 import type {
-  LaneName,
   HeartbeatOptions,
+  LaneName,
   PeerStatus,
   QuarantineReason,
   SendResult,

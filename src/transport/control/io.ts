@@ -5,8 +5,8 @@
 import type { Address, Uid } from '../../core/model/address.js'
 import type {
   BadInputReason,
-  LaneName,
   HeartbeatOptions,
+  LaneName,
   PeerHello,
   QuarantineReason,
   TransportEvent,

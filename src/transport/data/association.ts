@@ -10,6 +10,10 @@ import type { Lane } from './lane.js'
 /** Why an association has ended. */
 export type AssociationEnd = 'unreachable' | 'quarantined' | 'left' | 'peerReset' | 'closed'
 
+export function isDataLane(name: unknown): name is DataLane {
+  return name === 'ordinary' || name === 'large'
+}
+
 export class Association<T, C> {
   /** Empty until a handshake identifies the peer at the address. */
   uid: Uid

@@ -1,5 +1,6 @@
 /** The data plane's options, and its interfaces to the runtime and the messaging layer. */
-import type { Transport } from '../transport.js'
+import type { Uid } from '../../core/model/address.js'
+import type { DataLane, Transport } from '../transport.js'
 import type { Association, AssociationEnd } from './association.js'
 import type { FrameReceiver, Lane, LaneFault } from './lane.js'
 import type { UnackedFrame } from './unacked-frames.js'
@@ -64,4 +65,6 @@ export interface RelayMonitor<C> {
 }
 
 /** The transport methods that the data plane uses. In a cluster, it shares links with membership. */
-export type LaneDialler = Pick<Transport, 'connect' | 'disconnect' | 'openLane'>
+export type LaneDialler = Pick<Transport, 'connect' | 'disconnect'> & {
+  openLane(uid: Uid, lane: DataLane, dial: number): void
+}

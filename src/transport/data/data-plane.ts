@@ -14,7 +14,7 @@ import type { Deadline } from '../../time/deadlines.js'
 import type { LaneEnd } from '../lane-socket.js'
 import { DATA_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { DataLane, PeerHello, TransportEvent } from '../transport.js'
-import { Association, type AssociationEnd } from './association.js'
+import { Association, type AssociationEnd, isDataLane } from './association.js'
 import { AssociationTable } from './association-table.js'
 import type {
   AssociationClient,
@@ -220,9 +220,10 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       case 'gated':
         return this.onGated(event)
       case 'laneOpened':
-        return this.onLaneOpened(event)
+        return isDataLane(event.lane) ? this.onLaneOpened(event, event.lane) : event.socket.destroy()
       case 'laneFailed':
-        return this.dials.onFailed(this.table.get(event.uid), event)
+        if (isDataLane(event.lane)) this.dials.onFailed(this.table.get(event.uid), event.lane, event.reason)
+        return
       case 'quarantinedBy':
         return this.endPeer(event.uid, 'quarantined')
       case 'identityChanged':
@@ -329,14 +330,11 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (known?.isReplacedBy(by) === true) this.end(known, 'peerReset')
   }
 
-  private onLaneOpened(event: EventOf<'laneOpened'>): void {
+  private onLaneOpened(event: EventOf<'laneOpened'>, name: DataLane): void {
     const { peer } = event
     const { table } = this
     // While closing, accept only lanes that still have work to finish.
-    if (
-      (this.closing && table.get(peer.uid)?.laneOf(event.lane)?.isNeeded !== true) ||
-      this.gone.has(peer.uid)
-    )
+    if ((this.closing && table.get(peer.uid)?.laneOf(name)?.isNeeded !== true) || this.gone.has(peer.uid))
       return event.socket.destroy()
     const there = table.at(addressKey(peer.address))
     this.endReplaced(there, peer.uid)
@@ -348,7 +346,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     }
     association.nodeId = peer.nodeId
     association.lacksDescriptors = false
-    const lane = this.lane(association, event.lane)
+    const lane = this.lane(association, name)
     if (association.opening === lane && event.socket.via === undefined) association.opening = undefined
     const had = lane.socket !== undefined
     lane.dialHighest = Math.max(lane.dialHighest, event.dial)

@@ -82,11 +82,11 @@ export class LaneDials<T, C> {
     }
   }
 
-  onFailed(association: Association<T, C> | undefined, failure: { lane: DataLane; reason: string }): void {
-    const lane = association?.laneOf(failure.lane)
+  onFailed(association: Association<T, C> | undefined, name: DataLane, reason: string): void {
+    const lane = association?.laneOf(name)
     if (association === undefined || lane === undefined) return
     if (association.opening === lane) association.opening = undefined
-    association.lacksDescriptors = failure.reason === 'noDescriptors'
+    association.lacksDescriptors = reason === 'noDescriptors'
     if (lane.socket === undefined) this.planReopen(association)
   }
 

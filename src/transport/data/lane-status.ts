@@ -7,15 +7,25 @@ interface WithLanes {
   lanes(): readonly { readonly name: DataLane; readonly socket: LaneSocket | undefined }[]
 }
 
+interface Associations {
+  get(uid: Uid): WithLanes | undefined
+}
+
 export function withLanes(
   peers: readonly PeerStatus[],
-  associations: { get(uid: Uid): WithLanes | undefined },
+  user: Associations,
+  system?: Associations,
 ): readonly PeerStatus[] {
   return peers.map((peer) => {
-    const all = associations.get(peer.uid)?.lanes() ?? []
-    const lanes = all.flatMap(({ name, socket }) => (socket === undefined ? [] : [statusOf(name, socket)]))
+    const own = openLanes(system?.get(peer.uid)).map((lane) => ({ ...lane, isSystem: true as const }))
+    const lanes = [...openLanes(user.get(peer.uid)), ...own]
     return lanes.length === 0 ? peer : { ...peer, lanes }
   })
+}
+
+function openLanes(association: WithLanes | undefined): LaneStatus[] {
+  const all = association?.lanes() ?? []
+  return all.flatMap(({ name, socket }) => (socket === undefined ? [] : [statusOf(name, socket)]))
 }
 
 function statusOf(lane: DataLane, { via, isUnix, whyNotUnix }: LaneSocket): LaneStatus {

@@ -86,7 +86,13 @@ export const SECRET_MISMATCHES: readonly (SecretMismatch | undefined)[] = [
 ]
 
 /** By wire code; 0 is the control lane. */
-export const DATA_LANES: readonly (LaneName | undefined)[] = [undefined, 'ordinary', 'large', 'system', 'systemLarge']
+export const DATA_LANES: readonly (LaneName | undefined)[] = [
+  undefined,
+  'ordinary',
+  'large',
+  'system',
+  'systemLarge',
+]
 
 export const QUARANTINE_REASONS: readonly (QuarantineReason | undefined)[] = [
   undefined,

@@ -115,7 +115,12 @@ export class EventDecoder {
     const ms = view.getFloat64(at + 32, true)
     switch (code) {
       case EventCode.linkUp:
-        return { type: 'linkUp', peer: this.peerAt(at), session, ...(this.isOn(at) && { hasSystemLanes: true }) }
+        return {
+          type: 'linkUp',
+          peer: this.peerAt(at),
+          session,
+          ...(this.isOn(at) && { hasSystemLanes: true }),
+        }
       case EventCode.linkDown:
         return { type: 'linkDown', uid, session, reason: named(LINK_DOWN_REASONS, this.reasonAt(at)) }
       case EventCode.suspicion: {

@@ -13,8 +13,8 @@ import { requireTls } from '../option-checks.js'
 import { OwnCertificate } from '../own-certificate.js'
 import { checkTls } from '../tls-options.js'
 import type {
-  LaneName,
   HeartbeatOptions,
+  LaneName,
   PeerStatus,
   QuarantineReason,
   SendResult,
@@ -117,7 +117,8 @@ class NativeTransport implements Transport {
 
   openLane(uid: Uid, lane: LaneName, dial: number): void {
     const code = DATA_LANES.indexOf(lane)
-    if (code < 1) throw invalidOption('lane', lane, `'ordinary', 'large', 'system' or 'systemLarge'; none was opened`)
+    if (code < 1)
+      throw invalidOption('lane', lane, `'ordinary', 'large', 'system' or 'systemLarge'; none was opened`)
     this.command(() => this.native.openLane(uid, code, dial))
   }
 

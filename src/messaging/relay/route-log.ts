@@ -1,0 +1,46 @@
+/** Logs changes of the route to a peer. The user and system lanes share it, so each change is logged once. */
+import type { Uid } from '../../core/model/address.js'
+import type { Logger } from '../../options/types.js'
+import { peerText } from '../failures.js'
+import type { Sender } from '../types.js'
+
+const ADVICE = 'Check the network between the two: routes, firewalls, network policies'
+
+export class RouteLog {
+  /** The last problem that was logged for each peer, and the monitors that still see a problem. */
+  private readonly logged = new Map<Uid, { problem: 'relayed' | 'cutOff'; readonly by: Set<object> }>()
+
+  constructor(private readonly logger: Logger) {}
+
+  relayed(by: object, peer: Sender, via: string): void {
+    if (!this.isNews(by, peer.uid, 'relayed')) return
+    this.logger.warn(
+      { peer, via },
+      `${peerText(peer)} and this node do not reach each other, though ${via} reaches both. Messages are relayed until the link recovers, and routers prefer others. ${ADVICE}`,
+    )
+  }
+
+  cutOff(by: object, peer: Sender): void {
+    if (!this.isNews(by, peer.uid, 'cutOff')) return
+    this.logger.warn(
+      { peer },
+      `${peerText(peer)} responds to other members but not to this node, and no member can relay (an earlier release, or messaging.relay is off). Requests to it are refused, and routers skip it. ${ADVICE}`,
+    )
+  }
+
+  direct(by: object, peer: Sender): void {
+    if (this.forget(by, peer.uid)) this.logger.info({ peer }, `${peerText(peer)} is reached directly again`)
+  }
+
+  /** Withdraws a monitor's report without logging. Returns true if it was the last one. */
+  forget(by: object, uid: Uid): boolean {
+    const known = this.logged.get(uid)
+    return known?.by.delete(by) === true && known.by.size === 0 && this.logged.delete(uid)
+  }
+
+  private isNews(by: object, uid: Uid, problem: 'relayed' | 'cutOff'): boolean {
+    const known = this.logged.get(uid)
+    this.logged.set(uid, { problem, by: (known?.by ?? new Set()).add(by) })
+    return known?.problem !== problem
+  }
+}
