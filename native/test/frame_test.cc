@@ -186,7 +186,7 @@ TEST("hello: rejects a missing uid, dial number or address, an unknown lane and 
   };
   CHECK(refused([](Hello& hello) { hello.uid = 0; }));
   CHECK(refused([](Hello& hello) { hello.dial = 0; }));
-  CHECK(refused([](Hello& hello) { hello.lane = static_cast<Lane>(3); }));
+  CHECK(refused([](Hello& hello) { hello.lane = static_cast<Lane>(5); }));
   CHECK(!refused([](Hello& hello) { hello.lane = Lane::kOrdinary; }));
   CHECK(refused([](Hello& hello) { hello.advertised.host.clear(); }));
   CHECK(refused([](Hello& hello) { hello.advertised.port = 0; }));

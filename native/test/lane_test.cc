@@ -215,7 +215,7 @@ TEST("an unexpected frame in a lane handshake closes only that connection") {
   }
   Linked pair(1);
   HandDriven unknown(pair.world, pair.a);
-  unknown.WriteHello(HelloOf(pair.b, 1, static_cast<Lane>(3)));
+  unknown.WriteHello(HelloOf(pair.b, 1, static_cast<Lane>(5)));
   CHECK(unknown.Refusal() == core::RefusalReason::kMalformed);
   CHECK(pair.a.counters.Get(BadInputReason::kBadHello) == 1);
   HandDriven leaving(pair.world, pair.a);

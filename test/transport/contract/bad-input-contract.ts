@@ -76,7 +76,7 @@ const FIRST_FRAMES: [string, BadInputReason, () => Uint8Array][] = [
   ['a hello cut short', 'badHello', () => ofKind(FrameKind.hello, hello().slice(20, 60))],
   ['a cluster name above its limit', 'badHello', () => corruptHello(38, 256)],
   ['a node id longer than the frame', 'badHello', () => corruptHello(40, 200)],
-  ['an unknown lane in the hello', 'badHello', () => corruptHello(36, Lane.large + 1)],
+  ['an unknown lane in the hello', 'badHello', () => corruptHello(36, Lane.systemLarge + 1)],
 ]
 
 const LATER_FRAMES: [string, BadInputReason, () => Uint8Array][] = [

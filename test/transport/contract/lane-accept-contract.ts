@@ -34,7 +34,7 @@ function laneHello(change: (body: Uint8Array) => Uint8Array | undefined): Uint8A
 }
 
 const BAD_HELLOS: [string, () => Uint8Array][] = [
-  ['a lane of a later version', () => laneHello((body) => void body.fill(3, 36, 37))],
+  ['a lane of a later version', () => laneHello((body) => void body.fill(5, 36, 37))],
   ['a lane of 255', () => laneHello((body) => void body.fill(255, 36, 37))],
   ['dial number 0', () => laneHello((body) => void body.fill(0, 32, 36))],
   ['no uid', () => laneHello((body) => void body.fill(0, 8, 16))],
