@@ -78,6 +78,7 @@ export interface NodeOptions {
   readonly heartbeat?: Partial<HeartbeatOptions>
   readonly dial?: Partial<DialOptions>
   readonly secrets?: readonly Uint8Array[]
+  readonly hasSystemLanes?: boolean
   /** Called by the sink, after the batch has been noted. */
   readonly onBatch?: (batch: readonly TransportEvent[]) => void
 }
@@ -96,6 +97,7 @@ export function transportOptions(harness: Harness, uid: Uid, options: NodeOption
     identity: { cluster: options.cluster ?? 'contract', nodeId: `node-${uid}`, uid },
     listen: options.listen ?? harness.listenAddress(),
     ...(options.advertise === undefined ? {} : { advertise: options.advertise }),
+    hasSystemLanes: options.hasSystemLanes ?? false,
     heartbeat: {
       intervalMs: 50,
       echoEvery: 3,

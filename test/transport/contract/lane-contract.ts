@@ -48,6 +48,18 @@ export function laneContract(context: ContractContext): void {
       await expectQuiet(context, a, b)
     })
 
+    it('of the system are announced with the link, and open like the others', async () => {
+      const { harness, open } = context
+      const a = await startNode(harness, open)
+      const b = await startNode(harness, open, { hasSystemLanes: true })
+      a.transport.connect(b.address, b.uid)
+      await harness.waitFor(() => [a, b].every((node) => eventsOf(node, 'linkUp').length > 0), 'the link')
+      expect([a, b].map((node) => eventsOf(node, 'linkUp')[0]!.hasSystemLanes)).toEqual([true, undefined])
+      await openLane(harness, a, b, 'system')
+      await openLane(harness, a, b, 'systemLarge')
+      expect(eventsOf(b, 'laneOpened').map(({ lane }) => lane)).toEqual(['system', 'systemLarge'])
+    })
+
     it.each([1, 0x8000_0000, 0xffff_ffff])(
       'dial number %i is reported unchanged on both sides',
       async (dial) => {

@@ -1,6 +1,6 @@
 /** A test's end of a data lane. Writes queued data as the socket accepts it, and records all callbacks. */
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../../../src/transport/lane-socket.js'
-import type { DataLane, TransportEvent } from '../../../src/transport/transport.js'
+import type { LaneName, TransportEvent } from '../../../src/transport/transport.js'
 import { eventsOf, type Harness, type Node } from './harness.js'
 
 export type LaneOpened = Extract<TransportEvent, { type: 'laneOpened' }>
@@ -94,7 +94,7 @@ export class LaneProbe implements LaneSocketHandler {
   }
 }
 
-export function lanesAt(node: Node, lane: DataLane): LaneOpened[] {
+export function lanesAt(node: Node, lane: LaneName): LaneOpened[] {
   return eventsOf(node, 'laneOpened').filter((event) => event.lane === lane)
 }
 
@@ -102,7 +102,7 @@ export function lanesAt(node: Node, lane: DataLane): LaneOpened[] {
 export async function laneAt(
   harness: Harness,
   node: Node,
-  lane: DataLane,
+  lane: LaneName,
   dial: number,
   dialler: string,
 ): Promise<LaneOpened> {
@@ -116,7 +116,7 @@ export async function openLane(
   harness: Harness,
   a: Node,
   b: Node,
-  lane: DataLane = 'ordinary',
+  lane: LaneName = 'ordinary',
   dial = 1,
 ): Promise<[LaneProbe, LaneProbe]> {
   a.transport.openLane(b.uid, lane, dial)
