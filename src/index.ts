@@ -9,7 +9,12 @@ export type { ClientEvent, ClusterClient, ConnectOptions } from './client/client
 export { connectCluster } from './client/connect-cluster.js'
 export type { DeathWatchHandle, Termination, WatchOptions } from './cluster/death-watches.js'
 export { DetectionInfeasibleError } from './cluster/detection/infeasible.js'
-export type { AuthorityFacts, AuthorityWait, MissingNode } from './cluster/diagnostics/authority-facts.js'
+export type {
+  AuthorityFacts,
+  AuthorityWait,
+  MissingNode,
+  PendingWait,
+} from './cluster/diagnostics/authority-facts.js'
 export type { ClusterExplanation, Explained } from './cluster/diagnostics/explanation.js'
 export type { Health } from './cluster/diagnostics/health.js'
 export type { LaneFacts } from './cluster/diagnostics/lane-facts.js'

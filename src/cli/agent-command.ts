@@ -107,6 +107,11 @@ function addReturnFlags(command: Command): Command {
       'how long to wait for unresponsive nodes before forming a cluster without them; 0 waits forever. Setting a time also lets units and locks resume without a quorum, which can lose saved state',
       whole,
     )
+    .option(
+      '--failover-after-ms <ms>',
+      'move the units and locks of an unreachable member after a lease of this length, without downing it',
+      whole,
+    )
     .addOption(
       new Option(
         '--on-other-cluster <what>',

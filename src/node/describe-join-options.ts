@@ -25,6 +25,7 @@ export function describeOptions(options: JoinOptions): Readonly<Record<string, O
     snapshots: snapshots && true,
     acceptOlderSnapshots,
     arbiter: options.arbiter?.description,
+    failoverAfterMs: options.failoverAfterMs,
     setup: setup && true,
   }
   add('', options, Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined)))

@@ -44,9 +44,9 @@ export async function joinWithDependencies(
   storage?: Storage,
 ): Promise<Cluster> {
   checkNodeOptions(options)
-  const { dataDir, snapshots, arbiter, acceptOlderSnapshots = false } = options ?? {}
+  const { dataDir, snapshots, arbiter, failoverAfterMs, acceptOlderSnapshots = false } = options ?? {}
   const join = (kept: NodeResources) =>
-    joinWith({ ...kept, snapshots, arbiter, acceptOlderSnapshots }, options, made, clock)
+    joinWith({ ...kept, snapshots, arbiter, failoverAfterMs, acceptOlderSnapshots }, options, made, clock)
   if (dataDir === undefined) return join({ storage, lastMembers: membersStore })
   // Validate all options before writing to disk.
   describeOptions(options)

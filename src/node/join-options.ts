@@ -2,10 +2,13 @@
 
 import type { BootstrapOptions } from '../bootstrap/options.js'
 import type { Arbiter } from '../cluster/lease/arbiter.js'
+import { downingStrategy } from '../cluster/options/check-downing.js'
 import type { MemberOptions } from '../cluster/options/member-options.js'
 import type { ManagementOptions } from '../operate/management/options.js'
-import { type Check, callable, flag, text } from '../options/checks.js'
+import { type Check, callable, flag, integer, text } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
+import { quorumRuleOf } from '../services/authority/protocol/quorum.js'
+import { FAILOVER_MS_MAX, FAILOVER_MS_MIN } from '../services/authority/protocol/timing.js'
 import type { SnapshotStore } from '../services/snapshots/snapshot-store.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
 import type { Cluster } from './skein-node.js'
@@ -44,6 +47,13 @@ export interface JoinOptions extends MemberOptions {
    */
   readonly arbiter?: Arbiter | undefined
   /**
+   * Fast failover: the units and locks of an unreachable member move as soon as its lease has ended, and it
+   * stays a member. This is the lease time, from 500 ms to 1 h; it is raised to twice the detection time. It
+   * needs a `downing` strategy with a quorum, or an `arbiter`. Set it on all nodes. Default: work moves only
+   * after the member is downed, and the lease time is `stableAfterMs`.
+   */
+  readonly failoverAfterMs?: number | undefined
+  /**
    * Called once, after the node starts listening and before it joins. Register listeners and handlers here,
    * so that they miss no event or request. A returned promise is awaited for at most `joinTimeoutMs`, and
    * must not wait for the cluster. If `setup` throws, the join fails.
@@ -61,6 +71,7 @@ export function checkNodeOptions(options: JoinOptions): void {
     (typeof arbiter?.read !== 'function' || typeof arbiter.compareAndSwap !== 'function')
   )
     throw new InvalidOptionError('arbiter', arbiter, 'kubernetesLease() or etcdLease() from skein/arbiters')
+  if (options?.failoverAfterMs !== undefined) checkFailover(options)
   if (bootstrap !== undefined) refuseContradictions(options)
   if (options?.management?.tls === true && options.tls === undefined)
     throw new InvalidOptionError('management.tls', true, 'certificates of its own, since the node has no tls')
@@ -72,6 +83,17 @@ const snapshotStore: Check<SnapshotStore> = (value, path) => {
   const { claim, history } = (value ?? {}) as Partial<SnapshotStore>
   if (typeof claim === 'function' && typeof history === 'function') return value as SnapshotStore
   throw new InvalidOptionError(path, value, 'a store of skein/snapshots, such as diskSnapshots(folder)')
+}
+
+function checkFailover({ failoverAfterMs, downing, arbiter }: JoinOptions): void {
+  integer(FAILOVER_MS_MIN, FAILOVER_MS_MAX)(failoverAfterMs, 'failoverAfterMs')
+  if (arbiter !== undefined || (downing !== undefined && quorumRuleOf(downingStrategy(downing, 'downing'))))
+    return
+  throw new InvalidOptionError(
+    'failoverAfterMs',
+    failoverAfterMs,
+    'a cluster with leases: set `downing` to a strategy with a quorum, such as keepMajority(), or set `arbiter`',
+  )
 }
 
 function refuseContradictions({ management, seeds, downing }: JoinOptions): void {

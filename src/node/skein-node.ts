@@ -123,6 +123,7 @@ export interface NodeResources {
   /** Lets a unit start from an older snapshot if all holders of its latest one are missing. */
   readonly acceptOlderSnapshots?: boolean
   readonly arbiter?: Arbiter | undefined
+  readonly failoverAfterMs?: number | undefined
   /** Persists the last known members. Without it they are remembered in memory only. */
   readonly lastMembers?: LastMembersStore | undefined
   /** Resource gauges of the host. A simulated node has none. */
@@ -146,7 +147,15 @@ export class SkeinNode extends MemberNode implements Cluster {
   readonly #allClosed: Promise<Closed>
 
   constructor(
-    { storage, snapshots, gauges, server, arbiter, acceptOlderSnapshots = false }: NodeResources,
+    {
+      storage,
+      snapshots,
+      gauges,
+      server,
+      arbiter,
+      failoverAfterMs,
+      acceptOlderSnapshots = false,
+    }: NodeResources,
     options: ResolvedOptions,
     identity: NodeIdentity,
     parts: NodeParts,
@@ -165,6 +174,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       snapshots,
       acceptOlderSnapshots,
       arbiter,
+      failoverAfterMs,
     })
     this.directory = this.#services.directory
     this.snapshots = this.#services.snapshots

@@ -19,13 +19,33 @@ export interface AuthorityWait {
    * - `formerMembers`: members of the previous cluster are missing, and may still be working.
    * - `arbiter`: the arbiter is unavailable, or another cluster holds it.
    * - `newerState`: nodes that outlived a member of this cluster may have newer snapshots.
+   * - `voterChange`: new voters cannot store the record or the index. Leases continue, but saves may fail.
    */
-  readonly reason: 'voters' | 'seeds' | 'members' | 'formerMembers' | 'arbiter' | 'newerState'
+  readonly reason: 'voters' | 'seeds' | 'members' | 'formerMembers' | 'arbiter' | 'newerState' | 'voterChange'
   /** The first 16 of them. */
   readonly missing: readonly MissingNode[]
   readonly missingCount: number
   /** The arbiter's error, if there is one. */
   readonly detail?: string | undefined
+}
+
+/** A wait that delays only some work, or that ends by itself. */
+export interface PendingWait extends Pick<AuthorityWait, 'missing' | 'missingCount'> {
+  /**
+   * - `lease`: the units and locks of the missing node move when its lease has ended.
+   * - `downing`: they move when, in addition, that node is downed.
+   * - `voterChange`: the missing nodes keep a change of voters from finishing.
+   * - `election`: no unit moves and no lock is granted until the missing node, if there is one, is elected.
+   */
+  readonly reason: 'lease' | 'downing' | 'voterChange' | 'election'
+  /** The incarnation of the missing node, except for `voterChange`. */
+  readonly uid?: string | undefined
+  /** For how long this node has known of the wait. */
+  readonly waitedMs: number
+  /** For `lease` and `downing`: the lease has ended after this time at the latest. */
+  readonly remainingMs?: number | undefined
+  /** The wait in words. It has no times, so it stays the same while the wait lasts. */
+  readonly why: string
 }
 
 export interface AuthorityFacts {
@@ -42,6 +62,8 @@ export interface AuthorityFacts {
   readonly durableVoters: number
   /** Undefined unless exclusive work waits. */
   readonly wait: AuthorityWait | undefined
+  /** With the 16 oldest waits for a lease. A node of release 0.3.0 does not report it. */
+  readonly pending?: readonly PendingWait[] | undefined
   /** The state in words, with the remedy if work waits. */
   readonly why: string
 }

@@ -39,8 +39,8 @@ const UNITS_NAMED_MAX = 8
 
 export type ShutdownPhase = keyof typeof PHASES
 
-/** `signal` aborts when the sequence is over. */
-export type ShutdownTask = (signal: AbortSignal) => unknown
+/** `signal` aborts when the sequence is over. `timeoutMs` is the time for the whole sequence. */
+export type ShutdownTask = (signal: AbortSignal, timeoutMs: number) => unknown
 
 /** What services see of the sequence. */
 export type ShutdownHooks = Pick<ShutdownSequence, 'add' | 'reportRisks'>
@@ -94,7 +94,7 @@ export class ShutdownSequence {
       }
       const tasks = [...(this.#tasks.get(phase) ?? [])]
       if (signal.aborted || tasks.length === 0) continue
-      const done = Promise.all(tasks.map((task) => this.#attempt(phase, task, signal)))
+      const done = Promise.all(tasks.map((task) => this.#attempt(phase, () => task(signal, timeoutMs))))
       if ((await this.#endsBy(done, startMs + timeoutMs * share, signal)) || signal.aborted) continue
       late.push(done)
       const text = `the shutdown phase ${phase} is not done in time, and the next one begins. To give it longer, raise timeoutMs of shutdown()`
@@ -108,9 +108,9 @@ export class ShutdownSequence {
     this.#running?.abort()
   }
 
-  async #attempt(phase: ShutdownPhase, task: ShutdownTask, signal: AbortSignal): Promise<void> {
+  async #attempt(phase: ShutdownPhase, task: () => unknown): Promise<void> {
     try {
-      await task(signal)
+      await task()
     } catch (err) {
       this.logger.error({ err, phase }, `a ${phase === 'userTasks' ? 'beforeExit' : 'shutdown'} task failed`)
     }

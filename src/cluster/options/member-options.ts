@@ -184,6 +184,7 @@ export type NodeOptionName =
   | 'snapshots'
   | 'acceptOlderSnapshots'
   | 'arbiter'
+  | 'failoverAfterMs'
   | 'setup'
 
 /** Compile-time check that validation knows every option of `T`. Evaluates to `never` otherwise. */

@@ -100,6 +100,7 @@ const KNOWN = namesOf<MemberOptions & Record<NodeOptionName, unknown>>({
   snapshots: true,
   acceptOlderSnapshots: true,
   arbiter: true,
+  failoverAfterMs: true,
   setup: true,
 })
 

@@ -1,16 +1,20 @@
 /** The sentences about leases and quorums. Errors, events, the log and `explain()` share them. */
-import type { AuthorityFacts, AuthorityWait } from '../diagnostics/authority-facts.js'
+import type { AuthorityFacts, AuthorityWait, PendingWait } from '../diagnostics/authority-facts.js'
 import type { EventOf } from '../events/events.js'
 
 const WORK = 'units, locks and elections'
 const OVERRIDE = 'run `skein found` or call cluster.found() on one member'
 
-export function authorityWaitText({ reason, missing, missingCount, detail }: AuthorityWait): string {
+function namesOf({ missing, missingCount }: Pick<AuthorityWait, 'missing' | 'missingCount'>): string {
   const listed = missing.map(({ nodeId, address }) =>
     (nodeId ?? address) === address ? address : `${nodeId} at ${address}`,
   )
-  const names =
-    listed.join(', ') + (missingCount > listed.length ? ` and ${missingCount - listed.length} more` : '')
+  return listed.join(', ') + (missingCount > listed.length ? ` and ${missingCount - listed.length} more` : '')
+}
+
+export function authorityWaitText(wait: AuthorityWait): string {
+  const { reason, missing, detail } = wait
+  const names = namesOf(wait)
   switch (reason) {
     case 'voters': {
       const disks = missing.some(({ isDurable }) => isDurable) ? ' with their dataDir' : ''
@@ -37,6 +41,22 @@ export function authorityWaitText({ reason, missing, missingCount, detail }: Aut
         : `${WORK} wait for the arbiter. Restore access to ${detail}`
     case 'newerState':
       return `persisted units wait for one of these nodes, which kept running after a member of this cluster had stopped and may have newer state: ${names}. Start one with its dataDir. To continue from the older state, ${OVERRIDE}`
+    case 'voterChange':
+      return `a change of voters waits for ${names || 'the copy of the snapshot index'}. Leases continue, but saves may fail, and the quorum may depend on nodes that have gone. Check the disks and the network of the voters, or add a member`
+  }
+}
+
+export function pendingWaitText(wait: Omit<PendingWait, 'why'>): string {
+  const names = namesOf(wait)
+  switch (wait.reason) {
+    case 'lease':
+      return `the units and locks of ${names} move when its lease has ended`
+    case 'downing':
+      return `the units and locks of ${names} move when it is downed and its lease has ended. To move them without downing, set \`failoverAfterMs\``
+    case 'voterChange':
+      return authorityWaitText({ ...wait, reason: 'voterChange' })
+    case 'election':
+      return `no unit moves and no lock is granted until ${names || 'a member'} is elected as coordinator`
   }
 }
 

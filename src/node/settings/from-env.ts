@@ -63,6 +63,7 @@ const PARSERS: { readonly [K in keyof Required<NodeSettings>]: (text: string) =>
   secretFile: readClusterSecrets,
   joinTimeoutMs: whole,
   foundAloneAfterMs: whole,
+  failoverAfterMs: whole,
   onOtherCluster: choice(['join', 'tell']),
   rejoin: boolean,
   dataDir: String,

@@ -22,6 +22,7 @@ export interface NodeSettings extends DowningFlags, ManagementFlags, TlsFlags {
   readonly secretFile?: readonly string[]
   readonly joinTimeoutMs?: number
   readonly foundAloneAfterMs?: number
+  readonly failoverAfterMs?: number
   readonly onOtherCluster?: 'join' | 'tell'
   readonly rejoin?: boolean
   readonly dataDir?: string
@@ -59,6 +60,7 @@ export function joinOptions(flags: NodeSettings): JoinOptions {
     ...managementOptions(flags),
     joinTimeoutMs: flags.joinTimeoutMs,
     foundAloneAfterMs: flags.foundAloneAfterMs === 0 ? false : flags.foundAloneAfterMs,
+    failoverAfterMs: flags.failoverAfterMs,
     onOtherCluster: flags.onOtherCluster,
     rejoin: flags.rejoin,
     dataDir: flags.dataDir,

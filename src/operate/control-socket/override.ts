@@ -9,7 +9,8 @@ export function overrideObstacle(
 ): string | undefined {
   const hasUnreachable = members.some(({ reachability }) => reachability === 'unreachable')
   const reason = authority?.wait?.reason
-  if (reason === 'arbiter' || reason === 'members') return `this wait cannot be overridden: ${authority?.why}`
+  if (reason === 'arbiter' || reason === 'members' || reason === 'voterChange')
+    return `this wait cannot be overridden: ${authority?.why}`
   if (hasUnreachable && reason !== 'newerState')
     return 'some members are unreachable. If they are lost for good, run `skein down-unreachable --force`'
   if (reason === undefined) return 'this node is a member of a cluster and is not waiting for a quorum'

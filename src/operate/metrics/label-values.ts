@@ -36,6 +36,7 @@ export const WAIT_REASONS = all<AuthorityWait['reason']>({
   formerMembers: 0,
   arbiter: 0,
   newerState: 0,
+  voterChange: 0,
 })
 
 export const DROP_REASONS = all<DropReason>({

@@ -48,6 +48,8 @@ export interface ServiceResources {
   readonly snapshots: SnapshotStore | undefined
   readonly acceptOlderSnapshots: boolean
   readonly arbiter: Arbiter | undefined
+  /** The lease time of fast failover. Undefined: work moves only after its member is downed. */
+  readonly failoverAfterMs?: number | undefined
   /** Called on the coordinator for each committed record. */
   readonly onCommitted?: (record: AuthorityRecord) => void
 }
@@ -83,6 +85,7 @@ class Services {
       downing,
       storage,
       arbiter,
+      failoverAfterMs: resources.failoverAfterMs,
       detectionMs,
       onCommitted,
     })

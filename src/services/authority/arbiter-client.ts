@@ -1,7 +1,7 @@
 /** Runs the machine's reads and writes against the user's arbiter (A9), each with a deadline. */
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { ShellClock } from '../../time/clock.js'
-import { decodeArbiterValue, encode, TEXT_LENGTH_MAX } from './codec.js'
+import { decodeArbiterValue, encodeArbiterValue, TEXT_LENGTH_MAX } from './codec.js'
 import type { ArbiterResult, ArbiterValue } from './protocol/machine-io.js'
 
 export class ArbiterClient {
@@ -25,7 +25,7 @@ export class ArbiterClient {
 
   write(expected: string | undefined, value: ArbiterValue, timeoutMs: number): Promise<ArbiterResult> {
     return this.#within(timeoutMs, async (signal) => {
-      const revision = await this.arbiter.compareAndSwap(expected, encode(value).toString(), signal)
+      const revision = await this.arbiter.compareAndSwap(expected, encodeArbiterValue(value), signal)
       return revision === undefined ? { type: 'conflict' } : { type: 'found', revision, value }
     })
   }

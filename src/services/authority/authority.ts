@@ -5,13 +5,13 @@
 import type { AuthorityFacts, AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { authorityText, authorityWaitText } from '../../cluster/text/authority.js'
+import { authorityText, authorityWaitText, pendingWaitText } from '../../cluster/text/authority.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import type { Uid } from '../../core/model/address.js'
 import type { SyncedDirectory } from '../directory/directory.js'
 import { type Register, registerIn, type Storage } from '../storage/storage.js'
 import { ArbiterClient } from './arbiter-client.js'
-import { decodeMessage, decodeState, encode, isStamp } from './codec.js'
+import { decodeMessage, decodeState, encodeState, isStamp } from './codec.js'
 import { AuthorityDriver } from './driver.js'
 import { withoutRecord } from './protocol/acceptor.js'
 import type { Protection } from './protocol/follower.js'
@@ -35,6 +35,8 @@ export interface AuthorityOptions {
   /** Undefined: the node is a volatile voter. */
   readonly storage: Storage | undefined
   readonly arbiter?: Arbiter | undefined
+  /** The lease time of fast failover. Undefined: work moves only after its member is downed. */
+  readonly failoverAfterMs?: number | undefined
   /** After how long a silent member is suspected. */
   detectionMs(): number
   /** Called on the coordinator for each committed record. */
@@ -69,6 +71,7 @@ export class Authority {
   #loaded: VoterState | undefined
   #driver: AuthorityDriver | undefined
   #hasEnded = false
+  #isRetiring = false
   #isReleased = false
   readonly #exitWaiters: (() => void)[] = []
 
@@ -80,7 +83,7 @@ export class Authority {
     this.#register = storage && registerIn(storage, 'authority')
     this.#notice = new WaitNotice(runtime)
     cluster.on('rejoining', () => {
-      this.#hasEnded = this.#isReleased = false
+      this.#hasEnded = this.#isRetiring = this.#isReleased = false
       this.#driver?.resume()
     })
     if (this.#rule === undefined) {
@@ -88,6 +91,11 @@ export class Authority {
       return
     }
     this.#index = new QuorumIndex(runtime, directory, this.#rule, () => this.#machine)
+    // V2: the quorum must not depend on a leaver whose handover misses the deadline.
+    runtime.shutdown.add('stopTakingWork', (signal, timeoutMs) => {
+      const timer = runtime.clock.schedule(Math.floor(timeoutMs / 2), () => this.#retire())
+      signal.addEventListener('abort', () => timer.cancel())
+    })
     cluster.once('listening', () => {
       if (this.#loaded?.record !== undefined) this.start()
     })
@@ -147,7 +155,8 @@ export class Authority {
   }
 
   get #wait(): AuthorityWait | undefined {
-    return this.#machine?.follower.wait ?? this.staleStart?.wait
+    const { wait, stuck } = this.#machine?.follower ?? {}
+    return wait ?? (stuck && { ...stuck, reason: 'voterChange' }) ?? this.staleStart?.wait
   }
 
   /** For errors: why exclusive work waits, and what to do. */
@@ -194,12 +203,22 @@ export class Authority {
       },
       stepped: () => this.#onStep(),
     })
+    if (this.#isRetiring) this.#driver.submit({ type: 'retire' })
     if (this.#isReleased) this.#driver.submit({ type: 'release' })
     if (this.#hasEnded) this.#driver.suspend()
   }
 
   endTerm(term: number): void {
     this.#driver?.submit({ type: 'endTerm', term })
+  }
+
+  /**
+   * B3: the next record of this coordinator's term names these copies of the table. A later call replaces one
+   * that is not written yet. It has no effect under the rules of release 0.3.0.
+   */
+  proposeCopies(uids: readonly Uid[]): void {
+    const term = this.committed?.term
+    if (term !== undefined) this.#driver?.submit({ type: 'copies', copies: { term, uids } })
   }
 
   /** A7c. Returns false if this node knows of no wait that an override can end. */
@@ -209,7 +228,8 @@ export class Authority {
     if (this.#machine === undefined || this.protection === 'margins' || this.#options.arbiter !== undefined)
       return false
     // Just after a founding there is neither a lease nor a reported wait. A commit cancels the override.
-    if (reason === 'members' || (reason === undefined && this.hasLease)) return false
+    if (reason === 'members' || reason === 'voterChange' || (reason === undefined && this.hasLease))
+      return false
     if (this.#options.runtime.cluster.state.unreachable.length > 0) return false
     this.allowOverride()
     return true
@@ -270,6 +290,7 @@ export class Authority {
     if (machine === undefined && wait === undefined) return undefined
     const { record, hasLease, coordinator } = this
     const basis = this.#options.arbiter === undefined ? 'quorum' : 'arbiter'
+    const pending = machine?.pending(this.#options.runtime.clock.nowMs()) ?? []
     const facts = {
       basis: this.protection === 'margins' ? 'margins' : basis,
       hasLease,
@@ -280,27 +301,35 @@ export class Authority {
       voters: record?.voters.length ?? 0,
       durableVoters: record?.voters.filter(({ isDurable }) => isDurable).length ?? 0,
       wait,
+      pending: pending.map((one) => ({ ...one, why: pendingWaitText(one) })),
     } as const
     return { ...facts, why: authorityText(facts) }
   }
 
   #settings(rule: QuorumRule): AuthoritySettings {
-    const { runtime, downing, arbiter, detectionMs } = this.#options
+    const { runtime, downing, storage, arbiter, failoverAfterMs, detectionMs } = this.#options
     const { stableAfterMs, downRemovalMarginMs = stableAfterMs } = downing
     return {
       rule,
       isDurable: this.#register !== undefined && arbiter === undefined,
       hasArbiter: arbiter !== undefined,
+      hasFastFailover: failoverAfterMs !== undefined,
       marginMs: stableAfterMs + downRemovalMarginMs,
       formation: runtime.formation,
-      leaseMs: () => leaseTimeMs(stableAfterMs, detectionMs()),
+      leaseMs: () => leaseTimeMs(failoverAfterMs ?? stableAfterMs, detectionMs()),
+      isIndexBehind: () => storage?.fault !== undefined,
       termMin: () => this.#user?.termMin() ?? 0,
       isOwnCluster: (uid) => runtime.affiliationOf(uid) === 'member',
     }
   }
 
+  #retire(): void {
+    this.#isRetiring = true
+    this.#driver?.submit({ type: 'retire' })
+  }
+
   async #store(state: VoterState): Promise<void> {
-    await this.#register?.write(encode({ ...state, cluster: this.#options.clusterName }))
+    await this.#register?.write(encodeState({ ...state, cluster: this.#options.clusterName }))
   }
 
   #onCommitted(record: AuthorityRecord): void {

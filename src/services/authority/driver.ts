@@ -150,7 +150,7 @@ export class AuthorityDriver {
         return
       case 'copyIndex':
         return void index
-          .synchronize(effect.record)
+          .copy(effect.record)
           .then((isCopied) => this.submit({ type: 'indexCopied', record: effect.record, isCopied }))
       case 'readArbiter':
         return void arbiter?.read(timeoutMs).then(submitResult)

@@ -16,7 +16,7 @@ import {
   type IndexRequest,
 } from './codec.js'
 import { isQuorum, type QuorumRule } from './protocol/quorum.js'
-import { type AuthorityRecord, isStampOf, stampOf } from './protocol/record.js'
+import { type AuthorityRecord, allVoters, isStampOf, stampOf } from './protocol/record.js'
 
 export const HOLDERS_PREFIX = 'kept/'
 export const LOCK_CEILING_KEY = 'locks/ceiling'
@@ -28,6 +28,8 @@ const PAGE_ENTRIES = 128
 export interface IndexVoter {
   readonly record: AuthorityRecord | undefined
   readonly voterId: string
+  /** The disk has refused the last write to the index. */
+  readonly isIndexBehind: boolean
 }
 
 export class QuorumIndex {
@@ -48,13 +50,23 @@ export class QuorumIndex {
    * Merges the index of a quorum of `record` into this node's, and stores the result on a quorum. Resolves
    * with false if too few voters answer, or if they have moved on to another record.
    */
-  async synchronize(record: AuthorityRecord): Promise<boolean> {
+  synchronize(record: AuthorityRecord): Promise<boolean> {
+    return this.#transfer(record, record)
+  }
+
+  /** A4: only the new voters of a joint record must store the index, so a full disk can lose its vote. */
+  copy(joint: AuthorityRecord): Promise<boolean> {
+    return this.#transfer(joint, { ...joint, previous: undefined })
+  }
+
+  async #transfer(record: AuthorityRecord, target: AuthorityRecord): Promise<boolean> {
     const stamp = stampOf(record)
     const digest = this.#digest()
     const equal = new Map<Uid, string>()
     const read = async (uid: Uid): Promise<string | undefined> => {
-      let reply = await this.#ask(uid, record, { stamp, digest })
-      if (reply !== undefined && reply.entries === undefined) equal.set(uid, reply.voterId)
+      let reply = await this.#ask(uid, record, { stamp, digest, acceptsUnstored: true })
+      if (reply !== undefined && reply.entries === undefined && !reply.isUnstored)
+        equal.set(uid, reply.voterId)
       while (reply?.entries !== undefined) {
         if (!this.#merge(uid, reply.entries)) return undefined
         if (reply.entries.length < PAGE_ENTRIES) break
@@ -64,9 +76,9 @@ export class QuorumIndex {
     }
     if (!(await this.#untilQuorum(record, read))) return false
     const isUnchanged = this.#digest() === digest
-    if (isUnchanged && isQuorum(this.rule, record, new Set(equal.values()))) return true
+    if (isUnchanged && isQuorum(this.rule, target, new Set(equal.values()))) return true
     const all = this.#entriesOf(this.#keys())
-    return this.#untilQuorum(record, async (uid) => {
+    return this.#untilQuorum(target, async (uid) => {
       if (isUnchanged && equal.has(uid)) return equal.get(uid)
       for (let at = 0; ; at += PAGE_ENTRIES) {
         const reply = await this.#ask(uid, record, { stamp, entries: all.slice(at, at + PAGE_ENTRIES) })
@@ -79,13 +91,19 @@ export class QuorumIndex {
   #untilQuorum(record: AuthorityRecord, task: (uid: Uid) => Promise<string | undefined>): Promise<boolean> {
     const members = this.runtime.cluster.state.members.filter((one) => one.reachability !== 'unreachable')
     const done = new Set<string>()
+    const failed = new Set<Uid>()
+    const mayYetSucceed = () => {
+      const open = allVoters(record).flatMap(({ uid, id }) => (failed.has(uid) ? [] : id))
+      return isQuorum(this.rule, record, new Set([...done, ...open]))
+    }
     // Counting a quorum visits all voters, so a large cluster counts only after every few answers.
     const stride = Math.ceil(members.length / 16)
     return new Promise((resolve, reject) => {
       const tasks = members.map(async ({ uid }) => {
         const id = await task(uid)
-        if (id !== undefined) done.add(id)
-        if (done.size % stride === 0 && isQuorum(this.rule, record, done)) resolve(true)
+        if (id === undefined) {
+          if (failed.add(uid).size % stride === 0 && !mayYetSucceed()) resolve(false)
+        } else if (done.add(id).size % stride === 0 && isQuorum(this.rule, record, done)) resolve(true)
       })
       Promise.all(tasks).then(() => resolve(isQuorum(this.rule, record, done)), reject)
     })
@@ -100,15 +118,16 @@ export class QuorumIndex {
 
   async #answer(
     from: Uid,
-    { stamp, digest, after = '', entries }: IndexRequest,
+    { stamp, digest, after = '', entries, acceptsUnstored }: IndexRequest,
   ): Promise<IndexReply | undefined> {
-    const { record, voterId = '' } = this.voter() ?? {}
+    const { record, voterId = '', isIndexBehind } = this.voter() ?? {}
     // Safety: a voter with this record refuses writes under older ones, so none can slip past this read.
     if (record === undefined || !isStampOf(stamp, record)) return undefined
     if (entries === undefined && digest !== this.#digest()) {
       const keys = this.#keys().filter((key) => key > after)
       return { voterId, entries: this.#entriesOf(keys.slice(0, PAGE_ENTRIES)) }
     }
+    if (acceptsUnstored && isIndexBehind) return { voterId, isUnstored: true }
     if (!this.#merge(from, entries ?? [])) return undefined
     return (await this.directory.stored()) ? { voterId } : undefined
   }

@@ -1,7 +1,7 @@
 /** Tells the allocation machine what it needs to know of the authority service, whenever that changes. */
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import type { Authority } from '../authority/authority.js'
-import { type AuthorityRecord, allVoters } from '../authority/protocol/record.js'
+import { type AuthorityRecord, holdersOf as holderEntriesOf } from '../authority/protocol/record.js'
 import type { LeaseView } from './allocation/machine-io.js'
 
 export class LeaseViews {
@@ -38,7 +38,7 @@ const holdersByRecord = new WeakMap<AuthorityRecord, ReadonlySet<string>>()
 
 /** The incarnations that may hold a lease under this record. */
 export function holdersOf(record: AuthorityRecord): ReadonlySet<string> {
-  const holders = holdersByRecord.get(record) ?? new Set(allVoters(record).map(({ uid }) => uid))
+  const holders = holdersByRecord.get(record) ?? new Set(holderEntriesOf(record).map(({ uid }) => uid))
   holdersByRecord.set(record, holders)
   return holders
 }

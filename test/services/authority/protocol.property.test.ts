@@ -15,8 +15,8 @@ import type {
 import { MAJORITY } from '../../../src/services/authority/protocol/quorum.js'
 import {
   type AuthorityRecord,
-  allVoters,
   compareRecords,
+  holdersOf,
 } from '../../../src/services/authority/protocol/record.js'
 import { createRandom } from '../../../src/time/random.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
@@ -72,6 +72,8 @@ class World {
       rule: MAJORITY,
       isDurable: true,
       hasArbiter: false,
+      hasFastFailover: false,
+      isIndexBehind: () => false,
       marginMs: 0,
       formation: {
         firstStart: () => ({
@@ -105,7 +107,7 @@ class World {
     const delayMs = Math.ceil(machine.nextDeadline() / rate - this.clock.nowMs())
     if (Number.isFinite(delayMs))
       host.timer = this.clock.schedule(Math.max(1, delayMs), () => this.#step(host))
-    const holders = this.#newest === undefined ? [] : allVoters(this.#newest).map(({ uid }) => uid)
+    const holders = this.#newest === undefined ? [] : holdersOf(this.#newest).map(({ uid }) => uid)
     for (const one of this.hosts)
       if (this.hasLease(one) && !holders.includes(one.self.uid))
         this.faults.push(`${one.self.nodeId} has a lease, but is not in the newest committed record`)

@@ -2,6 +2,7 @@
 import { vi } from 'vitest'
 import { FormationTracker } from '../../../src/core/founding/formation-facts.js'
 import { Authority } from '../../../src/services/authority/authority.js'
+import { LeaseGrants } from '../../../src/services/authority/protocol/lease-grants.js'
 import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
 import type { AuthorityInput } from '../../../src/services/authority/protocol/machine-io.js'
 import { UnitService } from '../../../src/services/units/unit-service.js'
@@ -109,9 +110,8 @@ export const UNIT_BUGS: readonly Bug[] = [
   },
   {
     rule: 'workResumes',
-    title: 'the coordinator never completes a change of voters',
-    plant: () =>
-      mapAuthorityInputs((input, nowMs) => (input.type === 'indexCopied' && nowMs > 20_000 ? [] : [input])),
+    title: 'the coordinator waits for the lease of a dead holder for ever',
+    plant: () => vi.spyOn(LeaseGrants.prototype, 'expiresAtMs').mockReturnValue(Number.POSITIVE_INFINITY),
     plan: FAILOVER,
   },
   {

@@ -2,20 +2,18 @@
  * A coordinator before it is elected (A1, A7, A9). It polls the members, and asks for promises only when it
  * can win. So a minority never raises the term, and cannot depose the coordinator when a partition heals.
  */
-import { type Address, formatAddress } from '../../../core/model/address.js'
+import type { Address } from '../../../core/model/address.js'
 import { ENDED_HISTORIES_MAX } from './acceptor.js'
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Context } from './context.js'
 import { endedHistories, missingVoters, reasonToStart, winnerOf } from './histories.js'
-import type { Prepare, Wait } from './messages.js'
-import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
+import { type Missing, type Prepare, type Wait, waitFor } from './messages.js'
+import { type AnsweredPeer, canRead, hasIsolatingRules, idsOf, isInReach, type Peer } from './peers.js'
 import { isQuorum, isQuorumOf } from './quorum.js'
-import { mayBecomeVoter, voterOf } from './reconfiguration.js'
-import { type AuthorityRecord, type HistoryReason, nextVoterId, stampOf } from './record.js'
+import { mayBecomeHolder, voterOf } from './reconfiguration.js'
+import { type AuthorityRecord, type HistoryReason, ISOLATING_RULES, nextVoterId, stampOf } from './record.js'
 import { patchOf } from './record-patch.js'
 import { expiryMs, renewalMs } from './timing.js'
-
-export const MISSING_LISTED_MAX = 16
 
 export interface Victory {
   /** The first record of the term. */
@@ -25,8 +23,6 @@ export interface Victory {
   /** No earlier lease can still be valid. */
   readonly haveLeasesExpired?: boolean
 }
-
-type Missing = Omit<Wait['missing'][number], 'address'> & { readonly address: Address }
 
 export class Candidate {
   wait: Wait | undefined
@@ -86,6 +82,7 @@ export class Candidate {
     const known = record ?? (wait === undefined ? this.own : undefined)
     const call: Prepare = {
       type: 'prepare',
+      rules: ISOLATING_RULES,
       round: peers.round,
       stamp: known && stampOf(known),
       term,
@@ -93,8 +90,9 @@ export class Candidate {
       legacy,
     }
     let withRecord: Prepare | undefined
-    const callOf = ({ status }: Peer): Prepare => {
-      if (record === undefined || status === undefined || status.stamp !== undefined) return call
+    const callOf = (peer: Peer): Prepare => {
+      if (record === undefined || peer.status === undefined || peer.status.stamp !== undefined) return call
+      if (!canRead(peer, record)) return call
       withRecord ??= { ...call, patch: patchOf(record) }
       return withRecord
     }
@@ -201,13 +199,6 @@ export class Candidate {
   }
 }
 
-export function waitFor(reason: Wait['reason'], nodes: readonly Missing[], detail?: string): Wait {
-  const missing = nodes
-    .slice(0, MISSING_LISTED_MAX)
-    .map(({ nodeId, address, isDurable }) => ({ nodeId, address: formatAddress(address), isDurable }))
-  return { reason, missing, missingCount: nodes.length, detail }
-}
-
 function membersBesides({ peers }: Context, some: readonly Peer[]): readonly Missing[] {
   const present = new Set(some)
   return peers.all.filter((peer) => !present.has(peer)).map(({ member }) => member)
@@ -230,7 +221,13 @@ function firstRecord(
   const replaces = [...endedHistories(records, answered), ...overridden].slice(-ENDED_HISTORIES_MAX)
   const history = { id: `${term}-${self.uid}`, reason, term, startedBy: self.uid, replaces }
   const voters = answered
-    .filter(mayBecomeVoter)
+    .filter(mayBecomeHolder)
     .map((peer) => voterOf(peer, term, peer.status.stamp && nextVoterId(peer.status.id)))
-  return voters.length === 0 ? undefined : { record: { history, term, version: 0, leaseMs, voters } }
+  if (voters.length === 0) return undefined
+  const record = { history, term, version: 0, leaseMs, voters }
+  return {
+    record: answered.every(hasIsolatingRules)
+      ? { ...record, rules: ISOLATING_RULES, holders: voters }
+      : record,
+  }
 }

@@ -3,12 +3,14 @@ import type { Member } from '../../../core/model/model.js'
 import type { ArbiterLink } from './arbiter-link.js'
 import type { AuthoritySettings, Emit } from './machine-io.js'
 import type { Peers } from './peers.js'
+import type { RevocationTimes } from './revocations.js'
 
 export interface Context {
   readonly settings: AuthoritySettings
   readonly emit: Emit
   readonly peers: Peers
   readonly arbiter: ArbiterLink | undefined
+  readonly revocationTimes: RevocationTimes
   readonly self: Member
   /** The node's clock without its pauses. Waits use it, so that a pause never shortens one. */
   readonly nowMs: number

@@ -1,15 +1,22 @@
-/** The elected coordinator of one term: it commits records, grants leases and changes the voters (A3 to A6). */
-import type { Uid } from '../../../core/model/address.js'
+/** The elected coordinator of one term: it commits records and grants leases (A3, A5). */
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Victory } from './candidate.js'
 import type { Context } from './context.js'
 import { winnerOf } from './histories.js'
 import { LeaseGrants } from './lease-grants.js'
 import type { Accept } from './messages.js'
-import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
-import { isQuorum, isQuorumOf } from './quorum.js'
-import { nextVoters } from './reconfiguration.js'
-import { type AuthorityRecord, isStampOf, stampOf, type Voter } from './record.js'
+import { NextRecord } from './next-record.js'
+import { type AnsweredPeer, canRead, idsOf, isInReach, type Peer } from './peers.js'
+import { isQuorum } from './quorum.js'
+import {
+  type AuthorityRecord,
+  holdersOf,
+  ISOLATING_RULES,
+  isStampOf,
+  stampOf,
+  type TableCopies,
+  type Voter,
+} from './record.js'
 import { patchOf } from './record-patch.js'
 import { expiryMs, renewalMs } from './timing.js'
 
@@ -19,8 +26,7 @@ const BASES_MAX = 16
 export class Coordinator {
   /** The last record that a quorum has accepted in this term. */
   committed: AuthorityRecord | undefined
-  /** Incarnations in the record that have released their leases. */
-  readonly #released = new Set<Uid>()
+  readonly #next = new NextRecord()
   /** The last record that this node has sent, and the round in which it first did. */
   #record: AuthorityRecord
   #recordRound: number
@@ -28,7 +34,6 @@ export class Coordinator {
   #bases: readonly AuthorityRecord[]
   /** Exists from the first commit on. */
   #grants: LeaseGrants | undefined
-  #index: 'copying' | 'copied' | 'failed' | undefined
   /** The other histories that members hold, and the highest term seen in one. */
   #losers: readonly string[]
   #loserTerm = 0
@@ -58,20 +63,26 @@ export class Coordinator {
   }
 
   indexCopied(record: AuthorityRecord, isCopied: boolean): void {
-    if (record === this.#record) this.#index = isCopied ? 'copied' : 'failed'
+    this.#next.change.indexCopied(record, isCopied)
+  }
+
+  proposeCopies(copies: TableCopies): void {
+    if (copies.term === this.term) this.#next.copies = copies
   }
 
   /** Returns false if the term is over. */
   step(context: Context): boolean {
     const answered = context.peers.answeredSince(this.#firstRound)
     if (this.#isDeposed(context, answered) || !this.#winsOverOthers(context, answered)) return false
-    for (const { member, status } of answered) if (status.isReleased) this.#released.add(member.uid)
+    for (const { member, status } of answered) if (status.isReleased) this.#next.released.add(member.uid)
     const followers = answered.filter(
       ({ status }) => status.isDiskBehind || status.stamp?.history === this.#record.history.id,
     )
     this.#commit(context, answered)
     if (this.#grants !== undefined) {
-      if (this.committed === this.#record) this.#reconfigure(context, this.#grants, followers)
+      const inReach = followers.filter(isInReach)
+      if (this.committed === this.#record && !this.#advance(context, this.#grants, inReach)) return false
+      if (this.#record.previous !== undefined) this.#next.change.noteWait(context, this.#record, inReach)
       this.#renew(context, this.#grants, followers)
     }
     this.#call(context, answered)
@@ -120,10 +131,9 @@ export class Coordinator {
     this.committed = record
     // A6: every lease of an earlier term was requested before now.
     const waitMs = this.victory.haveLeasesExpired === true ? 0 : expiryMs(record.leaseMs)
-    this.#grants ??= new LeaseGrants(context.nowMs + waitMs)
-    this.#grants.setRecord(record)
-    const uids = new Set([...record.voters, ...(record.previous ?? [])].map(({ uid }) => uid))
-    for (const uid of this.#released) if (!uids.has(uid)) this.#released.delete(uid)
+    this.#grants ??= new LeaseGrants(context.nowMs + waitMs, context.revocationTimes)
+    this.#grants.setRecords(record, record)
+    this.#next.committed(record)
     context.emit({ type: 'committed', record })
     // Leavers wait to hear of the commit.
     if (record.previous === undefined) context.peers.round += 1
@@ -156,63 +166,42 @@ export class Coordinator {
     if (!isDue && !followers.some((peer) => grants.isUrgent(peer, this.#leaseMs))) return
     grants.open(context, followers)
     this.#roundAtMs = nowMs
-    if (this.#index === 'failed') this.#index = undefined
   }
 
-  /** A4, A6. The last record is committed. */
-  #reconfigure(context: Context, grants: LeaseGrants, followers: readonly AnsweredPeer[]): void {
-    const { peers, settings, nowMs, self, arbiter } = context
+  /** The last record is committed. Returns false if the next one needs a new term. */
+  #advance(context: Context, grants: LeaseGrants, followers: readonly AnsweredPeer[]): boolean {
     const record = this.#record
-    if (record.previous !== undefined) return this.#finishChange(context)
-    // A4: only a voter that stays drops leavers. So after a simultaneous stop, any quorum can restart.
-    if (self.status !== 'up') return this.#shutDown(context)
-    if (record.leaseMs > this.#leaseMs && nowMs >= grants.earlierExpireAtMs)
-      return this.#write(context, { leaseMs: this.#leaseMs })
-    const hasLeft = ({ uid }: Voter): boolean => {
-      if (this.#released.has(uid)) return true
-      if (peers.get(uid) !== undefined) return false
-      context.wakeAt(grants.expiresAtMs(uid))
-      return nowMs >= grants.expiresAtMs(uid)
-    }
-    const facts = { term: this.term, followers: followers.filter(isInReach), loserTerm: this.#loserTerm }
-    const voters = nextVoters(record.voters, { ...facts, hasLeft })
-    if (voters === undefined || !voters.some(({ uid }) => uid === self.uid)) return
-    // Liveness: a joint record cannot be taken back, so the new voters must be able to commit it.
-    const able = idsOf(facts.followers.filter(({ status }) => !status.isDiskBehind))
-    if (arbiter !== undefined || isQuorumOf(settings.rule, voters, ({ id }) => able.has(id)))
-      this.#write(context, { voters, previous: record.voters })
-  }
-
-  /** A4: the new voters get the index of snapshot holders before the old voters are let go. */
-  #finishChange(context: Context): void {
-    if (this.#index === 'copied' || context.arbiter !== undefined)
-      return this.#write(context, { previous: undefined })
-    if (this.#index !== undefined) return
-    this.#index = 'copying'
-    context.emit({ type: 'copyIndex', record: this.#record })
+    const term = { record, recordRound: this.#recordRound, grants, followers, loserTerm: this.#loserTerm }
+    const next = this.#next.after(context, term)
+    if (next === undefined) return false
+    if (next !== record) this.#write(context, next)
+    else if (record.previous !== undefined) return true
+    else if (context.self.status !== 'up') this.#shutDown(context)
+    else if (record.leaseMs > this.#leaseMs && context.nowMs >= grants.earlierExpireAtMs)
+      this.#write(context, { ...record, leaseMs: this.#leaseMs })
+    return true
   }
 
   /** All members in reach are leaving. They keep voting until the last one has saved its state. */
   #shutDown(context: Context): void {
-    const { voters } = this.#record
-    const holders = voters.filter(({ uid }) => !this.#released.has(uid))
+    const record = this.#record
+    const holders = holdersOf(record).filter(({ uid }) => !this.#next.released.has(uid))
     const isWorking = ({ uid }: Voter) => context.peers.get(uid)?.member.reachability === 'reachable'
     // Liveness: a member that stays, but is stalled or unreachable now, needs these votes to take over.
     const stays = ({ member }: Peer) => member.status === 'up'
     if (this.#isShutDown || holders.some(isWorking) || context.peers.all.some(stays)) return
     // A9: an object without voters is released, and the next cluster takes it without a wait.
-    if (context.arbiter !== undefined && holders.length < voters.length)
-      return this.#write(context, { voters: holders })
+    if (context.arbiter !== undefined && holders.length < record.voters.length)
+      return this.#write(context, { ...record, voters: holders, holders: record.holders && holders })
     this.#isShutDown = true
     for (const peer of context.peers.all) peer.isDue = true
   }
 
-  #write({ peers }: Context, change: Partial<AuthorityRecord>): void {
+  #write({ peers }: Context, next: AuthorityRecord): void {
     this.#bases = [this.#record, ...this.#bases].slice(0, BASES_MAX)
-    this.#record = { ...this.#record, ...change, version: this.#record.version + 1 }
+    this.#record = { ...next, version: this.#record.version + 1 }
     this.#recordRound = ++peers.round
-    this.#index = undefined
-    this.#grants?.setRecord(this.#record)
+    this.#grants?.setRecords(this.committed ?? this.#record, this.#record)
   }
 
   #call(context: Context, answered: readonly AnsweredPeer[]): void {
@@ -230,16 +219,19 @@ export class Coordinator {
     peers.learn(record)
     const call: Accept = {
       type: 'accept',
+      rules: ISOLATING_RULES,
       round: peers.round,
       stamp: stampOf(record),
       isCommitted: this.committed === record,
       losers: this.#losers,
       areAllLeased: answered.filter(({ status }) => !status.usesMargins).length === peers.all.length,
       isShutDown: this.#isShutDown,
+      stuck: this.#next.change.stuck,
     }
     const byBase = new Map<AuthorityRecord | undefined, Accept>()
-    const callOf = ({ status }: Peer): Accept => {
-      if (isStampOf(status?.stamp, record)) return call
+    const callOf = (peer: Peer): Accept => {
+      const { status } = peer
+      if (isStampOf(status?.stamp, record) || !canRead(peer, record)) return call
       const base = this.#bases.find((one) => isStampOf(status?.stamp, one))
       const withPatch = byBase.get(base) ?? { ...call, patch: patchOf(record, base) }
       byBase.set(base, withPatch)

@@ -4,7 +4,7 @@ import type { Acceptor } from './acceptor.js'
 import { HeldLease } from './held-lease.js'
 import type { AuthoritySettings, Emit } from './machine-io.js'
 import type { Accept, Call, Grant, Prepare, Status, Wait } from './messages.js'
-import { allVoters, compareRecords, stampOf } from './record.js'
+import { allVoters, compareRecords, holdersOf, ISOLATING_RULES, stampOf } from './record.js'
 import { patchOf } from './record-patch.js'
 
 /**
@@ -20,6 +20,10 @@ export class Follower {
   protection: Protection = 'leases'
   /** Why its coordinator cannot grant leases. */
   wait: Wait | undefined
+  /** Why its coordinator cannot change the voters. */
+  stuck: Wait | undefined
+  /** The last coordinator that has reported a commit. Undefined while it seeks another term. */
+  elected: Uid | undefined
   /** This member's choice of coordinator (A1). */
   follows: Uid | undefined
   /** The coordinator should hear this member's status. */
@@ -27,6 +31,7 @@ export class Follower {
   /** No quorum needs the vote of this member any more. */
   isDismissed = false
   #isForced = false
+  #isRetiring = false
   #hasSeenCommit = false
   /** Calls whose answers wait for the disk (A2). */
   #calls: { readonly ticket: number; readonly call: Call; readonly atMs: number }[] = []
@@ -49,6 +54,19 @@ export class Follower {
     this.#isForced = this.hasNews = true
   }
 
+  retire(): void {
+    this.#isRetiring = this.hasNews = true
+  }
+
+  /** True if the last accepted record lists this member as a voter or a holder. */
+  get isListed(): boolean {
+    const { record, votes } = this.acceptor
+    return (
+      record !== undefined &&
+      [allVoters(record), holdersOf(record)].some((list) => list.some(({ id }) => id === votes.id))
+    )
+  }
+
   release(): void {
     this.lease.release()
     this.hasNews = true
@@ -56,19 +74,27 @@ export class Follower {
 
   useMargins(): void {
     this.protection = 'margins'
-    this.wait = undefined
+    this.wait = this.stuck = undefined
     this.#isForced = false
     this.acceptor.discard()
     this.lease.forget()
   }
 
-  /** `mayVote` is false while this node knows of a member that does not speak the protocol. */
-  called(from: Uid, call: Call, ticket: number, mayVote: boolean, nowMs: number): void {
+  /**
+   * `mayVote` is false while this node knows of a member that does not speak the protocol. Returns true if this
+   * member has accepted the caller's record.
+   */
+  called(from: Uid, call: Call, ticket: number, mayVote: boolean, nowMs: number): boolean {
     this.#calls.push({ ticket, call, atMs: nowMs })
     if (from === this.follows) this.hasNews = false
-    if (!mayVote) return
-    if (call.type === 'accept') this.#accept(from, call, nowMs)
-    else if (from === this.follows) this.#prepare(from, call)
+    if (!mayVote) return false
+    if (call.type === 'prepare') {
+      if (from === this.follows) this.#prepare(from, call)
+      return false
+    }
+    const isAccepted = this.acceptor.accept(from, call, from === this.follows)
+    if (isAccepted) this.#accepted(from, call, nowMs)
+    return isAccepted
   }
 
   granted(grant: Grant, nowMs: number): void {
@@ -86,27 +112,27 @@ export class Follower {
   #prepare(from: Uid, call: Prepare): void {
     this.acceptor.prepare(from, call)
     this.wait = call.wait ?? this.wait
+    this.elected = this.stuck = undefined
     // A8: work stops as soon as another history has won, even if the winner has no quorum.
     const winner = call.wait && call.stamp?.history
     if (winner !== undefined && winner !== this.acceptor.record?.history.id) this.lease.lose('superseded')
   }
 
-  #accept(from: Uid, call: Accept, nowMs: number): void {
-    const { acceptor, lease } = this
-    if (!acceptor.accept(from, call, from === this.follows) || acceptor.record === undefined) return
+  #accepted(from: Uid, call: Accept, nowMs: number): void {
+    const { lease } = this
     if (lease.grant !== undefined && lease.grant.history !== call.stamp.history) lease.lose('superseded')
     if (this.protection === 'margins') {
       this.protection = 'both'
       if (!lease.isReleased) lease.awaitRenewal(nowMs)
     }
     if (call.areAllLeased) this.protection = 'leases'
+    this.stuck = call.stuck
     if (!call.isCommitted) return
+    this.elected = from
     this.wait = undefined
     this.#isForced = false
     this.#hasSeenCommit = true
-    if (!lease.isReleased) return
-    this.isDismissed ||=
-      call.isShutDown || !allVoters(acceptor.record).some(({ id }) => id === acceptor.votes.id)
+    if (lease.isReleased) this.isDismissed ||= call.isShutDown || !this.isListed
   }
 
   #statusFor({ round, stamp }: Call, nowMs: number): Status {
@@ -131,6 +157,9 @@ export class Follower {
       force: this.#isForced ? 'operator' : foundedBy,
       usesMargins: this.protection === 'margins',
       isDiskBehind: !acceptor.isStored,
+      rules: ISOLATING_RULES,
+      isIndexBehind: settings.isIndexBehind() || undefined,
+      isRetiring: this.#isRetiring || undefined,
     }
   }
 }

@@ -1,8 +1,9 @@
-/** The leases that the coordinator grants in one term, and when they have surely expired (A5, A6). */
+/** The leases that the coordinator grants in one term, and when they have surely expired (A5, A6, R2). */
 import type { Uid } from '../../../core/model/address.js'
 import type { Context } from './context.js'
 import type { AnsweredPeer } from './peers.js'
-import type { AuthorityRecord, Voter } from './record.js'
+import type { AuthorityRecord, Revocation, Voter } from './record.js'
+import type { RevocationTimes } from './revocations.js'
 import { expiryMs } from './timing.js'
 
 export class LeaseGrants {
@@ -10,25 +11,44 @@ export class LeaseGrants {
   #batch: { readonly round: number; readonly requests: ReadonlyMap<Uid, number> } | undefined
   readonly #granted = new Map<Uid, { readonly requestedAtMs: number; readonly expiresAtMs: number }>()
   #holders: ReadonlyMap<Uid, Voter> = new Map()
+  #revocations: ReadonlyMap<Uid, Revocation> = new Map()
+  #leaseMs = 0
 
   /** `earlierExpireAtMs`: when all leases of earlier terms have expired. */
-  constructor(readonly earlierExpireAtMs: number) {}
+  constructor(
+    readonly earlierExpireAtMs: number,
+    private readonly times: RevocationTimes,
+  ) {}
 
   /** The round that a quorum has yet to confirm. */
   get openRound(): number | undefined {
     return this.#batch?.round
   }
 
-  /** Safety: only voters in both sets of the last written record get leases. */
-  setRecord({ voters, previous = voters }: AuthorityRecord): void {
-    const sinceOf = new Map(previous.map(({ uid, since }) => [uid, since]))
-    const holders = voters.filter(({ uid, since }) => sinceOf.get(uid) === since)
-    this.#holders = new Map(holders.map((voter) => [voter.uid, voter]))
+  /** Safety (A5, R1): a lease goes only to a holder that both records have, and that neither revokes. */
+  setRecords(committed: AuthorityRecord, written: AuthorityRecord): void {
+    const { voters, previous, holders = voters } = written
+    // Under the rules of release 0.3.0, a holder must be in both sets of a joint record.
+    const earlier = (written.holders === undefined && previous) || (committed.holders ?? committed.voters)
+    const sinceOf = new Map(earlier.map(({ uid, since }) => [uid, since]))
     for (const uid of this.#granted.keys()) if (!sinceOf.has(uid)) this.#granted.delete(uid)
+    for (const { revocations = [] } of [committed, written])
+      for (const { uid } of revocations) sinceOf.delete(uid)
+    const served = holders.filter(({ uid, since }) => sinceOf.get(uid) === since)
+    this.#holders = new Map(served.map((holder) => [holder.uid, holder]))
+    this.#revocations = new Map(written.revocations?.map((revocation) => [revocation.uid, revocation]))
+    this.#leaseMs = written.leaseMs
   }
 
+  /** When the lease has surely ended: the earlier of the bounds of A6 and R2. */
   expiresAtMs(uid: Uid): number {
-    return Math.max(this.earlierExpireAtMs, this.#granted.get(uid)?.expiresAtMs ?? this.earlierExpireAtMs)
+    const revocation = this.#revocations.get(uid)
+    const revokedAtMs = (revocation && this.times.acceptedAtMs(revocation)) ?? Number.POSITIVE_INFINITY
+    return Math.min(this.#lastGrantEndsAtMs(uid), revokedAtMs + expiryMs(this.#leaseMs))
+  }
+
+  #lastGrantEndsAtMs(uid: Uid): number {
+    return this.#granted.get(uid)?.expiresAtMs ?? this.earlierExpireAtMs
   }
 
   /** True if the member has no lease of this term, or less than half of one. It is then served at once. */
@@ -56,7 +76,7 @@ export class LeaseGrants {
       if (since === undefined) continue
       this.#granted.set(to, {
         requestedAtMs,
-        expiresAtMs: Math.max(this.expiresAtMs(to), nowMs + expiryMs(leaseMs)),
+        expiresAtMs: Math.max(this.#lastGrantEndsAtMs(to), nowMs + expiryMs(leaseMs)),
       })
       const message = { type: 'grant', history: history.id, term, since, requestedAtMs, leaseMs } as const
       emit({ type: 'send', to, message })

@@ -4,17 +4,21 @@ import type { Uid } from '../../../core/model/address.js'
 import type { ClusterState } from '../../../core/model/model.js'
 import type { Message, Status } from './messages.js'
 import type { QuorumRule } from './quorum.js'
-import type { AuthorityRecord } from './record.js'
+import type { AuthorityRecord, TableCopies } from './record.js'
 
 /** The functions only read state of the node. */
 export interface AuthoritySettings {
   readonly rule: QuorumRule
   readonly isDurable: boolean
   readonly hasArbiter: boolean
+  /** The work of an unreachable member moves when its lease has ended, even if it is not downed. */
+  readonly hasFastFailover: boolean
   /** How long a node without leases can go on working after it was cut off. */
   readonly marginMs: number
   readonly formation: Pick<FormationFacts, 'firstStart' | 'absenceOf' | 'explicitFoundAloneAfterMs'>
   leaseMs(): number
+  /** True if the disk has refused the last write to the index. */
+  isIndexBehind(): boolean
   /** The lowest term for a new election: it follows the date, and is above all known fencing tokens. */
   termMin(): number
   /** True if that incarnation is or was a member of this cluster. */
@@ -55,6 +59,10 @@ export type AuthorityInput =
   | { readonly type: 'arbiter'; readonly result: ArbiterResult }
   /** The allocator of units cannot use this term any more. */
   | { readonly type: 'endTerm'; readonly term: number }
+  /** The next record of this term is to name these copies of the table (B3). */
+  | { readonly type: 'copies'; readonly copies: TableCopies }
+  /** This incarnation is leaving, and must give up its vote now (V2). */
+  | { readonly type: 'retire' }
   /** This incarnation has stopped all exclusive work for good. */
   | { readonly type: 'release' }
   /** The operator's override (A7c). */

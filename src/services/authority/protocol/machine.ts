@@ -2,22 +2,24 @@
  * Decides whether this node may run exclusive work. A pure state machine: inputs in, effects out, one
  * deadline. It lives as long as the process, because votes outlive incarnations.
  *
- * Every member is an `Acceptor` and a `Follower`. The oldest reachable member is also a `Candidate`, and
+ * Every member is an `Acceptor` and a `Follower`. The member that they choose is also a `Candidate`, and
  * then the `Coordinator`.
  */
 import type { Address, Uid } from '../../../core/model/address.js'
 import { Acceptor } from './acceptor.js'
 import { ArbiterLink } from './arbiter-link.js'
-import { Candidate, waitFor } from './candidate.js'
+import { Candidate } from './candidate.js'
 import type { Context } from './context.js'
 import { Coordinator } from './coordinator.js'
+import { CoordinatorChoice } from './coordinator-choice.js'
 import { Follower } from './follower.js'
 import type { AuthorityEffect, AuthorityInput, AuthoritySettings, View, VoterState } from './machine-io.js'
-import type { Message } from './messages.js'
+import { type Message, waitFor } from './messages.js'
 import { Peers } from './peers.js'
-import { coordinatorOf } from './reconfiguration.js'
-import { type AuthorityRecord, allVoters } from './record.js'
-import { renewalMs, retryMs } from './timing.js'
+import { type Pending, PendingWaits } from './pending.js'
+import type { AuthorityRecord } from './record.js'
+import { RevocationTimes } from './revocations.js'
+import { precedenceMs, renewalMs, retryMs } from './timing.js'
 
 /** The ticket of a call that this node makes to itself. */
 const OWN_TICKET = -1
@@ -30,6 +32,9 @@ export class AuthorityMachine {
   readonly #acceptor: Acceptor
   readonly #peers: Peers
   readonly #arbiter: ArbiterLink | undefined
+  readonly #revocationTimes = new RevocationTimes()
+  readonly #pending = new PendingWaits()
+  #choice = new CoordinatorChoice()
   #role: Candidate | Coordinator | undefined
   #view: View | undefined
   #leaseMs = 0
@@ -64,6 +69,10 @@ export class AuthorityMachine {
     return this.#acceptor.votes.id
   }
 
+  get isIndexBehind(): boolean {
+    return this.#settings.isIndexBehind()
+  }
+
   get leaseMs(): number {
     return this.#leaseMs
   }
@@ -85,9 +94,13 @@ export class AuthorityMachine {
     // A stalled member is likely to recover, and the quorum with it.
     const isStalled = () => this.#view?.members.some(({ reachability }) => reachability === 'stalled')
     if (follower.wait !== undefined && follower.wait.reason !== 'members' && !isStalled()) return true
-    const wasVoter =
-      follower.lease.grant !== undefined || allVoters(record).some(({ id }) => id === this.voterId)
-    return follower.isDismissed || !wasVoter
+    return follower.isDismissed || (follower.lease.grant === undefined && !follower.isListed)
+  }
+
+  pending(nowMs: number): readonly Pending[] {
+    return this.#view
+      ? this.#pending.list(this.#contextOf(this.#view, nowMs), this.follower, this.record)
+      : []
   }
 
   nextDeadline(): number {
@@ -130,7 +143,7 @@ export class AuthorityMachine {
     const role = this.#role
     switch (input.type) {
       case 'view':
-        return this.#see(input.view)
+        return this.#see(input.view, nowMs)
       case 'message':
         return this.#receive(input.from, input.message, input.ticket, nowMs)
       case 'status':
@@ -147,6 +160,11 @@ export class AuthorityMachine {
       case 'endTerm':
         if (role instanceof Coordinator && role.term === input.term) this.#role = undefined
         return
+      case 'copies':
+        if (role instanceof Coordinator) role.proposeCopies(input.copies)
+        return
+      case 'retire':
+        return this.follower.retire()
       case 'release':
         return this.follower.release()
       case 'force':
@@ -154,9 +172,10 @@ export class AuthorityMachine {
     }
   }
 
-  #see(view: View): void {
+  #see(view: View, nowMs: number): void {
     if (this.#view !== undefined && view.self.uid !== this.#view.self.uid) {
       this.follower = new Follower(this.#settings, this.#acceptor, this.#emit)
+      this.#choice = new CoordinatorChoice()
       this.#role = undefined
       this.#peers.reset()
     }
@@ -168,7 +187,12 @@ export class AuthorityMachine {
       this.legacy.delete(uid)
       this.follower.hasNews = true
     }
-    this.follower.follow(coordinatorOf(view.members)?.uid)
+    this.#choice.see(view.members)
+    this.#choose(nowMs)
+  }
+
+  #choose(nowMs: number): void {
+    this.follower.follow(this.#choice.choose(this.record, nowMs - this.#pausedMs))
   }
 
   #receive(from: Uid, message: Message, ticket: number, nowMs: number): void {
@@ -176,7 +200,10 @@ export class AuthorityMachine {
     if (isMember && (message.type === 'prepare' || message.type === 'accept')) {
       if (message.type === 'prepare' && message.legacy !== undefined) this.#noteLegacy(message.legacy)
       if (message.type === 'accept' && message.isCommitted) this.#waitsSinceMs = undefined
-      return this.follower.called(from, message, ticket, this.legacy.size === 0, nowMs)
+      const isAccepted = this.follower.called(from, message, ticket, this.legacy.size === 0, nowMs)
+      const accepted = isAccepted ? this.record : undefined
+      const untilMs = nowMs - this.#pausedMs + precedenceMs(this.record?.leaseMs ?? 0)
+      return this.#choice.called(from, message, accepted, untilMs)
     }
     this.#emit({ type: 'reply', ticket, status: undefined })
     if (!isMember) return
@@ -200,12 +227,15 @@ export class AuthorityMachine {
       nowMs + renewalMs(this.#leaseMs),
       follower.lease.abortAtMs ?? Number.MAX_VALUE,
     )
+    this.#revocationTimes.note(this.record, context.nowMs)
+    this.#choose(nowMs)
     this.#acceptor.flush()
     follower.answer(nowMs, renewalMs(this.#leaseMs))
     if (follower.wait !== undefined) this.#waitsSinceMs ??= context.nowMs
     if (follower.follows === context.self.uid) this.#coordinate(context)
     else this.#role = undefined
     this.#wakeCoordinator(context)
+    this.#pending.note(follower, context.nowMs)
   }
 
   #coordinate(context: Context): void {
@@ -250,6 +280,7 @@ export class AuthorityMachine {
       emit: this.#emit,
       peers: this.#peers,
       arbiter: this.#arbiter,
+      revocationTimes: this.#revocationTimes,
       self,
       nowMs,
       leaseMs: this.#leaseMs,

@@ -1,5 +1,5 @@
 /** What members send each other. The coordinator sends calls, and each member answers with its status. */
-import type { Uid } from '../../../core/model/address.js'
+import { type Address, formatAddress, type Uid } from '../../../core/model/address.js'
 import type { Stamp } from './record.js'
 import type { RecordPatch } from './record-patch.js'
 
@@ -19,7 +19,20 @@ export interface Wait {
   readonly detail?: string | undefined
 }
 
+export const MISSING_LISTED_MAX = 16
+
+export type Missing = Omit<Wait['missing'][number], 'address'> & { readonly address: Address }
+
+export function waitFor(reason: Wait['reason'], nodes: readonly Missing[], detail?: string): Wait {
+  const missing = nodes
+    .slice(0, MISSING_LISTED_MAX)
+    .map(({ nodeId, address, isDurable }) => ({ nodeId, address: formatAddress(address), isDurable }))
+  return { reason, missing, missingCount: nodes.length, detail }
+}
+
 interface Round {
+  /** The newest rules that the caller knows. Release 0.3.0 does not send it. */
+  readonly rules?: number | undefined
   /** Rises with each round. A status with this number was written after the round began. */
   readonly round: number
   /** The coordinator's record. A member returns its own only if that is newer or of another history. */
@@ -48,6 +61,8 @@ export interface Accept extends Round {
   readonly areAllLeased: boolean
   /** All members are leaving and have released their leases, so no vote is needed any more. */
   readonly isShutDown: boolean
+  /** The new voters that keep a change of voters from finishing (A4). */
+  readonly stuck?: Wait | undefined
 }
 
 export type Call = Prepare | Accept
@@ -95,4 +110,10 @@ export interface Status {
   readonly usesMargins: boolean
   /** Its disk refuses or delays a write, so the votes above are behind. */
   readonly isDiskBehind: boolean
+  /** The newest rules that it knows. Release 0.3.0 sends neither this field nor the next two. */
+  readonly rules?: number | undefined
+  /** Its disk has refused the last write to the index. */
+  readonly isIndexBehind?: boolean | undefined
+  /** It is leaving, and gives up its vote although it still works (V2). */
+  readonly isRetiring?: boolean | undefined
 }

@@ -3,6 +3,7 @@
 import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import type { Member } from '../../../core/model/model.js'
+import { isBackwardCompatible } from './compatibility.js'
 import type { Emit } from './machine-io.js'
 import type { Call, Status } from './messages.js'
 import { type AuthorityRecord, compareRecords } from './record.js'
@@ -79,6 +80,8 @@ export class Peers {
     const record = status.record && applyPatch(status.record)
     if (record !== undefined) this.learn(record)
     peer.status = { ...status, record: undefined }
+    // The call may have lacked the record, because the member's release was not known.
+    if (last === undefined) peer.isDue = true
   }
 
   learn(record: AuthorityRecord): void {
@@ -129,4 +132,14 @@ export function idsOf(peers: readonly AnsweredPeer[]): ReadonlySet<string> {
 
 export function isInReach({ member }: Peer): boolean {
   return member.reachability !== 'unreachable'
+}
+
+/** False for a member of release 0.3.0, and before the member's first answer. */
+export function hasIsolatingRules({ status }: Peer): boolean {
+  return status?.rules !== undefined
+}
+
+/** Release 0.3.0 does not answer a call with a record that it cannot read. */
+export function canRead(peer: Peer, record: AuthorityRecord): boolean {
+  return hasIsolatingRules(peer) || isBackwardCompatible(record)
 }

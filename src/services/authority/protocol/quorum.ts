@@ -35,8 +35,31 @@ export function isQuorumOf<T extends Counted>(
   }
 }
 
-/** A joint record needs a quorum of both sets (A4). */
-export function isQuorum(rule: QuorumRule, record: AuthorityRecord, ids: ReadonlySet<string>): boolean {
+/** V3 applies from this number of durable voters on. With fewer, the loss of one or two would stop all work. */
+const DURABLE_VOTERS_MIN = 3
+
+/** True if V3 applies to these voters. */
+export function hasDurableQuorums(voters: readonly Voter[], rules: number | undefined): boolean {
+  return rules !== undefined && voters.filter(({ isDurable }) => isDurable).length >= DURABLE_VOTERS_MIN
+}
+
+export function isQuorumOfSet(
+  rule: QuorumRule,
+  voters: readonly Voter[],
+  rules: number | undefined,
+  ids: ReadonlySet<string>,
+): boolean {
   const isPresent = ({ id }: Voter) => ids.has(id)
-  return isQuorumOf(rule, record.voters, isPresent) && isQuorumOf(rule, record.previous ?? [], isPresent)
+  if (hasDurableQuorums(voters, rules)) {
+    const durable = voters.filter(({ isDurable }) => isDurable)
+    if (durable.every(isPresent)) return true
+    if (!durable.some(isPresent)) return false
+  }
+  return isQuorumOf(rule, voters, isPresent)
+}
+
+/** A joint record needs a quorum of both sets, each under its own rules (A4). */
+export function isQuorum(rule: QuorumRule, record: AuthorityRecord, ids: ReadonlySet<string>): boolean {
+  const { voters, rules, previous = [], previousRules } = record
+  return isQuorumOfSet(rule, voters, rules, ids) && isQuorumOfSet(rule, previous, previousRules, ids)
 }

@@ -1,7 +1,6 @@
-/** Which voters the next record has (A4, A6). */
+/** Which holders and voters the next record has (A4, A6, V1, V2). */
 import { compareAddress, sameAddress } from '../../../core/model/address.js'
-import type { Member } from '../../../core/model/model.js'
-import type { AnsweredPeer } from './peers.js'
+import { type AnsweredPeer, isInReach, type Peer, type Peers } from './peers.js'
 import type { Voter } from './record.js'
 
 export function voterOf({ member, status }: AnsweredPeer, since: number, id = status.id): Voter {
@@ -10,37 +9,83 @@ export function voterOf({ member, status }: AnsweredPeer, since: number, id = st
 }
 
 /** A leaver qualifies too: the requests that it finishes may be the first to take a lock. */
-export function mayBecomeVoter({ member, status }: AnsweredPeer): boolean {
+export function mayBecomeHolder({ member, status }: AnsweredPeer): boolean {
   return member.upNumber > 0 && member.status !== 'down' && !status.isReleased
 }
 
-export interface VoterFacts {
+export interface HolderFacts {
   readonly term: number
   /** Members that have accepted a record of this term, and so were running after the election. */
   readonly followers: readonly AnsweredPeer[]
   /** The highest term of a history that has lost against this one. */
   readonly loserTerm: number
-  /** The voter has released its lease, or it is no member and its lease has expired. */
-  hasLeft(voter: Voter): boolean
+  /** The holder has released its lease, or its lease has ended and its work may move. */
+  hasLeft(holder: Voter): boolean
 }
 
-/** Returns undefined if nothing changes. */
-export function nextVoters(voters: readonly Voter[], facts: VoterFacts): readonly Voter[] | undefined {
+/** Returns the same list if nothing changes. */
+export function nextHolders(holders: readonly Voter[], facts: HolderFacts): readonly Voter[] {
   const { term, followers, loserTerm } = facts
-  const idOf = new Map(voters.map(({ uid, id }) => [uid, id]))
+  const idOf = new Map(holders.map(({ uid, id }) => [uid, id]))
   const added = followers
-    .filter((peer) => mayBecomeVoter(peer) && idOf.get(peer.member.uid) !== peer.status.id)
+    .filter((peer) => mayBecomeHolder(peer) && idOf.get(peer.member.uid) !== peer.status.id)
     .map((peer) => voterOf(peer, term))
   // Of two incarnations with one `dataDir`, only the later one can be running.
-  const outlives = (next: Voter, voter: Voter) => voter.since < term || next.upNumber >= voter.upNumber
-  const related = indexOfSuccessors(added.length === 0 ? [] : [...voters, ...added])
+  const outlives = (next: Voter, holder: Voter) => holder.since < term || next.upNumber >= holder.upNumber
+  const related = indexOfSuccessors(added.length === 0 ? [] : [...holders, ...added])
   const joining = added.filter((next) => related(next).every((other) => outlives(next, other)))
   const replaced = new Set(joining.flatMap(related))
-  const staying = voters
-    .filter((voter) => !replaced.has(voter) && !facts.hasLeft(voter))
+  const staying = holders
+    .filter((holder) => !replaced.has(holder) && !facts.hasLeft(holder))
     // A8: this aborts the work of holders whose fencing tokens may be below those of the loser.
-    .map((voter) => (voter.since <= loserTerm ? { ...voter, since: term } : voter))
-  if (joining.length === 0 && voters.every((voter, index) => voter === staying[index])) return undefined
+    .map((holder) => (holder.since <= loserTerm ? { ...holder, since: term } : holder))
+  return merged(holders, staying, joining)
+}
+
+/** V1, V2: the members that the downing strategy counts. Returns the same list if nothing changes. */
+export function countedVoters(
+  voters: readonly Voter[],
+  holders: readonly Voter[],
+  peers: Peers,
+): readonly Voter[] {
+  const voting = new Set(voters)
+  const joining = holders.filter((holder) => {
+    const peer = voting.has(holder) ? undefined : peers.get(holder.uid)
+    return keepsVote(peer) && peer.member.status === 'up'
+  })
+  const replaced = new Set(joining.flatMap(indexOfSuccessors(joining.length === 0 ? [] : voters)))
+  let byNodeId: ReadonlyMap<string, Peer> | undefined
+  // A process that restarts with its `dataDir` casts the same vote, even before it is up.
+  const isRestarting = ({ nodeId, id }: Voter): boolean => {
+    byNodeId ??= new Map(peers.all.filter(keepsVote).map((peer) => [peer.member.nodeId, peer]))
+    const successor = byNodeId.get(nodeId)
+    return successor !== undefined && isInReach(successor) && (successor.status?.id ?? id) === id
+  }
+  const stays = (voter: Voter) =>
+    !replaced.has(voter) && (keepsVote(peers.get(voter.uid)) || isRestarting(voter))
+  return merged(voters, voters.filter(stays), joining)
+}
+
+/** The same voters, each with its entry among the holders if it has one. */
+export function withEntriesOf(holders: readonly Voter[], voters: readonly Voter[]): readonly Voter[] {
+  const byUid = new Map(holders.map((holder) => [holder.uid, holder]))
+  return voters.map((voter) => {
+    const holder = byUid.get(voter.uid)
+    return holder?.id === voter.id ? holder : voter
+  })
+}
+
+function keepsVote(peer: Peer | undefined): peer is Peer {
+  return (
+    peer !== undefined &&
+    peer.member.status !== 'down' &&
+    !peer.status?.isRetiring &&
+    !peer.status?.isReleased
+  )
+}
+
+function merged(before: readonly Voter[], staying: readonly Voter[], joining: readonly Voter[]) {
+  if (joining.length === 0 && before.every((entry, index) => entry === staying[index])) return before
   return [...staying, ...joining].sort((a, b) => compareAddress(a.address, b.address))
 }
 
@@ -56,15 +101,4 @@ function indexOfSuccessors(voters: readonly Voter[]): (next: Voter) => readonly 
 /** A6: one process at a time has a `dataDir` or an address, so a successor ends the lease at once. */
 function isSuccessor(next: Voter, voter: Voter): boolean {
   return next.id === voter.id || (next.nodeId === voter.nodeId && sameAddress(next.address, voter.address))
-}
-
-/** A1: the oldest member that is reachable and not stalled. A leaver serves only if no member stays. */
-export function coordinatorOf(members: readonly Member[]): Member | undefined {
-  let best: Member | undefined
-  for (const member of members) {
-    if (member.upNumber === 0 || member.status === 'down' || member.reachability !== 'reachable') continue
-    const order = Number(best?.status === 'up') - Number(member.status === 'up')
-    if (best === undefined || (order || member.upNumber - best.upNumber) < 0) best = member
-  }
-  return best
 }

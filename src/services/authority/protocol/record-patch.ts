@@ -2,36 +2,54 @@
  * Encodes a record as a difference from an earlier one. An optimisation: without it, one join would make
  * the coordinator send N voters to each of N members.
  */
+import { isBackwardCompatible } from './compatibility.js'
 import { type AuthorityRecord, isStampOf, type Stamp, stampOf, type Voter } from './record.js'
 
 /** A voter, or a range of the list that the patch refers to. */
 export type PatchItem = Voter | readonly [start: number, end: number]
 
-export interface RecordPatch extends Omit<AuthorityRecord, 'voters' | 'previous'> {
+export interface RecordPatch extends Omit<AuthorityRecord, 'voters' | 'previous' | 'holders'> {
   /** The record that the receiver must have. Undefined: the patch is self-contained. */
   readonly base?: Stamp | undefined
   /** Ranges refer to the voters of `base`. */
-  readonly voters: readonly PatchItem[]
-  /** Ranges refer to the voters of this record. */
+  readonly voters?: readonly PatchItem[] | undefined
+  /** Replaces `voters` if release 0.3.0 would misread the record. That release then rejects the whole message. */
+  readonly guardedVoters?: readonly PatchItem[] | undefined
+  /** The ranges of these two refer to the voters of this record. */
   readonly previous?: readonly PatchItem[] | undefined
+  readonly holders?: readonly PatchItem[] | undefined
 }
 
 export function patchOf(record: AuthorityRecord, base?: AuthorityRecord): RecordPatch {
+  const voters = pack(record.voters, base?.voters ?? [])
   return {
     ...record,
     base: base && stampOf(base),
-    voters: pack(record.voters, base?.voters ?? []),
+    ...(isBackwardCompatible(record) ? { voters } : { voters: undefined, guardedVoters: voters }),
     previous: record.previous && pack(record.previous, record.voters),
+    holders: record.holders && pack(record.holders, record.voters),
   }
 }
 
 /** Returns undefined if the patch needs another record than `own`. */
 export function applyPatch(patch: RecordPatch, own?: AuthorityRecord): AuthorityRecord | undefined {
-  const { base, history, term, version, leaseMs } = patch
+  const { base, history, term, version, leaseMs, rules, previousRules, revocations, copies } = patch
   if (base !== undefined && (own === undefined || !isStampOf(base, own))) return undefined
-  const voters = unpack(patch.voters, own?.voters ?? [])
-  const previous = patch.previous && unpack(patch.previous, voters)
-  return { history, term, version, leaseMs, voters, previous }
+  const voters = unpack(patch.voters ?? patch.guardedVoters ?? [], own?.voters ?? [])
+  const [previous, holders] = [patch.previous, patch.holders].map((items) => items && unpack(items, voters))
+  return {
+    history,
+    term,
+    version,
+    leaseMs,
+    voters,
+    previous,
+    rules,
+    previousRules,
+    holders,
+    revocations,
+    copies,
+  }
 }
 
 function pack(voters: readonly Voter[], base: readonly Voter[]): readonly PatchItem[] {

@@ -2,9 +2,9 @@
  * The replicated record that says who votes and who may hold a lease. The rule numbers in this folder refer
  * to docs/guarantees.md.
  */
-import type { UniqueAddress } from '../../../core/model/address.js'
+import type { Uid, UniqueAddress } from '../../../core/model/address.js'
 
-/** The vote belongs to `id` and survives restarts. The lease belongs to the incarnation `uid`. */
+/** A voter or a holder. The vote belongs to `id` and survives restarts. The lease belongs to the incarnation `uid`. */
 export interface Voter extends UniqueAddress {
   readonly id: string
   readonly roles: readonly string[]
@@ -30,6 +30,22 @@ export interface History {
   readonly replaces: readonly string[]
 }
 
+/** Names the rules V1 to V3, R1 to R3 and B1 to B4, which release 0.3.0 does not know. */
+export const ISOLATING_RULES = 2
+
+/** R1: the holder gets no lease. The term and version of the record that first said so identify it. */
+export interface Revocation {
+  readonly uid: Uid
+  readonly term: number
+  readonly version: number
+}
+
+/** B1: the incarnations that have a copy of the table, and the term in which they got it. */
+export interface TableCopies {
+  readonly term: number
+  readonly uids: readonly Uid[]
+}
+
 export interface AuthorityRecord {
   readonly history: History
   readonly term: number
@@ -41,6 +57,13 @@ export interface AuthorityRecord {
   readonly voters: readonly Voter[]
   /** The old voters, if this is the joint record of a reconfiguration (A4). */
   readonly previous?: readonly Voter[] | undefined
+  /** The rules of `voters` and of `previous`. Undefined: those of release 0.3.0. */
+  readonly rules?: typeof ISOLATING_RULES | undefined
+  readonly previousRules?: typeof ISOLATING_RULES | undefined
+  /** V1. Ordered by address. Undefined under the rules of release 0.3.0, so use `holdersOf`. */
+  readonly holders?: readonly Voter[] | undefined
+  readonly revocations?: readonly Revocation[] | undefined
+  readonly copies?: TableCopies | undefined
 }
 
 /** Identifies one record. */
@@ -68,6 +91,16 @@ export function compareRecords(a: Position, b: Position): number {
 /** The entries of both sets. A voter of a joint record can appear twice. */
 export function allVoters({ voters, previous }: AuthorityRecord): readonly Voter[] {
   return previous === undefined ? voters : [...previous, ...voters]
+}
+
+/** The incarnations that may have a lease, revoked ones included. */
+export function holdersOf(record: AuthorityRecord): readonly Voter[] {
+  return record.holders ?? allVoters(record)
+}
+
+/** False while a member of release 0.3.0 is present. */
+export function isIsolating({ rules }: AuthorityRecord): boolean {
+  return rules === ISOLATING_RULES
 }
 
 /**

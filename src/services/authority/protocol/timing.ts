@@ -7,9 +7,16 @@ export const renewalMs = (leaseMs: number): number => Math.ceil(leaseMs / 10)
 export const expiryMs = (leaseMs: number): number => Math.ceil(leaseMs * 1.02)
 
 /** A5: the lease must outlast the detection of a failed coordinator and the election of the next one. */
-export function leaseTimeMs(stableAfterMs: number, detectionMs: number): number {
-  return Math.ceil(Math.max(stableAfterMs, 2 * detectionMs))
+export function leaseTimeMs(wantedMs: number, detectionMs: number): number {
+  return Math.ceil(Math.max(wantedMs, 2 * detectionMs))
 }
+
+/** The bounds of the option `failoverAfterMs`. */
+export const FAILOVER_MS_MIN = 500
+export const FAILOVER_MS_MAX = 3_600_000
+
+/** R3: a coordinator keeps its precedence for this long after its last call, which is two renewals and a half. */
+export const precedenceMs = (leaseMs: number): number => Math.ceil(leaseMs / 4)
 
 /** An unanswered call is repeated after this time. Large clusters take longer to answer. */
 export function retryMs(members: number, leaseMs: number): number {

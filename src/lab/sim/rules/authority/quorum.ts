@@ -12,10 +12,16 @@ export function usesLeases({ settings }: Plan): boolean {
 /** A joint record needs a quorum of both sets. */
 export function hasQuorum(
   plan: Plan,
-  { voters, previous = [] }: AuthorityRecord,
+  { voters, rules, previous = [], previousRules }: AuthorityRecord,
   isPresent: (voter: Voter) => boolean,
 ): boolean {
-  return [voters, previous].every((all) => isQuorum(plan, all, all.filter(isPresent)))
+  const isMet = (all: readonly Voter[], usesV3: boolean) => {
+    const durable = all.filter(({ isDurable }) => isDurable)
+    const isAccepted = isQuorum(plan, all, all.filter(isPresent))
+    if (!usesV3 || durable.length < 3) return isAccepted
+    return durable.every(isPresent) || (isAccepted && durable.some(isPresent))
+  }
+  return isMet(voters, rules !== undefined) && isMet(previous, previousRules !== undefined)
 }
 
 function isQuorum(plan: Plan, all: readonly Voter[], present: readonly Voter[]): boolean {

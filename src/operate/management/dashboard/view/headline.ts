@@ -104,6 +104,7 @@ function blocked({ explanation }: ClusterView): Headline | undefined {
   const missing = wait.missing.map(({ address, nodeId = address }) => ({ nodeId }))
   const subject =
     wait.reason === 'arbiter' ? 'the arbiter' : names(missing, wait.missingCount) || 'other nodes'
+  if (wait.reason === 'voterChange') return plain('alarm', `A change of voters is waiting for ${subject}`)
   const work = wait.reason === 'newerState' ? 'Persisted units' : 'Units, locks and elections'
   return plain('alarm', `${work} are waiting for ${subject}`)
 }

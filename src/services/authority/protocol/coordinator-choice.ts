@@ -1,0 +1,49 @@
+/** Which member this node follows as its coordinator (A1, R3). */
+import type { Uid } from '../../../core/model/address.js'
+import { memberByUid } from '../../../core/model/member-index.js'
+import type { Member } from '../../../core/model/model.js'
+import { isBackwardCompatible } from './compatibility.js'
+import type { Call } from './messages.js'
+import { type AuthorityRecord, isIsolating } from './record.js'
+
+export class CoordinatorChoice {
+  #members: readonly Member[] = []
+  #oldest: Uid | undefined
+  #incumbent: { readonly uid: Uid; readonly untilMs: number } | undefined
+  /** Members of release 0.3.0 that have called this node. */
+  readonly #outdated = new Set<Uid>()
+
+  see(members: readonly Member[]): void {
+    this.#members = members
+    this.#oldest = oldestOf(members)?.uid
+    for (const uid of this.#outdated) if (memberByUid(members, uid) === undefined) this.#outdated.delete(uid)
+  }
+
+  /** `accepted`: the caller's record, if this node has accepted it. The caller keeps its role until `untilMs`. */
+  called(from: Uid, call: Call, accepted: AuthorityRecord | undefined, untilMs: number): void {
+    if (call.rules === undefined) this.#outdated.add(from)
+    if (call.type !== 'accept' || accepted === undefined) return
+    // Liveness: members of release 0.3.0 or of another history follow only the oldest member.
+    this.#incumbent = isIsolating(accepted) && call.losers.length === 0 ? { uid: from, untilMs } : undefined
+  }
+
+  /** Liveness: a coordinator that has stopped calling loses its precedence, so that all choices agree again. */
+  choose(record: AuthorityRecord | undefined, nowMs: number): Uid | undefined {
+    const { uid = '', untilMs = nowMs } = this.#incumbent ?? {}
+    const incumbent = nowMs < untilMs ? memberByUid(this.#members, uid) : undefined
+    if (incumbent?.status === 'up' && incumbent.reachability === 'reachable') return uid
+    if (this.#outdated.size === 0 || record === undefined || isBackwardCompatible(record)) return this.#oldest
+    return oldestOf(this.#members.filter((member) => !this.#outdated.has(member.uid)))?.uid
+  }
+}
+
+/** The oldest member that is reachable and not stalled. A leaver serves only if no member stays. */
+function oldestOf(members: readonly Member[]): Member | undefined {
+  let best: Member | undefined
+  for (const member of members) {
+    if (member.upNumber === 0 || member.status === 'down' || member.reachability !== 'reachable') continue
+    const order = Number(best?.status === 'up') - Number(member.status === 'up')
+    if (best === undefined || (order || member.upNumber - best.upNumber) < 0) best = member
+  }
+  return best
+}

@@ -1,0 +1,148 @@
+/** Decides what the coordinator of one term writes next: holders, revocations, voters, rules and copies. */
+import type { Uid } from '../../../core/model/address.js'
+import { basicPart } from './compatibility.js'
+import type { Context } from './context.js'
+import type { LeaseGrants } from './lease-grants.js'
+import { type AnsweredPeer, hasIsolatingRules, isInReach, type Peer } from './peers.js'
+import { countedVoters, nextHolders, withEntriesOf } from './reconfiguration.js'
+import {
+  type AuthorityRecord,
+  allVoters,
+  holdersOf,
+  ISOLATING_RULES,
+  isIsolating,
+  type TableCopies,
+  type Voter,
+} from './record.js'
+import { nextRevocations } from './revocations.js'
+import { VoterChange } from './voter-change.js'
+
+/** The state of the term. Its last record is committed. */
+export interface Term {
+  readonly record: AuthorityRecord
+  /** The round in which that record was first sent. */
+  readonly recordRound: number
+  readonly grants: LeaseGrants
+  /** Members in reach that have answered in this term, and so were running after the election. */
+  readonly followers: readonly AnsweredPeer[]
+  /** The highest term of a history that has lost against this one. */
+  readonly loserTerm: number
+}
+
+export class NextRecord {
+  readonly change = new VoterChange()
+  /** Incarnations in the record that have released their leases. */
+  readonly released = new Set<Uid>()
+  /** The copies of the table that the next record is to name (B3). */
+  copies: TableCopies | undefined
+  /** Members that were dropped as holders in this term. */
+  readonly #dropped = new Set<Uid>()
+
+  committed(record: AuthorityRecord): void {
+    const uids = new Set([...allVoters(record), ...holdersOf(record)].map(({ uid }) => uid))
+    for (const uid of this.released) if (!uids.has(uid)) this.released.delete(uid)
+  }
+
+  /** Returns the same record if nothing changes. Returns undefined if the change needs a new term. */
+  after(context: Context, term: Term): AuthorityRecord | undefined {
+    const { record } = term
+    // A4: only a coordinator that stays drops leavers. So after a simultaneous stop, any quorum can restart.
+    const stays = context.self.status === 'up'
+    if (!stays && record.previous === undefined) this.change.end()
+    let next = record
+    if (isIsolating(record)) {
+      if (stays) next = this.#withHolders(context, term)
+      if (this.copies !== undefined) next = { ...next, copies: this.copies }
+    }
+    this.copies = undefined
+    if (record.previous !== undefined) next = this.#finished(context, term, next)
+    else if (stays) next = this.#withVoters(context, term, next)
+    return next === record || this.#mayFollow(context, record, next) ? next : undefined
+  }
+
+  /**
+   * Safety (A5): a holder that was dropped returns only in a later term. It then aborts its suspended work, and
+   * its new lease does not cover assignments from before.
+   */
+  #mayFollow({ peers }: Context, record: AuthorityRecord, next: AuthorityRecord): boolean {
+    const holders = new Set(holdersOf(next).map(({ uid }) => uid))
+    for (const uid of this.#dropped) {
+      if (holders.has(uid)) return false
+      if (!peers.has(uid)) this.#dropped.delete(uid)
+    }
+    for (const { uid } of holdersOf(record)) if (!holders.has(uid) && peers.has(uid)) this.#dropped.add(uid)
+    return true
+  }
+
+  /** A6. Returns the same list if nothing changes. */
+  #holders(context: Context, { record, grants, followers, loserTerm }: Term): readonly Voter[] {
+    const { peers, settings, nowMs } = context
+    const dropsUnreachable = isIsolating(record) && settings.hasFastFailover
+    const hasLeft = ({ uid }: Voter): boolean => {
+      if (this.released.has(uid)) return true
+      const peer = peers.get(uid)
+      if (peer !== undefined && (isInReach(peer) || !dropsUnreachable)) return false
+      const expiresAtMs = grants.expiresAtMs(uid)
+      context.wakeAt(expiresAtMs)
+      return nowMs >= expiresAtMs
+    }
+    const able = isIsolating(record) ? followers.filter(hasIsolatingRules) : followers
+    return nextHolders(holdersOf(record), { term: record.term, followers: able, loserTerm, hasLeft })
+  }
+
+  /** V1, R1: these changes need no joint record, and do not wait for one. */
+  #withHolders(context: Context, term: Term): AuthorityRecord {
+    const { peers, arbiter, self } = context
+    const { record, recordRound } = term
+    const holders = this.#holders(context, term)
+    const revocations = nextRevocations(record, holders, {
+      isAbsent: (uid) => uid !== self.uid && !isPresent(peers.get(uid)),
+      hasAnswered: (uid) => (peers.get(uid)?.status?.round ?? -1) >= recordRound,
+    })
+    if (holders === record.holders)
+      return revocations === record.revocations ? record : { ...record, revocations }
+    // A9: nobody votes, so the two lists stay equal.
+    const voters = arbiter === undefined ? withEntriesOf(holders, record.voters) : holders
+    return { ...record, voters, holders, revocations }
+  }
+
+  /** Starts a change of voters or of rules, if one is due and can be finished. */
+  #withVoters(context: Context, term: Term, next: AuthorityRecord): AuthorityRecord {
+    const wanted = this.#wanted(context, term, next)
+    if (wanted === undefined || !wanted.voters.some(({ uid }) => uid === context.self.uid)) {
+      this.change.end()
+      return next
+    }
+    if (context.arbiter !== undefined) return isIsolating(wanted) ? wanted : basicPart(wanted)
+    const joint = { ...wanted, previous: term.record.voters, previousRules: term.record.rules }
+    return this.change.mayStart(context, joint, term.followers) ? joint : next
+  }
+
+  /** The record that the change would end with. Undefined: the voters and their rules stay. */
+  #wanted(context: Context, term: Term, next: AuthorityRecord): AuthorityRecord | undefined {
+    const { peers, arbiter } = context
+    if (!isIsolating(next)) {
+      const voters = this.#holders(context, term)
+      if (peers.all.every(hasIsolatingRules))
+        return { ...next, voters, holders: voters, rules: ISOLATING_RULES }
+      return voters === next.voters ? undefined : { ...next, voters }
+    }
+    const holders = holdersOf(next)
+    // A member runs release 0.3.0, in which every holder is a voter.
+    if (peers.all.some((peer) => isPresent(peer) && peer.status !== undefined && !hasIsolatingRules(peer)))
+      return { ...basicPart(next), voters: holders, holders }
+    const voters = arbiter === undefined ? countedVoters(next.voters, holders, peers) : next.voters
+    return voters === next.voters ? undefined : { ...next, voters }
+  }
+
+  #finished(context: Context, { record }: Term, next: AuthorityRecord): AuthorityRecord {
+    if (!this.change.mayFinish(context, record)) return next
+    this.change.end()
+    const finished = { ...next, previous: undefined, previousRules: undefined }
+    return isIsolating(finished) ? finished : basicPart(finished)
+  }
+}
+
+function isPresent(peer: Peer | undefined): boolean {
+  return peer !== undefined && isInReach(peer) && peer.member.status !== 'down'
+}

@@ -1,0 +1,66 @@
+/** One change of voters or of their quorum rule: when it may start, its index copy, and why it is stuck (A4). */
+import type { Context } from './context.js'
+import { type Wait, waitFor } from './messages.js'
+import { type AnsweredPeer, canRead, idsOf } from './peers.js'
+import { isQuorumOfSet } from './quorum.js'
+import type { AuthorityRecord } from './record.js'
+import { renewalMs } from './timing.js'
+
+export class VoterChange {
+  /** Set once the change has waited for two renewals. */
+  stuck: Wait | undefined
+  #sinceMs: number | undefined
+  /** The joint record under which the index is being copied, and the outcome. */
+  #copy: { readonly record: AuthorityRecord; readonly atMs: number; hasFailed: boolean } | undefined
+  #isCopied = false
+
+  /** No change is wanted, or the last one is complete. */
+  end(): void {
+    this.stuck = this.#sinceMs = this.#copy = undefined
+    this.#isCopied = false
+  }
+
+  /** Liveness: a joint record cannot be taken back, so its new voters must be able to finish the change. */
+  mayStart(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): boolean {
+    const able = ableIds(joint, followers)
+    if (isQuorumOfSet(context.settings.rule, joint.voters, joint.rules, able)) return true
+    this.noteWait(context, joint, followers)
+    return false
+  }
+
+  /** The new voters get the index before the old voters are let go. `joint` is committed. */
+  mayFinish({ arbiter, emit, nowMs, leaseMs }: Context, joint: AuthorityRecord): boolean {
+    if (this.#isCopied || arbiter !== undefined) return true
+    const copy = this.#copy
+    // Voters refuse a copy under an earlier record, so each record gets its own.
+    if (copy?.record === joint && !(copy.hasFailed && nowMs >= copy.atMs + renewalMs(leaseMs))) return false
+    this.#copy = { record: joint, atMs: nowMs, hasFailed: false }
+    emit({ type: 'copyIndex', record: joint })
+    return false
+  }
+
+  indexCopied(record: AuthorityRecord, isCopied: boolean): void {
+    const copy = this.#copy
+    if (copy === undefined || record.term !== copy.record.term || record.previous !== copy.record.previous)
+      return
+    this.#isCopied ||= isCopied
+    copy.hasFailed ||= record === copy.record
+  }
+
+  noteWait({ nowMs, leaseMs }: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): void {
+    this.#sinceMs ??= nowMs
+    if (nowMs < this.#sinceMs + 2 * renewalMs(leaseMs)) return
+    const able = ableIds(joint, followers)
+    this.stuck = waitFor(
+      'voters',
+      joint.voters.filter(({ id }) => !able.has(id)),
+    )
+  }
+}
+
+/** The voters that can store this record and the index. */
+function ableIds(record: AuthorityRecord, followers: readonly AnsweredPeer[]): ReadonlySet<string> {
+  const isAble = (peer: AnsweredPeer) =>
+    !peer.status.isDiskBehind && !peer.status.isIndexBehind && canRead(peer, record)
+  return idsOf(followers.filter(isAble))
+}
