@@ -2,23 +2,34 @@
 import { spawnSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
+import { SCENARIOS } from '../../src/lab/sim/plan/scenarios.js'
 import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 import { CLI } from '../cli/process.js'
 
 const SEEDS = 60
-/** These have the same cause as the plan in `known-failures/leasesAreRenewed`. All safety rules still ran. */
-const KNOWN_FAILURES = [6, 55].map((seed) => ({ seed, violation: { rule: 'leasesAreRenewed' } }))
 
-it(`${SEEDS} seeds leave no unit with two owners, or without one`, () => {
-  const flags = ['--scenario', 'units', '--nodes', '3..7', '--seeds', `${SEEDS}`, '--workers', '1', '--json']
+function simulate(scenario: string, seeds: number) {
+  const flags = ['--scenario', scenario, '--nodes', '3..7', '--seeds', `${seeds}`, '--workers', '1', '--json']
   const { stdout, stderr } = spawnSync(process.execPath, [CLI, 'simulate', '--no-shrink', ...flags], {
     encoding: 'utf8',
   })
-  const lines = stdout.trim().split('\n')
-  expect(
-    lines.map((line) => JSON.parse(line)),
-    stderr,
-  ).toMatchObject([...KNOWN_FAILURES, { seeds: SEEDS, safetyViolations: 0, livenessViolations: 2 }])
+  const failures = stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line))
+  expect(failures.pop(), stderr).toMatchObject({ seeds, safetyViolations: 0 })
+  return failures
+}
+
+it(`${SEEDS} seeds leave no unit or lock with two owners, or without one`, () => {
+  const failures = simulate('units', SEEDS)
+  // Only the cause of `known-failures/leasesAreRenewed` may occur: the shortest lease, on the slowest network.
+  for (const { seed, violation } of failures) {
+    const { settings } = SCENARIOS['units']!.draw({ seed, nodesMin: 3, nodesMax: 7, faultsMs: 120_000 })
+    const found = [violation.rule, settings.stableAfterMs <= 5000, settings.latencyMaxMs]
+    expect(found, `seed ${seed}: ${violation.detail}`).toEqual(['leasesAreRenewed', true, 200])
+  }
+  expect(failures.length).toBeLessThanOrEqual(3)
 })
 
 it('the directory names the surviving owners after two clusters merge', async () => {

@@ -1,5 +1,6 @@
 /** Injects the faults of a plan, and tracks which directed links are faulty. */
 import type { ClusterEvent } from '../../core/model/model.js'
+import { Deploy } from './deploy.js'
 import { processFaultWarning } from './fault-warnings.js'
 import { type Ending, SimulatedFleet } from './fleet.js'
 import { type LinkFault, LinkFaults } from './link-faults.js'
@@ -24,6 +25,12 @@ const LINK_FAULTS: Readonly<Partial<Record<Fault['kind'], LinkFault>>> = {
 /** These faults affect only traffic from `others` to `nodes`. */
 const ONE_WAY: ReadonlySet<Fault['kind']> = new Set(['deaf', 'lossIn'])
 
+export type DiskFault = 'diskFull' | 'diskHang'
+
+const isDiskFault = (kind: Fault['kind']): kind is DiskFault => kind === 'diskFull' || kind === 'diskHang'
+
+const KILLS: ReadonlySet<Fault['kind']> = new Set(['crash', 'move', 'diskLoss', 'replace', 'crashBeforeSync'])
+
 export class Injector {
   readonly fleet: SimulatedFleet
   private readonly links = new LinkFaults()
@@ -35,6 +42,7 @@ export class Injector {
   >()
   private readonly begun = new Set<Fault>()
   private readonly skipReasons = new Map<Fault, string>()
+  private readonly deploys: Deploy[] = []
   private isOver = false
 
   constructor(
@@ -94,12 +102,20 @@ export class Injector {
       if (reason !== undefined) this.skipReasons.set(fault, reason)
     }
     this.waiting.clear()
+    for (const deploy of this.deploys) deploy.cancel()
     for (const fault of [...this.active.keys()]) this.end(fault)
   }
 
   /** The fault on the directed link between two nodes, if any. */
   faultOf(from: SimNode, to: SimNode): LinkFault | undefined {
     return this.links.of(from, to)
+  }
+
+  /** The fault of the disk of the node's host, if any. */
+  diskFaultOf({ nodeId }: SimNode): DiskFault | undefined {
+    for (const [{ kind }, { affected }] of this.active)
+      if (isDiskFault(kind) && affected.some((node) => node.nodeId === nodeId)) return kind
+    return undefined
   }
 
   private whyNotBegun(fault: Fault): string | undefined {
@@ -116,6 +132,8 @@ export class Injector {
 
   private warningAtStart(fault: Fault): string | undefined {
     if (fault.nodes.length === 0) return 'had no effect: its list of nodes is empty'
+    if (isDiskFault(fault.kind) && (this.plan.settings.shards === 0 || this.plan.settings.dataDir === 'none'))
+      return 'had no effect: it needs the settings shards and dataDir'
     const emptySide = 'had no effect: one of its sides had no node'
     // A link fault also applies to nodes that start later, so `reapplyLinkFaults` decides.
     if (fault.kind in LINK_FAULTS) return emptySide
@@ -141,6 +159,7 @@ export class Injector {
     const isLinkFault = fault.kind in LINK_FAULTS
     if (fault.kind === 'join') for (const number of fault.nodes) this.fleet.start(number)
     if (fault.kind === 'reset') this.reset(fault)
+    if (fault.kind === 'deploy' || fault.kind === 'deployElsewhere') this.deploy(fault)
     if (isLinkFault || affected.length > 0) this.active.set(fault, { affected, sinceMs: this.sim.nowMs })
     if (isLinkFault) this.reapplyLinkFaults()
     this.changed()
@@ -152,14 +171,15 @@ export class Injector {
     const { sim } = this
     const { kind, forMs } = fault
     const isRunning = isAwake(node)
+    if (KILLS.has(kind)) {
+      node.hasLostDisk ||= kind === 'diskLoss' || kind === 'replace'
+      this.kill(node)
+      return forMs > 0
+    }
     switch (kind) {
-      case 'crash':
-      case 'move':
-      case 'diskLoss':
-      case 'crashBeforeSync':
-        node.hasLostDisk ||= kind === 'diskLoss'
-        this.kill(node)
-        return forMs > 0
+      case 'diskFull':
+      case 'diskHang':
+        return true
       case 'pause':
         if (isRunning) sim.pause(node)
         return isRunning
@@ -186,6 +206,14 @@ export class Injector {
       default:
         return false
     }
+  }
+
+  private deploy(fault: Fault): void {
+    const kill = (node: SimNode) => {
+      this.kill(node)
+      this.changed()
+    }
+    this.deploys.push(new Deploy(this.sim, this.fleet, fault, kill))
   }
 
   private kill(node: SimNode): void {
@@ -216,15 +244,15 @@ export class Injector {
   }
 
   private release({ kind, nodes }: Fault, node: SimNode): void {
-    if (kind === 'crash' || kind === 'move' || kind === 'diskLoss' || kind === 'crashBeforeSync') {
-      this.fleet.startAgain(node, kind === 'move', node.hasLostDisk)
+    if (KILLS.has(kind)) {
+      this.fleet.startAgain(node, kind === 'move' || kind === 'replace', node.hasLostDisk)
     } else if (kind === 'restart') {
       if (!this.fleet.newest(nodes).includes(node)) return
       this.kill(node)
       this.fleet.startAgain(node, false, node.hasLostDisk)
     } else if (node.ended === undefined && node.frozen) {
       if (kind === 'pause') this.sim.resume(node)
-      else this.sim.unblockLoop(node)
+      else if (kind === 'block') this.sim.unblockLoop(node)
     }
   }
 

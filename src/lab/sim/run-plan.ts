@@ -129,8 +129,9 @@ export class Run {
     this.guarantee = new OneSideGoesOn(sim, this.truth, plan)
     const fleet = () => this.injector.fleet
     const faultOf = (from: SimNode, to: SimNode) => this.injector.faultOf(from, to)
+    const diskFaultOf = (node: SimNode) => this.injector.diskFaultOf(node)
     this.oneCluster = new OneCluster(sim, this.truth, settings, fleet)
-    if (settings.shards > 0) this.processes = new SimProcesses(sim, plan, fleet(), faultOf)
+    if (settings.shards > 0) this.processes = new SimProcesses(sim, plan, fleet(), faultOf, diskFaultOf)
     this.units = this.processes && new UnitRules(this.processes, this.truth, this.oneCluster)
     if (settings.zones + settings.otherCenters > 0) this.sites = new Sites(sim, plan)
     this.rules = [

@@ -47,6 +47,11 @@ export class SimNode {
     this.startedMs = clock.nowMs()
   }
 
+  /** For reports. */
+  get label(): string {
+    return `${this.nodeId}/${this.uid.slice(-4)}`
+  }
+
   get state(): ClusterState {
     return this.machine.state()
   }

@@ -16,6 +16,7 @@ const IN_LANES: ReadonlySet<Fault['kind']> = new Set([
   'crash',
   'move',
   'diskLoss',
+  'replace',
   'crashBeforeSync',
   'restart',
   'pause',

@@ -59,10 +59,21 @@ export interface PlanSettings {
   readonly explicitFoundAlone: boolean
   /** Keeps the authority record in an external store that every node can reach (A9). */
   readonly arbiter: boolean
+  /** The option of that name, where leases apply. 0: not set. */
+  readonly failoverAfterMs: number
   /** The maximum error of each host's wall clock. */
   readonly clockErrorMaxMs: number
   /** All nodes declare this many shards, a singleton and two units with a home. 0: no units. */
   readonly shards: number
+  /** With `shards`, and where leases apply: all nodes also take locks. */
+  readonly locks: boolean
+  /** With `shards`, and where leases apply: some owners save unchanged state, and one discards snapshots. */
+  readonly discards: boolean
+  /**
+   * With `shards`, and where leases apply: checks G4, and what holds between histories. Units, disks and
+   * messages then fail only as the plan says.
+   */
+  readonly isolation: boolean
   /** Nodes are assigned round-robin to this many zones. 0: no zones. */
   readonly zones: number
   /** Additional data centres, each with three nodes and its own faults. */
@@ -81,12 +92,16 @@ export const FAULT_KINDS = {
   crash: 'killed, started again at the same address after forMs',
   move: 'killed, started again at another address after forMs',
   diskLoss: 'killed, started again with an empty dataDir after forMs',
+  replace: 'killed, started again at another address with an empty dataDir after forMs',
   crashBeforeSync: 'killed during its next disk write, started again after forMs',
   pause: 'stopped (SIGSTOP) for forMs',
   block: 'its event loop is blocked for forMs',
   clockJump: 'its clock jumps ahead by forMs',
   dateAhead: 'the date of its host is set ahead by forMs',
   dateBack: 'the date of its host is set back by forMs',
+  // Disk faults. They outlast a restart.
+  diskFull: 'its disk refuses all writes but those of preallocated files for forMs',
+  diskHang: 'its disk finishes no write for forMs',
   // Network faults.
   cut: 'no bytes pass between nodes and others for forMs',
   deaf: 'nothing passes from others to nodes for forMs',
@@ -101,6 +116,8 @@ export const FAULT_KINDS = {
   copy: 'a second node starts with the nodeId of a running node',
   leave: 'leaves',
   restart: 'leaves, and is started again after forMs: killed first, if it is still there',
+  deploy: 'one after another, the nodes leave, and are started again forMs after they have ended',
+  deployElsewhere: 'the same, but nodes that are no seeds get another address',
   down: 'an operator marks it as down at the first of others, else at any other member',
 } as const
 export type FaultKind = keyof typeof FAULT_KINDS
@@ -129,6 +146,12 @@ export const TRIGGER_EVENTS = [
   'leaderChanged',
 ] as const
 export type TriggerEvent = (typeof TRIGGER_EVENTS)[number]
+
+/** Whether all hosts always agree on the date. */
+export function hasOneClock({ settings, faults }: Plan): boolean {
+  const isSet = faults.some(({ kind }) => kind === 'dateAhead' || kind === 'dateBack' || kind === 'clockJump')
+  return settings.clockErrorMaxMs === 0 && settings.driftPpmMax === 0 && !isSet
+}
 
 export const PLAN_LIMITS = {
   nodesMax: 10_000,

@@ -4,6 +4,7 @@ import { createRandom, pick, type Random, randomInteger } from '../../../time/ra
 import { nativeAvailable } from '../../../transport/native/load.js'
 import { drawAmbush } from './ambush.js'
 import { withBusyLoop } from './busy-loops.js'
+import { drawOperations } from './operations.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import { withAuthorityFaults } from './recovery-faults.js'
 import { drawStaggered } from './staggered.js'
@@ -42,8 +43,12 @@ export const PLAN_DEFAULTS: PlanSettings = {
   foundAloneAfterMs: 120_000,
   explicitFoundAlone: false,
   arbiter: false,
+  failoverAfterMs: 0,
   clockErrorMaxMs: 0,
   shards: 0,
+  locks: false,
+  discards: false,
+  isolation: false,
   zones: 0,
   otherCenters: 0,
   distanceMs: 0,
@@ -63,11 +68,15 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     draw: drawSwarm,
   },
   units: {
-    description: 'a swarm with a singleton, shards and hosted units, under the authority checks',
+    description: 'a swarm with a singleton, shards, hosted units and locks, under the authority checks',
     draw: (options) => {
       const plan = withAuthorityFaults(withBusyLoop(drawSwarm(options)))
-      return { ...plan, settings: { ...plan.settings, shards: UNIT_SHARDS } }
+      return { ...plan, settings: { ...plan.settings, shards: UNIT_SHARDS, locks: true } }
     },
+  },
+  operations: {
+    description: 'deploys, crash loops, scale-in, a busy coordinator and bad disks, under G1 to G4',
+    draw: (options) => drawOperations(options, PLAN_DEFAULTS),
   },
   ambush: {
     description: 'one fault, and up to three more triggered by the events that it causes',

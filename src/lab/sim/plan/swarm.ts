@@ -24,8 +24,8 @@ export interface PlanOptions {
   readonly faultsMs: number
 }
 
-/** Relative frequencies. The missing kinds come from incidents and from `recovery-faults.ts`. */
-const WEIGHTS: Readonly<Record<Exclude<FaultKind, 'restart' | 'diskLoss' | 'crashBeforeSync'>, number>> = {
+/** Relative frequencies. The missing kinds come from incidents, `recovery-faults.ts` and `operations.ts`. */
+const WEIGHTS: Readonly<Partial<Record<FaultKind, number>>> = {
   crash: 3,
   move: 2,
   pause: 4,
@@ -97,8 +97,12 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
     foundAloneAfterMs: pick(random, [0, 120_000]),
     explicitFoundAlone: false,
     arbiter: false,
+    failoverAfterMs: 0,
     clockErrorMaxMs: pick(random, [0, 0, 60_000, 6 * 3_600_000]),
     shards: 0,
+    locks: false,
+    discards: false,
+    isolation: false,
     zones: 0,
     otherCenters: 0,
     distanceMs: 0,

@@ -6,11 +6,15 @@ import { UNIT_LIMITS } from '../../../services/units/limits.js'
 import type { SimProcesses } from '../services/processes.js'
 import type { SimNode } from '../sim-node.js'
 import type { Truth } from '../truth.js'
+import { DiscardsHold } from './authority/discards.js'
 import { LeasedOwnership } from './authority/exclusion.js'
+import { FaultsStayLocal } from './authority/isolation.js'
+import { OneLockHolder } from './authority/lock-exclusion.js'
 import { HistoriesHaveReasons } from './authority/new-histories.js'
 import { isQuorumOfHeldRecords, QuorumMakesProgress } from './authority/progress.js'
 import { usesLeases } from './authority/quorum.js'
 import { RecordsFormOneChain } from './authority/record-chain.js'
+import { SuccessiveHistories } from './authority/successive-histories.js'
 import type { OneCluster } from './one-cluster.js'
 import { OneOwner } from './one-owner.js'
 import { type Rule, Violation } from './rule.js'
@@ -24,6 +28,7 @@ export class UnitRules {
   readonly rules: readonly Rule[]
   private readonly saved: KeptStateGoesOn
   private readonly progress: QuorumMakesProgress
+  private readonly isolation: FaultsStayLocal
 
   constructor(
     private readonly processes: SimProcesses,
@@ -31,13 +36,18 @@ export class UnitRules {
     clusters: OneCluster,
   ) {
     this.saved = new KeptStateGoesOn(processes, clusters, truth)
-    this.progress = new QuorumMakesProgress(processes, (unit, node) => this.saved.mustWait(unit, node))
+    const mustWait = (unit: string, node: SimNode) => this.saved.mustWait(unit, node)
+    this.progress = new QuorumMakesProgress(processes, mustWait)
+    this.isolation = new FaultsStayLocal(processes, mustWait)
     processes.rules = usesLeases(processes.plan)
       ? [
           new LeasedOwnership(processes),
+          new OneLockHolder(processes),
+          new DiscardsHold(processes),
           new RecordsFormOneChain(processes),
           new HistoriesHaveReasons(processes, clusters),
           this.progress,
+          ...(processes.has('isolation') ? [this.isolation, new SuccessiveHistories(processes, truth)] : []),
         ]
       : [new OneOwner(processes, clusters), this.saved]
     this.rules = [processes, ...processes.rules]
@@ -45,7 +55,7 @@ export class UnitRules {
 
   /** A liveness violation that was held back until the end of the run. */
   get deferred(): Violation | undefined {
-    return this.progress.violation
+    return this.isolation.violation ?? this.progress.violation
   }
 
   /** Waits until every unit runs. Called once the cluster has converged. */
@@ -80,7 +90,7 @@ export class UnitRules {
   }
 
   private problem(): string | undefined {
-    const { sim, units } = this.processes
+    const { sim, units, byUid } = this.processes
     // A cluster runs nothing before its first members are up.
     const nodes = sim.running.filter(({ state }) => state.members.some(({ status }) => status === 'up'))
     for (const node of nodes)
@@ -88,6 +98,9 @@ export class UnitRules {
         const problem = this.problemWith(unit, node)
         if (problem !== undefined) return problem
       }
+    for (const { uid, label } of nodes)
+      for (const { name, sinceMs } of byUid.get(uid)?.locks.waits ?? [])
+        if (sim.nowMs > sinceMs + OWNED_WITHIN_MS) return `${label} still waits for the lock ${name}`
     return undefined
   }
 

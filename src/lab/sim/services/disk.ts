@@ -26,6 +26,9 @@ interface Stored {
   readonly bytes: Uint8Array
 }
 
+/** A disk that is nearly full refuses snapshots. A full one accepts only writes to preallocated files. */
+export type SyncResult = 'synced' | 'nearlyFull' | 'full'
+
 /** The contents, which outlive processes. */
 export class SimulatedDisk {
   readonly claims = new Map<string, ClaimMeta>()
@@ -42,38 +45,38 @@ export class SimulatedDisk {
 /** One process's handle to a disk. It orders snapshots with the production code. */
 export class OpenDisk implements LocalBackend, Storage {
   readonly dataDir = 'simulated'
-  /** If set, snapshot writes fail with this message. */
+  /** Why the last write failed, if it did. */
   fault: string | undefined
   private readonly turns = new UnitQueue()
 
   constructor(
     private readonly disk: SimulatedDisk,
     /** Resolves when a write is synced; never, if the process is killed first. */
-    private readonly sync: () => Promise<void>,
+    private readonly sync: () => Promise<SyncResult>,
     private readonly nowMs: () => number,
   ) {}
 
   register(name: string): Register {
-    const [part, key] = [this.part(name), 'register']
+    const [records, key] = [this.recordsOf(name), 'register']
     return {
-      read: () => part.get(key),
+      read: async () => records.get(key),
       write: async (value) => {
-        await part.write([{ key, value }])
+        await this.sync()
+        records.set(key, value)
         this.disk.noteVote(decodeState(value)?.record, this.nowMs())
       },
     }
   }
 
   part(name: string): StoragePart {
-    const records = this.disk.parts.get(name) ?? new Map<string, Uint8Array>()
-    this.disk.parts.set(name, records)
+    const records = this.recordsOf(name)
     return {
       get: async (key) => records.get(key),
       entries: async function* () {
         yield* records
       },
       write: async (changes) => {
-        await this.sync()
+        this.failIf((await this.sync()) === 'full')
         for (const { key, value } of changes)
           if (value === undefined) records.delete(key)
           else records.set(key, value)
@@ -116,6 +119,17 @@ export class OpenDisk implements LocalBackend, Storage {
     return this.turns.settled()
   }
 
+  private failIf(isFull: boolean): void {
+    this.fault = isFull ? 'the disk is full' : undefined
+    if (this.fault !== undefined) throw new SkeinError('ERR_SKEIN_STORAGE', this.fault, { retryable: true })
+  }
+
+  private recordsOf(name: string): Map<string, Uint8Array> {
+    const records = this.disk.parts.get(name) ?? new Map<string, Uint8Array>()
+    this.disk.parts.set(name, records)
+    return records
+  }
+
   private of(unit: string): readonly Stored[] {
     return this.disk.snapshots.get(unit) ?? []
   }
@@ -130,8 +144,7 @@ export class OpenDisk implements LocalBackend, Storage {
     return this.turns.take(unit, async () => {
       const standing = claims.get(unit)
       if (standing !== undefined && isRefused(standing)) return standing
-      await this.sync()
-      if (this.fault !== undefined) throw new SkeinError('ERR_SKEIN_STORAGE', this.fault)
+      this.failIf((await this.sync()) !== 'synced')
       const claim = { fence, owner, from, discarded }
       claims.set(unit, forbids(standing, claim) ?? claim)
       if (stored === undefined) return undefined

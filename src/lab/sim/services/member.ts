@@ -132,6 +132,7 @@ export class SimulatedMember implements ServiceCluster {
       this.requests.set(settle, uid)
       signal?.addEventListener('abort', () => settle('ERR_SKEIN_ABORTED'))
       if (!this.state.members.some((member) => member.uid === uid)) return settle('ERR_SKEIN_NOT_MEMBER')
+      if (this.isCutOff(uid)) return void this.schedule(0, () => settle('ERR_SKEIN_UNREACHABLE'))
       const lost = () => void this.schedule(BROKEN_MS, () => settle('ERR_SKEIN_UNREACHABLE'))
       const take = async (other: SimulatedMember) => {
         const { node } = other
@@ -153,6 +154,9 @@ export class SimulatedMember implements ServiceCluster {
 
   deliver(event: ClusterEvent): void {
     if (event.type === 'selfConfirmed') for (const task of this.held.splice(0)) this.schedule(0, task)
+    if (event.type === 'unreachable')
+      for (const [settle, uid] of this.requests)
+        if (event.members.some((member) => member.uid === uid)) settle('ERR_SKEIN_UNREACHABLE')
     if (event.type === 'memberRemoved') {
       this.removed.add(event.member.uid)
       for (const [settle, uid] of this.requests) if (uid === event.member.uid) settle('ERR_SKEIN_QUARANTINED')
@@ -171,6 +175,14 @@ export class SimulatedMember implements ServiceCluster {
       for (const settle of this.requests.keys()) settle('ERR_SKEIN_CLOSED')
       this.emit({ type: 'rejoining', uid: node.uid, reason, detail: '', delayMs: 0 })
     })
+  }
+
+  /** A live node fails a request at once if the member is unreachable, and it has no link to it. */
+  private isCutOff(uid: Uid): boolean {
+    const to = this.memberOf(uid)?.node
+    const hasLink =
+      to?.uid === uid && to.ended === undefined && !to.frozen && this.network.isOpen(this.node, to)
+    return !hasLink && this.state.unreachable.some((member) => member.uid === uid)
   }
 
   private call(from: SimNode, topic: string, bytes: Uint8Array): ReturnType<Handler> {

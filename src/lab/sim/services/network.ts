@@ -28,7 +28,7 @@ export class ServiceNetwork {
   carry(from: SimNode, to: SimNode, topic: string, deliver: () => void, lost: () => void): void {
     const { random, sim } = this
     const isBad = this.faultOf(from, to) === 'doubtful'
-    const retransmits = REPEATING.has(topic)
+    const retransmits = REPEATING.has(topic) && !this.settings.isolation
     if (isBad ? random() < BAD.loss : retransmits && random() < LOSS) return lost()
     const mayWait = random() < HELD
     const arrive = () => {
@@ -40,6 +40,10 @@ export class ServiceNetwork {
     const spreadMs = latencyMaxMs - latencyMinMs + (isBad ? BAD.lateMs : 0)
     for (let times = retransmits && random() < DOUBLED ? 2 : 1; times > 0; times--)
       sim.clock.schedule(latencyMinMs + random() * spreadMs, arrive)
+  }
+
+  isOpen(a: SimNode, b: SimNode): boolean {
+    return this.faultOf(a, b) !== 'closed' && this.faultOf(b, a) !== 'closed'
   }
 
   linksChanged(): void {

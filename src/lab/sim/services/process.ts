@@ -12,9 +12,11 @@ import type { Authority } from '../../../services/authority/authority.js'
 import type { LiveDirectory } from '../../../services/directory/live-directory.js'
 import { UNIT_LIMITS } from '../../../services/units/limits.js'
 import { HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
+import { usesLeases } from '../rules/authority/quorum.js'
 import type { Step } from '../rules/rule.js'
 import type { SimNode } from '../simulation.js'
-import { OpenDisk, type SimulatedDisk } from './disk.js'
+import { OpenDisk, type SimulatedDisk, type SyncResult } from './disk.js'
+import { LockUser } from './lock-user.js'
 import { SimulatedMember } from './member.js'
 import type { SimProcesses } from './processes.js'
 import { UnitRun } from './unit-run.js'
@@ -40,9 +42,12 @@ export class SimProcess {
   readonly missingSnapshots = new Map<string, EventOf<'snapshotMissing'>>()
   readonly authority: Authority
   readonly services: Services
+  readonly locks = new LockUser(this)
   private readonly open: OpenDisk
   private readonly shutdown: ShutdownSequence
   private fullUntilMs = 0
+  /** The writes that wait for a hung disk. */
+  private readonly hung: (() => void)[] = []
 
   constructor(
     readonly all: SimProcesses,
@@ -71,6 +76,7 @@ export class SimProcess {
       snapshots: undefined,
       acceptOlderSnapshots: false,
       arbiter: all.arbiter?.connect(() => this.sleep(all.plan.settings.latencyMaxMs)),
+      failoverAfterMs: (usesLeases(all.plan) && all.plan.settings.failoverAfterMs) || undefined,
       onCommitted: (record) => all.notify((rule) => rule.committed?.(this, record)),
     })
     this.directory = this.services.directory
@@ -81,6 +87,11 @@ export class SimProcess {
 
   get isDiskFull(): boolean {
     return this.all.sim.nowMs < this.fullUntilMs
+  }
+
+  diskChanged(): void {
+    if (this.hung.length === 0 || this.all.diskFaultOf(this.member.node) === 'diskHang') return
+    for (const resume of this.hung.splice(0)) this.member.clock.schedule(0, resume)
   }
 
   /** Passes a step of the membership machine on to the services. */
@@ -158,6 +169,8 @@ export class SimProcess {
     const { all } = this
     if (event.type === 'snapshotMissing') this.missingSnapshots.set(event.unit, event)
     if (event.type === 'unitFailed' && event.error instanceof TypeError) all.sim.runner.fail(event.error)
+    if (event.type === 'unitStopped' && event.reason === 'fenced')
+      all.notify((rule) => rule.aborted?.(this.member.node, event.unit))
     if (event.type !== 'leaseExpired') return
     for (const run of all.runs) if (run.process === this) run.isRevoked = true
     if (event.cause === 'expired') all.notify((rule) => rule.leaseExpired?.(this))
@@ -176,15 +189,20 @@ export class SimProcess {
           return run.begin()
         },
       })
+    if (this.all.has('locks')) this.locks.start()
   }
 
-  private sync(): Promise<void> {
-    const { sim, plan, random } = this.all
+  private async sync(): Promise<SyncResult> {
+    const { sim, plan, random, diskFaultOf } = this.all
+    const { node } = this.member
     if (this.all.chance(FULL.share))
       this.fullUntilMs = Math.min(plan.faultsMs, sim.nowMs + random() * FULL.forMs)
-    this.open.fault = this.isDiskFull ? 'the disk is full' : undefined
-    this.member.node.beforeSync?.()
-    return this.sleep(SYNC_MS)
+    const isNearlyFull = this.isDiskFull
+    node.beforeSync?.()
+    await this.sleep(SYNC_MS)
+    while (diskFaultOf(node) === 'diskHang') await new Promise<void>((resume) => void this.hung.push(resume))
+    if (diskFaultOf(node) === 'diskFull') return 'full'
+    return isNearlyFull ? 'nearlyFull' : 'synced'
   }
 
   private exit(node: SimNode): void {

@@ -4,13 +4,17 @@ import type { AuthorityRecord } from '../../../services/authority/protocol/recor
 import { type Offer, unitsOf } from '../../../services/units/allocation/offer.js'
 import { createRandom, type Random } from '../../../time/random.js'
 import type { SimulatedFleet } from '../fleet.js'
+import type { DiskFault } from '../injector.js'
 import type { Plan } from '../plan/plan.js'
+import { usesLeases } from '../rules/authority/quorum.js'
 import type { Rule, Step } from '../rules/rule.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { SimulatedArbiter } from './arbiter.js'
 import { SimulatedDisk } from './disk.js'
+import type { LockHold } from './lock-user.js'
 import { type FaultOf, ServiceNetwork } from './network.js'
 import { SimProcess } from './process.js'
+import type { ScratchWrite } from './scratch-state.js'
 import type { UnitRun } from './unit-run.js'
 
 /** A separate random stream, so that the rest of the run stays the same. */
@@ -22,6 +26,12 @@ export interface ServiceRule extends Rule {
   acted?(run: UnitRun): void
   /** A save was acknowledged. */
   saved?(run: UnitRun): void
+  scratchRestored?(run: UnitRun, value: string | undefined): void
+  locked?(hold: LockHold): void
+  /** `lock.ready()` has let the holder take a step. */
+  actedUnderLock?(hold: LockHold): void
+  /** A unit or a lock was fenced. */
+  aborted?(node: SimNode, what: string): void
   committed?(coordinator: SimProcess, record: AuthorityRecord): void
   leaseExpired?(holder: SimProcess): void
 }
@@ -33,6 +43,8 @@ export class SimProcesses implements Rule {
   readonly runs: UnitRun[] = []
   /** The runs in progress, including those that are stopping. */
   readonly running = new Set<UnitRun>()
+  /** In the order of their start. */
+  readonly scratchWrites: ScratchWrite[] = []
   rules: readonly ServiceRule[] = []
   /** The simulated operator has used the override (A7c). */
   hasOverridden = false
@@ -47,6 +59,7 @@ export class SimProcesses implements Rule {
     readonly plan: Plan,
     readonly fleet: SimulatedFleet,
     readonly faultOf: FaultOf,
+    readonly diskFaultOf: (node: SimNode) => DiskFault | undefined,
   ) {
     const { arbiter, dataDir } = plan.settings
     this.areVotersDurable = dataDir !== 'none' && !arbiter
@@ -90,6 +103,12 @@ export class SimProcesses implements Rule {
 
   truthChanged(): void {
     this.network.linksChanged()
+    for (const process of this.byUid.values()) process.diskChanged()
+  }
+
+  /** Whether the plan has this setting, which applies only under leases. */
+  has(setting: 'locks' | 'discards' | 'isolation'): boolean {
+    return this.plan.settings[setting] && usesLeases(this.plan)
   }
 
   /** Does what `skein found` does on a member. */
@@ -104,9 +123,9 @@ export class SimProcesses implements Rule {
     return state.members.flatMap(({ uid }) => this.byUid.get(uid) ?? [])
   }
 
-  /** Returns true with this probability during the fault phase, and false afterwards. */
+  /** Whether an unplanned fault with this probability happens. None does after the fault phase. */
   chance(share: number): boolean {
-    return this.random() < share && this.sim.nowMs < this.plan.faultsMs
+    return this.random() < share && this.sim.nowMs < this.plan.faultsMs && !this.has('isolation')
   }
 
   /** Calls a hook of each rule, so that the code under test cannot catch the violation. */

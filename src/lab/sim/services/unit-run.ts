@@ -6,11 +6,15 @@ import type { RunningUnit, SaveState, UnitContext } from '../../../services/unit
 import type { SimNode } from '../sim-node.js'
 import { isAwake } from '../truth.js'
 import type { SimProcess } from './process.js'
+import { useScratchState } from './scratch-state.js'
 
 const STEP_MS = 8000
 const STOP_MS = 500
 /** The share of steps that throw. */
 const FAILING = 0.03
+/** The share of runs that never change their state, and the longest wait before a failed save is repeated. */
+const UNCHANGING = 0.4
+const RETRY_MS = 1000
 
 export class UnitRun {
   readonly unit: string
@@ -20,6 +24,10 @@ export class UnitRun {
   readonly restored: ReadonlyMap<UnitRun, number>
   /** How many of its own steps were acknowledged as saved. */
   savedSteps = 0
+  /** A `context.save()` has succeeded, even if only for the restored state. */
+  hasSaved = false
+  /** Since when it has tried to save without success. */
+  unsavedSinceMs: number | undefined
   /** The history in which it started. Undefined without leases. */
   readonly history: string | undefined
   /** The lease under which it started has ended. A later lease does not cover it. */
@@ -43,7 +51,7 @@ export class UnitRun {
   }
 
   get owner(): string {
-    return `${this.node.nodeId}/${this.node.uid.slice(-4)}`
+    return this.node.label
   }
 
   /** Also true on a paused node, until its lease runs out. */
@@ -74,16 +82,33 @@ export class UnitRun {
     process.all.notify((rule) => rule.started?.(this))
     // An earlier wait for a snapshot does not justify a later one.
     for (const { missingSnapshots } of process.all.membersOf(this.node)) missingSnapshots.delete(this.unit)
+    const { all, services } = process
+    if (all.has('discards') && this.unit === 'singleton' && services.snapshots !== undefined)
+      useScratchState(this, context, services.snapshots).catch((error) => all.sim.runner.fail(error))
+    const isUnchanging = all.has('discards') && all.random() < UNCHANGING
     for (;;) {
-      await process.sleep(STEP_MS, context.signal)
+      await process.sleep(this.unsavedSinceMs === undefined ? STEP_MS : RETRY_MS, context.signal)
       await context.ready()
-      this.steps += 1
-      process.all.notify((rule) => rule.acted?.(this))
-      if (process.all.chance(FAILING)) throw new Error('a step has failed')
-      await context.save().catch((error) => {
-        if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_STORAGE') throw error
-      })
+      if (!isUnchanging) this.steps += 1
+      all.notify((rule) => rule.acted?.(this))
+      if (all.chance(FAILING)) throw new Error('a step has failed')
+      await this.saveNow()
     }
+  }
+
+  private async saveNow(): Promise<void> {
+    const { all } = this.process
+    this.unsavedSinceMs ??= all.sim.nowMs
+    try {
+      await this.context.save()
+    } catch (error) {
+      if (isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE') return
+      throw error
+    }
+    this.unsavedSinceMs = undefined
+    if (this.hasSaved || this.keep === undefined) return
+    this.hasSaved = true
+    all.notify((rule) => rule.saved?.(this))
   }
 
   private async save(): Promise<number | undefined> {

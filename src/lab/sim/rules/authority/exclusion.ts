@@ -62,6 +62,17 @@ export class LeasedOwnership implements ServiceRule {
         'keptStateGoesOn',
         `check 1: ${later.unit} starts on ${later.owner} with ${steps} of the ${earlier.savedSteps} steps that ${earlier.owner} has saved`,
       )
+    if (!earlier.hasSaved) return
+    // An acknowledged save also outranks whatever the owners before it have left behind.
+    const runs = this.runs.get(keyOf(earlier)) ?? []
+    for (const former of runs.slice(0, runs.indexOf(earlier))) {
+      const [known, found] = [earlier.restored.get(former) ?? 0, later.restored.get(former) ?? 0]
+      if (known !== found)
+        this.fail(
+          'keptStateGoesOn',
+          `check 1: ${later.unit} starts on ${later.owner} with ${found} steps of ${former.owner}, although ${earlier.owner} has since saved a state with ${known}`,
+        )
+    }
   }
 
   private fail(rule: string, detail: string): never {

@@ -1,0 +1,149 @@
+/**
+ * G4 (`faultsStayLocal`): while one host at a time fails, and a majority of the members is healthy, their work
+ * is not aborted and pauses only briefly. G3 (`failoverIsNotPostponed`): joins, leaves and short stalls do not
+ * postpone the failover of the rest. Neither trusts the record, so a quorum that was lost needlessly counts.
+ */
+import type { AuthorityRecord } from '../../../../services/authority/protocol/record.js'
+import type { SimProcess } from '../../services/process.js'
+import type { ServiceRule, SimProcesses } from '../../services/processes.js'
+import type { SimNode } from '../../sim-node.js'
+import { Violation } from '../rule.js'
+import { DETECTED_WITHIN_MS } from '../verdicts.js'
+import { MemberFailures } from './failures.js'
+
+/** The detection of a silent member takes up to 5 s. The rest is for one election and a handover. */
+const PAUSE_MS = 8000
+
+interface Idle {
+  readonly sinceMs: number
+  readonly lastOwner: SimNode | undefined
+  /** A failed member ran the unit, or may have been given it. */
+  isOfFailedMember: boolean
+}
+
+export class FaultsStayLocal implements ServiceRule {
+  readonly name = 'faultsStayLocal'
+  /** Thrown only at the end of the run, so that it cannot hide a later safety violation. */
+  violation: Violation | undefined
+  private readonly failures: MemberFailures
+  private readonly idle = new Map<string, Idle>()
+  private leaseMs = 0
+  /** There is no history yet, or the majority was lost and nobody has had a lease since. */
+  private isInterrupted = true
+  /** From when on the majority must have recovered from an interruption, and also from a second failure. */
+  private resumedMs = 0
+  private isolatedMs = 0
+
+  constructor(
+    private readonly processes: SimProcesses,
+    /** Whether the unit rightly waits for a snapshot that no member of the node's cluster holds. */
+    private readonly lacksSnapshot: (unit: string, node: SimNode) => boolean,
+  ) {
+    this.failures = new MemberFailures(processes)
+  }
+
+  /** G3: detection, downing and one lease. With fast failover, no downing. */
+  private get failoverMs(): number {
+    const { stableAfterMs, failoverAfterMs } = this.processes.plan.settings
+    return DETECTED_WITHIN_MS + (failoverAfterMs > 0 ? 0 : stableAfterMs) + this.leaseMs
+  }
+
+  /** For this long, a failure counts as recent: the member is then downed, and its lease is over. */
+  private get recoveryMs(): number {
+    return PAUSE_MS + Math.max(this.processes.plan.settings.stableAfterMs, this.leaseMs)
+  }
+
+  private get failed(): readonly string[] {
+    return this.failures.failedSince(this.processes.sim.nowMs - this.recoveryMs)
+  }
+
+  committed(_: SimProcess, { leaseMs }: AuthorityRecord): void {
+    this.leaseMs = leaseMs
+  }
+
+  truthChanged(): void {
+    const { sim, byUid } = this.processes
+    const { failures } = this
+    for (const node of failures.healthy.keys())
+      if (node.ended === 'downed' || node.ended === 'quarantined') this.expectSpared(node, `is ${node.ended}`)
+    failures.refresh()
+    if (!failures.hasMajority || this.isInterrupted) {
+      const hasLease = [...failures.healthy.keys()].some(({ uid }) => byUid.get(uid)?.authority.hasLease)
+      this.isInterrupted = !failures.hasMajority || !hasLease
+      // While the cluster forms, no lease has to run out.
+      const isForming = this.resumedMs === 0 && this.failed.length === 0
+      if (!isForming) this.resumedMs = sim.nowMs + this.recoveryMs
+      this.isolatedMs = Math.max(this.resumedMs, sim.nowMs)
+    }
+    if (this.failed.length > 1) this.isolatedMs = Math.max(this.isolatedMs, sim.nowMs)
+  }
+
+  tick(): void {
+    this.truthChanged()
+    const { failed } = this
+    for (const unit of this.processes.units) this.expectRunning(unit, failed)
+    for (const [node, sinceMs] of this.failures.healthy)
+      if (!failed.includes(node.nodeId)) this.expectServed(node, sinceMs)
+  }
+
+  aborted(node: SimNode, what: string): void {
+    this.truthChanged()
+    if (this.failures.healthy.has(node)) this.expectSpared(node, `has lost ${what}`)
+  }
+
+  private expectSpared(node: SimNode, what: string): void {
+    // A lease runs out some time after the trouble that has kept it from being renewed.
+    if (!this.failed.includes(node.nodeId) && this.processes.sim.nowMs > this.isolatedMs + this.leaseMs)
+      this.report(this.name, `G4: ${node.label} ${what}`)
+  }
+
+  private expectServed(node: SimNode, healthyMs: number): void {
+    const { byUid, running } = this.processes
+    for (const { name, isFree, sinceMs } of byUid.get(node.uid)?.locks.waits ?? []) {
+      const what = `${node.label} waits for the lock ${name}`
+      if (isFree) this.expectBrief(what, Math.max(sinceMs, healthyMs))
+      else this.expectFailover(what, Math.max(sinceMs, healthyMs))
+    }
+    for (const { unit, node: owner, unsavedSinceMs } of running)
+      if (owner === node && unsavedSinceMs !== undefined)
+        this.expectBrief(`${node.label} cannot save ${unit}`, Math.max(unsavedSinceMs, healthyMs))
+  }
+
+  private expectRunning(unit: string, failed: readonly string[]): void {
+    const { sim, running, byUid } = this.processes
+    const [member] = this.failures.healthy.keys()
+    const run = [...running].find((one) => one.unit === unit && one.isActive)
+    const idle = this.idle.get(unit)
+    if (run !== undefined || idle === undefined || member === undefined || this.lacksSnapshot(unit, member))
+      return void this.idle.set(unit, { sinceMs: sim.nowMs, lastOwner: run?.node, isOfFailedMember: false })
+    const hosts = [...byUid.values()].filter(({ services }) => services.units.supervisor(unit) !== undefined)
+    const owners = [idle.lastOwner, ...hosts.map((process) => process.member.node)]
+    // Until a failure is detected, the coordinator may assign units to that member.
+    idle.isOfFailedMember ||=
+      owners.some((node) => node !== undefined && failed.includes(node.nodeId)) ||
+      Math.abs(idle.sinceMs - this.failures.beganMs) < PAUSE_MS
+    if (!idle.isOfFailedMember) this.expectBrief(`${unit} has not run`, idle.sinceMs)
+    // A stalled owner is not dead, and keeps its units.
+    if (!hosts.some(({ member }) => this.failures.isBlocked(member.node)))
+      this.expectFailover(`${unit} has not run`, idle.sinceMs)
+  }
+
+  private expectBrief(what: string, sinceMs: number): void {
+    const { nowMs } = this.processes.sim
+    if (nowMs > Math.max(sinceMs, this.isolatedMs) + PAUSE_MS)
+      this.report(this.name, `G4: ${what} since ${Math.round(sinceMs)} ms`)
+  }
+
+  private expectFailover(what: string, sinceMs: number): void {
+    const { nowMs } = this.processes.sim
+    if (nowMs > Math.max(sinceMs, this.resumedMs, this.failures.beganMs) + this.failoverMs)
+      this.report('failoverIsNotPostponed', `G3: ${what} since ${Math.round(sinceMs)} ms`)
+  }
+
+  private report(rule: string, what: string): void {
+    if (this.isInterrupted) return
+    const { sim } = this.processes
+    const detail = `${what} (at ${Math.round(sim.nowMs)} ms; failed: ${this.failed.join(', ') || 'none'})`
+    this.violation ??= new Violation(rule, `${detail}\n${sim.describe()}`, 'liveness')
+  }
+}
