@@ -12,6 +12,7 @@ import type {
   Origin,
   SnapshotBackend,
   SnapshotMeta,
+  SnapshotPosition,
   Takeover,
   UnitRecord,
 } from './model/backend.js'
@@ -28,14 +29,19 @@ const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 const checkFence = integer(0, Number.MAX_SAFE_INTEGER)
 const checkLength = integer(0, SNAPSHOT_LIMITS.snapshotBytesMax)
 
+/** A claim, and the last version that it has used. */
+interface Versions extends SnapshotPosition {
+  version: number
+}
+
 export class FencedStore implements SnapshotStore {
   readonly #backend: SnapshotBackend
   readonly #onConflict: OnConflict
   readonly #onMissing: OnMissing
   /** Serialises claims, because two concurrent ones of the same owner would be indistinguishable. */
   readonly #claims = new UnitQueue()
-  /** The uid that last claimed each unit through this store. */
-  readonly #owners = new Map<string, string>()
+  /** The last claim of each unit through this store. */
+  readonly #latest = new Map<string, Versions>()
 
   constructor(backend: SnapshotBackend, onConflict: OnConflict, onMissing: OnMissing = () => false) {
     this.#backend = backend
@@ -55,7 +61,8 @@ export class FencedStore implements SnapshotStore {
       const takeover = (fence > 0 && this.#backend.takeover?.()) || this.#backend
       const record = await takeover.look(unit, true)
       // Uids rise only within a cluster. After a clock was set back, a legitimate owner may have a lower one.
-      const mayBeReplaced = this.#owners.get(unit) === owner.uid && this.#backend.knowsMembers !== true
+      const mayBeReplaced =
+        this.#latest.get(unit)?.owner.uid === owner.uid && this.#backend.knowsMembers !== true
       if (fence === 0 || mayBeReplaced) refuseEarlier(unit, owner, record.claim)
       // Check before claiming, so that a running owner is not fenced in vain.
       if (!this.#mayRestore(unit, record)) throw olderOnly(unit, record)
@@ -66,7 +73,7 @@ export class FencedStore implements SnapshotStore {
         owner: { nodeId, uid },
         ...historyOf(record),
       }
-      const standing = await takeover.claim(unit, claim)
+      const standing = await takeover.claim(unit, claim, claim.fence !== fence)
       if (compareClaims(standing, claim) === 0) return this.#begin(unit, claim, takeover)
     }
     const why = 'other nodes keep claiming it first'
@@ -97,8 +104,6 @@ export class FencedStore implements SnapshotStore {
   async #begin(unit: string, claim: ClaimMeta, takeover: Takeover): Promise<SnapshotClaim> {
     const record = await takeover.look(unit, true)
     if (!this.#mayRestore(unit, record)) throw olderOnly(unit, record)
-    this.#owners.set(unit, claim.owner.uid)
-    evictOldest(this.#owners)
     const { snapshots } = record
     const current = { ...claim, ...historyOf(record) }
     for (const [i, mark] of snapshots.entries()) {
@@ -107,12 +112,34 @@ export class FencedStore implements SnapshotStore {
       for (const other of conflictsOf(snapshots.slice(i)))
         this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
       const damaged = i === 0 ? undefined : snapshots[0]?.version
-      const held = new FencedClaim(this.#backend, unit, current, snapshotOf(unit, mark, bytes), damaged, mark)
+      const [snapshot, versions] = [
+        snapshotOf(unit, mark, bytes),
+        this.#versionsOf(unit, claim, record, mark),
+      ]
+      const held = new FencedClaim(this.#backend, unit, current, versions, snapshot, damaged, mark)
       // Save the winner under the new, highest token. Its rank depended on membership, which is forgotten.
       if (snapshots.slice(i).some((other) => compareClaims(other, mark) > 0)) await held.save(bytes)
       return held
     }
-    return new FencedClaim(this.#backend, unit, current, undefined, snapshots[0]?.version)
+    const versions = this.#versionsOf(unit, claim, record)
+    return new FencedClaim(this.#backend, unit, current, versions, undefined, snapshots[0]?.version)
+  }
+
+  /**
+   * Safety: an owner can claim again with the same token. Its saves must then outrank its own tombstone, and
+   * its failed saves on disks that are away.
+   */
+  #versionsOf(unit: string, claim: ClaimMeta, record: UnitRecord, restored?: SnapshotMeta): Versions {
+    const { fence, owner } = claim
+    const isSame = (other: SnapshotPosition | undefined): other is SnapshotPosition =>
+      other !== undefined && compareClaims(other, claim) === 0
+    const latest = this.#latest.get(unit)
+    const versions: Versions = isSame(latest) ? latest : { fence, owner, version: 0 }
+    const used = [versions, record.claim?.discarded, ...record.snapshots].filter(isSame)
+    versions.version = Math.max(restored?.version ?? 0, ...used.map(({ version }) => version))
+    this.#latest.set(unit, versions)
+    evictOldest(this.#latest)
+    return versions
   }
 }
 
@@ -122,14 +149,15 @@ class FencedClaim implements SnapshotClaim {
   readonly #backend: SnapshotBackend
   readonly #unit: string
   readonly #origins: readonly Origin[] | undefined
+  readonly #versions: Versions
   #claim: ClaimMeta
-  #version: number
   #isBusy = false
 
   constructor(
     backend: SnapshotBackend,
     unit: string,
     claim: ClaimMeta,
+    versions: Versions,
     snapshot: Snapshot | undefined,
     damaged: number | undefined,
     /** The metadata of `snapshot`. */
@@ -141,7 +169,7 @@ class FencedClaim implements SnapshotClaim {
     this.#claim = claim
     this.snapshot = snapshot
     this.damaged = damaged
-    this.#version = snapshot?.version ?? 0
+    this.#versions = versions
   }
 
   get fence(): number {
@@ -152,10 +180,10 @@ class FencedClaim implements SnapshotClaim {
     return this.#alone(async () => {
       checkLength(bytes.length, 'bytes.length')
       // Never reuse a version, because a failed save may have left data behind.
-      this.#version += 1
+      this.#versions.version += 1
       const mark: SnapshotMeta = {
         ...this.#claim,
-        version: this.#version,
+        version: this.#versions.version,
         savedAtMs: Date.now(),
         origins: this.#origins,
         branch: this.#backend.branchAfter?.(this.restored),
@@ -168,9 +196,9 @@ class FencedClaim implements SnapshotClaim {
   discard(): Promise<void> {
     return this.#alone(async () => {
       const { fence, owner } = this.#claim
-      const claim = { ...this.#claim, discarded: { fence, owner, version: this.#version } }
-      this.#refuseIf(await this.#backend.discard(this.#unit, claim))
-      this.#claim = claim
+      // A failed discard may also leave its tombstone behind, so later saves carry it in any case.
+      this.#claim = { ...this.#claim, discarded: { fence, owner, version: this.#versions.version } }
+      this.#refuseIf(await this.#backend.discard(this.#unit, this.#claim))
     })
   }
 

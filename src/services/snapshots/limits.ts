@@ -73,4 +73,7 @@ export const SNAPSHOT_LIMITS = {
   repairBatchUnits: 8,
   /** How long the claim of a discarded unit is retained, so that a stale owner cannot resurrect it. */
   doneKeptMs: 7 * 24 * 3_600_000,
+  /** How long the index retains its tombstone, and how often a node that discards looks for expired ones. */
+  indexTombstoneMs: 24 * 3_600_000,
+  indexSweepMs: 3_600_000,
 }

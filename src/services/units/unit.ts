@@ -1,7 +1,7 @@
 /** The common interface of units. `host`, `singleton` and `sharded` adapt user code to it. */
 import type { Payload } from '../../messaging/bytes.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
-import type { UnitState } from './lifecycle/state-writer.js'
+import type { SaveKind, UnitState } from './lifecycle/state-writer.js'
 import type { Save } from './save.js'
 
 /** The context of one running instance of a unit. */
@@ -34,7 +34,7 @@ export interface UnitContext {
 export type UnitAnswer = Payload | undefined | void
 
 /** Persists a state as it is when the write begins. See `UnitContext.save`. */
-export type SaveState = (state: UnitState) => Promise<number | undefined>
+export type SaveState = (state: UnitState, kind?: SaveKind) => Promise<number | undefined>
 
 /** Called just before a message is handled. Throws if it has expired or must not be handled here. */
 export type RefuseLate = () => void

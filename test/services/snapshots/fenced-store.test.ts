@@ -96,7 +96,7 @@ describe('a store', () => {
     expect((await backend.look('job')).snapshots[0]).toMatchObject({ fence: 8, version: 5, from: 9 })
   })
 
-  test('never reuses a version, and passes on only a completed discard', async () => {
+  test('never reuses a version, and passes on even a failed discard', async () => {
     const { store, backend } = stored()
     const write = vi.spyOn(backend, 'write').mockRejectedValueOnce(boom)
     vi.spyOn(backend, 'discard').mockRejectedValueOnce(boom)
@@ -106,7 +106,7 @@ describe('a store', () => {
     await (await store.claim('job', A)).save(BYTES)
     expect(write.mock.calls.map(([, mark]) => [mark.version, mark.discarded?.version])).toEqual([
       [1, undefined],
-      [2, undefined],
+      [2, 1],
       [3, 2],
       [4, 2],
     ])

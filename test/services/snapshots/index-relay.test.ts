@@ -147,7 +147,7 @@ test('a discarded snapshot stays discarded, although its holders have missed tha
   await soon(held.save(BYTES))
   const owner = all.findLast(({ disk, nodeId }) => nodeId !== 'a' && disk.records.has('job'))!
   for (const one of all) if (one.disk.records.has('job')) one.instead['discard'] = json({})
-  await held.discard()
+  await soon(held.discard())
   node('a').disk.records.clear()
   expect(await claim(owner.nodeId, 20)).toMatchObject({ fence: 20, snapshot: undefined })
 })

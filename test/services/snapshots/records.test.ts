@@ -62,8 +62,8 @@ describe('holders', () => {
     holders.note('job', markOf('a', 5, 2), [...'ba'])
     holders.note('job', markOf('b', 4), ['f'])
     expect(holders.of('job')).toEqual({ fence: 5, version: 1, owner: ownerOf('a'), at: ['a', 'b'] })
-    holders.note('job', markOf('b', 6), [...'ab'])
-    expect([holders.versionOf('job'), directory.lastRank]).toEqual([2, 6])
+    holders.note('job', markOf('b', 600), [...'ab'])
+    expect([holders.versionOf('job'), directory.lastRank]).toEqual([2, 600])
   })
 
   test('are added only under the same claim, and displace absent ones', () => {

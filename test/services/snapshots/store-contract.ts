@@ -94,6 +94,15 @@ export function storeContract(name: string, ground: () => Promise<() => Promise<
       expect(textOf(third.snapshot?.bytes)).toBe('8')
     })
 
+    test('keeps a save that follows a discard and a repeated claim with the same token', async () => {
+      const store = await (await ground())()
+      const first = await store.claim('job', owner('a', 1), 5)
+      await first.save(bytes('old'))
+      await first.discard()
+      await (await store.claim('job', owner('a', 1), 5)).save(bytes('new'))
+      expect(textOf((await store.claim('job', owner('b', 2))).snapshot?.bytes)).toBe('new')
+    })
+
     test('takes one call of a claim at a time', async () => {
       const store = await (await ground())()
       const claim = await store.claim('job', owner('a', 1))

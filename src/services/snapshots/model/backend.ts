@@ -82,8 +82,11 @@ export interface SnapshotBackend {
   takeover?(): Takeover
   /** Reads a unit's record. With `isToClaim` the result is restored from, so it must be complete. */
   look(unit: string, isToClaim?: boolean): Promise<UnitRecord>
-  /** Stores the claim if its fencing token is the highest. Resolves with the claim now in force. */
-  claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta>
+  /**
+   * Stores the claim if its fencing token is the highest. Resolves with the claim now in force. `isCounted`:
+   * the token was derived from the record, so the next claim must find this one to get a higher token.
+   */
+  claim(unit: string, claim: ClaimMeta, isCounted?: boolean): Promise<ClaimMeta>
   /** Writes a snapshot. Resolves with undefined, or with the later claim that has fenced the writer. */
   write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined>
   /** Returns undefined if it is missing or damaged. With `isToClaim`, may reject to prevent a fallback. */

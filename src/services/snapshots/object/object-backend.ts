@@ -103,7 +103,8 @@ export class ObjectBackend implements SnapshotBackend {
   }
 
   discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
-    return this.#edit(unit, (record) => forbids(record.claim, claim) ?? { ...record, snapshots: [] })
+    // Safety: an etag may be a hash. The tombstone keeps the record from matching a save that has timed out.
+    return this.#edit(unit, (record) => forbids(record.claim, claim) ?? { claim, snapshots: [] })
   }
 
   /** The application owns the client, and closes it. */

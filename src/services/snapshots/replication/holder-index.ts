@@ -2,18 +2,27 @@
  * The index of the members that hold each unit's latest snapshot. It is stored in the directory, so that no
  * node restores an older snapshot while the holders are away. An entry changes with the owner or the holders,
  * not with each save: every later snapshot goes to the same members.
+ *
+ * The entry of a discarded unit is a tombstone, written here as a holding without holders. It has other JSON
+ * keys, so that releases before 0.4.0 see no entry.
  */
 import { HOLDERS_PREFIX } from '../../authority/quorum-index.js'
 import type { Directory, DirectoryRecord, SyncedDirectory } from '../../directory/directory.js'
 import { UNIT } from '../../directory/known-node.js'
 import { isPosition } from '../format/metadata.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { SnapshotPosition } from '../model/backend.js'
+import type { ClaimMeta, SnapshotPosition } from '../model/backend.js'
 import type { AffiliationOf } from '../model/foreign-snapshots.js'
-import { compareClaims, newestFirst } from '../model/order.js'
+import { compareClaims, isDiscarded, newestFirst } from '../model/order.js'
 
 /** The prefix of the index's directory keys. The unit's name follows. */
 export const KEPT = HOLDERS_PREFIX
+
+/**
+ * The first entry of an owner skips this many versions. Safety: it must win over the entries that an earlier
+ * owner writes behind a partition, and over the removal of an expired tombstone.
+ */
+const VERSION_LEAD = 64
 
 export interface Holding extends SnapshotPosition {
   /** The nodeIds of the holders. */
@@ -24,10 +33,18 @@ export class HolderIndex {
   readonly #directory: SyncedDirectory
   readonly #affiliationOf: AffiliationOf
   readonly #onFailure: (error: unknown) => void
+  readonly #dateMs: () => number
   /** Each unit's latest entry from this cluster. One from another cluster may replace it in the directory. */
   readonly #own = new Map<string, Holding>()
+  #sweptAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(directory: SyncedDirectory, affiliationOf: AffiliationOf, onFailure: (error: unknown) => void) {
+  constructor(
+    directory: SyncedDirectory,
+    affiliationOf: AffiliationOf,
+    onFailure: (error: unknown) => void,
+    dateMs = Date.now,
+  ) {
+    this.#dateMs = dateMs
     this.#directory = directory
     this.#affiliationOf = affiliationOf
     this.#onFailure = onFailure
@@ -47,6 +64,11 @@ export class HolderIndex {
 
   of(unit: string): Holding | undefined {
     return holdingIn(this.#directory.get(KEPT + unit))
+  }
+
+  /** The last discarded snapshot, unless the unit has been saved since. */
+  tombstoneOf(unit: string): SnapshotPosition | undefined {
+    return tombstoneIn(this.#directory.get(KEPT + unit))?.discarded
   }
 
   /** Scans the entries loaded from disk, which emit no change. Call it once this node is up. */
@@ -75,21 +97,24 @@ export class HolderIndex {
     return owns.filter(isHolding).sort(newestFirst)[0] ?? noted
   }
 
-  /** Records that the members `at` hold this snapshot and its successors. */
+  /** Records that the members `at` hold this snapshot and its successors. If `at` is empty, it is discarded. */
   note(unit: string, place: SnapshotPosition, at: readonly string[]): void {
     if (!this.says(unit, place, at) && this.after(unit, place) === undefined)
       this.#put(unit, place, listOf(at))
   }
 
-  /** True if the index already has this claim and these holders. */
-  says(unit: string, place: SnapshotPosition, at: readonly string[]): boolean {
-    const noted = this.of(unit)
-    return noted !== undefined && compareClaims(place, noted) === 0 && noted.at.join() === listOf(at).join()
+  /** True if the index already has this claim and these holders, or this tombstone. */
+  says(unit: string, place: SnapshotPosition & Pick<ClaimMeta, 'discarded'>, at: readonly string[]): boolean {
+    const [noted, tombstone] = [this.of(unit), this.tombstoneOf(unit)]
+    if (at.length === 0) return tombstone !== undefined && newestFirst(place, tombstone) === 0
+    // Safety: no reader waits for the holders of a discarded snapshot, so the next save needs a new entry.
+    if (noted === undefined || isDiscarded(noted, place.discarded)) return false
+    return compareClaims(place, noted) === 0 && noted.at.join() === listOf(at).join()
   }
 
   /** The entry of a later owner, if there is one. */
-  after(unit: string, place: SnapshotPosition): Holding | undefined {
-    const noted = this.of(unit)
+  after(unit: string, place: SnapshotPosition): SnapshotPosition | undefined {
+    const noted = this.#positionOf(unit)
     return noted !== undefined && compareClaims(noted, place) > 0 ? noted : undefined
   }
 
@@ -128,21 +153,42 @@ export class HolderIndex {
     if (!this.#directory.isWhole) return false
     // If the list is too long, keep the current holders.
     const others = before.at.filter((nodeId) => !at.includes(nodeId) && !lacked.includes(nodeId))
-    this.note(unit, place, [...others, ...at].slice(-SNAPSHOT_LIMITS.holdersMax))
+    const all = [...others, ...at].slice(-SNAPSHOT_LIMITS.holdersMax)
+    if (all.length > 0) this.note(unit, place, all)
     return true
   }
 
-  forget(unit: string): void {
-    this.#change(() => this.#directory.remove(KEPT + unit))
+  #positionOf(unit: string): SnapshotPosition | undefined {
+    return this.of(unit) ?? this.tombstoneOf(unit)
   }
 
   #isOwn({ owner }: Holding): boolean {
     return this.#affiliationOf(owner.uid) === 'member'
   }
 
-  #put(unit: string, { fence, version, owner }: SnapshotPosition, at: readonly string[]): void {
-    const { nodeId, uid } = owner
-    this.#change(() => this.#directory.put(KEPT + unit, { fence, version, nodeId, uid, at }, fence))
+  #put(unit: string, place: SnapshotPosition, at: readonly string[]): void {
+    const { fence, version } = place
+    const { nodeId, uid } = place.owner
+    const before = this.of(unit)
+    const isSameOwner = before !== undefined && compareClaims(before, place) === 0
+    const rank = isSameOwner ? fence : Math.max(fence, (this.versionOf(unit) ?? 0) + VERSION_LEAD)
+    const value =
+      at.length > 0
+        ? { fence, version, nodeId, uid, at }
+        : { discarded: { fence, version, owner: { nodeId, uid } }, atMs: this.#dateMs() }
+    this.#change(() => this.#directory.put(KEPT + unit, value, rank))
+    if (at.length === 0) this.#removeExpiredTombstones()
+  }
+
+  /** Only discards add tombstones, so no timer is needed. */
+  #removeExpiredTombstones(): void {
+    const { indexSweepMs, indexTombstoneMs } = SNAPSHOT_LIMITS
+    const nowMs = this.#dateMs()
+    if (Math.abs(nowMs - this.#sweptAtMs) < indexSweepMs) return
+    this.#sweptAtMs = nowMs
+    for (const record of this.#directory.list(KEPT))
+      if ((tombstoneIn(record)?.atMs ?? nowMs) + indexTombstoneMs < nowMs)
+        this.#change(() => this.#directory.remove(record.key))
   }
 
   /** Liveness: a full directory is reported, but does not fail the save. */
@@ -173,6 +219,13 @@ function holdingIn(record: DirectoryRecord | undefined): Holding | undefined {
   const { fence, version, nodeId, uid, at } = (record?.value ?? {}) as Readonly<Record<string, unknown>>
   const holding = { fence, version, owner: { nodeId, uid }, at }
   return isHolding(holding) ? holding : undefined
+}
+
+function tombstoneIn(
+  record: DirectoryRecord | undefined,
+): { readonly discarded: SnapshotPosition; readonly atMs: number } | undefined {
+  const { discarded, atMs } = (record?.value ?? {}) as Readonly<Record<string, unknown>>
+  return isPosition(discarded) && typeof atMs === 'number' ? { discarded, atMs } : undefined
 }
 
 function isHolding(value: unknown): value is Holding {

@@ -56,6 +56,11 @@ export class ReplicaClient {
     return this.witnesses.filter(({ uid }) => !this.#diskless.has(uid))
   }
 
+  /** The other reachable members that are known to store no snapshots. */
+  get diskless(): Member[] {
+    return this.witnesses.filter(({ uid }) => this.#diskless.has(uid))
+  }
+
   /** Where copies can go: the members that stay. If all leave together, they keep copies for each other. */
   get places(): Member[] {
     const { others } = this

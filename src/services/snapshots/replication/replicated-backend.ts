@@ -102,7 +102,7 @@ export class ReplicatedBackend implements SnapshotBackend {
         scope.isFull = true
         return this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
       },
-      claim: (unit, claim) => this.claim(unit, claim, scope),
+      claim: (unit, claim, isCounted) => this.claim(unit, claim, isCounted, isCounted ? undefined : scope),
     }
   }
 
@@ -169,7 +169,8 @@ export class ReplicatedBackend implements SnapshotBackend {
     const names = namesOf({ member: self(), answer: await witnesses.witnessReport(unit) })
     if (!(own instanceof SkeinError))
       records.push({ names, record: own, strangers: foreignOwnersIn(own, affiliationOf) })
-    const { claim, snapshots } = mergeRecords(records.map(({ record }) => record))
+    const tombstone = recordOfTombstone(holders.tombstoneOf(unit))
+    const { claim, snapshots } = mergeRecords([...records.map(({ record }) => record), tombstone])
     const losers = losingSnapshots(snapshots, this.#parts.history?.())
     const ranked = losers && [...snapshots.filter((mark) => !losers.includes(mark)), ...losers]
     const merged = { claim, snapshots: ranked ?? ownFirst(snapshots, records, affiliationOf) }
@@ -195,8 +196,8 @@ export class ReplicatedBackend implements SnapshotBackend {
     return isOver || isLastFound(holding, found) ? merged : { ...merged, missing: holding }
   }
 
-  async claim(unit: string, claim: ClaimMeta, scope?: Scope): Promise<ClaimMeta> {
-    const { local, peers } = this.#parts
+  async claim(unit: string, claim: ClaimMeta, isCounted = false, scope?: Scope): Promise<ClaimMeta> {
+    const { local, peers, witnesses, self } = this.#parts
     const [standing, answers] = await Promise.all([
       orStorageError(local.claim(unit, claim)),
       peers.askAll({ type: 'claim', unit, claim }, scope?.uids),
@@ -204,11 +205,21 @@ export class ReplicatedBackend implements SnapshotBackend {
     if (!(standing instanceof SkeinError) && compareClaims(standing, claim) !== 0) return standing
     const claims = answers.map(({ answer }) => answer).filter(isClaim)
     if (standing instanceof SkeinError && claims.length === 0) throw standing
+    const stored = [
+      ...answers.map(({ member }) => member),
+      ...(standing instanceof SkeinError ? [] : [self()]),
+    ]
+    if (isCounted && witnesses.areVoterQuorum([...stored, ...peers.diskless]) === false)
+      throw new SkeinError(
+        'ERR_SKEIN_STORAGE',
+        `unit ${unit} was not claimed: too few members have stored the claim. Try again when a quorum has working disks`,
+        { retryable: true },
+      )
     return claims.reduce(later, claim)
   }
 
   async write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
-    const { local, peers, holders, witnesses, copies, self } = this.#parts
+    const { local, peers, copies, self } = this.#parts
     this.#begun.delete(unit)
     this.#begun.set(unit, mark)
     evictOldest(this.#begun)
@@ -239,9 +250,8 @@ export class ReplicatedBackend implements SnapshotBackend {
     }
     const others = kept.map(({ nodeId }) => nodeId)
     if (isRefused && others.length === 0) throw standing
-    await witnesses.writeQuorum(unit, mark, isRefused ? others : [self().nodeId, ...others])
-    const next = holders.after(unit, mark)
-    if (next !== undefined) return { fence: next.fence, owner: next.owner, from: 0 }
+    const next = await this.#index(unit, mark, isRefused ? others : [self().nodeId, ...others])
+    if (next !== undefined) return next
     this.#count(isRefused, others.length)
     if (others.length < wanted) this.#parts.refused?.()
     return undefined
@@ -270,15 +280,25 @@ export class ReplicatedBackend implements SnapshotBackend {
     return undefined
   }
 
+  /** Safety: a disk that is away keeps its snapshots, so a quorum must have the tombstone in its index. */
   async discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
-    const { local, peers, holders } = this.#parts
-    const standing = await local.discard(unit, claim)
-    if (standing !== undefined) return standing
+    const { local, peers } = this.#parts
+    const standing = await orStorageError(local.discard(unit, claim))
+    if (standing !== undefined && !(standing instanceof SkeinError)) return standing
     const answers = await peers.askAll({ type: 'discard', unit, claim })
     const forbidding = answers.map(({ answer }) => (answer as Verdict | undefined)?.later).find(isClaim)
     this.#begun.delete(unit)
-    if (forbidding === undefined) holders.forget(unit)
-    return forbidding
+    if (forbidding !== undefined) return forbidding
+    if (standing !== undefined && answers.length === 0) throw standing
+    return claim.discarded && this.#index(unit, claim.discarded, [])
+  }
+
+  /** Writes the index entry to a quorum. Resolves with the claim of a later owner, if the index has one. */
+  async #index(unit: string, place: SnapshotPosition, at: readonly string[]): Promise<ClaimMeta | undefined> {
+    const { holders, witnesses } = this.#parts
+    await witnesses.writeQuorum(unit, place, at)
+    const next = holders.after(unit, place)
+    return next && { fence: next.fence, owner: next.owner, from: 0 }
   }
 
   close(): Promise<void> {
@@ -300,6 +320,11 @@ interface Kept extends Verdict {
 function continuesFrom(mark: SnapshotMeta, earlier: SnapshotPosition): boolean {
   const order = compareClaims(mark, earlier)
   return order === 0 ? mark.version > earlier.version : order > 0 && mark.from >= earlier.version
+}
+
+function recordOfTombstone(discarded: SnapshotPosition | undefined): UnitRecord {
+  const claim = discarded && { fence: discarded.fence, owner: discarded.owner, from: 0, discarded }
+  return { claim, snapshots: [] }
 }
 
 function later(a: ClaimMeta, b: ClaimMeta): ClaimMeta {

@@ -150,8 +150,11 @@ function affiliationsIn(runtime: ServiceRuntime): AffiliationOf {
 
 function holdersIn(runtime: ServiceRuntime, directory: SyncedDirectory): HolderIndex {
   const { cluster, logger } = runtime
-  const holders = new HolderIndex(directory, affiliationsIn(runtime), (err) =>
-    logger.warn({ err }, 'cannot record the holders of a snapshot in the directory'),
+  const holders = new HolderIndex(
+    directory,
+    affiliationsIn(runtime),
+    (err) => logger.warn({ err }, 'cannot record the holders of a snapshot in the directory'),
+    () => runtime.dateMs(),
   )
   cluster.on('memberUp', ({ member }) => {
     if (member.uid === cluster.self.uid) holders.rememberOwn()

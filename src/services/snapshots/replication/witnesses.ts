@@ -217,11 +217,15 @@ export class Witnesses {
     return members.some(isOlder) && !heard.some(isOlder)
   }
 
-  /** Resolves when a quorum knows the holders, at once if unchanged. Rejects with `ERR_SKEIN_STORAGE`. */
+  /**
+   * Resolves when a quorum knows the holders, at once if unchanged. Without holders, the entry is a tombstone.
+   * Rejects with `ERR_SKEIN_STORAGE`.
+   */
   async writeQuorum(unit: string, place: SnapshotPosition, at: readonly string[]): Promise<void> {
     const holders = this.#holders
     if (holders.says(unit, place, at) && this.#isKnown(unit)) return
-    await this.#until(`snapshot ${place.version} of unit ${unit} is not acknowledged`, async () => {
+    const what = at.length === 0 ? 'the deletion' : `snapshot ${place.version}`
+    await this.#until(`${what} of unit ${unit} is not acknowledged`, async () => {
       // Write no entry without a reachable quorum: the next owner would wait for an unacknowledged save.
       const quorum = this.#authority.indexQuorum()
       if (
@@ -300,6 +304,11 @@ export class Witnesses {
         })
       Promise.all([own, ...all]).then(() => resolve(isMet()), reject)
     })
+  }
+
+  /** Whether exactly these members are a quorum of voters. Undefined if there are no voters. */
+  areVoterQuorum(members: readonly Member[]): boolean | undefined {
+    return this.#authority?.indexQuorum()?.isMetBy(new Set(members.map(({ uid }) => uid)))
   }
 
   /** Whether these members and this node are a quorum. */

@@ -1,6 +1,9 @@
 /**
  * Serializes the snapshot writes of one incarnation of a unit. Saves in the same event loop turn, or during
  * another write, are combined into one write.
+ *
+ * Safety: the first explicit save is written even if the state is unchanged. A failed save of an earlier owner
+ * may be on a disk that is away, and only a snapshot with this owner's fencing token outranks it.
  */
 import { inCleanContext } from '../../../platform/async-context.js'
 import type { EventLoop } from '../../../time/clock.js'
@@ -13,10 +16,14 @@ export interface UnitState {
   bytes(): Uint8Array
 }
 
+/** An `explicit` save is acknowledged to user code. An `automatic` one is periodic, or precedes a handoff. */
+export type SaveKind = 'explicit' | 'automatic'
+
 interface Write {
   state: UnitState
   /** The revision at the latest save request. */
   revision: number
+  isExplicit: boolean
   readonly done: Promise<number | undefined>
 }
 
@@ -27,6 +34,7 @@ export class StateWriter {
   #lastBytes: { readonly revision: number; readonly bytes: Uint8Array } | undefined
   /** The revision that is persisted. */
   #savedRevision = 0
+  #hasWritten = false
   /** The queued write that has not started yet. */
   #next: Write | undefined
   #last: Promise<unknown> = Promise.resolve()
@@ -44,48 +52,56 @@ export class StateWriter {
   }
 
   /** Copies the bytes, because the unit may modify them afterwards. */
-  saveBytes(bytes: Uint8Array): Promise<number | undefined> {
+  saveBytes(bytes: Uint8Array, kind?: SaveKind): Promise<number | undefined> {
     const last = this.#lastBytes
-    if (last !== undefined && Buffer.compare(last.bytes, bytes) === 0) return this.save(stateOf(last))
+    if (last !== undefined && Buffer.compare(last.bytes, bytes) === 0) return this.save(stateOf(last), kind)
     this.#lastBytes = { revision: (last?.revision ?? 0) + 1, bytes: new Uint8Array(bytes) }
-    return this.save(stateOf(this.#lastBytes))
+    return this.save(stateOf(this.#lastBytes), kind)
+  }
+
+  /** Repeats the last call of `saveBytes`. */
+  async saveLastBytes(kind: SaveKind): Promise<number | undefined> {
+    return this.#lastBytes && this.save(stateOf(this.#lastBytes), kind)
   }
 
   /**
    * Resolves when this state or a later one is persisted. The result is the version, or undefined if an
    * earlier call covers the same revision.
    */
-  save(state: UnitState): Promise<number | undefined> {
+  save(state: UnitState, kind: SaveKind = 'explicit'): Promise<number | undefined> {
     const next = this.#next
-    if (next === undefined) return this.#begin(state)
+    if (next === undefined) return this.#begin(state, kind)
     const { revision } = state
     const isNew = revision !== next.revision
     next.state = state
     next.revision = revision
+    next.isExplicit ||= kind === 'explicit'
     return isNew ? next.done : next.done.then(() => undefined)
   }
 
-  #begin(state: UnitState): Promise<number | undefined> {
+  #begin(state: UnitState, kind: SaveKind): Promise<number | undefined> {
     // Wait for the end of the turn, so that a batch of messages shares one write.
     const done = this.#last
       .then(() => turnEnds(this.#loop))
       .then(() => {
         this.#next = undefined
         // One write serves several callers, so the store must not see the async context of the first.
-        return inCleanContext(() => this.#saveIfChanged(next.state))
+        return inCleanContext(() => this.#saveIfNeeded(next))
       })
-    const next: Write = { state, revision: state.revision, done }
+    const next: Write = { state, revision: state.revision, isExplicit: kind === 'explicit', done }
     this.#next = next
     this.#last = done.catch(() => {})
     return done
   }
 
-  async #saveIfChanged(state: UnitState): Promise<number | undefined> {
+  async #saveIfNeeded({ state, isExplicit }: Write): Promise<number | undefined> {
     const { revision } = state
-    if (revision === this.#savedRevision) return undefined
+    const isChanged = revision !== this.#savedRevision
+    if (!isChanged && (this.#hasWritten || !isExplicit)) return undefined
     const version = await this.#claim.save(state.bytes())
     this.#savedRevision = revision
-    return version
+    this.#hasWritten = true
+    return isChanged ? version : undefined
   }
 }
 

@@ -25,7 +25,7 @@ import type { RefuseLate, RunningUnit, SaveState, UnitContext, UnitProgram } fro
 import { topicOf } from '../unit-names.js'
 import { abandoned, isCode, responseWithheld, STARTING, saveFenced } from './errors.js'
 import { LateSnapshotCheck } from './late-snapshots.js'
-import { StateWriter, turnEnds, type UnitState } from './state-writer.js'
+import { type SaveKind, StateWriter, turnEnds, type UnitState } from './state-writer.js'
 
 export interface UnitPorts {
   readonly runtime: ServiceRuntime
@@ -169,10 +169,11 @@ export class UnitSupervisor {
    * awaits this call would deadlock.
    */
   save(): Promise<number | undefined> {
-    return this.#saveAs((snapshot) => this.#withTurnTimeout(this.#mailbox.turn(snapshot)))
+    return this.#saveAs('explicit', (snapshot) => this.#withTurnTimeout(this.#mailbox.turn(snapshot)))
   }
 
   async #saveAs(
+    kind: SaveKind,
     take: (snapshot: TakeSnapshot) => Promise<void>,
     incarnation = this.#running,
   ): Promise<number | undefined> {
@@ -192,8 +193,11 @@ export class UnitSupervisor {
         // Start the write before the next message can modify the bytes. A slow snapshot must not replace a
         // later one.
         if (incarnation.newest === undefined || asked > incarnation.newest.asked)
-          incarnation.newest = { asked, written: this.#written(writer.saveBytes(bytes)) }
-        written = incarnation.newest.written
+          incarnation.newest = { asked, written: this.#written(writer.saveBytes(bytes, kind)) }
+        const { newest } = incarnation
+        // The later one may have been an automatic save that wrote nothing.
+        const orAgain = (version: number | undefined) => version ?? this.#written(writer.saveLastBytes(kind))
+        written = newest.asked === asked ? newest.written : newest.written.then(orAgain)
       })
     } finally {
       isAwaited = false
@@ -310,7 +314,7 @@ export class UnitSupervisor {
       // `run` may call this before `start` has returned.
       if (incarnation === undefined) await turnEnds(loop)
       refuseIfLost()
-      return this.#saveAs((snapshot) => snapshot(), incarnation)
+      return this.#saveAs('explicit', (snapshot) => snapshot(), incarnation)
     }
     const context: UnitContext = {
       name: this.name,
@@ -323,9 +327,9 @@ export class UnitSupervisor {
     const writer = claim && new StateWriter(claim, loop)
     const saveState =
       writer &&
-      (async (state: UnitState) => {
+      (async (state: UnitState, kind?: SaveKind) => {
         refuseIfLost()
-        return this.#written(writer.save(state))
+        return this.#written(writer.save(state, kind))
       })
     const begun = this.#begin(context, claim?.snapshot, saveState)
     const unit = await (this.#program.mayRunInStart === true ? Promise.race([begun, turnEnds(loop)]) : begun)
@@ -418,7 +422,7 @@ export class UnitSupervisor {
     this.#lateSnapshots?.throwIfFound()
     if (this.#reason === 'closed' || this.#reason === 'fenced') return
     this.#isUnsaved = true
-    await this.#saveAs((snapshot) => this.#mailbox.turn(snapshot))
+    await this.#saveAs('automatic', (snapshot) => this.#mailbox.turn(snapshot))
     this.#isUnsaved = false
   }
 
@@ -431,7 +435,9 @@ export class UnitSupervisor {
     this.#timer = clock.schedule(Math.max(0, dueMs - clock.nowMs()), async () => {
       const startedMs = clock.nowMs()
       try {
-        await this.#saveAs((snapshot) => this.#withTurnTimeout(this.#mailbox.turn(snapshot, true)))
+        await this.#saveAs('automatic', (snapshot) =>
+          this.#withTurnTimeout(this.#mailbox.turn(snapshot, true)),
+        )
       } catch (error) {
         if (isCode(error, 'ERR_SKEIN_STORAGE') || isCode(error, 'ERR_SKEIN_TIMEOUT'))
           this.#warn(error, 'the snapshot failed; the previous one remains')

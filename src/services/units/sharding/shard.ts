@@ -144,14 +144,11 @@ export class Entities {
       if (learnt !== undefined) slow.push(learnt)
     }
     const hasAll = slow.length === 0 || (await this.#settleSoon(slow))
-    // Save each state as it arrives, because the node may exit first. The write below retries failures.
-    if (isLast && !hasAll)
-      await Promise.allSettled([
-        saveState(this.#states),
-        ...slow.map((one) => one.then(() => saveState(this.#states))),
-      ])
+    // Save each state as it arrives, because the node may exit first. The last save retries failures.
+    const save = () => saveState(this.#states, 'automatic')
+    if (isLast && !hasAll) await Promise.allSettled([save(), ...slow.map((one) => one.then(save))])
     if (isLast) this.#isOver = true
-    return saveState(this.#states)
+    return save()
   }
 
   /** Waits briefly for the promises. Resolves with false if some are still pending. */
