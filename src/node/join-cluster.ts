@@ -7,10 +7,10 @@ import type { MemberNode } from '../cluster/member-node.js'
 import type { Membership } from '../cluster/membership.js'
 import { describeOptions } from '../cluster/options/describe.js'
 import type { Known } from '../cluster/options/member-options.js'
+import type { ServiceDisk } from '../services/assembly/services.js'
 import { FaultFeed } from '../services/storage/faults.js'
 import { membersFileIn } from '../services/storage/members-file.js'
 import { openStorage } from '../services/storage/open-storage.js'
-import type { Storage } from '../services/storage/storage.js'
 import type { ShellClock } from '../time/clock.js'
 import { checkNodeOptions, type JoinOptions } from './join-options.js'
 import { type Cluster, type NodeResources, SkeinNode } from './skein-node.js'
@@ -34,20 +34,20 @@ export function joinCluster(options: JoinOptions): Promise<Cluster> {
 
 /**
  * `joinCluster` with injected dependencies, for the agent and the test cluster. `membersStore` stores the last
- * known members, `made` receives the node before it joins, and `storage` replaces that of a `dataDir`.
+ * known members, `made` receives the node before it joins, and `disk` replaces a `dataDir`.
  */
 export async function joinWithDependencies(
   options: JoinOptions,
   membersStore: LastMembersStore | undefined,
-  made?: (node: Cluster) => void,
+  made?: (node: SkeinNode) => void,
   clock?: ShellClock,
-  storage?: Storage,
+  disk?: ServiceDisk,
 ): Promise<Cluster> {
   checkNodeOptions(options)
   const { dataDir, snapshots, arbiter, failoverAfterMs, acceptOlderSnapshots = false } = options ?? {}
   const join = (kept: NodeResources) =>
     joinWith({ ...kept, snapshots, arbiter, failoverAfterMs, acceptOlderSnapshots }, options, made, clock)
-  if (dataDir === undefined) return join({ storage, lastMembers: membersStore })
+  if (dataDir === undefined) return join({ ...disk, lastMembers: membersStore })
   // Validate all options before writing to disk.
   describeOptions(options)
   const faults = new FaultFeed()
@@ -71,7 +71,7 @@ export async function joinWithDependencies(
 async function joinWith(
   keeping: NodeResources,
   options: Known<JoinOptions>,
-  made: ((node: Cluster) => void) | undefined,
+  made: ((node: SkeinNode) => void) | undefined,
   clock: ShellClock | undefined,
 ): Promise<SkeinNode> {
   const { management, setup } = options ?? {}

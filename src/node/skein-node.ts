@@ -19,7 +19,7 @@ import type { ResolvedOptions } from '../cluster/options/member-options.js'
 import type { UniqueAddress } from '../core/model/address.js'
 import { oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { createServices, type Services } from '../services/assembly/services.js'
+import { createServices, type ServiceDisk, type Services } from '../services/assembly/services.js'
 import type { Directory } from '../services/directory/directory.js'
 import type { KnownNode } from '../services/directory/known-node.js'
 import type { LiveDirectory } from '../services/directory/live-directory.js'
@@ -118,6 +118,8 @@ export interface Cluster extends TopicSource, Membership {
 export interface NodeResources {
   /** The store in `dataDir`. It stays open until the node has closed. */
   readonly storage?: Storage | undefined
+  /** Replaces the snapshot files in `dataDir`. */
+  readonly openSnapshots?: ServiceDisk['openSnapshots']
   /** An external snapshot store. By default, snapshots go to the `dataDir` of this and other members. */
   readonly snapshots?: SnapshotStore | undefined
   /** Lets a unit start from an older snapshot if all holders of its latest one are missing. */
@@ -149,6 +151,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   constructor(
     {
       storage,
+      openSnapshots,
       snapshots,
       gauges,
       server,
@@ -170,7 +173,10 @@ export class SkeinNode extends MemberNode implements Cluster {
       clusterName: cluster,
       downing,
       detectionMs: () => this.silenceMs(),
-      disk: storage && { storage, openSnapshots: (onFault) => diskBackendIn(storage.dataDir, onFault) },
+      disk: storage && {
+        storage,
+        openSnapshots: openSnapshots ?? ((onFault) => diskBackendIn(storage.dataDir, onFault)),
+      },
       snapshots,
       acceptOlderSnapshots,
       arbiter,

@@ -16,6 +16,7 @@ import { integer } from '../options/checks.js'
 import { readPlan, TEST_LIMITS } from '../test-cluster/options.js'
 import type {
   AdvanceOptions,
+  DiskFault,
   TestCluster,
   TestClusterOptions,
   TestNodeOptions,
@@ -31,6 +32,7 @@ export type { Arbiter } from '../cluster/lease/arbiter.js'
 export { memoryArbiter } from '../cluster/lease/memory-arbiter.js'
 export type {
   AdvanceOptions,
+  DiskFault,
   End,
   LatencyRange,
   TestCluster,

@@ -5,8 +5,19 @@
 import type { LastMembersStore } from '../cluster/founding/last-members.js'
 import type { LastMember } from '../core/model/settings.js'
 import { SkeinError } from '../errors.js'
+import type { ServiceDisk } from '../services/assembly/services.js'
+import {
+  type DiskAccess,
+  MemoryBackend,
+  type MemorySnapshots,
+} from '../services/snapshots/disk/memory-backend.js'
 import type { ObjectStore, StoredObject } from '../services/snapshots/object/object-store.js'
-import type { Storage, StoragePart } from '../services/storage/storage.js'
+import { type OnFault, WriteMonitor } from '../services/storage/faults.js'
+import type { Register, StoragePart } from '../services/storage/storage.js'
+import { Deferred } from '../time/deferred.js'
+import type { DiskFault } from './test-cluster.js'
+
+const REGISTER_KEY = 'register'
 
 export interface Writer {
   readonly isCrashed: boolean
@@ -41,16 +52,77 @@ export class BucketInMemory {
 
 export class DiskInMemory {
   readonly #parts = new Map<string, Map<string, Uint8Array>>()
+  readonly #snapshots: MemorySnapshots = new Map()
   #lastMembers: readonly LastMember[] = []
+  #fault: DiskFault | undefined
+  /** Hung calls wait for this. */
+  #resumed = new Deferred<void>()
 
-  storageOf(writer: Writer, dataDir: string): Storage {
+  /** Undefined repairs the disk. */
+  setFault(fault: DiskFault | undefined): void {
+    this.#fault = fault
+    this.#resumed.resolve()
+    this.#resumed = new Deferred()
+  }
+
+  open(writer: Writer, dataDir: string, onFault: OnFault): ServiceDisk {
+    const access = this.#accessOf(writer, new WriteMonitor(dataDir, onFault))
     const opened = new Map<string, StoragePart>()
     const part = (name: string): StoragePart => {
-      if (!this.#parts.has(name)) this.#parts.set(name, new Map())
-      if (!opened.has(name)) opened.set(name, partOf(this.#parts.get(name)!, writer))
+      if (!opened.has(name)) opened.set(name, partOf(this.#recordsOf(name), access))
       return opened.get(name)!
     }
-    return { dataDir, part, close: async () => {} }
+    const snapshots = `${dataDir}/snapshots`
+    return {
+      storage: {
+        dataDir,
+        get fault() {
+          return access.fault
+        },
+        part,
+        register: (name) => this.#registerOf(this.#recordsOf(name), access, writer),
+        close: async () => {},
+      },
+      openSnapshots: (report) =>
+        new MemoryBackend(this.#snapshots, this.#accessOf(writer, new WriteMonitor(snapshots, report))),
+    }
+  }
+
+  #recordsOf(part: string): Map<string, Uint8Array> {
+    if (!this.#parts.has(part)) this.#parts.set(part, new Map())
+    return this.#parts.get(part)!
+  }
+
+  /** Like the real file, it can be overwritten on a full disk. */
+  #registerOf(records: Map<string, Uint8Array>, access: DiskAccess, writer: Writer): Register {
+    return {
+      read: async () => records.get(REGISTER_KEY)?.slice(),
+      write: async (value) => {
+        await (records.has(REGISTER_KEY) ? access.read() : access.write())
+        refuseCrashed(writer)
+        records.set(REGISTER_KEY, new Uint8Array(value))
+      },
+    }
+  }
+
+  #accessOf(writer: Writer, writes: WriteMonitor): DiskAccess {
+    const read = async () => {
+      while (this.#fault === 'hung') await this.#resumed.promise
+    }
+    return {
+      get fault() {
+        return writes.reason
+      },
+      read,
+      write: async () => {
+        await read()
+        refuseCrashed(writer)
+        await writes.over(async () => {
+          if (this.#fault === 'full')
+            throw new SkeinError('ERR_SKEIN_STORAGE', 'the test has filled this disk', { retryable: true })
+        })
+      },
+    }
   }
 
   membersStoreOf(writer: Writer): LastMembersStore {
@@ -63,7 +135,7 @@ export class DiskInMemory {
   }
 }
 
-function partOf(records: Map<string, Uint8Array>, writer: Writer): StoragePart {
+function partOf(records: Map<string, Uint8Array>, access: DiskAccess): StoragePart {
   return {
     get: async (key) => records.get(key)?.slice(),
     async *entries(from = '') {
@@ -72,7 +144,7 @@ function partOf(records: Map<string, Uint8Array>, writer: Writer): StoragePart {
       for (const [key, value] of found) yield [key, value.slice()]
     },
     write: async (changes) => {
-      refuseCrashed(writer)
+      await access.write()
       for (const { key, value } of changes) {
         if (value === undefined) records.delete(key)
         else records.set(key, new Uint8Array(value))

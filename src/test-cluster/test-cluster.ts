@@ -12,11 +12,17 @@ export type OfSockets = 'listen' | 'advertise' | 'transport' | 'tls' | 'manageme
  * `node-<index>`, `seeds` are the running nodes, `downing` is `keepMajority()`, and `snapshots` is a shared
  * in-memory store.
  */
-export interface TestNodeOptions extends Omit<JoinOptions, OfSockets | 'name' | 'dataDir' | 'setup'> {
+export interface TestNodeOptions
+  extends Omit<JoinOptions, OfSockets | 'name' | 'dataDir' | 'snapshots' | 'setup'> {
   /** The cluster's name. Default `test`. */
   readonly name?: string | undefined
   /** Gives the node an in-memory disk that survives `restart`. No directory is created. */
   readonly dataDir?: string | undefined
+  /**
+   * `'replicated'` keeps snapshots on the nodes' in-memory disks, as `joinCluster` does by default. It implies
+   * a `dataDir`. Default: a shared in-memory store, which partitions do not affect.
+   */
+  readonly snapshots?: JoinOptions['snapshots'] | 'replicated'
   /**
    * Like `setup` of `joinCluster`, on each start. It can run before `testCluster` resolves, so it gets
    * `test`.
@@ -43,6 +49,9 @@ export type TestNodes<Count extends number, Found extends readonly Cluster[] = [
 
 /** One side of a partition. */
 export type TestSide = Cluster | readonly Cluster[]
+
+/** A `full` disk refuses writes. A `hung` disk completes no call until it is repaired. */
+export type DiskFault = 'full' | 'hung'
 
 /** How long `advanceUntil` tries. */
 export interface AdvanceOptions {
@@ -88,6 +97,10 @@ export interface TestCluster<Count extends number = number> extends AsyncDisposa
   pause(node: Cluster): void
   /** Like SIGCONT. */
   resume(node: Cluster): void
+  /** Breaks the disk of the node's machine until `repairDisk`, also across a `restart`. */
+  failDisk(node: Cluster, fault: DiskFault): void
+  /** Ends the fault. The disk keeps its data, and hung calls complete. */
+  repairDisk(node: Cluster): void
   /**
    * Crashes the node if it is running, and starts a new one with the same ID, address, disk and options,
    * overridden by `options`. Resolves a virtual second after it has joined. Rejects like `joinCluster`.

@@ -3,10 +3,11 @@
 import { keepMajority } from '../core/downing/strategies/keep-majority.js'
 import type { Address } from '../core/model/address.js'
 import { type JoinOptions, joinWithDependencies } from '../node/join-cluster.js'
-import type { Cluster } from '../node/skein-node.js'
+import type { Cluster, SkeinNode } from '../node/skein-node.js'
 import { callable, text } from '../options/checks.js'
 import { silent } from '../options/network.js'
 import { objectSnapshots } from '../services/snapshots/object/object-snapshots.js'
+import { FaultFeed } from '../services/storage/faults.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
 import { Deferred } from '../time/deferred.js'
 import type { BucketInMemory, DiskInMemory } from './memory-storage.js'
@@ -85,18 +86,22 @@ export class TestProcess {
 
   async #join(world: TestWorld, others: Others): Promise<Cluster> {
     const { disk } = this.machine
-    const { dataDir } = this.options
+    const { snapshots, dataDir = snapshots === 'replicated' ? 'data' : undefined } = this.options
     try {
       if (dataDir !== undefined) text(STORAGE_LIMITS.pathBytesMax)(dataDir, 'dataDir')
       const membersStore = dataDir === undefined ? undefined : disk.membersStoreOf(this)
-      const storage = dataDir === undefined ? undefined : disk.storageOf(this, dataDir)
-      const made = (node: Cluster): void => this.#made(node)
+      const faults = new FaultFeed()
+      const opened = dataDir === undefined ? undefined : disk.open(this, dataDir, faults.note)
+      const made = (node: SkeinNode): void => {
+        this.#made(node)
+        faults.listen((fault) => node.reportStorageFault(fault))
+      }
       const node = await joinWithDependencies(
         this.#joinOptions(world, others),
         membersStore,
         made,
         this.#clock,
-        storage,
+        opened,
       )
       this.hasJoined = true
       return node
@@ -107,7 +112,7 @@ export class TestProcess {
   }
 
   #joinOptions({ test, network, bucket }: TestWorld, others: Others): JoinOptions {
-    const { name = 'test', setup = () => {}, dataDir: _, ...given } = this.options
+    const { name = 'test', setup = () => {}, dataDir: _, snapshots, ...given } = this.options
     callable()(setup, 'setup')
     return {
       name,
@@ -116,7 +121,8 @@ export class TestProcess {
       downing: keepMajority(),
       // Tests inject faults on purpose, so suppress process warnings.
       logger: silent,
-      snapshots: objectSnapshots(bucket.storeOf(this)),
+      snapshots:
+        snapshots === 'replicated' ? undefined : (snapshots ?? objectSnapshots(bucket.storeOf(this))),
       ...given,
       listen: this.machine.address,
       transport: network.transport,

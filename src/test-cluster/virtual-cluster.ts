@@ -3,13 +3,13 @@ import type { Address } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
 import type { Cluster } from '../node/skein-node.js'
-import { integer } from '../options/checks.js'
+import { integer, oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import type { WayOptions } from '../transport/memory/link-faults.js'
 import { advanceUntil } from './advance-until.js'
 import { BucketInMemory, DiskInMemory } from './memory-storage.js'
 import { duration, nodeOptions, TEST_LIMITS, type TestPlan } from './options.js'
-import type { AdvanceOptions, TestCluster, TestNodeOptions, TestSide } from './test-cluster.js'
+import type { AdvanceOptions, DiskFault, TestCluster, TestNodeOptions, TestSide } from './test-cluster.js'
 import { type TestNetwork, testNetwork } from './test-network.js'
 import { type TestMachine, TestProcess, type TestWorld } from './test-process.js'
 import { disposedError, TestTime } from './test-time.js'
@@ -99,6 +99,14 @@ export class VirtualCluster implements TestCluster {
     this.#processOf(node).resume()
   }
 
+  failDisk(node: Cluster, fault: DiskFault): void {
+    this.#processOf(node).machine.disk.setFault(oneOf(['full', 'hung'] as const)(fault, 'fault'))
+  }
+
+  repairDisk(node: Cluster): void {
+    this.#processOf(node).machine.disk.setFault(undefined)
+  }
+
   async restart(node: Cluster, options?: TestNodeOptions): Promise<Cluster> {
     const { machine, options: before } = this.#processOf(node)
     const merged = { ...before, ...nodeOptions(options) }
@@ -121,6 +129,7 @@ export class VirtualCluster implements TestCluster {
   }
 
   async #close(): Promise<void> {
+    for (const { disk } of this.#machines) disk.setFault(undefined)
     const closed = Promise.all(this.#processes.map((process) => process.close()))
     try {
       await this.#time.raceFor(closed, TEST_LIMITS.closeMs)

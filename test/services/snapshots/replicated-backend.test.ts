@@ -158,6 +158,42 @@ describe('a write', () => {
   })
 })
 
+describe('a discard', () => {
+  test('is remembered by the index if no disk that answers has its tombstone', async () => {
+    const { a, b } = linked('ab')
+    const claim = await a.claim()
+    await claim.save(BYTES)
+    b.instead['discard'] = LATE
+    await claim.discard()
+    b.change('a', { reachability: 'unreachable' })
+    a.disk.records.clear()
+    expect((await b.claim()).snapshot).toBeUndefined()
+  })
+
+  test('removes the expired tombstones of other units from the index', async () => {
+    const { a } = linked('a')
+    const keys = () => a.directory.list('kept/').map(({ key }) => key)
+    const date = vi.spyOn(a.runtime, 'dateMs')
+    for (const [day, unit] of [0, 0.5, 1.25].map((day, i) => [day, `unit-${i}`] as const)) {
+      date.mockReturnValue(day * SNAPSHOT_LIMITS.indexTombstoneMs)
+      await (await a.claim(unit)).discard()
+    }
+    expect(keys()).toEqual(['kept/unit-1', 'kept/unit-2'])
+  })
+
+  test('that has failed does not end the wait for the holders of a later save', async () => {
+    const { a, b, c } = linked('abc', { copies: 0, downing: most })
+    const claim = await a.claim()
+    await claim.save(BYTES)
+    vi.spyOn(a.directory, 'put').mockImplementationOnce(() => {})
+    vi.spyOn(a.directory, 'stored').mockRejectedValueOnce(LATE)
+    await expect(claim.discard()).rejects.toBe(LATE)
+    await claim.save(BYTES)
+    for (const node of [b, c]) node.change('a', { reachability: 'unreachable' })
+    await expect(b.claim()).rejects.toThrow('snapshot 2 or a later one')
+  })
+})
+
 describe('witnesses', () => {
   test('get an entry only if it has changed or left the cache', async () => {
     lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })

@@ -66,3 +66,12 @@ test('a failed write rejects all its saves, and the next write includes their ch
   await next()
   expect([await again, written]).toEqual([1, ['1']])
 })
+
+test('an unchanged state is written by the first explicit save, and by no other', async () => {
+  const { written, writer, next } = storeOf()
+  const state = stateOf()
+  expect([await writer.save(state, 'automatic'), written]).toEqual([undefined, []])
+  const both = Promise.all([writer.save(state, 'automatic'), writer.save(state)])
+  await next()
+  expect([await both, await writer.save(state), written]).toEqual([[undefined, undefined], undefined, ['0']])
+})

@@ -1,0 +1,111 @@
+/** A member's snapshot disk in memory, for nodes in virtual time. It follows the rules of `DiskBackend`. */
+import type { ClaimMeta, LocalBackend, SnapshotMeta, UnitRecord } from '../model/backend.js'
+import {
+  forbids,
+  isDiscarded,
+  lastDiscarded,
+  mergeRecords,
+  newestFirst,
+  obsoleteSnapshots,
+} from '../model/order.js'
+import { UnitQueue } from '../unit-queue.js'
+
+interface Stored {
+  readonly mark: SnapshotMeta
+  readonly bytes: Uint8Array
+}
+
+/** The contents by unit, which outlive the process. */
+export type MemorySnapshots = Map<string, { readonly claim: ClaimMeta; readonly stored: readonly Stored[] }>
+
+/** Decides when an access completes, and whether it fails. */
+export interface DiskAccess {
+  /** Why the last write failed, if it did. */
+  readonly fault: string | undefined
+  read(): Promise<void>
+  write(): Promise<void>
+}
+
+export class MemoryBackend implements LocalBackend {
+  readonly #contents: MemorySnapshots
+  readonly #access: DiskAccess
+  readonly #queue = new UnitQueue()
+
+  constructor(contents: MemorySnapshots, access: DiskAccess) {
+    this.#contents = contents
+    this.#access = access
+  }
+
+  get fault(): string | undefined {
+    return this.#access.fault
+  }
+
+  async units(): Promise<readonly string[]> {
+    await this.#access.read()
+    return [...this.#contents].flatMap(([unit, { stored }]) => (stored.length > 0 ? unit : []))
+  }
+
+  look(unit: string): Promise<UnitRecord> {
+    return this.#queue.take(unit, async () => {
+      await this.#access.read()
+      const { claim, stored = [] } = this.#contents.get(unit) ?? {}
+      return mergeRecords([{ claim, snapshots: stored.map(({ mark }) => mark) }])
+    })
+  }
+
+  async read(unit: string, mark: SnapshotMeta): Promise<Uint8Array | undefined> {
+    await this.#access.read()
+    return this.#contents
+      .get(unit)
+      ?.stored.find((one) => newestFirst(one.mark, mark) === 0)
+      ?.bytes.slice()
+  }
+
+  async claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
+    return (await this.#change(unit, claim, ({ fence }) => fence >= claim.fence)) ?? claim
+  }
+
+  write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
+    const added = { mark, bytes: new Uint8Array(bytes) }
+    return this.#change(unit, mark, (standing) => forbids(standing, mark) !== undefined, added)
+  }
+
+  async add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
+    const added = { mark, bytes: new Uint8Array(bytes) }
+    await this.#change(unit, mark, ({ discarded }) => isDiscarded(mark, discarded), added)
+  }
+
+  discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
+    return this.#change(unit, claim, (standing) => forbids(standing, claim) !== undefined)
+  }
+
+  close(): Promise<void> {
+    return this.#queue.settled()
+  }
+
+  /** Resolves with the standing claim if that refuses the change. */
+  #change(
+    unit: string,
+    claim: ClaimMeta,
+    isRefused: (standing: ClaimMeta) => boolean,
+    added?: Stored,
+  ): Promise<ClaimMeta | undefined> {
+    return this.#queue.take(unit, async () => {
+      await this.#access.read()
+      const { claim: standing, stored = [] } = this.#contents.get(unit) ?? {}
+      if (standing !== undefined && isRefused(standing)) return standing
+      await this.#access.write()
+      const { fence, owner, from } = forbids(standing, claim) ?? claim
+      const discarded = lastDiscarded([standing, claim])
+      const all = added
+        ? [added, ...stored.filter(({ mark }) => newestFirst(mark, added.mark) !== 0)]
+        : stored
+      const obsolete = obsoleteSnapshots(all.map(({ mark }) => mark))
+      this.#contents.set(unit, {
+        claim: { fence, owner, from, discarded },
+        stored: all.filter(({ mark }) => !obsolete.includes(mark) && !isDiscarded(mark, discarded)),
+      })
+      return undefined
+    })
+  }
+}
