@@ -117,6 +117,7 @@ export class PauseRecovery {
 export function isInUse(link: PeerLink, polls: number, pauseMs: number): boolean {
   const { ordinary, large } = link.association
   let inUse = link.requests.size > polls || link.waitingBytes > 0 || large?.isNeeded === true
+  inUse ||= link.inboxes().length > 0
   const isOverdue = pauseMs >= link.endpoint.options.unreachableTimeoutMs
   ordinary?.outbox.eachFrom(ordinary.outbox.ackedPosition, ({ kind, sent }) => {
     inUse ||= kind === DataKind.message && !(sent && isOverdue)

@@ -7,6 +7,7 @@ import type { Payload } from '../messaging/bytes.js'
 import type {
   Handler,
   MessageStream,
+  Peer,
   RequestOptions,
   SendOptions,
   StreamHandler,
@@ -43,6 +44,7 @@ export interface ServiceCluster {
   handle(topic: string, handler: Handler, options?: ListenOptions): () => void
   handleStream(topic: string, handler: StreamHandler): void
   send(to: Recipient, topic: string, bytes: Payload, options?: SendOptions): boolean
+  peer(to: Recipient): Pick<Peer, 'drain'>
   request(to: Recipient, topic: string, bytes: Payload, options?: RequestOptions): Promise<Uint8Array>
   stream(to: Recipient, topic: string, source: AsyncIterable<Payload>, options?: StreamOptions): MessageStream
 }

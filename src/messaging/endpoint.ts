@@ -19,14 +19,14 @@ import { bytesFor, type Payload } from './bytes.js'
 import { timeoutCheck } from './check-options.js'
 import { refusedIssues } from './codecs/invalid-message.js'
 import { createCounters } from './counters.js'
+import { Backlog } from './dispatch/backlog.js'
+import type { LaneInbox } from './dispatch/lane-inbox.js'
 import type { InboundContext } from './dispatch/message-context.js'
 import { checkTopic, RELAY_TOPIC, type Topic, TopicTable } from './dispatch/topics.js'
 import { RequestDeclined, RequestExpired } from './failures.js'
-import { MESSAGING_LIMITS } from './limits.js'
 import type { ResolvedMessagingOptions } from './options.js'
 import { PeerLink } from './peers/peer-link.js'
 import type { Link, LinkEndpoint } from './ports.js'
-import { Backlog } from './requests/backlog.js'
 import { ExpiredRequests } from './requests/expired-requests.js'
 import { Slab } from './requests/slab.js'
 import type { DeadLetter, MessageContext, Sender } from './types.js'
@@ -70,8 +70,9 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   /** Resolves the relay topic. Each endpoint has its own relay, and shares all other handlers. */
   readonly relayTopics: TopicTable
   readonly backlog: Backlog
+  /** The inboxes that still hold messages of peers that have left. */
+  readonly departed = new Set<LaneInbox>()
   private readonly expired: ExpiredRequests
-  private sampledAtMs = Number.NEGATIVE_INFINITY
   private lastStreamId = 0
   private lastRequestOrigin = 0
 
@@ -85,13 +86,31 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     readonly isSystem = false,
   ) {
     this.relayTopics = isSystem ? new TopicTable() : topics
-    this.plane = new DataPlane(options, ports, transport, this)
-    this.backlog = new Backlog(() => ports.nowMs(), ports.loop)
+    const backlog =
+      ports.loop === undefined
+        ? new Backlog(ports, (task) => ports.defer(task), false)
+        : Backlog.of(ports.loop, ports)
+    const onRead = () => {
+      backlog.onBatch()
+      ports.onRead?.()
+    }
+    this.backlog = backlog
+    this.plane = new DataPlane(options, { ...ports, onRead }, transport, this)
     this.expired = new ExpiredRequests({
       nowMs: () => this.plane.nowMs(),
       set: (deadline, atMs) => this.plane.set(deadline, atMs),
       deadLetter: (letter) => this.deadLetter(letter),
     })
+  }
+
+  /** Undefined in virtual time. */
+  get loop(): EventLoop | undefined {
+    return this.ports.loop
+  }
+
+  /** Runs `task` after the current synchronous code. */
+  defer(task: () => void): void {
+    this.ports.defer(task)
   }
 
   /** True while this node leaves the cluster. */
@@ -144,19 +163,6 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   /** Reports an incoming message that no handler will receive as a dead letter. */
   notTaken(reason: 'noHandler' | 'refused', peer: Sender, topic: string, bytes: number): void {
     this.deadLetter({ type: 'deadLetter', reason, peer, topic, bytes, count: 1, maybeDelivered: false })
-  }
-
-  /**
-   * Checks a deadline against a clock reading that is refreshed every `requestsPerClockRead` requests. A
-   * single reading per socket read would go stale under slow handlers, and one per request is too expensive.
-   */
-  isPast(deadlineMs: number): boolean {
-    const { requestsIn } = this.counters
-    if ((requestsIn & (MESSAGING_LIMITS.requestsPerClockRead - 1)) === 0) {
-      this.sampledAtMs = this.ports.nowMs()
-      this.backlog.sample(this.sampledAtMs, requestsIn)
-    }
-    return this.sampledAtMs >= deadlineMs
   }
 
   /** Checks, with a fresh clock reading, whether the caller has canceled the request or timed out. */
@@ -295,6 +301,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     timeoutMs: number,
   ): Promise<void> {
     this.expired.flush()
+    for (const inbox of this.departed) inbox.end('closed')
     return new Promise((resolve) => {
       const timer = schedule(timeoutMs, () => this.plane.stop())
       this.plane.close(() => {

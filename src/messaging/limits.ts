@@ -40,21 +40,30 @@ export const MESSAGING_LIMITS = {
   earlyBytesMax: 4 * 1024 * 1024,
   /** Interval at which expired requests are reported. */
   expiredReportMs: 1000,
-  /** Incoming requests between two clock readings. Must be a power of two. */
-  requestsPerClockRead: 8,
-  /** Capacity of the backlog, over all peers. When it is full, the oldest requests run immediately. */
-  backlogRequestsMax: 16_384,
-  backlogBytesMax: 32 * 1024 * 1024,
-  /** The backlog's initial batch size, and the event loop iteration length to which it adapts that size. */
-  backlogPerTurn: 8,
-  backlogTurnMs: 4,
-  /**
-   * The backlog opens if, over one sampling interval, the idle share and the request rate are both below
-   * these.
-   */
-  backlogSampleMs: 20,
-  backlogIdleShare: 0.1,
-  backlogRequestsPerMs: 20,
+  /** The time that handlers may take in one turn of the event loop, for all peers together. */
+  turnMs: 10,
+  /** The most handler calls between two clock readings. */
+  handlersPerClockRead: 8,
+  /** Async handlers that a lane starts in a row. A raised limit lapses if it is not needed for a while. */
+  asyncBatchInitial: 8,
+  asyncBatchMax: 256,
+  asyncBatchKeptMs: 100,
+  /** The unfinished async handlers of one peer's messages, and the size of those. Further messages wait. */
+  runningMessagesMax: 16_384,
+  runningBytesMax: 64 * 1024 * 1024,
+  /** If none of them finishes for this long, they no longer count, since they may wait for a later message. */
+  runningForgottenMs: 60_000,
+  /** The memory of a waiting frame, apart from its body. */
+  waitingFrameBytes: 200,
+  /** The waiting frames of one lane. Above this, it stops reading, or refuses requests that wait for room. */
+  waitingBytesMax: { ordinary: 64 * 1024 * 1024, large: 128 * 1024 * 1024 },
+  /** While all lanes together hold more than `backlogBytesMax`, those above their share stop reading. */
+  backlogBytesMax: 128 * 1024 * 1024,
+  waitingShareBytes: 1024 * 1024,
+  /** Waiting requests are acknowledged at once while all lanes together hold less than this. */
+  backlogRequestBytesMax: 32 * 1024 * 1024,
+  /** Interval at which a lane that waits for room or for handlers is checked. */
+  blockedCheckMs: 50,
   /** Interval at which a leaving node checks whether it has answered all requests. */
   drainPollMs: 10,
   /** How long a leaving node waits for its final probes to be acknowledged. */
@@ -66,6 +75,10 @@ export const MESSAGING_LIMITS = {
   timeoutMsMax: 2_147_483_647,
   /** Minimum interval between scans for timed-out requests, and so the most by which a timeout is late. */
   sweepMs: 10,
+  /** A delay from which request timeouts treat the event loop as having been blocked. */
+  lagMs: 20,
+  /** After such a block, requests expire once nothing has arrived from their peer for this long. */
+  readQuietMs: 100,
   /** Default of `unreachableTimeoutMs`: how long messages wait for a peer that cannot be reached. */
   unreachableTimeoutMs: 10_000,
   /** How long `close` waits for the acknowledgement of what was queued. */

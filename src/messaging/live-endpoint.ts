@@ -42,7 +42,8 @@ export class LiveEndpoint {
     const timer = new OneTimer(clock, () => inCleanContext(() => this.endpoint.plane.onDeadline()))
     const poll = busyPollOf(options.busyPollMicros, clock)
     const ports = {
-      nowMs: () => clock.nowMs(),
+      // The shared backlog keeps this function, so it must not refer to this node.
+      nowMs: clock.nowMs.bind(clock),
       arm: (atMs: number | undefined) => timer.arm(atMs),
       defer,
       random,

@@ -4,6 +4,7 @@
  * documented on those two classes.
  */
 import type { SkeinError } from '../errors.js'
+import type { EventLoop } from '../time/clock.js'
 import type { Association, AssociationEnd } from '../transport/data/association.js'
 import type { AssociationClient, DataPlane } from '../transport/data/data-plane.js'
 import type { Lane, LaneFault } from '../transport/data/lane.js'
@@ -11,11 +12,11 @@ import type { DataLane, PeerHello } from '../transport/transport.js'
 import type { FailureCode } from '../wire/data-frame.js'
 import type { Payload } from './bytes.js'
 import type { MessagingCounters } from './counters.js'
+import type { Backlog } from './dispatch/backlog.js'
 import type { InboundContext } from './dispatch/message-context.js'
 import type { Topic, TopicTable } from './dispatch/topics.js'
 import type { ResolvedMessagingOptions } from './options.js'
 import type { DeadLetterBox } from './peers/dead-letters.js'
-import type { Backlog } from './requests/backlog.js'
 import type { Slab } from './requests/slab.js'
 import type { DeadLetter, MessageContext, Sender, SendOptions } from './types.js'
 import type { ViewMaker } from './view-maker.js'
@@ -30,19 +31,25 @@ export interface LinkEndpoint<L extends Link> extends Endpoint {
 
 /** The node-wide state that the tables of a link use. */
 export interface Endpoint {
-  readonly plane: Pick<DataPlane<Topic, Link>, 'nowMs' | 'set' | 'clear' | 'relayMonitor'>
+  readonly plane: Pick<
+    DataPlane<Topic, Link>,
+    'nowMs' | 'set' | 'clear' | 'relayMonitor' | 'isHeld' | 'isClosing'
+  >
+  readonly loop: EventLoop | undefined
   readonly options: ResolvedMessagingOptions
   readonly counters: MessagingCounters
   readonly topics: TopicTable
   readonly backlog: Backlog
+  readonly departed: Set<{ end(reason: AssociationEnd): void }>
+  readonly refuses: 'none' | 'others' | 'all'
   readonly slab: Slab
   readonly views: ViewMaker
   readonly self: PeerHello | undefined
+  defer(task: () => void): void
   checkLength(bytes: number): void
   timeoutOf(timeoutMs: number | undefined): number
   takeStreamId(): number
   refusesWhileLeaving(link: Link): boolean
-  isPast(deadlineMs: number): boolean
   isGivenUp(context: InboundContext): boolean
   deadLetter(letter: DeadLetter): void
   notTaken(reason: 'noHandler' | 'refused', peer: Sender, topic: string, bytes: number): void
@@ -63,11 +70,13 @@ export interface Link extends AssociationClient<Topic> {
   readonly endpoint: Endpoint
   readonly association: Pick<
     Association<Topic, Link>,
-    'ordinary' | 'linked' | 'hasSocket' | 'gatedUntilMs' | 'lacksDescriptors'
+    'ended' | 'ordinary' | 'arrivals' | 'linked' | 'hasSocket' | 'gatedUntilMs' | 'lacksDescriptors'
   >
   readonly sender: Sender
   readonly isCutOff: boolean
+  readonly largeResponseBytes: number
   readonly transfers: { cancel(correlation: number): void }
+  readonly requests: { readonly size: number; conclude(correlation: number): void }
   lane(name: DataLane): Lane<Topic>
   numberOf(lane: Lane<Topic>, topic: string): number
   writeHeaders(lane: Lane<Topic>, headers: Uint8Array): void
@@ -81,13 +90,11 @@ export interface Link extends AssociationClient<Topic> {
     options: SendOptions | undefined,
     patience?: number,
   ): DataLane
-  answer(correlation: number, topic: string, payload: Payload): void
-  fail(correlation: number, code: FailureCode, why: string, error?: unknown): void
   writeCancel(lane: Lane<Topic>, correlation: number): void
   outboxFull(lane: Lane<Topic>): SkeinError
   refuseIfClosing(what: string): void
   releaseIfLow(): void
-  startWaiting(): void
+  wakeInboxes(): void
   deadLetters(reason: AssociationEnd): DeadLetterBox
   onRefusedTransfer(
     kind: number,

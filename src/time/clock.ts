@@ -11,14 +11,9 @@ export interface ShellClock {
 }
 
 export interface EventLoop {
-  /** The total time for which the event loop has been idle. */
-  idleMs(): number
   /** Runs a task after the next poll for I/O. */
   nextTurn(task: () => void): void
 }
-
-/** Undefined in browsers, where the dashboard and reports also load this module. */
-const { nodeTiming } = performance as { readonly nodeTiming?: { readonly idleTime: number } }
 
 /** The real clock, in whole milliseconds, which the state machine requires. */
 export const systemClock: ShellClock = {
@@ -28,7 +23,6 @@ export const systemClock: ShellClock = {
     return { cancel: () => clearTimeout(timer) }
   },
   loop: {
-    idleMs: () => nodeTiming?.idleTime ?? 0,
     nextTurn: (task) => void setImmediate(task),
   },
 }

@@ -1,11 +1,7 @@
 /** An overloaded node keeps reading, so that it sees cancellations and skips expired requests. */
 import { describe, expect, it } from 'vitest'
-import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import { Backlog, type WaitingRequest } from '../../src/messaging/requests/backlog.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addEndpoint, bytesOf, eventsOf, textOf } from './endpoint-world.js'
-
-const { backlogRequestsMax, backlogBytesMax, backlogTurnMs, backlogSampleMs } = MESSAGING_LIMITS
 
 /** Each socket read holds a dozen requests, fewer than can expire while they are handled. */
 function pair(handledInMs: number) {
@@ -103,89 +99,5 @@ describe('requests for a slow handler', () => {
     await world.settle(Promise.all(crowd(5000, ask)))
     await world.settle(made.a.to(b).request('look', bytesOf('')))
     expect(wasOpen).toBe(false)
-  })
-})
-
-describe('a backlog', () => {
-  const make = () => {
-    const turns: (() => void)[] = []
-    const world = { nowMs: 0 }
-    const backlog = new Backlog(() => world.nowMs, {
-      idleMs: () => 0,
-      nextTurn: (task) => void turns.push(task),
-    })
-    backlog.sample(0, 0)
-    backlog.sample(backlogSampleMs, 1)
-    const ran: number[] = []
-    const add = (id: number, length = 1) => {
-      const request: WaitingRequest = { bytes: new Uint8Array(length), run: () => ran.push(id) > 0 }
-      backlog.add(request)
-      return request
-    }
-    const turn = () => turns.shift()?.()
-    return { backlog, ran, add, turn, turns, world }
-  }
-
-  it('runs its oldest requests when it reaches its count or byte limit', () => {
-    const { backlog, ran, add, turn } = make()
-    for (const round of [1, 2]) {
-      ran.length = 0
-      for (let id = 0; id < backlogRequestsMax; id += 1) add(id)
-      expect(ran, `round ${round}`).toEqual([])
-      add(backlogRequestsMax)
-      expect(ran).toEqual([0])
-      while (backlog.isOpen) turn()
-      expect(ran).toHaveLength(backlogRequestsMax + 1)
-      expect(ran.at(-1)).toBe(backlogRequestsMax)
-
-      backlog.sample(2 * round * backlogSampleMs, 1)
-      ran.length = 0
-      add(1, backlogBytesMax - 1)
-      add(2, 1)
-      expect(ran).toEqual([])
-      add(3, 1)
-      expect(ran).toEqual([1])
-      while (backlog.isOpen) turn()
-      backlog.sample((2 * round + 1) * backlogSampleMs, 1)
-    }
-  })
-
-  it('accepts a single request above its byte limit', () => {
-    const { ran, add, turn } = make()
-    add(1, 2 * backlogBytesMax)
-    add(2)
-    expect(ran).toEqual([1])
-    turn()
-    expect(ran).toEqual([1, 2])
-  })
-
-  it('frees the space of canceled requests and skips them', () => {
-    const { backlog, ran, add, turn } = make()
-    const first = add(1, backlogBytesMax)
-    expect(backlog.take(first)).toHaveLength(backlogBytesMax)
-    expect(backlog.take(first)).toBeUndefined()
-    add(2, backlogBytesMax)
-    expect(ran).toEqual([])
-    turn()
-    expect(ran).toEqual([2])
-  })
-
-  it('grows its batch after short iterations and shrinks it after long ones', () => {
-    const { ran, add, turn, turns, world } = make()
-    for (const round of [1, 2]) {
-      ran.length = 0
-      for (let id = 0; id < 100; id += 1) add(id)
-      const counts: number[] = []
-      for (const tookMs of [1, 1, 3, 2, 1]) {
-        expect(turns).toHaveLength(1)
-        const before = ran.length
-        turn()
-        counts.push(ran.length - before)
-        world.nowMs += tookMs * backlogTurnMs - 1
-      }
-      expect(counts, `round ${round}`).toEqual([8, 16, 32, 16, 16])
-      while (turns.length > 0) turn()
-      expect(ran).toHaveLength(100)
-    }
   })
 })

@@ -57,7 +57,7 @@ export function addEndpoint(
   }
   const { clock } = world
   // The node's clock advances while handlers are busy; the world's clock does not.
-  const loop: EventLoop = { idleMs: () => clock.nowMs(), nextTurn: (task) => clock.schedule(TURN_MS, task) }
+  const loop: EventLoop = { nextTurn: (task) => clock.schedule(TURN_MS, task) }
   const ports = { ...node.ports, loop }
   const endpoint = new MessagingEndpoint({ ...OPTIONS, ...options }, ports, node, tell, topics)
   node.onEvent = (event) => endpoint.plane.onTransportEvent(event)

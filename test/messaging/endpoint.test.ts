@@ -186,6 +186,7 @@ describe('incoming requests', () => {
     take(DataKind.cancel, '', 3)
     await turn()
     for (let id = 0; id <= MESSAGING_LIMITS.inboundRequestsMax; id += 1) take(DataKind.request, 'slow', id)
+    await world.pass(1)
     expect(a.endpoint.owed().length).toBe(MESSAGING_LIMITS.inboundRequestsMax)
   })
 
@@ -204,7 +205,7 @@ describe('incoming requests', () => {
     beforeEach(() => {
       heard = []
       for (const topic of ['t', 'skein:own']) a.endpoint.topics.handle(topic, () => void heard.push(topic))
-      a.endpoint.backlog.isOpen = true
+      a.endpoint.backlog.continueLater(() => {})
       take(DataKind.request, 't', 1, encodeTimeout(16))
     })
 
@@ -223,8 +224,6 @@ describe('incoming requests', () => {
         'are just too late',
         () => {
           a.node.busyMs = 16
-          take(DataKind.message, 't', 0)
-          heard.pop()
         },
         1,
       ],

@@ -52,9 +52,20 @@ describe('a peer that never reads', () => {
     mute()
     for (let id = 2; id < 200; id += 1) a.frame(b.node, DataKind.request, 0, 't', id, NO_BYTES, 'ordinary')
     await world.pass(20)
-    expect(outbox('ordinary').unackedBytes).toBeGreaterThanOrEqual(20_000)
-    expect(outbox('ordinary').unackedBytes).toBeLessThan(20_000 + 1100)
-    expect(b.endpoint.counters.requestsFailedIn).toBe(199)
+    expect(outbox('ordinary').unackedBytes).toBeGreaterThanOrEqual(5000)
+    expect(outbox('ordinary').unackedBytes).toBeLessThan(5000 + 1100)
+    expect(b.endpoint.counters.requestsFailedIn + b.endpoint.owed().length).toBe(199)
+  })
+
+  it('gets a bounded number of refusals on internal topics, which never wait', async () => {
+    const { world, a, b, outbox, mute } = raw({ outboxMessagesMax: 16 })
+    const ask = (id: number) => a.frame(b.node, DataKind.request, 0, 'skein:none', id, NO_BYTES, 'ordinary')
+    ask(1)
+    await world.pass(200)
+    mute()
+    for (let id = 2; id < 100; id += 1) ask(id)
+    await world.pass(20)
+    expect([outbox('ordinary').unackedFrames, b.endpoint.counters.requestsFailedIn]).toEqual([32, 99])
   })
 })
 

@@ -110,8 +110,8 @@ describe('a peer', () => {
     await world.pass(100)
     const link = a.to(b)
     a.endpoint.plane.endPeer(b.node.uid, 'left')
-    link.answer(1, 't', BODY)
-    link.fail(1, FailureCode.busy, '')
+    link.inbound.responses.answer(1, 't', BODY)
+    link.inbound.responses.fail(1, FailureCode.busy, '')
     expect(() => link.stream('t')).toThrow(/left the cluster/)
     expect(() => link.post(DataKind.message, 't', 0, BODY, undefined)).toThrow(/left the cluster/)
     expect([link.association.hasUnacked, signals[0]!.aborted, ...link.owed()]).toEqual([false, true])
@@ -198,7 +198,7 @@ describe('a request', () => {
     for (const timeoutMs of [102, 100, 104]) void failure(a.to(b).request('t', BODY, { timeoutMs }))
     await world.pass(109)
     expect(a.endpoint.counters).toMatchObject({ requestsOut: 3, requestsTimedOut: 1 })
-    await world.pass(1)
+    await world.pass(2)
     expect(a.endpoint.counters.requestsTimedOut).toBe(3)
   })
 
@@ -231,7 +231,7 @@ describe('a request', () => {
   it('that is canceled does not affect a large message or response with the same id', () => {
     const link = a.to(b)
     link.send('t', new Uint8Array(MIB))
-    link.answer(0, 't', new Uint8Array(MIB))
+    link.inbound.responses.answer(0, 't', new Uint8Array(MIB))
     link.send('t', BODY, LARGE)
     const { waitingBytes } = link
     link.transfers.cancel(0)

@@ -424,8 +424,8 @@ describe('requests at their limits', () => {
     for (let id = 2; id < 100; id += 1)
       a.frame(b.node, DataKind.request, 0, 'nobody', id, NO_BYTES, 'ordinary')
     await world.pass(10)
-    expect(b.endpoint.plane.get(a.node.uid)!.ordinary!.outbox.unackedFrames).toBe(32)
-    expect(b.endpoint.counters.requestsFailedIn).toBe(99)
+    expect(b.endpoint.plane.get(a.node.uid)!.ordinary!.outbox.unackedFrames).toBe(8)
+    expect(b.endpoint.owed()).toHaveLength(90)
   })
 
   it('ignore frames that match no request', async () => {

@@ -1,5 +1,6 @@
 /** Reports the conditions that need an operator through `process.emitWarning`, for nodes without a logger. */
 import type { ClusterState } from '../../core/model/model.js'
+import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
 import type { ShellClock } from '../../time/clock.js'
 import { eventText } from '../text/events.js'
 import type { EventOf, ShellEvent, ShellEventType } from './events.js'
@@ -14,12 +15,21 @@ interface WarningRule<Event> {
 
 const hasNoCluster = ({ members }: ClusterState) => members.length === 0
 
+/** `publish` and `sendToAll` do not throw for one receiver. An unsubscribe or a leave is no fault. */
+function isUnexpectedLoss({ reason, topic }: EventOf<'deadLetter'>): boolean {
+  if (reason === 'outboxFull') return true
+  return (
+    topic.startsWith(PUBLISHED_TOPIC) && reason !== 'noHandler' && reason !== 'left' && reason !== 'closed'
+  )
+}
+
 const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   foundingWaits: { delay: { afterMs: 2000, persists: hasNoCluster } },
   bootstrapWaiting: { delay: { afterMs: 20_000, persists: hasNoCluster } },
   formingWaits: { delay: { afterMs: 5000, persists: ({ formed }) => !formed } },
   otherCluster: { key: ({ outcome }) => outcome === 'stays' && outcome },
   downingWarning: {},
+  deadLetter: { key: (letter) => isUnexpectedLoss(letter) && letter.reason },
   authorityWaits: { key: ({ reason }) => reason },
   certificateFault: { key: ({ of, fault }) => `${of} ${fault}` },
   storageFault: {},

@@ -255,7 +255,9 @@ function deadLetterText(letter: DeadLetter): string {
   const maybe = letter.maybeDelivered ? '; it may have been delivered' : ''
   // The address is empty for a unit that has no owner, or whose owner is no longer a member.
   const to = peer.address.host === '' ? peer.nodeId || 'a unit without an owner' : nodeText(peer)
-  return `${what} to ${to} was not delivered: ${reason}${maybe}`
+  const isPublished = reason === 'outboxFull' && topic.startsWith('skein:topic/')
+  const advice = isPublished ? ". Await the topic's drain() while its writableNeedDrain is true" : ''
+  return `${what} to ${to} was not delivered: ${reason}${maybe}${advice}`
 }
 
 function machineEventText(event: ClusterEvent): EventText {

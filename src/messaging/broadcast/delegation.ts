@@ -14,6 +14,7 @@ import { ASK_TOPIC } from '../dispatch/topics.js'
 import { abortedError, about, isRefusal, remoteFailure, timeoutError } from '../failures.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
 import type { PeerLink } from '../peers/peer-link.js'
+import { afterReading } from '../requests/after-reading.js'
 import { hashText } from '../routing/hash.js'
 import type { Sender } from '../types.js'
 import { sendCancel } from './delegate.js'
@@ -288,6 +289,14 @@ export class Delegation {
     return true
   }
 
+  /** Changes whenever data arrives from a delegate, or from a member that is asked directly. */
+  private get arrivals(): number {
+    return [...this.assignments, ...this.open].reduce(
+      (sum, { link }) => sum + (link?.association.arrivals ?? 0),
+      0,
+    )
+  }
+
   private scheduleTick(): void {
     const { plane } = this.ports.endpoint
     if (this.open.size === 0 || plane.isClosing) return
@@ -295,7 +304,15 @@ export class Delegation {
   }
 
   private tick(): void {
-    if (this.expire()) return
+    const { endpoint } = this.ports
+    const { untilMs } = this.asked
+    if (endpoint.plane.nowMs() >= untilMs)
+      return afterReading(
+        endpoint,
+        untilMs,
+        () => this.arrivals,
+        () => this.expire(),
+      )
     const silenceThreshold = this.silenceThreshold()
     for (const assignment of [...this.assignments]) {
       if (assignment.isReplaced || assignment.owed === 0) continue

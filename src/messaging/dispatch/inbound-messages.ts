@@ -2,17 +2,54 @@
 import type { DataLane } from '../../transport/transport.js'
 import { isThenable } from '../bytes.js'
 import type { MessageHeaders } from '../headers.js'
+import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link } from '../ports.js'
 import type { BorrowedBytes } from '../types.js'
 import { InboundContext } from './message-context.js'
-import { RESERVED_TOPICS, type Topic } from './topics.js'
+import type { Topic } from './topics.js'
+
+const { runningMessagesMax, runningBytesMax, runningForgottenMs } = MESSAGING_LIMITS
+
+/** Counts the async handlers that have not finished. */
+class Running {
+  count = 0
+  /** An estimate: a handler that finishes frees the average size. */
+  bytes = 0
+  /** Since when they have been at a limit, with none finishing. */
+  fullSinceMs: number | undefined
+
+  constructor(private readonly link: Link) {}
+
+  readonly onFinished = (): void => {
+    this.bytes -= this.bytes / this.count
+    this.count -= 1
+    this.fullSinceMs = undefined
+    this.link.wakeInboxes()
+  }
+}
 
 export class InboundMessages {
+  private running: Running | undefined
   private lastContext: InboundContext | undefined
   private lastContextOf: Topic | undefined
 
   constructor(private readonly link: Link) {}
 
+  /** Whether another handler may start. */
+  get hasRoom(): boolean {
+    const { running } = this
+    if (running === undefined || (running.count < runningMessagesMax && running.bytes < runningBytesMax))
+      return true
+    // The handlers may wait for responses, which the peer has queued behind further messages.
+    if (running.count <= 2 * this.link.requests.size) return true
+    const nowMs = this.link.endpoint.plane.nowMs()
+    running.fullSinceMs ??= nowMs
+    if (nowMs - running.fullSinceMs < runningForgottenMs) return false
+    this.running = undefined
+    return true
+  }
+
+  /** Returns true if the handler is async. */
   onMessage(
     lane: DataLane,
     named: Topic | undefined,
@@ -20,15 +57,16 @@ export class InboundMessages {
     from: number,
     to: number,
     headers: MessageHeaders | undefined,
-  ): void {
+  ): boolean {
     const { link } = this
     const { endpoint } = link
     endpoint.counters.messagesIn += 1
     const handler =
       named?.handler ?? (named === undefined ? undefined : endpoint.topics.messageHandlerOf(named, to - from))
-    if (handler === undefined)
-      return endpoint.notTaken('noHandler', link.sender, named?.name ?? '', to - from)
-    if (endpoint.backlog.isOpen && !named!.name.startsWith(RESERVED_TOPICS)) link.startWaiting()
+    if (handler === undefined) {
+      endpoint.notTaken('noHandler', link.sender, named?.name ?? '', to - from)
+      return false
+    }
     const view = endpoint.views.view(bytes, from, to) as BorrowedBytes
     const context =
       headers === undefined
@@ -36,15 +74,25 @@ export class InboundMessages {
         : new InboundContext(link.sender, named!.name, lane, false, headers)
     try {
       const result = handler(view, context)
-      if (result !== undefined && isThenable(result)) this.reportRejection(result, context, to - from)
+      if (result === undefined || !isThenable(result)) return false
+      this.follow(result, context, to - from)
+      return true
     } catch (error) {
       endpoint.handlerFailed(error, context)
+      return false
     }
   }
 
   /** A separate method, because a closure in `onMessage` would cost an allocation for every message. */
-  private reportRejection(result: PromiseLike<unknown>, context: InboundContext, bytes: number): void {
-    Promise.resolve(result).catch((error) => this.link.endpoint.messageFailed(error, context, bytes))
+  private follow(result: PromiseLike<unknown>, context: InboundContext, bytes: number): void {
+    this.running ??= new Running(this.link)
+    const { running } = this
+    running.count += 1
+    running.bytes += bytes
+    Promise.resolve(result).then(running.onFinished, (error) => {
+      running.onFinished()
+      this.link.endpoint.messageFailed(error, context, bytes)
+    })
   }
 
   /** Reuses one context for consecutive messages without headers on the same topic and lane, for speed. */

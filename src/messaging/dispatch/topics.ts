@@ -46,6 +46,11 @@ export function isSystemTopic(topic: string): boolean {
   return topic.startsWith(RESERVED_TOPICS) && !FOR_USERS.has(topic)
 }
 
+/** Whether a topic's frames take turns in the backlog. Sessions do so after their own receive buffer. */
+export function waitsInBacklog(topic: string): boolean {
+  return isApplicationTopic(topic) || topic === ASK_TOPIC
+}
+
 export type { Topic }
 
 export class TopicTable {

@@ -14,21 +14,20 @@ import { bytesFor, type Payload } from '../bytes.js'
 import { type MessageType, readAnswer } from '../codecs/message-type.js'
 import { InboundMessages } from '../dispatch/inbound-messages.js'
 import { interceptRequest, interceptSend, interceptStream } from '../dispatch/intercepted.js'
+import { type DispatchingLink, LaneInbox } from '../dispatch/lane-inbox.js'
 import { checkTopic, isApplicationTopic, type Topic } from '../dispatch/topics.js'
 import {
   about,
   CutOffError,
   endError,
-  failureBody,
   peerText,
-  textOf,
   UnsentError,
   unreachableError,
   unsentAtEnd,
 } from '../failures.js'
 import { decodeHeaders, encodeHeaders, type MessageHeaders, stringifyHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { Link, LinkEndpoint, Refusal } from '../ports.js'
+import type { LinkEndpoint, Refusal } from '../ports.js'
 import { encodeErrorDetails } from '../remote-error.js'
 import { InboundRequests } from '../requests/inbound-requests.js'
 import { OutboundRequests } from '../requests/outbound-requests.js'
@@ -57,11 +56,13 @@ function inPlaceBytesMax(payload: Payload): number {
   return payload.length <= MESSAGING_LIMITS.inPlaceTextLengthMax ? utf8BytesMax(payload) : NEEDS_GENERAL_PATH
 }
 
-export class PeerLink implements Link {
+export class PeerLink implements DispatchingLink {
   readonly requests: OutboundRequests
   /** True if the peer responds to other members but not to this node, and no relay is available. */
   isCutOff = false
-  private readonly messages = new InboundMessages(this)
+  readonly messages = new InboundMessages(this)
+  private ordinaryInbox: LaneInbox | undefined
+  private largeInbox: LaneInbox | undefined
   private lazyInbound: InboundRequests | undefined
   private lazyTransfers: Transfers | undefined
   private lazyStreams: StreamTable | undefined
@@ -80,7 +81,7 @@ export class PeerLink implements Link {
   }
 
   /** Created lazily, like `transfers` and `streams`, because most peers never need it. */
-  private get inbound(): InboundRequests {
+  get inbound(): InboundRequests {
     this.lazyInbound ??= new InboundRequests(this)
     return this.lazyInbound
   }
@@ -185,6 +186,7 @@ export class PeerLink implements Link {
 
   /** Yields the topic of each unfinished request or stream from the peer. */
   *owed(): Generator<string> {
+    for (const inbox of this.inboxes()) yield* inbox.owed()
     if (this.lazyInbound !== undefined) yield* this.lazyInbound.owed()
     if (this.lazyStreams !== undefined) yield* this.lazyStreams.owed()
   }
@@ -192,6 +194,10 @@ export class PeerLink implements Link {
   /** Bytes of large messages that have not been chunked into the outbox yet. */
   get waitingBytes(): number {
     return this.lazyTransfers?.waitingBytes ?? 0
+  }
+
+  get largeResponseBytes(): number {
+    return this.lazyTransfers?.responseBytes ?? 0
   }
 
   drain(): Promise<void> {
@@ -262,7 +268,7 @@ export class PeerLink implements Link {
       return 'large'
     }
     const lane = this.association.ordinary ?? this.lane('ordinary')
-    if (this.isFull(lane, bytes.length)) throw this.outboxFull(lane)
+    if (kind !== RESPONSE && this.isFull(lane, bytes.length)) throw this.outboxFull(lane)
     const number = this.numberOf(lane, topic)
     if (headers !== undefined) this.writeHeaders(lane, headers)
     lane.outbox.appendWhole(kind, patience, number, correlation, bytes, bytes.length)
@@ -336,23 +342,44 @@ export class PeerLink implements Link {
   ): void {
     const headers = this.nextHeaders === undefined ? undefined : this.takeHeaders(lane.name)
     switch (kind) {
-      case MESSAGE:
-        return this.messages.onMessage(lane.name, topic, bytes, from, to, headers)
-      case REQUEST:
-        return this.inbound.onRequest(lane.name, topic, correlation, flags, bytes, from, to, true, headers)
       case RESPONSE:
-        return this.requests.onResponse(correlation, bytes, from, to)
       case FAILURE:
+        if (this.ordinaryInbox?.delaysResponses === true)
+          if (this.requests.keep(kind, correlation, bytes, from, to, headers))
+            return this.ordinaryInbox.delayResponse(correlation)
+        if (kind === RESPONSE) return this.requests.onResponse(correlation, bytes, from, to)
         return this.requests.onFailure(correlation, bytes, from, to, headers)
       case CANCEL:
-        return this.lazyInbound?.onCancel(correlation)
+        return this.inboxOf(lane).cancel(correlation) ? undefined : this.lazyInbound?.onCancel(correlation)
+      case DataKind.streamAccept:
+      case DataKind.streamCredit:
+        return this.streams.onFrame(kind, flags, topic, correlation, bytes, from, to, headers)
       case DataKind.chunk:
         return this.onChunk(lane, flags, topic, correlation, bytes, from, to, headers)
       case HEADERS:
         return this.onHeaders(lane.name, decodeHeaders(bytes, from, to))
       default:
-        return this.streams.onFrame(kind, flags, topic, correlation, bytes, from, to, headers)
+        return this.inboxOf(lane).take(kind, flags, topic, correlation, bytes, from, to, headers)
     }
+  }
+
+  private inboxOf(lane: Lane<Topic>): LaneInbox {
+    if (lane.name === 'large') {
+      this.largeInbox ??= new LaneInbox(this, lane)
+      return this.largeInbox
+    }
+    this.ordinaryInbox ??= new LaneInbox(this, lane)
+    return this.ordinaryInbox
+  }
+
+  /** Returns the inboxes in which frames wait. */
+  inboxes(): LaneInbox[] {
+    return [this.ordinaryInbox, this.largeInbox].filter((one): one is LaneInbox => one?.isEmpty === false)
+  }
+
+  wakeInboxes(): void {
+    this.ordinaryInbox?.wake()
+    this.largeInbox?.wake()
   }
 
   /**
@@ -390,42 +417,6 @@ export class PeerLink implements Link {
     return headers
   }
 
-  /** Runs the peer's backlogged requests now, so that a later message does not overtake them. */
-  startWaiting(): void {
-    this.lazyInbound?.startWaiting()
-  }
-
-  answer(correlation: number, topic: string, bytes: Payload): void {
-    if (this.association.ended !== undefined) return
-    try {
-      this.post(RESPONSE, topic, correlation, bytes, undefined)
-    } catch (error) {
-      // The response is invalid or does not fit. The handler has run, so `busy` would invite an unsafe retry.
-      this.fail(
-        correlation,
-        FailureCode.remoteError,
-        `handled, but the response could not be sent: ${textOf(error)}`,
-      )
-    }
-  }
-
-  /**
-   * Queues a failure frame. It may exceed the outbox limit, so that the caller need not wait for its timeout,
-   * but only up to twice the limit, which bounds memory if the peer never reads.
-   */
-  fail(correlation: number, code: FailureCode, why: string, error?: unknown): void {
-    if (this.association.ended !== undefined) return
-    this.endpoint.counters.requestsFailedIn += 1
-    const lane = this.lane('ordinary')
-    const { outboxMessagesMax, outboxBytesMax } = this.endpoint.options
-    const { unackedFrames, unackedBytes } = lane.outbox
-    if (unackedFrames >= 2 * outboxMessagesMax || unackedBytes >= 2 * outboxBytesMax) return
-    this.writeErrorDetails(lane, code, error)
-    const body = failureBody(code, why)
-    lane.outbox.append(FAILURE, 0, 0, correlation, body, 0, body.length)
-    this.queued(lane)
-  }
-
   /** Queues the identity of a handler's error. The failure or reset frame must follow immediately. */
   writeErrorDetails(lane: Lane<Topic>, code: FailureCode, error: unknown): void {
     if (code !== FailureCode.remoteError || error === undefined) return
@@ -445,22 +436,10 @@ export class PeerLink implements Link {
   ): void {
     const whole = this.transfers.onChunk(flags, topic, transfer, bytes, from, to, headers)
     if (whole === undefined) return
-    const { length } = whole.bytes
-    if (whole.kind === MESSAGE)
-      this.messages.onMessage(lane.name, whole.topic, whole.bytes, 0, length, whole.headers)
-    else if (whole.kind === REQUEST)
-      this.inbound.onRequest(
-        lane.name,
-        whole.topic,
-        whole.correlation,
-        whole.patience,
-        whole.bytes,
-        0,
-        length,
-        false,
-        whole.headers,
-      )
-    else if (whole.kind === RESPONSE) this.requests.onWholeResponse(whole.correlation, whole.bytes)
+    const { kind, patience, correlation, bytes: body } = whole
+    if (kind === RESPONSE) this.requests.onWholeResponse(correlation, body)
+    else if (kind === MESSAGE || kind === REQUEST)
+      this.inboxOf(lane).take(kind, patience, whole.topic, correlation, body, 0, body.length, whole.headers)
   }
 
   /** Reports a refused large message: as a local dead letter, or to the caller of the request. */
@@ -472,7 +451,7 @@ export class PeerLink implements Link {
     { code, text }: Refusal,
   ): void {
     if (kind === MESSAGE) this.endpoint.notTaken('refused', this.sender, topic?.name ?? '', bytes)
-    if (kind === REQUEST) this.fail(correlation, code, text)
+    if (kind === REQUEST) this.inbound.responses.refuse(correlation, code, text)
     if (kind === RESPONSE) this.requests.onRefused(correlation, code, text)
   }
 
@@ -484,6 +463,7 @@ export class PeerLink implements Link {
       this.lazyStreams?.pump()
     }
     this.releaseIfLow()
+    this.wakeInboxes()
   }
 
   /** Resolves the pending `drain` calls if both lanes are at or below the low-water mark. */
@@ -503,6 +483,7 @@ export class PeerLink implements Link {
     }
     // The peer has lost its state and no longer waits for these responses.
     this.lazyInbound?.abortAll()
+    for (const inbox of this.inboxes()) inbox.onPeerReset(lane)
     this.requests.rejectAll((what) => endError(this.sender, 'peerReset', what))
   }
 
@@ -564,6 +545,7 @@ export class PeerLink implements Link {
     this.lazyTransfers?.end(reason)
     this.lazyStreams?.end(() => endError(this.sender, reason, 'stream'))
     this.lazyInbound?.abortAll()
+    for (const inbox of this.inboxes()) inbox.end(reason)
     this.requests.end((what) => endError(this.sender, reason, what))
     this.releaseDrain()
     this.closeLetters()

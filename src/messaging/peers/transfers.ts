@@ -79,6 +79,8 @@ export interface WholeMessage {
 export class Transfers {
   /** Bytes queued but not yet chunked. */
   waitingBytes = 0
+  /** The size of the responses that are not yet completely in the outbox. */
+  responseBytes = 0
   /** The transfers in progress. `waiting` holds those that have not started. */
   private begun: Outgoing[] = []
   private begunBytes = 0
@@ -107,7 +109,8 @@ export class Transfers {
     this.link.endpoint.checkLength(bytes.length)
     const lane = this.link.lane('large')
     const queued = this.waitingBytes + lane.outbox.unackedBytes
-    if (queued > 0 && queued + bytes.length > options.largeOutboxBytesMax) throw this.link.outboxFull(lane)
+    const isFull = queued > 0 && queued + bytes.length > options.largeOutboxBytesMax
+    if (isFull && kind !== DataKind.response) throw this.link.outboxFull(lane)
     // Assign the topic number first, because that can throw.
     this.link.numberOf(lane, topic)
     const message = {
@@ -123,6 +126,7 @@ export class Transfers {
       isCanceled: false,
     }
     this.waiting.push(message)
+    if (kind === DataKind.response) this.responseBytes += bytes.length
     this.forgetSent()
     if (!this.link.association.hasSocket) this.unsent.push(message)
     this.waitingBytes += bytes.length + (headers?.length ?? 0)
@@ -248,6 +252,7 @@ export class Transfers {
       if (!isLost(message)) continue
       const { kind, topic, bytes, sent } = message
       this.waitingBytes -= unsentOf(message)
+      if (kind === DataKind.response) this.responseBytes -= bytes.length
       if (kind === DataKind.message) this.link.deadLetters(reason).add(topic, bytes.length, sent > 0)
     }
     this.begun = this.begun.filter((message) => !isLost(message))
@@ -270,6 +275,7 @@ export class Transfers {
   private handOver(message: Outgoing, endPosition: number): void {
     this.begun.splice(this.turn, 1)
     this.begunBytes -= message.bytes.length
+    if (message.kind === DataKind.response) this.responseBytes -= message.bytes.length
     if (message.isCanceled) this.link.writeCancel(this.link.lane('large'), message.correlation)
     // A lost request or response rejects the caller's promise, so it needs no dead letter.
     if (message.kind !== DataKind.message) return

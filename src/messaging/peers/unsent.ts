@@ -24,11 +24,7 @@ export interface Mark {
 
 export function markOf(link: PeerLink): Mark {
   const { epoch, endPosition } = link.lane('ordinary').outbox
-  return { epoch, position: endPosition, arrivals: arrivalsOf(link) }
-}
-
-function arrivalsOf({ association }: PeerLink): number {
-  return (association.ordinary?.arrivals ?? 0) + (association.large?.arrivals ?? 0)
+  return { epoch, position: endPosition, arrivals: link.association.arrivals }
 }
 
 /**
@@ -36,7 +32,7 @@ function arrivalsOf({ association }: PeerLink): number {
  * was connected, and sends to a connected peer do not record whether they name a specific incarnation.
  */
 export function isAhead(mark: Mark | undefined, link: PeerLink): mark is Mark {
-  if (mark?.arrivals !== arrivalsOf(link)) return false
+  if (mark?.arrivals !== link.association.arrivals) return false
   const { epoch, highestSentPosition } = link.lane('ordinary').outbox
   return mark.epoch === epoch && mark.position >= highestSentPosition
 }

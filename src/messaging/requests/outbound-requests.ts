@@ -8,7 +8,7 @@ import type { Payload } from '../bytes.js'
 import { invalidAnswer } from '../codecs/invalid-message.js'
 import { parseJson } from '../codecs/json.js'
 import { decodingIssues } from '../codecs/shape.js'
-import { RELAY_TOPIC } from '../dispatch/topics.js'
+import { RELAY_TOPIC, waitsInBacklog } from '../dispatch/topics.js'
 import {
   abortedError,
   about,
@@ -27,6 +27,7 @@ import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link } from '../ports.js'
 import type { RequestOptions } from '../types.js'
+import { afterReading } from './after-reading.js'
 import { BurstSplitter } from './burst-splitter.js'
 import { type PendingRequest, RequestTable } from './request-table.js'
 import { type RequestTrace, requestChannel } from './request-tracing.js'
@@ -43,6 +44,13 @@ function captureSettlers(resolve: PendingRequest['resolve'], reject: PendingRequ
 export class OutboundRequests {
   private readonly table: RequestTable
   private lazySweep: Deadline | undefined
+  private sweepAtMs = 0
+  /** True while a sweep waits for the sockets to be read. */
+  private isReading = false
+  /** The number of the latest task that made requests, and its cached time while it runs. */
+  private task = 0
+  private taskAtMs: number | undefined
+  private lazyOnTaskEnd: (() => void) | undefined
   private readonly splitter = new BurstSplitter()
 
   /** `origin`: see `RequestTable`. */
@@ -60,7 +68,7 @@ export class OutboundRequests {
 
   /** The timer that scans for timeouts. It is created lazily, because most peers never get a request. */
   private get sweep(): Deadline {
-    this.lazySweep ??= new Deadline(() => this.expireDue())
+    this.lazySweep ??= new Deadline(() => this.onSweep())
     return this.lazySweep
   }
 
@@ -109,12 +117,15 @@ export class OutboundRequests {
     this.refuseIfUnreachable(topic)
     const { plane } = this.link.endpoint
     const timeoutMs = this.link.endpoint.timeoutOf(options?.timeoutMs)
-    const deadlineMs = plane.nowMs() + timeoutMs
+    const nowMs = plane.nowMs()
+    const deadlineMs = nowMs + timeoutMs
     const signal = options?.signal
     if (signal?.aborted === true) throw abortedError(topic)
     const pending: PendingRequest = {
       topic,
       deadlineMs,
+      task: this.task,
+      kept: undefined,
       isJson,
       resolve,
       reject,
@@ -137,7 +148,8 @@ export class OutboundRequests {
       whenAborted(signal, pending.onAbort)
     }
     this.link.endpoint.counters.requestsOut += 1
-    if (deadlineMs < this.sweep.atMs) plane.set(this.sweep, deadlineMs)
+    if (deadlineMs < this.sweep.atMs) this.sweepAt(deadlineMs)
+    if (this.taskAtMs === undefined) this.watchTask(nowMs)
     const lane = this.link.association.ordinary
     // Splitting pays only when both ends spend time on JSON. Raw bytes are faster in one batch.
     if (
@@ -146,6 +158,20 @@ export class OutboundRequests {
       this.splitter.onRequest(this.table.size, lane.outbox.highestSentPosition)
     )
       lane.flush()
+  }
+
+  /** Requests leave when their task ends. If it blocks the event loop, their timeouts start only then. */
+  private watchTask(nowMs: number): void {
+    const { endpoint } = this.link
+    if (endpoint.loop === undefined) return
+    this.taskAtMs = nowMs
+    this.lazyOnTaskEnd ??= () => {
+      const lagMs = endpoint.backlog.clock.nowMs() - this.taskAtMs!
+      if (lagMs >= MESSAGING_LIMITS.lagMs) this.table.postpone(this.task, lagMs)
+      this.task = (this.task + 1) & 0xfff_ffff
+      this.taskAtMs = undefined
+    }
+    endpoint.defer(this.lazyOnTaskEnd)
   }
 
   /** Removes a pending request without settling it, so that another link can take it over. */
@@ -194,16 +220,36 @@ export class OutboundRequests {
     if (lane !== undefined) this.link.writeCancel(lane, correlation)
   }
 
-  private expireDue(): void {
-    const nowMs = this.link.endpoint.plane.nowMs()
-    const earliest = this.table.takeDue(nowMs, (correlation, pending) => {
-      if (pending.topic !== RELAY_TOPIC) this.link.endpoint.counters.requestsTimedOut += 1
+  private sweepAt(atMs: number): void {
+    this.sweepAtMs = atMs
+    this.link.endpoint.plane.set(this.sweep, atMs)
+  }
+
+  private onSweep(): void {
+    if (this.isReading || this.table.size === 0) return
+    const { endpoint, association } = this.link
+    const dueMs = endpoint.plane.nowMs()
+    this.isReading = true
+    afterReading(
+      endpoint,
+      this.sweepAtMs,
+      () => association.arrivals,
+      () => this.expireDue(dueMs),
+    )
+  }
+
+  private expireDue(dueMs: number): void {
+    const { endpoint } = this.link
+    this.isReading = false
+    const earliest = this.table.takeDue(dueMs, (correlation, pending) => {
+      if (pending.kept !== undefined) return this.settleKept(pending)
+      if (pending.topic !== RELAY_TOPIC) endpoint.counters.requestsTimedOut += 1
       this.splitter.onTimeout()
       this.sendCancel(correlation, pending)
       this.fail(pending, timeoutError(this.link.sender, pending.topic))
     })
     if (earliest === Number.POSITIVE_INFINITY) return
-    this.link.endpoint.plane.set(this.sweep, Math.max(earliest, nowMs + MESSAGING_LIMITS.sweepMs))
+    this.sweepAt(Math.max(earliest, dueMs + MESSAGING_LIMITS.sweepMs, endpoint.plane.nowMs()))
   }
 
   private refuseIfUnreachable(topic: string): void {
@@ -228,6 +274,36 @@ export class OutboundRequests {
     else pending.resolve(this.link.endpoint.slab.copy(bytes, from, to))
   }
 
+  /**
+   * Keeps a response or failure until `conclude`, or else until the request would fail. Returns false if the
+   * request is not pending, or is one of skein's own.
+   */
+  keep(
+    kind: number,
+    correlation: number,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    details: MessageHeaders | undefined,
+  ): boolean {
+    const pending = this.table.get(correlation)
+    if (pending === undefined || pending.kept !== undefined || !waitsInBacklog(pending.topic)) return false
+    const isFailure = kind === DataKind.failure
+    pending.kept = { isFailure, bytes: this.link.endpoint.slab.copy(bytes, from, to), details }
+    return true
+  }
+
+  conclude(correlation: number): void {
+    if (this.table.get(correlation)?.kept !== undefined) this.settleKept(this.table.take(correlation)!)
+  }
+
+  private settleKept(pending: PendingRequest): void {
+    const { isFailure, bytes, details } = pending.kept!
+    if (isFailure) this.failRemotely(pending, bytes, 0, bytes.length, details)
+    else if (pending.isJson === true) resolveJson(pending, bytes, 0, bytes.length)
+    else pending.resolve(bytes)
+  }
+
   /** Resolves a request with a reassembled large response, which needs no further copy. */
   onWholeResponse(correlation: number, bytes: Uint8Array): void {
     const pending = this.table.take(correlation)
@@ -244,10 +320,17 @@ export class OutboundRequests {
     details?: MessageHeaders,
   ): void {
     const pending = this.table.take(correlation)
-    if (pending === undefined) {
-      this.link.endpoint.counters.answersLate += 1
-      return
-    }
+    if (pending === undefined) this.link.endpoint.counters.answersLate += 1
+    else this.failRemotely(pending, bytes, from, to, details)
+  }
+
+  private failRemotely(
+    pending: PendingRequest,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    details: MessageHeaders | undefined,
+  ): void {
     const { code, text } = readFailure(bytes, from, to)
     this.fail(pending, remoteFailure(this.link.sender, pending.topic, code, text, details), !isRefusal(code))
   }
@@ -272,7 +355,9 @@ export class OutboundRequests {
   }
 
   rejectAll(error: (what: string) => SkeinError): void {
-    this.table.takeAll((pending) => this.fail(pending, error(whatOf(pending))))
+    this.table.takeAll((pending) =>
+      pending.kept === undefined ? this.fail(pending, error(whatOf(pending))) : this.settleKept(pending),
+    )
   }
 
   /** Stops the timer and rejects all requests, because the association has ended. */

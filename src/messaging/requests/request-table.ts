@@ -3,15 +3,26 @@
  * late response to a canceled request does not settle the next request in that slot.
  */
 import { forgetAbort } from '../../options/signals.js'
+import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 
 const SLOT_BITS = 16
 const SLOT_MASK = (1 << SLOT_BITS) - 1
 const USES_MASK = 0xffff
 
+/** A response or failure that has arrived, and waits behind earlier messages. */
+export interface KeptResponse {
+  readonly isFailure: boolean
+  readonly bytes: Uint8Array
+  readonly details: MessageHeaders | undefined
+}
+
 export interface PendingRequest {
   readonly topic: string
-  readonly deadlineMs: number
+  deadlineMs: number
+  /** Numbers the task that made the request. */
+  readonly task?: number
+  kept?: KeptResponse | undefined
   /** True if the request resolves with the parsed JSON response instead of its bytes. */
   readonly isJson?: boolean
   readonly resolve: (response: unknown) => void
@@ -47,6 +58,16 @@ export class RequestTable {
     this.slots[slot] = request
     this.size += 1
     return ((this.uses[slot]! << SLOT_BITS) | slot) >>> 0
+  }
+
+  get(correlation: number): PendingRequest | undefined {
+    const slot = correlation & SLOT_MASK
+    return this.uses[slot] === correlation >>> SLOT_BITS ? this.slots[slot] : undefined
+  }
+
+  /** Postpones the deadlines of the requests that one task has made. */
+  postpone(task: number, byMs: number): void {
+    for (const request of this.slots) if (request?.task === task) request.deadlineMs += byMs
   }
 
   /** Removes and returns the request with this correlation id, if it is still pending. */

@@ -106,10 +106,15 @@ export class StreamTable implements StreamHost {
     }
   }
 
+  /** The topic of the open stream that a frame belongs to. */
+  topicOf(flags: number, correlation: number): string | undefined {
+    const streams = (flags & DataFlag.fromOpener) === 0 ? this.opened : this.accepted
+    return streams.get(correlation)?.topic
+  }
+
   /** True if the frame belongs to an open stream that tunnels a relayed lane. */
   isOfTunnel(kind: number, flags: number, correlation: number): boolean {
-    const streams = (flags & DataFlag.fromOpener) === 0 ? this.opened : this.accepted
-    return kind !== DataKind.streamOpen && streams.get(correlation)?.topic === RELAY_TOPIC
+    return kind !== DataKind.streamOpen && this.topicOf(flags, correlation) === RELAY_TOPIC
   }
 
   /** Serves the ready streams while the large lane has room. */

@@ -2,6 +2,7 @@
 
 import { isThenable } from '../../messaging/bytes.js'
 import { refusedIssues } from '../../messaging/codecs/invalid-message.js'
+import { type Turns, turnsOf } from '../../messaging/dispatch/backlog.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../messaging/headers.js'
 import type { BorrowedBytes, MessageContext, Sender } from '../../messaging/messaging.js'
@@ -73,7 +74,7 @@ export class SessionReceiver {
   /** The current message is to be rejected, because it is invalid or its subscriber has gone. */
   private isDeclined = false
   private isBorrowed = false
-  /** The promise of a handler or of `resumeAfter` is pending. */
+  /** The promise of a handler or of `resumeAfter` is pending, or the session waits for its turn. */
   private isBusy = false
   private topicName = ''
   private topic = UNHANDLED
@@ -82,12 +83,15 @@ export class SessionReceiver {
   private after = POSITION_UNKNOWN
   /** Topics whose wait for a handler has timed out. Further messages are rejected at once. */
   private readonly unhandled = new Set<string>()
+  private readonly turns: Turns | undefined
 
   constructor(
     readonly incoming: Incoming,
     public from: Sender,
     private readonly ports: ReceiverPorts,
-  ) {}
+  ) {
+    this.turns = turnsOf(ports.clock)
+  }
 
   get isIdle(): boolean {
     return this.delivery === undefined
@@ -155,6 +159,7 @@ export class SessionReceiver {
     if (handler === undefined) return this.isRefused()
     this.waitsSinceMs = undefined
     if (this.after === POSITION_UNKNOWN) return this.requestPosition()
+    if (this.turns?.mayContinue() === false) return this.yieldTurn(this.turns)
     this.isPending = false
     this.ports.counters.sessionMessagesIn += 1
     const view = this.views.view(reader.bytes, reader.from, reader.to) as BorrowedBytes
@@ -168,6 +173,17 @@ export class SessionReceiver {
       this.failed(error, context)
       return true
     }
+  }
+
+  /** Lets timers and other peers run. The progress is acknowledged, so that the sender does not retransmit. */
+  private yieldTurn(turns: Turns): false {
+    this.isBusy = true
+    this.incoming.progress(this.sequence - 1, this.ports.clock.nowMs())
+    turns.continueLater(() => {
+      this.isBusy = false
+      this.resume()
+    })
+    return false
   }
 
   private failed(error: unknown, { topic, from }: SessionContext): void {

@@ -19,6 +19,9 @@ export interface ReaderSettings {
   readonly bufferBytesMax: number
 }
 
+/** Marks a reader as an async subscriber, so that dispatch measures the time that its loop takes. */
+const CONTINUES_LATER = Promise.resolve()
+
 export class TopicReaders {
   readonly #runtime: ServiceRuntime
   readonly #inbox: TopicInbox
@@ -89,7 +92,10 @@ export class TopicReaders {
 
 function feeder(reader: TopicReader<unknown>, values: OrderedDecoder | undefined): TopicHandler {
   const keep = (value: unknown, bytes: number, { from, session }: TopicContext) => {
-    if (session === undefined) return reader.push({ value, bytes, from, release: undefined })
+    if (session === undefined) {
+      reader.push({ value, bytes, from, release: undefined })
+      return CONTINUES_LATER
+    }
     return new Promise<void>((resolve, reject) => {
       const release = (isRead: boolean) => (isRead ? resolve() : reject(new RequestDeclined()))
       reader.push({ value, bytes, from, release })

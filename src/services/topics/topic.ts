@@ -43,6 +43,10 @@ export interface TypedTopic<Value, Given = Value> {
    * without sending.
    */
   publish(value: Given, options?: PublishOptions): number
+  /** True if a subscriber is behind. If you keep publishing, its outbox fills and it loses messages. */
+  readonly writableNeedDrain: boolean
+  /** Resolves when the subscribers that are behind have room again, or are gone. Never rejects. */
+  drain(): Promise<void>
   /**
    * Subscribes, and returns a function that unsubscribes. Other nodes see either change after a short delay.
    * An invalid value emits `handlerFailed` instead of reaching `handler`. Throws `ERR_SKEIN_CLOSED`, or

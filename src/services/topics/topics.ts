@@ -18,6 +18,7 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import type { Directory, JsonValue } from '../directory/directory.js'
 import { TOPICS } from '../directory/known-node.js'
+import { Congestion } from './congestion.js'
 import { framed } from './framed.js'
 import { SERVICE_LIMITS } from './limits.js'
 import { MemberEntries } from './member-entries.js'
@@ -25,7 +26,7 @@ import { OrderedDecoder } from './ordered-decoder.js'
 import type { TopicHandler } from './subscribers.js'
 import type { PublishOptions, TopicMessagesOptions, TypedTopic } from './topic.js'
 import { lostMessage, TopicInbox } from './topic-inbox.js'
-import { planOf, type TopicPlan } from './topic-plan.js'
+import { planOf, type TopicPlan, type TopicRoute } from './topic-plan.js'
 import { type ReaderSettings, TopicReaders } from './topic-readers.js'
 
 const name = text(SERVICE_LIMITS.nameBytesMax)
@@ -51,6 +52,9 @@ export class Topics {
   readonly #entries: MemberEntries<readonly string[]>
   readonly #inbox: TopicInbox
   readonly #readers: TopicReaders
+  readonly #congestion: Congestion
+  /** The plans whose latest publication went to all subscribers of each group. */
+  readonly #wide = new WeakSet<TopicPlan>()
   /** A cache, keyed by the array from `MemberEntries.of`. */
   readonly #plans = new WeakMap<object, TopicPlan>()
   /** The round-robin position of each group, keyed by its array of members. */
@@ -63,6 +67,7 @@ export class Topics {
     this.#entries = new MemberEntries(runtime, directory, TOPICS, readGroups)
     this.#inbox = new TopicInbox(runtime, this.#entries)
     this.#readers = new TopicReaders(runtime, this.#inbox)
+    this.#congestion = new Congestion(runtime.cluster)
     this.#turn = Math.floor(runtime.random() * 2 ** 16)
   }
 
@@ -71,8 +76,15 @@ export class Topics {
     const encode = coding?.encode ?? ((value: unknown) => bytesToPublish(topic, value))
     const messages = (options: TopicMessagesOptions = {}) =>
       this.#readers.open(topic, coding, readMessagesOptions(options))
+    const needsDrain = () => !this.#congestion.isClear && this.#congestion.blocks(this.#routesOf(topic))
     return {
       name: topic,
+      get writableNeedDrain() {
+        return needsDrain()
+      },
+      drain: async () => {
+        if (needsDrain()) await Promise.all(this.#congestion.waitsOf(this.#routesOf(topic)))
+      },
       publish: (value, options) =>
         this.#publish(
           topic,
@@ -107,7 +119,15 @@ export class Topics {
           ? this.#sendToOne(members, topic, frame, sending)
           : this.#sendToEach(members, topic, frame, sending)
     }
+    if (this.#congestion.isClear) return sent
+    if (onePerGroup) this.#wide.delete(plan)
+    else this.#wide.add(plan)
     return sent
+  }
+
+  #routesOf(topic: string): readonly TopicRoute[] {
+    const plan = this.#planOf(topic)
+    return this.#wide.has(plan) ? plan.toAll : plan.onePerGroup
   }
 
   #planOf(topic: string): TopicPlan {
@@ -133,7 +153,8 @@ export class Topics {
     const first = this.#turns.get(all) ?? this.#turn
     this.#turns.set(all, first + 1)
     const { reach } = this.#runtime
-    const members = reach.isClear ? all : nearestOf(all, ({ uid }) => reach.distanceOf(uid))
+    const near = reach.isClear ? all : nearestOf(all, ({ uid }) => reach.distanceOf(uid))
+    const members = this.#congestion.isClear ? near : this.#congestion.preferred(near)
     for (let step = 0; ; step++) {
       const member = members[(first + step) % members.length]!
       const fault = this.#send(member, frame, options)
@@ -147,7 +168,8 @@ export class Topics {
   /** Returns the code of an error that concerns only this member, and throws any other. */
   #send(member: Member, frame: Uint8Array, options?: SendOptions): SkeinErrorCode | undefined {
     try {
-      this.#runtime.cluster.send(member, PUBLISHED_TOPIC, frame, options)
+      if (this.#runtime.cluster.send(member, PUBLISHED_TOPIC, frame, options) === false)
+        this.#congestion.add(member)
       return undefined
     } catch (error) {
       if (!isSkeinError(error) || SAME_FOR_ALL.has(error.code)) throw error

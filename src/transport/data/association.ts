@@ -104,6 +104,11 @@ export class Association<T, C> {
     return Math.max(this.ordinary?.usedAtMs ?? never, this.large?.usedAtMs ?? never)
   }
 
+  /** Changes whenever data arrives on a lane. */
+  get arrivals(): number {
+    return (this.ordinary?.arrivals ?? 0) + (this.large?.arrivals ?? 0)
+  }
+
   /** Whether any lane has received the peer's `resume` on its current socket. */
   get hasSocket(): boolean {
     return this.ordinary?.isOpen === true || this.large?.isOpen === true

@@ -6,8 +6,8 @@
  * Either side may dial a lane. If both do, the higher-ranked socket wins, and the streams resume on it. Lane
  * dial numbers live here, so that neither control plane implementation needs lane state.
  *
- * Backpressure never pauses reading: acks travel on the lane, so two nodes with full outboxes would deadlock.
- * Instead, the sender bounds its outbox, streams use credit, and excess requests get `busy`.
+ * Backpressure withholds acks and keeps reading: acks travel on the lane, so two nodes that both stopped
+ * reading would deadlock. The sender also bounds its outbox, and streams use credit.
  */
 import { type Address, addressKey, type Uid } from '../../core/model/address.js'
 import type { Deadline } from '../../time/deadlines.js'
@@ -205,8 +205,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   /** Pauses or resumes reading on all lanes. Data waits in kernel buffers, and then at the senders. */
   hold(on: boolean): void {
     this.held = on
-    for (const association of this.table.values())
-      for (const lane of association.lanes()) lane.socket?.setReading(!on)
+    for (const association of this.table.values()) for (const lane of association.lanes()) lane.setHeld(on)
   }
 
   /** Handles a transport event, ignoring those that do not affect lanes. */
@@ -351,7 +350,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     const had = lane.socket !== undefined
     lane.dialHighest = Math.max(lane.dialHighest, event.dial)
     if (!lane.adopt(event.socket, event.dial, event.dialler)) return event.socket.destroy()
-    if (this.held) event.socket.setReading(false)
+    if (this.held) lane.setHeld(true)
     if (!had) this.openLanes += 1
     lane.usedAtMs = this.turnMs
     if (association.isRetrying) this.timer.clear(association.retry)

@@ -106,6 +106,15 @@ export class Lane<T> implements LaneSocketHandler {
   /** The sequence number of the next incoming frame. */
   private expected = 1
   private acknowledged = 0
+  private acknowledgedFrames = 0
+  /** The value of `received` before the latest frame. */
+  bytesBeforeFrame = 0
+  /** Acks stop at this position, while the frames after it wait for their handlers. */
+  private ackLimit = Number.POSITIVE_INFINITY
+  private ackLimitFrames = 0
+  /** Reasons not to read: the receiver has no room, or the data plane is on hold. */
+  private isPaused = false
+  private isHeld = false
   private topicsIn: T[] = []
   private topicsOut: Map<string, number> | undefined
   private lastTopic = ''
@@ -201,6 +210,34 @@ export class Lane<T> implements LaneSocketHandler {
     return this.received > this.acknowledged
   }
 
+  get framesBeforeFrame(): number {
+    return this.receivedFrames - 1
+  }
+
+  /** Withholds the ack of the frames after this position. The peer stops once its send window is full. */
+  acknowledgeUpTo(position: number, frames: number): void {
+    this.ackLimit = position
+    this.ackLimitFrames = frames
+    this.noteReceived()
+  }
+
+  acknowledgeAll(): void {
+    this.acknowledgeUpTo(Number.POSITIVE_INFINITY, 0)
+  }
+
+  /** Pauses or resumes reading on the current socket. */
+  setPaused(on: boolean): void {
+    if (on === this.isPaused) return
+    this.isPaused = on
+    this.socket?.setReading(!on && !this.isHeld)
+  }
+
+  /** Like `setPaused`, but the lane also looks silent to its peer. */
+  setHeld(on: boolean): void {
+    this.isHeld = on
+    this.socket?.setReading(!on && !this.isPaused)
+  }
+
   /** Returns the number of a topic that is already interned. */
   knownTopic(name: string): number | undefined {
     if (name === this.lastTopic) return this.lastTopicNumber
@@ -253,6 +290,9 @@ export class Lane<T> implements LaneSocketHandler {
       }),
     )
     this.acknowledged = this.received
+    this.acknowledgedFrames = this.receivedFrames
+    // The new socket must be read, for the peer's `resume`.
+    this.isPaused = false
     socket.attach(this)
     this.flush()
     return true
@@ -283,14 +323,33 @@ export class Lane<T> implements LaneSocketHandler {
     this.owner.onRoom(this)
   }
 
-  /** Queues an ack if any received data is unacknowledged. */
+  /**
+   * Queues an ack if any received data is unacknowledged. While frames wait for their handlers, it is repeated
+   * even without progress, which tells the peer that the lane works.
+   */
   acknowledge(): void {
-    if (this.received === this.acknowledged) return
-    const ack = encodeAck(this.number, { received: this.received, frames: this.receivedFrames })
+    if (!this.owesAck && !this.isPaused) return
+    const isLimited = this.ackLimit < this.received
+    const position = isLimited ? this.ackLimit : this.received
+    const ack =
+      position > this.acknowledged
+        ? { received: position, frames: isLimited ? this.ackLimitFrames : this.receivedFrames }
+        : { received: this.acknowledged, frames: this.acknowledgedFrames }
     // A partly written ack cannot be replaced, so try again later.
-    if (this.outbox.queueAck(ack)) this.acknowledged = this.received
-    else this.owner.onOwesAck(this)
+    const isRepeat = ack.received === this.acknowledged
+    if (!(isRepeat && this.isHeld) && this.outbox.queueAck(encodeAck(this.number, ack))) {
+      this.acknowledged = ack.received
+      this.acknowledgedFrames = ack.frames
+    }
+    if (this.isPaused) this.excuseSilence()
+    if (this.owesAck || this.isPaused) this.owner.onOwesAck(this)
     this.owner.onWork(this)
+  }
+
+  /** The peer's acks lie unread while reading is paused, so their absence must not count against it. */
+  private excuseSilence(): void {
+    this.arrivals = (this.arrivals + 1) & 0xfff_ffff
+    this.ackedAtLastCheck = undefined
   }
 
   /** Destroys the socket and keeps both streams for the next one. */
@@ -352,8 +411,8 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   private noteReceived(): void {
-    const owed = this.received - this.acknowledged
-    if (owed === 0) return
+    if (!this.owesAck) return
+    const owed = Math.min(this.received, this.ackLimit) - this.acknowledged
     if (owed >= DATA_LIMITS.ackEveryBytes) this.acknowledge()
     else this.owner.onOwesAck(this)
   }
@@ -422,6 +481,7 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   private count(bytes: number): void {
+    this.bytesBeforeFrame = this.received
     this.receivedFrames += 1
     this.received += bytes
     this.expected = (this.expected + 1) >>> 0
@@ -455,6 +515,7 @@ export class Lane<T> implements LaneSocketHandler {
     if (ack === undefined) return 'frameTooShort'
     if (!this.outbox.acknowledge(ack.received, ack.frames, this.socket?.hasUnwritten === false))
       return 'badPosition'
+    this.ackedAtLastCheck = undefined
     this.owner.onAcknowledged(this)
     if (this.blocked) this.owner.onWork(this)
     this.owner.onRoom(this)
@@ -490,6 +551,7 @@ export class Lane<T> implements LaneSocketHandler {
     this.receivedFrames = 0
     this.expected = 1
     this.acknowledged = 0
+    this.acknowledgedFrames = 0
     this.topicsIn = []
     if (isLoss) this.owner.onPeerReset(this)
   }

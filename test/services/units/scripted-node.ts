@@ -308,6 +308,11 @@ export class ScriptedNode implements ServiceCluster {
   }
 
   /** No member accepts streams. */
+  /** Sends never report back-pressure here. */
+  peer(): { drain(): Promise<void> } {
+    return { drain: () => Promise.resolve() }
+  }
+
   stream(
     _to: Recipient,
     _topic: string,

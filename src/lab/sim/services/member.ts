@@ -35,7 +35,7 @@ export class SimulatedMember implements ServiceCluster {
   readonly clock: ShellClock = {
     nowMs: () => Math.round(this.node.clock.nowMs() + this.aheadMs),
     schedule: (delayMs, task) => this.schedule(Math.max(1, delayMs), task),
-    loop: { idleMs: () => 0, nextTurn: (task) => void this.schedule(0, task) },
+    loop: { nextTurn: (task) => void this.schedule(0, task) },
   }
   /** The process has exited. */
   isOver = false
@@ -88,6 +88,11 @@ export class SimulatedMember implements ServiceCluster {
   /** Each direction of a stream is sent as one message. */
   handleStream(topic: string, handler: StreamHandler): void {
     this.handle(topic, async (bytes, context) => whole((await handler(chunksOf(bytes), context)) ?? []))
+  }
+
+  /** Sends never report back-pressure here. */
+  peer(): { drain(): Promise<void> } {
+    return { drain: () => Promise.resolve() }
   }
 
   stream(

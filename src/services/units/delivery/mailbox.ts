@@ -1,4 +1,5 @@
 /** Serializes the messages and maintenance tasks of one unit or entity. The message queue is bounded. */
+import type { Turns } from '../../../messaging/dispatch/backlog.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { RefuseLate } from '../unit.js'
@@ -20,9 +21,11 @@ export class Mailbox {
   #messages = 0
   #bytes = 0
   readonly #onIdle: () => void
+  readonly #turns: Turns | undefined
 
-  /** `onIdle` is called each time the mailbox becomes idle. */
-  constructor(onIdle: () => void = () => {}) {
+  /** `onIdle` is called each time the mailbox becomes idle. With `turns`, a long queue lets timers run. */
+  constructor(onIdle: () => void = () => {}, turns?: Turns) {
+    this.#turns = turns
     this.#onIdle = onIdle
   }
 
@@ -39,6 +42,8 @@ export class Mailbox {
       this.#messages += 1
       this.#bytes += bytes
       await this.#wait(bytes, refuseLate, false)
+      const turns = this.#turns
+      if (turns?.mayContinue() === false) await new Promise<void>((resolve) => turns.continueLater(resolve))
     } else this.#isBusy = true
     try {
       refuseLate()

@@ -9,6 +9,7 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
 import { isBytes, notBytes, type Payload } from '../../../messaging/bytes.js'
+import { turnsOf } from '../../../messaging/dispatch/backlog.js'
 import { RequestDeclined, textOf } from '../../../messaging/failures.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
 import { sharedController } from '../../../options/signals.js'
@@ -68,7 +69,7 @@ export class UnitSupervisor {
   #control = sharedController()
   #running: Incarnation | undefined
   /** Serializes messages and snapshots. */
-  readonly #mailbox = new Mailbox()
+  readonly #mailbox: Mailbox
   readonly #drain: Drain
   /** Why the unit is not running, or an empty string. */
   #trouble = ''
@@ -94,6 +95,7 @@ export class UnitSupervisor {
     this.name = name
     this.#program = program
     this.#ports = ports
+    this.#mailbox = new Mailbox(undefined, turnsOf(ports.runtime.clock))
     this.#drain = new Drain(ports.runtime.clock)
     // A unit outlives the call that happened to start it, and must not inherit its async context.
     this.ended = new Promise((resolve) => {

@@ -6,6 +6,7 @@
 import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { SkeinError } from '../../../errors.js'
 import { isBytes, isThenable, notBytes, type Payload } from '../../../messaging/bytes.js'
+import { turnsOf } from '../../../messaging/dispatch/backlog.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
@@ -234,7 +235,7 @@ export class Entities {
       if (resident.entity !== undefined) return this.#idle.add(resident)
       this.#residents.delete(id)
       this.#touched?.delete(resident)
-    })
+    }, turnsOf(this.#ports.clock))
     const resident: Resident = {
       id,
       mailbox,

@@ -1,0 +1,155 @@
+/**
+ * Limits the time that handlers take in one turn of the event loop, so that timers and other sockets are
+ * served during a burst. Work that finds the time spent is listed, and the listed sources then take turns.
+ * All nodes on one event loop share one backlog.
+ */
+import { inCleanContext } from '../../platform/async-context.js'
+import type { EventLoop, ShellClock } from '../../time/clock.js'
+import { MESSAGING_LIMITS } from '../limits.js'
+
+/** A source of handler calls, such as one lane of one peer. */
+export interface Work {
+  /** Only the backlog writes this. */
+  isListed: boolean
+  /** Calls handlers while `hasTime` allows it. The source lists itself again if more remains. */
+  run(): void
+}
+
+/** The part of the backlog for services that queue messages themselves. */
+export type Turns = Pick<Backlog, 'mayContinue' | 'continueLater'>
+
+const { turnMs: TURN_MS, handlersPerClockRead: STRIDE_MAX } = MESSAGING_LIMITS
+const RESOLVED = Promise.resolve()
+const shared = new WeakMap<EventLoop, Backlog>()
+
+/** Runs `task` once all promise continuations have run, without a turn of the event loop. */
+export function afterMicrotasks(task: () => void): void {
+  void RESOLVED.then(() => process.nextTick(task))
+}
+
+/** Returns undefined for a virtual clock, on which handlers take no time. */
+export function turnsOf(clock: ShellClock): Turns | undefined {
+  if (clock.loop === undefined || clock.preciseMs === undefined) return undefined
+  return Backlog.of(clock.loop, clock)
+}
+
+export class Backlog {
+  /** True while work is listed. New work must then wait behind it. */
+  isOpen = false
+  /** The size of the waiting frames of all lanes. */
+  bytes = 0
+  private readonly listed: Work[] = []
+  /** The source whose share is running. The share includes the promise continuations of its handlers. */
+  private current: Work | undefined
+  /** When the measurement of this turn began. It ends when the event loop has polled for I/O. */
+  private sinceMs = Number.NEGATIVE_INFINITY
+  private isMeasuring = false
+  /** Identifies the latest `nextTurn` callback. Earlier ones do nothing. */
+  private posted = 0
+  /** Handler calls until the next clock reading, and between two readings. */
+  private countdown = 1
+  private stride = 1
+  private readonly tasks: (() => void)[] = []
+  private readonly continuations: Work = { isListed: false, run: () => this.runTask() }
+
+  static of(loop: EventLoop, { nowMs }: Pick<ShellClock, 'nowMs'>): Backlog {
+    const backlog = shared.get(loop) ?? new Backlog({ nowMs }, (task) => loop.nextTurn(task), true)
+    shared.set(loop, backlog)
+    return backlog
+  }
+
+  /** Without `isTimed`, as in virtual time, the time is never spent. */
+  constructor(
+    readonly clock: Pick<ShellClock, 'nowMs'>,
+    private readonly nextTurn: (task: () => void) => void,
+    readonly isTimed: boolean,
+  ) {}
+
+  /** Makes the next calls read the clock, because their handlers may be slower than the previous ones. */
+  onBatch(): void {
+    this.countdown = 1
+    this.stride = 1
+  }
+
+  /** Whether `work` may call one more handler now. */
+  hasTime(work: Work): boolean {
+    if (this.isOpen && work !== this.current) return false
+    this.countdown -= 1
+    return this.countdown > 0 || this.readClock()
+  }
+
+  /** Lists a source for a share of a later turn. */
+  add(work: Work): void {
+    if (work.isListed) return
+    work.isListed = true
+    this.listed.push(work)
+    if (this.isOpen) return
+    this.isOpen = true
+    this.post()
+  }
+
+  /** Like `hasTime`. All callers count as one source, so that many of them cannot crowd out the lanes. */
+  mayContinue(): boolean {
+    return this.hasTime(this.continuations)
+  }
+
+  continueLater(task: () => void): void {
+    this.tasks.push(task)
+    this.add(this.continuations)
+  }
+
+  private runTask(): void {
+    const task = this.tasks.shift()!
+    if (this.tasks.length > 0) this.add(this.continuations)
+    task()
+  }
+
+  private readClock(): boolean {
+    if (this.isTimed) {
+      const nowMs = this.clock.nowMs()
+      if (this.isMeasuring && nowMs - this.sinceMs >= TURN_MS) return false
+      // A measurement costs a callback, so at most one starts per millisecond.
+      if (!this.isMeasuring && nowMs - this.sinceMs >= 1) this.measure(nowMs)
+    }
+    this.countdown = this.stride
+    this.stride = Math.min(2 * this.stride, STRIDE_MAX)
+    return true
+  }
+
+  private measure(nowMs: number): void {
+    this.isMeasuring = true
+    this.sinceMs = nowMs
+    this.post()
+  }
+
+  private post(): void {
+    const posted = ++this.posted
+    this.nextTurn(() => {
+      if (posted === this.posted) this.onTurn()
+    })
+  }
+
+  private onTurn(): void {
+    this.isMeasuring = false
+    if (!this.isOpen) return
+    this.measure(this.clock.nowMs())
+    if (this.current === undefined) this.runNext()
+  }
+
+  private readonly runNext = (): void => {
+    this.current = undefined
+    this.isOpen = this.listed.length > 0
+    if (!this.isOpen || (this.isTimed && this.clock.nowMs() - this.sinceMs >= TURN_MS)) return
+    const work = this.listed.shift()!
+    work.isListed = false
+    this.current = work
+    // Each share calls at least one handler.
+    this.countdown = 2
+    this.stride = 1
+    try {
+      inCleanContext(() => work.run())
+    } finally {
+      afterMicrotasks(this.runNext)
+    }
+  }
+}

@@ -1,0 +1,348 @@
+/**
+ * Passes the application frames of one lane to their handlers: at once if possible, or else in order from a
+ * queue. Waiting frames are not acknowledged, so the lane's send window slows the peer.
+ *
+ * The lane keeps reading meanwhile, because acks, cancellations and skein's own frames must get through.
+ */
+import { Deadline } from '../../time/deadlines.js'
+import type { AssociationEnd } from '../../transport/data/association.js'
+import type { Lane } from '../../transport/data/lane.js'
+import { DataKind, decodeTimeout, FailureCode } from '../../wire/data-frame.js'
+import type { MessageHeaders } from '../headers.js'
+import { MESSAGING_LIMITS as LIMITS } from '../limits.js'
+import { DeadLetterBox } from '../peers/dead-letters.js'
+import type { Link } from '../ports.js'
+import type { InboundRequests } from '../requests/inbound-requests.js'
+import type { StreamTable } from '../streams/streams.js'
+import { AsyncPace } from './async-pace.js'
+import type { Backlog, Work } from './backlog.js'
+import type { InboundMessages } from './inbound-messages.js'
+import { RESERVED_TOPICS, type Topic, waitsInBacklog } from './topics.js'
+import { NO_BYTES, type WaitingFrame, WaitingFrames } from './waiting-frames.js'
+
+const { message: MESSAGE, request: REQUEST, response: RESPONSE } = DataKind
+
+/** What the oldest frame waits for, other than time: room for its response, or the end of async handlers. */
+type Obstacle = 'responses' | 'handlers'
+
+export interface DispatchingLink extends Link {
+  readonly messages: InboundMessages
+  readonly inbound: InboundRequests
+  readonly streams: StreamTable
+}
+
+export class LaneInbox implements Work {
+  isListed = false
+  private readonly backlog: Backlog
+  private readonly pace: AsyncPace
+  /** Undefined while nothing waits. */
+  private waiting: WaitingFrames | undefined
+  private obstacle: Obstacle | undefined
+  private lazyCheck: Deadline | undefined
+  private isEnded = false
+
+  constructor(
+    private readonly link: DispatchingLink,
+    private readonly lane: Lane<Topic>,
+  ) {
+    this.backlog = link.endpoint.backlog
+    this.pace = new AsyncPace(this.backlog)
+  }
+
+  get isEmpty(): boolean {
+    return this.waiting === undefined
+  }
+
+  /** Takes a message, a request or a stream frame. `flags` of a request encode its timeout. */
+  take(
+    kind: number,
+    flags: number,
+    topic: Topic | undefined,
+    correlation: number,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    headers: MessageHeaders | undefined,
+  ): void {
+    const { endpoint } = this.link
+    const deadlineMs =
+      kind === REQUEST && flags !== 0
+        ? endpoint.plane.nowMs() + decodeTimeout(flags)
+        : Number.POSITIVE_INFINITY
+    const isFree = this.waiting === undefined && this.obstacleOf(kind) === undefined && this.hasTime
+    if (isFree || this.overtakes(kind, flags, topic, correlation))
+      return this.dispatch(kind, flags, topic, correlation, bytes, from, to, headers, deadlineMs, false)
+    if (kind === REQUEST && this.waiting?.requests.has(correlation) === true) {
+      endpoint.counters.requestsRepeated += 1
+      return
+    }
+    // A reassembled message owns its memory.
+    const isOwn = this.lane.name === 'large' && (kind === MESSAGE || kind === REQUEST)
+    const kept = isOwn ? bytes : endpoint.slab.copy(bytes, from, to)
+    this.push(kind, flags, topic, correlation, kept, headers, deadlineMs)
+  }
+
+  /** Whether a response must wait, so that it does not overtake the messages that were sent before it. */
+  get delaysResponses(): boolean {
+    const { waiting } = this
+    if (waiting === undefined || this.obstacle !== undefined) return false
+    return waiting.messages > 0 || waiting.responses.size > 0
+  }
+
+  /** Marks the place of a response that the request table keeps. */
+  delayResponse(correlation: number): void {
+    this.push(RESPONSE, 0, undefined, correlation, NO_BYTES, undefined, Number.POSITIVE_INFINITY)
+  }
+
+  /** Skips a waiting request. Returns false if it does not wait here. */
+  cancel(correlation: number): boolean {
+    const request = this.waiting?.requests.get(correlation)
+    if (request === undefined) return false
+    this.skip(request)
+    this.regulate()
+    return true
+  }
+
+  /** Continues if the obstacle is gone. */
+  wake(): void {
+    if (this.obstacle !== undefined && this.obstacleOf(this.waiting!.first!.kind) === undefined)
+      this.backlog.add(this)
+  }
+
+  run(): void {
+    this.obstacle = undefined
+    if (this.lane.isMuted) return this.end('closed')
+    const { waiting } = this
+    if (waiting === undefined) return
+    try {
+      while (waiting.first !== undefined && !this.isFenced && this.step(waiting, waiting.first));
+    } finally {
+      this.regulate()
+    }
+  }
+
+  /** Yields the topic of each waiting request, and of the messages that this node should handle before it exits. */
+  *owed(): Generator<string> {
+    const { waiting } = this
+    if (waiting === undefined) return
+    for (const { topic } of waiting.requests.values()) yield topic!.name
+    if (waiting.owedMessages === 0) return
+    for (const { kind, topic } of waiting) if (kind === MESSAGE) return yield topic!.name
+  }
+
+  /** The peer has lost the state of `lane`. Its one-way messages remain to be handled. */
+  onPeerReset(lane: Lane<Topic>): void {
+    if (lane === this.lane) for (const frame of this.waiting ?? []) frame.position = 0
+    this.forgetCalls(lane === this.lane)
+  }
+
+  /** The messages of a peer that has left are still handled. After any other end, they are dead letters. */
+  end(reason: AssociationEnd): void {
+    const { link, backlog } = this
+    this.isEnded = true
+    this.forgetCalls(true)
+    const { waiting } = this
+    if (waiting === undefined) return
+    const { plane, departed } = link.endpoint
+    if (reason === 'left' && !plane.isClosing && backlog.bytes <= LIMITS.backlogBytesMax)
+      return void departed.add(this)
+    const letters = new DeadLetterBox(link.endpoint, link.sender, reason)
+    for (const frame of waiting) {
+      const { kind, topic, bytes, correlation } = frame
+      waiting.withdraw(frame)
+      if (kind === MESSAGE) letters.add(topic!.name, bytes.length, false)
+      else link.requests.conclude(correlation)
+    }
+    letters.close()
+    // The lane acknowledges nothing more, so that the sender reports these messages too.
+    this.rest()
+  }
+
+  /** Discards the waiting requests, and with `hasStreams` the stream frames. Their sender fails them. */
+  private forgetCalls(hasStreams: boolean): void {
+    const { waiting } = this
+    if (waiting === undefined) return
+    for (const frame of waiting) {
+      const { kind } = frame
+      if (kind === REQUEST || (hasStreams && kind !== MESSAGE && kind !== RESPONSE)) waiting.withdraw(frame)
+    }
+    this.regulate()
+  }
+
+  private rest(): void {
+    this.waiting = undefined
+    this.obstacle = undefined
+    if (this.lazyCheck !== undefined) this.link.endpoint.plane.clear(this.lazyCheck)
+    if (this.isEnded) this.link.endpoint.departed.delete(this)
+  }
+
+  private get hasTime(): boolean {
+    return this.pace.hasRoom && this.backlog.hasTime(this)
+  }
+
+  private get isFenced(): boolean {
+    return this.link.endpoint.plane.isHeld
+  }
+
+  private obstacleOf(kind: number): Obstacle | undefined {
+    if (kind === REQUEST) return this.link.inbound.responses.hasRoom ? undefined : 'responses'
+    return kind !== MESSAGE || this.link.messages.hasRoom ? undefined : 'handlers'
+  }
+
+  /** skein's own frames never wait. Nor does a request that a leaving node refuses. */
+  private overtakes(kind: number, flags: number, topic: Topic | undefined, correlation: number): boolean {
+    const { link } = this
+    const isNamed = kind === MESSAGE || kind === REQUEST || kind === DataKind.streamOpen
+    if (!isNamed) return link.streams.topicOf(flags, correlation)?.startsWith(RESERVED_TOPICS) === true
+    if (topic === undefined || !waitsInBacklog(topic.name)) return true
+    return (
+      kind === REQUEST && link.endpoint.refusesWhileLeaving(link) && !topic.name.startsWith(RESERVED_TOPICS)
+    )
+  }
+
+  private dispatch(
+    kind: number,
+    flags: number,
+    topic: Topic | undefined,
+    correlation: number,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    headers: MessageHeaders | undefined,
+    deadlineMs: number,
+    hasWaited: boolean,
+  ): void {
+    const { link } = this
+    const { name } = this.lane
+    // A stream's reader always continues in a promise.
+    let isAsync = true
+    if (kind === REQUEST)
+      isAsync = link.inbound.onRequest(
+        name,
+        topic,
+        correlation,
+        deadlineMs,
+        bytes,
+        from,
+        to,
+        headers,
+        hasWaited,
+      )
+    else if (kind === MESSAGE) isAsync = link.messages.onMessage(name, topic, bytes, from, to, headers)
+    else link.streams.onFrame(kind, flags, topic, correlation, bytes, from, to, headers)
+    if (isAsync) this.pace.onStarted()
+  }
+
+  private push(
+    kind: number,
+    flags: number,
+    topic: Topic | undefined,
+    correlation: number,
+    bytes: Uint8Array,
+    headers: MessageHeaders | undefined,
+    deadlineMs: number,
+  ): void {
+    const { lane, link } = this
+    this.waiting ??= new WaitingFrames(this.backlog)
+    this.waiting.push({
+      kind,
+      flags,
+      topic,
+      correlation,
+      bytes,
+      headers,
+      deadlineMs,
+      isOwed: link.endpoint.refuses === 'none',
+      position: lane.bytesBeforeFrame,
+      frames: lane.framesBeforeFrame,
+      next: undefined,
+    })
+    this.regulate()
+  }
+
+  /** Handles the oldest frame. Returns false if it must wait. */
+  private step(waiting: WaitingFrames, frame: WaitingFrame): boolean {
+    const { link } = this
+    const { kind, flags, topic, correlation, bytes, headers, deadlineMs } = frame
+    if (kind === REQUEST && this.backlog.clock.nowMs() >= deadlineMs) {
+      this.skip(frame)
+      return true
+    }
+    const obstacle = this.obstacleOf(kind)
+    if (obstacle === 'responses' && this.isOverfull(waiting)) {
+      waiting.withdraw(frame)
+      link.endpoint.counters.requestsIn += 1
+      link.inbound.responses.refuse(
+        correlation,
+        FailureCode.busy,
+        'the caller reads its responses too slowly',
+      )
+      return true
+    }
+    this.obstacle = obstacle
+    if (obstacle !== undefined || this.lane.isMuted || !this.hasTime) return false
+    waiting.withdraw(frame)
+    if (kind === RESPONSE) link.requests.conclude(correlation)
+    else this.dispatch(kind, flags, topic, correlation, bytes, 0, bytes.length, headers, deadlineMs, true)
+    return true
+  }
+
+  private skip(request: WaitingFrame): void {
+    const { endpoint, sender } = this.link
+    endpoint.counters.requestsIn += 1
+    endpoint.requestExpired(sender, request.topic!.name, request.bytes.length)
+    this.waiting!.withdraw(request)
+  }
+
+  private isOverfull({ bytes }: WaitingFrames): boolean {
+    return bytes > LIMITS.waitingBytesMax[this.lane.name]
+  }
+
+  /** Decides when to continue, what to acknowledge, and whether to read. Call it after each change. */
+  private regulate(): void {
+    const { lane, backlog, waiting } = this
+    const first = waiting?.first
+    if (waiting === undefined || first === undefined) {
+      this.rest()
+      if (this.isEnded || lane.isMuted) return
+      lane.setPaused(false)
+      return lane.acknowledgeAll()
+    }
+    // The frame that met the obstacle may have been withdrawn.
+    if (this.obstacle !== this.obstacleOf(first.kind)) this.obstacle = undefined
+    const isOverfull = this.isOverfull(waiting)
+    const isBlocked = this.obstacle !== undefined && !(isOverfull && this.obstacle === 'responses')
+    if (isBlocked || this.isFenced) this.checkLater()
+    else backlog.add(this)
+    if (this.isEnded || lane.isMuted) return
+    // Running handlers may wait for these responses.
+    if (isBlocked && waiting.responses.size > 0) this.releaseResponses(waiting)
+    const isCrowding = backlog.bytes > LIMITS.backlogBytesMax && waiting.bytes > LIMITS.waitingShareBytes
+    // Only acks make room for responses, so a lane that waits for room must keep reading.
+    lane.setPaused((isOverfull || isCrowding) && this.obstacle !== 'responses')
+    if (this.readsAhead(waiting)) lane.acknowledgeAll()
+    else lane.acknowledgeUpTo(first.position, first.frames)
+  }
+
+  /** Whether to acknowledge frames that still wait, which lets the peer send more. */
+  private readsAhead({ unanswered }: WaitingFrames): boolean {
+    // The peer may in turn wait for this node, and its responses are behind its other frames.
+    if (this.obstacle !== undefined && this.link.requests.size > 0) return true
+    // The sooner a request is read, the sooner this node notices that its caller has given up.
+    return unanswered === 0 && this.backlog.bytes <= LIMITS.backlogRequestBytesMax
+  }
+
+  private releaseResponses(waiting: WaitingFrames): void {
+    for (const response of waiting.responses) {
+      waiting.withdraw(response)
+      this.link.requests.conclude(response.correlation)
+    }
+  }
+
+  /** Polls, because the oldest request may expire, and the end of a fence is not announced. */
+  private checkLater(): void {
+    const { plane } = this.link.endpoint
+    this.lazyCheck ??= new Deadline(() => this.backlog.add(this))
+    if (this.lazyCheck.index < 0) plane.set(this.lazyCheck, plane.nowMs() + LIMITS.blockedCheckMs)
+  }
+}

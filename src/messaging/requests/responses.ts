@@ -1,0 +1,54 @@
+/** Queues the responses to one peer. A handler that has run never loses its response for lack of room. */
+import { DataKind, FailureCode } from '../../wire/data-frame.js'
+import type { Payload } from '../bytes.js'
+import { failureBody, textOf } from '../failures.js'
+import type { Link } from '../ports.js'
+
+export class Responses {
+  constructor(private readonly link: Link) {}
+
+  /** False while responses pile up. The rest of the outbox is for running handlers and for other traffic. */
+  get hasRoom(): boolean {
+    const { outboxBytesMax, outboxMessagesMax, largeOutboxBytesMax } = this.link.endpoint.options
+    if (4 * this.link.largeResponseBytes > largeOutboxBytesMax) return false
+    const outbox = this.link.association.ordinary?.outbox
+    if (outbox === undefined) return true
+    return 2 * outbox.unackedBytes < outboxBytesMax && 2 * outbox.unackedFrames < outboxMessagesMax
+  }
+
+  /** Queues a response, even beyond the outbox limit, because its handler has run. */
+  answer(correlation: number, topic: string, bytes: Payload): void {
+    if (this.link.association.ended !== undefined) return
+    try {
+      this.link.post(DataKind.response, topic, correlation, bytes, undefined)
+    } catch (error) {
+      // The response is invalid. The handler has run, so `busy` would invite an unsafe retry.
+      const why = `handled, but the response could not be sent: ${textOf(error)}`
+      this.fail(correlation, FailureCode.remoteError, why)
+    }
+  }
+
+  /**
+   * Fails a request whose handler has not run. The frame may exceed the outbox limit, so that the caller need
+   * not wait for its timeout, but only up to twice the limit, which bounds memory if the peer never reads.
+   */
+  refuse(correlation: number, code: FailureCode, why: string): void {
+    if (this.link.association.ended !== undefined) return
+    const { options, counters } = this.link.endpoint
+    const { outbox } = this.link.lane('ordinary')
+    if (outbox.hasRoom(0, 2 * options.outboxBytesMax, 2 * options.outboxMessagesMax))
+      this.fail(correlation, code, why)
+    else counters.requestsFailedIn += 1
+  }
+
+  /** Like `answer`, for a failure. */
+  fail(correlation: number, code: FailureCode, why: string, error?: unknown): void {
+    if (this.link.association.ended !== undefined) return
+    this.link.endpoint.counters.requestsFailedIn += 1
+    const lane = this.link.lane('ordinary')
+    this.link.writeErrorDetails(lane, code, error)
+    const body = failureBody(code, why)
+    lane.outbox.append(DataKind.failure, 0, 0, correlation, body, 0, body.length)
+    this.link.queued(lane)
+  }
+}
