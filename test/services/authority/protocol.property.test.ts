@@ -1,16 +1,22 @@
 /**
  * The pure machine against an adversary. Each node is shown arbitrary members, as if every verdict of the
- * failure detector could be wrong. Messages are lost, repeated and reordered, and nodes crash before a sync.
+ * failure detector could be wrong. Messages are lost, repeated and reordered. Nodes pause, and crash before
+ * a sync. The seed decides on fast failover, on volatile voters, and on members that announce no new rules.
  */
 import { expect, test } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
-import { decodeMessage, decodeStatus, encode } from '../../../src/services/authority/codec.js'
+import {
+  decodeMessage,
+  decodeState,
+  decodeStatus,
+  encode,
+  encodeState,
+} from '../../../src/services/authority/codec.js'
 import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
 import type {
   AuthorityEffect,
   AuthorityInput,
   AuthoritySettings,
-  VoterState,
 } from '../../../src/services/authority/protocol/machine-io.js'
 import { MAJORITY } from '../../../src/services/authority/protocol/quorum.js'
 import {
@@ -27,7 +33,13 @@ interface Host {
   readonly index: number
   /** The rate of its clock. */
   readonly rate: number
-  disk: VoterState
+  readonly isDurable: boolean
+  disk: Uint8Array
+  /** Its statuses look like those of release 0.3.0, so the coordinator switches the rules. */
+  hidesRules: boolean
+  pausedUntilMs: number
+  /** It was dropped as a holder, and has not aborted its work since. */
+  mustAbort: boolean
   self: Member
   machine: AuthorityMachine
   timer?: { cancel(): void }
@@ -45,20 +57,33 @@ class World {
   readonly #coordinators = new Map<number, string>()
   #newest: AuthorityRecord | undefined
 
-  constructor(seed: number) {
+  constructor(private readonly seed: number) {
     this.random = createRandom(seed)
-    this.hosts = Array.from({ length: 2 + (seed % 4) }, (_, index) => {
-      const disk = { id: `v${index}`, promisedTerm: 0, promisedTo: '', discarded: [] }
-      return { index, disk, rate: 1 + 0.019 * this.random(), ...this.#process(index, disk) }
+    // With seven nodes, the four volatile ones are a majority (V3).
+    this.hosts = Array.from({ length: seed % 5 === 0 ? 7 : 1 + (seed % 5) }, (_, index) => {
+      const isDurable = seed % 5 !== 0 || index % 2 === 1
+      const disk = encodeState({
+        id: `v${index}`,
+        promisedTerm: 0,
+        promisedTo: '',
+        discarded: [],
+        cluster: 'c',
+      })
+      const rate = 1 + 0.019 * this.random()
+      return { index, isDurable, disk, rate, hidesRules: false, ...this.#process({ index, isDurable, disk }) }
     })
   }
 
   restart(host: Host): void {
-    Object.assign(host, this.#process(host.index, host.disk))
+    Object.assign(host, this.#process(host), { hidesRules: this.seed % 3 === 0 && this.random() < 0.3 })
   }
 
-  show(host: Host, others: readonly Host[]): void {
-    const members = this.hosts.flatMap((one) => (one === host || others.includes(one) ? one.self : []))
+  /** The host sees `others` as reachable members, and some of the rest as unreachable ones. */
+  show(host: Host, others: readonly Host[], unreachable: readonly Host[] = []): void {
+    const members = this.hosts.flatMap((one): Member | [] => {
+      if (one === host || others.includes(one)) return one.self
+      return unreachable.includes(one) ? { ...one.self, reachability: 'unreachable' } : []
+    })
     this.#step(host, { type: 'view', view: { self: host.self, members } })
   }
 
@@ -66,13 +91,13 @@ class World {
     return this.clock.nowMs() * rate < machine.follower.lease.untilMs
   }
 
-  #process(index: number, disk: VoterState): Pick<Host, 'self' | 'machine'> {
+  #process({ index, isDurable, disk }: Pick<Host, 'index' | 'isDurable' | 'disk'>) {
     const upNumber = ++this.#incarnations
     const settings: AuthoritySettings = {
       rule: MAJORITY,
-      isDurable: true,
+      isDurable,
       hasArbiter: false,
-      hasFastFailover: false,
+      hasFastFailover: this.seed % 2 === 0,
       isIndexBehind: () => false,
       marginMs: 0,
       formation: {
@@ -82,8 +107,8 @@ class World {
           missesRemembered: false,
           isForced: undefined,
         }),
-        // A firewall can refuse connections to a node that is running.
-        absenceOf: () => ({ refusedForMs: 60_000, isUndiscovered: true }),
+        // A firewall can refuse connections to a node that is running. That ends only a volatile voter (A7b).
+        absenceOf: () => ({ refusedForMs: this.seed % 5 === 0 ? undefined : 60_000, isUndiscovered: false }),
         explicitFoundAloneAfterMs: undefined,
       },
       leaseMs: () => LEASE_MS * (1 + (upNumber % 2)),
@@ -97,20 +122,33 @@ class World {
     }
     const rest = { roles: [], appVersion: '', metadata: {}, metadataVersion: 0 }
     const self: Member = { ...identity, ...rest, upNumber, status: 'up', reachability: 'reachable' }
-    return { self, machine: new AuthorityMachine(settings, disk) }
+    return {
+      self,
+      machine: new AuthorityMachine(settings, decodeState(disk)!),
+      pausedUntilMs: 0,
+      mustAbort: false,
+    }
   }
 
   #step(host: Host, ...inputs: AuthorityInput[]): void {
     const { machine, rate } = host
+    const pausedMs = host.pausedUntilMs - this.clock.nowMs()
+    if (pausedMs > 0)
+      return void this.clock.schedule(pausedMs, () => host.machine === machine && this.#step(host, ...inputs))
     for (const effect of machine.handle(inputs, this.clock.nowMs() * rate)) this.#apply(host, effect)
     host.timer?.cancel()
     const delayMs = Math.ceil(machine.nextDeadline() / rate - this.clock.nowMs())
     if (Number.isFinite(delayMs))
       host.timer = this.clock.schedule(Math.max(1, delayMs), () => this.#step(host))
     const holders = this.#newest === undefined ? [] : holdersOf(this.#newest).map(({ uid }) => uid)
-    for (const one of this.hosts)
-      if (this.hasLease(one) && !holders.includes(one.self.uid))
-        this.faults.push(`${one.self.nodeId} has a lease, but is not in the newest committed record`)
+    for (const one of this.hosts) {
+      const { nodeId, uid } = one.self
+      if (!holders.includes(uid)) one.mustAbort ||= one.machine.follower.lease.abortAtMs !== undefined
+      if (!this.hasLease(one)) continue
+      if (!holders.includes(uid))
+        this.faults.push(`${nodeId} has a lease, but is no holder in the newest record`)
+      else if (one.mustAbort) this.faults.push(`${nodeId} was dropped, and resumes its work`)
+    }
   }
 
   /** Runs `task` after a delay, unless the process has ended by then. */
@@ -133,15 +171,16 @@ class World {
       this.#deliver(to, { type: 'message', from, ticket, message: decodeMessage(encode(effect.message))! })
     } else if (effect.type === 'reply' && effect.status !== undefined) {
       const caller = this.#callers[effect.ticket]!
+      const status = host.hidesRules ? { ...effect.status, rules: undefined } : effect.status
       this.#deliver(
         caller.host,
-        { type: 'status', from, status: decodeStatus(encode(effect.status))! },
+        { type: 'status', from, status: decodeStatus(encode(status))! },
         caller.machine,
       )
     } else if (effect.type === 'store')
       this.#later(host, () => {
         const isWritten = !this.isHostile || this.random() < 0.9
-        if (isWritten) host.disk = effect.state
+        if (isWritten) host.disk = encodeState({ ...effect.state, cluster: 'c' })
         this.#step(host, { type: 'stored', isWritten })
       })
     else if (effect.type === 'copyIndex')
@@ -149,6 +188,7 @@ class World {
         this.#step(host, { type: 'indexCopied', record: effect.record, isCopied: true }),
       )
     else if (effect.type === 'committed') this.#committed(from, effect.record)
+    else if (effect.type === 'leaseLost') host.mustAbort = false
   }
 
   #committed(coordinator: string, record: AuthorityRecord): void {
@@ -160,10 +200,10 @@ class World {
   }
 }
 
-const SEEDS = Number(process.env['SKEIN_AUTHORITY_SEEDS'] ?? 12)
+const SEEDS = Number(process.env['SKEIN_AUTHORITY_SEEDS'] ?? 15)
 
 test('every lease holder is in the newest record, there is one history, and all get leases again', () => {
-  let drops = 0
+  const commits: AuthorityRecord[] = []
   for (let seed = 1; seed <= SEEDS; seed++) {
     const world = new World(seed)
     const { hosts, random, clock } = world
@@ -175,16 +215,30 @@ test('every lease holder is in the newest record, there is one history, and all 
     reunite(LEASE_MS)
     world.isHostile = true
     for (let change = 0; change < 40; change++) {
-      for (const host of hosts) if (random() < 0.1) world.restart(host)
-      const side = hosts.filter(() => random() < 0.6)
-      for (const host of side) world.show(host, side)
+      for (const host of hosts) {
+        if (host.isDurable && random() < 0.1) world.restart(host)
+        if (host.pausedUntilMs < clock.nowMs() && random() < 0.1)
+          host.pausedUntilMs = clock.nowMs() + Math.ceil(random() * 4 * LEASE_MS)
+      }
+      const [side, listed] = [hosts.filter(() => random() < 0.6), hosts.filter(() => random() < 0.5)]
+      for (const host of side) world.show(host, side, listed)
       clock.runFor(random() ** 3 * 4 * LEASE_MS)
     }
     world.isHostile = false
-    reunite(8 * LEASE_MS)
+    // A quorum of earlier releases cannot continue a record that they would misread.
+    for (const host of hosts) host.hidesRules = false
+    reunite(12 * LEASE_MS)
     expect(world.faults.slice(0, 1), `seed ${seed}`).toEqual([])
     expect(new Set(world.commits.map(({ history }) => history.id)).size, `seed ${seed}`).toBe(1)
-    drops += world.commits.filter(({ voters, previous = [] }) => voters.length < previous.length).length
+    commits.push(...world.commits)
   }
-  expect(drops).toBeGreaterThan(SEEDS)
+  const reached = {
+    'a voter is dropped': ({ voters, previous = [] }: AuthorityRecord) => voters.length < previous.length,
+    'a holder is revoked': ({ revocations }: AuthorityRecord) => revocations !== undefined,
+    'a holder has no vote': ({ voters, holders = [] }: AuthorityRecord) => holders.length > voters.length,
+    'a voter has no lease': ({ voters, holders = voters }: AuthorityRecord) => holders.length < voters.length,
+    'the rules change': ({ previous, rules, previousRules }: AuthorityRecord) =>
+      previous && rules !== previousRules,
+  }
+  for (const [name, holds] of Object.entries(reached)) expect(commits.some(holds), name).toBe(true)
 })

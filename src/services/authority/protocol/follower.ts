@@ -22,7 +22,7 @@ export class Follower {
   wait: Wait | undefined
   /** Why its coordinator cannot change the voters. */
   stuck: Wait | undefined
-  /** The last coordinator that has reported a commit. Undefined while it seeks another term. */
+  /** The last coordinator that has committed a record. Undefined while it seeks another term. */
   elected: Uid | undefined
   /** This member's choice of coordinator (A1). */
   follows: Uid | undefined
@@ -127,8 +127,8 @@ export class Follower {
     }
     if (call.areAllLeased) this.protection = 'leases'
     this.stuck = call.stuck
+    if (call.isCommitted || call.stamp.version > 0) this.elected = from
     if (!call.isCommitted) return
-    this.elected = from
     this.wait = undefined
     this.#isForced = false
     this.#hasSeenCommit = true

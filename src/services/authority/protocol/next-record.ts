@@ -17,6 +17,9 @@ import {
 import { nextRevocations } from './revocations.js'
 import { VoterChange } from './voter-change.js'
 
+/** A term ends after it has dropped this many holders, because the coordinator must remember them. */
+const DROPPED_MAX = 10_000
+
 /** The state of the term. Its last record is committed. */
 export interface Term {
   readonly record: AuthorityRecord
@@ -35,7 +38,7 @@ export class NextRecord {
   readonly released = new Set<Uid>()
   /** The copies of the table that the next record is to name (B3). */
   copies: TableCopies | undefined
-  /** Members that were dropped as holders in this term. */
+  /** Incarnations that were dropped as holders in this term. */
   readonly #dropped = new Set<Uid>()
 
   committed(record: AuthorityRecord): void {
@@ -57,20 +60,17 @@ export class NextRecord {
     this.copies = undefined
     if (record.previous !== undefined) next = this.#finished(context, term, next)
     else if (stays) next = this.#withVoters(context, term, next)
-    return next === record || this.#mayFollow(context, record, next) ? next : undefined
+    return next === record || this.#mayFollow(record, next) ? next : undefined
   }
 
   /**
    * Safety (A5): a holder that was dropped returns only in a later term. It then aborts its suspended work, and
    * its new lease does not cover assignments from before.
    */
-  #mayFollow({ peers }: Context, record: AuthorityRecord, next: AuthorityRecord): boolean {
+  #mayFollow(record: AuthorityRecord, next: AuthorityRecord): boolean {
     const holders = new Set(holdersOf(next).map(({ uid }) => uid))
-    for (const uid of this.#dropped) {
-      if (holders.has(uid)) return false
-      if (!peers.has(uid)) this.#dropped.delete(uid)
-    }
-    for (const { uid } of holdersOf(record)) if (!holders.has(uid) && peers.has(uid)) this.#dropped.add(uid)
+    if (this.#dropped.size >= DROPPED_MAX || [...holders].some((uid) => this.#dropped.has(uid))) return false
+    for (const { uid } of holdersOf(record)) if (!holders.has(uid)) this.#dropped.add(uid)
     return true
   }
 
