@@ -1,0 +1,148 @@
+/** Upgrades three processes of a release one by one and rolls them back, while they do exclusive work. */
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { test } from 'vitest'
+import { freePorts } from '../../../../src/lab/live/free-ports.js'
+import { ROOT } from '../../../repo/source/tree.js'
+import { buildRelease, hasCommit } from './build-release.js'
+
+/** Version 0.1.0 has neither locks nor `save()` for entities. */
+const RELEASES = [
+  { version: '0.3.0', commit: 'd4e5976' },
+  { version: '0.2.0', commit: '0aa0a70' },
+]
+const CURRENT = join(ROOT, 'dist/entries/index.js')
+const NODE_IDS = ['a', 'b', 'c']
+const ENTITIES = 6
+/** Only catches a hang. A change of rules may wait for a lease or a removal margin. */
+const STEP_TIMEOUT_MS = 120_000
+
+interface Entry {
+  /** The process that wrote it. */
+  readonly label: string
+  readonly type: 'tick' | 'locked' | 'unlocking' | 'saved' | 'failed' | 'closed'
+  readonly fence: number
+  readonly entity: number
+  readonly item: string
+  readonly reason: string
+}
+
+class Service {
+  readonly #folder = mkdtempSync(join(tmpdir(), 'skein-upgrade-'))
+  readonly #journal = join(this.#folder, 'journal')
+  readonly #processes = new Map<string, { readonly label: string; readonly child: ChildProcess }>()
+  #starts = 0
+
+  constructor(private readonly seeds: readonly string[]) {
+    writeFileSync(this.#journal, '')
+  }
+
+  /** In the order of their writing. */
+  get entries(): readonly Entry[] {
+    const lines = readFileSync(this.#journal, 'utf8').split('\n').slice(0, -1)
+    return lines.map((line) => JSON.parse(line))
+  }
+
+  start(nodeId: string, library: string): void {
+    const { seeds } = this
+    const label = `${nodeId}${++this.#starts} (${library === CURRENT ? 'current' : 'released'})`
+    const given = { library, label, journal: this.#journal, entities: ENTITIES }
+    const place = {
+      nodeId,
+      seeds,
+      listen: seeds[NODE_IDS.indexOf(nodeId)],
+      dataDir: join(this.#folder, nodeId),
+    }
+    const transport = library === CURRENT ? 'auto' : 'net'
+    const child = fork(
+      new URL('service.mjs', import.meta.url),
+      [JSON.stringify({ ...given, ...place, transport })],
+      {
+        execArgv: ['--no-warnings'],
+      },
+    )
+    this.#processes.set(nodeId, { label, child })
+  }
+
+  async stop(nodeId: string): Promise<void> {
+    const { child } = this.#processes.get(nodeId)!
+    child.send('leave')
+    await once(child, 'exit')
+  }
+
+  /** Waits until the singleton runs, and each process has taken the lock and written to every entity. */
+  async works(): Promise<void> {
+    const [from, untilMs] = [this.entries.length, performance.now() + STEP_TIMEOUT_MS]
+    const all = [...this.#processes.values()]
+    for (;;) {
+      const entries = this.entries.slice(from)
+      const hasWorked = ({ label }: (typeof all)[number]) => {
+        const own = entries.filter((entry) => entry.label === label)
+        const written = new Set(own.flatMap(({ type, entity }) => (type === 'saved' ? entity : [])))
+        return written.size === ENTITIES && own.some(({ type }) => type === 'unlocking')
+      }
+      if (entries.some(({ type }) => type === 'tick') && all.every(hasWorked)) return
+      if (performance.now() > untilMs || all.some(({ child }) => child.exitCode !== null))
+        throw new Error(
+          `${all.map(({ label }) => label)} do not all work: ${JSON.stringify(entries.slice(-20))}`,
+        )
+      await sleep(100)
+    }
+  }
+
+  /** The items of each entity. */
+  async read(): Promise<readonly string[][]> {
+    const [first] = this.#processes.values()
+    first!.child.send('read')
+    const [lists] = await once(first!.child, 'message')
+    return lists
+  }
+
+  async close(): Promise<void> {
+    const children = [...this.#processes.values()].map(({ child }) => child)
+    await Promise.all(children.map((child) => child.kill('SIGKILL') && once(child, 'exit')))
+    rmSync(this.#folder, { recursive: true, force: true })
+  }
+}
+
+/** The steps that follow one of a later owner, or of another process with the same fencing token. */
+function outOfTurn(steps: readonly Entry[]): readonly (readonly [Entry, Entry])[] {
+  return steps.flatMap((step, i) => {
+    const last = steps[i - 1]
+    if (last === undefined || step.fence > last.fence) return []
+    const goesOn = step.fence === last.fence && step.label === last.label && step.type !== 'locked'
+    return goesOn ? [] : [[last, step] as const]
+  })
+}
+
+test.concurrent.for(RELEASES)(
+  'an upgrade from $version and back loses no save, and keeps one owner',
+  { timeout: 8 * STEP_TIMEOUT_MS },
+  async ({ commit }, { expect, skip, onTestFinished }) => {
+    skip(!hasCommit(commit), `the git history lacks ${commit}: run "git fetch --unshallow"`)
+    const released = buildRelease(commit)
+    const service = new Service((await freePorts(NODE_IDS.length)).map((port) => `127.0.0.1:${port}`))
+    onTestFinished(() => service.close())
+    for (const nodeId of NODE_IDS) service.start(nodeId, released)
+    await service.works()
+    for (const library of [CURRENT, released])
+      for (const nodeId of NODE_IDS) {
+        await service.stop(nodeId)
+        service.start(nodeId, library)
+        await service.works()
+      }
+
+    const { entries } = service
+    const lists = await service.read()
+    const of = (...types: Entry['type'][]) => entries.filter(({ type }) => types.includes(type))
+    expect(of('saved').filter(({ entity, item }) => !lists[entity]?.includes(item))).toEqual([])
+    expect(outOfTurn(of('tick'))).toEqual([])
+    expect(outOfTurn(of('locked', 'unlocking'))).toEqual([])
+    expect(of('closed').map(({ reason }) => reason)).toEqual(Array(2 * NODE_IDS.length).fill('left'))
+    expect(of('tick').some(({ label }) => label.includes('current'))).toBe(true)
+  },
+)
