@@ -1,20 +1,45 @@
 /**
- * The codec behind `encoding: 'structured'`. It uses V8's serializer, which also implements `structuredClone`
- * and the advanced IPC of child processes. msgpackr and cbor-x are about twice as fast, but they change `-0`,
- * unpaired surrogates and `__proto__` keys. The size of a value is limited by `messageBytesMax`.
+ * The codec behind `encoding: 'structured'`. It uses V8's format, which also implements `structuredClone` and
+ * the advanced IPC of child processes. msgpackr and cbor-x are faster, but they change `-0`, unpaired
+ * surrogates and `__proto__` keys. The size of a value is limited by `messageBytesMax`.
  */
 import { types } from 'node:util'
-import { deserialize, serialize } from 'node:v8'
+import { DefaultDeserializer } from 'node:v8'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Codec } from './codec.js'
+import { type ErrorProperties, FORMAT_VERSION, isError, writeStructured } from './structured-writer.js'
+
+/** V8's encoding of `null`. The reader appends it, because V8 does not tell whether more values follow. */
+const END = 0x30
 
 export const STRUCTURED_CODEC: Codec<unknown> = {
   name: 'structured',
-  borrows: false,
-  encode: (value) => serialize(checkDepth(value)),
+  encode: (value) => writeStructured(checkDepth(value)),
+  decode: (bytes) => (bytes.length === 0 ? undefined : checkDepth(read(bytes))),
+}
+
+function read(bytes: Uint8Array): unknown {
   // Decode a copy, because the Buffers and typed arrays in the result are views of the input.
-  decode: (bytes) =>
-    bytes.length === 0 ? undefined : checkDepth(deserialize(Buffer.from(new Uint8Array(bytes).buffer))),
+  const copy = Buffer.allocUnsafeSlow(bytes.length + 1)
+  copy.set(bytes)
+  copy[bytes.length] = END
+  // Release 0.3.0 sends the version of its own V8. The next one differs only for buffers above 4 GiB.
+  if (copy[0] === 0xff && copy[1] === FORMAT_VERSION + 1) copy[1] = FORMAT_VERSION
+  const deserializer = new DefaultDeserializer(copy)
+  deserializer.readHeader()
+  const value = deserializer.readValue()
+  for (let next = deserializer.readValue(); next !== null; next = deserializer.readValue()) {
+    const [error, enumerable, others] = next as ErrorProperties
+    if (!types.isNativeError(error)) throw new TypeError('unexpected data follows the value')
+    defineAll(error, others, false)
+    defineAll(error, enumerable, true)
+  }
+  return value
+}
+
+function defineAll(error: Error, properties: object, enumerable: boolean): void {
+  for (const [key, value] of Object.entries(properties))
+    Object.defineProperty(error, key, { value, enumerable, writable: true, configurable: true })
 }
 
 /** Returns `value`, or throws if it is nested too deeply. Each object is visited once, so cycles are allowed. */
@@ -33,5 +58,6 @@ function childrenOf(value: object): Iterable<unknown> {
   if (types.isMap(value)) return [...value.keys(), ...value.values()]
   if (types.isSet(value)) return value
   // `Object.values` skips the holes of a sparse array, whose length says nothing about its size.
-  return types.isNativeError(value) ? [value.cause] : Object.values(value)
+  const properties = Object.values(value)
+  return isError(value) ? [value.cause, (value as AggregateError).errors, ...properties] : properties
 }
