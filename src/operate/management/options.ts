@@ -42,7 +42,7 @@ export interface ManagementOptions {
   readonly allowedHosts?: readonly string[] | undefined
   /**
    * The HTTP server: `uws` (uWebSockets.js, installed separately) or `http` (`node:http`). The default,
-   * `auto`, uses `uws` if it loads, except in a worker thread.
+   * `auto`, means `http`, because uWebSockets.js refuses the HTTP/1.0 health checks of some load balancers.
    */
   readonly host?: 'auto' | 'uws' | 'http' | undefined
   /** Whether to serve the dashboard at `/`. Default: true. */

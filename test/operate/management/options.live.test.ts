@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { type ManagementServer, serveManagement } from '../../../src/operate/management/index.js'
 import { resolveManagementOptions } from '../../../src/operate/management/options.js'
-import { Nodes, recordingLogger, waitFor } from '../../cluster/support.js'
+import { Nodes, waitFor } from '../../cluster/support.js'
 
 // The package then brings JavaScript instead of its binary, as it does on a Node.js that it has none for.
 process.env['UWS_USE_FALLBACK'] = '1'
@@ -49,11 +49,9 @@ test('a token is never shown', () => {
   expect(() => resolveManagementOptions({ token: [secret] })).toThrow(/^(?!.*too short)/)
 })
 
-test('without uWebSockets.js, auto falls back to node:http and uws fails', async () => {
-  const { lines, logger } = recordingLogger()
-  server = await serveManagement(cluster, { listen: '127.0.0.1:0', logger })
+test('without uWebSockets.js, the default works and uws fails', async () => {
+  server = await serveManagement(cluster, { listen: '127.0.0.1:0' })
   expect(server.host).toBe('http')
-  expect(lines).toMatchObject([{ level: 'info', message: expect.stringContaining('node:http') }])
   await expect(serveManagement(cluster, { listen: '127.0.0.1:0', host: 'uws' })).rejects.toMatchObject({
     code: 'ERR_SKEIN_MANAGEMENT',
     message: expect.stringContaining('install'),

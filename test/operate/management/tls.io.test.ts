@@ -131,7 +131,7 @@ describe.each(hasUws ? (['http', 'uws'] as const) : (['http'] as const))('on %s'
 })
 
 it.skipIf(!hasUws)(
-  'uWebSockets.js leaves no temporary file, and node:http is used if none can be written',
+  'uWebSockets.js leaves no temporary file, and keeps its certificates if none can be written',
   async () => {
     const servers = new Servers('uws')
     const own = mkdtempSync(join(folder, 'tmp-'))
@@ -141,7 +141,6 @@ it.skipIf(!hasUws)(
     vi.stubEnv('TMPDIR', join(own, 'missing'))
     expect(() => server.setTls(second)).toThrow('keeps its old certificates')
     expect((await ask(server, '/health/alive')).serial).toBe(serialOf(first))
-    expect((await servers.open(node, { options: { tls: first, host: 'auto' } })).host).toBe('http')
     await servers.end()
   },
 )

@@ -42,16 +42,11 @@ export function folderWith(snippets: readonly Snippet[]): string {
   return folder
 }
 
-const UWS_BINARY = `uws_${process.platform}_${process.arch}_${process.versions.modules}.node`
-const NODE_FLAGS = existsSync(join(ROOT, 'node_modules/uWebSockets.js/binaries', UWS_BINARY))
-  ? []
-  : ['--import', new URL('without-uws.mjs', import.meta.url).href]
-
 export async function run(
   folder: string,
   file: string,
 ): Promise<{ code: unknown; stdout: string; stderr: string }> {
-  const child = spawn(process.execPath, [...NODE_FLAGS, file], {
+  const child = spawn(process.execPath, [file], {
     cwd: folder,
     stdio: ['ignore', 'pipe', 'pipe'],
   })

@@ -1,4 +1,4 @@
-/** The management server on `node:http` and `ws`, used when uWebSockets.js is absent or disabled. */
+/** The management server on `node:http` and `ws`. It is the default. */
 import { once } from 'node:events'
 import {
   createServer,

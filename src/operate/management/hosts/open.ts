@@ -1,6 +1,5 @@
 /** Selects the HTTP server implementation and starts it. */
 import cluster from 'node:cluster'
-import { isMainThread } from 'node:worker_threads'
 import { formatAddress } from '../../../core/model/address.js'
 import { SkeinError } from '../../../errors.js'
 import type { TlsOptions } from '../../../transport/transport.js'
@@ -18,23 +17,17 @@ const IN_A_WORKER =
 
 /** Rejects with `ERR_SKEIN_MANAGEMENT`. */
 export async function openHost(
-  { host, listen, logger, tls }: ResolvedManagementOptions & { readonly tls: TlsOptions | undefined },
+  { host, listen, tls }: ResolvedManagementOptions & { readonly tls: TlsOptions | undefined },
   router: RequestRouter,
   limits: ManagementLimits,
 ): Promise<Host> {
   let made: { readonly uws: Uws; readonly app: UwsApp } | undefined
   try {
-    if (host === 'auto' && !isMainThread)
-      throw new Error('it would crash the process if this worker thread exited while listening')
-    const uws = host === 'http' ? undefined : await loadUws()
+    const uws = host === 'uws' ? await loadUws() : undefined
     made = uws && { uws, app: tls === undefined ? uws.App() : secureApp(uws, tls) }
   } catch (error) {
-    const reason = (error as Error).message
-    if (host === 'uws') {
-      const way = "install it (see docs/operating/management.md), or choose host 'http'"
-      throw failure(`uWebSockets.js cannot be used: ${reason}`, way, error)
-    }
-    logger.info({ reason }, 'management: using node:http because uWebSockets.js cannot be used')
+    const way = "install it (see docs/operating/management.md), or choose host 'http'"
+    throw failure(`uWebSockets.js cannot be used: ${(error as Error).message}`, way, error)
   }
   try {
     if (made === undefined) return await HttpHost.open(listen, router, limits, tls)
