@@ -2,6 +2,7 @@
 import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { Directory } from '../directory/directory.js'
+import { CronTasks } from './cron-tasks.js'
 import type { Lock, LockOptions } from './lock.js'
 
 /** The `RunCoordinator` of `node-cron` 4.6. */
@@ -43,24 +44,28 @@ export function cronCoordinator(cluster: CronCluster): CronCoordinator {
   if (typeof cluster?.tryLock !== 'function')
     throw new InvalidOptionError('cluster', cluster, 'what joinCluster resolves with')
   const runs = new Map<string, { readonly lock: Lock; readonly complete: () => void }>()
+  const tasks = new CronTasks()
+  const onComplete = (key: string) => {
+    runs.get(key)?.complete()
+    runs.delete(key)
+  }
   return {
     async shouldRun(key, ttlMs) {
       const timeoutMs = Math.min(Math.max(1, Math.ceil(ttlMs)), 2 ** 31 - 1 - SKEW_MS)
       const lock = await cluster.tryLock(`cron:${key}`, { timeoutMs })
-      if (lock === undefined || cluster.directory?.get(RAN_PREFIX + key) !== undefined) {
+      const hasRun = cluster.directory?.get(RAN_PREFIX + key) !== undefined
+      if (lock === undefined || hasRun || tasks.isStopped(key)) {
         void lock?.release()
         return false
       }
       const completed = new Promise<void>((complete) => void runs.set(key, { lock, complete }))
+      void completed.then(tasks.watch(key, () => onComplete(key)))
       void Promise.all([completed, outlastLateNodes(cluster, key, lock, timeoutMs)]).then(() =>
         lock.release(),
       )
       return true
     },
-    onComplete(key) {
-      runs.get(key)?.complete()
-      runs.delete(key)
-    },
+    onComplete,
     lockOf: (key) => runs.get(key)?.lock,
   }
 }

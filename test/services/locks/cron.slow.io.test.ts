@@ -44,6 +44,33 @@ it('refuses a run to a late node, and eventually releases the lock', async () =>
   expect(await test.advanceUntil(test.nodes[1].tryLock('cron:job:1'))).toBeDefined()
 })
 
+it.each([
+  ['in its random delay gives up its lock', 2 ** 30, false],
+  ['during its run keeps its lock', 0, true],
+])('a task that is stopped %s', async (_, maxRandomDelay, isRunning) => {
+  await using test = await testCluster(2)
+  const node = test.nodes[1]
+  const runCoordinator = cronCoordinator(node)
+  let [key, hasStarted] = ['', false]
+  let finish = () => {}
+  const run = () => {
+    hasStarted = true
+    return new Promise<void>((resolve) => (finish = resolve))
+  }
+  await vi.dynamicImportSettled()
+  const options = { name: 'job', distributed: true, noOverlap: true, maxRandomDelay, runCoordinator }
+  const task = cron.schedule('* * * * * *', run, options)
+  onTestFinished(async () => void (await task.destroy()))
+  task.on('execution:started', ({ date }) => {
+    key = `job:${date.toISOString()}`
+  })
+  await expect.poll(() => key !== '' && hasStarted === isRunning, { timeout: 60_000 }).toBe(true)
+  await task.stop()
+  expect(runCoordinator.lockOf(key) !== undefined).toBe(isRunning)
+  finish()
+  await node.leave()
+})
+
 it('skips the run if the lock table cannot decide', async () => {
   await using test = await testCluster(2, { downing: manual() })
   const [a, b] = test.nodes
