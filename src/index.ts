@@ -147,6 +147,7 @@ export type {
 } from './messaging/messaging.js'
 export { copyBytes } from './messaging/messaging.js'
 export type { MessagingOptions } from './messaging/options.js'
+export type { LaneRecovered, LaneStalled } from './messaging/peers/stalled-lanes.js'
 export type { ListenOptions, Registration } from './messaging/registration.js'
 export type { RequestTrace } from './messaging/requests/request-tracing.js'
 export type { Router, RouterCounters } from './messaging/routing/router.js'
@@ -217,6 +218,7 @@ export type {
   PeerStatus,
   PemOrDer,
   SendResult,
+  StallCause,
   TlsOptions,
   WhyNotUnix,
 } from './transport/transport.js'

@@ -19,6 +19,7 @@ import type { Peer, RequestOptions, Sender } from '../messaging/messaging.js'
 import { type AnyTopic, Messenger } from '../messaging/messenger.js'
 import { OnDemandDialer } from '../messaging/peers/dial-on-demand.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
+import { logEvent, StallReach } from '../messaging/peers/stalled-lanes.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
 import type { RoutedState } from '../messaging/routing/routees.js'
 import { createRouter, type Router } from '../messaging/routing/router.js'
@@ -46,6 +47,8 @@ const EVENT_TYPES: readonly ClientEvent['type'][] = [
   'deadLetter',
   'handlerFailed',
   'laneRejected',
+  'laneStalled',
+  'laneRecovered',
 ]
 
 interface ClientSettings {
@@ -194,6 +197,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
         send: (to, topic, bytes, options) => this.#linkTo(to).send(topic, bytes, options),
         request: (to, topic, bytes, options) => this.#linkTo(to).request(topic, bytes, options),
       },
+      reach: new StallReach(this.#endpoint.plane.health),
       requestTimeoutMs: this.#endpoint.options.requestTimeoutMs,
     })
     return this.#recovery.protect(router)
@@ -395,7 +399,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
 
   /** Calls all listeners, even if one throws. */
   #tell(event: ClientEvent): void {
-    this.#parts.log.debug({ nodeId: this.#parts.identity.nodeId, event }, event.type)
+    logEvent(this.#parts.log, this.#parts.identity.nodeId, event)
     for (const listener of [...this.#listeners]) {
       try {
         inCleanContext(() => listener(event))

@@ -26,6 +26,7 @@ import { checkTopic, RELAY_TOPIC, type Topic, TopicTable } from './dispatch/topi
 import { RequestDeclined, RequestExpired } from './failures.js'
 import type { ResolvedMessagingOptions } from './options.js'
 import { PeerLink } from './peers/peer-link.js'
+import type { LaneRecovered, LaneStalled } from './peers/stalled-lanes.js'
 import type { Link, LinkEndpoint } from './ports.js'
 import { ExpiredRequests } from './requests/expired-requests.js'
 import { Slab } from './requests/slab.js'
@@ -35,6 +36,8 @@ import { ViewMaker } from './view-maker.js'
 /** Events that the messaging layer emits. */
 export type MessagingEvent =
   | DeadLetter
+  | LaneStalled
+  | LaneRecovered
   /** A handler threw. If the message was a request, the caller has been sent the error. */
   | { readonly type: 'handlerFailed'; readonly topic: string; readonly from: Sender; readonly error: unknown }
   /** A data lane was closed because it received invalid data. It reopens on demand. */
@@ -206,6 +209,16 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
 
   clientOf(association: Association<Topic, PeerLink>): PeerLink {
     return new PeerLink(this, association)
+  }
+
+  onProgressChanged(
+    { sender: peer }: PeerLink,
+    { name: lane, progress: { stall: cause } }: Lane<Topic>,
+  ): void {
+    const about = { peer, lane, ...(this.isSystem && { isSystem: true as const }) }
+    this.emit(
+      cause === undefined ? { type: 'laneRecovered', ...about } : { type: 'laneStalled', ...about, cause },
+    )
   }
 
   laneRejected(peer: Sender, lane: DataLane, reason: LaneFault): void {

@@ -45,6 +45,7 @@ import { Messenger } from './messenger.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from './options.js'
 import { OnDemandDialer } from './peers/dial-on-demand.js'
 import type { PeerLink } from './peers/peer-link.js'
+import { logEvent } from './peers/stalled-lanes.js'
 import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
 
 export interface MessageTransportOptions {
@@ -213,6 +214,8 @@ const EVENT_TYPES = namesOf<Record<MessageTransportEvent['type'], unknown>>({
   deadLetter: true,
   handlerFailed: true,
   laneRejected: true,
+  laneStalled: true,
+  laneRecovered: true,
   linkUp: true,
   linkDown: true,
   gated: true,
@@ -342,7 +345,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
 
   /** Calls each listener. A listener's error is rethrown asynchronously, so the other listeners still run. */
   emit(event: MessageTransportEvent): void {
-    this.#log.debug({ nodeId: this.nodeId, event }, event.type)
+    logEvent(this.#log, this.nodeId, event)
     for (const listener of this.#emitter.rawListeners(event.type)) {
       try {
         inCleanContext(() => (listener as (event: MessageTransportEvent) => void)(event))

@@ -108,6 +108,8 @@ export const DATA_LIMITS = {
   frameBodyBytesMax: 64 * 1024,
   /** Topic names interned per lane and direction. */
   topicsMax: 4096,
+  /** Of those, the numbers kept for skein's own topics if the peer cannot reassign numbers. */
+  reservedTopics: 32,
   topicBytesMax: 255,
   /** The send window of a lane: bytes sent but not acknowledged. */
   unackedBytesMax: 4 * 1024 * 1024,
@@ -118,6 +120,13 @@ export const DATA_LIMITS = {
   flushBytes: 256 * 1024,
   /** A lane's socket is replaced if its acks make no progress for one to two times this period. */
   ackTimeoutMs: 15_000,
+  /** The interval at which lanes that wait for an ack are checked. */
+  healthTickMs: 1000,
+  /** Checks without an ack until a lane gets a new connection, and until it is reported as stalled. */
+  redialTicks: 4,
+  stallTicks: 10,
+  /** Data of this size fits one packet on any path, since the smallest MTU of IPv6 is 1280. */
+  smallPacketBytes: 1000,
   /** The size classes of outbox segments. */
   segmentBytes: [1024, 4096, 16_384, 65_536, 262_144],
   /** Free segments retained for reuse. */

@@ -85,6 +85,14 @@ export const WHY_NOT_UNIX = ['noSocket', 'proxy', 'otherHost', 'stranger'] as co
 /** What carries a lane: TCP (with or without TLS), a Unix socket, or a relay through another member. */
 export type LaneCarrier = 'tcp' | 'unix' | 'member'
 
+/**
+ * The likely reason why a lane makes no progress:
+ * - `largePackets`: the peer answers on new connections, but larger packets are lost, as in an MTU black hole.
+ * - `cannotConnect`: no connection opens for this lane, although another lane is open.
+ * - `noResponse`: the peer's process is blocked or paused, or the network drops all of its packets.
+ */
+export type StallCause = 'largePackets' | 'cannotConnect' | 'noResponse'
+
 /** A data lane that is open. */
 export interface LaneStatus {
   readonly lane: DataLane
@@ -93,6 +101,8 @@ export interface LaneStatus {
   readonly over: LaneCarrier
   /** Why the lane stayed on TCP although both ends tried a Unix socket. */
   readonly whyNotUnix?: WhyNotUnix
+  /** Set while the lane makes no progress. */
+  readonly stalled?: StallCause
 }
 
 /** A peer's identity, from its handshake. */

@@ -41,9 +41,10 @@ export interface Resume {
   readonly frames: number
 }
 
-export function encodeResume(lane: Lane, resume: Resume): Uint8Array {
+export function encodeResume(lane: Lane, resume: Resume, flags = DataFlag.none): Uint8Array {
   const bytes = new Uint8Array(DATA_OVERHEAD_BYTES + RESUME_BYTES)
   const view = writeHeader(bytes, DataKind.resume, lane)
+  bytes[FLAGS_AT] = flags
   view.setUint32(BODY_AT, resume.epoch, true)
   view.setUint32(BODY_AT + 4, resume.seenEpoch, true)
   setU64(view, BODY_AT + 8, resume.received)

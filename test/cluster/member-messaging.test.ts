@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest'
 import { MemberMessaging } from '../../src/cluster/messaging/member-messaging.js'
 import type { ClusterState, Member } from '../../src/core/model/model.js'
-import { DATA_LIMITS } from '../../src/transport/limits.js'
 import {
   addEndpoint,
   bytesOf,
@@ -12,16 +11,15 @@ import {
 } from '../messaging/endpoint-world.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 
+const OUTBOX_FRAMES = 10
 const memberOf = ({ node }: EndpointNode) =>
   ({ ...node.hello, status: 'up', reachability: 'reachable', roles: [] }) as unknown as Member
 
 function three() {
   const world = new LaneWorld()
-  const [a, b, c] = [0, 1, 2].map((index) => addEndpoint(world, index)) as [
-    EndpointNode,
-    EndpointNode,
-    EndpointNode,
-  ]
+  const [a, b, c] = [0, 1, 2].map((index) =>
+    addEndpoint(world, index, { outboxMessagesMax: OUTBOX_FRAMES }),
+  ) as [EndpointNode, EndpointNode, EndpointNode]
   const state = { members: [a, b, c].map(memberOf) } as unknown as ClusterState
   const members = new MemberMessaging(
     endpointsOf(a),
@@ -38,7 +36,7 @@ function three() {
 describe('a broadcast', () => {
   it('reports a full outbox as a dead letter, and reaches the other members', async () => {
     const { world, a, b, members, heard } = three()
-    for (let index = 0; index < DATA_LIMITS.topicsMax; index += 1) a.to(b).send(`t${index}`, bytesOf(''))
+    for (let index = 1; index < OUTBOX_FRAMES; index += 1) a.to(b).send('filler', bytesOf(''))
     expect(members.sendToAll('note', bytesOf('four'), {})).toBe(1)
     await world.pass(100)
     expect(heard).toEqual(['node-2'])

@@ -5,6 +5,7 @@ import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { RelayedPeers } from '../../src/messaging/relay/relayed-peers.js'
 import { RouteLog } from '../../src/messaging/relay/route-log.js'
 import type { Logger } from '../../src/options/types.js'
+import { DATA_LIMITS } from '../../src/transport/limits.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addEndpoint, type EndpointNode, eventsOf, pattern, textOf } from './endpoint-world.js'
 
@@ -63,12 +64,17 @@ it.each([
   a.to(b).send('t', pattern(5))
   await world.pass(1000)
   b.endpoint.plane.hold(true)
+  // A new connection would bring a `resume`, which ends the silence.
+  world.refuseLanes = true
   a.node.busyMs = lateMs
   a.to(b).send('t', pattern(5))
   const hasAsked = () => a.endpoint.plane.get(c.node.uid) !== undefined
-  await world.pass(looks * (100 + lateMs) - 50)
+  const dueMs = looks * (100 + lateMs)
+  // Each health check of the lane also runs a tick that is due, which is then less late.
+  const savedMs = lateMs * Math.ceil(dueMs / DATA_LIMITS.healthTickMs)
+  await world.pass(dueMs - savedMs - 50)
   expect(hasAsked()).toBe(false)
-  await world.pass(100)
+  await world.pass(savedMs + 100)
   expect(hasAsked()).toBe(true)
 })
 

@@ -132,19 +132,12 @@ describe('topics', () => {
     expect(() => a.endpoint.topics.handleStream(topic, async () => {})).toThrow(invalid)
   })
 
-  it('are bounded per peer and lane', async () => {
+  it('can be one per request, without limit', async () => {
     const { world, a, b } = pair()
-    let heard = 0
-    const last = `t${DATA_LIMITS.topicsMax - 1}`
-    b.endpoint.topics.handle(last, () => {
-      heard += 1
-    })
-    for (let index = 0; index < DATA_LIMITS.topicsMax; index += 1) a.to(b).send(`t${index}`, NO_BYTES)
-    expect(() => a.to(b).send('one more', NO_BYTES)).toThrow(invalid)
-    a.to(b).send(last, NO_BYTES)
-    a.to(b).send('on the other lane', NO_BYTES, { lane: 'large' })
-    await world.pass(200)
-    expect(heard).toBe(2)
+    const topics = Array.from({ length: DATA_LIMITS.topicsMax + 100 }, (_, index) => `t${index}`)
+    for (const topic of topics) b.endpoint.topics.handle(topic, () => topic)
+    const answers = await world.settle(Promise.all(topics.map((topic) => a.to(b).request(topic, NO_BYTES))))
+    expect(answers.map(textOf)).toEqual(topics)
   })
 
   it('have one handler each, which can be removed and replaced', async () => {

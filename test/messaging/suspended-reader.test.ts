@@ -32,7 +32,10 @@ it.each([1000, 14_900, 15_100])('drain() ends though the other lane is idle, fro
   const link = a.to(b)
   while (link.send('note', CHUNK));
   await world.settle(link.drain(), WITHIN_MS)
-  expect(a.events[0]).toMatchObject({ type: 'deadLetter', reason: 'unreachable' })
+  expect(a.events.slice(0, 2)).toMatchObject([
+    { type: 'laneStalled', cause: 'noResponse' },
+    { type: 'deadLetter', reason: 'unreachable' },
+  ])
 })
 
 it.each([1000, 14_900, 15_100])('a stream that waits for credit fails, from %i ms on', async (atMs) => {

@@ -1,7 +1,9 @@
 /** Summarizes a node's data connections (lanes), for `explain()` and metrics. */
 import { formatAddress } from '../../core/model/address.js'
+import { STALL_ADVICE } from '../../messaging/peers/stalled-lanes.js'
 import {
   type LaneCarrier,
+  type LaneStatus,
   type PeerStatus,
   WHY_NOT_UNIX,
   type WhyNotUnix,
@@ -40,10 +42,21 @@ export function explainLanes(
   })
   if (counts.length === 0) return undefined
   const stays = WHY_NOT_UNIX.flatMap((why) => {
-    const [first, ...more] = peers.filter(({ lanes }) => lanes?.some(({ whyNotUnix }) => whyNotUnix === why))
-    if (first === undefined) return []
-    const others = more.length === 0 ? '' : ` and ${more.length} more`
-    return [`on TCP to ${formatAddress(first.address)}${others}: ${BECAUSE[why]}`]
+    const to = addressesOf(peers, ({ whyNotUnix }) => whyNotUnix === why)
+    return to === undefined ? [] : [`on TCP to ${to}: ${BECAUSE[why]}`]
   })
-  return { ...facts, why: [counts.join(', '), ...stays].join('; ') }
+  const stalls = Object.entries(STALL_ADVICE).flatMap(([cause, advice]) => {
+    const to = addressesOf(peers, ({ stalled }) => stalled === cause)
+    return to === undefined ? [] : [`no progress to ${to}: ${advice}`]
+  })
+  return { ...facts, why: [counts.join(', '), ...stalls, ...stays].join('; ') }
+}
+
+/** Names the first peer with such a lane, and counts the others. Undefined if there is none. */
+function addressesOf(
+  peers: readonly PeerStatus[],
+  isMeant: (lane: LaneStatus) => boolean,
+): string | undefined {
+  const [first, ...more] = peers.filter(({ lanes }) => lanes?.some(isMeant))
+  return first && formatAddress(first.address) + (more.length === 0 ? '' : ` and ${more.length} more`)
 }

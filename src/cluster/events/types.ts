@@ -76,6 +76,8 @@ const TYPES: Readonly<Record<ShellEventType, true>> = {
   deadLetter: true,
   handlerFailed: true,
   laneRejected: true,
+  laneStalled: true,
+  laneRecovered: true,
 }
 
 export const EVENT_TYPES = Object.keys(TYPES) as readonly ShellEventType[]

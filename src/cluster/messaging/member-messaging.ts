@@ -15,6 +15,7 @@ import type { DeadLetterReason, SendOptions } from '../../messaging/messaging.js
 import type { AnyTopic } from '../../messaging/messenger.js'
 import type { Distance, Reach } from '../../messaging/peers/local-reachability.js'
 import type { PeerLink } from '../../messaging/peers/peer-link.js'
+import { StallReach } from '../../messaging/peers/stalled-lanes.js'
 import { RelayedPeers } from '../../messaging/relay/relayed-peers.js'
 import { RouteLog } from '../../messaging/relay/route-log.js'
 import { createRouter, type Router, type RouterPorts } from '../../messaging/routing/router.js'
@@ -27,9 +28,9 @@ import { membersFor, stateIn } from './data-center-view.js'
 import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 
 export class MemberMessaging implements Reach {
-  version = 0
-  /** One for each endpoint. */
-  #detours: readonly RelayedPeers[]
+  #changes = 0
+  #stalls: Reach
+  #detours: readonly [user: RelayedPeers, system: RelayedPeers]
   #allMembers: AllMembers
   readonly #logger: Logger
   #endpoints: Endpoints
@@ -52,6 +53,7 @@ export class MemberMessaging implements Reach {
     this.#state = state
     this.#random = random
     this.#logger = logger
+    this.#stalls = new StallReach(endpoints.user.plane.health)
     this.#detours = this.#makeDetours()
     this.#allMembers = new AllMembers({ endpoint: endpoints.user, state }, true)
   }
@@ -60,24 +62,29 @@ export class MemberMessaging implements Reach {
     return this.#endpoints.user
   }
 
+  get version(): number {
+    return this.#changes + this.#stalls.version
+  }
+
   get isClear(): boolean {
-    return this.#detours.every(({ isClear }) => isClear)
+    return this.#stalls.isClear && this.#detours[0].isClear && this.#detours[1].isClear
   }
 
   distanceOf(uid: Uid): Distance {
-    return Math.max(...this.#detours.map((detours) => detours.distanceOf(uid))) as Distance
+    return Math.max(...[this.#stalls, ...this.#detours].map((reach) => reach.distanceOf(uid))) as Distance
   }
 
   /** Switches to the endpoints of a new incarnation. */
   moveTo(endpoints: Endpoints, self: Uid): void {
     this.#endpoints = endpoints
     this.#self = self
+    this.#changes = this.version + 1
+    this.#stalls = new StallReach(endpoints.user.plane.health)
     this.#named.clear()
     for (const detours of this.#detours) detours.close()
     this.#detours = this.#makeDetours()
     this.#allMembers.close()
     this.#allMembers = new AllMembers({ endpoint: endpoints.user, state: this.#state }, true)
-    this.version += 1
   }
 
   /** Called when the current incarnation ends. */
@@ -162,13 +169,13 @@ export class MemberMessaging implements Reach {
     }
   }
 
-  #makeDetours(): readonly RelayedPeers[] {
+  #makeDetours(): readonly [RelayedPeers, RelayedPeers] {
     const ports = {
       members: () => this.#state().members,
       random: this.#random,
       log: new RouteLog(this.#logger),
       changed: () => {
-        this.version += 1
+        this.#changes += 1
       },
     }
     const endpoints = this.#endpoints

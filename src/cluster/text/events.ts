@@ -8,6 +8,7 @@ import { type Address, formatAddress, type UniqueAddress } from '../../core/mode
 import type { Blocker, ClusterEvent, JoinRefusal, QuarantineCause } from '../../core/model/model.js'
 import type { ZoneEvent } from '../../core/model/zones.js'
 import type { DeadLetter } from '../../messaging/messaging.js'
+import { stallText } from '../../messaging/peers/stalled-lanes.js'
 import type { Logger } from '../../options/types.js'
 import { remedyText, targetsText } from '../detection/infeasible.js'
 import type { EventOf, ShellEvent } from '../events/events.js'
@@ -76,6 +77,15 @@ export function blockersText(blockers: readonly Blocker[]): string {
   return `${named.join(', ')}${others > 0 ? ` and ${others} more` : ''}`
 }
 
+function laneText(event: EventOf<'laneStalled' | 'laneRecovered' | 'laneRejected'>): EventText {
+  if (event.type === 'laneStalled') return warn(stallText(event))
+  if (event.type === 'laneRecovered') return info(stallText(event))
+  const lane = event.isSystem === true ? 'system' : event.lane
+  return warn(
+    `the ${lane} lane of ${nodeText(event.peer)} was closed: ${event.reason}; it will reopen on demand`,
+  )
+}
+
 /** Returns the log level and message of an event. Repeated connection attempts are logged at debug level. */
 export function eventText(event: ShellEvent): EventText {
   switch (event.type) {
@@ -109,10 +119,10 @@ export function eventText(event: ShellEvent): EventText {
       return warn(
         `the handler of ${JSON.stringify(event.topic)} failed for ${nodeText(event.from)}: ${event.error}`,
       )
+    case 'laneStalled':
+    case 'laneRecovered':
     case 'laneRejected':
-      return warn(
-        `the ${event.lane} lane of ${nodeText(event.peer)} was closed: ${event.reason}; it will reopen on demand`,
-      )
+      return laneText(event)
     case 'detectionInfeasible':
       return warn(infeasibleText(event))
     case 'detectionFeasible':

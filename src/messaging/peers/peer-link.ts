@@ -8,6 +8,7 @@ import { utf8BytesMax } from '../../platform/utf8.js'
 import type { Association, AssociationEnd } from '../../transport/data/association.js'
 import type { Lane, LaneFault } from '../../transport/data/lane.js'
 import type { UnackedFrame } from '../../transport/data/unacked-frames.js'
+import { DATA_LIMITS } from '../../transport/limits.js'
 import type { DataLane } from '../../transport/transport.js'
 import { DataKind, FailureCode } from '../../wire/data-frame.js'
 import { bytesFor, type Payload } from '../bytes.js'
@@ -15,12 +16,13 @@ import { type MessageType, readAnswer } from '../codecs/message-type.js'
 import { InboundMessages } from '../dispatch/inbound-messages.js'
 import { interceptRequest, interceptSend, interceptStream } from '../dispatch/intercepted.js'
 import { type DispatchingLink, LaneInbox } from '../dispatch/lane-inbox.js'
-import { checkTopic, isApplicationTopic, type Topic } from '../dispatch/topics.js'
+import { checkTopic, isApplicationTopic, RESERVED_TOPICS, type Topic } from '../dispatch/topics.js'
 import {
   about,
   CutOffError,
   endError,
   peerText,
+  tooManyTopics,
   UnsentError,
   unreachableError,
   unsentAtEnd,
@@ -184,6 +186,10 @@ export class PeerLink implements DispatchingLink {
     return this.requests.size > 0 || (this.association.large?.held ?? 0) > 0
   }
 
+  get isBusy(): boolean {
+    return this.isWaiting || this.waitingBytes > 0 || this.owed().next().done !== true
+  }
+
   /** Yields the topic of each unfinished request or stream from the peer. */
   *owed(): Generator<string> {
     for (const inbox of this.inboxes()) yield* inbox.owed()
@@ -288,12 +294,9 @@ export class PeerLink implements DispatchingLink {
     const known = lane.knownTopic(topic)
     if (known !== undefined) return known
     checkTopic(topic)
-    const number = lane.topicNumber(topic)
-    if (number !== undefined) return number
-    throw new SkeinError(
-      'ERR_SKEIN_INVALID_OPTION',
-      `the limit of distinct topics for ${peerText(this.sender)} is reached; ${JSON.stringify(topic)} was not sent. Put ids in the message, not in the topic name`,
-    )
+    const number = lane.topicNumber(topic, topic.startsWith(RESERVED_TOPICS) ? 0 : DATA_LIMITS.reservedTopics)
+    if (number === undefined) throw tooManyTopics(this.sender, topic)
+    return number
   }
 
   outboxFull(lane: Lane<Topic>): SkeinError {

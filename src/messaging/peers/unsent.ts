@@ -56,13 +56,13 @@ function takeOrdinary(link: PeerLink, mark: Mark | undefined): Queued[] {
   const lane = link.association.ordinary
   if (lane === undefined || !isAhead(mark, link)) return []
   const taken: Queued[] = []
-  const topics = new Map<number, string>()
+  const nameOf = lane.topicsOut?.namerFrom(mark.position)
   let headers: Uint8Array | undefined
-  lane.outbox.eachFrom(mark.position, ({ kind, topic, correlation, bytes, from, to }) => {
-    if (kind === DataKind.message || kind === DataKind.request) {
-      if (!topics.has(topic)) topics.set(topic, lane.topicNameOf(topic))
-      taken.push({ kind, topic: topics.get(topic)!, correlation, bytes: bytes.subarray(from, to), headers })
-    }
+  lane.outbox.eachFrom(mark.position, (frame) => {
+    const { kind, correlation, bytes, from, to } = frame
+    const topic = nameOf?.(frame) ?? ''
+    if (kind === DataKind.message || kind === DataKind.request)
+      taken.push({ kind, topic, correlation, bytes: bytes.subarray(from, to), headers })
     headers = kind === DataKind.headers ? bytes.subarray(from, to) : undefined
   })
   lane.outbox.cutOff(mark.position)

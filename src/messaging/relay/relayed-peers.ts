@@ -98,6 +98,10 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     return this.routes.get(link)?.isHopeless === true
   }
 
+  isReachable({ association }: PeerLink): boolean {
+    return this.member(association.uid)?.reachability === 'reachable'
+  }
+
   takesOver(link: PeerLink): boolean {
     if (link.requests.size <= this.relay.probesTo(link) || !this.mayFindRelay(link)) return false
     // Acknowledged requests still need a route for their responses, so trigger a search with a probe.

@@ -25,6 +25,8 @@ export class Association<T, C> {
   large: Lane<T> | undefined
   /** The control link is up. */
   linked = false
+  /** The last control link failed, instead of being closed on purpose. */
+  hasLinkFailed = false
   /** The data plane has requested a control link. */
   wanted = false
   /** The relay monitor is tracking this peer, or there is no monitor. */

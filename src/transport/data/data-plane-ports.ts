@@ -31,6 +31,8 @@ export interface DataPlanePorts {
 /** The messaging layer's state and callbacks for one association. `T` is its topic type. */
 export interface AssociationClient<T> extends FrameReceiver<T> {
   readonly association: unknown
+  /** True while a request or stream is unfinished, in either direction. */
+  readonly isBusy?: boolean
   /** A lane may have room again. */
   onRoom(lane: Lane<T>): void
   /** The peer's stream restarted, so partly received messages will never complete. */
@@ -50,6 +52,8 @@ export interface AssociationClient<T> extends FrameReceiver<T> {
 export interface DataPlaneUser<T, C extends AssociationClient<T>> {
   topicOf(name: string): T
   clientOf(association: Association<T, C>): C
+  /** The lane has stalled, or has recovered if its `progress.stall` is undefined. */
+  onProgressChanged?(client: C, lane: Lane<T>): void
 }
 
 /** The relay monitor, which finds routes around a failed link. Only cluster members have one. */
@@ -62,6 +66,8 @@ export interface RelayMonitor<C> {
   mayFindRelay(client: C): boolean
   /** Whether a relay search has failed and the peer has been silent since. */
   isHopeless(client: C): boolean
+  /** Whether the peer is a member that the cluster considers reachable. */
+  isReachable(client: C): boolean
 }
 
 /** The transport methods that the data plane uses. In a cluster, it shares links with membership. */

@@ -26,6 +26,7 @@ import type {
 } from './data-plane-ports.js'
 import { Lane, type LaneFault, type LaneOwner } from './lane.js'
 import { LaneDials } from './lane-dials.js'
+import { LaneHealth } from './lane-health.js'
 import { LaneMaintenance } from './lane-maintenance.js'
 import { incarnationGone, tooManyPeers } from './peer-errors.js'
 import { PlaneTimer } from './plane-timer.js'
@@ -46,6 +47,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     associationsEnded: 0,
   }
   relayMonitor: RelayMonitor<C> | undefined
+  readonly health: LaneHealth<T, C>
   readonly dials: LaneDials<T, C>
   private readonly table = new AssociationTable<T, C>()
   private readonly timer = new PlaneTimer((atMs) => this.ports.arm(atMs))
@@ -84,6 +86,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       },
       onLost: (association) => this.end(association, 'unreachable'),
     })
+    this.health = this.makeHealth()
     this.maintenance = this.makeMaintenance()
   }
 
@@ -161,10 +164,13 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     }
     if (lane.socket === undefined) {
       this.nowMs()
+      if (association.hasSocket) this.watch(lane)
       return this.dials.requestSocket(association, lane)
     }
-    if (lane.outbox.unsentBytes >= DATA_LIMITS.flushBytes && !lane.isBlocked) lane.flush()
-    else this.markDirty(lane)
+    if (lane.outbox.unsentBytes >= DATA_LIMITS.flushBytes && !lane.isBlocked) {
+      this.watch(lane)
+      lane.flush()
+    } else this.markDirty(lane)
   }
 
   /**
@@ -181,6 +187,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     // Release the link before the callbacks, which may connect to the same address again.
     this.dials.releaseLink(association)
     for (const lane of association.lanes()) {
+      this.health.forget(lane)
       this.dropSocket(lane)
       this.abandon(association, lane, reason)
     }
@@ -215,7 +222,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       case 'linkUp':
         return this.onLinkUp(event.peer)
       case 'linkDown':
-        return this.onLinkDown(event.uid)
+        return this.onLinkDown(event)
       case 'gated':
         return this.onGated(event)
       case 'laneOpened':
@@ -300,17 +307,20 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     this.endReplaced(there, peer.uid)
     const association = this.table.get(peer.uid) ?? this.table.identify(there, peer.uid)
     if (association === undefined) return
+    // Whatever broke the previous link, such as a firewall that lost its state, has probably broken the lanes.
+    const isReplacement = association.linked || association.hasLinkFailed
     association.linked = true
     association.gatedUntilMs = undefined
     association.nodeId = peer.nodeId
-    this.dials.openNext(association)
+    this.dials.redial(association, isReplacement ? association.lanes() : [])
   }
 
-  private onLinkDown(uid: Uid): void {
+  private onLinkDown({ uid, reason }: EventOf<'linkDown'>): void {
     this.table.linkDown(uid)
     const association = this.table.get(uid)
     if (association === undefined) return
     association.linked = false
+    association.hasLinkFailed = reason !== 'goodbye' && reason !== 'disconnected'
     for (const lane of association.lanes()) lane.mayBeHalfOpen = true
     if (association.hasWork) this.dials.startLost(association)
   }
@@ -355,6 +365,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     lane.usedAtMs = this.turnMs
     if (association.isRetrying) this.timer.clear(association.retry)
     this.maintenance.onOpened(this.turnMs)
+    for (const each of association.lanes()) this.watch(each)
     if (this.openLanes > this.options.lanesMax) {
       const oldest = table.laneUsedLeastRecently()
       if (oldest !== undefined) this.closeIfIdle(...oldest)
@@ -413,15 +424,10 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   private abandon(association: Association<T, C>, lane: Lane<T>, reason: AssociationEnd): void {
-    const names = new Map<number, string>()
-    lane.abandon(this.nextEpoch++, (frame) => {
-      let topic = names.get(frame.topic)
-      if (topic === undefined) {
-        topic = lane.topicNameOf(frame.topic)
-        names.set(frame.topic, topic)
-      }
-      association.client.onUnacked(frame, topic, reason, lane)
-    })
+    const nameOf = lane.topicsOut?.namerFrom(lane.outbox.ackedPosition)
+    lane.abandon(this.nextEpoch++, (frame) =>
+      association.client.onUnacked(frame, nameOf?.(frame) ?? '', reason, lane),
+    )
     association.client.onAbandoned(lane, reason)
   }
 
@@ -450,6 +456,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private markDirty(lane: Lane<T>): void {
     if (lane.isDirty) return
     lane.isDirty = true
+    this.watch(lane)
     this.dirty.push(lane)
     if (!this.inBatch) this.postFlush()
   }
@@ -474,6 +481,36 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       lane.flush()
       if (!lane.isBlocked) lane.roomAfterFlush()
     }
+  }
+
+  private watch(lane: Lane<T>): void {
+    if (!lane.isWatched && !this.closing) this.health.watch(lane)
+  }
+
+  private makeHealth(): LaneHealth<T, C> {
+    return new LaneHealth<T, C>({
+      nowMs: () => this.nowMs(),
+      set: (deadline, atMs) => this.set(deadline, atMs),
+      associationOf: (lane) => this.associationOf(lane),
+      expectsAcks: ({ uid }) => !this.held && !this.closing && uid !== this.selfUid,
+      isExcused: ({ client }) => this.relayMonitor?.isReachable(client) === false,
+      redial: (association, lane) => this.dials.redial(association, [lane]),
+      queued: (association, lane) => this.queued(association, lane),
+      onChange: ({ client }, lane) => this.user.onProgressChanged?.(client, lane),
+      onSettled: (association, lane) => this.renewTopics(association, lane),
+    })
+  }
+
+  /** Frees the topic numbers of a peer that cannot reassign them, by restarting both streams while idle. */
+  private renewTopics(association: Association<T, C>, lane: Lane<T>): void {
+    if (!lane.lacksTopics || lane.owesAck || this.closing) return
+    if (association.hasWork || association.client.isBusy === true) return
+    this.dropSocket(lane)
+    this.abandon(association, lane, 'peerReset')
+    lane.forgetPeer()
+    // Reconnect now, so that the peer restarts its stream while that is empty.
+    lane.asProbe(() => lane.probe())
+    this.queued(association, lane)
   }
 
   private makeMaintenance(): LaneMaintenance<T, C> {

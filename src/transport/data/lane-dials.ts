@@ -66,6 +66,7 @@ export class LaneDials<T, C> {
     if (!association.linked) return this.startLost(association)
     if (association.opening !== undefined || association.isRetrying) return
     association.opening = lane
+    lane.needsRedial = false
     this.startLost(association)
     this.transport.openLane(association.uid, lane.name, this.takeDial(lane))
   }
@@ -76,9 +77,15 @@ export class LaneDials<T, C> {
     if (lane !== undefined) this.requestSocket(association, lane)
   }
 
+  /** Dials new sockets for lanes whose sockets may be dead. The old ones stay in use meanwhile. */
+  redial(association: Association<T, C>, lanes: readonly Lane<T>[]): void {
+    for (const lane of lanes) lane.needsRedial = lane.socket !== undefined
+    this.openNext(association)
+  }
+
   openNext(association: Association<T, C>): void {
     for (const lane of association.lanes()) {
-      if (lane.socket === undefined && lane.isNeeded) this.requestSocket(association, lane)
+      if (lane.socket === undefined ? lane.isNeeded : lane.needsRedial) this.requestSocket(association, lane)
     }
   }
 
@@ -88,6 +95,7 @@ export class LaneDials<T, C> {
     if (association.opening === lane) association.opening = undefined
     association.lacksDescriptors = reason === 'noDescriptors'
     if (lane.socket === undefined) this.planReopen(association)
+    else this.openNext(association)
   }
 
   startLost(association: Association<T, C>): void {

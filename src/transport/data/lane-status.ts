@@ -2,9 +2,14 @@
 import type { Uid } from '../../core/model/address.js'
 import type { LaneSocket } from '../lane-socket.js'
 import type { DataLane, LaneStatus, PeerStatus } from '../transport.js'
+import type { LaneProgress } from './lane-progress.js'
 
 interface WithLanes {
-  lanes(): readonly { readonly name: DataLane; readonly socket: LaneSocket | undefined }[]
+  lanes(): readonly {
+    readonly name: DataLane
+    readonly socket: LaneSocket | undefined
+    readonly progress?: Pick<LaneProgress, 'stall'>
+  }[]
 }
 
 interface Associations {
@@ -25,7 +30,10 @@ export function withLanes(
 
 function openLanes(association: WithLanes | undefined): LaneStatus[] {
   const all = association?.lanes() ?? []
-  return all.flatMap(({ name, socket }) => (socket === undefined ? [] : [statusOf(name, socket)]))
+  return all.flatMap(({ name, socket, progress }) => {
+    if (socket === undefined) return []
+    return { ...statusOf(name, socket), ...(progress?.stall && { stalled: progress.stall }) }
+  })
 }
 
 function statusOf(lane: DataLane, { via, isUnix, whyNotUnix }: LaneSocket): LaneStatus {

@@ -10,11 +10,13 @@ import {
   CORRELATION_AT,
   DATA_HEADER_BYTES,
   DATA_LENGTH_BYTES,
+  DataFlag,
   DataKind,
   decodeAck,
   decodeResume,
   encodeAck,
   encodeResume,
+  FLAGS_AT,
   KIND_AT,
   Lane as LaneNumber,
   SEQUENCE_AT,
@@ -23,6 +25,8 @@ import {
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { DataLane } from '../transport.js'
+import { LaneProgress } from './lane-progress.js'
+import { OutgoingTopics, readTopicName } from './lane-topics.js'
 import { Outbox } from './outbox.js'
 import type { SegmentPool } from './segments.js'
 
@@ -88,6 +92,7 @@ export interface LaneOwner<T> {
 
 export class Lane<T> implements LaneSocketHandler {
   readonly outbox: Outbox
+  readonly progress: LaneProgress
   readonly number: LaneNumber
   socket: LaneSocket | undefined
   /** The rank of the current socket. */
@@ -116,7 +121,9 @@ export class Lane<T> implements LaneSocketHandler {
   private isPaused = false
   private isHeld = false
   private topicsIn: T[] = []
-  private topicsOut: Map<string, number> | undefined
+  topicsOut: OutgoingTopics | undefined
+  /** Whether the peer accepts a reassigned topic number. Assumed until its first `resume`. */
+  private reassignsTopics = true
   private lastTopic = ''
   private lastTopicNumber: number | undefined
 
@@ -136,9 +143,12 @@ export class Lane<T> implements LaneSocketHandler {
   /** The stream range of the latest run of probes. */
   private probesFrom = 0
   private probesTo = 0
-  /** Whether the lane is in the owner's flush list and delayed-ack list, respectively. */
+  /** Whether the lane is in the owner's flush list, delayed-ack list and health checks, respectively. */
   isDirty = false
   isOwing = false
+  isWatched = false
+  /** The socket may be dead. It stays in use until a new one is open. */
+  needsRedial = false
   /** The control link went down, so this socket may be half-open. A socket of any rank may replace it. */
   mayBeHalfOpen = false
   /**
@@ -157,6 +167,7 @@ export class Lane<T> implements LaneSocketHandler {
   ) {
     this.number = name === 'ordinary' ? LaneNumber.ordinary : LaneNumber.large
     this.outbox = new Outbox(this.number, pool, epoch)
+    this.progress = new LaneProgress(this.outbox)
   }
 
   /** Whether the socket buffer or the send window is full. */
@@ -241,30 +252,37 @@ export class Lane<T> implements LaneSocketHandler {
   /** Returns the number of a topic that is already interned. */
   knownTopic(name: string): number | undefined {
     if (name === this.lastTopic) return this.lastTopicNumber
-    const known = this.topicsOut?.get(name)
+    const known = this.topicsOut?.numbers.get(name)
     if (known === undefined) return undefined
     this.lastTopic = name
     this.lastTopicNumber = known
     return known
   }
 
-  /** Interns a topic, sending its name on first use. Returns undefined at `topicsMax`. */
-  topicNumber(name: string): number | undefined {
+  /**
+   * Interns a topic, sending its name on first use. Returns undefined if the peer cannot reassign numbers, and
+   * all but `spare` are in use.
+   */
+  topicNumber(name: string, spare = 0): number | undefined {
     const known = this.knownTopic(name)
     if (known !== undefined) return known
-    this.topicsOut ??= new Map()
-    if (this.topicsOut.size >= DATA_LIMITS.topicsMax) return undefined
-    const number = this.topicsOut.size + 1
-    this.topicsOut.set(name, number)
-    const bytes = new TextEncoder().encode(name)
-    this.outbox.append(TOPIC, 0, number, 0, bytes, 0, bytes.length)
-    return number
+    this.topicsOut ??= new OutgoingTopics(this.outbox)
+    if (!this.reassignsTopics && this.topicsOut.numbers.size >= DATA_LIMITS.topicsMax - spare)
+      return undefined
+    this.lastTopic = name
+    this.lastTopicNumber = this.topicsOut.assign(name)
+    return this.lastTopicNumber
   }
 
-  /** Returns the name of an outgoing topic number. */
-  topicNameOf(number: number): string {
-    for (const [name, known] of this.topicsOut ?? []) if (known === number) return name
-    return ''
+  /** Whether either end has run out of topic numbers, and cannot reassign them. */
+  get lacksTopics(): boolean {
+    const used = Math.max(this.topicsIn.length, this.topicsOut?.numbers.size ?? 0)
+    return !this.reassignsTopics && used >= DATA_LIMITS.topicsMax - DATA_LIMITS.reservedTopics
+  }
+
+  /** Forgets the incoming stream, which makes the peer restart it. The lane must have no socket. */
+  forgetPeer(): void {
+    this.beginPeerEpoch(0)
   }
 
   /** Switches to `socket` if it outranks the current one. On false, the caller must destroy it. */
@@ -279,16 +297,12 @@ export class Lane<T> implements LaneSocketHandler {
     this.dialHighest = Math.max(this.dialHighest, dial)
     this.hasPeerResumed = false
     this.mayBeHalfOpen = false
+    this.needsRedial = false
     this.blocked = false
     this.streamAllowed = this.outbox.isFresh
-    this.outbox.queueResume(
-      encodeResume(this.number, {
-        epoch: this.outbox.epoch,
-        seenEpoch: this.inEpoch,
-        received: this.received,
-        frames: this.receivedFrames,
-      }),
-    )
+    const { inEpoch: seenEpoch, received, receivedFrames: frames } = this
+    const resume = { epoch: this.outbox.epoch, seenEpoch, received, frames }
+    this.outbox.queueResume(encodeResume(this.number, resume, DataFlag.reassignsTopics))
     this.acknowledged = this.received
     this.acknowledgedFrames = this.receivedFrames
     // The new socket must be read, for the peer's `resume`.
@@ -350,6 +364,7 @@ export class Lane<T> implements LaneSocketHandler {
   private excuseSilence(): void {
     this.arrivals = (this.arrivals + 1) & 0xfff_ffff
     this.ackedAtLastCheck = undefined
+    this.progress.quietTicks = 0
   }
 
   /** Destroys the socket and keeps both streams for the next one. */
@@ -516,6 +531,7 @@ export class Lane<T> implements LaneSocketHandler {
     if (!this.outbox.acknowledge(ack.received, ack.frames, this.socket?.hasUnwritten === false))
       return 'badPosition'
     this.ackedAtLastCheck = undefined
+    this.progress.quietTicks = 0
     this.owner.onAcknowledged(this)
     if (this.blocked) this.owner.onWork(this)
     this.owner.onRoom(this)
@@ -529,10 +545,13 @@ export class Lane<T> implements LaneSocketHandler {
     const { outbox, inEpoch } = this
     const hasPeerRestarted = inEpoch !== 0 && resume.epoch !== inEpoch
     if (resume.epoch !== inEpoch) this.beginPeerEpoch(resume.epoch)
-    if (resume.seenEpoch === outbox.epoch) {
+    this.progress.hasResumed = true
+    this.reassignsTopics = (view.getUint8(at - BODY_AT + FLAGS_AT) & DataFlag.reassignsTopics) !== 0
+    const isUnreadable = !this.reassignsTopics && this.topicsOut?.hasReassigned === true
+    if (resume.seenEpoch === outbox.epoch && !isUnreadable) {
       // A fresh stream has already started on this socket and needs no rewind.
       if (!this.streamAllowed && !outbox.restart(resume.received, resume.frames)) return 'badPosition'
-    } else if (outbox.hasAcknowledged || (hasPeerRestarted && !this.streamAllowed)) {
+    } else if (isUnreadable || outbox.hasAcknowledged || (hasPeerRestarted && !this.streamAllowed)) {
       // Safety: the peer may have delivered some of these frames, so a resend could duplicate them.
       this.owner.onForgotten(this)
       return undefined
@@ -557,15 +576,10 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   private learnTopic(number: number, bytes: Uint8Array, from: number, to: number): boolean {
-    if (number !== this.topicsIn.length + 1 || number > DATA_LIMITS.topicsMax) return false
-    if (to === from || to - from > DATA_LIMITS.topicBytesMax) return false
-    try {
-      const name = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes.subarray(from, to))
-      this.topicsIn.push(this.owner.topicOf(name))
-      return true
-    } catch {
-      return false
-    }
+    if (number === 0 || number > Math.min(this.topicsIn.length + 1, DATA_LIMITS.topicsMax)) return false
+    const name = readTopicName(bytes.subarray(from, to))
+    if (name !== undefined) this.topicsIn[number - 1] = this.owner.topicOf(name)
+    return name !== undefined
   }
 
   private viewOf(buffer: ArrayBufferLike): DataView {

@@ -4,5 +4,6 @@ export enum DataFlag {
   none = 0,
   first = 1,
   last = 2,
-  fromOpener = 4
+  fromOpener = 4,
+  reassignsTopics = 8
 }

@@ -44,6 +44,8 @@ it('a socket whose link was lost is replaced by one of any rank', async () => {
   expect(first.sockets[0].destroyed).toBe(false)
   world.cutSilently(a.node, b.node)
   world.heal(a.node, b.node)
+  // A node's own redial would outrank both sockets.
+  world.refuseLanes = true
   world.link(a.node, b.node)
   const second = world.join(b.node, a.node, 'ordinary', 2)
   await world.pass(100)

@@ -161,7 +161,6 @@ describe('the frames of a lane', () => {
     ['doubled', 'sequenceGap', [...GREETED, topic('t', 1, 1)]],
     ['of a topic without a name', 'badTopic', [...GREETED, frame({ topic: 2, sequence: 2 })]],
     ['a topic out of turn', 'badTopic', [...GREETED, topic('u', 3, 2)]],
-    ['a topic named again', 'badTopic', [...GREETED, topic('u', 1, 2)]],
     ['a topic of number 0', 'badTopic', [...GREETED, topic('u', 0, 2)]],
     ['an empty topic', 'badTopic', [...GREETED, topic('', 2, 2)]],
     ['a topic that is too long', 'badTopic', [...GREETED, topic('x'.repeat(topicBytesMax + 1), 2, 2)]],
@@ -226,7 +225,6 @@ describe('outgoing topics', () => {
     await world.pass(100)
     const lane = a.laneTo(b)
     expect([lane.topicNumber('x'), lane.topicNumber('y'), lane.knownTopic('z')]).toEqual([1, 2, undefined])
-    expect([lane.topicNameOf(1), lane.topicNameOf(2), lane.topicNameOf(3)]).toEqual(['x', 'y', ''])
     expect(b.received.map((frame) => frame.topic)).toEqual(['x', 'y', 'x'])
     expect(lane.outbox.frames).toBe(5)
     a.plane.end(a.to(b), 'left')
@@ -240,7 +238,7 @@ describe('outgoing topics', () => {
     const lane = a.laneTo(b)
     expect(lane.knownTopic('')).toBeUndefined()
     for (let number = 1; number <= topicsMax; number += 1) expect(lane.topicNumber(`t${number}`)).toBe(number)
-    expect(lane.topicNumber('more')).toBeUndefined()
+    expect([lane.topicNumber('more'), lane.knownTopic('t1')]).toEqual([1, undefined])
     expect(lane.topicNumber('t7')).toBe(7)
   })
 })

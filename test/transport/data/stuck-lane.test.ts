@@ -15,7 +15,10 @@ it('gets another socket when nothing is acknowledged, and delivers once what was
   const dead = socketOf(world, a)
   dead.peer.setReading(false)
   a.send(b, 2, BODY)
+  // The early redial fails, so only the ack timeout is left.
+  world.refuseLanes = true
   await world.pass(DATA_LIMITS.ackTimeoutMs - 2_000)
+  world.refuseLanes = false
   expect(b.correlations).toEqual([1])
   await world.pass(DATA_LIMITS.ackTimeoutMs + 3_000)
   expect(dead.destroyed).toBe(true)
