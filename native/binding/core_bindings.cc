@@ -224,6 +224,10 @@ Napi::Object Limits(Napi::Env env) {
   set("beatIntervalMinMs", limits::kBeatIntervalMinMs);
   set("backoffFloorMs", limits::kBackoffFloorMs);
   set("resolvedAddressesMax", limits::kResolvedAddressesMax);
+  set("lookupWaitMs", limits::kLookupWaitMs);
+  set("lookupTimeoutMs", limits::kLookupTimeoutMs);
+  set("answerFreshMs", limits::kAnswerFreshMs);
+  set("missingNameMs", limits::kMissingNameMs);
   set("nextAddressMs", limits::kNextAddressMs);
   set("keepAliveMs", limits::kKeepAliveMs);
   set("connectLostMs", limits::kConnectLostMs);

@@ -14,6 +14,7 @@
 #include "auth.h"
 #include "counters.h"
 #include "deadline_table.h"
+#include "dial_timeouts.h"
 #include "effects.h"
 #include "local_health.h"
 #include "pause_meter.h"
@@ -177,8 +178,14 @@ class ControlPlane {
   bool IsLinked(Uid uid);
   void Reschedule(Target& target, DialTime time, uint64_t now_us);
   void StartDial(Target& target, uint64_t now_us);
-  // Creates an outbound connection and starts its connect.
-  Connection& AddDial(const Endpoint& address, Uid expected, uint64_t now_us);
+  // Creates an outbound connection and starts its connect. A lane names its control `link`.
+  Connection& AddDial(const Endpoint& address, Uid expected, uint64_t now_us, ConnectionId link = 0);
+  // Called at a dial's deadline. Sets a later one and returns true if the dial is entitled to more time.
+  bool ExtendDial(const Connection& connection, uint64_t now_us);
+  // Adapts the timeout of later dials to a handshake that has just completed.
+  void NoteHandshake(const Connection& connection, uint64_t now_us);
+  // Returns the failed lookup, if that may explain why a dial failed.
+  std::string_view LookupFailure(const Endpoint& address, GatedReason reason) const;
   void PlanDial(Target& target, uint64_t at_us);
   uint32_t NextDialNumber(const Connection& connection, const Target& target);
   void DialFailed(Connection& connection, GatedReason reason, uint64_t now_us);
@@ -244,10 +251,10 @@ class ControlPlane {
   void RejectAcceptor(Connection& connection, Hello&& hello, uint64_t now_us);
 
   // --- control_plane_lane.cc: data lanes, up to their hand-over
-  void EmitLaneFailed(Uid uid, Lane lane, uint32_t dial, LaneFailedReason reason);
+  void EmitLaneFailed(Uid uid, Lane lane, uint32_t dial, LaneFailedReason reason, std::string_view lookup = {});
   void LaneDialFailed(Connection& connection, GatedReason reason);
   void OnLaneAck(Connection& connection, uint64_t now_us);
-  void HandOver(Connection& connection);
+  void HandOver(Connection& connection, uint64_t now_us);
   void EndLaneHandshakes(Uid uid, uint64_t now_us);
 
   // --- control_plane_input.cc: frames
@@ -297,6 +304,7 @@ class ControlPlane {
   Authenticator* const auth_;
   Random random_;
   DeadlineTable<DeadlineKey> deadlines_;
+  DialTimeouts timeouts_{options_.dial.connect_timeout_ms};
 
   std::map<ConnectionId, std::unique_ptr<Connection>> connections_;
   std::map<Uid, Pair> pairs_;

@@ -153,11 +153,13 @@ void ControlPlane::OnConnectionDeadline(Connection& connection, uint64_t now_us)
   switch (connection.phase) {
     // The connect is still pending, so there is nothing to drain.
     case Phase::kConnecting:
+      if (ExtendDial(connection, now_us)) return;
       DialFailed(connection, GatedReason::kTimeout, now_us);
       DestroyConnection(connection);
       return;
     // Send RST. A paused process never sends its FIN, so each dial would stay in the kernel for a minute.
     case Phase::kHelloSent:
+      if (ExtendDial(connection, now_us)) return;
       DialFailed(connection, GatedReason::kTimeout, now_us);
       effects_->Reset(connection.id);
       DestroyConnection(connection);

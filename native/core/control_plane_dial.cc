@@ -79,18 +79,42 @@ void ControlPlane::StartDial(Target& target, uint64_t now_us) {
   counters_->Add(Counter::kDials);
 }
 
-Connection& ControlPlane::AddDial(const Endpoint& address, Uid expected, uint64_t now_us) {
+Connection& ControlPlane::AddDial(const Endpoint& address, Uid expected, uint64_t now_us, ConnectionId link) {
   auto connection = std::make_unique<Connection>();
   const ConnectionId id = next_connection_id_++;
   connection->id = id;
   connection->phase = Phase::kConnecting;
   connection->dialled = true;
+  connection->started_us = now_us;
   connection->expected = expected;
   connection->remote = FormatEndpoint(address);
   const uint64_t timeout_us = uint64_t{options_.dial.connect_timeout_ms} * 1000;
   deadlines_.Set({DeadlineKind::kConnection, id}, now_us + timeout_us);
-  effects_->Dial(id, address);
+  link == 0 ? effects_->Dial(id, address) : effects_->DialLane(id, address, link);
   return *(connections_[id] = std::move(connection));
+}
+
+bool ControlPlane::ExtendDial(const Connection& connection, uint64_t now_us) {
+  const std::optional<DialProgress> progress = effects_->ProgressOf(connection.id);
+  const bool open = connection.phase != Phase::kConnecting;
+  // The I/O layer bounds the lookup.
+  const uint64_t due_us = progress.has_value() && progress->looking_up
+                              ? now_us + uint64_t{limits::kTickMs} * 1000
+                              : connection.started_us + timeouts_.AllowedUs(connection.remote, open, progress);
+  due_us > now_us ? deadlines_.Set({DeadlineKind::kConnection, connection.id}, due_us)
+                  : timeouts_.OnTimeout(connection.remote, open, progress);
+  return due_us > now_us;
+}
+
+void ControlPlane::NoteHandshake(const Connection& connection, uint64_t now_us) {
+  const uint64_t took_us = now_us - std::min(now_us, connection.started_us);
+  if (connection.dialled) timeouts_.OnHandshake(connection.remote, took_us);
+  timeouts_.OnHandshake(FormatEndpoint(connection.peer.address), took_us);
+}
+
+std::string_view ControlPlane::LookupFailure(const Endpoint& address, GatedReason reason) const {
+  const bool may_explain = reason == GatedReason::kTimeout || reason == GatedReason::kUnreachable;
+  return may_explain ? effects_->LookupFailureOf(address.host) : std::string_view();
 }
 
 // Returns a dial number above all that are known for the peer that this connection will probably reach.
@@ -162,6 +186,7 @@ void ControlPlane::TargetFailed(Target& target, GatedReason reason, uint64_t now
   Event event{.type = EventType::kGated, .reason = static_cast<uint8_t>(reason)};
   event.address = &target.address;
   event.attempts = target.attempts;
+  event.text = LookupFailure(target.address, reason);
   event.ms = static_cast<double>(delay_us) / 1000;
   Emit(event);
 }

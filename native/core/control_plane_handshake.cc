@@ -31,6 +31,7 @@ ConnectionId ControlPlane::OnAccepted(const std::string& remote, uint64_t now_us
   connection->id = id;
   connection->phase = Phase::kAwaitHello;
   connection->remote = remote;
+  connection->started_us = now_us;
   connection->counts_as_pending = true;
   ++pending_accepts_;
   connections_[id] = std::move(connection);
@@ -106,6 +107,8 @@ void ControlPlane::OnHello(Connection& connection, const FrameView& frame, uint6
   const Endpoint dialed = hello->dialed;
   connection.peer = IdentityOf(std::move(*hello));
   WriteHelloAck(connection, dialed, frame.Body());
+  const uint64_t timeout_us = uint64_t{limits::kHandshakeTimeoutMs} * 1000;
+  deadlines_.Set({DeadlineKind::kConnection, connection.id}, now_us + timeout_us);
 }
 
 // `rest` is what follows the hello and its nonce in `body`.
@@ -200,7 +203,7 @@ void ControlPlane::OnReady(Connection& connection, const FrameView& frame, uint6
   }
   connection.counts_as_pending = false;
   --pending_accepts_;
-  connection.lane == Lane::kControl ? Complete(connection, now_us) : HandOver(connection);
+  connection.lane == Lane::kControl ? Complete(connection, now_us) : HandOver(connection, now_us);
 }
 
 // Whether this connection would replace its pair's current link.
@@ -217,6 +220,7 @@ void ControlPlane::Complete(Connection& connection, uint64_t now_us) {
   deadlines_.Clear({DeadlineKind::kConnection, connection.id});
   // Pair state is created only now that the handshake is complete.
   counters_->Add(Counter::kHandshakesCompleted);
+  NoteHandshake(connection, now_us);
   Pair& pair = EnsurePair(connection.peer.uid);
   pair.dial_highest = std::max(pair.dial_highest, connection.rank.dial);
   Connection* former = LinkOf(pair);

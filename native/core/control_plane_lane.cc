@@ -39,26 +39,30 @@ void ControlPlane::OpenLane(Uid uid, Lane lane, uint32_t dial, uint64_t now_us) 
     return EmitLaneFailed(uid, lane, dial, LaneFailedReason::kUnreachable);
   }
   ++lane_dials_;
-  Connection& connection = AddDial(pair->peer.address, uid, now_us);
+  Connection& connection = AddDial(pair->peer.address, uid, now_us, pair->link);
   connection.lane = lane;
   connection.lane_address = std::make_unique<Endpoint>(pair->peer.address);
   connection.rank = {dial, options_.uid};
 }
 
-void ControlPlane::EmitLaneFailed(Uid uid, Lane lane, uint32_t dial, LaneFailedReason reason) {
+void ControlPlane::EmitLaneFailed(Uid uid, Lane lane, uint32_t dial, LaneFailedReason reason,
+                                  std::string_view lookup) {
   counters_->Add(Counter::kLaneDialsFailed);
   Event event{.type = EventType::kLaneFailed, .reason = static_cast<uint8_t>(reason)};
   event.uid = uid;
   event.attempts = dial;
   event.lane = lane;
+  event.text = lookup;
   Emit(event);
 }
 
 // Reports the failure at most once per connection. The caller closes the connection.
 void ControlPlane::LaneDialFailed(Connection& connection, GatedReason reason) {
-  if (std::exchange(connection.lane_address, nullptr) == nullptr) return;
+  const std::unique_ptr<Endpoint> address = std::move(connection.lane_address);
+  if (address == nullptr) return;
   --lane_dials_;
-  EmitLaneFailed(connection.expected, connection.lane, connection.rank.dial, LaneFailedReasonOf(reason));
+  EmitLaneFailed(connection.expected, connection.lane, connection.rank.dial, LaneFailedReasonOf(reason),
+                 LookupFailure(*address, reason));
 }
 
 void ControlPlane::OnLaneAck(Connection& connection, uint64_t now_us) {
@@ -70,11 +74,12 @@ void ControlPlane::OnLaneAck(Connection& connection, uint64_t now_us) {
   }
   WriteReady(connection);
   --lane_dials_;
-  HandOver(connection);
+  HandOver(connection, now_us);
 }
 
 // Passes the socket to the I/O layer. The Connection is freed at the next input.
-void ControlPlane::HandOver(Connection& connection) {
+void ControlPlane::HandOver(Connection& connection, uint64_t now_us) {
+  NoteHandshake(connection, now_us);
   const ConnectionId id = connection.id;
   counters_->Add(Counter::kLanesOpened);
   deadlines_.Clear({DeadlineKind::kConnection, id});

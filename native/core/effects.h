@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "events.h"
 
@@ -16,12 +17,24 @@ struct LaneHandOver {
   Uid dialler = 0;
 };
 
+// How far a dial on a real socket has come.
+struct DialProgress {
+  bool looking_up = false;
+  uint64_t lookup_us = 0;
+  std::optional<uint64_t> connect_us;  // the duration of the TCP connect, once it has succeeded
+};
+
 class Effects {
  public:
   virtual ~Effects() = default;
 
   // Begins to connect; answered by OnConnected or OnConnectFailed, unless destroyed before.
   virtual void Dial(ConnectionId id, const Endpoint& to) = 0;
+  // Like Dial, for a lane beside the control link `link`, whose remote address saves a lookup.
+  virtual void DialLane(ConnectionId id, const Endpoint& to, ConnectionId /*link*/) { Dial(id, to); }
+  virtual std::optional<DialProgress> ProgressOf(ConnectionId /*id*/) const { return std::nullopt; }
+  // The error code of the last lookup of a host name, if it failed.
+  virtual std::string_view LookupFailureOf(const std::string& /*host*/) const { return {}; }
   // Queues head and body. Returns the total number of bytes queued on this connection so far.
   virtual uint64_t Write(ConnectionId id, Bytes head, Bytes body) = 0;
   // Returns the total number of bytes that the kernel has accepted.

@@ -111,7 +111,7 @@ struct Event {
   Uid dialler = 0;              // kLaneOpened
   const Endpoint* address = nullptr;
   const PeerIdentity* peer = nullptr;
-  std::string_view text = {};  // remote of badInput, message of startFailed
+  std::string_view text = {};  // remote of badInput, message of startFailed, failed lookup of a dial
   Bytes bytes = {};            // payload of message
 };
 

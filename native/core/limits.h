@@ -26,6 +26,10 @@ inline constexpr uint32_t kSecretBytesMax = 256;
 inline constexpr uint32_t kNonceBytes = 32;
 inline constexpr uint32_t kProofBytes = 32;
 inline constexpr uint32_t kResolvedAddressesMax = 16;
+inline constexpr uint32_t kLookupWaitMs = 500;
+inline constexpr uint32_t kLookupTimeoutMs = 8000;
+inline constexpr uint32_t kAnswerFreshMs = 5000;
+inline constexpr uint32_t kMissingNameMs = 30'000;
 inline constexpr uint32_t kNextAddressMs = 250;
 inline constexpr uint32_t kKeepAliveMs = 20'000;
 
@@ -42,6 +46,12 @@ inline constexpr uint32_t kLoopPingMinMs = 50;      // at most one ping to a Jav
 inline constexpr uint32_t kBackoffFloorMs = 10;     // minimum time between dials to one address
 inline constexpr uint32_t kConnectLostMs = 250;     // a slower connect has probably lost its SYN
 inline constexpr uint32_t kBusyRetryMs = 1000;      // delay of a dial while the inbox is full
+
+// The adaptive connect timeout.
+inline constexpr uint32_t kDialMargin = 4;
+inline constexpr uint32_t kDialGrowthMax = 8;
+inline constexpr uint32_t kDialTimeoutMaxMs = 10'000;
+inline constexpr uint32_t kUnansweredConnectMaxMs = 2000;
 
 // Immediate retries after `superseded` refusals, before backoff applies.
 inline constexpr uint32_t kSupersededRetriesMax = 3;

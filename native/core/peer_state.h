@@ -58,6 +58,7 @@ struct Connection {
   ConnectionId id = 0;
   Phase phase = Phase::kConnecting;
   bool dialled = false;
+  uint64_t started_us = 0;  // when it was dialled or accepted
   // Whether this is a control link or a data lane.
   Lane lane = Lane::kControl;
   // The address of an outbound lane. Cleared once a failure has been reported.

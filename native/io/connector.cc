@@ -1,5 +1,5 @@
 // Uses connect() and uv_poll instead of uv_tcp_connect, because a uv_tcp_t cannot give up its descriptor.
-// libuv's requests and handles outlive the Connector, so they are detached from it first.
+// libuv's handles outlive the Connector, so they are detached from it first.
 #include "connector.h"
 
 #include <fcntl.h>
@@ -14,12 +14,6 @@
 
 namespace skein::io {
 
-struct Connector::Lookup {
-  uv_getaddrinfo_t request{};
-  uint16_t port = 0;
-  Connector* connector = nullptr;
-};
-
 struct Connector::Attempt {
   uv_poll_t poll{};
   Descriptor socket;
@@ -27,22 +21,6 @@ struct Connector::Attempt {
 };
 
 namespace {
-
-// Removes duplicates and alternates IPv4 and IPv6, so that a broken family costs only one attempt.
-std::vector<SocketAddress> InterleaveFamilies(const std::vector<SocketAddress>& addresses) {
-  std::vector<SocketAddress> families[2];
-  for (const SocketAddress& address : addresses) {
-    std::vector<SocketAddress>& family = families[address.Family() == addresses.front().Family() ? 0 : 1];
-    if (std::ranges::find(family, address) == family.end()) family.push_back(address);
-  }
-  std::vector<SocketAddress> ordered;
-  for (size_t at = 0; at < addresses.size(); ++at) {
-    for (const std::vector<SocketAddress>& family : families) {
-      if (at < family.size() && ordered.size() < core::limits::kResolvedAddressesMax) ordered.push_back(family[at]);
-    }
-  }
-  return ordered;
-}
 
 // Opens a non-blocking socket. On failure, errno is set.
 Descriptor OpenStreamSocket(int family) {
@@ -68,11 +46,7 @@ Connector::Connector(uv_loop_t* loop, OnDone on_done) : loop_(loop), on_done_(st
 Connector::~Connector() { Stop(); }
 
 void Connector::Stop() {
-  if (Lookup* lookup = std::exchange(lookup_, nullptr)) {
-    lookup->connector = nullptr;
-    // A running lookup cannot be cancelled. Its callback finds the null pointer.
-    uv_cancel(reinterpret_cast<uv_req_t*>(&lookup->request));
-  }
+  if (progress_.looking_up) route_.resolver->Cancel(to_.host, this);
   while (!attempts_.empty()) Drop(attempts_.back());
   if (timer_ == nullptr) return;
   uv_close(reinterpret_cast<uv_handle_t*>(std::exchange(timer_, nullptr)),
@@ -81,32 +55,41 @@ void Connector::Stop() {
 
 void Connector::Connect(const SocketAddress& to) { OnResolved({to}); }
 
-void Connector::Connect(const core::Endpoint& to) {
+void Connector::Connect(const core::Endpoint& to, const Route& route) {
   // Literals never reach the resolver's threads.
   if (SocketAddress literal; ParseLiteral(to, &literal)) return Connect(literal);
-  lookup_ = new Lookup{.port = to.port, .connector = this};
-  lookup_->request.data = lookup_;
-  addrinfo hints{};
-  hints.ai_family = AF_UNSPEC;
-  hints.ai_socktype = SOCK_STREAM;
-  const auto on_resolved = [](uv_getaddrinfo_t* request, int status, addrinfo* found) {
-    const std::unique_ptr<Lookup> lookup(static_cast<Lookup*>(request->data));
-    const std::vector<SocketAddress> addresses = AddressesOf(status == 0 ? found : nullptr, lookup->port);
-    uv_freeaddrinfo(found);
-    Connector* self = lookup->connector;
-    if (self == nullptr) return;
-    self->lookup_ = nullptr;
-    // Without file descriptors, the resolver reports an unknown name. Detect the real cause.
-    if (addresses.empty() && !OpenStreamSocket(AF_UNIX).IsOpen()) self->errors_.push_back(errno);
-    self->OnResolved(addresses);
-  };
-  if (uv_getaddrinfo(loop_, &lookup_->request, on_resolved, to.host.c_str(), nullptr, &hints) == 0) return;
-  delete std::exchange(lookup_, nullptr);
-  Finish({});
+  if (route.same_name && route.link.has_value()) return Connect(*route.link);
+  to_ = to;
+  route_ = route;
+  progress_.looking_up = true;
+  const std::optional<uint64_t> running_ms = route.resolver->Ask(to.host, this, [this] { EndLookup(); });
+  if (!running_ms.has_value()) return EndLookup();
+  constexpr uint64_t kWaitMs = core::limits::kLookupWaitMs;
+  StartTimer(Known().empty() ? core::limits::kLookupTimeoutMs : kWaitMs - std::min(kWaitMs, *running_ms));
 }
 
-void Connector::OnResolved(const std::vector<SocketAddress>& addresses) {
-  candidates_ = InterleaveFamilies(addresses);
+std::vector<SocketAddress> Connector::Known() const {
+  std::vector<SocketAddress> found = route_.resolver->LastGood(to_);
+  if (!route_.link.has_value() || (!found.empty() && route_.resolver->IsFresh(to_.host))) return found;
+  const SocketAddress link = WithPort(*route_.link, to_.port);
+  if (std::ranges::find(found, link) == found.end()) found.push_back(link);
+  return found;
+}
+
+void Connector::EndLookup() {
+  route_.resolver->Cancel(to_.host, this);
+  if (timer_ != nullptr) uv_timer_stop(timer_);
+  progress_.looking_up = false;
+  progress_.lookup_us = ElapsedUs();
+  stale_ = !route_.resolver->IsFresh(to_.host);
+  std::vector<SocketAddress> addresses = Known();
+  // Without file descriptors, the resolver reports an unknown name. Detect the real cause.
+  if (addresses.empty() && !OpenStreamSocket(AF_UNIX).IsOpen()) errors_.push_back(errno);
+  OnResolved(std::move(addresses));
+}
+
+void Connector::OnResolved(std::vector<SocketAddress> addresses) {
+  candidates_ = std::move(addresses);
   std::ranges::reverse(candidates_);
   TryNext();
 }
@@ -122,14 +105,20 @@ void Connector::TryNext() {
 }
 
 void Connector::PlanNext() {
-  if (candidates_.empty()) return;
+  if (!candidates_.empty()) StartTimer(core::limits::kNextAddressMs);
+}
+
+void Connector::StartTimer(uint64_t ms) {
   if (timer_ == nullptr) {
     timer_ = new uv_timer_t;
     uv_timer_init(loop_, timer_);
     timer_->data = this;
   }
-  const auto on_due = [](uv_timer_t* timer) { static_cast<Connector*>(timer->data)->TryNext(); };
-  uv_timer_start(timer_, on_due, core::limits::kNextAddressMs, 0);
+  const auto on_due = [](uv_timer_t* timer) {
+    auto* self = static_cast<Connector*>(timer->data);
+    self->progress_.looking_up ? self->EndLookup() : self->TryNext();
+  };
+  uv_timer_start(timer_, on_due, ms, 0);
 }
 
 int Connector::Begin(const SocketAddress& address) {
@@ -175,11 +164,13 @@ core::GatedReason Connector::Failure() const {
   const auto has = [this](int error) { return std::ranges::find(errors_, error) != errors_.end(); };
   if (std::ranges::any_of(errors_, IsOutOfDescriptors)) return core::GatedReason::kNoDescriptors;
   if (has(ETIMEDOUT)) return core::GatedReason::kTimeout;
-  // kRefused implies that the process is gone, so do not report it if another address was unreachable.
-  return has(ECONNREFUSED) && !has(EHOSTUNREACH) ? core::GatedReason::kRefused : core::GatedReason::kUnreachable;
+  // kRefused implies that the process is gone, so do not report it if the process may be at another address.
+  const bool refused = has(ECONNREFUSED) && !has(EHOSTUNREACH) && !stale_;
+  return refused ? core::GatedReason::kRefused : core::GatedReason::kUnreachable;
 }
 
 void Connector::Finish(Descriptor connected) {
+  if (connected.IsOpen()) progress_.connect_us = ElapsedUs() - progress_.lookup_us;
   Stop();
   // Move the callback to the stack, because it may delete this object.
   std::exchange(on_done_, nullptr)(std::move(connected), Failure());

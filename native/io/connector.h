@@ -5,13 +5,24 @@
 #include <uv.h>
 
 #include <functional>
+#include <optional>
 #include <vector>
 
-#include "../core/events.h"
+#include "../core/effects.h"
 #include "descriptor.h"
+#include "resolver.h"
 #include "socket_address.h"
 
 namespace skein::io {
+
+// How a dial finds its addresses.
+struct Route {
+  Resolver* resolver = nullptr;  // must outlive the Connector
+  // For a lane: the remote address of its control link.
+  std::optional<SocketAddress> link{};
+  // The link was dialled to the same name, so its address needs no lookup.
+  bool same_name = false;
+};
 
 class Connector {
  public:
@@ -26,15 +37,21 @@ class Connector {
   Connector& operator=(const Connector&) = delete;
 
   // Call exactly one of these overloads, once.
-  void Connect(const core::Endpoint& to);
+  void Connect(const core::Endpoint& to, const Route& route);
   // A stream socket of any family.
   void Connect(const SocketAddress& to);
 
+  const core::DialProgress& Progress() const { return progress_; }
+
  private:
-  struct Lookup;
   struct Attempt;
 
-  void OnResolved(const std::vector<SocketAddress>& addresses);
+  // The last good answer. Without a fresh one, a lane also tries the address of its link.
+  std::vector<SocketAddress> Known() const;
+  void EndLookup();
+  void OnResolved(std::vector<SocketAddress> addresses);
+  void StartTimer(uint64_t ms);
+  uint64_t ElapsedUs() const { return (uv_hrtime() - started_ns_) / 1000; }
   void TryNext();
   void PlanNext();
   // Starts an attempt. Returns 0 or an errno.
@@ -50,10 +67,14 @@ class Connector {
 
   uv_loop_t* const loop_;
   OnDone on_done_;
-  Lookup* lookup_ = nullptr;
+  const uint64_t started_ns_ = uv_hrtime();
+  core::Endpoint to_;
+  Route route_;
+  core::DialProgress progress_;
+  bool stale_ = false;  // the candidates come from an answer that may be outdated
   std::vector<SocketAddress> candidates_;  // taken from the back
   std::vector<Attempt*> attempts_;
-  uv_timer_t* timer_ = nullptr;  // only for a name with several addresses
+  uv_timer_t* timer_ = nullptr;  // only for a name
   std::vector<int> errors_;
 };
 

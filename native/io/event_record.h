@@ -29,7 +29,7 @@ struct EventRecord {
   uint8_t on;  // kBadInput: the SecretMismatch
   uint8_t lane;
   uint64_t uid;  // kLaneOpened: the dialler
-  uint32_t session;
+  uint32_t session;   // kBadInput: 1 for an HTTP request
   uint32_t attempts;  // kBadInput: the CertificateFault
   double phi;
   double ms;  // kLaneOpened: the handover id

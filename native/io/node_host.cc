@@ -140,6 +140,7 @@ void NodeHost::Abandon() {
     finished_ = true;
     CloseListener();
     sockets_.clear();
+    resolver_.reset();
     pool_.reset();
     plane_.reset();
     thread_->Detach(this);
@@ -295,6 +296,7 @@ void NodeHost::MaybeFinish() {
   if (!closing_ || finished_ || resolve_ != nullptr) return;
   if (plane_ != nullptr && !(plane_->Drained() && sockets_.empty())) return;
   finished_ = true;
+  resolver_.reset();
   plane_.reset();
   Emit({.type = core::EventType::kClosed});
 }
@@ -315,11 +317,28 @@ Socket* NodeHost::FindSocket(core::ConnectionId id) const {
 
 // ------------------------------------------------------------------ effects
 
-void NodeHost::Dial(core::ConnectionId id, const core::Endpoint& to) {
+void NodeHost::Dial(core::ConnectionId id, const core::Endpoint& to) { DialLane(id, to, 0); }
+
+void NodeHost::DialLane(core::ConnectionId id, const core::Endpoint& to, core::ConnectionId link) {
+  if (resolver_ == nullptr) resolver_ = std::make_unique<Resolver>(thread_->Loop());
+  Route route{.resolver = resolver_.get()};
+  if (const Socket* linked = FindSocket(link)) {
+    route.link = linked->RemoteAddress();
+    route.same_name = linked->DialledTo() == to;
+  }
   auto socket = NewSocket(id, to.host);
   Socket* dialling = socket.get();
   sockets_[id] = std::move(socket);
-  dialling->Connect(to);
+  dialling->Connect(to, route);
+}
+
+std::optional<core::DialProgress> NodeHost::ProgressOf(core::ConnectionId id) const {
+  const Socket* socket = FindSocket(id);
+  return socket == nullptr ? std::nullopt : std::optional(socket->Progress());
+}
+
+std::string_view NodeHost::LookupFailureOf(const std::string& host) const {
+  return resolver_ == nullptr ? std::string_view() : resolver_->FailureOf(host);
 }
 
 uint64_t NodeHost::Write(core::ConnectionId id, core::Bytes head, core::Bytes body) {
@@ -385,7 +404,10 @@ bool NodeHost::CertMatches(core::ConnectionId id, const std::string& host) const
 
 bool NodeHost::Emit(const core::Event& event) {
   // Allow sends before publishing the event, so that a linkUp handler can send.
-  if (event.type == core::EventType::kLinkUp) AllowSends(event);
+  if (event.type == core::EventType::kLinkUp) {
+    AllowSends(event);
+    NoteLinkAddress(event);
+  }
   if (event.type == core::EventType::kLinkDown) {
     const std::lock_guard<std::mutex> lock(mutex_);
     backlogs_.erase(event.uid);
@@ -402,7 +424,15 @@ core::Event NodeHost::WithFault(core::Event bad_input) const {
   if (socket != nullptr && bad_input.reason == static_cast<uint8_t>(core::BadInputReason::kUnauthenticated)) {
     bad_input.attempts = static_cast<uint32_t>(socket->Fault());
   }
+  bad_input.session = socket != nullptr && socket->IsHttp() ? 1 : 0;
   return bad_input;
+}
+
+void NodeHost::NoteLinkAddress(const core::Event& link_up) {
+  const Socket* socket = FindSocket(link_up.connection);
+  if (resolver_ == nullptr || socket == nullptr || !socket->DialledTo().host.empty()) return;
+  const std::optional<SocketAddress> from = socket->RemoteAddress();
+  if (from.has_value()) resolver_->NoteSeenAt(link_up.peer->address.host, *from);
 }
 
 void NodeHost::AllowSends(const core::Event& link_up) {

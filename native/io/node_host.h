@@ -82,6 +82,9 @@ class NodeHost final : public core::Effects,
 
   // --- core::Effects
   void Dial(core::ConnectionId id, const core::Endpoint& to) override;
+  void DialLane(core::ConnectionId id, const core::Endpoint& to, core::ConnectionId link) override;
+  std::optional<core::DialProgress> ProgressOf(core::ConnectionId id) const override;
+  std::string_view LookupFailureOf(const std::string& host) const override;
   uint64_t Write(core::ConnectionId id, core::Bytes head, core::Bytes body) override;
   uint64_t WrittenBytes(core::ConnectionId id) const override;
   void Shutdown(core::ConnectionId id) override;
@@ -158,6 +161,7 @@ class NodeHost final : public core::Effects,
   void CloseListener();
   bool KeepHandOver(core::ConnectionId id, HandedOver handed);
   core::Event WithFault(core::Event bad_input) const;
+  void NoteLinkAddress(const core::Event& link_up);
   void AllowSends(const core::Event& link_up);
   void MaybeFinish();
   // Creates a socket, with TLS if enabled. `dialled` is the host name to verify, or nullopt for an acceptor.
@@ -184,6 +188,7 @@ class NodeHost final : public core::Effects,
   // Control thread only.
   OpensslAuth auth_;
   std::shared_ptr<HandshakePool> pool_;  // TLS only; must outlive the sockets
+  std::unique_ptr<Resolver> resolver_;   // created by the first dial; must outlive the sockets
   std::unique_ptr<core::ControlPlane> plane_;
   std::map<core::ConnectionId, std::unique_ptr<Socket>> sockets_;
   std::vector<core::ConnectionId> dirty_;

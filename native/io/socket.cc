@@ -75,12 +75,29 @@ void Socket::CloseHandle() {
   handle_ = nullptr;
 }
 
-void Socket::Connect(const core::Endpoint& to) { NewConnector().Connect(to); }
+void Socket::Connect(const core::Endpoint& to, const Route& route) {
+  dialled_to_ = to;
+  NewConnector().Connect(to, route);
+}
 
 void Socket::Connect(const SocketAddress& to) { NewConnector().Connect(to); }
 
+std::optional<SocketAddress> Socket::RemoteAddress() const {
+  uv_os_fd_t fd = -1;
+  if (handle_ == nullptr || uv_fileno(reinterpret_cast<uv_handle_t*>(&handle_->tcp), &fd) != 0) return std::nullopt;
+  return RemoteAddressOf(fd);
+}
+
+bool Socket::IsHttp() const {
+  // As a frame length, each is far above the limit.
+  static constexpr std::string_view kOpenings[] = {"GET ", "HEAD", "POST", "PUT ", "DELE",
+                                                   "OPTI", "PATC", "CONN", "TRAC", "PRI "};
+  return std::ranges::find(kOpenings, std::string_view(opening_)) != std::end(kOpenings);
+}
+
 Connector& Socket::NewConnector() {
   connector_ = std::make_unique<Connector>(loop_, [this](Descriptor connected, core::GatedReason failure) {
+    progress_ = connector_->Progress();
     connector_.reset();
     if (!connected.IsOpen()) return owner_->OnSocketConnectFailed(*this, failure);
     if (Open(std::move(connected)) != 0) return owner_->OnSocketConnectFailed(*this, core::GatedReason::kUnreachable);
@@ -118,6 +135,7 @@ void Socket::StartReading() {
         if (self == nullptr || count == 0) return;
         if (count > 0) {
           const core::Bytes bytes(reinterpret_cast<const uint8_t*>(buffer->base), static_cast<size_t>(count));
+          self->opening_.append(buffer->base, std::min(bytes.size(), 4 - self->opening_.size()));
           self->tls_ == nullptr ? self->owner_->OnSocketData(*self, bytes) : self->OnSealed(bytes);
         } else {
           uv_read_stop(stream);

@@ -59,8 +59,14 @@ class Socket {
   // Why the TLS handshake or CertMatches rejected the peer's certificate.
   CertificateFault Fault() const;
 
-  void Connect(const core::Endpoint& to);
+  void Connect(const core::Endpoint& to, const Route& route);
   void Connect(const SocketAddress& to);
+  const core::DialProgress& Progress() const { return connector_ == nullptr ? progress_ : connector_->Progress(); }
+  // The endpoint given to Connect. Empty for an accepted socket.
+  const core::Endpoint& DialledTo() const { return dialled_to_; }
+  std::optional<SocketAddress> RemoteAddress() const;
+  // Whether the peer began with an HTTP request.
+  bool IsHttp() const;
   // Takes ownership of a connected descriptor. Returns a libuv status.
   int Open(Descriptor connected);
 
@@ -106,6 +112,9 @@ class Socket {
   core::ConnectionId id_;
   Handle* handle_ = nullptr;
   std::unique_ptr<Connector> connector_;  // while it connects
+  core::DialProgress progress_;
+  core::Endpoint dialled_to_;
+  std::string opening_;  // the first four bytes from the peer
   std::unique_ptr<TlsChannel> tls_;
   bool dialled_ = false;
   bool name_mismatch_ = false;

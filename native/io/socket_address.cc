@@ -36,18 +36,35 @@ std::string FormatSockaddr(const sockaddr* address) {
   return core::FormatEndpoint({host, port});
 }
 
+SocketAddress WithPort(SocketAddress address, uint16_t port) {
+  if (address.Family() == AF_INET6) {
+    reinterpret_cast<sockaddr_in6*>(&address.storage)->sin6_port = htons(port);
+  } else {
+    reinterpret_cast<sockaddr_in*>(&address.storage)->sin_port = htons(port);
+  }
+  return address;
+}
+
+std::optional<SocketAddress> RemoteAddressOf(int fd) {
+  SocketAddress address;
+  address.length = sizeof(address.storage);
+  if (getpeername(fd, reinterpret_cast<sockaddr*>(&address.storage), &address.length) != 0) return std::nullopt;
+  const auto* v6 = reinterpret_cast<const sockaddr_in6*>(&address.storage);
+  if (address.Family() != AF_INET6 || !IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr)) return address;
+  SocketAddress plain;
+  ParseLiteral({"0.0.0.0", ntohs(v6->sin6_port)}, &plain);
+  std::memcpy(&reinterpret_cast<sockaddr_in*>(&plain.storage)->sin_addr, v6->sin6_addr.s6_addr + 12, 4);
+  return plain;
+}
+
 std::vector<SocketAddress> AddressesOf(const addrinfo* found, uint16_t port) {
   std::vector<SocketAddress> addresses;
   for (const addrinfo* at = found; at != nullptr; at = at->ai_next) {
     if (at->ai_addrlen > sizeof(sockaddr_storage)) continue;
-    SocketAddress& address = addresses.emplace_back();
+    SocketAddress address;
     std::memcpy(&address.storage, at->ai_addr, at->ai_addrlen);
     address.length = at->ai_addrlen;
-    if (address.Family() == AF_INET6) {
-      reinterpret_cast<sockaddr_in6*>(&address.storage)->sin6_port = htons(port);
-    } else {
-      reinterpret_cast<sockaddr_in*>(&address.storage)->sin_port = htons(port);
-    }
+    addresses.push_back(WithPort(address, port));
   }
   return addresses;
 }

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <cstring>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,12 @@ std::string FormatSockaddr(const sockaddr* address);
 
 // Parses an IP literal, with a zone by name or number; false for a name.
 bool ParseLiteral(const core::Endpoint& endpoint, SocketAddress* address);
+
+// Returns an IPv4 or IPv6 address with another port.
+SocketAddress WithPort(SocketAddress address, uint16_t port);
+
+// Returns the remote address of a connected socket. An IPv4 peer of a dual-stack listener has its plain form.
+std::optional<SocketAddress> RemoteAddressOf(int fd);
 
 // Converts a getaddrinfo result, preserving its order and setting the port.
 std::vector<SocketAddress> AddressesOf(const addrinfo* found, uint16_t port);

@@ -130,6 +130,30 @@ TEST("a probe reports gone only after two refusals of its own dials") {
   CHECK(asked.a.Last(EventType::kProbed)->reason == static_cast<uint8_t>(ProbeOutcome::kGone));
 }
 
+TEST("the connect timeout doubles while a peer accepts but does not answer") {
+  Linked pair(1);
+  for (const uint32_t seconds : {1u, 2u, 4u, 8u, 8u}) {
+    const size_t failed = pair.a.Count(EventType::kLaneFailed);
+    pair.OpenByHand(Lane::kOrdinary, 7);
+    pair.world.Run(seconds * kSecondUs - 1000);
+    CHECK(pair.a.Count(EventType::kLaneFailed) == failed);
+    pair.world.Run(1000);
+    CHECK(pair.a.Count(EventType::kLaneFailed) == failed + 1);
+  }
+}
+
+TEST("the connect timeout excludes the lookup, and follows slow connects and handshakes") {
+  core::DialTimeouts timeouts(1000);
+  const auto allowed_ms = [&](uint64_t lookup_us, std::optional<uint64_t> connect_us) {
+    return timeouts.AllowedUs("a", false, core::DialProgress{false, lookup_us, connect_us}) / 1000;
+  };
+  CHECK(allowed_ms(3'000'000, std::nullopt) == 4000 && allowed_ms(50'000, 600'000) == 2450);
+  timeouts.OnHandshake("a", 900'000);
+  CHECK(allowed_ms(0, 1) == 3600 && allowed_ms(0, std::nullopt) == 2000);
+  timeouts.OnHandshake("a", 5000);
+  CHECK(allowed_ms(0, 1) == 1000);
+}
+
 TEST("an ack to an earlier dial answers a probe") {
   Asked asked;
   HandDriven dial = HandDriven::LastDial(asked.world, asked.a);

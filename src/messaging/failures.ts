@@ -103,6 +103,13 @@ export function forLackOfDescriptors(error: SkeinError, peer: Sender, what: stri
   return new SkeinError(error.code, message, { retryable: true })
 }
 
+/** Adds a failed lookup of the peer's name to an error that blames the peer or the network. */
+export function withLookupFailure(error: SkeinError, peer: Sender, failure: string | undefined): SkeinError {
+  if (failure !== undefined && (error.code === 'ERR_SKEIN_UNREACHABLE' || error.code === 'ERR_SKEIN_TIMEOUT'))
+    error.message += `. The DNS lookup of ${peer.address.host} failed (${failure})`
+  return error
+}
+
 /** Converts a failure frame to the caller's error. */
 export function remoteFailure(
   peer: Sender,

@@ -70,7 +70,14 @@ export interface Link extends AssociationClient<Topic> {
   readonly endpoint: Endpoint
   readonly association: Pick<
     Association<Topic, Link>,
-    'ended' | 'ordinary' | 'arrivals' | 'linked' | 'hasSocket' | 'gatedUntilMs' | 'lacksDescriptors'
+    | 'ended'
+    | 'ordinary'
+    | 'arrivals'
+    | 'linked'
+    | 'hasSocket'
+    | 'gatedUntilMs'
+    | 'lacksDescriptors'
+    | 'lookupFailure'
   >
   readonly sender: Sender
   readonly isCutOff: boolean

@@ -11,7 +11,7 @@ export const TRANSPORT_LIMITS = {
   controlOutboxBytesMax: 16 * 1024 * 1024,
   /** Connections that have not completed a handshake, per listener. */
   pendingHandshakesMax: 256,
-  /** Time from accept to a completed handshake. */
+  /** Time from accept to the hello, and again from the hello to `ready`. */
   handshakeTimeoutMs: 2000,
   /** Quarantined incarnations retained. The oldest is evicted first. */
   quarantinedMax: 65_536,
@@ -30,6 +30,13 @@ export const TRANSPORT_LIMITS = {
   proofBytes: 32,
   /** Addresses tried per DNS name. */
   resolvedAddressesMax: 16,
+  /** How long a lookup may take before the last good answer is used, and before a dial without one fails. */
+  lookupWaitMs: 500,
+  lookupTimeoutMs: 8000,
+  /** A refused connection shows that a process is gone only if the answer for its name is this recent. */
+  answerFreshMs: 5000,
+  /** How long the last good answer outlives the first answer that its name does not exist. */
+  missingNameMs: 30_000,
   /** Delay before the next address is tried in parallel (Happy Eyeballs). */
   nextAddressMs: 250,
   /** Idle time before TCP keepalive probes. A dead connection closes about 10 s later. */
@@ -52,6 +59,13 @@ export const CONTROL_LINK_LIMITS = {
   backoffFloorMs: 10,
   /** A connect pending for this long has probably lost its SYN, which TCP resends only after 1 s. */
   connectLostMs: 250,
+  /** A dial may take this many times as long as its TCP connect, or as the last handshake. */
+  dialMargin: 4,
+  /** The connect timeout grows to at most this multiple of `connectTimeoutMs`, and at most to this time. */
+  dialGrowthMax: 8,
+  dialTimeoutMaxMs: 10_000,
+  /** While its SYN is unanswered, a dial's timeout grows only to this time. */
+  unansweredConnectMaxMs: 2000,
   /** Immediate retries after `superseded` refusals, before backoff applies. */
   supersededRetriesMax: 3,
   /** How far an unauthenticated refusal may raise the dial number, so that it cannot exhaust the range. */

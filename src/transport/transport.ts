@@ -275,6 +275,8 @@ export type TransportEvent =
       readonly reason: 'refused' | 'timeout' | 'unreachable' | 'handshake' | 'noDescriptors'
       readonly attempts: number
       readonly retryInMs: number
+      /** The error code, if the lookup of the host name failed. `ETIMEOUT` if it has not answered. */
+      readonly lookupFailure?: string
     }
   /**
    * The peer refused the handshake. The dial is retried unless the reason is `quarantined` or `sameUid`.
@@ -342,6 +344,7 @@ export type TransportEvent =
       readonly lane: LaneName
       readonly dial: number
       readonly reason: 'noLink' | 'refused' | 'timeout' | 'unreachable' | 'handshake' | 'noDescriptors'
+      readonly lookupFailure?: string
     }
   /** A recorded heartbeat. `sentMs` is on the sender's monotonic clock, and `arrivedMs` on the local one. */
   | {
@@ -357,6 +360,8 @@ export type TransportEvent =
       readonly type: 'badInput'
       readonly remote: string
       readonly reason: BadInputReason
+      /** The peer sent an HTTP request. */
+      readonly isHttp?: true
       /** For `unauthenticated`: why the peer's certificate was rejected. */
       readonly certificate?: CertificateFault
       /** For `unauthenticated`: a problem that this node found in its own certificate. */

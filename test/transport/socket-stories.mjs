@@ -4,11 +4,15 @@
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
+import { createSocket } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
 import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
+import { connect, createServer } from 'node:net'
 import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import packet from 'dns-packet'
 
 const [built, transport, story] = process.argv.slice(2)
 const { createTransport, joinCluster, keepMajority } = await import(built)
@@ -23,10 +27,15 @@ const PATIENT = {
 assert.deepEqual(networkInterfaces(), {}, 'this changes the network: run it under unshare --net --mount')
 sh('ip link set lo up')
 
-function hosts(names) {
+function hosts(names, others = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'skein-hosts-'))
   const lines = Object.entries(names).flatMap(([name, list]) => list.map((ip) => `${ip} ${name}\n`))
-  const files = { hosts: lines.join(''), 'host.conf': 'multi on\n', 'nsswitch.conf': 'hosts: files\n' }
+  const files = {
+    hosts: lines.join(''),
+    'host.conf': 'multi on\n',
+    'nsswitch.conf': 'hosts: files\n',
+    ...others,
+  }
   for (const [name, text] of Object.entries(files)) {
     writeFileSync(join(folder, name), text)
     sh(`[ ! -e /etc/${name} ] || mount --bind ${join(folder, name)} /etc/${name}`)
@@ -94,6 +103,84 @@ async function names() {
   sh('ip route add 192.0.2.0/24 dev lo src 127.0.0.1')
   const partly = await start('partly:7004')
   assert.equal(await who(caller, 'partly:7004'), partly.uid)
+}
+
+/** Resolves every name to 127.0.0.1 after `delayMs`, or never if that is undefined. */
+async function nameServer() {
+  hosts(
+    {},
+    {
+      'nsswitch.conf': 'hosts: dns\n',
+      'resolv.conf': 'nameserver 127.0.0.1\noptions timeout:2 attempts:1\n',
+    },
+  )
+  const state = { delayMs: 0, asked: 0 }
+  const server = createSocket('udp4', (bytes, from) => {
+    const { id, questions } = packet.decode(bytes)
+    const answers = questions.filter(({ type }) => type === 'A').map((one) => ({ ...one, data: '127.0.0.1' }))
+    const reply = packet.encode({
+      type: 'response',
+      id,
+      flags: packet.RECURSION_AVAILABLE,
+      questions,
+      answers,
+    })
+    state.asked += 1
+    if (state.delayMs !== undefined)
+      setTimeout(() => server.send(reply, from.port, from.address), state.delayMs)
+  })
+  await once(server.bind(53, '127.0.0.1'), 'listening')
+  return state
+}
+
+async function lookups() {
+  const dns = await nameServer()
+  const named = (port) => start(`127.0.0.1:${port}`, { advertise: `n${port}.test:${port}`, dial: {} })
+  const [caller, first, second] = [await named(7001), await named(7002), await named(7003)]
+  const gated = []
+  caller.on('gated', (event) => gated.push(event))
+  dns.delayMs = 1200
+  assert.equal(await who(caller, 'n7002.test:7002'), first.uid)
+  assert.deepEqual(gated, [], 'the lookup does not count against the connect timeout')
+  dns.delayMs = 0
+  await who(caller, 'n7003.test:7003')
+
+  Object.assign(dns, { delayMs: undefined, asked: 0 })
+  await caller.request('n7002.test:7002', 'who', '', { lane: 'large' })
+  assert.equal(dns.asked, 0, 'a lane dials the address of its link')
+  // This node has accepted its link, and has never resolved the name.
+  await second.request('n7001.test:7001', 'who', '', { lane: 'large' })
+
+  await first.close()
+  await until(() => !caller.peers().some(({ uid, linked }) => uid === first.uid && linked), 'the link to end')
+  const successor = await named(7002)
+  assert.equal(await who(caller, 'n7002.test:7002'), successor.uid)
+  await assert.rejects(who(caller, 'new.test:7004'), { message: /DNS lookup of new.test failed/ })
+  assert.match(gated.at(-1).lookupFailure, /^(EAI_AGAIN|ETIMEOUT)$/)
+}
+
+async function slowPath() {
+  const callee = await start('127.0.0.1:7001', { advertise: '127.0.0.1:7002', unixSockets: false })
+  const proxy = createServer(async (near) => {
+    await sleep(
+      500,
+      near.on('error', () => {}),
+    )
+    near.pipe(connect(7001, '127.0.0.1').on('error', () => {})).pipe(near)
+  })
+  await once(proxy.listen(7002, '127.0.0.1'), 'listening')
+  const caller = await start('127.0.0.1:0', { dial: { connectTimeoutMs: 400 } })
+  await assert.rejects(who(caller, '127.0.0.1:7002'), { code: 'ERR_SKEIN_UNREACHABLE' })
+  let answer
+  for (let attempt = 0; attempt < 3; attempt += 1)
+    answer ??= await who(caller, '127.0.0.1:7002').catch(() => {})
+  assert.equal(answer, callee.uid)
+
+  const rejected = new Promise((resolve) =>
+    callee.on('badInput', (event) => event.reason === 'frameTooLarge' && resolve(event)),
+  )
+  connect(7001, '127.0.0.1').end('HEAD / HTTP/1.1\r\n\r\n').resume()
+  assert.equal((await rejected).isHttp, true)
 }
 
 async function ipv6() {
@@ -206,5 +293,5 @@ async function descriptors() {
   for (const { address, uid } of callees) assert.equal(await who(caller, address), uid)
 }
 
-await { names, ipv6, ownNames, reboot, vanish, descriptors }[story]()
+await { names, lookups, slowPath, ipv6, ownNames, reboot, vanish, descriptors }[story]()
 process.exit(0)

@@ -42,7 +42,7 @@ describe.each(KINDS)('an invalid TLS peer, on %s', (kind) => {
     ['a hello without TLS', Buffer.from([76, 0, 0, 0, 1, 2, 3, 4, 1, 0, 0, 0, ...new Uint8Array(68)])],
     ['a record that is no client hello', Buffer.from([0x16, 3, 1, 0, 4, 9, 0, 0, 0])],
     ['an alert', Buffer.from([0x15, 3, 3, 0, 2, 2, 40])],
-  ])('%s is counted as badMagic and closed', async (_, bytes) => {
+  ])('%s is counted as badMagic and closed', async (what, bytes) => {
     const [a, b] = await linked()
     const socket = plainTo(a.address)
     socket.write(bytes)
@@ -52,6 +52,7 @@ describe.each(KINDS)('an invalid TLS peer, on %s', (kind) => {
       type: 'badInput',
       remote: expect.stringMatching(/^127\.0\.0\.1:\d+$/),
       reason: 'badMagic',
+      ...(what.includes('HTTP') && { isHttp: true }),
     })
     await expectUndisturbed(harness, a, b)
   })

@@ -86,6 +86,8 @@ export type ShellEvent =
       readonly reason: Extract<TransportEvent, { type: 'gated' }>['reason']
       readonly attempts: number
       readonly retryInMs: number
+      /** The error code, if the lookup of the host name failed. `ETIMEOUT` if it has not answered. */
+      readonly lookupFailure?: string
     }
   /**
    * A peer refused the handshake. `isUnproven` is set if it did not prove that it knows the cluster secret.
@@ -108,6 +110,8 @@ export type ShellEvent =
       readonly type: 'connectionRejected'
       readonly remote: string
       readonly reason: BadInputReason
+      /** The peer sent an HTTP request, such as a health check. */
+      readonly isHttp?: true
       readonly node?: UniqueAddress
       readonly secrets?: SecretMismatch
       /** With `unauthenticated`: why the peer's certificate was rejected. */

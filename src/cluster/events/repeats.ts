@@ -1,6 +1,7 @@
 /**
- * Summarises repetitive log lines: shard starts and stops, and failed connection attempts. The first event of
- * a series is logged as usual, and the rest become one line per time window. Listeners still get every event.
+ * Summarises repetitive log lines: shard starts and stops, failed dials and rejected connections. The first
+ * event of a series is logged as usual, and the rest become one line per time window. Listeners still get every
+ * event.
  */
 import { formatAddress } from '../../core/model/address.js'
 import type { ShellClock } from '../../time/clock.js'
@@ -9,12 +10,15 @@ import type { ShellEvent } from './events.js'
 
 const SHARD_WINDOW_MS = 1000
 const DIAL_WINDOW_MS = 30_000
+const PROBE_WINDOW_MS = 600_000
 /** Events of further series are logged individually. */
 const SERIES_MAX = 1024
 
 interface Series {
   readonly level: EventText['level']
   readonly windowMs: number
+  /** The length of the windows after the first, for a series with long gaps. */
+  readonly laterWindowMs?: number
   /** Describes `count` repeats. Events with the same description form one series. */
   readonly describe: (count: number) => string
 }
@@ -22,16 +26,42 @@ interface Series {
 function seriesOf(event: ShellEvent): Series | undefined {
   if (event.type === 'gated' || event.type === 'refused') {
     const outcome = event.type === 'gated' ? 'failed' : 'rejected'
+    const lookup = event.type === 'gated' ? event.lookupFailure : undefined
+    const why = lookup === undefined ? event.reason : `DNS lookup: ${lookup}`
     const describe = (count: number) =>
-      `${count} more connection attempt(s) to ${formatAddress(event.address)} ${outcome} (${event.reason})`
+      `${count} more connection attempt(s) to ${formatAddress(event.address)} ${outcome} (${why})`
     return { level: event.type === 'gated' ? 'info' : 'warn', windowMs: DIAL_WINDOW_MS, describe }
   }
+  if (event.type === 'connectionRejected') return rejectionsOf(event)
   if (event.type !== 'unitStarted' && event.type !== 'unitStopped') return undefined
   const name = /^(.+)#\d+$/.exec(event.unit)?.[1]
   if (name === undefined) return undefined
   const [verb, reason] = event.type === 'unitStarted' ? ['started', ''] : ['stopped', ` (${event.reason})`]
   const describe = (count: number) => `${verb} ${count} more shard(s) of ${name} on this node${reason}`
   return { level: 'info', windowMs: SHARD_WINDOW_MS, describe }
+}
+
+/** The rejections that health checks and scans cause. They come from many hosts, often a minute apart. */
+const OF_PROBES: ReadonlySet<string> = new Set([
+  'frameTooLarge',
+  'frameTooShort',
+  'badMagic',
+  'truncatedFrame',
+  'handshakeTimeout',
+  'tooManyConnections',
+])
+
+function rejectionsOf(event: Extract<ShellEvent, { type: 'connectionRejected' }>): Series {
+  const { reason, certificate, secrets, node, remote } = event
+  const what = event.isHttp === true ? 'HTTP request(s)' : 'connection(s)'
+  const why = event.isHttp === true ? '' : ` (${[reason, certificate ?? secrets].filter(Boolean).join(', ')})`
+  if (OF_PROBES.has(reason) || certificate === 'missing') {
+    const describe = (count: number) => `closed ${count} more ${what} to the cluster port${why}`
+    return { level: 'warn', windowMs: DIAL_WINDOW_MS, laterWindowMs: PROBE_WINDOW_MS, describe }
+  }
+  const peer = node?.nodeId ?? remote.replace(/:\d+$/, '')
+  const describe = (count: number) => `closed ${count} more ${what} with ${peer}${why}`
+  return { level: 'warn', windowMs: DIAL_WINDOW_MS, describe }
 }
 
 export class RepeatSummary {
@@ -70,8 +100,9 @@ export class RepeatSummary {
     const { series, count, timer } = this.#windows.get(key)!
     timer.cancel()
     this.#windows.delete(key)
-    if (count === 0) return
-    if (!this.#isClosed) this.#open(key, series)
-    this.#write({ level: series.level, text: series.describe(count) }, count)
+    const { laterWindowMs = series.windowMs } = series
+    const continues = count > 0 || laterWindowMs > series.windowMs
+    if (continues && !this.#isClosed) this.#open(key, { ...series, windowMs: laterWindowMs })
+    if (count > 0) this.#write({ level: series.level, text: series.describe(count) }, count)
   }
 }

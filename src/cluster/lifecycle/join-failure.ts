@@ -16,7 +16,7 @@ export function attemptText(error: unknown): string {
   return message.endsWith(CLOSED) ? message.slice(0, -CLOSED.length) : message
 }
 
-type SeedState = 'answers' | 'refuses' | 'hangsUp' | 'gone' | 'silent' | 'undialled'
+type SeedState = 'answers' | 'refuses' | 'hangsUp' | 'gone' | 'silent' | 'undialled' | 'unresolved'
 
 interface Outcome {
   readonly state: SeedState
@@ -43,7 +43,10 @@ export class SeedOutcomes {
       const tries = event.attempts === 1 ? '1 attempt' : `${event.attempts} attempts`
       // Keeps the more specific reason of the preceding `refused` event.
       if (event.reason === 'handshake' && this.#stateOf(formatAddress(event.address)) === 'refuses') return
-      this.#note(event.address, STATES[event.reason] ?? 'silent', `${GATES[event.reason]} (${tries})`)
+      const { address, reason, lookupFailure } = event
+      if (lookupFailure === undefined)
+        this.#note(address, STATES[reason] ?? 'silent', `${GATES[reason]} (${tries})`)
+      else this.#note(address, 'unresolved', `the DNS lookup failed with ${lookupFailure} (${tries})`)
     } else if (event.type === 'refused') {
       const text = certificateText(event) ?? REFUSALS[event.reason] ?? event.reason
       this.#note(event.address, 'refuses', text, event.reason === 'unauthenticated')
@@ -79,6 +82,7 @@ export class SeedOutcomes {
       string[],
     ]
     const hangingUp = named('hangsUp')
+    const unresolved = named('unresolved')
     return [
       ...(answering.length === 0
         ? []
@@ -92,6 +96,9 @@ export class SeedOutcomes {
       ...(hangingUp.length === 0
         ? []
         : [`Check that a node listens at ${hangingUp.join(', ')}, and that all nodes have \`tls\`, or none`]),
+      ...(unresolved.length === 0
+        ? []
+        : [`Check the name server and the spelling of ${unresolved.join(', ')}`]),
       ...(named('undialled').length === 0 ? [] : ['Raise the limit of file descriptors (ulimit -n)']),
       ...(this.#isSeed
         ? []

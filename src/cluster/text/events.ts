@@ -157,8 +157,13 @@ export function eventText(event: ShellEvent): EventText {
   }
 }
 
-function redialText({ address, reason, attempts, retryInMs }: EventOf<'gated'>): EventText {
+function redialText({ address, reason, attempts, retryInMs, lookupFailure }: EventOf<'gated'>): EventText {
   const text = `cannot connect to ${formatAddress(address)} (${reason}, attempt ${attempts}); retrying in ${Math.round(retryInMs)} ms`
+  if (lookupFailure !== undefined) {
+    // A name that does not exist is normal while its node is starting.
+    const level = lookupFailure === 'ENOTFOUND' ? 'info' : 'warn'
+    return { level, text: `${text}. The DNS lookup of ${address.host} failed (${lookupFailure})` }
+  }
   return { level: attempts === 1 ? 'info' : 'debug', text }
 }
 
@@ -202,6 +207,8 @@ const REJECTION_HINTS: Partial<Record<EventOf<'connectionRejected'>['reason'], s
 
 function rejectedText(event: EventOf<'connectionRejected'>): string {
   const { remote, reason, node, secrets } = event
+  if (event.isHttp === true)
+    return `an HTTP request from ${remote} was closed: this is the cluster port. Point health checks at /health/ready on the management port, or use a TCP check`
   const fault = certificateText(event)
   if (fault !== undefined) return `a connection with ${remote} was closed: ${fault}`
   if (reason === 'tooManyConnections')

@@ -22,6 +22,7 @@ import {
   timeoutError,
   tooManyRequests,
   UnsentError,
+  withLookupFailure,
 } from '../failures.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
@@ -207,7 +208,7 @@ export class OutboundRequests {
     const { association, sender } = this.link
     const reported = association.lacksDescriptors
       ? forLackOfDescriptors(error, sender, whatOf({ topic }))
-      : error
+      : withLookupFailure(error, sender, association.lookupFailure)
     reject(about(reported, sender, topic, maybeHandled))
   }
 
@@ -260,10 +261,9 @@ export class OutboundRequests {
     if (this.link.endpoint.plane.relayMonitor?.mayFindRelay(this.link) === true) return
     if (association.lacksDescriptors) throw new NoDescriptorsError(this.link.sender, whatOf({ topic }))
     const leftMs = Math.max(0, Math.round(association.gatedUntilMs - this.link.endpoint.plane.nowMs()))
-    throw new UnsentError(
-      this.link.sender,
-      `cannot connect to ${peerText(this.link.sender)}; the next attempt is in ${leftMs} ms`,
-    )
+    const { sender } = this.link
+    const why = `cannot connect to ${peerText(sender)}; the next attempt is in ${leftMs} ms`
+    throw withLookupFailure(new UnsentError(sender, why), sender, association.lookupFailure)
   }
 
   onResponse(correlation: number, bytes: Uint8Array, from: number, to: number): void {

@@ -1,7 +1,7 @@
 /** Creates, looks up and destroys the connections of one engine. Iterates in creation order. */
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
-import { TRANSPORT_LIMITS } from '../limits.js'
+import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { LaneName } from '../transport.js'
 import { Connection } from './connection.js'
 import type { ConnectionId } from './io.js'
@@ -41,7 +41,7 @@ export class ConnectionTable {
     return this.connections.values()
   }
 
-  /** Adds an outbound control connection. One timeout covers its connect and its handshake. */
+  /** Adds an outbound control connection. One adaptive timeout covers its connect and its handshake. */
   addDial(target: Target, expected: Uid | undefined): Connection {
     const connection = this.addOutbound(target.address, expected)
     connection.target = target
@@ -63,6 +63,21 @@ export class ConnectionTable {
     const { deadlines, nowMs } = this.context
     deadlines.set(connection.deadline, nowMs + TRANSPORT_LIMITS.handshakeTimeoutMs)
     return connection
+  }
+
+  /** Called at a dial's deadline. Sets a later one and returns true if the dial is entitled to more time. */
+  extendDial(connection: Connection): boolean {
+    const { deadlines, nowMs, options, timeouts } = this.context
+    const { remote, startedMs } = connection
+    const progress = options.progressOf?.(connection.id)
+    const isOpen = connection.phase !== 'connecting'
+    // The adapter bounds the lookup.
+    const dueMs = progress?.isLookingUp
+      ? nowMs + CONTROL_LINK_LIMITS.tickMs
+      : startedMs + timeouts.allowedMs(remote, isOpen, progress)
+    if (dueMs > nowMs) deadlines.set(connection.deadline, dueMs)
+    else timeouts.onTimeout(remote, isOpen, progress)
+    return dueMs > nowMs
   }
 
   /** Closes immediately, discarding unsent data. */
@@ -111,6 +126,7 @@ export class ConnectionTable {
 
   private add(id: ConnectionId, remote: string, phase: 'connecting' | 'awaitHello'): Connection {
     const connection = new Connection(id, remote, phase, (self) => new Deadline(() => this.onDeadline(self)))
+    connection.startedMs = this.context.nowMs
     this.connections.set(id, connection)
     return connection
   }

@@ -30,6 +30,8 @@ export class Connection {
   readonly buffer = new FrameBuffer()
   /** The dial or handshake timeout, and later the drain timeout. */
   readonly deadline: Deadline
+  /** When it was dialled or accepted. */
+  startedMs = 0
   /** Connections of one pair are ranked by dial number, then by the dialler's uid. */
   dial = 0
   dialUid: Uid = ''

@@ -56,6 +56,7 @@ export class ControlLinks {
     connection.pendingInbound = false
     context.deadlines.clear(connection.deadline)
     context.counters.handshakesCompleted += 1
+    context.noteHandshake(connection)
     peer.noteDial(connection.dial)
     if (!this.wouldWin(peer, connection.dial, connection.dialUid)) {
       // Drop its messages: it has no session here, and they could overtake those of the link.
@@ -66,6 +67,7 @@ export class ControlLinks {
     connection.phase = 'linked'
     this.peers.setLink(peer, connection, hello.advertised)
     context.counters.linksUp += 1
+    if (connection.address === undefined) context.options.onLinkAccepted?.(connection.id, hello.advertised)
     const features = hello.hasSystemLanes && { hasSystemLanes: true as const }
     context.emit({ type: 'linkUp', peer: peerHello(connection), session: connection.session, ...features })
     // Notify the watcher first, because the dialler reads its `redial` flag.

@@ -195,7 +195,14 @@ export class Dialler {
     target.notBeforeMs = context.nowMs + retryInMs
     if (this.nextDialPlan(target) !== undefined) {
       const { address, attempts } = target
-      context.emit({ type: 'gated', address, reason, attempts, retryInMs })
+      context.emit({
+        type: 'gated',
+        address,
+        reason,
+        attempts,
+        retryInMs,
+        ...context.lookupOf(address, reason),
+      })
     }
     this.schedule(target)
   }

@@ -28,7 +28,12 @@ import {
   type Hello,
   hasHelloMagic,
 } from '../../wire/hello.js'
-import { CONTROL_LINK_LIMITS, PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from '../limits.js'
+import {
+  CONTROL_LINK_LIMITS,
+  PROTOCOL_VERSION_MAX,
+  PROTOCOL_VERSION_MIN,
+  TRANSPORT_LIMITS,
+} from '../limits.js'
 import type { BadInputReason, RefusalReason as RefusalName, Stranger } from '../transport.js'
 import { type Connection, identityOf, peerHello } from './connection.js'
 import type { ControlLinks } from './control-links.js'
@@ -102,6 +107,7 @@ export class Handshake {
     connection.dial = hello.dial
     connection.dialUid = hello.uid
     connection.phase = 'awaitReady'
+    this.context.deadlines.set(connection.deadline, this.context.nowMs + TRANSPORT_LIMITS.handshakeTimeoutMs)
     this.acknowledge(connection, frame.body, hello)
   }
 

@@ -18,6 +18,14 @@ export type ConnectionId = number
 /** Why a dial did not connect. Only `refused` shows that no process is listening. */
 export type DialFailure = 'refused' | 'timeout' | 'unreachable' | 'noDescriptors'
 
+/** How far a dial on a real socket has come. */
+export interface DialProgress {
+  readonly isLookingUp: boolean
+  readonly lookupMs: number
+  /** The duration of the TCP connect, once it has succeeded. */
+  readonly connectMs: number | undefined
+}
+
 export type Input =
   /** The listener is bound; until then nothing is dialled. */
   | { readonly type: 'started'; readonly bind: Address; readonly advertised: Address }
@@ -56,7 +64,13 @@ export type Input =
   | { readonly type: 'deadline' }
 
 export type Effect =
-  | { readonly type: 'dial'; readonly connection: ConnectionId; readonly address: Address }
+  /** A lane names its control `link`, whose remote address saves a lookup. */
+  | {
+      readonly type: 'dial'
+      readonly connection: ConnectionId
+      readonly address: Address
+      readonly link?: ConnectionId
+    }
   /** Appends to the connection's stream. The adapter owns the bytes from here on. */
   | { readonly type: 'write'; readonly connection: ConnectionId; readonly bytes: Uint8Array }
   /** Flush, shutdown(SHUT_WR), keep reading to EOF, close. */

@@ -37,7 +37,7 @@ export class Lanes {
     const address = peer.address!
     const connection = this.connections.addLaneDial({ uid, lane, dial, address })
     this.dialing += 1
-    context.push({ type: 'dial', connection: connection.id, address })
+    context.push({ type: 'dial', connection: connection.id, address, link: peer.link.id })
   }
 
   /** Dialler: handles a validated ack. */
@@ -57,6 +57,7 @@ export class Lanes {
     const { context } = this
     this.connections.forget(connection)
     context.counters.lanesOpened += 1
+    context.noteHandshake(connection)
     const { hostTag } = context.options
     const isSameHost = hostTag !== undefined && connection.hello!.hostTag === hostTag
     context.push({
@@ -74,7 +75,8 @@ export class Lanes {
   /** Reports a failed dial. The caller has already closed or forgotten the connection. */
   onFailure(connection: Connection, reason: DialFailure | 'handshake'): void {
     this.dialing -= 1
-    this.raiseFailed(connection.expected!, connection.lane!, connection.dial, reason)
+    const lookup = this.context.lookupOf(connection.address!, reason)
+    this.raiseFailed(connection.expected!, connection.lane!, connection.dial, reason, lookup)
   }
 
   /** Aborts lane handshakes with `uid`. Sends no control frame: the peer may already expect data frames. */
@@ -90,8 +92,14 @@ export class Lanes {
     }
   }
 
-  private raiseFailed(uid: Uid, lane: LaneName, dial: number, reason: LaneFailure): void {
+  private raiseFailed(
+    uid: Uid,
+    lane: LaneName,
+    dial: number,
+    reason: LaneFailure,
+    lookup?: { lookupFailure: string },
+  ): void {
     this.context.counters.laneDialsFailed += 1
-    this.context.emit({ type: 'laneFailed', uid, lane, dial, reason })
+    this.context.emit({ type: 'laneFailed', uid, lane, dial, reason, ...lookup })
   }
 }

@@ -1,5 +1,5 @@
 /** State shared by the parts of one engine: options, current time, deadlines, counters and effects. */
-import type { Address } from '../../core/model/address.js'
+import { type Address, formatAddress } from '../../core/model/address.js'
 import { LocalHealth } from '../../detectors/local-health.js'
 import { DeadlineHeap } from '../../time/deadlines.js'
 import type { Hello } from '../../wire/hello.js'
@@ -17,7 +17,8 @@ import type {
 import { Authenticator, type EngineAuth } from './auth.js'
 import type { Connection } from './connection.js'
 import { createCounters } from './counters.js'
-import type { ConnectionId, Effect } from './io.js'
+import { DialTimeouts } from './dial-timeouts.js'
+import type { ConnectionId, DialProgress, Effect } from './io.js'
 
 export interface ControlPlaneOptions extends TransportOptions {
   /** Uniform in [0, 1); drawn for jitter only. */
@@ -32,6 +33,13 @@ export interface ControlPlaneOptions extends TransportOptions {
   readonly authorize?: (connection: ConnectionId, hello: Hello) => boolean
   /** Explains why a connection was rejected as `unauthenticated`, if its certificate was the cause. */
   readonly certificateFaultOf?: (connection: ConnectionId) => CertificateFault | undefined
+  /** Whether a connection began with an HTTP request. */
+  readonly isHttp?: (connection: ConnectionId) => boolean
+  readonly progressOf?: (connection: ConnectionId) => DialProgress | undefined
+  /** The error code of the last lookup of a host name, if it failed. */
+  readonly lookupFailureOf?: (host: string) => string | undefined
+  /** An inbound connection has become the link to a node that advertises this address. */
+  readonly onLinkAccepted?: (connection: ConnectionId, advertised: Address) => void
 }
 
 const NO_ADDRESS: Address = { host: '', port: 0 }
@@ -44,6 +52,7 @@ export class PlaneContext {
   /** Total length of local pauses. The detectors' clock runs this far behind `nowMs`. */
   pausedMs = 0
   readonly health = new LocalHealth()
+  readonly timeouts: DialTimeouts
   heartbeat: HeartbeatOptions
   recordsBeats = false
   started = false
@@ -58,6 +67,7 @@ export class PlaneContext {
   constructor(readonly options: ControlPlaneOptions) {
     const { secrets, auth } = options
     this.heartbeat = options.heartbeat
+    this.timeouts = new DialTimeouts(options.dial.connectTimeoutMs)
     checkSecrets(secrets)
     if (secrets !== undefined && auth === undefined)
       throw new TypeError('`auth` is required when `secrets` is set')
@@ -129,7 +139,22 @@ export class PlaneContext {
   ): void {
     this.counters[`badInput.${reason}`] += 1
     const certificate = reason === 'unauthenticated' ? this.options.certificateFaultOf?.(id) : undefined
-    this.emit({ type: 'badInput', remote, reason, ...stranger, ...(certificate && { certificate }) })
+    const http = this.options.isHttp?.(id) === true ? { isHttp: true as const } : undefined
+    this.emit({ type: 'badInput', remote, reason, ...http, ...stranger, ...(certificate && { certificate }) })
+  }
+
+  /** Returns the event field that names a failed lookup, if that may explain why a dial failed. */
+  lookupOf({ host }: Address, reason: string): { lookupFailure: string } | undefined {
+    const mayExplain = reason === 'timeout' || reason === 'unreachable'
+    const lookupFailure = mayExplain ? this.options.lookupFailureOf?.(host) : undefined
+    return lookupFailure === undefined ? undefined : { lookupFailure }
+  }
+
+  /** Adapts the timeout of later dials to a handshake that has just completed. */
+  noteHandshake({ address, remote, hello, startedMs }: Connection): void {
+    const tookMs = this.nowMs - startedMs
+    if (address !== undefined) this.timeouts.onHandshake(remote, tookMs)
+    this.timeouts.onHandshake(formatAddress(hello!.advertised), tookMs)
   }
 
   /** Builds this node's hello or hello ack, with a fresh nonce if it has secrets. */

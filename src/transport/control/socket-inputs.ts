@@ -88,9 +88,11 @@ export class SocketInputs {
   onDeadline(connection: Connection): void {
     switch (connection.phase) {
       case 'connecting':
+        if (this.connections.extendDial(connection)) return
         this.connections.destroy(connection)
         return this.dialFailed(connection, 'timeout')
       case 'helloSent':
+        if (this.connections.extendDial(connection)) return
         this.connections.reset(connection)
         return this.dialFailed(connection, 'timeout')
       case 'awaitHello':

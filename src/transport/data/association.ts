@@ -39,6 +39,8 @@ export class Association<T, C> {
   gatedUntilMs: number | undefined
   /** The last link or lane dial failed because this process ran out of file descriptors. */
   lacksDescriptors = false
+  /** The error code, if the last dial failed along with the lookup of the peer's name. */
+  lookupFailure: string | undefined
   /** The one lane dial in flight. */
   opening: Lane<T> | undefined
   /** Reopen attempts since the last ack. Determines the backoff. */

@@ -228,7 +228,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       case 'laneOpened':
         return isDataLane(event.lane) ? this.onLaneOpened(event, event.lane) : event.socket.destroy()
       case 'laneFailed':
-        if (isDataLane(event.lane)) this.dials.onFailed(this.table.get(event.uid), event.lane, event.reason)
+        if (isDataLane(event.lane)) this.dials.onFailed(this.table.get(event.uid), event.lane, event)
         return
       case 'quarantinedBy':
         return this.endPeer(event.uid, 'quarantined')
@@ -325,11 +325,12 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (association.hasWork) this.dials.startLost(association)
   }
 
-  private onGated({ address, reason, retryInMs }: EventOf<'gated'>): void {
+  private onGated({ address, reason, retryInMs, lookupFailure }: EventOf<'gated'>): void {
     const association = this.table.at(addressKey(address))
     if (association === undefined || association.linked) return
     association.gatedUntilMs = this.turnMs + retryInMs
     association.lacksDescriptors = reason === 'noDescriptors'
+    association.lookupFailure = lookupFailure
     const { client, hasSocket } = association
     if (!hasSocket && this.relayMonitor?.takesOver(client) !== true) client.onUnreachable()
   }
@@ -355,6 +356,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     }
     association.nodeId = peer.nodeId
     association.lacksDescriptors = false
+    association.lookupFailure = undefined
     const lane = this.lane(association, name)
     if (association.opening === lane && event.socket.via === undefined) association.opening = undefined
     const had = lane.socket !== undefined

@@ -89,11 +89,16 @@ export class LaneDials<T, C> {
     }
   }
 
-  onFailed(association: Association<T, C> | undefined, name: DataLane, reason: string): void {
+  onFailed(
+    association: Association<T, C> | undefined,
+    name: DataLane,
+    { reason, lookupFailure }: { reason: string; lookupFailure?: string },
+  ): void {
     const lane = association?.laneOf(name)
     if (association === undefined || lane === undefined) return
     if (association.opening === lane) association.opening = undefined
     association.lacksDescriptors = reason === 'noDescriptors'
+    association.lookupFailure = lookupFailure
     if (lane.socket === undefined) this.planReopen(association)
     else this.openNext(association)
   }

@@ -57,7 +57,9 @@ export class LoopSocket implements LaneSocket {
     this.posted = false
     const { handler, pieces } = this
     if (!this.isReading || handler === undefined || pieces.length === 0) return
-    const whole = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces, this.bytes)
+    const joined = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces, this.bytes)
+    // Pass a plain Uint8Array, because `Buffer.slice` does not copy.
+    const whole = new Uint8Array(joined.buffer, joined.byteOffset, joined.length)
     this.pieces = []
     this.bytes = 0
     const taken = handler.onData(whole, 0, whole.length)

@@ -136,7 +136,14 @@ export class EventDecoder {
       }
       case EventCode.laneFailed: {
         const reason = named(LANE_FAILED_REASONS, this.reasonAt(at))
-        return { type: 'laneFailed', uid, lane: this.laneAt(at), dial: this.attemptsAt(at), reason }
+        return {
+          type: 'laneFailed',
+          uid,
+          lane: this.laneAt(at),
+          dial: this.attemptsAt(at),
+          reason,
+          ...this.lookupAt(at),
+        }
       }
       case EventCode.laneOpened: {
         const lane = this.laneAt(at)
@@ -169,7 +176,14 @@ export class EventDecoder {
     switch (code) {
       case EventCode.gated: {
         const attempts = this.attemptsAt(at)
-        return { type: 'gated', address, reason: named(GATED_REASONS, reason), attempts, retryInMs: ms }
+        return {
+          type: 'gated',
+          address,
+          reason: named(GATED_REASONS, reason),
+          attempts,
+          retryInMs: ms,
+          ...this.lookupAt(at),
+        }
       }
       case EventCode.refused:
         return {
@@ -188,6 +202,7 @@ export class EventDecoder {
           type: 'badInput',
           remote: this.textAt(at),
           reason: named(BAD_INPUT_REASONS, reason),
+          ...(this.view.getUint32(at + 16, true) === 1 ? { isHttp: true as const } : {}),
           ...this.strangerAt(at),
           ...this.certificateAt(at),
         }
@@ -254,6 +269,12 @@ export class EventDecoder {
   private certificateAt(at: number): { certificate: CertificateFault } | undefined {
     const certificate = CERTIFICATE_FAULTS[this.attemptsAt(at)]
     return certificate && { certificate }
+  }
+
+  /** Reads the failed lookup of a `gated` or `laneFailed` event. */
+  private lookupAt(at: number): { lookupFailure: string } | undefined {
+    const lookupFailure = this.textAt(at)
+    return lookupFailure === '' ? undefined : { lookupFailure }
   }
 
   private textAt(at: number): string {

@@ -2,17 +2,16 @@
  * Resolves a host and races connects to its addresses, like `native/io/connector.h`. Node's own
  * `autoSelectFamily` cancels each attempt when it starts the next, so it misses addresses slower than 250 ms.
  */
-import type { LookupAddress } from 'node:dns'
-import { lookup } from 'node:dns/promises'
 import { closeSync, openSync } from 'node:fs'
 import { connect, isIP, type Socket } from 'node:net'
 import { devNull, networkInterfaces } from 'node:os'
 import type { Address } from '../../core/model/address.js'
 import type { DialFailure } from '../control/io.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
+import type { Resolver } from './resolver.js'
 import { dialFailure } from './socket-errors.js'
 
-const { keepAliveMs, nextAddressMs, resolvedAddressesMax } = TRANSPORT_LIMITS
+const { keepAliveMs, nextAddressMs, lookupWaitMs, lookupTimeoutMs } = TRANSPORT_LIMITS
 
 /** All connections use TCP keepalive, because an unwatched link has no heartbeats to detect a dead peer. */
 export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: keepAliveMs } as const
@@ -23,35 +22,84 @@ export interface ConnectorEvents {
   onFailed(reason: DialFailure): void
 }
 
+/** How a dial finds its addresses. */
+export interface Route {
+  readonly resolver: Resolver
+  /** For a lane: the remote IP address of its control link. */
+  readonly linkIp?: string | undefined
+  /** The link was dialled to the same name, so its address needs no lookup. */
+  readonly isSameName?: boolean
+}
+
 export class Connector {
+  readonly progress = { isLookingUp: false, lookupMs: 0, connectMs: undefined as number | undefined }
+  private readonly startedMs = performance.now()
   private candidates: string[] = []
   private readonly attempts = new Set<Socket>()
   private readonly errors: Error[] = []
   private timer: NodeJS.Timeout | undefined
   private isStopped = false
+  /** The candidates come from an answer that may be outdated. */
+  private isStale = false
 
   constructor(
     private readonly address: Address,
+    private readonly route: Route,
     private readonly events: ConnectorEvents,
   ) {
-    const begin = (hosts: string[]) => {
-      this.candidates = hosts
-      this.tryNext()
+    const { host } = address
+    if (isIP(host) !== 0) this.begin([withNamedZone(host)])
+    else if (route.isSameName === true && route.linkIp !== undefined) this.begin([route.linkIp])
+    else {
+      this.progress.isLookingUp = true
+      const runningMs = route.resolver.ask(host, this.endLookup)
+      const waitMs = this.known().length === 0 ? lookupTimeoutMs : Math.max(0, lookupWaitMs - runningMs)
+      this.timer = setTimeout(this.endLookup, waitMs)
     }
-    if (isIP(address.host) !== 0) begin([withNamedZone(address.host)])
-    else
-      void addressesOf(address.host).then(begin, (error: Error) => {
-        this.errors.push(error)
-        this.tryNext()
-      })
   }
 
   /** Cancels all attempts. No callback follows. */
   stop(): void {
     this.isStopped = true
+    this.route.resolver.cancel(this.address.host, this.endLookup)
     clearTimeout(this.timer)
     for (const socket of this.attempts) socket.destroy()
     this.attempts.clear()
+  }
+
+  /** The last good answer. Without a fresh one, a lane also tries the address of its link. */
+  private known(): string[] {
+    const { resolver, linkIp } = this.route
+    const found = resolver.lastGood(this.address.host)
+    const isEnough = found.length > 0 && resolver.isFresh(this.address.host)
+    return linkIp === undefined || isEnough || found.includes(linkIp) ? [...found] : [...found, linkIp]
+  }
+
+  private readonly endLookup = (): void => {
+    const { resolver } = this.route
+    resolver.cancel(this.address.host, this.endLookup)
+    this.progress.isLookingUp = false
+    this.progress.lookupMs = performance.now() - this.startedMs
+    this.isStale = !resolver.isFresh(this.address.host)
+    const hosts = this.known()
+    try {
+      // Without file descriptors, the resolver reports an unknown name. This throws the real error.
+      if (hosts.length === 0) closeSync(openSync(devNull, 'r'))
+    } catch (error) {
+      this.errors.push(error as Error)
+    }
+    this.begin(hosts)
+  }
+
+  private begin(hosts: string[]): void {
+    this.candidates = hosts
+    this.tryNext()
+  }
+
+  private fail(): void {
+    const reason = dialFailure(new AggregateError(this.errors))
+    // `refused` implies that the process is gone, but it may only have moved.
+    this.events.onFailed(reason === 'refused' && this.isStale ? 'unreachable' : reason)
   }
 
   private tryNext(): void {
@@ -59,7 +107,7 @@ export class Connector {
     clearTimeout(this.timer)
     const host = this.candidates.shift()
     if (host === undefined) {
-      if (this.attempts.size === 0) this.events.onFailed(dialFailure(new AggregateError(this.errors)))
+      if (this.attempts.size === 0) this.fail()
       return
     }
     const socket = connect({ host, port: this.address.port, allowHalfOpen: true, ...KEEP_ALIVE })
@@ -70,32 +118,13 @@ export class Connector {
       this.tryNext()
     })
     socket.once('connect', () => {
+      this.progress.connectMs = performance.now() - this.startedMs - this.progress.lookupMs
       this.attempts.delete(socket)
       this.stop()
       this.events.onConnected(socket)
     })
     if (this.candidates.length > 0) this.timer = setTimeout(() => this.tryNext(), nextAddressMs)
   }
-}
-
-async function addressesOf(name: string): Promise<string[]> {
-  try {
-    return interleaveFamilies(await lookup(name, { all: true, verbatim: true }))
-  } catch (error) {
-    // Without file descriptors, the resolver reports an unknown name. This throws the real error.
-    closeSync(openSync(devNull, 'r'))
-    throw error
-  }
-}
-
-/** Removes duplicates and alternates IPv4 and IPv6, so that a broken family costs only one attempt. */
-function interleaveFamilies(found: readonly LookupAddress[]): string[] {
-  const [first = [], second = []] = [true, false].map((isFirst) => [
-    ...new Set(
-      found.filter(({ family }) => (family === found[0]?.family) === isFirst).map((one) => one.address),
-    ),
-  ])
-  return found.flatMap((_, at) => [first[at] ?? [], second[at] ?? []].flat()).slice(0, resolvedAddressesMax)
 }
 
 /** Converts a numeric IPv6 zone to an interface name. Node ignores numeric zones, except on Windows. */

@@ -25,7 +25,7 @@ export interface TlsHandshake {
   /** The handshake completed. The callee must still check `socket.authorized`. */
   onSecure(socket: TLSSocket): void
   /** The connection is about to close. */
-  onFault(fault: TlsFault): void
+  onFault(fault: TlsFault, error: NodeJS.ErrnoException): void
 }
 
 export class MutualTls {
@@ -49,7 +49,7 @@ export class MutualTls {
     })
     this.server.on('tlsClientError', (error, socket) => {
       const fault = tlsFault(socket, error)
-      if (fault !== undefined) this.take(socket)?.onFault(fault)
+      if (fault !== undefined) this.take(socket)?.onFault(fault, error)
     })
   }
 

@@ -5,10 +5,10 @@
 import { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { type Address, formatAddress } from '../../core/model/address.js'
-import type { DialFailure } from '../control/io.js'
+import type { DialFailure, DialProgress } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
 import type { CertificateFault } from '../transport.js'
-import { Connector } from './connector.js'
+import { Connector, type Route } from './connector.js'
 import { type MutualTls, namesHost } from './mutual-tls.js'
 import { NetLaneSocket } from './net-lane-socket.js'
 import { certificateFault, dialFailure, isReset, type TlsFault, tlsFault } from './socket-errors.js'
@@ -29,6 +29,20 @@ const COALESCE_BYTES_MAX = 256 * 1024
 
 const PORT_MAX = 65_535
 
+/** The first four bytes of HTTP requests. As a frame length, each is far above the limit. */
+const HTTP_OPENINGS = new Set([
+  'GET ',
+  'HEAD',
+  'POST',
+  'PUT ',
+  'DELE',
+  'OPTI',
+  'PATC',
+  'CONN',
+  'TRAC',
+  'PRI ',
+])
+
 type State =
   /** A dial whose connect is pending. */
   | 'connecting'
@@ -39,6 +53,12 @@ type State =
 export class NetSocket {
   /** Why the peer's certificate was rejected. */
   certificateFault: CertificateFault | undefined
+  /** For a dial: its address, and how far it has come. */
+  address: Address | undefined
+  progress: DialProgress | undefined
+  /** The first bytes from the peer, as Latin-1. */
+  private opening = ''
+  private isHttpOnTls = false
   private queue: Uint8Array[] = []
   private queuedBytes = 0
   private flushPosted = false
@@ -58,7 +78,12 @@ export class NetSocket {
   }
 
   /** Starts a dial. For an invalid address, returns undefined and reports the failure asynchronously. */
-  static dial(address: Address, events: SocketEvents, tls: MutualTls | undefined): NetSocket | undefined {
+  static dial(
+    address: Address,
+    route: Route,
+    events: SocketEvents,
+    tls: MutualTls | undefined,
+  ): NetSocket | undefined {
     // `connect` would throw for the port, and treat an empty host as localhost.
     if (address.host === '' || address.port < 1 || address.port > PORT_MAX) {
       setImmediate(() => events.onFailed('unreachable'))
@@ -66,10 +91,12 @@ export class NetSocket {
     }
     // Use a placeholder socket until one of the connector's attempts wins.
     const dialling = new NetSocket(new Socket(), events, true, 'connecting')
-    dialling.connector = new Connector(address, {
+    dialling.connector = new Connector(address, route, {
       onConnected: (socket) => dialling.adopt(tls?.dial(address, socket.setNoDelay(true)) ?? socket),
       onFailed: (reason) => events.onFailed(reason),
     })
+    dialling.address = address
+    dialling.progress = dialling.connector.progress
     return dialling
   }
 
@@ -92,10 +119,20 @@ export class NetSocket {
         this.certificateFault = isShown ? certificateFault(socket) : 'missing'
         this.events.onRejected('unauthenticated')
       },
-      onFault: (fault) => {
+      onFault: (fault, error) => {
         this.fault = fault
+        this.isHttpOnTls = error.code === 'ERR_SSL_HTTP_REQUEST'
       },
     })
+  }
+
+  get isHttp(): boolean {
+    return this.isHttpOnTls || HTTP_OPENINGS.has(this.opening)
+  }
+
+  /** The peer's IP address. An IPv4 peer of a dual-stack listener has its plain form. */
+  get remoteIp(): string | undefined {
+    return this.socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '')
   }
 
   /** Whether the peer's certificate is valid for this host. */
@@ -207,6 +244,7 @@ export class NetSocket {
   }
 
   private readonly onData = (chunk: Buffer): void => {
+    if (this.opening.length < 4) this.opening += chunk.toString('latin1', 0, 4 - this.opening.length)
     this.events.onData(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength))
   }
 

@@ -3,7 +3,7 @@
  * heartbeats and looks like a process pause. It cannot report stalls.
  */
 import { createServer, type Server, type Socket } from 'node:net'
-import type { Address, Uid } from '../../core/model/address.js'
+import { type Address, sameAddress, type Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import type { Hello } from '../../wire/hello.js'
 import { ControlPlane } from '../control/control-plane.js'
@@ -23,12 +23,13 @@ import type {
 } from '../transport.js'
 import { LaneMover } from '../unix/lane-mover.js'
 import { bindServer } from './bind-server.js'
-import { KEEP_ALIVE } from './connector.js'
+import { KEEP_ALIVE, type Route } from './connector.js'
 import { LoopTimer } from './loop-timer.js'
 import { MutualTls } from './mutual-tls.js'
 import { NetLaneSocket } from './net-lane-socket.js'
 import { NetSocket, remoteOf, type SocketEvents } from './net-socket.js'
 import { nodeAuth } from './node-auth.js'
+import { Resolver } from './resolver.js'
 
 /** Creates a TCP or TLS transport. `random`, uniform in [0, 1), is used only for backoff jitter. */
 export function createNetTransport(options: TransportOptions, random: () => number = Math.random): Transport {
@@ -40,6 +41,7 @@ class NetTransport extends EngineTransport {
   readonly reportsStalls = false
   protected readonly driver: ControlDriver
   private readonly sockets = new Map<ConnectionId, NetSocket>()
+  private readonly resolver = new Resolver()
   private readonly timer: LoopTimer
   private readonly tls: MutualTls | undefined
   private readonly own = new OwnCertificate()
@@ -67,6 +69,13 @@ class NetTransport extends EngineTransport {
       random,
       auth: nodeAuth,
       hostTag: this.mover.hostTag,
+      isHttp: (connection) => this.sockets.get(connection)?.isHttp === true,
+      progressOf: (connection) => this.sockets.get(connection)?.progress,
+      lookupFailureOf: (host) => this.resolver.failureOf(host),
+      onLinkAccepted: (connection, { host }) => {
+        const ip = this.sockets.get(connection)?.remoteIp
+        if (ip !== undefined) this.resolver.noteSeenAt(host, ip)
+      },
       ...(tls === undefined ? {} : { authorize, certificateFaultOf }),
     })
     this.driver = new ControlDriver(options.identity.uid, engine, {
@@ -141,7 +150,12 @@ class NetTransport extends EngineTransport {
 
   private apply(effect: SocketEffect): void {
     if (effect.type === 'dial') {
-      const dialled = NetSocket.dial(effect.address, this.eventsOf(effect.connection), this.tls)
+      const dialled = NetSocket.dial(
+        effect.address,
+        this.routeOf(effect),
+        this.eventsOf(effect.connection),
+        this.tls,
+      )
       if (dialled !== undefined) this.sockets.set(effect.connection, dialled)
       return
     }
@@ -156,6 +170,12 @@ class NetTransport extends EngineTransport {
         if (effect.reset === true) socket?.reset()
         else socket?.destroy()
     }
+  }
+
+  private routeOf({ address, link }: Extract<SocketEffect, { type: 'dial' }>): Route {
+    const socket = link === undefined ? undefined : this.sockets.get(link)
+    const isSameName = socket?.address !== undefined && sameAddress(socket.address, address)
+    return { resolver: this.resolver, linkIp: socket?.remoteIp, isSameName }
   }
 
   private handOver(connection: ConnectionId, unread: Uint8Array): LaneSocket | undefined {
