@@ -25,8 +25,15 @@ export const MESSAGING_LIMITS = {
   transfersBegunMax: 16,
   /** Streams per peer, opened by either end. */
   streamsMax: 1024,
-  /** Flow-control window of each direction of a stream. */
+  /** The initial and the largest flow-control window of each direction of a stream. */
   streamWindowBytes: 256 * 1024,
+  streamWindowBytesMax: 16 * 1024 * 1024,
+  /** The most by which the windows of one peer's streams together exceed their initial size. */
+  streamGrowthBytesMax: 32 * 1024 * 1024,
+  /** Windows do not grow on a shorter round trip. */
+  streamRoundTripMinMs: 1,
+  /** The minimum time between two measurements of the round trip. */
+  streamPingMs: 1000,
   /** The headers of one message, as JSON. */
   headersBytesMax: 8192,
   /** Interceptors per node. Each adds frames to the call stack. */

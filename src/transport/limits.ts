@@ -125,7 +125,7 @@ export const DATA_LIMITS = {
   /** Of those, the numbers kept for skein's own topics if the peer cannot reassign numbers. */
   reservedTopics: 32,
   topicBytesMax: 255,
-  /** The send window of a lane: bytes sent but not acknowledged. */
+  /** The send window of a lane: bytes sent but not acknowledged. Stream windows can enlarge it. */
   unackedBytesMax: 4 * 1024 * 1024,
   /** The receiver acknowledges after this many bytes or after `ackDelayMs`, whichever comes first. */
   ackEveryBytes: 256 * 1024,

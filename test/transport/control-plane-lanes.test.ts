@@ -33,7 +33,7 @@ const failures = (rig: PlaneRig) => rig.eventsOf('laneFailed').map((event) => ev
 describe('an outbound lane', () => {
   it('dials the advertised address, and sends its lane and dial number', () => {
     const { rig, connection } = dialling()
-    expect(rig.dials).toEqual([{ type: 'dial', connection, address: PEER_ADDRESS }])
+    expect(rig.dials).toEqual([{ type: 'dial', connection, address: PEER_ADDRESS, link: 1 }])
     rig.input({ type: 'opened', connection })
     const [hello] = rig.framesTo(connection)
     expect(decodeHello(hello!.body)).toMatchObject({ lane: 'ordinary', dial: 7, dialed: PEER_ADDRESS })

@@ -18,8 +18,8 @@ interface Reader {
 }
 
 export interface IncomingOwner {
-  /** Sends the peer credit for bytes that the reader has consumed. */
-  grant(bytes: number): void
+  /** Sends the peer credit for bytes that the reader has consumed. `hasWaited` if it ran out of data. */
+  grant(bytes: number, hasWaited: boolean): void
   /** The reader stopped before the end of the stream. */
   onLeft(): void
 }
@@ -37,6 +37,8 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   private owedBytes = 0
   private failure: { readonly error: unknown } | undefined
   private isLeft = false
+  /** The reader has found nothing to read since the last grant. */
+  private hasWaited = false
 
   constructor(private readonly owner: IncomingOwner) {}
 
@@ -82,10 +84,16 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
     if (reader === undefined) {
       this.waiting.push(bytes, from, to)
     } else {
+      this.hasWaited = true
       reader.resolve({ done: false, value: bytes.slice(from, to) })
       this.noteTaken(size)
     }
     return true
+  }
+
+  /** Applies a change of the window, which the owner sends with a grant. */
+  resize(change: number): void {
+    this.creditBytes += change
   }
 
   end(): void {
@@ -122,6 +130,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
     if (bytes === 0) return
     this.owedBytes = 0
     this.creditBytes += bytes
-    this.owner.grant(bytes)
+    this.owner.grant(bytes, this.hasWaited)
+    this.hasWaited = false
   }
 }

@@ -57,8 +57,9 @@ export class OutgoingHalf {
     this.wake()
   }
 
-  giveCredit(bytes: number): void {
-    this.creditBytes += bytes
+  /** The peer has read `bytes`, and changed the window by `change`. */
+  giveCredit(bytes: number, change = 0): void {
+    this.creditBytes += bytes + change
     this.unreadBytes -= bytes
     this.wake()
   }

@@ -4,7 +4,7 @@
  */
 import { SkeinError } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
-import { DataKind, FailureCode } from '../../wire/data-frame.js'
+import { FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
 import { InboundContext } from '../dispatch/message-context.js'
 import { about, isRefusal, peerText, remoteFailure, textOf } from '../failures.js'
@@ -12,6 +12,7 @@ import type { MessageHeaders } from '../headers.js'
 import type { MessageStream, Sender, StreamHandler } from '../types.js'
 import { IncomingHalf, type IncomingOwner } from './incoming.js'
 import { OutgoingHalf, type OutgoingOwner } from './outgoing.js'
+import { ReceiveWindow } from './windows.js'
 
 /** The operations that a stream needs from its `StreamTable`. */
 export interface StreamHost {
@@ -23,7 +24,7 @@ export interface StreamHost {
   noteReset(): void
   handlerFailed(error: unknown, context: InboundContext): void
   writeData(stream: Stream, bytes: Uint8Array, from: number, to: number): void
-  writeCredit(stream: Stream, kind: DataKind, bytes: number): void
+  grant(stream: Stream, bytes: number, hasWaited: boolean): void
   writeEnd(stream: Stream): void
   writeReset(stream: Stream, code: FailureCode, text: string, error?: unknown): void
 }
@@ -43,6 +44,9 @@ interface Break {
 export abstract class Stream implements IncomingOwner, OutgoingOwner {
   readonly incoming = new IncomingHalf(this)
   readonly outgoing = new OutgoingHalf(this)
+  readonly window = new ReceiveWindow()
+  /** The sum of the peer's changes to the window of the outgoing direction. */
+  peerGrowthBytes = 0
   isOver = false
 
   constructor(
@@ -68,8 +72,8 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
     this.onProgress()
   }
 
-  onCredit(bytes: number): void {
-    this.outgoing.giveCredit(bytes)
+  onCredit(bytes: number, change: number): void {
+    this.outgoing.giveCredit(bytes, change)
     this.onProgress()
   }
 
@@ -89,8 +93,8 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
 
   // ---- IncomingOwner and OutgoingOwner
 
-  grant(bytes: number): void {
-    if (!this.isOver) this.table.writeCredit(this, DataKind.streamCredit, bytes)
+  grant(bytes: number, hasWaited: boolean): void {
+    if (!this.isOver) this.table.grant(this, bytes, hasWaited)
   }
 
   abstract onLeft(): void

@@ -22,8 +22,11 @@ import {
   type Stream,
   type StreamHost,
 } from './stream.js'
+import { Windows } from './windows.js'
 
 const NO_BYTES = new Uint8Array(0)
+const CREDIT_BODY = new Uint8Array(2 * CREDIT_BYTES)
+const CREDIT_VIEW = new DataView(CREDIT_BODY.buffer)
 /**
  * Stream bytes appended to the outbox per round. The rest stays in the sources, so that other traffic can
  * interleave.
@@ -32,6 +35,11 @@ const LANE_BYTES = 4 * DATA_LIMITS.frameBodyBytesMax
 
 /** The fields that identify a stream in a frame. */
 type StreamName = Pick<Stream, 'id' | 'isOpener'>
+
+/** Stream 0 never exists. Its credit frames measure the round trip, and older versions ignore them. */
+const NO_STREAM: StreamName = { id: 0, isOpener: false }
+const PING = 1
+const PONG = 2
 
 export class StreamTable implements StreamHost {
   private readonly opened = new Map<number, OpenedStream>()
@@ -43,6 +51,9 @@ export class StreamTable implements StreamHost {
    */
   private roundEnd = 0
   private roundBytes = 0
+  private readonly windows = new Windows()
+  /** The sum by which the peer has enlarged the windows of the open streams. */
+  private peerGrowthBytes = 0
 
   constructor(private readonly link: Link) {}
 
@@ -88,6 +99,7 @@ export class StreamTable implements StreamHost {
       if (!isOpener) this.onOpen(topic, correlation, readCredit(bytes, from, to), headers)
       return
     }
+    if (correlation === 0 && kind === DataKind.streamCredit) return this.onPing(readCredit(bytes, from, to))
     const stream = isOpener ? this.opened.get(correlation) : this.accepted.get(correlation)
     // The frame was sent before the peer learned that the stream is over.
     if (stream === undefined) return
@@ -98,7 +110,7 @@ export class StreamTable implements StreamHost {
         return stream.onEnd()
       case DataKind.streamAccept:
       case DataKind.streamCredit:
-        return onCreditFrame(stream, kind, bytes, from, to)
+        return this.onCredit(stream, kind, bytes, from, to)
       case DataKind.streamReset: {
         const { code, text } = readFailure(bytes, from, to)
         return stream.onReset(code, text, headers)
@@ -134,11 +146,13 @@ export class StreamTable implements StreamHost {
    * reach it.
    */
   onPeerReset(): void {
+    this.windows.onReset()
     const error = () => endError(this.peer, 'peerReset', 'stream')
     for (const stream of this.all()) stream.abort({ error: error(), code: FailureCode.closed })
   }
 
   end(error: () => Error): void {
+    this.windows.onReset()
     this.roundEnd = 0
     this.roundBytes = 0
     for (const stream of this.all()) stream.abort({ error: error() })
@@ -163,11 +177,23 @@ export class StreamTable implements StreamHost {
 
   accept(stream: Stream): void {
     this.writeCredit(stream, DataKind.streamAccept, MESSAGING_LIMITS.streamWindowBytes)
+    this.ping(this.link.endpoint.plane.nowMs())
+  }
+
+  grant(stream: Stream, bytes: number, hasWaited: boolean): void {
+    if (stream.incoming.isEnded) return this.writeCredit(stream, DataKind.streamCredit, bytes)
+    const nowMs = this.link.endpoint.plane.nowMs()
+    const change = this.windows.resize(stream.window, bytes, hasWaited, nowMs)
+    stream.incoming.resize(change)
+    this.writeCredit(stream, DataKind.streamCredit, bytes, 0, change)
+    this.ping(nowMs)
   }
 
   forget(stream: Stream): void {
     if (stream.isOpener) this.opened.delete(stream.id)
     else this.accepted.delete(stream.id)
+    this.windows.release(stream.window)
+    this.notePeerGrowth(stream, -stream.peerGrowthBytes)
     this.noteHeld()
   }
 
@@ -201,10 +227,44 @@ export class StreamTable implements StreamHost {
     this.write(stream, DataKind.streamReset, body, 0, body.length)
   }
 
-  writeCredit(stream: StreamName, kind: DataKind, bytes: number, topic = 0): void {
-    const body = new Uint8Array(CREDIT_BYTES)
-    new DataView(body.buffer).setUint32(0, bytes, true)
-    this.write(stream, kind, body, 0, CREDIT_BYTES, topic)
+  /** A `change` of the window follows the `Credit`. */
+  private writeCredit(stream: StreamName, kind: DataKind, bytes: number, topic = 0, change = 0): void {
+    CREDIT_VIEW.setUint32(0, bytes, true)
+    CREDIT_VIEW.setInt32(CREDIT_BYTES, change, true)
+    this.write(stream, kind, CREDIT_BODY, 0, change === 0 ? CREDIT_BYTES : CREDIT_BODY.length, topic)
+  }
+
+  private onCredit(stream: Stream, kind: DataKind, bytes: Uint8Array, from: number, to: number): void {
+    const credit = readCredit(bytes, from, to)
+    if (credit === undefined) return stream.breach('a credit that is too short')
+    if (kind === DataKind.streamCredit) {
+      const change = (readCredit(bytes, from + CREDIT_BYTES, to) ?? 0) | 0
+      this.notePeerGrowth(stream, change)
+      return stream.onCredit(credit, change)
+    }
+    if (!(stream instanceof OpenedStream))
+      return stream.breach('an acceptance of a stream that it opened itself')
+    this.ping(this.link.endpoint.plane.nowMs())
+    stream.onAccept(credit)
+  }
+
+  private ping(nowMs: number): void {
+    if (this.windows.wantsPing(nowMs)) this.writeCredit(NO_STREAM, DataKind.streamCredit, PING)
+  }
+
+  private onPing(value: number | undefined): void {
+    if (value === PONG) this.windows.onPong(this.link.endpoint.plane.nowMs())
+    else if (value === PING && !this.isFull(this.lane))
+      this.writeCredit(NO_STREAM, DataKind.streamCredit, PONG)
+  }
+
+  /** Lets the lane's send window grow with the windows of its streams. */
+  private notePeerGrowth(stream: Stream, change: number): void {
+    if (change === 0) return
+    stream.peerGrowthBytes += change
+    this.peerGrowthBytes += change
+    const wanted = Math.min(this.peerGrowthBytes, MESSAGING_LIMITS.streamGrowthBytesMax)
+    this.lane.outbox.windowBytes = Math.max(wanted, DATA_LIMITS.unackedBytesMax)
   }
 
   private get lane(): Lane<Topic> {
@@ -273,6 +333,7 @@ export class StreamTable implements StreamHost {
 
   private noteOpened(): void {
     this.link.endpoint.counters.streamsOpened += 1
+    if (this.size === 1) this.windows.onFirstStream()
     this.noteHeld()
   }
 
@@ -282,7 +343,10 @@ export class StreamTable implements StreamHost {
   }
 
   private hasRoom(lane: Lane<Topic>): boolean {
-    const { endPosition, unsentBytes } = lane.outbox
+    const { endPosition, unsentBytes, unackedBytes } = lane.outbox
+    // Large windows must not fill the outbox, which would refuse other streams and messages.
+    if (this.peerGrowthBytes > 0 && 2 * unackedBytes > this.link.endpoint.options.largeOutboxBytesMax)
+      return false
     if (endPosition - unsentBytes >= this.roundEnd) this.roundBytes = 0
     return this.roundBytes < LANE_BYTES
   }
@@ -300,14 +364,6 @@ export class StreamTable implements StreamHost {
       { retryable: true },
     )
   }
-}
-
-function onCreditFrame(stream: Stream, kind: DataKind, bytes: Uint8Array, from: number, to: number): void {
-  const credit = readCredit(bytes, from, to)
-  if (credit === undefined) return stream.breach('a credit that is too short')
-  if (kind === DataKind.streamCredit) return stream.onCredit(credit)
-  if (stream instanceof OpenedStream) stream.onAccept(credit)
-  else stream.breach('an acceptance of a stream that it opened itself')
 }
 
 function readCredit(bytes: Uint8Array, from: number, to: number): number | undefined {

@@ -25,6 +25,8 @@ const SIZES_LAST = DATA_LIMITS.segmentBytes.length - 1
 const LOOP_BYTES_MAX = 16
 
 export class Outbox {
+  /** The send window: the most bytes that are sent but not acknowledged. */
+  windowBytes: number = DATA_LIMITS.unackedBytesMax
   /** The number of frames appended in this epoch. */
   frames = 0
   /** The position of the last frame. */
@@ -237,7 +239,7 @@ export class Outbox {
     if (this.controlFrame !== undefined && !this.flushControlFrame(socket)) return false
     if (!streamAllowed) return true
     while (this.sent < this.end) {
-      if (this.sent - this.acked >= DATA_LIMITS.unackedBytesMax) return false
+      if (this.sent - this.acked >= this.windowBytes) return false
       const segment = this.segments[this.sendIndex]!
       const from = this.sent - segment.base
       if (from === segment.end) {

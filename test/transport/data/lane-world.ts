@@ -23,6 +23,7 @@ export class FakeSocket implements LaneSocket {
   pieces: (count: number) => number = (count) => count
   /** The maximum bytes in flight. */
   capacityBytes = 1024 * 1024
+  latencyMs = LATENCY_MS
   /** The total bytes accepted. */
   writtenBytes = 0
   destroyed = false
@@ -109,7 +110,7 @@ export class FakeSocket implements LaneSocket {
   private move(): void {
     if (this.isMoving) return
     this.isMoving = true
-    this.clock.schedule(LATENCY_MS, () => {
+    this.clock.schedule(this.latencyMs, () => {
       this.isMoving = false
       this.deliver()
     })
