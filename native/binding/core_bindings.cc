@@ -228,6 +228,10 @@ Napi::Object Limits(Napi::Env env) {
   set("lookupTimeoutMs", limits::kLookupTimeoutMs);
   set("answerFreshMs", limits::kAnswerFreshMs);
   set("missingNameMs", limits::kMissingNameMs);
+  set("dialMargin", limits::kDialMargin);
+  set("dialGrowthMax", limits::kDialGrowthMax);
+  set("dialTimeoutMaxMs", limits::kDialTimeoutMaxMs);
+  set("unansweredConnectMaxMs", limits::kUnansweredConnectMaxMs);
   set("nextAddressMs", limits::kNextAddressMs);
   set("keepAliveMs", limits::kKeepAliveMs);
   set("connectLostMs", limits::kConnectLostMs);
