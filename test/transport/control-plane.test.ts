@@ -61,6 +61,18 @@ describe('a local pause', () => {
     expect(rig.eventsOf('suspicion')).toEqual([])
   })
 
+  it('in every turn of a busy event loop does not stop heartbeats', () => {
+    const rig = new PlaneRig()
+    const connection = rig.acceptLink()
+    rig.data(connection, encodeWatch(1000))
+    for (let turn = 0; turn < 250; turn += 1) {
+      rig.nowMs += 2 * CONTROL_LINK_LIMITS.latenessMinMs
+      rig.input({ type: 'deadline' })
+    }
+    const { beatsOut = 0, beatsSkipped = 0 } = rig.plane.counters()
+    expect(beatsOut + beatsSkipped).toBeGreaterThanOrEqual(5)
+  })
+
   it('of half a second is not reported', () => {
     const rig = new PlaneRig()
     rig.nowMs += TRANSPORT_LIMITS.selfPauseMs

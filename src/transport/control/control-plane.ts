@@ -36,6 +36,8 @@ export class ControlPlane implements ControlEngine {
   private lastTurnMs = 0
   /** Set after a local pause. No deadline fires until the adapter has read the sockets. */
   private deadlinesDeferred = false
+  /** The last deadline input was skipped for that reason. */
+  private hasSkipped = false
 
   constructor(options: ControlPlaneOptions) {
     const context = new PlaneContext(options)
@@ -189,7 +191,9 @@ export class ControlPlane implements ControlEngine {
 
   private onDeadline(justPaused: boolean): void {
     // Heartbeats may be waiting in the sockets. The adapter reads them before the next deadline input.
-    if (justPaused) return
+    // Never skip twice in a row, or a busy event loop would send no heartbeats at all.
+    this.hasSkipped = justPaused && !this.hasSkipped
+    if (this.hasSkipped) return
     this.deadlinesDeferred = false
     const { deadlines, nowMs } = this.context
     // Bound the loop, because a callback may set another deadline that is already due.
