@@ -1,5 +1,7 @@
 /** A caller whose event loop was blocked reads its sockets before it blames a peer. */
 import { expect, it } from 'vitest'
+import { type Cluster, text } from '../../src/index.js'
+import { testCluster } from '../../src/subpaths/testing.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addEndpoint } from './endpoint-world.js'
 
@@ -67,4 +69,34 @@ it('a timeout starts when the task that made the request has ended', async () =>
     0,
   ])
   expect(await world.settle(hanging)).toBe('ERR_SKEIN_TIMEOUT')
+})
+
+it('routers, units and requestAll return what arrived while their process was paused', async () => {
+  const options = { timeoutMs: 500 }
+  await using test = await testCluster(6, {
+    each: (index) => ({ roles: [index === 5 ? 'caller' : 'worker'] }),
+    setup: (node, { sleep }) => {
+      const handle = () => sleep(100).then(() => 'done')
+      node.handle('work', handle)
+      node.singleton('one', { run: () => {}, handle })
+    },
+  })
+  const caller: Cluster = test.nodes[5]
+  const router = caller.router('worker')
+  const askWorkers = async (directMax: number) =>
+    (await caller.requestAll('work', '', { ...options, role: 'worker', directMax }).collect()).answers.length
+  const askAll = () =>
+    Promise.all([
+      router.request('work', '', options).then(text),
+      caller.unit('one').request('', options).then(text),
+      askWorkers(64),
+      askWorkers(0),
+    ])
+  await test.advanceUntil(askAll())
+  const asked = askAll()
+  await test.advance(50)
+  test.pause(caller)
+  await test.advance(900)
+  test.resume(caller)
+  expect(await test.advanceUntil(asked)).toEqual(['done', 'done', 5, 5])
 })

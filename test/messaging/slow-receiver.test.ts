@@ -57,7 +57,16 @@ describe('a burst for a slow handler', () => {
     for (const text of numbers(200)) a.to(b).stream('stream', once(text))
     await until(200)
     expect(handled).toEqual(numbers(200))
-    expect(mostPerTurn()).toBeLessThanOrEqual(MESSAGING_LIMITS.asyncBatchMax / 8)
+    expect(mostPerTurn()).toBeLessThanOrEqual(MESSAGING_LIMITS.asyncBatchInitial)
+  })
+
+  it('does not inherit the batch size of a fast async handler', async () => {
+    const { b, burst, until, mostPerTurn } = slowNode()
+    b.endpoint.topics.handle('fast', async () => {})
+    burst(2000, 'fast')
+    burst(300, 'async')
+    await until(300)
+    expect(mostPerTurn()).toBeLessThanOrEqual(MESSAGING_LIMITS.asyncBatchInitial)
   })
 
   it('shares one budget with other peers, and does not starve them', async () => {

@@ -1,46 +1,76 @@
 /**
  * Limits how many async handlers one lane starts in a row. Their continuations run only after the whole batch,
- * so the clock cannot interrupt them. The limit follows the time that earlier continuations took.
+ * so the clock cannot interrupt them. Each kind of handler therefore has a cost, which follows the time that its
+ * earlier batches took.
  */
 import { MESSAGING_LIMITS } from '../limits.js'
 import { afterMicrotasks, type Backlog } from './backlog.js'
 
-const { turnMs, asyncBatchInitial, asyncBatchMax, asyncBatchKeptMs } = MESSAGING_LIMITS
+const { turnMs, asyncBatchInitial, asyncBatchMax: FULL, asyncBatchKeptMs } = MESSAGING_LIMITS
+const INITIAL_COST = FULL / asyncBatchInitial
+
+interface Estimate {
+  /** The part of a batch that one handler takes, from 1 to `FULL`. */
+  cost: number
+  /** When it was last in a batch that was not nearly empty. */
+  neededAtMs: number
+  isInBatch: boolean
+}
 
 export class AsyncPace {
-  private limit: number = asyncBatchInitial
-  private started = 0
+  private readonly estimates = new WeakMap<object, Estimate>()
+  private readonly batch: Estimate[] = []
+  private used = 0
   private startedAtMs = 0
-  /** When a batch last came near the limit. */
-  private neededAtMs = 0
+  /** The kind of the latest handler in this batch, and its cost. */
+  private lastKind: object | undefined
+  private lastCost = 0
 
   constructor(private readonly backlog: Pick<Backlog, 'clock' | 'isTimed'>) {}
 
   get hasRoom(): boolean {
-    return this.started < this.limit
+    return this.used < FULL
   }
 
-  onStarted(): void {
-    if (this.started > 0) this.started += 1
-    else if (this.backlog.isTimed) this.begin()
+  /** `kind` identifies handlers that probably take equally long, such as those of one topic. */
+  onStarted(kind: object): void {
+    if (kind !== this.lastKind) this.switchTo(kind)
+    this.used += this.lastCost
   }
 
-  private begin(): void {
-    this.started = 1
-    this.startedAtMs = this.backlog.clock.nowMs()
-    // The next burst may be for a slower handler.
-    if (this.startedAtMs - this.neededAtMs > asyncBatchKeptMs)
-      this.limit = Math.min(this.limit, asyncBatchInitial)
-    afterMicrotasks(this.adapt)
+  private switchTo(kind: object): void {
+    const { backlog, batch } = this
+    if (!backlog.isTimed) return
+    if (batch.length === 0) {
+      this.startedAtMs = backlog.clock.nowMs()
+      afterMicrotasks(this.adapt)
+    }
+    let estimate = this.estimates.get(kind)
+    if (estimate === undefined) {
+      estimate = { cost: INITIAL_COST, neededAtMs: 0, isInBatch: false }
+      this.estimates.set(kind, estimate)
+    }
+    // Units and publications share a topic each, so the next burst may be for a slower handler.
+    if (this.startedAtMs - estimate.neededAtMs > asyncBatchKeptMs)
+      estimate.cost = Math.max(estimate.cost, INITIAL_COST)
+    if (!estimate.isInBatch) batch.push(estimate)
+    estimate.isInBatch = true
+    this.lastKind = kind
+    this.lastCost = estimate.cost
   }
 
   private readonly adapt = (): void => {
-    const { started, limit } = this
+    const { batch, used } = this
     const nowMs = this.backlog.clock.nowMs()
     const tookMs = nowMs - this.startedAtMs
-    this.started = 0
-    if (tookMs > turnMs) this.limit = Math.max(1, Math.floor((started * turnMs) / tookMs))
-    else if (started >= limit && 2 * tookMs <= turnMs) this.limit = Math.min(2 * limit, asyncBatchMax)
-    if (4 * started >= this.limit) this.neededAtMs = nowMs
+    for (let estimate = batch.pop(); estimate !== undefined; estimate = batch.pop()) {
+      const { cost } = estimate
+      if (tookMs > turnMs) estimate.cost = Math.min(FULL, Math.ceil((cost * tookMs * FULL) / (turnMs * used)))
+      else if (used >= FULL && 2 * tookMs <= turnMs) estimate.cost = Math.max(1, cost >> 1)
+      if (4 * used >= FULL) estimate.neededAtMs = nowMs
+      estimate.isInBatch = false
+    }
+    this.used = 0
+    this.lastKind = undefined
   }
 }

@@ -22,6 +22,10 @@ import { NO_BYTES, type WaitingFrame, WaitingFrames } from './waiting-frames.js'
 
 const { message: MESSAGE, request: REQUEST, response: RESPONSE } = DataKind
 
+/** For pacing, the frames that name no topic. */
+const STREAM_DATA = {}
+const STREAM_END = {}
+
 /** What the oldest frame waits for, other than time: room for its response, or the end of async handlers. */
 type Obstacle = 'responses' | 'handlers'
 
@@ -65,10 +69,7 @@ export class LaneInbox implements Work {
     headers: MessageHeaders | undefined,
   ): void {
     const { endpoint } = this.link
-    const deadlineMs =
-      kind === REQUEST && flags !== 0
-        ? endpoint.plane.nowMs() + decodeTimeout(flags)
-        : Number.POSITIVE_INFINITY
+    const deadlineMs = kind === REQUEST ? endpoint.plane.nowMs() + decodeTimeout(flags) : 0
     const isFree = this.waiting === undefined && this.obstacleOf(kind) === undefined && this.hasTime
     if (isFree || this.overtakes(kind, flags, topic, correlation))
       return this.dispatch(kind, flags, topic, correlation, bytes, from, to, headers, deadlineMs, false)
@@ -91,7 +92,7 @@ export class LaneInbox implements Work {
 
   /** Marks the place of a response that the request table keeps. */
   delayResponse(correlation: number): void {
-    this.push(RESPONSE, 0, undefined, correlation, NO_BYTES, undefined, Number.POSITIVE_INFINITY)
+    this.push(RESPONSE, 0, undefined, correlation, NO_BYTES, undefined, 0)
   }
 
   /** Skips a waiting request. Returns false if it does not wait here. */
@@ -230,7 +231,7 @@ export class LaneInbox implements Work {
       )
     else if (kind === MESSAGE) isAsync = link.messages.onMessage(name, topic, bytes, from, to, headers)
     else link.streams.onFrame(kind, flags, topic, correlation, bytes, from, to, headers)
-    if (isAsync) this.pace.onStarted()
+    if (isAsync) this.pace.onStarted(topic ?? (kind === DataKind.streamData ? STREAM_DATA : STREAM_END))
   }
 
   private push(
