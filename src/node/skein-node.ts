@@ -352,9 +352,9 @@ export class SkeinNode extends MemberNode implements Cluster {
   async #closeAll(): Promise<Closed> {
     const closed = await super.closed
     this.#shortages?.stop()
-    await this.#sessions.close()
+    await this.#services.closeOnDisk(this.#sessions.close())
     await this.#services.close()
-    await this.#storage?.close()
+    if (this.#storage !== undefined) await this.#services.closeOnDisk(this.#storage.close())
     return closed
   }
 }

@@ -13,6 +13,7 @@ import { Locks } from '../locks/locks.js'
 import type { LockRuntime } from '../locks/table-server.js'
 import { localInventory } from '../ownership/inventory.js'
 import { OwnershipService } from '../ownership/ownership-service.js'
+import { watchedBackend } from '../snapshots/disk/watched-backend.js'
 import type { LocalBackend } from '../snapshots/model/backend.js'
 import {
   type ReplicatedStore,
@@ -21,6 +22,7 @@ import {
 } from '../snapshots/replication/replicated-snapshots.js'
 import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 import { StoreMonitor } from '../snapshots/store-monitor.js'
+import { DiskWatchdog, watchedStorage } from '../storage/disk-watchdog.js'
 import type { OnFault } from '../storage/faults.js'
 import type { Storage } from '../storage/storage.js'
 import { recordFailures } from '../units/delivery/failures.js'
@@ -69,14 +71,19 @@ class Services {
   readonly units: UnitService
   readonly ownership: OwnershipService
   readonly #runtime: ServiceRuntime
+  readonly #watchdog: DiskWatchdog | undefined
   /** The store on the members' disks. Unlike an external store, it closes with the services. */
   readonly #replicated: ReplicatedStore | undefined
   readonly #monitor: StoreMonitor | undefined
   #locks: Locks | undefined
 
-  constructor(runtime: ServiceRuntime, resources: ServiceResources) {
+  constructor(runtime: ServiceRuntime, given: ServiceResources) {
+    const watchdog =
+      given.disk && new DiskWatchdog(runtime.clock, given.disk.storage.dataDir, this.#reportFault)
+    const resources = { ...given, disk: given.disk && watchdog && watchedDisk(given.disk, watchdog) }
     const { identity, clusterName, downing, detectionMs, disk, arbiter, onCommitted } = resources
     const storage = disk?.storage
+    this.#watchdog = watchdog
     const directory = new LiveDirectory(runtime, identity, storage)
     const authority = new Authority({
       runtime,
@@ -153,6 +160,11 @@ class Services {
     await this.#replicated?.close()
   }
 
+  /** Waits for a closing step that uses the `dataDir`, unless its disk hangs. */
+  closeOnDisk(closing: Promise<unknown>): Promise<unknown> {
+    return this.#watchdog?.close(closing) ?? closing
+  }
+
   counters(): Readonly<Record<string, number>> {
     return { ...this.directory.counters(), ...this.#replicated?.counters(), ...this.#monitor?.counters() }
   }
@@ -185,5 +197,12 @@ class Services {
 
   #lockRuntime(): LockRuntime {
     return { runtime: this.#runtime, directory: this.directory, exclusive: this.units.exclusive }
+  }
+}
+
+function watchedDisk(disk: ServiceDisk, watchdog: DiskWatchdog): ServiceDisk {
+  return {
+    storage: watchedStorage(disk.storage, watchdog),
+    openSnapshots: (onFault) => watchedBackend(disk.openSnapshots(onFault), watchdog),
   }
 }

@@ -56,6 +56,11 @@ export const SNAPSHOT_LIMITS = {
   /** The timeout of a transfer is this base plus the time at this rate. */
   copyTimeoutMs: 10_000,
   copyBytesPerMs: 5000,
+  /** Once two disks have a snapshot, a further one is late after this base plus the time at that rate. */
+  copyLateMs: 1000,
+  /** The back-off range between trial writes to a disk that has failed or was late. */
+  avoidMs: 1000,
+  avoidMaxMs: 30_000,
   /** The delay of a repair after a membership change, and the back-off range after a failed repair. */
   repairAfterMs: 1000,
   repairRetryMs: 10_000,

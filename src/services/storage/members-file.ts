@@ -2,6 +2,8 @@
 import { readFile, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { formatAddress, isUid, parseAddress, type UniqueAddress } from '../../core/model/address.js'
+import { systemClock } from '../../time/clock.js'
+import { DiskWatchdog } from './disk-watchdog.js'
 import { makeFolder, syncFolder, writeDurably } from './durable-file.js'
 import { type OnFault, reasonOf, WriteMonitor } from './faults.js'
 
@@ -74,9 +76,12 @@ export class MembersFile {
     if (isBehind && this.#writing === undefined) this.#writing = this.#writeAll()
   }
 
-  /** Resolves when pending writes have succeeded, or their failure has been reported. */
+  /** Resolves when pending writes have succeeded, or their failure has been reported, or the disk hangs. */
   async settled(): Promise<void> {
-    await this.#writing
+    if (this.#writing === undefined) return
+    const writing = this.#writing
+    const watchdog = new DiskWatchdog(systemClock, this.#path, this.#onFault)
+    await watchdog.run({ isWrite: true }, () => writing).catch(() => {})
   }
 
   async #writeAll(): Promise<void> {

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Member, MemberStatus } from '../../../src/core/model/model.js'
 import { DiskBackend } from '../../../src/services/snapshots/disk/disk-backend.js'
+import { AvoidedDisks } from '../../../src/services/snapshots/replication/avoided-disks.js'
 import { inOrder } from '../../../src/services/snapshots/replication/placement.js'
 import { ReplicaClient } from '../../../src/services/snapshots/replication/replica-client.js'
 import {
@@ -10,6 +11,7 @@ import {
   type ReplicatedParts,
 } from '../../../src/services/snapshots/replication/replicated-backend.js'
 import { makeFolder } from '../storage/folder.js'
+import { ScriptedNode } from '../units/scripted-node.js'
 import { bytes, owner } from './store-contract.js'
 
 const memberOf = (uid: string, status: MemberStatus = 'up') =>
@@ -43,7 +45,9 @@ test('an owner fenced by a replica is then fenced by its own disk', async () => 
   // Another node has claimed the unit during a partition.
   const peers = { places: [memberOf('b')], write: async () => ({ later }) }
   const holders = { note: () => expect.fail('nothing was kept'), of: () => undefined }
-  const parts = { local, peers, holders, copies: 2, self: () => memberOf('a') }
+  const { runtime } = new ScriptedNode('ab', 'a')
+  const [clock, avoided] = [runtime.clock, new AvoidedDisks(runtime)]
+  const parts = { local, peers, holders, clock, avoided, copies: 2, self: () => memberOf('a') }
   const copied = new ReplicatedBackend(parts as unknown as ReplicatedParts)
   const mark = { fence: 3, owner: owner('a', 1), from: 0, version: 1, savedAtMs: 0 }
   expect(await copied.write('job', mark, bytes('late'))).toEqual(later)

@@ -17,7 +17,7 @@ async function holding(nodeIds: string, at = 'a', mark = markOf('a')) {
 }
 
 function round(node: LinkedNode): Promise<void> {
-  node.emit('reachable')
+  node.emit('reachable', { members: [] })
   return node.pass(1000)
 }
 
@@ -46,7 +46,7 @@ describe('a round', () => {
           [999, 'a'],
           [1, 'ab'],
         ] as const) {
-          a.emit(type, { member: member('f') })
+          a.emit(type, { member: member('f'), members: [] })
           await a.pass(ms)
           expect(having()).toBe(who)
         }
@@ -315,6 +315,15 @@ describe('a member that leaves', () => {
       expect([await outcome(handed), a.waitMs]).toEqual([undefined, undefined])
     },
   )
+
+  test.each([
+    ['abc', undefined],
+    ['ac', 'pending'],
+  ])('%s, where the disk of c refuses copies: %s', async (nodeIds, result) => {
+    const { a, all } = await holding(nodeIds)
+    all.at(-1)!.disk.fault = 'full'
+    expect(await outcome(a.store.handOver())).toBe(result)
+  })
 
   test('does not pause once it is closed', async () => {
     const { a, b } = await holding('ab')

@@ -158,6 +158,56 @@ describe('a write', () => {
   })
 })
 
+describe('a slow holder', () => {
+  const writesTo = (node: LinkedNode) => node.heard.filter((type) => type === 'keep').length
+
+  test('is replaced after a second, and then gets only trial writes, with back-off', async () => {
+    const { a, all } = linked('abcd', { downing: most })
+    const claim = await a.claim()
+    await claim.save(BYTES)
+    const slow = all.findLast(({ nodeId }) => a.store.holders?.('job')?.includes(nodeId))!
+    slow.instead['keep'] = 'silence'
+    const saved = claim.save(BYTES)
+    await a.pass(999)
+    expect(await outcome(saved)).toBe('pending')
+    await a.pass(1)
+    expect(await outcome(saved)).toBe(2)
+    const trialsAtS: number[] = []
+    for (let second = 1; second <= 16; second += 1) {
+      const before = writesTo(slow)
+      await a.pass(1000)
+      expect(await outcome(claim.save(BYTES))).toBe(2 + second)
+      if (writesTo(slow) > before) trialsAtS.push(second)
+    }
+    expect([trialsAtS, a.store.holders?.('job')?.length, a.warnings.length]).toEqual([[1, 3, 7, 15], 3, 1])
+  })
+
+  test('is chosen again at once if it was only unreachable', async () => {
+    const { a, c } = linked('abc')
+    const claim = await a.claim()
+    c.instead['keep'] = LATE
+    await claim.save(BYTES)
+    c.instead = {}
+    await claim.save(BYTES)
+    expect(a.store.holders?.('job')).toEqual(['a', 'b'])
+    a.emit('reachable', { members: [c.self] })
+    await claim.save(BYTES)
+    expect(a.store.holders?.('job')).toEqual(['a', 'b', 'c'])
+  })
+
+  test('is waited for while only one disk has the snapshot', async () => {
+    const { a, b } = linked('ab')
+    const claim = await a.claim()
+    const slow = gate<undefined>()
+    vi.spyOn(b.disk, 'write').mockReturnValue(slow.passed)
+    const saved = claim.save(BYTES)
+    await a.pass(9000)
+    expect(await outcome(saved)).toBe('pending')
+    slow.open(undefined)
+    expect([await saved, a.store.holders?.('job')]).toEqual([1, ['a', 'b']])
+  })
+})
+
 describe('a discard', () => {
   test('is remembered by the index if no disk that answers has its tombstone', async () => {
     const { a, b } = linked('ab')

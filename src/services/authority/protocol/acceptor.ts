@@ -59,7 +59,9 @@ export class Acceptor {
     const changesHistory = own !== undefined && own.history.id !== stamp.history
     if (changesHistory && !(isOwnChoice && losers.includes(own.history.id))) return false
     if (!changesHistory && own !== undefined && compareRecords(stamp, own) < 0) return false
-    const record = own !== undefined && isStampOf(stamp, own) ? own : patch && applyPatch(patch, own)
+    // A patch is based on the record that this member has reported, which is older while its disk is behind.
+    const patched = () => patch && (applyPatch(patch, own) ?? applyPatch(patch, this.#stored.record))
+    const record = own !== undefined && isStampOf(stamp, own) ? own : patched()
     if (record === undefined) return false
     const promise = { promisedTerm: stamp.term, promisedTo: from }
     // A history that has a coordinator has not ended, even if this voter has discarded it before.

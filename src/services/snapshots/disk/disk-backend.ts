@@ -118,8 +118,13 @@ export class DiskBackend implements LocalBackend {
     await this.#writeSnapshot(unit, mark, bytes, (standing) => isDiscarded(mark, standing.discarded))
   }
 
-  write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
-    return this.#writeSnapshot(unit, mark, bytes, (standing) => forbids(standing, mark) !== undefined)
+  write(
+    unit: string,
+    mark: SnapshotMeta,
+    bytes: Uint8Array,
+    header?: Uint8Array,
+  ): Promise<ClaimMeta | undefined> {
+    return this.#writeSnapshot(unit, mark, bytes, (standing) => forbids(standing, mark) !== undefined, header)
   }
 
   #writeSnapshot(
@@ -127,6 +132,7 @@ export class DiskBackend implements LocalBackend {
     mark: SnapshotMeta,
     bytes: Uint8Array,
     isRefused: (standing: ClaimMeta) => boolean,
+    encoded?: Uint8Array,
   ): Promise<ClaimMeta | undefined> {
     return this.#enqueue(unit, 'cannot store the snapshot', async (folder) => {
       const names = await namesIn(folder)
@@ -137,7 +143,7 @@ export class DiskBackend implements LocalBackend {
         await this.#writeClaim(folder, names, mark, standing)
       const { fence, version, owner } = mark
       const name = snapshotFile({ fence, version, uid: owner.uid })
-      const header = await snapshotHeader(unit, mark, bytes)
+      const header = encoded ?? (await snapshotHeader(unit, mark, bytes))
       await this.#writes.over(() => writeDurably(join(folder, name), [header, bytes]))
       this.#note(join(folder, name), mark)
       // If a deletion fails or is interrupted, the next save repeats it.

@@ -102,6 +102,18 @@ export type Takeover = Pick<SnapshotBackend, 'look' | 'claim'>
 export interface LocalBackend extends SnapshotBackend {
   /** Why the last write failed, if it did. */
   readonly fault: string | undefined
+  /** True while the disk does not answer. All calls then fail at once. */
+  readonly isHung?: boolean
+  /**
+   * With `header`, the caller may change `bytes` before the write has ended. The header has the checksum of
+   * the original, so the file is then damaged instead of wrong.
+   */
+  write(
+    unit: string,
+    mark: SnapshotMeta,
+    bytes: Uint8Array,
+    header?: Uint8Array,
+  ): Promise<ClaimMeta | undefined>
   /** Initialises early, to speed up the first claim. Never rejects. */
   prepare?(): Promise<void>
   /** The units that have a snapshot here. */

@@ -9,6 +9,7 @@ export function snapshotHealth(
   directory: Directory,
   nodeId: string,
   fault: string | undefined,
+  avoided: readonly string[] = [],
 ): Explained<SnapshotFacts> {
   const holdings = [...holdingsIn(directory)]
   const elsewhere = holdings.filter(([, { owner, at }]) => owner.nodeId === nodeId && !at.includes(nodeId))
@@ -21,12 +22,15 @@ export function snapshotHealth(
     ...(uncopied.length === 0
       ? []
       : [`no other member has a copy of ${namesOf(uncopied)}: add a member with a dataDir`]),
+    ...(avoided.length === 0
+      ? []
+      : [`saves avoid the slow or failing disk of ${namesOf(avoided.map((name) => [name]))}`]),
   ]
   return { fault, elsewhere: elsewhere.length, uncopied: uncopied.length, why: sentences.join('; ') }
 }
 
-function namesOf(holdings: readonly (readonly [unit: string, unknown])[]): string {
-  const names = holdings.slice(0, NAMES_MAX).map(([unit]) => unit)
+function namesOf(holdings: readonly (readonly [name: string, unknown?])[]): string {
+  const names = holdings.slice(0, NAMES_MAX).map(([name]) => name)
   const others = holdings.length - names.length
   return names.join(', ') + (others === 0 ? '' : ` and ${others} more`)
 }

@@ -66,6 +66,10 @@ export class HolderIndex {
     return holdingIn(this.#directory.get(KEPT + unit))
   }
 
+  all(): ReadonlyMap<string, Holding> {
+    return holdingsIn(this.#directory)
+  }
+
   /** The last discarded snapshot, unless the unit has been saved since. */
   tombstoneOf(unit: string): SnapshotPosition | undefined {
     return tombstoneIn(this.#directory.get(KEPT + unit))?.discarded

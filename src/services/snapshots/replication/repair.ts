@@ -86,14 +86,26 @@ export class ReplicaRepair {
   /** Resolves when other members have enough copies without this one, or when `signal` aborts. */
   async handOver(signal?: AbortSignal): Promise<void> {
     const { runtime, disk } = this.#parts
-    this.unreplicated = new Set(await disk.units().catch(() => []))
+    this.unreplicated = new Set(await disk.units().catch(() => this.#heldAlone()))
     while (!(await this.#look(true))) {
-      if (this.#isOver || signal?.aborted) return
+      // Liveness: a hung disk gives up nothing. The other holders restore the copies after this node has left.
+      if (disk.isHung === true) this.unreplicated = new Set(this.#heldAlone())
+      if (this.#isOver || signal?.aborted || disk.isHung === true) return
       await new Promise<void>(
         (resolve) => void runtime.clock.schedule(SNAPSHOT_LIMITS.handOverAgainMs, resolve),
       )
     }
     this.unreplicated.clear()
+  }
+
+  /** The units whose latest snapshot is on this disk, and on that of no other member. */
+  #heldAlone(): readonly string[] {
+    const { holders, runtime } = this.#parts
+    const { members, self } = runtime.cluster.state
+    const others = new Set(members.flatMap(({ nodeId }) => (nodeId === self.nodeId ? [] : nodeId)))
+    return [...holders.all()].flatMap(([unit, { at }]) =>
+      at.includes(self.nodeId) && !at.some((nodeId) => others.has(nodeId)) ? unit : [],
+    )
   }
 
   /** Waits for the current round, and starts no other. */
@@ -156,11 +168,14 @@ export class ReplicaRepair {
     const kept = await disk.units()
     const units = places.length > fewMembers ? await this.#inDoubt(kept, isLeaving) : kept
     let isHealthy = true
+    let asked = places
     for (let at = 0; at < units.length && !this.#isOver; at += repairBatchUnits) {
       const some = units.slice(at, at + repairBatchUnits)
-      const known = await Promise.all(places.map((member) => this.#ask(member, some)))
+      const known = await Promise.all(asked.map((member) => this.#ask(member, some)))
       const there = known.filter((one) => one !== undefined)
-      const silent = known.length - there.length + absent
+      // A silent member delays the round only once.
+      asked = there.map(({ member }) => member)
+      const silent = places.length - there.length + absent
       // A leaver needs only enough replicas, not an answer from every member.
       isHealthy &&= isLeaving || silent === 0
       const restored = some.map((unit, i) => this.#restore(unit, { there, silent }, i, isLeaving))
@@ -228,7 +243,7 @@ export class ReplicaRepair {
     at: number,
     isLeaving: boolean,
   ): Promise<boolean> {
-    const { disk, runtime, copies } = this.#parts
+    const { disk, peers, runtime, copies } = this.#parts
     const [mark] = (await disk.look(unit)).snapshots
     if (mark === undefined) return true
     const compared = there.map((one) => compare(one, at, mark))
@@ -248,8 +263,11 @@ export class ReplicaRepair {
       return !isLeaving
     }
     const isNoted = this.#note(unit, mark, [...taken, ...accepted], { holders, lacking })
-    if (isLeaving) return isNoted && taken.length + accepted.length >= Math.min(copies, there.length + silent)
-    return isNoted && accepted.length === missing
+    if (!isLeaving) return isNoted && accepted.length === missing
+    // Liveness: once another member has the snapshot, a leaver does not wait for a disk that refuses it.
+    const refusing = lacking.filter(({ member }) => peers.isRefusing(member)).length
+    const able = Math.max(1, there.length + silent - refusing)
+    return isNoted && taken.length + accepted.length >= Math.min(copies, able)
   }
 
   /**

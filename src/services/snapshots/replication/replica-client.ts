@@ -35,6 +35,8 @@ export class ReplicaClient {
   readonly #clock: ServiceRuntime['clock']
   /** Incarnations without a `dataDir`. */
   readonly #diskless = new Set<string>()
+  /** Incarnations that have answered the last snapshot with an error. */
+  readonly #refusing = new Set<string>()
   /** The pending requests, with their targets. */
   readonly #calls = new Map<AbortController, Uid>()
 
@@ -42,7 +44,10 @@ export class ReplicaClient {
     this.#clock = clock
     this.#cluster = cluster
     for (const type of UNAVAILABLE_EVENTS) cluster.on(type, () => this.#abortUnreachable())
-    cluster.on('memberRemoved', ({ member }) => void this.#diskless.delete(member.uid))
+    cluster.on('memberRemoved', ({ member: { uid } }) => {
+      this.#diskless.delete(uid)
+      this.#refusing.delete(uid)
+    })
   }
 
   /** The other reachable members. */
@@ -79,6 +84,11 @@ export class ReplicaClient {
 
   get requestTimeoutMs(): number {
     return requestTimeoutFor(this.#cluster.state.members.length)
+  }
+
+  /** True if the member's disk has refused the last snapshot that this node sent. */
+  isRefusing({ uid }: Member): boolean {
+    return this.#refusing.has(uid)
   }
 
   /** Asks all of `others`, or those in `only`. Returns the replies that arrive in time. */
@@ -187,7 +197,9 @@ export class ReplicaClient {
     parts: readonly [header: Uint8Array, bytes: Uint8Array],
   ): Promise<Verdict | undefined> {
     const answer = await this.#exchange(uid, WIRE_TOPICS[topic], parts, timeoutFor(parts[1].length))
-    return answer === 'failed' || answer.length === 0
+    if (answer === 'refused') this.#refusing.add(uid)
+    else this.#refusing.delete(uid)
+    return typeof answer === 'string' || answer.length === 0
       ? undefined
       : (decodeReply(answer) as Verdict | undefined)
   }
@@ -213,7 +225,7 @@ export class ReplicaClient {
     const question: ReadRequest = { unit, mark }
     const timeoutMs = timeoutFor(SNAPSHOT_LIMITS.snapshotBytesMax)
     const file = await this.#exchange(uid, WIRE_TOPICS.read, [encodeRequest(question)], timeoutMs)
-    return file === 'failed' ? file : readSnapshot(file)
+    return typeof file === 'string' ? 'failed' : readSnapshot(file)
   }
 
   async #tryAsking(uid: Uid, question: Question): Promise<unknown> {
@@ -256,7 +268,7 @@ export class ReplicaClient {
     topic: string,
     parts: readonly Uint8Array[],
     timeoutMs: number,
-  ): Promise<Buffer | 'failed'> {
+  ): Promise<Buffer | 'refused' | 'failed'> {
     async function* source(): AsyncGenerator<Uint8Array> {
       yield* parts
     }
@@ -273,7 +285,8 @@ export class ReplicaClient {
       return await collect(stream, SNAPSHOT_LIMITS.incomingBytesMax)
     } catch (error) {
       this.#noteFailure(uid, error)
-      return this.#diskless.has(uid) ? Buffer.alloc(0) : 'failed'
+      if (this.#diskless.has(uid)) return Buffer.alloc(0)
+      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR') ? 'refused' : 'failed'
     } finally {
       timer.cancel()
       this.#calls.delete(control)

@@ -1,17 +1,19 @@
 /**
  * A backend that writes each snapshot to the local disk and to `copies` reachable members, chosen by the
- * unit's name. If the local disk fails, one more member gets a copy. If both sides of a partition have saved,
+ * unit's name. If the local disk is bad, one more member gets a copy. If both sides of a partition have saved,
  * their versions reveal the conflict afterwards.
  */
 
 import type { Member } from '../../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../../errors.js'
+import type { ShellClock } from '../../../time/clock.js'
 import { evictOldest } from '../cache-limit.js'
 import { isClaim, readRecord } from '../format/metadata.js'
 import { snapshotHeader } from '../format/snapshot-file.js'
 import type {
   Branch,
   ClaimMeta,
+  LocalBackend,
   Origin,
   SnapshotBackend,
   SnapshotMeta,
@@ -28,17 +30,21 @@ import {
   ownFirst,
 } from '../model/foreign-snapshots.js'
 import { compareClaims, isDiscarded, mergeRecords, newestFirst } from '../model/order.js'
+import type { AvoidedDisks } from './avoided-disks.js'
 import { type HolderIndex, isLastFound } from './holder-index.js'
 import { inOrder } from './placement.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { Verdict } from './replica-server.js'
+import { writeReplicas } from './replica-writes.js'
 import { namesOf, type Scope, type Witnesses, witnessReportOf } from './witnesses.js'
 
 export interface ReplicatedParts {
-  readonly local: SnapshotBackend
+  readonly local: LocalBackend
   readonly peers: ReplicaClient
   readonly holders: HolderIndex
   readonly witnesses: Witnesses
+  readonly avoided: AvoidedDisks
+  readonly clock: ShellClock
   /** The number of replicas on other members. */
   readonly copies: number
   readonly affiliationOf: AffiliationOf
@@ -51,7 +57,7 @@ export interface ReplicatedParts {
 
 /** Counts the snapshots that were saved in a degraded way. */
 export interface CopyCounts {
-  /** Saved only on other members, because the local disk failed. */
+  /** Saved only on other members, because the local disk failed or was late. */
   readonly elsewhere: number
   /** Saved only on the local disk. */
   readonly uncopied: number
@@ -178,8 +184,10 @@ export class ReplicatedBackend implements SnapshotBackend {
     for (const mark of merged.snapshots) this.#foundAmong.set(mark, members)
     const owns = [holders.own(unit), ...answers.map((one) => witnessReportOf(one).ownHolders)]
     const holding = holders.awaited(unit, owns)
-    // Safety: without an index entry, the latest snapshot may be on the unreadable local disk.
-    if (own instanceof SkeinError && holding === undefined) throw own
+    // Safety: without an index entry, the latest snapshot may be on the unreadable local disk. A quorum of
+    // other voters may skip that disk, as it would for any other owner.
+    const isVouched = () => witnesses.usesRelay || witnesses.areVoterQuorum(members) === true
+    if (own instanceof SkeinError && holding === undefined && !isVouched()) throw own
     if (holding !== undefined && losers?.some((mark) => compareClaims(mark, holding) === 0)) return merged
     // A demoted snapshot of another cluster is no evidence of a later owner.
     const [first] = merged.snapshots
@@ -219,41 +227,47 @@ export class ReplicatedBackend implements SnapshotBackend {
   }
 
   async write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
-    const { local, peers, copies, self } = this.#parts
+    const { local, peers, avoided, clock, copies } = this.#parts
     this.#begun.delete(unit)
     this.#begun.set(unit, mark)
     evictOldest(this.#begun)
-    const candidates = inOrder(unit, peers.places, [self()])
-    const wanted = Math.min(copies, candidates.length)
+    const self = this.#parts.self()
+    const members = [self, ...inOrder(unit, peers.places, [self])]
     const header = await snapshotHeader(unit, mark, bytes)
-    const copy = async (): Promise<Kept | undefined> => {
-      // If a member fails, try the next candidate.
-      for (let to = candidates.shift(); to !== undefined; to = candidates.shift()) {
-        const verdict = await peers.write(to, 'keep', [header, bytes])
-        if (verdict !== undefined) return { nodeId: to.nodeId, later: verdict.later }
-      }
+    let ownError: SkeinError | undefined
+    const write = async (member: Member): Promise<Verdict | undefined> => {
+      if (member !== self) return peers.write(member, 'keep', [header, bytes])
+      const standing = await orStorageError(local.write(unit, mark, bytes, header))
+      if (!(standing instanceof SkeinError)) return { later: standing }
+      ownError = standing
       return undefined
     }
-    const [standing, ...given] = await Promise.all([
-      orStorageError(local.write(unit, mark, bytes)),
-      ...Array.from({ length: copies }, copy),
-    ])
-    const isRefused = standing instanceof SkeinError
-    if (standing !== undefined && !isRefused) return standing
-    if (isRefused) given.push(await copy())
-    const kept = given.filter((one) => one !== undefined)
-    const forbidding = kept.map((one) => one.later).filter(isClaim)
+    const written = await writeReplicas({
+      members,
+      wanted: copies + 1,
+      bytes: bytes.length,
+      clock,
+      avoided,
+      write,
+    })
+    if (written.length === 0) throw ownError
+    const own = written.find(({ member }) => member === self)
+    if (own?.later !== undefined) return own.later
+    const forbidding = written.map((one) => one.later).filter(isClaim)
     if (forbidding.length > 0) {
       const last = forbidding.reduce(later)
       await orStorageError(local.claim(unit, last))
       return last
     }
-    const others = kept.map(({ nodeId }) => nodeId)
-    if (isRefused && others.length === 0) throw standing
-    const next = await this.#index(unit, mark, isRefused ? others : [self().nodeId, ...others])
+    const next = await this.#index(
+      unit,
+      mark,
+      written.map(({ member }) => member.nodeId),
+    )
     if (next !== undefined) return next
-    this.#count(isRefused, others.length)
-    if (others.length < wanted) this.#parts.refused?.()
+    const others = written.length - (own === undefined ? 0 : 1)
+    this.#count(own === undefined, others)
+    if (others < Math.min(copies, members.length - 1)) this.#parts.refused?.()
     return undefined
   }
 
@@ -310,10 +324,6 @@ export class ReplicatedBackend implements SnapshotBackend {
     if (isRefused) this.#counts = { elsewhere: elsewhere + 1, uncopied }
     else if (others === 0) this.#counts = { elsewhere, uncopied: uncopied + 1 }
   }
-}
-
-interface Kept extends Verdict {
-  readonly nodeId: string
 }
 
 /** A higher fencing token is not enough: an owner in another cluster may have started from older state. */

@@ -12,6 +12,7 @@ import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { LocalBackend, SnapshotMeta, SnapshotPosition } from '../model/backend.js'
 import type { AffiliationOf } from '../model/foreign-snapshots.js'
 import type { SnapshotStore } from '../snapshot-store.js'
+import { AvoidedDisks } from './avoided-disks.js'
 import { snapshotHealth } from './health.js'
 import { HolderIndex } from './holder-index.js'
 import { IndexRelay } from './index-relay.js'
@@ -82,7 +83,10 @@ export function replicatedSnapshots(
     affiliationOf,
     witnessReport: (unit) => witnesses.witnessReport(unit),
   })
+  const avoided = new AvoidedDisks(runtime)
   const copied = new ReplicatedBackend({
+    avoided,
+    clock: runtime.clock,
     local: disk,
     peers,
     holders,
@@ -106,7 +110,7 @@ export function replicatedSnapshots(
     holders: (unit) => holders.of(unit)?.at,
     hasSnapshotAt: (unit, member, after) => copied.hasSnapshotAt(unit, member, after),
     handOver: (signal) => repair.handOver(signal),
-    facts: () => snapshotHealth(directory, cluster.self.nodeId, disk.fault),
+    facts: () => snapshotHealth(directory, cluster.self.nodeId, disk.fault, avoided.confirmed),
     counters: () => {
       const { elsewhere, uncopied } = copied.counts
       return { snapshotsElsewhere: elsewhere, snapshotsUncopied: uncopied }

@@ -240,10 +240,11 @@ export class Witnesses {
       const isIndexed = holders.says(unit, place, at) || holders.after(unit, place) !== undefined
       if (quorum !== undefined && !isIndexed) return false
       const stored = holders.stored()
+      // Liveness: a quorum of voters can do without this node's disk.
       const [isKnown] = await Promise.all([
         version === undefined ||
           (quorum && this.#relay.isInUse ? this.#publish(unit, quorum) : this.#spread(unit, quorum, stored)),
-        stored,
+        quorum === undefined && stored,
       ])
       if (isKnown) this.#known.set(unit, version)
       return isKnown

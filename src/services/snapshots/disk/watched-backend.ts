@@ -1,0 +1,31 @@
+/** Puts a member's snapshot disk under the node's watchdog, so that no call waits for a hung disk. */
+import type { DiskWatchdog } from '../../storage/disk-watchdog.js'
+import type { LocalBackend } from '../model/backend.js'
+
+const READ = { isWrite: false }
+const LONG_READ = { isWrite: false, isLong: true }
+const WRITE = { isWrite: true }
+
+export function watchedBackend(disk: LocalBackend, watchdog: DiskWatchdog): LocalBackend {
+  return {
+    get fault() {
+      return watchdog.fault ?? disk.fault
+    },
+    get isHung() {
+      return watchdog.fault !== undefined
+    },
+    prepare: async () => disk.prepare?.(),
+    units: () => watchdog.run(LONG_READ, () => disk.units()),
+    knownAmong: (units) =>
+      watchdog.run(READ, async () => disk.knownAmong?.(units) ?? units).catch(() => units),
+    look: (unit) => watchdog.run(READ, () => disk.look(unit)),
+    read: (unit, mark) => watchdog.run(LONG_READ, () => disk.read(unit, mark)),
+    claim: (unit, claim) => watchdog.run(WRITE, () => disk.claim(unit, claim)),
+    discard: (unit, claim) => watchdog.run(WRITE, () => disk.discard(unit, claim)),
+    write: (unit, mark, bytes, header) =>
+      watchdog.run({ ...WRITE, bytes: bytes.length }, () => disk.write(unit, mark, bytes, header)),
+    add: (unit, mark, bytes) =>
+      watchdog.run({ ...WRITE, bytes: bytes.length }, () => disk.add(unit, mark, bytes)),
+    close: () => watchdog.close(disk.close()),
+  }
+}

@@ -1,0 +1,126 @@
+/** Writes one snapshot to enough disks, without waiting for a slow or failed one (D2). */
+import type { Member } from '../../../core/model/model.js'
+import type { ShellClock } from '../../../time/clock.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { AvoidedDisks } from './avoided-disks.js'
+import type { Verdict } from './replica-server.js'
+
+/** Safety: a save never stops waiting for a disk while fewer than this many have it. */
+const DISKS_MIN = 2
+
+export interface ReplicaRound {
+  /** This node and the possible holders, in order of preference. */
+  readonly members: readonly Member[]
+  /** How many of them should store the snapshot. */
+  readonly wanted: number
+  readonly bytes: number
+  readonly clock: ShellClock
+  readonly avoided: AvoidedDisks
+  /** Resolves with undefined if the member has not stored it. */
+  write(member: Member): Promise<Verdict | undefined>
+}
+
+export interface Written extends Verdict {
+  readonly member: Member
+}
+
+interface Attempt {
+  readonly member: Member
+  readonly isTrial: boolean
+  /** False for a trial, and once the write is late. */
+  isAwaited: boolean
+  isLate: boolean
+  timer?: { cancel(): void }
+}
+
+/** Resolves with the answers that have arrived in time. Late writes continue in the background. */
+export function writeReplicas(round: ReplicaRound): Promise<readonly Written[]> {
+  return new Promise((resolve, reject) => new ReplicaWrites(round, resolve, reject).advance())
+}
+
+class ReplicaWrites {
+  readonly #round: ReplicaRound
+  readonly #resolve: (written: readonly Written[]) => void
+  readonly #reject: (error: unknown) => void
+  readonly #asked = new Set<Member>()
+  readonly #pending = new Set<Attempt>()
+  readonly #written: Written[] = []
+  #isDone = false
+
+  constructor(
+    round: ReplicaRound,
+    resolve: (written: readonly Written[]) => void,
+    reject: (error: unknown) => void,
+  ) {
+    this.#round = round
+    this.#resolve = resolve
+    this.#reject = reject
+  }
+
+  get #disksMin(): number {
+    return Math.min(DISKS_MIN, this.#round.wanted)
+  }
+
+  get #awaitedCount(): number {
+    return [...this.#pending].filter(({ isAwaited }) => isAwaited).length
+  }
+
+  advance(): void {
+    const hasMin = this.#written.length >= this.#disksMin
+    if (!this.#isDone) this.#askMore()
+    // Lateness is relative to the other disks, so that load on the whole cluster makes no member late.
+    if (hasMin) for (const attempt of this.#pending) attempt.timer ??= this.#watch(attempt)
+    if (this.#isDone || (hasMin ? this.#awaitedCount : this.#pending.size) > 0) return
+    this.#isDone = true
+    this.#resolve(this.#written.slice())
+  }
+
+  #askMore(): void {
+    const { members, wanted, avoided } = this.#round
+    for (const member of members) {
+      if (this.#written.length + this.#awaitedCount >= wanted) return
+      if (this.#asked.has(member)) continue
+      if (!avoided.has(member)) this.#ask(member, false)
+      else if (avoided.beginTrial(member)) this.#ask(member, true)
+    }
+    for (const member of members) {
+      if (this.#written.length + this.#pending.size >= this.#disksMin) return
+      if (!this.#asked.has(member)) this.#ask(member, false)
+    }
+  }
+
+  #ask(member: Member, isTrial: boolean): void {
+    const attempt: Attempt = { member, isTrial, isAwaited: !isTrial, isLate: false }
+    this.#asked.add(member)
+    this.#pending.add(attempt)
+    this.#round
+      .write(member)
+      .then((verdict) => this.#take(attempt, verdict))
+      .catch(this.#reject)
+  }
+
+  #take(attempt: Attempt, verdict: Verdict | undefined): void {
+    const { member, isTrial, isLate } = attempt
+    attempt.timer?.cancel()
+    this.#pending.delete(attempt)
+    if (verdict === undefined) this.#round.avoided.failed(member, isTrial)
+    else if (!isLate) this.#round.avoided.succeeded(member)
+    if (verdict !== undefined) this.#written.push({ member, later: verdict.later })
+    this.advance()
+  }
+
+  #watch(attempt: Attempt): { cancel(): void } {
+    const { clock, bytes, avoided } = this.#round
+    const halfMs = Math.floor((SNAPSHOT_LIMITS.copyLateMs + bytes / SNAPSHOT_LIMITS.copyBytesPerMs) / 2)
+    const giveUp = () => {
+      attempt.isLate = true
+      attempt.isAwaited = false
+      avoided.failed(attempt.member, attempt.isTrial)
+      this.advance()
+    }
+    // Two timers, so that a blocked event loop on this node does not make the member late.
+    return clock.schedule(halfMs, () => {
+      attempt.timer = clock.schedule(halfMs, giveUp)
+    })
+  }
+}
