@@ -72,6 +72,7 @@ it.each<[ShellEvent, RegExp]>([
   [missing, /^warn .*snapshot 4.*n2.*from snapshot 2/],
   [{ ...missing, found: undefined }, /with empty state/],
   [{ ...missing, isAccepted: false }, /waits/],
+  [{ type: 'saveIgnored', unit: 'u', reason: 'notRemembered' }, /^warn save\(\) of u .*remember: true/],
   [{ type: 'unitFailed', unit: 'u', error: 'e' }, /^warn u failed.*: e/],
   [{ ...other, outcome: 'stays' }, /^error .*older/],
   [{ ...other, outcome: 'yields' }, /^warn/],

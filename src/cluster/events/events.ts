@@ -212,6 +212,18 @@ export type ShellEvent =
   /** A unit threw an error. It is restarted with backoff. */
   | { readonly type: 'unitFailed'; readonly unit: string; readonly error: unknown }
   /**
+   * `context.save()` has resolved without storing anything. Emitted once per declared name and reason.
+   * - `notRemembered`: the entities lack `remember: true`.
+   * - `noSnapshot`: the entity has no `snapshot`, or that has returned undefined.
+   * - `notPersisted`: a singleton has no state to save.
+   * - `starting`: the factory, `create` or `restore` has not returned yet.
+   */
+  | {
+      readonly type: 'saveIgnored'
+      readonly unit: string
+      readonly reason: 'notRemembered' | 'noSnapshot' | 'notPersisted' | 'starting'
+    }
+  /**
    * This node's incarnation ended for `reason`. The node joins again after `delayMs` as incarnation `uid`,
    * and its member list is empty until `rejoined`. The reason `closed` means that the previous join failed.
    */

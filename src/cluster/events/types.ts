@@ -26,6 +26,7 @@ const TYPES: Readonly<Record<ShellEventType, true>> = {
   unitStarted: true,
   unitStopped: true,
   unitFailed: true,
+  saveIgnored: true,
   rejoining: true,
   rejoined: true,
   closed: true,

@@ -33,6 +33,7 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   authorityWaits: { key: ({ reason }) => reason },
   certificateFault: { key: ({ of, fault }) => `${of} ${fault}` },
   storageFault: {},
+  saveIgnored: { key: ({ reason }) => reason },
   laneStalled: { key: ({ cause }) => cause },
   shortage: { key: ({ resource }) => resource },
   snapshotMissing: { key: ({ isAccepted }) => !isAccepted && 'waiting' },

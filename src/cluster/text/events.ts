@@ -140,6 +140,7 @@ export function eventText(event: ShellEvent): EventText {
     case 'unitStarted':
     case 'unitStopped':
     case 'unitFailed':
+    case 'saveIgnored':
       return workText(event)
     case 'authorityWaits':
     case 'authorityRestored':
@@ -218,6 +219,14 @@ function rejectedText(event: EventOf<'connectionRejected'>): string {
   return `no link to ${nodeText(node)} via ${remote}: ${secretsText(secrets)}`
 }
 
+const SAVE_REMEDIES = {
+  notRemembered: 'its entities are not persisted. Pass remember: true to sharded()',
+  noSnapshot: 'the entity provides no state. Give it a snapshot() method that returns bytes',
+  notPersisted: 'a singleton has no persisted state. Use host(), or sharded() with remember: true',
+  starting:
+    'its state does not exist yet. Call save() from handle or run, not from the factory, create or restore',
+} as const
+
 /** Messages about units and their storage. */
 function workText(
   event: Extract<
@@ -230,6 +239,7 @@ function workText(
         | 'unitStarted'
         | 'unitStopped'
         | 'unitFailed'
+        | 'saveIgnored'
     }
   >,
 ): EventText {
@@ -238,6 +248,8 @@ function workText(
       const aside = event.setAside === undefined ? '' : `; the original is kept as ${event.setAside}`
       return { level: 'error', text: `${event.path}: ${event.fault}${aside}` }
     }
+    case 'saveIgnored':
+      return warn(`save() of ${event.unit} has stored nothing: ${SAVE_REMEDIES[event.reason]}`)
     case 'snapshotConflict': {
       const { unit, kept, other } = event
       return warn(

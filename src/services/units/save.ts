@@ -1,4 +1,6 @@
 /** The public `save` function of units and entities. */
+import type { EventOf } from '../../cluster/events/events.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isSkeinError } from '../../errors.js'
 import { spellingOf } from '../../options/spelling.js'
 
@@ -19,6 +21,27 @@ export interface Save {
   (): Promise<number | undefined>
 }
 
+export type IgnoredReason = EventOf<'saveIgnored'>['reason']
+
+/** The result of a save that had no state to store. Its receipt names no copies. */
+export const NOT_STORED = Symbol('not stored')
+
+/** The reasons that were reported for each declaration. */
+const reported = new WeakMap<object, Set<IgnoredReason>>()
+
+/** Emits `saveIgnored`, once per `declaration` and reason. */
+export function reportIgnoredSave(
+  { publish }: ServiceRuntime,
+  declaration: object,
+  unit: string,
+  reason: IgnoredReason,
+): void {
+  const reasons = reported.get(declaration) ?? new Set()
+  if (reasons.has(reason)) return
+  reported.set(declaration, reasons.add(reason))
+  publish({ type: 'saveIgnored', unit, reason })
+}
+
 const spelling = spellingOf({ receipt: true })
 
 /** True for an object like `{ receipt: true }`. Only those are checked for misspelling. */
@@ -29,14 +52,18 @@ function isOneFlag(given: unknown): boolean {
 }
 
 export function withReceipt(
-  save: () => Promise<number | undefined>,
+  save: () => Promise<number | undefined | typeof NOT_STORED>,
   copies: () => SaveReceipt['copies'],
 ): Save {
   // `save` may be used as an event listener, so it must accept any argument.
   return ((options?: { readonly receipt?: unknown }) => {
     if (isOneFlag(options)) spelling(options)
     const saved: Promise<unknown> = save().then(
-      (version) => (options?.receipt === true ? { version, copies: copies() } : version),
+      (result) => {
+        const version = result === NOT_STORED ? undefined : result
+        if (options?.receipt !== true) return version
+        return { version, copies: result === NOT_STORED ? undefined : copies() }
+      },
       (error) => {
         // An unawaited save from a leftover timer must not crash the process. `unitStopped` reports the stop.
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_FENCED') saved.catch(() => {})

@@ -35,6 +35,7 @@ export function shard(
     snapshotIdle,
     copies: () => [],
     isHere: (id) => !id.startsWith('elsewhere'),
+    saveIgnored: (id, reason) => void failures.push(`${id}: ${reason}`),
     failed: (id, error) => void failures.push(`${id}: ${(error as Error).message}`),
   })
   const ask = (id: string, refuseLate?: () => void) =>

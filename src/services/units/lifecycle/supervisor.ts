@@ -20,7 +20,7 @@ import { restartFence } from '../allocation/fencing-token.js'
 import { withHeaders } from '../delivery/current-message.js'
 import { Mailbox } from '../delivery/mailbox.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { withReceipt } from '../save.js'
+import { type IgnoredReason, NOT_STORED, reportIgnoredSave, withReceipt } from '../save.js'
 import { Drain } from '../sharding/handoff-drain.js'
 import type { RefuseLate, RunningUnit, SaveState, UnitContext, UnitProgram } from '../unit.js'
 import { topicOf } from '../unit-names.js'
@@ -260,6 +260,11 @@ export class UnitSupervisor {
     return this.#ports.copies?.()
   }
 
+  /** `unit` may name an entity of this shard. */
+  saveIgnored(reason: IgnoredReason, unit = this.name): void {
+    reportIgnoredSave(this.#ports.runtime, this.#program, unit, reason)
+  }
+
   /** Retries a failed claim now, because the set of available snapshot holders may have changed. */
   claimAgain(): void {
     if (this.#isClaimed) return
@@ -316,7 +321,10 @@ export class UnitSupervisor {
       // `run` may call this before `start` has returned.
       if (incarnation === undefined) await turnEnds(loop)
       refuseIfLost()
-      return this.#saveAs('explicit', (snapshot) => snapshot(), incarnation)
+      if (claim !== undefined && incarnation !== undefined)
+        return this.#saveAs('explicit', (snapshot) => snapshot(), incarnation)
+      this.saveIgnored(claim === undefined ? 'notPersisted' : 'starting')
+      return NOT_STORED
     }
     const context: UnitContext = {
       name: this.name,

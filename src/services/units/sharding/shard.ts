@@ -17,7 +17,7 @@ import { Mailbox } from '../delivery/mailbox.js'
 import { readEntityMessage } from '../delivery/protocol.js'
 import { abandoned } from '../lifecycle/errors.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { withReceipt } from '../save.js'
+import { type IgnoredReason, NOT_STORED, withReceipt } from '../save.js'
 import type { RefuseLate, SaveState, UnitContext } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 import type { Entity, EntityContext, EntityFactory } from './entity.js'
@@ -37,6 +37,8 @@ interface Resident {
   noted: number
   /** True while a shard snapshot waits for this entity's state. */
   isAwaited: boolean
+  /** Its last snapshot was undefined. */
+  isStateless?: boolean
 }
 
 export interface EntityPorts {
@@ -57,6 +59,7 @@ export interface EntityPorts {
   isHere(id: string): boolean
   /** Reports the failure of one entity. The others keep running. */
   failed(id: string, error: unknown): void
+  saveIgnored(id: string, reason: IgnoredReason): void
 }
 
 export class Entities {
@@ -282,14 +285,22 @@ export class Entities {
   }
 
   /** Bypasses the mailbox, because the entity's handler may await the save. */
-  async #saveOne(resident: Resident): Promise<number | undefined> {
+  async #saveOne(resident: Resident): Promise<number | undefined | typeof NOT_STORED> {
     const { saveState } = this.#ports
-    if (saveState === undefined) return undefined
+    if (saveState === undefined) return this.#ignoreSave(resident, 'notRemembered')
+    if (resident.context === undefined) return this.#ignoreSave(resident, 'starting')
     const isAsked = resident.entity !== undefined
     await this.#ask(resident)
     if (this.#hasStopped) throw notHere(resident.id)
+    // Even without a state, the write records that the entity runs.
     const version = await saveState(this.#states)
+    if (resident.isStateless) return this.#ignoreSave(resident, 'noSnapshot')
     return isAsked ? version : undefined
+  }
+
+  #ignoreSave({ id }: Resident, reason: IgnoredReason): typeof NOT_STORED {
+    this.#ports.saveIgnored(id, reason)
+    return NOT_STORED
   }
 
   /**
@@ -342,6 +353,7 @@ export class Entities {
   #note(resident: Resident, asked: number, told: unknown): void {
     const { id } = resident
     if (asked < resident.noted) return
+    resident.isStateless = told === undefined
     if (told === null) {
       this.#states.rest(id, undefined)
       void this.#end(resident)

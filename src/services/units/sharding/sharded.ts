@@ -105,6 +105,8 @@ export function sharded(
         snapshotIdle,
         abandonAfterMs,
         isHere: (id) => shardOfEntity(name, shards, id) === context.name,
+        saveIgnored: (id, reason) =>
+          units.supervisor(context.name)?.saveIgnored(reason, pathOf({ unit: context.name, entity: id })),
         failed: (id, error) => units.reportFailure(pathOf({ unit: context.name, entity: id }), error),
       })
       await entities.ready()
