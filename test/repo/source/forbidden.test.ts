@@ -13,7 +13,13 @@ const UNFINISHED = new RegExp(
 const MACHINE_PATH = new RegExp(`(?<![\\w.])/(${['root', 'work', 'home/\\w+', 'Users/\\w+'].join('|')})/`)
 
 /** Folders that must be deterministic. */
-const PURE = ['src/core', 'src/detectors', 'src/services/authority/protocol', 'src/services/units/allocation']
+const PURE = [
+  'src/core',
+  'src/detectors',
+  'src/services/authority/protocol',
+  'src/services/standby/protocol',
+  'src/services/units/allocation',
+]
 const IMPURE_GLOBALS = new Set([
   'Date',
   'performance',

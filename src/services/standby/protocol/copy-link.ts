@@ -1,0 +1,43 @@
+/** What the coordinator has yet to send to one standby. Changes of one key are merged while they wait. */
+import type { Uid } from '../../../core/model/address.js'
+import { type Change, STANDBY_LIMITS, type Value } from './messages.js'
+
+export class CopyLink {
+  /** The copy has all changes up to this position. It is -1 until the copy has the whole table. */
+  acknowledged = -1
+  /** The copy may have missed an update, so it gets no further one. */
+  hasFailed = false
+  isStarted = false
+  /** The update in flight, and the position that it completes. */
+  inFlight: { readonly number: number; readonly position: number } | undefined
+  /** The unsent keys in order, each with the position of its first unsent change. */
+  readonly #unsent: Map<string, number>
+
+  constructor(
+    readonly uid: Uid,
+    private readonly entries: ReadonlyMap<string, Value>,
+  ) {
+    this.#unsent = new Map([...entries.keys()].map((key) => [key, 0]))
+  }
+
+  changed(key: string, position: number): void {
+    if (!this.hasFailed && !this.#unsent.has(key)) this.#unsent.set(key, position)
+  }
+
+  /** Starts the update `number`. `position` is that of the table's last change. */
+  take(number: number, position: number): readonly Change[] {
+    const changes: Change[] = []
+    let completed = position
+    for (const [key, since] of this.#unsent) {
+      if (changes.length === STANDBY_LIMITS.pageEntries) {
+        completed = since - 1
+        break
+      }
+      changes.push([key, this.entries.get(key) ?? null])
+      this.#unsent.delete(key)
+    }
+    this.isStarted = true
+    this.inFlight = { number, position: completed }
+    return changes
+  }
+}

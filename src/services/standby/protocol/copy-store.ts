@@ -1,0 +1,90 @@
+/** The copies of the table that one incarnation has in memory, and the seal that protects them (B2). */
+import {
+  type Answer,
+  type Call,
+  type Drop,
+  type Entry,
+  type Seal,
+  STANDBY_LIMITS,
+  type TermId,
+  type Update,
+  type Value,
+} from './messages.js'
+
+interface Copy extends TermId {
+  readonly entries: Map<string, Value>
+  /** The number of its last update. */
+  number: number
+  /** The entries at the time of the first seal. */
+  sealed?: readonly Entry[]
+}
+
+export class CopyStore {
+  #promised = 0
+  #copies: Copy[] = []
+
+  /** Calls of earlier terms are refused. */
+  get promised(): number {
+    return this.#promised
+  }
+
+  /** How many copies it has. */
+  get size(): number {
+    return this.#copies.length
+  }
+
+  /** Returns the coordinator's own copy, which it changes in place. */
+  open({ history, term }: TermId): Map<string, Value> {
+    const entries = new Map<string, Value>()
+    this.#promised = Math.max(this.#promised, term)
+    this.#copies.push({ history, term, entries, number: Number.POSITIVE_INFINITY })
+    return entries
+  }
+
+  /** Frees an own copy that no record names. */
+  discard({ history, term }: TermId): void {
+    const own = this.#find(history, term)
+    this.#copies = this.#copies.filter((copy) => copy !== own)
+  }
+
+  answer(call: Call): Answer {
+    if (call.term < this.#promised) return false
+    this.#promised = call.term
+    if (call.type === 'update') return this.#update(call)
+    return call.type === 'seal' ? this.#read(call) : this.#drop(call)
+  }
+
+  #find(history: string, term: number): Copy | undefined {
+    return this.#copies.find((copy) => copy.term === term && copy.history === history)
+  }
+
+  #update({ history, term, number, isFirst, changes }: Update): boolean {
+    let copy = this.#find(history, term)
+    if (copy === undefined) {
+      if (!isFirst) return false
+      copy = { history, term, entries: new Map(), number: 0 }
+      this.#copies.push(copy)
+    }
+    if (number <= copy.number) return number === copy.number
+    copy.number = number
+    if (isFirst) copy.entries.clear()
+    for (const [key, value] of changes) {
+      if (value === null) copy.entries.delete(key)
+      else copy.entries.set(key, value)
+    }
+    return true
+  }
+
+  #read({ history, of, offset }: Seal): Answer {
+    const copy = this.#find(history, of)
+    if (copy === undefined) return false
+    copy.sealed ??= [...copy.entries]
+    return copy.sealed.slice(offset, offset + STANDBY_LIMITS.pageEntries)
+  }
+
+  #drop({ history, term, below }: Drop): boolean {
+    const own = this.#find(history, term)
+    this.#copies = this.#copies.filter((copy) => (copy === own ? copy.number >= below : copy.term >= term))
+    return true
+  }
+}

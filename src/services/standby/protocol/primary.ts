@@ -1,0 +1,243 @@
+/**
+ * The coordinator's table in one term, and its replication to a standby (B1 to B3). A pure state machine:
+ * call `step` after any other method. It knows nothing of what the entries mean.
+ *
+ * Each change has a position. A grant may take effect once `stored` has reached its position.
+ */
+import type { Uid } from '../../../core/model/address.js'
+import { chooseStandby, drawbackOf, type Place } from './choice.js'
+import { CopyLink } from './copy-link.js'
+import type { CopyStore } from './copy-store.js'
+import {
+  type Answer,
+  type Call,
+  type Emit,
+  type NamedCopies,
+  STANDBY_LIMITS,
+  type TermId,
+  type Value,
+} from './messages.js'
+import { Takeover } from './takeover.js'
+
+export interface PrimaryView {
+  readonly self: Place
+  /** From the last record that this coordinator has committed. */
+  readonly copies: NamedCopies | undefined
+  /** The other holders that are reachable. Undefined: the record cannot name copies. */
+  readonly usable: readonly Place[] | undefined
+}
+
+export class Primary {
+  /** The position up to which all copies that the next coordinator may read have the changes. */
+  stored = 0
+  /** The position of the last grant. */
+  granted = 0
+  readonly #entries: Map<string, Value>
+  #view: PrimaryView
+  #position = 0
+  #takeover: Takeover | undefined
+  #isComplete = false
+  /** The standby of the committed record, and the member that is to replace it. */
+  #standby: CopyLink | undefined
+  #successor: CopyLink | undefined
+  /** The copies that were proposed. Safety: a record may name them before it is seen here as committed. */
+  #proposed: NamedCopies | undefined
+  #hasProposed = false
+  /** A successor has failed since the last commit, so grants do not wait for another one. */
+  #isImpatient = false
+  readonly #avoidedUntilMs = new Map<Uid, number>()
+  #chooseAtMs = Number.NEGATIVE_INFINITY
+  #lastUpdate = 0
+  /** Changes up to this position are sent without delay. Later ones wait until `#flushAtMs`. */
+  #due = 0
+  #flushAtMs = Number.POSITIVE_INFINITY
+
+  /** To be created after the first commit of the term. */
+  constructor(
+    readonly id: TermId,
+    view: PrimaryView,
+    private readonly store: CopyStore,
+    private readonly emit: Emit,
+  ) {
+    this.#view = view
+    this.#entries = store.open(id)
+    this.#takeover = view.copies && new Takeover(id, view.copies, emit)
+  }
+
+  /** True if a later coordinator has sealed this node's own copy. Nothing is stored any more. */
+  get isSealed(): boolean {
+    return this.store.promised > this.id.term
+  }
+
+  /** The member whose copy grants wait for, if any. */
+  get standby(): Uid | undefined {
+    return this.#standby?.uid
+  }
+
+  /** Sets an entry that must be stored before it takes effect. */
+  grant(key: string, value: Value): void {
+    this.note(key, value)
+    this.requireAll()
+  }
+
+  /** Sets or deletes an entry that the next coordinator can do without. */
+  note(key: string, value: Value | undefined): void {
+    if (value === undefined) this.#entries.delete(key)
+    else this.#entries.set(key, value)
+    this.#position += 1
+    this.#standby?.changed(key, this.#position)
+    this.#successor?.changed(key, this.#position)
+  }
+
+  /** Treats all changes so far as grants. */
+  requireAll(): void {
+    this.granted = this.#due = this.#position
+  }
+
+  /** The previous table is no longer needed. */
+  endTakeover(): void {
+    this.#takeover = undefined
+  }
+
+  /** B4: the table now has everything that any holder may hold, so it may be copied. */
+  complete(): void {
+    this.#isComplete = true
+    this.endTakeover()
+  }
+
+  /** The term is over. The own copy stays if a record may name it. */
+  close(): void {
+    if (!this.#hasProposed) this.store.discard(this.id)
+  }
+
+  see(view: PrimaryView): void {
+    const [before, proposed] = [this.#view.copies, this.#proposed]
+    this.#view = view
+    this.#chooseAtMs = Number.NEGATIVE_INFINITY
+    if (proposed === undefined || !areSame(view.copies, proposed)) return
+    const isReplaced = proposed.uids.length > 1
+    this.#standby = isReplaced ? this.#successor : undefined
+    if (isReplaced) this.#successor = undefined
+    this.#proposed = undefined
+    this.#isImpatient = false
+    for (const uid of new Set([...(before?.uids ?? []), ...proposed.uids])) this.#drop(uid)
+  }
+
+  /** `answer` is undefined if the call has failed or timed out. */
+  answered(from: Uid, call: Call, answer: Answer | undefined, nowMs: number): void {
+    if (call.type === 'seal') return this.#takeover?.answered(from, answer, nowMs)
+    if (call.type === 'drop') return
+    const link = this.#standby?.inFlight?.number === call.number ? this.#standby : this.#successor
+    if (link?.inFlight?.number !== call.number) return
+    if (answer === true) link.acknowledged = link.inFlight.position
+    else {
+      link.hasFailed = true
+      this.#avoidedUntilMs.set(from, nowMs + STANDBY_LIMITS.backoffMs)
+      this.#chooseAtMs = nowMs
+    }
+    link.inFlight = undefined
+  }
+
+  /** Returns when the next step is due. */
+  step(nowMs: number): number {
+    if (this.isSealed) return Number.POSITIVE_INFINITY
+    const mayChange = this.#isComplete && this.#proposed === undefined && this.#view.usable !== undefined
+    if (mayChange && nowMs >= this.#chooseAtMs) this.#choose(nowMs)
+    this.#advance()
+    if (mayChange) this.#propose()
+    this.#flush(nowMs)
+    const sealAtMs = this.#takeover?.step(nowMs) ?? Number.POSITIVE_INFINITY
+    const chooseAtMs = mayChange ? this.#chooseAtMs : Number.POSITIVE_INFINITY
+    return Math.min(this.#flushAtMs, sealAtMs, chooseAtMs)
+  }
+
+  /** B1. If the record names no copies, the next coordinator falls back on reports, so nothing need wait. */
+  #advance(): void {
+    const { copies } = this.#view
+    if (copies !== undefined && copies.term !== this.id.term) return
+    // A successor counts from the time that it has the whole table, so that it catches up.
+    const successor = this.#successor?.acknowledged ?? -1
+    const position = Math.min(
+      this.#standby?.acknowledged ?? this.#position,
+      successor < 0 ? this.#position : successor,
+    )
+    this.stored = Math.max(this.stored, position)
+  }
+
+  #choose(nowMs: number): void {
+    const { self, usable = [] } = this.#view
+    for (const [uid, untilMs] of this.#avoidedUntilMs) if (untilMs <= nowMs) this.#avoidedUntilMs.delete(uid)
+    this.#chooseAtMs = Math.min(...this.#avoidedUntilMs.values())
+    const memberOf = (link: CopyLink | undefined) => {
+      const member = link?.hasFailed === false ? usable.find(({ uid }) => uid === link.uid) : undefined
+      if (link !== undefined && member === undefined) link.hasFailed = true
+      return member
+    }
+    const standby = memberOf(this.#standby)
+    if (memberOf(this.#successor) !== undefined) return
+    if (this.#successor !== undefined) {
+      const { uid } = this.#successor
+      this.#successor = undefined
+      this.#isImpatient = true
+      this.#drop(uid)
+    }
+    // Safety: a first update empties the copy, so the named standby cannot start again.
+    const isFree = ({ uid }: Place) => uid !== this.#standby?.uid && !this.#avoidedUntilMs.has(uid)
+    const best = chooseStandby(usable.filter(isFree), self)
+    if (best !== undefined && (standby === undefined || drawbackOf(best, self) < drawbackOf(standby, self)))
+      this.#successor = new CopyLink(best.uid, this.#entries)
+  }
+
+  /** B3. */
+  #propose(): void {
+    const { self, copies } = this.#view
+    const successor = this.#successor
+    const isBlocked = copies?.term !== this.id.term || this.#standby?.hasFailed === true
+    if (successor !== undefined && successor.acknowledged >= this.stored) this.#name(self.uid, successor.uid)
+    else if (isBlocked && (successor === undefined || this.#isImpatient)) this.#name(self.uid)
+  }
+
+  #name(...uids: Uid[]): void {
+    this.#hasProposed = true
+    this.#proposed = { term: this.id.term, uids }
+    this.emit({ type: 'name', copies: this.#proposed })
+  }
+
+  #flush(nowMs: number): void {
+    if (nowMs >= this.#flushAtMs || (this.#standby ?? this.#successor) === undefined) {
+      this.#due = this.#position
+      this.#flushAtMs = Number.POSITIVE_INFINITY
+    } else if (this.#due < this.#position)
+      this.#flushAtMs = Math.min(this.#flushAtMs, nowMs + STANDBY_LIMITS.flushMs)
+    this.#update(this.#standby)
+    this.#update(this.#successor)
+  }
+
+  #update(link: CopyLink | undefined): void {
+    if (link === undefined || link.hasFailed || link.inFlight !== undefined) return
+    if (link.acknowledged >= Math.max(this.#due, this.stored)) return
+    const { history, term } = this.id
+    const [isFirst, number] = [!link.isStarted, ++this.#lastUpdate]
+    const changes = link.take(number, this.#position)
+    this.emit({
+      type: 'call',
+      to: link.uid,
+      call: { type: 'update', history, term, number, isFirst, changes },
+    })
+  }
+
+  /** Frees memory. Safety: a drop also covers earlier terms, so it needs a committed record of this term. */
+  #drop(to: Uid): void {
+    if (this.#view.copies?.term !== this.id.term) return
+    const isInUse = to === this.#standby?.uid || to === this.#successor?.uid
+    this.emit({
+      type: 'call',
+      to,
+      call: { type: 'drop', ...this.id, below: isInUse ? 0 : this.#lastUpdate + 1 },
+    })
+  }
+}
+
+function areSame(a: NamedCopies | undefined, b: NamedCopies): boolean {
+  return a?.term === b.term && a.uids.length === b.uids.length && a.uids.every((uid) => b.uids.includes(uid))
+}
