@@ -1,5 +1,6 @@
 /** Assembles the services that do exclusive work. Live nodes and the simulator both use it. */
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
+import type { WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
@@ -13,6 +14,7 @@ import { Locks } from '../locks/locks.js'
 import type { LockRuntime } from '../locks/table-server.js'
 import { localInventory } from '../ownership/inventory.js'
 import { OwnershipService } from '../ownership/ownership-service.js'
+import { WaitList } from '../ownership/wait-list.js'
 import { watchedBackend } from '../snapshots/disk/watched-backend.js'
 import type { LocalBackend } from '../snapshots/model/backend.js'
 import {
@@ -61,21 +63,20 @@ export function createServices(runtime: ServiceRuntime, resources: ServiceResour
   return new Services(runtime, resources)
 }
 
-export type { Services }
-
-class Services {
+export class Services {
   readonly directory: LiveDirectory
   readonly authority: Authority
   /** Undefined if no snapshot storage is configured. */
   readonly snapshots: SnapshotStore | undefined
   readonly units: UnitService
+  readonly locks: Locks
   readonly ownership: OwnershipService
   readonly #runtime: ServiceRuntime
   readonly #watchdog: DiskWatchdog | undefined
+  readonly #waits: WaitList
   /** The store on the members' disks. Unlike an external store, it closes with the services. */
   readonly #replicated: ReplicatedStore | undefined
   readonly #monitor: StoreMonitor | undefined
-  #locks: Locks | undefined
 
   constructor(runtime: ServiceRuntime, given: ServiceResources) {
     const watchdog =
@@ -115,10 +116,12 @@ class Services {
       },
       identity,
     )
+    this.locks = new Locks(this.#lockRuntime(), this.units)
+    this.#waits = new WaitList({ runtime, directory, units: this.units, locks: this.locks })
     this.ownership = new OwnershipService({
       runtime,
       directory,
-      inventory: (prefix) => localInventory(this.units, this.#locks, prefix),
+      inventory: (prefix) => localInventory(this.units, this.locks, prefix),
       waitText: () => authority.waitText,
     })
     recordFailures(runtime, directory, (unit) => this.units.supervisor(unit) !== undefined)
@@ -127,12 +130,6 @@ class Services {
 
   get hasExternalSnapshots(): boolean {
     return this.snapshots !== this.#replicated
-  }
-
-  /** Created on first use, because a node that uses locks offers to host the lock table. */
-  get locks(): Locks {
-    this.#locks ??= new Locks(this.#lockRuntime(), this.units)
-    return this.#locks
   }
 
   election(name: string): Election {
@@ -167,6 +164,11 @@ class Services {
 
   counters(): Readonly<Record<string, number>> {
     return { ...this.directory.counters(), ...this.#replicated?.counters(), ...this.#monitor?.counters() }
+  }
+
+  /** Its cost follows the number of units and of waiting callers. */
+  workWaits(): WorkWaits {
+    return this.#waits.list()
   }
 
   snapshotFacts(): Explained<SnapshotFacts> | undefined {

@@ -10,10 +10,9 @@ export const LOCK_LIMITS = {
   /** The timeout and retry delay of requests between a member and the lock table. */
   requestTimeoutMs: 5000,
   retryMs: 100,
-  /**
-   * The table reserves this many fencing tokens at a time, and more when half are used. Its successor skips
-   * the same number again.
-   */
+  /** A table waits at most this long for its wall clock to pass the fencing tokens of its predecessor. */
+  leadMaxMs: 250,
+  /** If they are further ahead, it skips this many fencing tokens, and reserves as many at a time. */
   fencesAhead: 2 ** 20,
   /** Each table starts its fencing tokens above the wall clock multiplied by this. */
   fencesPerMs: 1024,

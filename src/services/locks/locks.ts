@@ -1,6 +1,6 @@
 /**
  * Tracks the locks that this node holds or waits for, and reports changes to the lock table in batches. After
- * a failure, or to a new table, it sends a full report. A node that uses locks also offers to host the table.
+ * a failure, or to a new table, it sends a full report. A node that uses no locks only answers a table that asks.
  */
 
 import type { Uid } from '../../core/model/address.js'
@@ -9,14 +9,15 @@ import { timeoutCheck } from '../../messaging/routing/router-options.js'
 import { abortSignal, text } from '../../options/checks.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { spellingOf } from '../../options/spelling.js'
+import { termOf } from '../units/allocation/fencing-token.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/delivery/locate.js'
-import { UNIT_LIMITS } from '../units/limits.js'
 import type { UnitService } from '../units/unit-service.js'
 import { HeldLock } from './held-lock.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
 import type { Lock, LockOptions } from './lock.js'
 import {
   type ClaimEntry,
+  COORDINATOR_TOPIC,
   encode,
   HOLDER_TOPIC,
   type Notice,
@@ -25,12 +26,14 @@ import {
   TABLE_UNIT,
 } from './protocol.js'
 import type { ClaimStatus } from './table.js'
-import { type LockRuntime, LockTableServer } from './table-server.js'
+import { isCoordinatorTable, TableHosts } from './table-hosts.js'
+import type { LockRuntime } from './table-server.js'
 
 interface Claim {
   id: number
   readonly name: string
   readonly isTry: boolean
+  readonly sinceMs: number
   /** Settles the caller's promise. */
   readonly settle: (outcome: Lock | Error | undefined) => void
   lock?: HeldLock
@@ -44,16 +47,17 @@ const entryOf = ({ id, name, lock, isTry }: Claim): ClaimEntry => [id, name, loc
 
 export class Locks {
   readonly #parts: LockRuntime
+  readonly #hosts: TableHosts
   readonly #claims = new Map<number, Claim>()
   /** Not reported yet. */
   readonly #fresh = new Set<Claim>()
   #ended: number[] = []
   /** Called when the next report has been answered, or has failed. */
   #reported: (() => void)[] = []
-  /** The current table: the one with the highest fencing token seen so far. */
+  /** The current table: the one with the highest id seen so far. */
   #table: { readonly fence: number; readonly uid: Uid } | undefined
-  /** The last table that ran on this node. */
-  #localTable: LockTableServer | undefined
+  /** The coordinator and the term of this node's lease, if the coordinator hosts the table. */
+  #host = ''
   #ceiling = 0
   #above = 0
   #lastId = 0
@@ -61,6 +65,9 @@ export class Locks {
   #needsFullReport = true
   #isReporting = false
   #endPause: (() => void) | undefined
+  /** Stops waiting for the answer to the report in flight. */
+  #abandon: (() => void) | undefined
+  #isUsed = false
   #isLeaving = false
   #isClosed = false
   #onEmpty: (() => void) | undefined
@@ -68,22 +75,10 @@ export class Locks {
   constructor(given: LockRuntime, units: UnitService) {
     const { cluster } = given.runtime
     this.#parts = given
-    units.offer(
-      { group: TABLE_UNIT, placement: 'home', shards: 0, standBy: undefined },
-      {
-        isPersisted: false,
-        intervalMs: UNIT_LIMITS.snapshotIntervalMs,
-        start: ({ fence, signal }) => {
-          const table = new LockTableServer(given, fence)
-          this.#localTable = table
-          whenAborted(signal, () => table.stop())
-          return { stop: () => table.stop() }
-        },
-      },
-    )
-    given.exclusive.begin({
+    this.#hosts = new TableHosts(given, units)
+    given.exclusive.attach({
       lost: (isMember) => this.#lose(isMember),
-      leaseChanged: () => this.#endPause?.(),
+      leaseChanged: () => this.#onLeaseChange(),
       leave: () => this.#leave(),
     })
     given.directory.onChange(({ key }) => key === UNIT_PREFIX + TABLE_UNIT && this.#endPause?.())
@@ -102,6 +97,7 @@ export class Locks {
     const timeoutMs = timeoutCheck(options.timeoutMs ?? LIMITS.timeoutMs, 'timeoutMs')
     const signal = options.signal === undefined ? undefined : abortSignal(options.signal, 'signal')
     if (signal?.aborted === true) throw notHeld('ERR_SKEIN_ABORTED', name, 'the wait was aborted')
+    if (this.#isClosed) throw notHeld('ERR_SKEIN_CLOSED', name, 'this node is closed')
     if (this.#isLeaving) throw notHeld('ERR_SKEIN_CLOSED', name, 'this node is leaving')
     if (this.#claims.size >= LIMITS.claimsMax)
       throw notHeld(
@@ -109,6 +105,7 @@ export class Locks {
         name,
         `this node holds or waits for ${LIMITS.claimsMax} locks; release some`,
       )
+    this.#use()
     return new Promise((resolve, reject) => {
       const onAbort = () => this.#refuse(claim, notHeld('ERR_SKEIN_ABORTED', name, 'the wait was aborted'))
       const timer = this.#parts.runtime.clock.schedule(timeoutMs, () =>
@@ -123,12 +120,33 @@ export class Locks {
         if (outcome instanceof Error) reject(outcome)
         else resolve(outcome)
       }
-      const claim: Claim = { id: ++this.#lastId, name, isTry, settle }
+      const claim: Claim = {
+        id: ++this.#lastId,
+        name,
+        isTry,
+        sinceMs: this.#parts.runtime.clock.nowMs(),
+        settle,
+      }
       whenAborted(signal, onAbort)
       this.#claims.set(claim.id, claim)
       this.#fresh.add(claim)
       void this.#report()
     })
+  }
+
+  /** True while this node hosts the table as the coordinator. */
+  get isCoordinator(): boolean {
+    return this.#hosts.isCoordinator
+  }
+
+  /** The members without whose reports the table on this node grants nothing. */
+  get awaited(): readonly Uid[] {
+    return this.#hosts.local?.awaited ?? []
+  }
+
+  /** The callers on this node that wait for a lock. */
+  waiting(): readonly Readonly<Pick<Claim, 'name' | 'sinceMs' | 'holder'>>[] {
+    return [...this.#claims.values()].filter(({ lock }) => lock === undefined)
   }
 
   /** Lists this node's claims and, while the table runs here, those of other nodes. */
@@ -140,7 +158,27 @@ export class Locks {
       nodeId,
       fence: lock?.fence ?? 0,
     }))
-    return own.concat(this.#localTable?.inspect().filter((claim) => claim.uid !== uid) ?? [])
+    return own.concat(this.#hosts.local?.inspect().filter((claim) => claim.uid !== uid) ?? [])
+  }
+
+  #use(): void {
+    if (this.#isUsed) return
+    this.#hosts.offer()
+    this.#parts.exclusive.begin()
+    this.#isUsed = true
+  }
+
+  /** A new coordinator does not know the waiting claims, and its predecessor may never answer. */
+  #onLeaseChange(): void {
+    const { isIsolating, coordinator, leaseTerm } = this.#parts.exclusive
+    this.#hosts.refresh()
+    this.#endPause?.()
+    const host = isIsolating ? `${coordinator} ${leaseTerm}` : ''
+    if (host === this.#host) return
+    this.#host = host
+    this.#needsFullReport = true
+    this.#abandon?.()
+    if (this.#claims.size > 0) void this.#report()
   }
 
   #obstacleOf({ holder }: Claim): string {
@@ -171,15 +209,19 @@ export class Locks {
     return reported
   }
 
-  #receive(from: Uid, { table, ceiling, verdicts }: Notice): void {
-    if (table < (this.#table?.fence ?? 0)) return
+  /** Returns false if the notice comes from an outdated table. */
+  #receive(from: Uid, { table, ceiling, verdicts }: Notice): boolean {
+    // Safety: a lease covers only the verdicts of its own term or a later one.
+    const isUncovered = isCoordinatorTable(table) && termOf(table) < (this.#parts.exclusive.leaseTerm ?? 0)
+    if (isUncovered || table < (this.#table?.fence ?? 0)) return false
     if (table !== this.#table?.fence) {
       this.#table = { fence: table, uid: from }
       this.#above = this.#ceiling
       this.#needsFullReport = true
       this.#endPause?.()
+      this.#abandon?.()
       void this.#report()
-    }
+    } else if (verdicts.length === 0 && this.#needsFullReport) void this.#report()
     this.#ceiling = Math.max(this.#ceiling, ceiling)
     for (const [id, said] of verdicts) {
       const claim = this.#claims.get(id)
@@ -188,6 +230,7 @@ export class Locks {
       else if (claim.isTry) this.#refuse(claim, undefined)
       else claim.holder = said
     }
+    return true
   }
 
   #grant(claim: Claim, fence: number): void {
@@ -210,21 +253,25 @@ export class Locks {
     await undefined
     while (this.#needsFullReport || this.#fresh.size + this.#ended.length + this.#reported.length > 0) {
       const waiting = this.#reported.splice(0)
-      const table = this.#table
+      const [table, host] = [this.#table, this.#host]
       const isHeard = await this.#reportOnce()
       for (const resolve of waiting) resolve()
       if (this.#isClosed && this.#reported.length === 0) break
-      if (!isHeard && table === this.#table && !this.#isClosed) await this.#pause()
+      if (isHeard || table !== this.#table || host !== this.#host || this.#isClosed) continue
+      // A table that needs the report of a node without locks asks again.
+      if (!this.#isUsed) break
+      await this.#pause()
     }
     this.#isReporting = false
   }
 
   async #reportOnce(): Promise<boolean> {
-    const { runtime, directory } = this.#parts
-    const record = directory.get(UNIT_PREFIX + TABLE_UNIT)
+    const { runtime, exclusive } = this.#parts
     const table = this.#table?.fence ?? 0
-    const uid = fenceIn(record) >= table ? ownerOf(record)?.uid : this.#table?.uid
-    if (uid === undefined || (this.#claims.size > 0 && !this.#parts.exclusive.mayClaim)) return false
+    const [uid, topic] = exclusive.isIsolating
+      ? [exclusive.coordinator, COORDINATOR_TOPIC]
+      : [this.#unitOwner(), TABLE_TOPIC]
+    if (uid === undefined || (this.#claims.size > 0 && !exclusive.mayClaim)) return false
     const isWhole = this.#needsFullReport
     const claims = [...(isWhole ? this.#claims.values() : this.#fresh)].map(entryOf)
     const report = {
@@ -240,17 +287,25 @@ export class Locks {
     this.#ended = []
     const { uid: self } = runtime.cluster.self
     try {
-      const answer = await runtime.cluster.request({ uid }, TABLE_TOPIC, encode(report), {
-        timeoutMs: LIMITS.requestTimeoutMs,
+      const answer = await new Promise<Uint8Array | undefined>((resolve, reject) => {
+        this.#abandon = () => resolve(undefined)
+        const options = { timeoutMs: LIMITS.requestTimeoutMs }
+        runtime.cluster.request({ uid }, topic, encode(report), options).then(resolve, reject)
       })
-      const notice = readNotice(answer)
-      if (self === runtime.cluster.self.uid) this.#receive(uid, notice)
-      if (notice.table >= table) return true
+      if (answer && self === runtime.cluster.self.uid && this.#receive(uid, readNotice(answer))) return true
     } catch {
       // The report is retried. Each waiting caller has its own timeout.
     }
     this.#needsFullReport = true
     return false
+  }
+
+  /** The owner of the table's unit. Its notice can arrive before its directory record. */
+  #unitOwner(): Uid | undefined {
+    const record = this.#parts.directory.get(UNIT_PREFIX + TABLE_UNIT)
+    const table = this.#table
+    const isNewer = table !== undefined && table.fence > fenceIn(record) && !isCoordinatorTable(table.fence)
+    return isNewer ? table.uid : ownerOf(record)?.uid
   }
 
   #pause(): Promise<void> {
@@ -282,7 +337,7 @@ export class Locks {
     }
     if (!isMember) this.#table = undefined
     this.#needsFullReport = true
-    void this.#report()
+    if (this.#isUsed) void this.#report()
   }
 
   async #leave(): Promise<void> {

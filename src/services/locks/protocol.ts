@@ -4,9 +4,10 @@ import { jsonKeys } from '../../wire/json-keys.js'
 import { LOCK_TABLE_UNIT } from '../units/allocation/offer.js'
 import { LOCK_LIMITS } from './limits.js'
 
-/** The unit that hosts the table. */
+/** The unit that hosts the table unless the coordinator does. */
 export const TABLE_UNIT = LOCK_TABLE_UNIT
-/** Reserved topics: reports to the table, and notices to the members. */
+/** Reserved topics: reports to the table of a coordinator or of a unit, and notices to the members. */
+export const COORDINATOR_TOPIC = 'skein:lock-coordinator'
 export const TABLE_TOPIC = 'skein:lock-table'
 export const HOLDER_TOPIC = 'skein:lock-holder'
 
@@ -15,7 +16,7 @@ export type ClaimEntry = readonly [id: number, name: string, fence: number, isTr
 
 /** A member's claims. Each member has at most one report in flight. */
 export interface Report {
-  /** The fencing token of the table that the member follows, or 0. */
+  /** The id of the table that the member follows, or 0. */
   readonly table: number
   /** The sequence number. */
   readonly number: number

@@ -1,20 +1,25 @@
 /**
- * Serves the lock table while its unit runs on this node. The table is not persisted: a new one asks every
- * member which locks it holds. Safety: it grants nothing until every possible holder has reported. The unit
- * coordinator says which nodes those are, so locks fail over at the same time as units.
+ * Serves the lock table on this node. The table is not persisted. A new one continues from the previous
+ * coordinator's copy (B2), or else asks every member which locks it holds (B4). Safety: it then grants nothing
+ * until every possible holder has reported. The unit coordinator says which nodes those are, so locks fail over
+ * at the same time as units.
  */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
-import type { ClusterState, Member } from '../../core/model/model.js'
+import { memberByUid } from '../../core/model/member-index.js'
+import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { LOCK_CEILING_KEY } from '../authority/quorum-index.js'
 import type { RankedDirectory } from '../directory/directory.js'
+import type { ReplicatedTable } from '../standby/replicated-table.js'
 import type { ExclusiveTasks } from '../units/exclusive-task.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
-import { encode, HOLDER_TOPIC, readReport, TABLE_TOPIC, type Verdict } from './protocol.js'
+import { encode, HOLDER_TOPIC, readReport, type Verdict } from './protocol.js'
 import { type ClaimStatus, LockTable } from './table.js'
+import { readLocks, writeCeiling, writeClaim } from './table-entries.js'
+import { ceilingAbove, floorAfter, floorAt } from './token-ceiling.js'
 
 export interface LockRuntime {
   readonly runtime: ServiceRuntime
@@ -22,35 +27,59 @@ export interface LockRuntime {
   readonly exclusive: ExclusiveTasks
 }
 
+/** What differs between the table of a coordinator and the table as a unit. */
+export interface TableHost {
+  /** Higher than that of every earlier table. */
+  readonly id: number
+  readonly topic: string
+  /** Where a coordinator replicates the held locks. */
+  readonly shared: ReplicatedTable | undefined
+  mayGrant(): boolean
+  /** The nodes that may hold a lock, or undefined if they are unknown. */
+  mayRun(): Promise<ReadonlySet<Uid> | undefined>
+  /** A member follows a table with a higher id. */
+  outranked(): void
+}
+
 export class LockTableServer {
+  /** The members without whose reports nothing is granted. */
+  awaited: readonly Uid[] = []
   readonly #parts: LockRuntime
-  /** The fencing token of the table's unit. */
-  readonly #fence: number
+  readonly #host: TableHost
   readonly #table: LockTable
   readonly #control = new AbortController()
-  /** Members that use no locks. */
+  /** Members of earlier releases that use no locks. */
   readonly #withoutLocks = new Set<Uid>()
   /** Members with a notice in flight. */
   readonly #notifying = new Set<Uid>()
-  /** Claimants that were downed or removed. */
+  /** Claimants that were downed or removed, or whose lease has ended. */
   readonly #gone = new Set<Uid>()
-  #members: { readonly of: ClusterState; readonly byUid: ReadonlyMap<Uid, Member> } | undefined
   /** No token above it is given out. Where leases apply, a quorum has stored it. */
   #ceiling = 0
+  /** The ceiling is raised once the tokens have passed this. */
+  #raiseAbove = 0
   #isAnnouncing = false
-  #hasAllReports = false
+  /** The table has every lock that may be held. */
+  #isComplete = false
   #isWatching = false
 
-  constructor(given: LockRuntime, fence: number) {
+  constructor(given: LockRuntime, host: TableHost) {
     const { cluster } = given.runtime
     const { signal } = this.#control
+    const { shared } = host
     this.#parts = given
-    this.#fence = fence
-    this.#table = new LockTable(given.runtime.dateMs() * LIMITS.fencesPerMs)
-    void this.#announce()
-    cluster.handle(TABLE_TOPIC, (bytes, { from }) => this.#receive(from.uid, bytes), { signal })
+    this.#host = host
+    this.#table = new LockTable(floorAt(given.runtime.dateMs()), {
+      isAway: (uid) => this.#memberOf(uid)?.reachability === 'unreachable',
+      changed: (claim, isHeld) => shared && writeClaim(shared, claim, isHeld),
+    })
+    if (shared === undefined) void this.#announce()
+    else this.#restore(shared)
+    cluster.handle(host.topic, (bytes, { from }) => this.#receive(from.uid, bytes), { signal })
     for (const type of ['memberDowned', 'memberRemoved'] as const)
       cluster.on(type, ({ member }) => this.#lose(member.uid), { signal })
+    cluster.on('reachable', ({ members }) => this.#welcome(members), { signal })
+    this.reviewHolders()
     void this.#watch()
   }
 
@@ -58,8 +87,19 @@ export class LockTableServer {
     return this.#isOver ? [] : this.#table.inspect()
   }
 
+  /** Looks for claimants whose lease has ended, or that were removed before this table began. */
+  reviewHolders(): void {
+    if (this.#host.shared === undefined) return
+    for (const uid of this.#table.claimants()) {
+      if ((this.#memberOf(uid)?.status ?? 'down') === 'down') this.#lose(uid)
+      else if (!this.#parts.exclusive.mayHold(uid)) this.#gone.add(uid)
+    }
+    if (this.#gone.size > 0) void this.#watch()
+  }
+
   stop(): void {
     this.#control.abort()
+    this.awaited = []
   }
 
   get #isOver(): boolean {
@@ -67,38 +107,71 @@ export class LockTableServer {
   }
 
   #memberOf(uid: Uid): Member | undefined {
-    const { state } = this.#parts.runtime.cluster
-    if (this.#members?.of !== state)
-      this.#members = { of: state, byUid: new Map(state.members.map((member) => [member.uid, member])) }
-    return this.#members.byUid.get(uid)
+    return memberByUid(this.#parts.runtime.cluster.state.members, uid)
   }
 
-  #receive(uid: Uid, bytes: Uint8Array): string {
+  /** B2. */
+  #restore(shared: ReplicatedTable): void {
+    const recovered = readLocks(shared)
+    if (recovered === undefined) return
+    for (const claim of recovered.claims) this.#table.restore(claim)
+    this.#startAbove(recovered.ceiling)
+    this.#complete()
+  }
+
+  #complete(): void {
+    const { shared } = this.#host
+    this.#isComplete = true
+    if (shared === undefined) return
+    writeCeiling(shared, Math.max(this.#ceiling, this.#table.lastFence))
+    shared.complete()
+  }
+
+  #startAbove(ceiling: number): void {
+    if (ceiling > this.#table.lastFence)
+      this.#table.lastFence = floorAfter(ceiling, this.#parts.runtime.dateMs())
+  }
+
+  #receive(uid: Uid, bytes: Uint8Array): string | Promise<string> {
     const member = this.#memberOf(uid)
+    const { id, shared } = this.#host
     // Safety: only members that are up may claim locks. The other side of a partition may not know a joining
     // member, and would not wait for it.
     if (member === undefined || member.status === 'down') throw new RequestDeclined()
     const report = readReport(bytes)
-    if (report.table !== this.#fence) return this.#notice([])
+    if (report.table > id) this.#host.outranked()
+    if (report.table !== id) return this.#notice([])
     const isUp =
       member.status !== 'joining' && member.status !== 'weaklyUp' && this.#parts.exclusive.mayHold(uid)
     if ((!isUp && report.claims.length > 0) || !this.#table.receive(uid, member.nodeId, report))
       throw new RequestDeclined()
-    if (report.above >= this.#table.lastFence) this.#table.lastFence = report.above + LIMITS.fencesAhead
+    if (report.above > this.#table.lastFence) {
+      this.#startAbove(report.above)
+      if (shared !== undefined) writeCeiling(shared, Math.max(this.#ceiling, report.above))
+    }
     this.#decide()
-    const notice = this.#notice(this.#table.takeVerdicts(uid))
+    const verdicts = this.#table.takeVerdicts(uid)
+    const notice = this.#notice(verdicts)
+    // If this node failed, nobody could tell its successor of a release that the standby has missed.
+    const isOwnRelease =
+      report.ended.length > 0 && this.#isComplete && uid === this.#parts.runtime.cluster.self.uid
+    if (isOwnRelease) shared?.requireAll()
     this.#notifyAll()
-    return notice
+    if (shared === undefined || shared.isStored || (verdicts.length === 0 && !isOwnRelease)) return notice
+    return new Promise((resolve, reject) =>
+      shared.whenStored((isStored) => (isStored ? resolve(notice) : reject(new RequestDeclined()))),
+    )
   }
 
   #notice(verdicts: readonly Verdict[]): string {
-    return encode({ table: this.#fence, ceiling: this.#ceiling, verdicts })
+    return encode({ table: this.#host.id, ceiling: this.#ceiling, verdicts })
   }
 
   #decide(): void {
-    if (!this.#hasAllReports || !this.#parts.exclusive.isPermitted) void this.#watch()
+    if (!this.#isComplete || !this.#host.mayGrant()) void this.#watch()
     else this.#table.decide(this.#ceiling)
-    if (this.#table.lastFence + LIMITS.fencesAhead / 2 > this.#ceiling) void this.#announce()
+    const isInUse = this.#ceiling > 0 || this.#table.hasClaims
+    if (isInUse && this.#table.lastFence > this.#raiseAbove) void this.#announce()
   }
 
   /** Raises the ceiling. The first time, it starts above the ceiling of the previous table. */
@@ -109,20 +182,35 @@ export class LockTableServer {
     if (this.#ceiling === 0) {
       if (!(await this.#synchronize())) return
       const previous = directory.get(LOCK_CEILING_KEY)?.value
-      const above = Number.isSafeInteger(previous) ? (previous as number) + LIMITS.fencesAhead : 0
-      this.#table.lastFence = Math.max(this.#table.lastFence, above)
+      if (Number.isSafeInteger(previous)) this.#startAbove(previous as number)
     }
-    const ceiling = this.#table.lastFence + LIMITS.fencesAhead
+    const ceiling = await this.#nextCeiling()
+    if (this.#isOver) return
     try {
-      directory.put(LOCK_CEILING_KEY, ceiling, this.#fence)
+      directory.put(LOCK_CEILING_KEY, ceiling, this.#host.id)
     } catch (error) {
       runtime.logger.warn({ err: error }, 'cannot record the fencing token ceiling of locks in the directory')
     }
+    const usedBefore = this.#table.lastFence
     if (!(await this.#synchronize())) return
+    if (this.#host.shared !== undefined) writeCeiling(this.#host.shared, ceiling)
     this.#ceiling = ceiling
+    this.#raiseAbove = usedBefore + Math.floor((ceiling - usedBefore) / 2)
     this.#isAnnouncing = false
     this.#decide()
     this.#notifyAll()
+  }
+
+  /** Waits for the wall clock if the tokens have reached it. */
+  async #nextCeiling(): Promise<number> {
+    const { runtime } = this.#parts
+    const sinceMs = runtime.clock.nowMs()
+    for (;;) {
+      const reached = Math.max(this.#table.lastFence, this.#ceiling)
+      const ceiling = ceilingAbove(reached, runtime.dateMs(), runtime.clock.nowMs() - sinceMs)
+      if (ceiling !== undefined || this.#isOver) return ceiling ?? reached
+      await this.#pause(1)
+    }
   }
 
   /** Resolves with false if the table has stopped meanwhile. */
@@ -134,42 +222,58 @@ export class LockTableServer {
 
   #lose(uid: Uid): void {
     this.#withoutLocks.delete(uid)
-    if (!this.#table.has(uid)) return
+    if (!this.#table.knows(uid)) return
     this.#table.endWaits(uid)
     this.#gone.add(uid)
     void this.#watch()
   }
 
-  /** Polls while a report is missing, a removed claimant may still run, or this node's permit is invalid. */
+  /** Their waiting claims were passed over while they were unreachable. */
+  #welcome(members: readonly Member[]): void {
+    for (const { uid } of members) this.#table.reconsider(uid)
+    // The state may not show them as reachable before the end of this task.
+    queueMicrotask(() => {
+      if (this.#isOver) return
+      this.#decide()
+      this.#notifyAll()
+    })
+  }
+
+  /** Polls while a report is missing, a lost claimant may still run, or this node may not grant. */
   async #watch(): Promise<void> {
     if (this.#isWatching) return
     this.#isWatching = true
-    const { exclusive } = this.#parts
     for (let round = 0; !this.#isOver; round++) {
       const gone = [...this.#gone]
-      const living = await exclusive.mayRun()
+      const living = await this.#host.mayRun()
       if (this.#isOver) break
-      if (!this.#hasAllReports) this.#requestReports(living)
-      for (const uid of gone) if (living?.has(uid) === false) this.#forget(uid)
+      for (const uid of gone) this.#settleGone(uid, living)
+      const silent = this.#requestReports(living)
       this.#decide()
       this.#notifyAll()
-      if (this.#hasAllReports && this.#gone.size === 0 && exclusive.isPermitted) break
+      if (this.#isComplete && silent.length + this.#gone.size === 0 && this.#host.mayGrant()) break
       await this.#pause(Math.min(2 ** round, 2 * LIMITS.retryMs))
     }
     this.#isWatching = false
   }
 
-  #forget(uid: Uid): void {
+  #settleGone(uid: Uid, living: ReadonlySet<Uid> | undefined): void {
+    const isBack = (this.#memberOf(uid)?.status ?? 'down') !== 'down' && this.#parts.exclusive.mayHold(uid)
+    if (living?.has(uid) === false) this.#table.forget(uid)
+    else if (!isBack) return
     this.#gone.delete(uid)
-    this.#table.forget(uid)
   }
 
-  #requestReports(living: ReadonlySet<Uid> | undefined): void {
+  /** Returns the members that it has asked. A recovered table asks its holders, to learn of lost releases. */
+  #requestReports(living: ReadonlySet<Uid> | undefined): readonly Uid[] {
     const { members } = this.#parts.runtime.cluster.state
-    const all = [...(living ?? []), ...members.map(({ uid }) => uid)]
-    const silent = all.filter((uid) => !this.#table.has(uid) && !this.#withoutLocks.has(uid))
+    const others = this.#host.shared === undefined ? members.map(({ uid }) => uid) : []
+    const asked = this.#isComplete ? [...this.#table.claimants()] : [...(living ?? []), ...others]
+    const silent = asked.filter((uid) => !this.#table.hasReported(uid) && !this.#withoutLocks.has(uid))
     for (const uid of silent) void this.#notify(uid)
-    this.#hasAllReports = living !== undefined && silent.length === 0
+    if (!this.#isComplete && living !== undefined && silent.length === 0) this.#complete()
+    this.awaited = this.#isComplete ? [] : [...new Set(silent)]
+    return silent
   }
 
   #notifyAll(): void {
@@ -180,9 +284,12 @@ export class LockTableServer {
   async #notify(uid: Uid): Promise<void> {
     if (this.#notifying.has(uid) || this.#memberOf(uid) === undefined) return
     this.#notifying.add(uid)
+    const { shared } = this.#host
     const options = { timeoutMs: LIMITS.requestTimeoutMs }
     do {
       const verdicts = this.#table.takeVerdicts(uid)
+      const mustWait = shared !== undefined && verdicts.length > 0 && !shared.isStored
+      if (mustWait && !(await new Promise<boolean>((resolve) => shared.whenStored(resolve)))) return
       try {
         await this.#parts.runtime.cluster.request({ uid }, HOLDER_TOPIC, this.#notice(verdicts), options)
       } catch (error) {

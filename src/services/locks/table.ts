@@ -9,7 +9,7 @@ import type { ClaimEntry, Report, Verdict } from './protocol.js'
 interface Claimant {
   readonly uid: Uid
   readonly nodeId: string
-  /** The sequence number of its last report. */
+  /** The sequence number of its last report, or 0 if its claims come from the previous table. */
   number: number
   readonly claims: Map<number, Claim>
   /** Verdicts that are not sent yet, by claim id. */
@@ -23,6 +23,18 @@ interface Claim {
   readonly isTry: boolean
   /** The fencing token, or 0 while the claim waits. */
   fence: number
+}
+
+/** A claim that holds its lock. */
+export interface HeldClaim extends Readonly<Pick<Claim, 'id' | 'name' | 'fence'>> {
+  readonly of: Pick<Claimant, 'uid' | 'nodeId'>
+}
+
+export interface TablePorts {
+  /** True if a lock that was granted to that member now would probably stay unused until its lease ends. */
+  isAway(uid: Uid): boolean
+  /** A claim has begun or ceased to hold its lock. */
+  changed(claim: HeldClaim, isHeld: boolean): void
 }
 
 interface Queue {
@@ -51,9 +63,16 @@ export class LockTable {
   readonly withUnsentVerdicts = new Set<Uid>()
 
   /** All granted fencing tokens are above `lastFence`. */
-  constructor(public lastFence: number) {}
+  constructor(
+    public lastFence: number,
+    private readonly ports: TablePorts = { isAway: () => false, changed: () => {} },
+  ) {}
 
-  /** Members that have sent a full report. */
+  get hasClaims(): boolean {
+    return this.#queues.size > 0
+  }
+
+  /** Members that have sent a full report, or that hold a lock according to the previous table. */
   claimants(): IterableIterator<Uid> {
     return this.#claimants.keys()
   }
@@ -64,19 +83,39 @@ export class LockTable {
     )
   }
 
-  has(uid: Uid): boolean {
+  knows(uid: Uid): boolean {
     return this.#claimants.has(uid)
+  }
+
+  hasReported(uid: Uid): boolean {
+    return (this.#claimants.get(uid)?.number ?? 0) > 0
+  }
+
+  /** Adds a lock of the previous table. Its holder's first report confirms or ends it. */
+  restore({ id, name, fence, of: { uid, nodeId } }: HeldClaim): void {
+    this.#claim(this.#claimantOf(uid, nodeId), [id, name, fence, false])
+  }
+
+  #claimantOf(uid: Uid, nodeId: string): Claimant {
+    const claimant = this.#claimants.get(uid) ?? {
+      uid,
+      nodeId,
+      number: 0,
+      claims: new Map(),
+      verdicts: new Map(),
+    }
+    this.#claimants.set(uid, claimant)
+    return claimant
   }
 
   /** Applies a report. Returns false if it is out of sequence or too large; a full report must follow. */
   receive(uid: Uid, nodeId: string, report: Report): boolean {
     const known = this.#claimants.get(uid)
-    if (report.isWhole ? report.number <= (known?.number ?? 0) : report.number - 1 !== known?.number)
-      return false
+    const last = known?.number ?? 0
+    if (report.isWhole ? report.number <= last : last === 0 || report.number - 1 !== last) return false
     const kept = report.isWhole ? 0 : known!.claims.size - report.ended.length
     if (kept + report.claims.length > LOCK_LIMITS.claimsMax) return false
-    const claimant = known ?? { uid, nodeId, number: 0, claims: new Map(), verdicts: new Map() }
-    this.#claimants.set(uid, claimant)
+    const claimant = known ?? this.#claimantOf(uid, nodeId)
     claimant.number = report.number
     const listed = report.isWhole ? new Set(report.claims.map(([id]) => id)) : undefined
     const ended =
@@ -93,6 +132,12 @@ export class LockTable {
     this.withUnsentVerdicts.delete(uid)
   }
 
+  /** Makes the next `decide` look at the waiting claims of a member that is no longer away. */
+  reconsider(uid: Uid): void {
+    for (const { name, fence } of this.#claimants.get(uid)?.claims.values() ?? [])
+      if (fence === 0) this.#changed.add(name)
+  }
+
   /** Releases all locks of a member that can no longer be running. */
   forget(uid: Uid): void {
     for (const claim of this.#claimants.get(uid)?.claims.values() ?? []) this.#end(claim)
@@ -102,7 +147,7 @@ export class LockTable {
 
   /**
    * Grants free locks with fencing tokens up to `ceiling`. The rest wait for the next call. Safety: call it
-   * only after every possible holder has reported.
+   * only if the table has every lock that may be held.
    */
   decide(ceiling: number): void {
     for (const name of this.#changed) {
@@ -141,19 +186,30 @@ export class LockTable {
     const claim = known ?? { id, name, of, isTry, fence }
     of.claims.set(id, claim)
     this.lastFence = Math.max(this.lastFence, fence)
-    if (claim.fence > 0) return void queue.holders.add(claim)
+    if (claim.fence > 0) return this.#hold(queue, claim)
     queue.unnotified.add(claim)
     queue.waiting.add(claim)
   }
 
-  #decideOn({ holders, waiting, unnotified }: Queue): void {
-    const [first] = waiting
-    if (holders.size === 0 && first !== undefined) {
+  #hold({ holders }: Queue, claim: Claim): void {
+    holders.add(claim)
+    this.ports.changed(claim, true)
+  }
+
+  #firstPresent(waiting: ReadonlySet<Claim>): Claim | undefined {
+    for (const claim of waiting) if (!this.ports.isAway(claim.of.uid)) return claim
+    return undefined
+  }
+
+  #decideOn(queue: Queue): void {
+    const { holders, waiting, unnotified } = queue
+    const first = holders.size === 0 ? this.#firstPresent(waiting) : undefined
+    if (first !== undefined) {
       waiting.delete(first)
       unnotified.delete(first)
-      holders.add(first)
       this.lastFence += 1
       first.fence = this.lastFence
+      this.#hold(queue, first)
       this.#addVerdict(first, first.fence)
     }
     const [holder] = holders
@@ -174,6 +230,7 @@ export class LockTable {
     if (claim === undefined) return
     claim.of.claims.delete(claim.id)
     claim.of.verdicts.delete(claim.id)
+    if (claim.fence > 0) this.ports.changed(claim, false)
     const queue = this.#queues.get(claim.name)
     if (queue === undefined) return
     for (const claims of [queue.holders, queue.waiting, queue.unnotified]) claims.delete(claim)

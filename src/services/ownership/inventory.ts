@@ -25,8 +25,10 @@ function kindOf({ group, placement }: Offer): UnitOwnership['kind'] {
   return group.startsWith('skein:election/') ? 'election' : KINDS[placement]
 }
 
-export function localInventory(work: UnitService, locks: Locks | undefined, prefix: string): Inventory {
-  const { offers, units } = work.inspect()
+export function localInventory(work: UnitService, locks: Locks, prefix: string): Inventory {
+  const { offers, units: supervised } = work.inspect()
+  const table = { name: TABLE_UNIT, state: 'running', why: '' } as const
+  const units = locks.isCoordinator ? [...supervised, table] : supervised
   return {
     declared: offers
       .filter(({ group }) => group.startsWith(prefix))
@@ -34,7 +36,7 @@ export function localInventory(work: UnitService, locks: Locks | undefined, pref
     units: units
       .filter(({ name }) => name.startsWith(prefix))
       .map(({ name, state, why }) => [name, state, why.slice(0, LIMITS.whyCharactersMax)]),
-    locks: locks === undefined ? [] : lockEntries(locks, prefix),
+    locks: lockEntries(locks, prefix),
   }
 }
 

@@ -14,4 +14,7 @@ export const OWNERSHIP_LIMITS = {
   waitersMax: 16,
   /** A unit's error message is cut to this length. */
   whyCharactersMax: 300,
+  /** The waits that a node lists, and the absent members whose time of departure it remembers. */
+  waitsMax: 100,
+  awayMax: 1024,
 } as const

@@ -2,7 +2,7 @@
 import type { LockOwnership, Ownership, UnitOwnership } from '../../cluster/diagnostics/ownership.js'
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
-import { SHARD_SIGN, shardOf } from '../units/allocation/offer.js'
+import { LOCK_TABLE_UNIT, SHARD_SIGN, shardOf } from '../units/allocation/offer.js'
 import type { UnitOwner } from '../units/delivery/locate.js'
 import type { Inventory, LockEntry } from './inventory.js'
 import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
@@ -70,6 +70,8 @@ function groupsOf(survey: Survey): Map<string, Group> {
     if (statuses.length === 0)
       statuses.push({ state: 'unconfirmed', owner: owner.nodeId, why: absenceOf(survey, owner) })
   }
+  // A coordinator has a lock table even if no member uses locks.
+  if (groups.get(LOCK_TABLE_UNIT)?.kind === 'unknown') groups.delete(LOCK_TABLE_UNIT)
   return groups
 }
 

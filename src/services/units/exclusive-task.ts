@@ -6,6 +6,8 @@ import { isUid, type Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import type { Authority } from '../authority/authority.js'
 import type { WorkPermit } from '../authority/permit.js'
+import { isIsolating } from '../authority/protocol/record.js'
+import type { ReplicatedTable } from '../standby/replicated-table.js'
 import { holdersOf } from './lease-view.js'
 import { UNIT_LIMITS } from './limits.js'
 
@@ -22,6 +24,8 @@ export interface ExclusiveTaskPorts {
   fromCoordinator(): readonly Uid[] | undefined
   /** The same from local knowledge. Undefined until this node has been up for `upForMs`. */
   fromLocalView(upForMs: number): readonly Uid[] | undefined
+  /** The coordinator's table, once it has all units. Undefined unless B1 to B4 apply. */
+  coordinatorTable(): ReplicatedTable | undefined
 }
 
 /** The locks of this node, as the units see them. */
@@ -36,6 +40,7 @@ export interface ExclusiveTask {
 export class ExclusiveTasks {
   readonly #ports: ExclusiveTaskPorts
   #task: ExclusiveTask | undefined
+  #isBegun = false
 
   constructor(ports: ExclusiveTaskPorts) {
     this.#ports = ports
@@ -43,7 +48,25 @@ export class ExclusiveTasks {
 
   /** True once this node uses locks. */
   get isBegun(): boolean {
-    return this.#task !== undefined
+    return this.#isBegun
+  }
+
+  /** True if the coordinator hosts the lock table, as far as this node knows. */
+  get isIsolating(): boolean {
+    const { record } = this.#ports.authority
+    return record !== undefined && isIsolating(record)
+  }
+
+  get coordinator(): Uid | undefined {
+    return this.#ports.authority.coordinator
+  }
+
+  get leaseTerm(): number | undefined {
+    return this.#ports.authority.leaseTerm
+  }
+
+  get coordinatorTable(): ReplicatedTable | undefined {
+    return this.#ports.coordinatorTable()
   }
 
   /** True while this node may do exclusive work. */
@@ -73,7 +96,7 @@ export class ExclusiveTasks {
 
   /** False if leases apply and that member can hold none. */
   mayHold(uid: Uid): boolean {
-    const record = this.#ports.authority.record
+    const record = this.#ports.authority.committed ?? this.#ports.authority.record
     return record === undefined || holdersOf(record).has(uid)
   }
 
@@ -90,8 +113,12 @@ export class ExclusiveTasks {
     await this.#task?.leave()
   }
 
-  begin(task: ExclusiveTask): void {
+  attach(task: ExclusiveTask): void {
     this.#task = task
+  }
+
+  begin(): void {
+    this.#isBegun = true
     this.#ports.permit.setInUse(true)
   }
 
@@ -101,6 +128,12 @@ export class ExclusiveTasks {
 
   ready(signal: AbortSignal): Promise<void> {
     return this.#ports.permit.ready(signal)
+  }
+
+  /** The nodes that may run exclusive work. Undefined unless this node is the coordinator, and knows them. */
+  mayRunAsCoordinator(): ReadonlySet<Uid> | undefined {
+    const uids = this.#ports.fromCoordinator()
+    return uids && new Set(uids)
   }
 
   /** Asks the coordinator which nodes may run exclusive work. Resolves with undefined if that is unknown. */

@@ -1,8 +1,12 @@
 /** Tells the allocation machine what it needs to know of the authority service, whenever that changes. */
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import type { Authority } from '../authority/authority.js'
-import { type AuthorityRecord, holdersOf as holderEntriesOf } from '../authority/protocol/record.js'
-import type { LeaseView } from './allocation/machine-io.js'
+import {
+  type AuthorityRecord,
+  holdersOf as holderEntriesOf,
+  isIsolating,
+} from '../authority/protocol/record.js'
+import type { Election, LeaseView } from './allocation/machine-io.js'
 
 export class LeaseViews {
   #last: readonly unknown[] = []
@@ -10,25 +14,27 @@ export class LeaseViews {
   /** `takeoverDelayMs`: the removal margin, if the user has set one. */
   constructor(
     private readonly authority: Authority,
+    private readonly table: { readonly election: Election | undefined },
     private readonly takeoverDelayMs: number,
   ) {}
 
   /** True once after each change. Renewals of the lease are no change. */
   hasChanged(): boolean {
-    const { protection, coordinator, committed, leaseTerm } = this.authority
-    const [last, now] = [this.#last, [protection, coordinator, committed, leaseTerm]]
+    const { protection, coordinator, record, leaseTerm } = this.authority
+    const rules = record && isIsolating(record)
+    const [last, now] = [this.#last, [protection, coordinator, rules, this.table.election, leaseTerm]]
     this.#last = now
     return now.some((value, index) => value !== last[index])
   }
 
   /** Undefined: leases do not apply. */
   get current(): LeaseView | undefined {
-    const { protection, coordinator, committed, leaseTerm } = this.authority
+    const { protection, coordinator, leaseTerm } = this.authority
     if (protection === 'margins') return undefined
     return {
       coordinator,
       leaseTerm,
-      elected: committed && { term: committed.term, holders: holdersOf(committed) },
+      elected: this.table.election,
       takeoverDelayMs: protection === 'leases' ? this.takeoverDelayMs : Number.POSITIVE_INFINITY,
     }
   }

@@ -35,6 +35,11 @@ export const UNIT_LIMITS = {
    * How long a report waits for the term to be persisted. Liveness: one hung disk must not block all units.
    */
   storeTermMs: 2000,
+  /**
+   * How long a free unit waits for the offers of a reachable member that has not reported, per `repeatMembers`
+   * members and up to `inFlightMsMax`. Only placement depends on it.
+   */
+  offersMs: 1000,
   /** The retransmission interval of unacknowledged messages. */
   repeatMs: 500,
   /** All members together repeat their reports at most this often, because one coordinator gets them all. */

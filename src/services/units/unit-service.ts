@@ -20,8 +20,9 @@ import type { DirectoryRecord, RankedDirectory } from '../directory/directory.js
 import type { Snapshot, SnapshotClaim, SnapshotStore } from '../snapshots/snapshot-store.js'
 import { termOf } from './allocation/fencing-token.js'
 import { AllocationMachine } from './allocation/machine.js'
-import type { AllocationEffect, AllocationInput } from './allocation/machine-io.js'
+import type { AllocationEffect, AllocationInput, AllocationMessage } from './allocation/machine-io.js'
 import { groupOf, LOCK_TABLE_UNIT, type Offer, SHARD_SIGN } from './allocation/offer.js'
+import { CoordinatorTable } from './coordinator-table.js'
 import { fenceIn, ownerOf, stopsToo, UNIT_PREFIX } from './delivery/locate.js'
 import { ExclusiveTasks } from './exclusive-task.js'
 import { ALLOCATION_TOPIC, AllocationChannel } from './io/channel.js'
@@ -58,6 +59,7 @@ const groupName = text(UNIT_LIMITS.nameBytesMax)
 interface Group {
   readonly offer: Offer
   readonly program: UnitProgram
+  readonly sinceMs: number
   /** Called when the group is withdrawn and all its units have stopped. */
   readonly gone: (() => void)[]
 }
@@ -89,6 +91,7 @@ export class UnitService {
   readonly #inbox: AllocationInbox
   readonly #terms: TermStore | undefined
   readonly #permit: WorkPermit
+  readonly #table: CoordinatorTable
   readonly #leases: LeaseViews
   readonly #groups = new Map<string, Group>()
   readonly #supervisors = new Map<string, UnitSupervisor>()
@@ -128,9 +131,10 @@ export class UnitService {
       () => this.#stopAll('fenced'),
       authority,
     )
-    this.#leases = new LeaseViews(authority, given.takeoverDelayMs ?? 0)
+    this.#table = new CoordinatorTable(given.runtime, authority, () => this.#onLeaseChange())
+    this.#leases = new LeaseViews(authority, this.#table, given.takeoverDelayMs ?? 0)
     authority.attach({
-      termMin: () => this.#machine.termMin(clock.nowMs()),
+      termMin: () => Math.max(this.#machine.termMin(clock.nowMs()), this.#table.termMin),
       changed: () => this.#onLeaseChange(),
       lost: () => this.#onLeaseLost(),
     })
@@ -141,6 +145,7 @@ export class UnitService {
       marginMs: given.removalMarginMs ?? 0,
       fromCoordinator: () => this.#machine.mayRun(clock.nowMs()),
       fromLocalView: (upForMs) => this.#machine.mayRunAsSeen(clock.nowMs(), upForMs),
+      coordinatorTable: () => this.#table.withAllUnits,
     })
     this.#machine.handle(this.#leaseView(), clock.nowMs())
     cluster.on('rejoining', ({ uid }) => this.#switchIncarnation(uid))
@@ -163,6 +168,20 @@ export class UnitService {
 
   get clock(): ShellClock {
     return this.#parts.runtime.clock
+  }
+
+  /** This node's offers, and when it made them. */
+  get declared(): Iterable<Pick<Group, 'offer' | 'sinceMs'>> {
+    return this.#groups.values()
+  }
+
+  /** The members without whose reports this node, as the coordinator, assigns nothing. */
+  get awaited(): readonly Uid[] {
+    return this.#machine.awaited
+  }
+
+  get waitsForStandby(): boolean {
+    return this.#table.isWaiting
   }
 
   /** Loads the stored term before the node joins. Rejects with `ERR_SKEIN_STORAGE`. */
@@ -189,7 +208,7 @@ export class UnitService {
         group,
         'storage for its state: pass dataDir or snapshots to joinCluster(). With an arbiter, snapshots is required',
       )
-    this.#groups.set(group, { offer, program, gone: [] })
+    this.#groups.set(group, { offer, program, sinceMs: this.clock.nowMs(), gone: [] })
     this.#wake()
     this.#submit([{ type: 'offer', offer }])
   }
@@ -232,6 +251,8 @@ export class UnitService {
     this.#isIdle = true
     this.#timer.arm(undefined)
     this.#inbox.clear()
+    this.#table.stop()
+    this.exclusive.leaseChanged()
     this.#stopAll('closed')
     const supervisors = [...this.#supervisors.values()]
     if (supervisors.length === 0) return
@@ -258,7 +279,9 @@ export class UnitService {
 
   #onLeaseChange(): void {
     this.#permit.refresh()
+    if (!this.#isIdle) this.#table.refresh()
     if (!this.#leases.hasChanged()) return
+    if (this.#table.election?.isIsolating === true) this.#wake()
     this.#submit(this.#leaseView())
     this.exclusive.leaseChanged()
   }
@@ -423,14 +446,19 @@ export class UnitService {
 
   #submit(inputs: readonly AllocationInput[]): void {
     if (this.#isIdle) return
-    for (const effect of this.#machine.handle(inputs, this.#parts.runtime.clock.nowMs())) this.#apply(effect)
+    const effects = this.#machine.handle(inputs, this.#parts.runtime.clock.nowMs())
+    // The table comes first, because other effects can cause further steps.
+    this.#table.write(effects)
+    for (const effect of effects) this.#apply(effect)
     if (this.#machine.isReleased) for (const resolve of this.#released.splice(0)) resolve()
     const deadlineMs = this.#machine.nextDeadline()
     this.#timer.arm(deadlineMs === Number.POSITIVE_INFINITY ? undefined : deadlineMs)
   }
 
   #apply(effect: AllocationEffect): void {
-    if (effect.type === 'send') return this.#channel.send(effect.to, effect.message)
+    if (effect.type === 'send') return this.#send(effect.to, effect.message)
+    if (effect.type === 'claimChanged' || effect.type === 'highestToken') return
+    if (effect.type === 'complete') return this.exclusive.leaseChanged()
     if (effect.type === 'storeTerm') return this.#terms?.store(effect.term)
     if (effect.type === 'endTerm') return this.#parts.authority.endTerm(effect.term)
     if (effect.type === 'differs') return this.#reportMismatch(effect.group)
@@ -439,6 +467,14 @@ export class UnitService {
     const { program } = this.#groups.get(effect.group) as Group
     this.#supervisors.set(unit, this.#supervise(unit, program, effect.fence))
     this.#permit.setInUse(true)
+  }
+
+  #send(to: Uid, message: AllocationMessage): void {
+    if (message.type !== 'orders') return this.#channel.send(to, message)
+    this.#table.whenStored(() => {
+      if (to === this.#self.uid) queueMicrotask(() => this.#submit([{ type: 'message', from: to, message }]))
+      else this.#channel.send(to, message)
+    })
   }
 
   /** Reports that this node gets no unit of the group, because its offer conflicts with an older member's. */

@@ -1,9 +1,9 @@
 /**
  * The coordinator assigns units to members (rule A6 in docs/guarantees.md).
  *
- * Safety: it assigns a unit only if no node can hold it. Every member must first report its units, and
- * promise to ignore earlier terms. An unreachable member keeps its units. A downed member keeps them until
- * its lease and any removal margin have expired.
+ * Safety: it assigns a unit only if no node can hold it. It knows that from the previous coordinator's table
+ * (B2), or else every member must first report its units, and promise to ignore earlier terms (B4). A member
+ * keeps its units until its lease and any removal margin have expired.
  */
 
 import type { Uid } from '../../../core/model/address.js'
@@ -12,11 +12,19 @@ import type { ClusterState, Member, MemberStatus } from '../../../core/model/mod
 import { type Site, siteOf } from '../../../core/model/site.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { ASSIGNMENT_MAX, type TermStart } from './fencing-token.js'
-import { type AllocationEffect, type AllocationMessage, isSameTerm, type Term } from './machine-io.js'
+import {
+  type AllocationEffect,
+  type AllocationMessage,
+  type Election,
+  isSameTerm,
+  type RecoveredUnits,
+  type Term,
+} from './machine-io.js'
 import { MemberRecord } from './member-record.js'
 import { LOCK_TABLE_UNIT, type Offer, unitsOf } from './offer.js'
 import { type Candidate, chooseOwner, type Sited, successorOf } from './placement.js'
 import { ShardAllocation } from './shard-allocation.js'
+import { UnitTokens } from './unit-tokens.js'
 
 /** Members with these statuses may hold units. */
 const HOLDS: ReadonlySet<MemberStatus> = new Set(['up', 'leaving', 'exiting', 'down'])
@@ -46,6 +54,13 @@ interface Margin {
   readonly endMs: number
 }
 
+/** What the coordinator needs where leases apply. */
+export interface Leases extends Election {
+  /** Some members may still run units under removal margins, without a lease. */
+  readonly hasMargins: boolean
+  readonly dateMs: number
+}
+
 export class Coordinator {
   readonly #self: Uid
   readonly #emit: (effect: AllocationEffect) => void
@@ -54,19 +69,21 @@ export class Coordinator {
   #peers = new Map<Uid, MemberRecord>()
   /** When each silent member was last asked. It is per member, so that a join does not re-ask them all. */
   readonly #askedMs = new WeakMap<MemberRecord, number>()
+  /** When each member was added in this term. */
+  readonly #addedMs = new WeakMap<MemberRecord, number>()
   /** When the set of members last changed. */
   #changedMs = Number.NEGATIVE_INFINITY
   /** Since when each unit has been free. */
   readonly #freeSince = new Map<string, number>()
   /** The last location in this term of each unit with `home` placement. */
   readonly #lastSeen = new Map<string, Sited>()
-  /** How often each unit was assigned in this term. */
-  readonly #assignmentNumbers = new Map<string, number>()
+  #tokens = new UnitTokens({ number: 0, assignmentNumbers: 0 })
   /** The member that is releasing shards for rebalancing, and how long the others wait for it. */
   #releasing: { readonly peer: MemberRecord; readonly untilMs: number } | undefined
-  /** All incarnations that may hold a lease. Undefined: leases do not apply. */
-  #leaseHolders: ReadonlySet<Uid> | undefined
-  #assignmentBase = 0
+  /** Undefined: leases do not apply. */
+  #leases: Leases | undefined
+  /** B4: it knows all units that any holder may have, and later reports only correct that. */
+  #isComplete = false
   #isExhausted = false
   #deadlineMs = Number.POSITIVE_INFINITY
 
@@ -85,30 +102,38 @@ export class Coordinator {
     return this.#isExhausted
   }
 
-  /** The units that a member may hold. Undefined until it has reported. */
-  unitsOf(uid: Uid): ReadonlySet<string> | undefined {
-    const peer = this.#peers.get(uid)
-    return peer?.hasAnswered === true ? new Set(peer.claims) : undefined
+  get #leaseHolders(): ReadonlySet<Uid> | undefined {
+    return this.#leases?.holders
   }
 
-  /** Lease holders and removed members that may still run. Undefined until all members have reported. */
+  /** The members without whose reports nothing is assigned. */
+  get awaited(): readonly Uid[] {
+    const silent = [...this.#peers.values()].filter(({ hasAnswered }) => !hasAnswered)
+    return this.#isComplete ? [] : silent.map(({ uid }) => uid).filter((uid) => this.#mayWork(uid))
+  }
+
+  /** The units that a member may hold. Undefined if they are unknown. */
+  unitsOf(uid: Uid): ReadonlySet<string> | undefined {
+    const peer = this.#peers.get(uid)
+    return peer?.isKnown === true ? new Set(peer.claims) : undefined
+  }
+
+  /** Lease holders and removed members that may still run. Undefined while a report is awaited. */
   mayRunOn(nowMs: number): readonly Uid[] | undefined {
-    if (this.#term === undefined || [...this.#peers.values()].some(({ hasAnswered }) => !hasAnswered))
-      return undefined
+    if (this.#term === undefined || this.awaited.length > 0) return undefined
     const withinMargin = [...this.#downed]
       .filter(([uid, removal]) => Math.min(marginEndMs(removal), this.#endedMs(uid, removal)) > nowMs)
       .map(([uid]) => uid)
     return [...withinMargin, ...(this.#leaseHolders ?? [])]
   }
 
-  begin({ number, assignmentNumbers }: TermStart): void {
-    this.#term = { number, coordinator: this.#self }
-    this.#assignmentBase = assignmentNumbers
+  begin(start: TermStart): void {
+    this.#term = { number: start.number, coordinator: this.#self }
+    this.#tokens = new UnitTokens(start)
     this.#peers = new Map()
     this.#freeSince.clear()
     this.#lastSeen.clear()
-    this.#assignmentNumbers.clear()
-    this.#isExhausted = false
+    this.#isExhausted = this.#isComplete = false
   }
 
   end(): void {
@@ -126,17 +151,19 @@ export class Coordinator {
     else if (!peer.hasAnswered && report.term.number < term.number) this.#askedMs.delete(peer)
   }
 
-  settle({ members }: ClusterState, nowMs: number, leaseHolders?: ReadonlySet<Uid>): void {
+  settle({ members }: ClusterState, nowMs: number, leases?: Leases): void {
     const term = this.#term
     if (term === undefined) return
-    this.#leaseHolders = leaseHolders
+    this.#leases = leases
     this.#deadlineMs = Number.POSITIVE_INFINITY
     const living = new Map(members.filter(({ status }) => HOLDS.has(status)).map((m) => [m.uid, m]))
     this.#syncMembers(living, nowMs)
+    if (leases?.isIsolating === true) this.#isolate(leases, living)
     const silent = [...this.#peers.values()].filter(({ hasAnswered }) => !hasAnswered)
     this.#ask(term, silent, nowMs)
+    const mayAssign = this.#isComplete ? !this.#awaitsOffers(silent, living, nowMs) : silent.length === 0
     // Wait for this node's own report, which a slow disk can delay: other offers are compared with its own.
-    if (!silent.some(({ uid }) => uid === this.#self)) this.#allocate(living, silent.length === 0, nowMs)
+    if (!silent.some(({ uid }) => uid === this.#self)) this.#allocate(living, mayAssign, nowMs)
     for (const peer of this.#peers.values()) {
       const message = peer.nextAssignment(term, nowMs, UNIT_LIMITS.repeatMs)
       if (message !== undefined) this.#emit({ type: 'send', to: peer.uid, message })
@@ -154,16 +181,69 @@ export class Coordinator {
 
   #syncMembers(living: ReadonlyMap<Uid, Member>, nowMs: number): void {
     const gone = [...this.#peers.keys()].filter((uid) => !living.has(uid) && !this.#leaseHolders?.has(uid))
-    for (const uid of gone) this.#peers.delete(uid)
+    for (const uid of gone) {
+      this.#peers.get(uid)?.endAll()
+      this.#peers.delete(uid)
+    }
     if (gone.length > 0) this.#changedMs = nowMs
     for (const { uid, nodeId, address } of living.values()) {
       if (this.#peers.has(uid)) continue
-      this.#peers.set(uid, new MemberRecord(uid, nodeId, address.host))
+      this.#add(uid, nodeId, address.host, nowMs)
       this.#changedMs = nowMs
     }
     // Safety (A6): a holder that is no member keeps its units. If it has not reported, it may have any unit.
-    for (const uid of this.#leaseHolders ?? [])
-      if (!this.#peers.has(uid)) this.#peers.set(uid, new MemberRecord(uid, ''))
+    for (const uid of this.#leaseHolders ?? []) if (!this.#peers.has(uid)) this.#add(uid, '', '', nowMs)
+  }
+
+  #add(uid: Uid, nodeId: string, host: string, nowMs: number): void {
+    const peer = new MemberRecord(uid, nodeId, host, (unit, claim) => {
+      if (this.#leases !== undefined) this.#emit({ type: 'claimChanged', uid, unit, claim })
+    })
+    peer.isKnown = this.#isComplete
+    this.#peers.set(uid, peer)
+    this.#addedMs.set(peer, nowMs)
+  }
+
+  /** False if that member is known to have no lease, and to need one. */
+  #mayWork(uid: Uid): boolean {
+    const leases = this.#leases
+    return leases === undefined || !leases.isIsolating || leases.hasMargins || leases.holders.has(uid)
+  }
+
+  /** The rules that keep one member's failure from delaying the units of others (G4). */
+  #isolate({ recovered, dateMs }: Leases, living: ReadonlyMap<Uid, Member>): void {
+    if (!this.#isComplete && (recovered !== undefined || this.awaited.length === 0)) {
+      if (recovered !== undefined) this.#restore(recovered, dateMs)
+      for (const peer of this.#peers.values()) peer.isKnown = true
+      this.#isComplete = true
+      this.#emit({ type: 'highestToken', token: this.#tokens.highest })
+      this.#emit({ type: 'complete' })
+    }
+    for (const peer of this.#peers.values()) {
+      // A reachable member is given the time to stop its units, although its lease has ended.
+      if (!this.#mayWork(peer.uid) && living.get(peer.uid)?.reachability !== 'reachable') peer.endAll()
+      // The coordinator itself hosts the lock table.
+      if (peer.assigned.has(LOCK_TABLE_UNIT)) peer.revoke(LOCK_TABLE_UNIT)
+    }
+  }
+
+  /** B2. A report of this term is newer than the table. */
+  #restore(recovered: RecoveredUnits, dateMs: number): void {
+    this.#tokens.continueFrom(recovered, dateMs)
+    for (const { uid, unit, isAssigned } of recovered.claims) {
+      const peer = this.#peers.get(uid)
+      if (peer?.hasAnswered === false && this.#mayWork(uid)) peer.adopt(unit, isAssigned)
+    }
+  }
+
+  /** True while it is worth waiting for more offers. Otherwise the first member to report would get all units. */
+  #awaitsOffers(silent: readonly MemberRecord[], living: ReadonlyMap<Uid, Member>, nowMs: number): boolean {
+    const { offersMs, repeatMembers, inFlightMsMax } = UNIT_LIMITS
+    const waitMs = Math.min(inFlightMsMax, offersMs * Math.ceil(living.size / repeatMembers))
+    const expected = silent.filter(({ uid }) => living.get(uid)?.reachability === 'reachable')
+    const untilMs = Math.max(...expected.map((peer) => (this.#addedMs.get(peer) ?? nowMs) + waitMs))
+    if (untilMs > nowMs) this.#wakeAt(untilMs)
+    return untilMs > nowMs
   }
 
   #ask(term: Term, silent: readonly MemberRecord[], nowMs: number): void {
@@ -178,7 +258,7 @@ export class Coordinator {
     }
   }
 
-  #allocate(living: ReadonlyMap<Uid, Member>, hasAllReports: boolean, nowMs: number): void {
+  #allocate(living: ReadonlyMap<Uid, Member>, mayAssign: boolean, nowMs: number): void {
     const holders = this.#holders()
     for (const candidates of this.#candidates(living).values()) {
       const { offer } = candidates[0] as Candidate
@@ -192,7 +272,7 @@ export class Coordinator {
       for (const unit of units) {
         const held = holders.get(unit)
         if (held === undefined) {
-          if (hasAllReports) this.#assign(unit, steady, shares, nowMs)
+          if (mayAssign) this.#assign(unit, steady, shares, nowMs)
           continue
         }
         this.#freeSince.delete(unit)
@@ -269,6 +349,7 @@ export class Coordinator {
       for (const [group, offer] of this.#peers.get(uid)?.offers ?? []) {
         const candidate = { uid, nodeId, host: address.host, site, appVersion, upNumber, offer }
         const known = groups.get(group)
+        if (group === LOCK_TABLE_UNIT && this.#leases?.isIsolating === true) continue
         // Liveness: handlers on a leaving member need locks, even if no member that stays offers the table.
         if (member.status !== 'up' && (group !== LOCK_TABLE_UNIT || known !== undefined)) continue
         if (known === undefined) groups.set(group, [candidate])
@@ -288,6 +369,10 @@ export class Coordinator {
   ): void {
     const sinceMs = this.#freeSince.get(unit) ?? nowMs
     this.#freeSince.set(unit, sinceMs)
+    const { isIsolating = false, dateMs = 0 } = this.#leases ?? {}
+    const token = this.#tokens.next(unit, dateMs)
+    const waitMs = isIsolating ? this.#tokens.waitMs(token, dateMs) : 0
+    if (waitMs > 0) return this.#wakeAt(nowMs + waitMs)
     const margins = [...this.#downed]
       .filter(([, removal]) => marginEndMs(removal) > nowMs && removal.units?.has(unit) !== false)
       .map(([uid, removal]) => ({
@@ -301,16 +386,17 @@ export class Coordinator {
       shares === undefined
         ? chooseOwner(free, nowMs - sinceMs, this.#lostWith(unit))
         : shares.assign(unit, free)
-    if (place !== undefined) this.#assignTo(place.uid, unit)
+    if (place !== undefined) this.#assignTo(place.uid, unit, token)
     else for (const { offer } of free) this.#wakeAt(sinceMs + (offer.standBy?.afterMs ?? 0))
   }
 
-  #assignTo(uid: Uid, unit: string): void {
-    const assignmentNumber = (this.#assignmentNumbers.get(unit) ?? this.#assignmentBase) + 1
+  #assignTo(uid: Uid, unit: string, token: number): void {
+    const assignmentNumber = this.#tokens.numberOf(token)
     this.#isExhausted ||= assignmentNumber > ASSIGNMENT_MAX
     if (assignmentNumber > ASSIGNMENT_MAX) return
-    this.#assignmentNumbers.set(unit, assignmentNumber)
-    this.#peers.get(uid)?.assign(unit, assignmentNumber)
+    this.#tokens.use(unit, token)
+    if (this.#leases !== undefined) this.#emit({ type: 'highestToken', token: this.#tokens.highest })
+    this.#peers.get(uid)?.assign(unit, assignmentNumber, token)
   }
 
   #hasRoom({ uid }: Candidate): boolean {
@@ -374,7 +460,7 @@ export class Coordinator {
     for (const other of assigned.slice(1)) other.revoke(unit)
     const member = living.get(first.uid)
     // An unreachable member keeps its units. Otherwise it would stop them needlessly when it returns.
-    if (member?.reachability !== 'reachable') return false
+    if (member?.reachability !== 'reachable' || !first.hasAnswered) return false
     const holder = memberByUid(candidates, first.uid)
     const successor =
       holder === undefined ? chooseOwner(steady, Number.POSITIVE_INFINITY) : successorOf(holder, steady)

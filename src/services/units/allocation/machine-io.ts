@@ -56,14 +56,42 @@ export type AllocationMessage =
        * coordinator of an older release.
        */
       readonly assignmentNumbers: readonly number[]
+      /**
+       * Sent only if a unit's fencing token is below those of the term (T1). It then has that token, and 0 for
+       * other units.
+       */
+      readonly fences?: readonly number[] | undefined
       readonly mismatched: readonly string[]
     }
+
+/** What the table of an earlier coordinator says of units (B2). */
+export interface RecoveredUnits {
+  readonly term: number
+  /** The highest fencing token that was assigned. */
+  readonly highest: number
+  readonly claims: readonly { readonly uid: Uid; readonly unit: string; readonly isAssigned: boolean }[]
+}
+
+/** The term of the elected coordinator. */
+export interface Election {
+  readonly term: number
+  /** All incarnations that may hold a lease. */
+  readonly holders: ReadonlySet<Uid>
+  /** B1 to B4 apply. It is false while a release without them is a member. */
+  readonly isIsolating: boolean
+  readonly recovered: RecoveredUnits | undefined
+}
+
+/**
+ * What a member may do with a unit: start it, once the table is stored (B1); keep running it; or only stop it.
+ */
+export type Claim = 'granted' | 'running' | 'stopping' | 'ended'
 
 /** What the allocation knows of leases. Where they apply, they supply its coordinator and its term. */
 export interface LeaseView {
   readonly coordinator: Uid | undefined
-  /** Set on the elected coordinator. `holders` are all incarnations that may hold a lease. */
-  readonly elected: { readonly term: number; readonly holders: ReadonlySet<Uid> } | undefined
+  /** Set on the elected coordinator. */
+  readonly elected: Election | undefined
   /** The term of this node's own lease. Undefined: it has none. */
   readonly leaseTerm: number | undefined
   /** How much of the removal margin applies in addition to leases. */
@@ -99,6 +127,11 @@ export type AllocationEffect =
   | { readonly type: 'start'; readonly unit: string; readonly group: string; readonly fence: number }
   /** The elected term cannot be used, so the authority service must elect a higher one. */
   | { readonly type: 'endTerm'; readonly term: number }
+  /** Both change the replicated table. Only an elected coordinator emits them. */
+  | { readonly type: 'claimChanged'; readonly uid: Uid; readonly unit: string; readonly claim: Claim }
+  | { readonly type: 'highestToken'; readonly token: number }
+  /** B4: the coordinator now knows all units that any holder may have. */
+  | { readonly type: 'complete' }
   | { readonly type: 'storeTerm'; readonly term: Term }
   | { readonly type: 'differs'; readonly group: string }
   | { readonly type: 'stop'; readonly unit: string; readonly reason: 'handedOver' | 'withdrawn' }

@@ -8,7 +8,7 @@ import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
 import { siteOf } from '../../../core/model/site.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { Coordinator, type DownedMember, marginEndMs } from './coordinator.js'
+import { Coordinator, type DownedMember, type Leases, marginEndMs } from './coordinator.js'
 import { RefusedMembers } from './dead-processes.js'
 import { termAt, termStart } from './fencing-token.js'
 import { LatestDate } from './latest-date.js'
@@ -62,8 +62,10 @@ export class AllocationMachine {
     this.#self = self
     this.#date = new LatestDate(self, sinceMs)
     const emit = (effect: AllocationEffect): void => {
-      if (effect.type === 'send' && effect.to === self) this.#own.push(effect.message)
-      else this.#effects.push(effect)
+      if (effect.type !== 'send' || effect.to !== self) this.#effects.push(effect)
+      // Safety (B1): the coordinator's own assignments wait for the standby too.
+      else if (effect.message.type === 'orders' && this.#isIsolating) this.#effects.push(effect)
+      else this.#own.push(effect.message)
     }
     this.#runner = new Runner(emit, hasDisk)
     this.#coordinator = new Coordinator(self, emit, this.#downed)
@@ -79,6 +81,15 @@ export class AllocationMachine {
     return Math.max(this.#latest + 1, termAt(this.#date.at(nowMs)).number)
   }
 
+  get #isIsolating(): boolean {
+    return this.#leases?.elected?.isIsolating === true
+  }
+
+  /** The members without whose reports this coordinator assigns nothing. */
+  get awaited(): readonly Uid[] {
+    return this.#coordinator.awaited
+  }
+
   /** The units that may be running here. */
   get holds(): readonly string[] {
     return this.#runner.holds
@@ -91,10 +102,15 @@ export class AllocationMachine {
     return mustReport ? this.#runner.isReleased : this.#runner.holds.length === 0
   }
 
-  /** All nodes that may run exclusive work. Known only to the coordinator, once all members have reported. */
+  /** All nodes that may run exclusive work. Known only to the coordinator, once it awaits no report. */
   mayRun(nowMs: number): readonly Uid[] | undefined {
     this.#discountLocalPause(nowMs)
-    return this.#withMembers(this.#coordinator.mayRunOn(nowMs))
+    const uids = this.#coordinator.mayRunOn(nowMs)
+    return this.#isIsolating && !this.#hasMargins ? uids : this.#withMembers(uids)
+  }
+
+  get #hasMargins(): boolean {
+    return this.#leases?.takeoverDelayMs === Number.POSITIVE_INFINITY
   }
 
   /**
@@ -326,8 +342,13 @@ export class AllocationMachine {
     if (this.#leases !== undefined) this.#followElection(this.#leases.elected?.term, nowMs)
     else if (!isCoordinator) this.#coordinator.end()
     else if (this.#mustBegin(nowMs)) this.#begin(this.termMin(nowMs), nowMs)
-    this.#coordinator.settle(state, nowMs, this.#leases?.elected?.holders)
+    this.#coordinator.settle(state, nowMs, this.#coordinatorLeases(nowMs))
     this.#runner.settle(this.#coordinatorUid, () => this.#failureReport(nowMs), nowMs)
+  }
+
+  #coordinatorLeases(nowMs: number): Leases | undefined {
+    const elected = this.#leases?.elected
+    return elected && { ...elected, hasMargins: this.#hasMargins, dateMs: this.#date.at(nowMs) }
   }
 
   /** A3: fencing tokens come from the elected term. Each term is begun once at most. */
@@ -354,7 +375,8 @@ export class AllocationMachine {
 
   /** Two members may both act as coordinator until their views converge, so new terms are rate-limited. */
   #mustBegin(nowMs: number): boolean {
-    if (this.#coordinator.term === undefined) return this.#isWanted || this.#runner.offersAnything
+    if (this.#coordinator.term === undefined)
+      return this.#isWanted || this.#isIsolating || this.#runner.offersAnything
     return this.#isOver && nowMs >= this.#begunMs + UNIT_LIMITS.repeatMs
   }
 

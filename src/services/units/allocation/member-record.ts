@@ -1,6 +1,6 @@
 /** The coordinator's record of one member in the current term. */
 import type { Uid } from '../../../core/model/address.js'
-import type { AllocationMessage, Term } from './machine-io.js'
+import type { AllocationMessage, Claim, Term } from './machine-io.js'
 import type { Offer } from './offer.js'
 
 type Message<T extends AllocationMessage['type']> = Extract<AllocationMessage, { readonly type: T }>
@@ -15,6 +15,10 @@ export class MemberRecord {
    * message may be in flight, so a unit stays until the member has applied it and reports not holding it.
    */
   readonly #claims = new Map<string, number>()
+  /** The fencing tokens of assigned units whose assignment number cannot express them. */
+  readonly #fences = new Map<string, number>()
+  /** The coordinator knew what the member may hold before its first report, so that report assigns nothing. */
+  isKnown = false
   /** Since when this member has found the addresses of other members refusing connections. */
   refusals: ReadonlyMap<Uid, number> = new Map()
   #mismatched: readonly string[] = []
@@ -31,6 +35,7 @@ export class MemberRecord {
     readonly uid: Uid,
     readonly nodeId: string,
     readonly host = '',
+    private readonly onClaim: (unit: string, claim: Claim) => void = () => {},
   ) {}
 
   get claims(): Iterable<string> {
@@ -57,17 +62,39 @@ export class MemberRecord {
     const held = new Set(holds)
     for (const [unit, inOrder] of this.#claims) {
       if (held.has(unit) || inOrder > order) continue
-      this.#claims.delete(unit)
       // If the unit is still assigned, the member has withdrawn its offer or the unit has failed.
-      this.assigned.delete(unit)
+      this.#end(unit)
     }
-    for (const unit of held) if (!this.#claims.has(unit)) this.#claims.set(unit, order)
-    if (!this.hasAnswered) for (const unit of held) this.assigned.set(unit, 0)
-    this.hasAnswered = true
+    for (const unit of held) if (!this.#claims.has(unit)) this.adopt(unit, !this.isKnown, order)
+    this.hasAnswered = this.isKnown = true
   }
 
-  assign(unit: string, assignmentNumber: number): void {
-    this.assigned.set(unit, assignmentNumber)
+  /** Records a unit that the member has from an earlier term. */
+  adopt(unit: string, isAssigned: boolean, order = 0): void {
+    this.#claims.set(unit, order)
+    if (isAssigned) this.assigned.set(unit, 0)
+    this.onClaim(unit, isAssigned ? 'running' : 'stopping')
+  }
+
+  /** The member's lease has ended, so it has no unit. */
+  endAll(): void {
+    this.#hasChanged ||= this.assigned.size > 0
+    this.isKnown = true
+    for (const unit of this.#claims.keys()) this.#end(unit)
+  }
+
+  #end(unit: string): void {
+    this.#claims.delete(unit)
+    this.#fences.delete(unit)
+    this.assigned.delete(unit)
+    this.onClaim(unit, 'ended')
+  }
+
+  /** `fence` is needed if `assignmentNumber` is below 1. */
+  assign(unit: string, assignmentNumber: number, fence = 0): void {
+    this.assigned.set(unit, Math.max(1, assignmentNumber))
+    if (assignmentNumber < 1) this.#fences.set(unit, fence)
+    this.onClaim(unit, 'granted')
     // `nextAssignment` sets the real sequence number.
     this.#claims.set(unit, Number.POSITIVE_INFINITY)
     this.#hasChanged = true
@@ -107,6 +134,7 @@ export class MemberRecord {
       report: this.#report,
       units,
       assignmentNumbers,
+      ...(this.#fences.size > 0 && { fences: units.map((unit) => this.#fences.get(unit) ?? 0) }),
       mismatched,
     }
   }

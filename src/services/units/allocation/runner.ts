@@ -135,13 +135,13 @@ export class Runner {
     if (isSameTerm(term, this.#term)) this.#storesUntilMs = Number.NEGATIVE_INFINITY
   }
 
-  assigned({ term, number, report, units, assignmentNumbers, mismatched }: Message<'orders'>): void {
+  assigned({ term, number, report, units, assignmentNumbers, fences, mismatched }: Message<'orders'>): void {
     if (!isSameTerm(term, this.#term)) return
     this.#heard = Math.max(this.#heard, Math.min(report, this.#report))
     if (number <= this.#order) return
     this.#order = number
     const assigned = units.map(
-      (unit, at) => [unit, fencingToken(term.number, assignmentNumbers[at] ?? 0)] as const,
+      (unit, at) => [unit, fences?.[at] || fencingToken(term.number, assignmentNumbers[at] ?? 0)] as const,
     )
     // Safety: a unit with assignment number 0 may continue, but not restart. It may be left over from another
     // cluster, and have an owner in this one.

@@ -33,6 +33,7 @@ const MESSAGE_KEYS = jsonKeys<AllocationMessage>({
   report: 'report',
   units: 'units',
   assignmentNumbers: 'gifts',
+  fences: 'fences',
   mismatched: 'unlike',
 })
 
@@ -58,11 +59,19 @@ export function decodeAllocation(bytes: Uint8Array): AllocationMessage | undefin
     const { report } = value
     const units = readAll(value['units'], UNIT_LIMITS.unitsMax, readName)
     const mismatched = readAll(value['unlike'], UNIT_LIMITS.offersMax, readName)
-    const assignmentNumbers = readAll(value['gifts'] ?? [], UNIT_LIMITS.unitsMax, (assignmentNumber) =>
-      isCount(assignmentNumber) ? assignmentNumber : undefined,
-    )
-    return isCount(report) && units && assignmentNumbers && mismatched
-      ? { type, term, number, report, units, assignmentNumbers, mismatched }
+    const assignmentNumbers = readAll(value['gifts'] ?? [], UNIT_LIMITS.unitsMax, readCount)
+    const fences = readAll(value['fences'] ?? [], UNIT_LIMITS.unitsMax, readCount)
+    return isCount(report) && units && assignmentNumbers && fences && mismatched
+      ? {
+          type,
+          term,
+          number,
+          report,
+          units,
+          assignmentNumbers,
+          ...(fences.length > 0 && { fences }),
+          mismatched,
+        }
       : undefined
   }
   const { order } = value
@@ -81,6 +90,10 @@ function isPlain(value: unknown): value is Plain {
 
 function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0
+}
+
+function readCount(value: unknown): number | undefined {
+  return isCount(value) ? value : undefined
 }
 
 function readAll<T>(

@@ -1,0 +1,91 @@
+/**
+ * Where the lock table runs. The coordinator hosts it, and keeps a copy on its standby (B1 to B4). Without
+ * leases, or while a release before 0.4.0 is a member, the table is a unit instead.
+ */
+import { whenAborted } from '../../options/signals.js'
+import type { ReplicatedTable } from '../standby/replicated-table.js'
+import { ASSIGNMENT_MAX, fencingToken, lastFence, termOf } from '../units/allocation/fencing-token.js'
+import { UNIT_LIMITS } from '../units/limits.js'
+import type { UnitService } from '../units/unit-service.js'
+import { COORDINATOR_TOPIC, TABLE_TOPIC, TABLE_UNIT } from './protocol.js'
+import { type LockRuntime, LockTableServer, type TableHost } from './table-server.js'
+
+/** Members follow the table with the highest id. A coordinator's table ranks above all units of its term. */
+const coordinatorTableId = (term: number): number => lastFence(fencingToken(term, ASSIGNMENT_MAX))
+
+export const isCoordinatorTable = (id: number): boolean => id === coordinatorTableId(termOf(id))
+
+export class TableHosts {
+  readonly #parts: LockRuntime
+  readonly #units: UnitService
+  #ofUnit: LockTableServer | undefined
+  #ofCoordinator: { readonly shared: ReplicatedTable; readonly server: LockTableServer } | undefined
+
+  constructor(given: LockRuntime, units: UnitService) {
+    this.#parts = given
+    this.#units = units
+  }
+
+  /** The last table that ran on this node. */
+  get local(): LockTableServer | undefined {
+    return this.#ofCoordinator?.server ?? this.#ofUnit
+  }
+
+  get isCoordinator(): boolean {
+    return this.#ofCoordinator !== undefined
+  }
+
+  /** Offers to host the table as a unit. */
+  offer(): void {
+    this.#units.offer(
+      { group: TABLE_UNIT, placement: 'home', shards: 0, standBy: undefined },
+      {
+        isPersisted: false,
+        intervalMs: UNIT_LIMITS.snapshotIntervalMs,
+        start: ({ fence, signal }) => {
+          const server = new LockTableServer(this.#parts, this.#unitHost(fence))
+          this.#ofUnit = server
+          whenAborted(signal, () => server.stop())
+          return { stop: () => server.stop() }
+        },
+      },
+    )
+  }
+
+  /** To be called when the record or the coordinator's table may have changed. */
+  refresh(): void {
+    const shared = this.#parts.exclusive.coordinatorTable
+    if (shared === this.#ofCoordinator?.shared) return this.#ofCoordinator?.server.reviewHolders()
+    this.#ofCoordinator?.server.stop()
+    this.#ofCoordinator = shared && {
+      shared,
+      server: new LockTableServer(this.#parts, this.#coordinatorHost(shared)),
+    }
+  }
+
+  #unitHost(fence: number): TableHost {
+    const { exclusive } = this.#parts
+    return {
+      id: fence,
+      topic: TABLE_TOPIC,
+      shared: undefined,
+      mayGrant: () => exclusive.isPermitted && !exclusive.isIsolating,
+      mayRun: () => exclusive.mayRun(),
+      // Liveness: a coordinator's table has come and gone meanwhile, so the unit needs a higher fencing token.
+      outranked: () => this.#units.supervisor(TABLE_UNIT)?.stop('handedOver'),
+    }
+  }
+
+  /** It needs no lease: a successor seals a copy, or else has the promise of each member that has a lease. */
+  #coordinatorHost(shared: ReplicatedTable): TableHost {
+    const { exclusive } = this.#parts
+    return {
+      id: coordinatorTableId(shared.id.term),
+      topic: COORDINATOR_TOPIC,
+      shared,
+      mayGrant: () => true,
+      mayRun: async () => exclusive.mayRunAsCoordinator(),
+      outranked: () => {},
+    }
+  }
+}

@@ -1,0 +1,142 @@
+/** Lists the units and locks that wait, from this node's own knowledge. It sends nothing. */
+import type { WorkWait, WorkWaitReason, WorkWaits } from '../../cluster/diagnostics/work-waits.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Uid } from '../../core/model/address.js'
+import { memberByUid } from '../../core/model/member-index.js'
+import type { Member } from '../../core/model/model.js'
+import type { Directory } from '../directory/directory.js'
+import type { Locks } from '../locks/locks.js'
+import { TABLE_UNIT } from '../locks/protocol.js'
+import { SHARD_SIGN, unitsOf } from '../units/allocation/offer.js'
+import { ownerOf, UNIT_PREFIX, type UnitOwner } from '../units/delivery/locate.js'
+import type { UnitService } from '../units/unit-service.js'
+import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
+
+export interface WaitSources {
+  readonly runtime: ServiceRuntime
+  readonly directory: Directory
+  readonly units: UnitService
+  readonly locks: Locks
+}
+
+interface Cause {
+  readonly reason: WorkWaitReason
+  readonly nodes: readonly string[]
+}
+
+type Wait = Cause & Pick<WorkWait, 'kind' | 'name'> & { readonly sinceMs: number }
+
+export class WaitList {
+  readonly #sources: WaitSources
+  /** When the latest members became unreachable, stalled or were removed. */
+  readonly #away = new Map<Uid, { readonly nodeId: string; readonly sinceMs: number }>()
+  /** When a unit last stopped on this node, or its lease expired. */
+  #stoppedMs = Number.NEGATIVE_INFINITY
+
+  constructor(sources: WaitSources) {
+    const { cluster, clock } = sources.runtime
+    this.#sources = sources
+    for (const type of ['unreachable', 'stalled'] as const)
+      cluster.on(type, ({ members }) => this.#miss(members))
+    for (const type of ['memberDowned', 'memberRemoved'] as const)
+      cluster.on(type, ({ member }) => this.#miss([member]))
+    for (const type of ['reachable', 'recovered'] as const)
+      cluster.on(type, ({ members }) => {
+        for (const { uid } of members) this.#away.delete(uid)
+      })
+    for (const type of ['unitStopped', 'leaseExpired'] as const)
+      cluster.on(type, () => {
+        this.#stoppedMs = clock.nowMs()
+      })
+  }
+
+  list(): WorkWaits {
+    const nowMs = this.#sources.runtime.clock.nowMs()
+    const all = [...this.#unitWaits(), ...this.#lockWaits()]
+    const rows = new Map<string, WorkWait>()
+    for (const { sinceMs, ...wait } of all) {
+      const key = JSON.stringify(wait)
+      const { count = 0, forMs = 0 } = rows.get(key) ?? {}
+      rows.set(key, { ...wait, count: count + 1, forMs: Math.max(forMs, Math.round(nowMs - sinceMs)) })
+    }
+    const waits = [...rows.values()].sort((a, b) => b.forMs - a.forMs).slice(0, LIMITS.waitsMax)
+    return { waits, total: all.length }
+  }
+
+  #miss(members: readonly Member[]): void {
+    const sinceMs = this.#sources.runtime.clock.nowMs()
+    for (const { uid, nodeId } of members) if (!this.#away.has(uid)) this.#away.set(uid, { nodeId, sinceMs })
+    for (const oldest of this.#away.keys()) {
+      if (this.#away.size <= LIMITS.awayMax) break
+      this.#away.delete(oldest)
+    }
+  }
+
+  /** Covers the units that this node declares, and all others whose owner is away. */
+  #unitWaits(): Wait[] {
+    const { directory, units } = this.#sources
+    const declared = new Map<string, number>()
+    for (const { offer, sinceMs } of units.declared)
+      for (const unit of unitsOf(offer)) declared.set(unit, sinceMs)
+    const owners = new Map<string, UnitOwner | undefined>(
+      [...declared.keys()].map((unit) => [unit, undefined]),
+    )
+    for (const record of directory.list(UNIT_PREFIX))
+      owners.set(record.key.slice(UNIT_PREFIX.length), ownerOf(record))
+    owners.delete(TABLE_UNIT)
+    const blocker = this.#blocker(units.awaited)
+    return [...owners].flatMap(([unit, owner]) => {
+      const wait = this.#waitOf(unit, owner, declared.get(unit), blocker)
+      return wait === undefined ? [] : { kind: 'unit', name: unit.split(SHARD_SIGN)[0] as string, ...wait }
+    })
+  }
+
+  #waitOf(unit: string, owner: UnitOwner | undefined, declaredMs: number | undefined, blocker: Cause) {
+    const { runtime, units } = this.#sources
+    const { members, self } = runtime.cluster.state
+    const awayMs = owner && this.#away.get(owner.uid)?.sinceMs
+    const isMember = owner !== undefined && memberByUid(members, owner.uid) !== undefined
+    const hasLease = blocker.reason !== 'lease'
+    if (hasLease && units.supervisor(unit) !== undefined) return undefined
+    if (hasLease && owner !== undefined && awayMs !== undefined && this.#mayWork(owner.uid, isMember))
+      return { reason: 'owner', nodes: [owner.nodeId], sinceMs: awayMs } as const
+    const runsElsewhere = hasLease && isMember && awayMs === undefined && owner.uid !== self.uid
+    if (declaredMs === undefined || runsElsewhere) return undefined
+    return { ...blocker, sinceMs: Math.max(declaredMs, awayMs ?? this.#stoppedMs) }
+  }
+
+  #mayWork(uid: Uid, isMember: boolean): boolean {
+    const { exclusive } = this.#sources.units
+    return exclusive.leaseTerm === undefined ? isMember : exclusive.mayHold(uid)
+  }
+
+  #lockWaits(): Wait[] {
+    const { locks, units } = this.#sources
+    // A coordinator starts its lock table only when it knows all units.
+    const blocker = this.#blocker(
+      units.exclusive.isIsolating && !locks.isCoordinator ? units.awaited : locks.awaited,
+    )
+    return locks.waiting().map(({ name, holder, sinceMs }) => {
+      const isHeld = holder !== undefined && blocker.reason !== 'lease'
+      return { kind: 'lock', name, ...(isHeld ? { reason: 'holder', nodes: [holder] } : blocker), sinceMs }
+    })
+  }
+
+  /** Why free work is not granted. `awaited`: the members whose reports this node waits for. */
+  #blocker(awaited: readonly Uid[]): Cause {
+    const { exclusive, waitsForStandby } = this.#sources.units
+    if (!exclusive.mayClaim) return { reason: 'lease', nodes: [] }
+    if (awaited.length > 0) return { reason: 'reports', nodes: this.#nodeIdsOf(awaited) }
+    if (waitsForStandby) return { reason: 'standby', nodes: [] }
+    return {
+      reason: 'coordinator',
+      nodes: this.#nodeIdsOf(exclusive.coordinator ? [exclusive.coordinator] : []),
+    }
+  }
+
+  #nodeIdsOf(uids: readonly Uid[]): readonly string[] {
+    const { members } = this.#sources.runtime.cluster.state
+    const nodeIdOf = (uid: Uid) => (memberByUid(members, uid) ?? this.#away.get(uid))?.nodeId ?? uid
+    return uids.slice(0, LIMITS.waitersMax).map(nodeIdOf)
+  }
+}

@@ -1,0 +1,31 @@
+/** The entries that units have in the coordinator's replicated table. The keys and values are a wire format. */
+import type { Uid } from '../../core/model/address.js'
+import type { RecoveredTable, ReplicatedTable } from '../standby/replicated-table.js'
+import type { AllocationEffect, RecoveredUnits } from './allocation/machine-io.js'
+
+/** `u <uid> <unit>` has the value `[uid, unit, 1 if it is assigned]`. */
+const CLAIM_PREFIX = 'u '
+/** Its value is `[the highest fencing token of any unit]`. */
+const TOKEN_KEY = 'units'
+
+/** Ignores effects that do not change the table. */
+export function writeUnits(table: ReplicatedTable, effect: AllocationEffect): void {
+  if (effect.type === 'highestToken') return table.note(TOKEN_KEY, [effect.token])
+  if (effect.type !== 'claimChanged') return
+  const { uid, unit, claim } = effect
+  const key = `${CLAIM_PREFIX}${uid} ${unit}`
+  if (claim === 'granted') table.grant(key, [uid, unit, 1])
+  else table.note(key, claim === 'ended' ? undefined : [uid, unit, Number(claim === 'running')])
+}
+
+export function readUnits({ term, entries }: RecoveredTable): RecoveredUnits {
+  const claims = entries
+    .filter(([key]) => key.startsWith(CLAIM_PREFIX))
+    .map(([, [uid, unit, isAssigned]]) => ({
+      uid: uid as Uid,
+      unit: `${unit}`,
+      isAssigned: isAssigned === 1,
+    }))
+  const [highest] = entries.find(([key]) => key === TOKEN_KEY)?.[1] ?? []
+  return { term, claims, highest: typeof highest === 'number' ? highest : Number.POSITIVE_INFINITY }
+}
