@@ -62,6 +62,7 @@ const GROUPS = {
   scenarios: {
     auction: ['bench/scenarios/auction/main.mjs', 'entities through crashes, a pause and restarts'],
     bootstrap: ['bench/scenarios/bootstrap/main.mjs', 'cluster formation by discovery'],
+    failover: ['bench/scenarios/failover/main.mjs', 'locks and units while one member of five fails'],
     history: ['bench/scenarios/history/main.mjs', 'saves and locks through faults, scaling and upgrades'],
     'one-cluster': ['bench/scenarios/one-cluster/main.mjs', 'recovery from restarts and partitions'],
     rejoin: ['bench/scenarios/rejoin/main.mjs', 'a node that restarts at another address'],
