@@ -275,7 +275,7 @@ export class PeerLink implements DispatchingLink {
     }
     const lane = this.association.ordinary ?? this.lane('ordinary')
     if (kind !== RESPONSE && this.isFull(lane, bytes.length)) throw this.outboxFull(lane)
-    const number = this.numberOf(lane, topic)
+    const number = this.numberOf(lane, topic, kind)
     if (headers !== undefined) this.writeHeaders(lane, headers)
     lane.outbox.appendWhole(kind, patience, number, correlation, bytes, bytes.length)
     this.endpoint.plane.queued(this.association, lane)
@@ -290,13 +290,14 @@ export class PeerLink implements DispatchingLink {
   /**
    * Returns or assigns a topic's number on a lane. Throws if the topic is invalid or the lane has too many.
    */
-  numberOf(lane: Lane<Topic>, topic: string): number {
+  numberOf(lane: Lane<Topic>, topic: string, kind?: number): number {
     const known = lane.knownTopic(topic)
     if (known !== undefined) return known
     checkTopic(topic)
     const number = lane.topicNumber(topic, topic.startsWith(RESERVED_TOPICS) ? 0 : DATA_LIMITS.reservedTopics)
-    if (number === undefined) throw tooManyTopics(this.sender, topic)
-    return number
+    // The receiver of a response needs only its correlation id.
+    if (number === undefined && kind !== RESPONSE) throw tooManyTopics(this.sender, topic)
+    return number ?? 0
   }
 
   outboxFull(lane: Lane<Topic>): SkeinError {

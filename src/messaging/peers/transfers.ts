@@ -112,7 +112,7 @@ export class Transfers {
     const isFull = queued > 0 && queued + bytes.length > options.largeOutboxBytesMax
     if (isFull && kind !== DataKind.response) throw this.link.outboxFull(lane)
     // Assign the topic number first, because that can throw.
-    this.link.numberOf(lane, topic)
+    this.link.numberOf(lane, topic, kind)
     const message = {
       id: this.takeId(),
       kind,
@@ -294,7 +294,7 @@ export class Transfers {
     const last = message.bytes.length - message.sent <= CHUNK_BYTES
     const size = Math.min(CHUNK_BYTES, message.bytes.length - message.sent)
     const flags = (first ? DataFlag.first : 0) | (last ? DataFlag.last : 0)
-    const topic = first ? this.link.numberOf(lane, message.topic) : 0
+    const topic = first ? this.link.numberOf(lane, message.topic, message.kind) : 0
     const head = first ? CHUNK_HEAD_BYTES : 0
     if (first && message.headers !== undefined) {
       this.link.writeHeaders(lane, message.headers)

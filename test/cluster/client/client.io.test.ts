@@ -44,6 +44,16 @@ async function connect(contacts: readonly string[], options: Partial<ConnectOpti
 const areUp = (count: number) => (members: readonly { status: string }[]) =>
   members.length === count && members.every(({ status }) => status === 'up')
 
+it('receives the member list on a system lane, apart from its requests', async () => {
+  const a = await start('a')
+  const client = await connect([at(a)])
+  const kinds = () =>
+    client.peers().flatMap(({ lanes = [] }) => lanes.map(({ isSystem }) => isSystem === true))
+  expect(kinds()).toEqual([true])
+  await client.request('a', 'who', '')
+  expect(kinds()).toEqual([false, true])
+})
+
 it('sends requests by role, by name and to all members without affecting membership', async () => {
   const a = await start('a', undefined, { zone: 'one' })
   const b = await start('b', a, { zone: 'two' })

@@ -84,6 +84,15 @@ describe('a peer that cannot reassign numbers', () => {
     expect([...a.events, ...b.events]).toEqual([])
   })
 
+  it('gets its responses although no number is left for their topics', async () => {
+    const { world, a, b } = pair()
+    sendAll(a, b, ['first'])
+    await world.pass(100)
+    sendAll(a, b, jobs(topicsMax - reservedTopics - 1))
+    a.endpoint.topics.handle('ask', () => Uint8Array.of(7))
+    expect(await world.settle(b.to(a).request('ask', NO_BYTES))).toEqual(Uint8Array.of(7))
+  })
+
   it('keeps its numbers while a request is unanswered', async () => {
     const { world, a, b } = pair()
     let answer = () => {}
