@@ -38,6 +38,8 @@ interface Host {
   /** Its statuses look like those of release 0.3.0, so the coordinator switches the rules. */
   hidesRules: boolean
   pausedUntilMs: number
+  /** Its disk refuses the index, and maybe its votes too. */
+  diskFault?: 'index' | 'all' | undefined
   /** It was dropped as a holder, and has not aborted its work since. */
   mustAbort: boolean
   self: Member
@@ -98,7 +100,7 @@ class World {
       isDurable,
       hasArbiter: false,
       hasFastFailover: this.seed % 2 === 0,
-      isIndexBehind: () => false,
+      isIndexBehind: () => this.hosts[index]?.diskFault !== undefined,
       marginMs: 0,
       formation: {
         firstStart: () => ({
@@ -179,13 +181,17 @@ class World {
       )
     } else if (effect.type === 'store')
       this.#later(host, () => {
-        const isWritten = !this.isHostile || this.random() < 0.9
+        const isWritten = host.diskFault !== 'all' && (!this.isHostile || this.random() < 0.9)
         if (isWritten) host.disk = encodeState({ ...effect.state, cluster: 'c' })
         this.#step(host, { type: 'stored', isWritten })
       })
     else if (effect.type === 'copyIndex')
       this.#later(host, () =>
-        this.#step(host, { type: 'indexCopied', record: effect.record, isCopied: true }),
+        this.#step(host, {
+          type: 'indexCopied',
+          record: effect.record,
+          isCopied: !this.isHostile || this.random() < 0.7,
+        }),
       )
     else if (effect.type === 'committed') this.#committed(from, effect.record)
     else if (effect.type === 'leaseLost') host.mustAbort = false
@@ -217,6 +223,8 @@ test('every lease holder is in the newest record, there is one history, and all 
     for (let change = 0; change < 40; change++) {
       for (const host of hosts) {
         if (host.isDurable && random() < 0.1) world.restart(host)
+        if (host.isDurable && random() < 0.3)
+          host.diskFault = (['index', 'all'] as const)[Math.floor(random() * 6)]
         if (host.pausedUntilMs < clock.nowMs() && random() < 0.1)
           host.pausedUntilMs = clock.nowMs() + Math.ceil(random() * 4 * LEASE_MS)
       }
@@ -226,7 +234,7 @@ test('every lease holder is in the newest record, there is one history, and all 
     }
     world.isHostile = false
     // A quorum of earlier releases cannot continue a record that they would misread.
-    for (const host of hosts) host.hidesRules = false
+    for (const host of hosts) Object.assign(host, { hidesRules: false, diskFault: undefined })
     reunite(12 * LEASE_MS)
     expect(world.faults.slice(0, 1), `seed ${seed}`).toEqual([])
     expect(new Set(world.commits.map(({ history }) => history.id)).size, `seed ${seed}`).toBe(1)

@@ -81,7 +81,7 @@ export class Coordinator {
     this.#commit(context, answered)
     if (this.#grants !== undefined) {
       const inReach = followers.filter(isInReach)
-      if (this.committed === this.#record && !this.#advance(context, this.#grants, inReach)) return false
+      if (!this.#advance(context, this.#grants, inReach)) return false
       if (this.#record.previous !== undefined) this.#next.change.noteWait(context, this.#record, inReach)
       this.#renew(context, this.#grants, followers)
     }
@@ -168,14 +168,16 @@ export class Coordinator {
     this.#roundAtMs = nowMs
   }
 
-  /** The last record is committed. Returns false if the next one needs a new term. */
+  /** Writes the next record if one is due. Returns false if it needs a new term. */
   #advance(context: Context, grants: LeaseGrants, followers: readonly AnsweredPeer[]): boolean {
     const record = this.#record
     const term = { record, recordRound: this.#recordRound, grants, followers, loserTerm: this.#loserTerm }
-    const next = this.#next.after(context, term)
+    const { committed = record } = this
+    const next =
+      committed === record ? this.#next.after(context, term) : this.#next.instead(context, term, committed)
     if (next === undefined) return false
     if (next !== record) this.#write(context, next)
-    else if (record.previous !== undefined) return true
+    else if (committed !== record || record.previous !== undefined) return true
     else if (context.self.status !== 'up') this.#shutDown(context)
     else if (record.leaseMs > this.#leaseMs && context.nowMs >= grants.earlierExpireAtMs)
       this.#write(context, { ...record, leaseMs: this.#leaseMs })

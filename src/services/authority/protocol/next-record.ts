@@ -20,8 +20,9 @@ import { VoterChange } from './voter-change.js'
 /** A term ends after it has dropped this many holders, because the coordinator must remember them. */
 const DROPPED_MAX = 10_000
 
-/** The state of the term. Its last record is committed. */
+/** The state of the term. */
 export interface Term {
+  /** The last written record. */
   readonly record: AuthorityRecord
   /** The round in which that record was first sent. */
   readonly recordRound: number
@@ -46,7 +47,17 @@ export class NextRecord {
     for (const uid of this.released) if (!uids.has(uid)) this.released.delete(uid)
   }
 
-  /** Returns the same record if nothing changes. Returns undefined if the change needs a new term. */
+  /**
+   * For a record that is not committed yet: returns one that cancels its change of voters, or the same record.
+   * Safety: only a change that this term has begun may be cancelled, because nobody can have finished it.
+   */
+  instead(context: Context, { record, followers }: Term, committed: AuthorityRecord): AuthorityRecord {
+    if (committed.previous !== undefined || !this.change.mustTurnBack(context, record, followers))
+      return record
+    return { ...reversed(record), previous: undefined, previousRules: undefined }
+  }
+
+  /** For a committed record: returns the next or the same one, or undefined if the next needs a new term. */
   after(context: Context, term: Term): AuthorityRecord | undefined {
     const { record } = term
     // A4: only a coordinator that stays drops leavers. So after a simultaneous stop, any quorum can restart.
@@ -135,12 +146,21 @@ export class NextRecord {
     return voters === next.voters ? undefined : { ...next, voters }
   }
 
-  #finished(context: Context, { record }: Term, next: AuthorityRecord): AuthorityRecord {
+  #finished(context: Context, { record, followers }: Term, next: AuthorityRecord): AuthorityRecord {
+    // Safety: this is a change of its own, with a copy. An earlier term may have written to the new voters alone.
+    if (this.change.mustTurnBack(context, record, followers)) {
+      this.change.end()
+      return reversed(next)
+    }
     if (!this.change.mayFinish(context, record)) return next
     this.change.end()
     const finished = { ...next, previous: undefined, previousRules: undefined }
     return isIsolating(finished) ? finished : basicPart(finished)
   }
+}
+
+function reversed(joint: AuthorityRecord): AuthorityRecord {
+  return { ...joint, voters: withEntriesOf(holdersOf(joint), joint.previous ?? []), previous: joint.voters }
 }
 
 function isPresent(peer: Peer | undefined): boolean {

@@ -20,12 +20,26 @@ export class VoterChange {
     this.#isCopied = false
   }
 
-  /** Liveness: a joint record cannot be taken back, so its new voters must be able to finish the change. */
+  /** Liveness: a joint record needs both quorums, so its new voters must be able to finish the change. */
   mayStart(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): boolean {
     const able = ableIds(joint, followers)
     if (isQuorumOfSet(context.settings.rule, joint.voters, joint.rules, able)) return true
     this.noteWait(context, joint, followers)
     return false
+  }
+
+  /** True if only the old voters could finish: a disk has failed since the start, or had not been tried yet. */
+  mustTurnBack(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): boolean {
+    const { settings, nowMs, leaseMs } = context
+    const { voters, rules, previous, previousRules } = joint
+    // Safety: under the rules of release 0.3.0, the old voters would become holders again.
+    if (previous === undefined || rules === undefined || previousRules === undefined) return false
+    if (nowMs < (this.#sinceMs ?? nowMs) + renewalMs(leaseMs)) return false
+    const able = ableIds(joint, followers)
+    return (
+      !isQuorumOfSet(settings.rule, voters, rules, able) &&
+      isQuorumOfSet(settings.rule, previous, previousRules, able)
+    )
   }
 
   /** The new voters get the index before the old voters are let go. `joint` is committed. */

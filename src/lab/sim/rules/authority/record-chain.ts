@@ -24,7 +24,11 @@ export class RecordsFormOneChain implements ServiceRule {
 
   private expectLinked(before: AuthorityRecord | undefined, after: AuthorityRecord | undefined): void {
     if (before === undefined || after === undefined) return
-    const isNext = after.version === (after.term === before.term ? before.version + 1 : 0)
+    const step = after.version - (after.term === before.term ? before.version : -1)
+    // A joint record that was cancelled leaves a gap.
+    const isGap =
+      step === 2 && after.term === before.term && (before.previous ?? after.previous) === undefined
+    const isNext = step === 1 || isGap
     // With an arbiter, voters only hold leases, so they can change without a joint record.
     if (isNext && (this.processes.plan.settings.arbiter || isValidChange(before, after))) return
     throw new Violation(this.name, `check 2: ${recordText(after)} does not continue ${recordText(before)}`)
@@ -41,10 +45,11 @@ export class RecordsFormOneChain implements ServiceRule {
   }
 }
 
-/** A4: the voters stay the same, enter a joint record, or leave one. */
+/** A4: the voters stay the same, enter a joint record, reverse it, or leave it. */
 function isValidChange(before: AuthorityRecord, after: AuthorityRecord): boolean {
   const ids = (voters?: readonly Voter[]) => voters?.map(({ id, uid }) => `${id}/${uid}`).join()
   if (before.previous === undefined) return ids(after.previous ?? after.voters) === ids(before.voters)
+  if (ids(after.voters) === ids(before.previous) && ids(after.previous) === ids(before.voters)) return true
   return (
     ids(after.voters) === ids(before.voters) &&
     ids(after.previous ?? before.previous) === ids(before.previous)
