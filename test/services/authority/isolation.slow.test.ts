@@ -137,3 +137,21 @@ test.each([0, 1, 2].flatMap((index) => (['crash', 'cut'] as const).map((fault) =
     expect(run.expired.filter((nodeId) => nodeId !== failed.self.nodeId)).toEqual([])
   },
 )
+
+test.each(['full', 'hung'] as const)(
+  'a change of voters that depends on a %s disk is reported, and does not outlast the restart of the leaver',
+  async (fault) => {
+    await using run = await deploy(3, DISKS)
+    const [a, b, c] = run.test.nodes
+    run.test.failDisk(a, fault)
+    c.directory.put('key', 'value')
+    await run.test.advance(100)
+    const left = b.shutdown()
+    await run.test.advanceUntil(() => pendingOf(c)?.includes('voterChange node-0'), { timeoutMs: 15_000 })
+    expect(factsOf(c)).toMatchObject({ voters: 3, hasLease: true, wait: { reason: 'voterChange' } })
+    expect(c.found()).toBe(false)
+    await run.test.advanceUntil(left)
+    await run.lock(await run.test.restart(b))
+    await run.test.advanceUntil(() => factsOf(c)?.wait === undefined, { timeoutMs: 5000 })
+  },
+)

@@ -20,7 +20,7 @@ export class HeldLease {
     if (this.isReleased || untilMs <= nowMs || grant.term < (last?.term ?? 0)) return
     // Safety: this node was out of the record in between, so its units may have had other owners.
     if (last !== undefined && (grant.since !== last.since || grant.history !== last.history))
-      this.lose('superseded')
+      this.lose(grant.history === last.history && nowMs >= this.untilMs ? 'expired' : 'superseded')
     this.grant = grant
     this.untilMs = Math.max(this.untilMs, untilMs)
     this.abortAtMs = this.untilMs

@@ -65,8 +65,6 @@ describe.each(['full', 'hung'] as const)('a %s disk', (fault) => {
     const { test, saveAll } = all
     test.failDisk(test.nodes[index]!, fault)
     await saveAll(test.nodes[0]!)
-    // The coordinator learns of the fault with the lease renewal after its detection.
-    await test.advance(6000)
     const order = [...test.nodes.keys()].sort((a, b) => Number(a === index) - Number(b === index))
     for (const at of order) {
       const node = test.nodes[at]!
