@@ -200,9 +200,9 @@ describe('a stream', () => {
 
   it('is not opened on a full lane', () => {
     const { world, b } = pair()
-    const link = addEndpoint(world, 2, { largeOutboxBytesMax: 45 }).to(b)
+    const link = addEndpoint(world, 2, { largeOutboxBytesMax: 69 }).to(b)
     link.stream('t', source())
-    expect(link.endpoint.queuedBytes().large).toBe(45)
+    expect(link.endpoint.queuedBytes().large).toBe(69)
     expect(() => link.stream('t')).toThrow(
       expect.objectContaining({ code: 'ERR_SKEIN_OUTBOX_FULL', retryable: true }),
     )

@@ -41,13 +41,13 @@ const weather = fc.record({
   deathsAtMs: fc.array(fc.integer({ min: 0, max: 60 }), { maxLength: 8 }),
 })
 
-/** Tracks one direction: the bytes written, the bytes read and the largest gap between them. */
+/** Tracks one direction: the bytes written, the bytes read and the most by which the gap exceeds the window. */
 class Half {
   readonly whole: Uint8Array
   readonly received: Uint8Array[] = []
   givenBytes = 0
   readBytes = 0
-  aheadMost = 0
+  excessMost = 0
 
   constructor(
     private readonly plan: HalfPlan,
@@ -63,7 +63,9 @@ class Half {
   async *source(): AsyncGenerator<Uint8Array> {
     for (const size of this.plan.chunks) {
       // A pull means that all earlier chunks were written, and so had credit.
-      this.aheadMost = Math.max(this.aheadMost, this.givenBytes - this.readBytes)
+      // A window grows to at most four times what has been read.
+      const windowBytes = Math.max(WINDOW, 4 * this.readBytes)
+      this.excessMost = Math.max(this.excessMost, this.givenBytes - this.readBytes - windowBytes)
       this.givenBytes += size
       yield this.whole.slice(this.givenBytes - size, this.givenBytes)
     }
@@ -82,7 +84,7 @@ class Half {
 
   check(): void {
     expect(Buffer.compare(Buffer.concat(this.received), this.whole)).toBe(0)
-    expect(this.aheadMost).toBeLessThanOrEqual(WINDOW)
+    expect(this.excessMost).toBe(0)
   }
 }
 

@@ -78,6 +78,8 @@ export class StreamTable implements StreamHost {
     const stream = new OpenedStream(this, this.link.endpoint.takeStreamId(), topic)
     this.opened.set(stream.id, stream)
     this.noteOpened()
+    // Ping first, so that the answer does not wait behind the handler's data.
+    this.ping(this.link.endpoint.plane.nowMs())
     if (headers !== undefined) this.link.writeHeaders(lane, headers)
     this.writeCredit(stream, DataKind.streamOpen, MESSAGING_LIMITS.streamWindowBytes, number)
     stream.start(source, signal)
@@ -249,7 +251,8 @@ export class StreamTable implements StreamHost {
   }
 
   private ping(nowMs: number): void {
-    if (this.windows.wantsPing(nowMs)) this.writeCredit(NO_STREAM, DataKind.streamCredit, PING)
+    if (this.windows.wantsPing(nowMs, this.lane.isOpen))
+      this.writeCredit(NO_STREAM, DataKind.streamCredit, PING)
   }
 
   private onPing(value: number | undefined): void {

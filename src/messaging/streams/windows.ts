@@ -31,11 +31,13 @@ export class Windows {
   /** The next sample replaces `roundTripMs`, because the route may have changed. */
   private isOutdated = true
   private pingedAtMs = Number.NEGATIVE_INFINITY
+  private nextPingAtMs = Number.NEGATIVE_INFINITY
   private awaitsPong = false
 
-  /** Returns true if the caller must send a ping now. */
-  wantsPing(nowMs: number): boolean {
-    if (this.awaitsPong || nowMs - this.pingedAtMs < PING_MS) return false
+  /** Returns true if the caller must send a ping now. One that has to wait for a dial is soon repeated. */
+  wantsPing(nowMs: number, isConnected = true): boolean {
+    if (this.awaitsPong || nowMs < this.nextPingAtMs) return false
+    if (isConnected) this.nextPingAtMs = nowMs + PING_MS
     this.awaitsPong = true
     this.pingedAtMs = nowMs
     return true
