@@ -1,6 +1,6 @@
 /** The failure of one member delays only its own units and locks (G4, B1 to B4). All times are virtual. */
 import { describe, expect, test } from 'vitest'
-import type { Cluster } from '../../../src/index.js'
+import type { Cluster, EntityFactory } from '../../../src/index.js'
 import { type TestClusterOptions, testCluster } from '../../../src/subpaths/testing.js'
 
 const SHARDS = 10
@@ -157,3 +157,33 @@ test('the standby is in another zone, so the loss of a zone delays no free lock'
   for (const node of [a, b]) cluster.crash(node)
   expect(await cluster.advanceUntil(d.lock('free'), { timeoutMs: 2000 })).toMatchObject({ name: 'free' })
 })
+
+test.each([0, 4])(
+  'after a fast failover of member %i, its entities answer from their saved state',
+  async (index) => {
+    await using cluster = await testCluster(5, { ...FAST, snapshots: 'replicated' })
+    const factory: EntityFactory = (_id, context, snapshot) => {
+      let count = snapshot?.[0] ?? 0
+      const handle = async () => {
+        count += 1
+        await context.save()
+        return Uint8Array.of(count)
+      }
+      return { handle, snapshot: () => Uint8Array.of(count) }
+    }
+    const [, , counters] = cluster.nodes.map((node) =>
+      node.sharded('counters', { shards: 5, remember: true, factory }),
+    )
+    await cluster.advance(5000)
+    const ids = Array.from({ length: 20 }, (_, id) => `${id}`)
+    const countAll = (timeoutMs: number) =>
+      cluster.advanceUntil(Promise.all(ids.map(async (id) => (await counters!.entity(id).request(''))[0])), {
+        timeoutMs,
+      })
+    await countAll(1000)
+    cluster.cut(cluster.nodes[index] as Cluster)
+    const sinceMs = cluster.nowMs
+    await cluster.advanceUntil(() => cluster.nodes[2].state.unreachable.length > 0)
+    expect(await countAll(5000 - (cluster.nowMs - sinceMs))).toEqual(ids.map(() => 2))
+  },
+)

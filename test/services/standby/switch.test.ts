@@ -1,0 +1,58 @@
+/** The lock table moves between the coordinator and a unit when the rules change. All times are virtual. */
+import { expect, test, vi } from 'vitest'
+import type { Cluster } from '../../../src/index.js'
+import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
+import { testCluster } from '../../../src/subpaths/testing.js'
+
+/** The statuses of the members in `earlier` look like those of release 0.3.0, which knows no standby. */
+function hideRulesOf(earlier: ReadonlySet<string>) {
+  const { handle } = AuthorityMachine.prototype
+  return vi.spyOn(AuthorityMachine.prototype, 'handle').mockImplementation(function (
+    this: AuthorityMachine,
+    inputs,
+    nowMs,
+  ) {
+    const seen = inputs.map((input) =>
+      input.type === 'status' && earlier.has(input.from)
+        ? { ...input, status: { ...input.status, rules: undefined } }
+        : input,
+    )
+    return handle.call(this, seen, nowMs)
+  })
+}
+
+test('held locks and units survive the switch in both directions, and tokens rise', async () => {
+  const earlier = new Set<string>()
+  using _spy = hideRulesOf(earlier)
+  await using cluster = await testCluster(3)
+  const [a, b, c] = cluster.nodes
+  const units: string[] = []
+  for (const node of cluster.nodes) {
+    node.on('unitStarted', ({ unit }) => units.push(`${unit} starts`))
+    node.on('unitStopped', ({ unit }) => units.push(`${unit} stops`))
+  }
+  c.singleton('job', () => {})
+  const held = await cluster.advanceUntil(b.lock('held'))
+  const fences = [held.fence]
+  const check = async (node: Cluster) => {
+    await cluster.advance(3000)
+    expect(await cluster.advanceUntil(node.tryLock('held'))).toBeUndefined()
+    const lock = await cluster.advanceUntil(node.lock('free'), { timeoutMs: 1000 })
+    fences.push(lock.fence)
+    await cluster.advanceUntil(lock.release())
+  }
+  await check(c)
+  for (let round = 0; round < 2; round++) {
+    const old = await cluster.add({ setup: ({ self }) => earlier.add(self.uid) })
+    await check(c)
+    await cluster.advanceUntil(old.leave())
+    await check(a)
+  }
+  cluster.crash(a)
+  await check(c)
+
+  const table = ['skein:locks starts', 'skein:locks stops']
+  expect(units).toEqual(['job starts', ...table, ...table])
+  expect(held.signal.aborted).toBe(false)
+  expect(fences).toEqual([...new Set(fences)].sort((x, y) => x - y))
+})
