@@ -123,8 +123,11 @@ try {
   const three = workers.slice(1, 4)
   const rate = (results) => (results.reduce((sum, { count }) => sum + count, 0) * 1000) / ms
   const worst = (results) => Math.max(...results.map(({ worstMs }) => worstMs))
-  await compare('uncontended', ['µs to take a lock'], [workers[1]], { loops: 1 }, [
-    ([{ medianMs }]) => 1000 * medianMs,
+  const micros = ([{ medianMs }]) => 1000 * medianMs
+  // Worker 1 is the standby, which saves it one round trip.
+  await compare('uncontended', ['µs to take a lock'], [workers[1]], { loops: 1 }, [micros])
+  await compare('uncontended, not on the standby', ['µs to take a lock'], [workers[2]], { loops: 1 }, [
+    micros,
   ])
   await compare('3 x 32 on locks of their own', ['locks per second'], three, { loops: 32 }, [rate])
   await compare(

@@ -210,10 +210,11 @@ export class Locks {
   }
 
   /** Returns false if the notice comes from an outdated table. */
-  #receive(from: Uid, { table, ceiling, verdicts }: Notice): boolean {
+  #receive(from: Uid, { table, ceiling, verdicts, update }: Notice): boolean {
     // Safety: a lease covers only the verdicts of its own term or a later one.
     const isUncovered = isCoordinatorTable(table) && termOf(table) < (this.#parts.exclusive.leaseTerm ?? 0)
     if (isUncovered || table < (this.#table?.fence ?? 0)) return false
+    if (update !== undefined && !this.#parts.exclusive.storeUpdate(update)) return false
     if (table !== this.#table?.fence) {
       this.#table = { fence: table, uid: from }
       this.#above = this.#ceiling

@@ -37,6 +37,8 @@ export interface Notice {
   /** The table announces a new ceiling before it grants a higher fencing token. */
   readonly ceiling: number
   readonly verdicts: readonly Verdict[]
+  /** Sent only to the standby: the verdicts count once it has stored this update of its copy. */
+  readonly update?: unknown
 }
 
 const KEYS = jsonKeys<Report | Notice>({
@@ -48,6 +50,7 @@ const KEYS = jsonKeys<Report | Notice>({
   above: 'above',
   ceiling: 'ceiling',
   verdicts: 'verdicts',
+  update: 'update',
 })
 
 export const encode = (word: Report | Notice) => JSON.stringify(KEYS.write(word))

@@ -72,7 +72,9 @@ export class TableHosts {
       mayGrant: () => exclusive.isPermitted && !exclusive.isIsolating,
       mayRun: () => exclusive.mayRun(),
       // Liveness: a coordinator's table has come and gone meanwhile, so the unit needs a higher fencing token.
-      outranked: () => this.#units.supervisor(TABLE_UNIT)?.stop('handedOver'),
+      outrankedBy: (id) => {
+        if (isCoordinatorTable(id)) this.#units.supervisor(TABLE_UNIT)?.stop('handedOver')
+      },
     }
   }
 
@@ -85,7 +87,7 @@ export class TableHosts {
       shared,
       mayGrant: () => true,
       mayRun: async () => exclusive.mayRunAsCoordinator(),
-      outranked: () => {},
+      outrankedBy: () => {},
     }
   }
 }

@@ -16,7 +16,7 @@ import type { RankedDirectory } from '../directory/directory.js'
 import type { ReplicatedTable } from '../standby/replicated-table.js'
 import type { ExclusiveTasks } from '../units/exclusive-task.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
-import { encode, HOLDER_TOPIC, readReport, type Verdict } from './protocol.js'
+import { encode, HOLDER_TOPIC, type Notice, readReport, type Verdict } from './protocol.js'
 import { type ClaimStatus, LockTable } from './table.js'
 import { readLocks, writeCeiling, writeClaim } from './table-entries.js'
 import { ceilingAbove, floorAfter, floorAt } from './token-ceiling.js'
@@ -38,7 +38,7 @@ export interface TableHost {
   /** The nodes that may hold a lock, or undefined if they are unknown. */
   mayRun(): Promise<ReadonlySet<Uid> | undefined>
   /** A member follows a table with a higher id. */
-  outranked(): void
+  outrankedBy(id: number): void
 }
 
 export class LockTableServer {
@@ -139,7 +139,7 @@ export class LockTableServer {
     // member, and would not wait for it.
     if (member === undefined || member.status === 'down') throw new RequestDeclined()
     const report = readReport(bytes)
-    if (report.table > id) this.#host.outranked()
+    if (report.table > id) this.#host.outrankedBy(report.table)
     if (report.table !== id) return this.#notice([])
     const isUp =
       member.status !== 'joining' && member.status !== 'weaklyUp' && this.#parts.exclusive.mayHold(uid)
@@ -151,20 +151,32 @@ export class LockTableServer {
     }
     this.#decide()
     const verdicts = this.#table.takeVerdicts(uid)
-    const notice = this.#notice(verdicts)
     // If this node failed, nobody could tell its successor of a release that the standby has missed.
     const isOwnRelease =
       report.ended.length > 0 && this.#isComplete && uid === this.#parts.runtime.cluster.self.uid
     if (isOwnRelease) shared?.requireAll()
     this.#notifyAll()
-    if (shared === undefined || shared.isStored || (verdicts.length === 0 && !isOwnRelease)) return notice
+    const mustWait = shared !== undefined && !shared.isStored && (verdicts.length > 0 || isOwnRelease)
+    return mustWait ? this.#noticeWhenStored(shared, uid, verdicts) : this.#notice(verdicts)
+  }
+
+  /** B1. */
+  #noticeWhenStored(
+    shared: ReplicatedTable,
+    to: Uid,
+    verdicts: readonly Verdict[],
+  ): string | Promise<string> {
+    const update = shared.lastUpdateFor(to)
+    if (update !== undefined) return this.#notice(verdicts, update)
     return new Promise((resolve, reject) =>
-      shared.whenStored((isStored) => (isStored ? resolve(notice) : reject(new RequestDeclined()))),
+      shared.whenStored((isStored) =>
+        isStored ? resolve(this.#notice(verdicts)) : reject(new RequestDeclined()),
+      ),
     )
   }
 
-  #notice(verdicts: readonly Verdict[]): string {
-    return encode({ table: this.#host.id, ceiling: this.#ceiling, verdicts })
+  #notice(verdicts: readonly Verdict[], update?: Notice['update']): string {
+    return encode({ table: this.#host.id, ceiling: this.#ceiling, verdicts, update })
   }
 
   #decide(): void {

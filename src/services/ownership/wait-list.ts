@@ -124,10 +124,10 @@ export class WaitList {
 
   /** Why free work is not granted. `awaited`: the members whose reports this node waits for. */
   #blocker(awaited: readonly Uid[]): Cause {
-    const { exclusive, waitsForStandby } = this.#sources.units
+    const { exclusive } = this.#sources.units
     if (!exclusive.mayClaim) return { reason: 'lease', nodes: [] }
     if (awaited.length > 0) return { reason: 'reports', nodes: this.#nodeIdsOf(awaited) }
-    if (waitsForStandby) return { reason: 'standby', nodes: [] }
+    if (exclusive.waitsForStandby) return { reason: 'standby', nodes: [] }
     return {
       reason: 'coordinator',
       nodes: this.#nodeIdsOf(exclusive.coordinator ? [exclusive.coordinator] : []),

@@ -37,8 +37,10 @@ function hasFields(call: Call): boolean {
   }
 }
 
-export function decodeCall(bytes: Uint8Array): Call | undefined {
-  const call = parse(bytes) as Call | null | undefined
+export const decodeCall = (bytes: Uint8Array): Call | undefined => readCall(parse(bytes))
+
+export function readCall(value: unknown): Call | undefined {
+  const call = value as Call | null | undefined
   return typeof call?.history === 'string' && isCount(call.term) && hasFields(call) ? call : undefined
 }
 

@@ -11,6 +11,7 @@ import {
   STANDBY_LIMITS,
   type StandbyEffect,
   type TermId,
+  type Update,
   type Value,
 } from './protocol/messages.js'
 import { Primary, type PrimaryView } from './protocol/primary.js'
@@ -94,6 +95,13 @@ export class ReplicatedTable {
     if (this.#isClosed || (this.isStored && this.#waiters.length === 0)) return then(!this.#isClosed)
     this.#waiters.push({ position: this.#primary.granted, then })
     this.#stepSoon()
+  }
+
+  /** If that member is the standby: the update that it must store before it uses the grants so far. */
+  lastUpdateFor(uid: Uid): Update | undefined {
+    if (this.#isClosed || uid !== this.#primary.standby) return undefined
+    this.#step()
+    return this.#primary.lastUpdateFor(uid)
   }
 
   endTakeover(): void {

@@ -7,7 +7,7 @@ import { memberByUid } from '../../core/model/member-index.js'
 import type { Member } from '../../core/model/model.js'
 import type { Authority } from '../authority/authority.js'
 import { type AuthorityRecord, holdersOf, isIsolating } from '../authority/protocol/record.js'
-import { decodeCall, encode } from './codec.js'
+import { decodeCall, encode, readCall } from './codec.js'
 import { CopyStore } from './protocol/copy-store.js'
 import type { PrimaryView } from './protocol/primary.js'
 import { ReplicatedTable, STANDBY_TOPIC } from './replicated-table.js'
@@ -40,6 +40,12 @@ export class Standby {
   /** The lowest term in which this node can have a table. */
   get termMin(): number {
     return this.#store.promised + 1
+  }
+
+  /** Stores an update that has come with a grant. Returns false if the grant must not take effect. */
+  storeUpdate(update: unknown): boolean {
+    const call = readCall(update)
+    return call?.type === 'update' && this.#store.answer(call) === true
   }
 
   /** To be called after each step of the authority service. */

@@ -11,7 +11,7 @@ import { readUnits, writeUnits } from './table-entries.js'
 export class CoordinatorTable {
   /** Undefined unless this node is the elected coordinator. It is replaced with each change. */
   election: Election | undefined
-  readonly #standby: Standby
+  readonly standby: Standby
   /** The table for which the allocation has said that it knows all units. */
   #completed: ReplicatedTable | undefined
 
@@ -21,11 +21,7 @@ export class CoordinatorTable {
     private readonly authority: Authority,
     onRecovered: () => void,
   ) {
-    this.#standby = new Standby(runtime, authority, onRecovered)
-  }
-
-  get termMin(): number {
-    return this.#standby.termMin
+    this.standby = new Standby(runtime, authority, onRecovered)
   }
 
   /** The table, once it has all units. The locks then complete it. */
@@ -33,15 +29,10 @@ export class CoordinatorTable {
     return this.#completed
   }
 
-  /** True if assignments and lock grants wait for a standby, or for the record that names it. */
-  get isWaiting(): boolean {
-    return this.#standby.table?.isStored === false
-  }
-
   /** To be called after each step of the authority service. */
   refresh(): void {
-    this.#standby.refresh()
-    const [{ table }, { committed }, last] = [this.#standby, this.authority, this.election]
+    this.standby.refresh()
+    const [{ table }, { committed }, last] = [this.standby, this.authority, this.election]
     if (this.#completed !== table) this.#completed = undefined
     if (table === undefined || committed === undefined) {
       this.election = undefined
@@ -53,7 +44,7 @@ export class CoordinatorTable {
   }
 
   write(effects: readonly AllocationEffect[]): void {
-    const { table } = this.#standby
+    const { table } = this.standby
     if (table === undefined) return
     for (const effect of effects) {
       writeUnits(table, effect)
@@ -65,14 +56,14 @@ export class CoordinatorTable {
 
   /** B1: sends an assignment once all grants so far may take effect, unless the term ends first. */
   whenStored(send: () => void): void {
-    const { table } = this.#standby
+    const { table } = this.standby
     if (table === undefined) send()
     else table.whenStored((isStored) => isStored && send())
   }
 
   /** The incarnation has ended. */
   stop(): void {
-    this.#standby.closeTable()
+    this.standby.closeTable()
     this.election = this.#completed = undefined
   }
 

@@ -8,6 +8,7 @@ import type { Authority } from '../authority/authority.js'
 import type { WorkPermit } from '../authority/permit.js'
 import { isIsolating } from '../authority/protocol/record.js'
 import type { ReplicatedTable } from '../standby/replicated-table.js'
+import type { CoordinatorTable } from './coordinator-table.js'
 import { holdersOf } from './lease-view.js'
 import { UNIT_LIMITS } from './limits.js'
 
@@ -18,14 +19,13 @@ export interface ExclusiveTaskPorts {
   readonly runtime: ServiceRuntime
   readonly permit: WorkPermit
   readonly authority: Authority
+  readonly table: CoordinatorTable
   /** The removal margin of the downing strategy. */
   readonly marginMs: number
   /** All nodes that may run exclusive work. Undefined unless this node is the coordinator. */
   fromCoordinator(): readonly Uid[] | undefined
   /** The same from local knowledge. Undefined until this node has been up for `upForMs`. */
   fromLocalView(upForMs: number): readonly Uid[] | undefined
-  /** The coordinator's table, once it has all units. Undefined unless B1 to B4 apply. */
-  coordinatorTable(): ReplicatedTable | undefined
 }
 
 /** The locks of this node, as the units see them. */
@@ -65,8 +65,18 @@ export class ExclusiveTasks {
     return this.#ports.authority.leaseTerm
   }
 
+  /** Undefined unless this node is the coordinator, B1 to B4 apply, and the table has all units. */
   get coordinatorTable(): ReplicatedTable | undefined {
-    return this.#ports.coordinatorTable()
+    return this.#ports.table.withAllUnits
+  }
+
+  /** True if grants wait for the standby, or for the record that names it. */
+  get waitsForStandby(): boolean {
+    return this.#ports.table.standby.table?.isStored === false
+  }
+
+  storeUpdate(update: unknown): boolean {
+    return this.#ports.table.standby.storeUpdate(update)
   }
 
   /** True while this node may do exclusive work. */

@@ -134,7 +134,7 @@ export class UnitService {
     this.#table = new CoordinatorTable(given.runtime, authority, () => this.#onLeaseChange())
     this.#leases = new LeaseViews(authority, this.#table, given.takeoverDelayMs ?? 0)
     authority.attach({
-      termMin: () => Math.max(this.#machine.termMin(clock.nowMs()), this.#table.termMin),
+      termMin: () => Math.max(this.#machine.termMin(clock.nowMs()), this.#table.standby.termMin),
       changed: () => this.#onLeaseChange(),
       lost: () => this.#onLeaseLost(),
     })
@@ -145,7 +145,7 @@ export class UnitService {
       marginMs: given.removalMarginMs ?? 0,
       fromCoordinator: () => this.#machine.mayRun(clock.nowMs()),
       fromLocalView: (upForMs) => this.#machine.mayRunAsSeen(clock.nowMs(), upForMs),
-      coordinatorTable: () => this.#table.withAllUnits,
+      table: this.#table,
     })
     this.#machine.handle(this.#leaseView(), clock.nowMs())
     cluster.on('rejoining', ({ uid }) => this.#switchIncarnation(uid))
@@ -178,10 +178,6 @@ export class UnitService {
   /** The members without whose reports this node, as the coordinator, assigns nothing. */
   get awaited(): readonly Uid[] {
     return this.#machine.awaited
-  }
-
-  get waitsForStandby(): boolean {
-    return this.#table.isWaiting
   }
 
   /** Loads the stored term before the node joins. Rejects with `ERR_SKEIN_STORAGE`. */

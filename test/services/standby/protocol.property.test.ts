@@ -147,6 +147,12 @@ class World {
     one.held.set(name, grant)
     one.primary.grant(name, [grant])
     one.pending.push({ name, grant, position: one.primary.granted })
+    one.primary.step(this.#nowMs)
+    const standby = one.primary.standby ?? ''
+    const update = one.primary.lastUpdateFor(standby)
+    if (update === undefined || this.#random() < 0.5) return
+    // The standby has asked for it, and gets the update with the grant.
+    this.#network.push(() => this.stores.get(standby)?.answer(update) && this.#takeEffect(name, grant))
   }
 
   /** A holder lets go of a grant, or gives up one that has not arrived. One coordinator hears of it. */
@@ -164,12 +170,14 @@ class World {
     one.primary.step(this.#nowMs)
     const stored = one.pending.filter(({ position }) => position <= one.primary.stored)
     one.pending = one.pending.slice(stored.length)
-    for (const { name, grant } of stored) {
-      if (this.#released.has(grant)) continue
-      if ([...this.holders.values()].includes(name)) this.counts.doubleGrants += 1
-      this.holders.set(grant, name)
-      this.counts.grants += 1
-    }
+    for (const { name, grant } of stored) this.#takeEffect(name, grant)
+  }
+
+  #takeEffect(name: string, grant: number): void {
+    if (this.#released.has(grant) || this.holders.has(grant)) return
+    if ([...this.holders.values()].includes(name)) this.counts.doubleGrants += 1
+    this.holders.set(grant, name)
+    this.counts.grants += 1
   }
 
   #apply(one: Coordinator, effect: StandbyEffect): void {

@@ -1,15 +1,15 @@
 /** What the coordinator has yet to send to one standby. Changes of one key are merged while they wait. */
 import type { Uid } from '../../../core/model/address.js'
-import { type Change, STANDBY_LIMITS, type Value } from './messages.js'
+import { type Change, STANDBY_LIMITS, type TermId, type Update, type Value } from './messages.js'
 
 export class CopyLink {
   /** The copy has all changes up to this position. It is -1 until the copy has the whole table. */
   acknowledged = -1
   /** The copy may have missed an update, so it gets no further one. */
   hasFailed = false
-  isStarted = false
   /** The update in flight, and the position that it completes. */
-  inFlight: { readonly number: number; readonly position: number } | undefined
+  inFlight: { readonly update: Update; readonly position: number } | undefined
+  #isStarted = false
   /** The unsent keys in order, each with the position of its first unsent change. */
   readonly #unsent: Map<string, number>
 
@@ -25,7 +25,7 @@ export class CopyLink {
   }
 
   /** Starts the update `number`. `position` is that of the table's last change. */
-  take(number: number, position: number): readonly Change[] {
+  take({ history, term }: TermId, number: number, position: number): Update {
     const changes: Change[] = []
     let completed = position
     for (const [key, since] of this.#unsent) {
@@ -36,8 +36,9 @@ export class CopyLink {
       changes.push([key, this.entries.get(key) ?? null])
       this.#unsent.delete(key)
     }
-    this.isStarted = true
-    this.inFlight = { number, position: completed }
-    return changes
+    const update = { type: 'update', history, term, number, isFirst: !this.#isStarted, changes } as const
+    this.#isStarted = true
+    this.inFlight = { update, position: completed }
+    return update
   }
 }

@@ -15,6 +15,7 @@ import {
   type NamedCopies,
   STANDBY_LIMITS,
   type TermId,
+  type Update,
   type Value,
 } from './messages.js'
 import { Takeover } from './takeover.js'
@@ -69,9 +70,20 @@ export class Primary {
     return this.store.promised > this.id.term
   }
 
-  /** The member whose copy grants wait for, if any. */
   get standby(): Uid | undefined {
     return this.#standby?.uid
+  }
+
+  /**
+   * The update in flight, if all grants so far lack only that update on that member. An optimisation: the
+   * standby can store it itself, and then use its own grants without a second round trip.
+   */
+  lastUpdateFor(uid: Uid): Update | undefined {
+    const link = this.#standby
+    const isOnlyCopy = link?.uid === uid && this.#successor === undefined && !this.isSealed
+    return isOnlyCopy && link.inFlight && link.inFlight.position >= this.granted
+      ? link.inFlight.update
+      : undefined
   }
 
   /** Sets an entry that must be stored before it takes effect. */
@@ -127,8 +139,8 @@ export class Primary {
   answered(from: Uid, call: Call, answer: Answer | undefined, nowMs: number): void {
     if (call.type === 'seal') return this.#takeover?.answered(from, answer, nowMs)
     if (call.type === 'drop') return
-    const link = this.#standby?.inFlight?.number === call.number ? this.#standby : this.#successor
-    if (link?.inFlight?.number !== call.number) return
+    const link = this.#standby?.inFlight?.update === call ? this.#standby : this.#successor
+    if (link?.inFlight?.update !== call) return
     if (answer === true) link.acknowledged = link.inFlight.position
     else {
       link.hasFailed = true
@@ -216,14 +228,7 @@ export class Primary {
   #update(link: CopyLink | undefined): void {
     if (link === undefined || link.hasFailed || link.inFlight !== undefined) return
     if (link.acknowledged >= Math.max(this.#due, this.stored)) return
-    const { history, term } = this.id
-    const [isFirst, number] = [!link.isStarted, ++this.#lastUpdate]
-    const changes = link.take(number, this.#position)
-    this.emit({
-      type: 'call',
-      to: link.uid,
-      call: { type: 'update', history, term, number, isFirst, changes },
-    })
+    this.emit({ type: 'call', to: link.uid, call: link.take(this.id, ++this.#lastUpdate, this.#position) })
   }
 
   /** Frees memory. Safety: a drop also covers earlier terms, so it needs a committed record of this term. */
