@@ -53,6 +53,7 @@ test.each([
   run.test.resume(a)
   await run.test.advanceUntil(() => a.explain().authority?.hasLease, { timeoutMs: 5000 })
   expect([held.signal.aborted, run.expired, causes]).toEqual([true, ['node-0'], ['expired']])
+  await run.test.advanceUntil(held.release())
   await run.lock(a)
   expect([a.self.uid, a.explain().authority?.coordinator]).toEqual([uid, b.self.uid])
 })
