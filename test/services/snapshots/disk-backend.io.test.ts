@@ -203,3 +203,12 @@ test('a folder that could not be looked through is not left locked', async () =>
   await rm(path(claimOf(MARK)))
   expect((await backend.look('job')).snapshots).toEqual([])
 })
+
+test('bytes that change during a late write give a damaged snapshot, never a wrong one', async () => {
+  const { backend } = await disk()
+  const bytes = BYTES.slice()
+  const written = backend.write('job', MARK, bytes, await snapshotHeader('job', MARK, bytes))
+  bytes.fill(0)
+  await written
+  expect(await backend.read('job', MARK)).toBeUndefined()
+})

@@ -1,7 +1,8 @@
+import { execFileSync } from 'node:child_process'
 import { watch } from 'node:fs'
 import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { StorageFault } from '../../../src/services/storage/faults.js'
 import { MembersFile } from '../../../src/services/storage/members-file.js'
 import { makeFolder } from './folder.js'
@@ -150,4 +151,18 @@ test('catchUp retries a failed write, and deletes nothing before the first write
   next.catchUp()
   await next.settled()
   expect(await next.read()).toEqual([B])
+})
+
+test('a write that hangs is reported, and not waited for', async () => {
+  const { file, path, faults } = await fileIn()
+  // Opening a pipe blocks until it has a reader.
+  const pipe = `${path}.unfinished`
+  execFileSync('mkfifo', [pipe])
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  file.write([B])
+  await Promise.all([file.settled(), vi.advanceTimersByTimeAsync(5000)])
+  expect(faults).toMatchObject([{ path, fault: expect.stringContaining('has not answered') }])
+  await readFile(pipe)
+  await file.settled()
 })

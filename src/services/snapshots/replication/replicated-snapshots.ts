@@ -19,7 +19,7 @@ import { IndexRelay } from './index-relay.js'
 import { ReplicaRepair } from './repair.js'
 import { ReplicaClient } from './replica-client.js'
 import { serveIndex, serveReplicas, summarizeDisk } from './replica-server.js'
-import { ReplicatedBackend } from './replicated-backend.js'
+import { type CopyCounts, ReplicatedBackend } from './replicated-backend.js'
 import { TakeoverGuard } from './takeover-guard.js'
 import { Witnesses } from './witnesses.js'
 
@@ -111,10 +111,7 @@ export function replicatedSnapshots(
     hasSnapshotAt: (unit, member, after) => copied.hasSnapshotAt(unit, member, after),
     handOver: (signal) => repair.handOver(signal),
     facts: () => snapshotHealth(directory, cluster.self.nodeId, disk.fault, avoided.confirmed),
-    counters: () => {
-      const { elsewhere, uncopied } = copied.counts
-      return { snapshotsElsewhere: elsewhere, snapshotsUncopied: uncopied }
-    },
+    counters: () => countersOf(copied.counts),
     close: async () => {
       await repair.close()
       await store.close()
@@ -131,6 +128,10 @@ export function witnessSnapshots(
   const holders = holdersIn(runtime, directory)
   serveIndex(runtime.cluster, holders, authority)
   new IndexRelay({ runtime, peers: new ReplicaClient(runtime), holders, authority })
+}
+
+function countersOf({ elsewhere, uncopied }: CopyCounts): Readonly<Record<string, number>> {
+  return { snapshotsElsewhere: elsewhere, snapshotsUncopied: uncopied }
 }
 
 function reportMissing({ publish }: ServiceRuntime, acceptOlder: boolean): OnMissing {
