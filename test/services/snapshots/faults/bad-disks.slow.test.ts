@@ -63,8 +63,8 @@ describe.each(['full', 'hung'] as const)('a %s disk', (fault) => {
   ])('among %i, on member %i, lets all members be replaced one by one', async (count, index) => {
     await using all = await deploy(count)
     const { test, saveAll } = all
+    // No call has revealed the fault when the first member leaves.
     test.failDisk(test.nodes[index]!, fault)
-    await saveAll(test.nodes[0]!)
     const order = [...test.nodes.keys()].sort((a, b) => Number(a === index) - Number(b === index))
     for (const at of order) {
       const node = test.nodes[at]!
