@@ -1,4 +1,10 @@
-import { type Address, formatAddress, sameAddress, type UniqueAddress } from '../core/model/address.js'
+import {
+  type Address,
+  formatAddress,
+  sameAddress,
+  type Uid,
+  type UniqueAddress,
+} from '../core/model/address.js'
 import type { ClusterState } from '../core/model/model.js'
 import type { Discovery } from '../discovery/discovery.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
@@ -32,6 +38,8 @@ export class PeriodicDiscovery {
   readonly #client: ContactClient
   readonly #ended = new AbortController()
   #rounds = 0
+  /** A member of this cluster that discovery listed at the last search. */
+  #listed: Uid | undefined
 
   constructor(parts: PeriodicDiscoveryParts) {
     this.#parts = parts
@@ -54,8 +62,9 @@ export class PeriodicDiscovery {
 
   async #look(): Promise<void> {
     const { state, self, undiscovered } = this.#parts
-    const searches =
-      ++this.#rounds % BOOTSTRAP_LIMITS.searchIntervals === 0 && state().leader?.uid === self.uid
+    const isDue = ++this.#rounds % BOOTSTRAP_LIMITS.searchIntervals === 0
+    // F6: unless discovery lists a member, nodes that restart cannot find this cluster by themselves.
+    const searches = state().leader?.uid === self.uid && (isDue || !this.#isReachable(this.#listed))
     const missing = this.#parts.missing()
     const points = searches || missing.length > 0 ? await this.#lookUp() : []
     if (missing.length > 0) undiscovered(await this.#unlisted(missing, points))
@@ -63,11 +72,16 @@ export class PeriodicDiscovery {
     this.start()
   }
 
+  #isReachable(uid: Uid | undefined): boolean {
+    return this.#parts.state().members.some((m) => m.uid === uid && m.reachability === 'reachable')
+  }
+
   /** Probes a new random sample each time, which soon includes a member of any cluster of a similar size. */
   async #search(points: readonly Address[]): Promise<void> {
     const keyed = points.map((point) => ({ point, key: this.#parts.random() })).sort((a, b) => a.key - b.key)
     const sample = keyed.slice(0, BOOTSTRAP_LIMITS.searchProbesMax)
     const answers = await Promise.all(sample.map(({ point }) => this.#ask(point)))
+    this.#listed = answers.find((answer) => answer !== undefined && this.#isReachable(answer.uid))?.uid
     const named = answers.flatMap((answer) => (answer ? this.#foreignMembersIn(answer) : []))
     const others = [...new Map(named.map((address) => [formatAddress(address), address])).values()]
     if (others.length > 0 && !this.#ended.signal.aborted)

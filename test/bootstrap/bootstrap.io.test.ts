@@ -216,6 +216,18 @@ describe('periodic discovery', () => {
     expect(undiscovered.mock.calls).toEqual([[isUndiscovered ? [addressOf(9)] : []]])
   })
 
+  it.each([
+    ['a member', { uid: uidOf(2) }, 1],
+    ['no member', {}, 2],
+  ])('searches at the next lookup too, unless discovery lists a member: %s', async (_, change, lookups) => {
+    const { clock, discovery } = await rig({ ...strange, ...change })
+    for (const round of [1, 2]) {
+      clock.runFor(800)
+      await waitFor(() => clock.nextEventMs() === 800 * (round + 1))
+    }
+    expect(discovery.lookup).toHaveBeenCalledTimes(lookups)
+  })
+
   it('does not search unless it leads, and cancels its timer when stopped', async () => {
     const { look, periodic, discovery, clock } = await rig(strange, members[1])
     await look()

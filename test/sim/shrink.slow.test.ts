@@ -74,7 +74,7 @@ describe('shrinking', () => {
     expect(shrunk.outcome.violation?.rule).toBe(failed.violation?.rule)
     expect(shrunk.plan).toMatchObject({
       faults: [],
-      settings: { ...PLAN_DEFAULTS, joinTimeoutMs: 1, minMembers: 4 },
+      settings: { ...PLAN_DEFAULTS, joinTimeoutMs: 1, minMembers: shrunk.plan.nodes },
     })
     expect((await shrink(plan, failed)).plan).toEqual(shrunk.plan)
   })

@@ -10,6 +10,9 @@ export const DIAL_INTERVAL_MS = 1000
 /** F2: a candidate listens this long for a cluster, or for a lower candidate, before it founds one. */
 export const LISTEN_MS = 1000
 
+/** F6: a running cluster dials an absent seed again this long after a failed dial. */
+export const SEED_REDIAL_MS = LISTEN_MS / 2
+
 const CONTACTS_MAX = 15
 
 /** F3: every node also dials this many of the lowest addresses, so that the likely founders hear each other. */

@@ -86,7 +86,7 @@ export class ClusterMerge {
     this.identity = new ClusterIdentity(context, (uid) => links.peer(uid))
     this.sameLineage = new SameLineage(context)
     this.search = new ClusterSearch(context, {
-      leads: () => this.leads,
+      leader: () => this.leader()?.uid,
       isLeftOver: () => this.isLeftOver,
       peers: () => links.peers(),
       lostAt: () => this.mutualRemoval.addresses(),
@@ -99,6 +99,11 @@ export class ClusterMerge {
   /** The other clusters in contact with this node. Returns the same array until it changes. */
   others(): readonly OtherCluster[] {
     return this.list
+  }
+
+  /** Any linked member of another cluster, whether or not the two have been compared yet. */
+  anyContact(): UniqueAddress | undefined {
+    return this.contacts.values().next().value?.peer
   }
 
   /** A node that was paused while all other members ended reports a peak of 0, so that it yields. */

@@ -4,16 +4,8 @@
  */
 
 import { type Context, earliest } from '../context/context.js'
-import { isReached } from '../downing/quorum-observation.js'
 import { dialledMembers } from '../founding/contacts.js'
-import {
-  type Address,
-  addressKey,
-  formatAddress,
-  sameAddress,
-  type Uid,
-  type UniqueAddress,
-} from '../model/address.js'
+import { type Address, formatAddress, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import { SeedRedial } from './seed-redial.js'
 
 /** The transport stops dialling after a quarantine. The search retries after this time. */
@@ -31,7 +23,7 @@ const ALL_SEARCH_UP_TO = 16
 const REMIND_INTERVAL_MS = 5000
 
 export interface SearchParts {
-  leads(): boolean
+  leader(): Uid | undefined
   /** All other members ended while this node was paused. */
   isLeftOver(): boolean
   /** The linked peers. */
@@ -122,37 +114,42 @@ export class ClusterSearch {
 
   private search(): void {
     const { state, dialTargets, seeds, verdicts } = this.context
-    const leads = this.parts.leads()
+    const leads = this.parts.leader() === this.context.self
     const maySearch = leads || this.context.living().length <= ALL_SEARCH_UP_TO
-    const basis = maySearch ? [state.membersVersion, leads, seeds] : [leads]
+    const dialsSeeds = leads || this.isDeputy()
+    const basis = maySearch || dialsSeeds ? [state.membersVersion, leads, dialsSeeds, seeds] : [leads]
     const isSame =
       basis.length === this.searchedFor.length && basis.every((value, i) => value === this.searchedFor[i])
-    if (!isSame || (leads && verdicts.status !== this.seedsJudgedBy))
-      this.unaware.choose(leads && this.areSeedsMissed())
+    if (!isSame || (dialsSeeds && verdicts.status !== this.seedsJudgedBy)) this.unaware.choose(dialsSeeds)
     this.seedsJudgedBy = verdicts.status
     if (isSame) return
     this.searchedFor = basis
     const isFree = (address: Address) =>
       !this.context.living().some((m) => m.status !== 'down' && sameAddress(m.address, address))
-    if (!leads && !(maySearch && seeds.every(isFree))) return dialTargets.setTargets('search', [])
+    // The own address also counts as free in the step that downs this node.
+    const isOther = (address: Address) => !sameAddress(address, this.context.settings.self.address)
+    if (!leads && !(maySearch && seeds.every(isFree)))
+      return dialTargets.setTargets(
+        'search',
+        dialsSeeds ? this.unaware.seeds.filter(isFree).filter(isOther) : [],
+      )
     const elsewhere = [...seeds, ...this.parts.lostAt(), ...this.missed()]
     // While a seed is a member, a node that starts at these addresses finds the cluster by itself.
     if (seeds.every(isFree)) elsewhere.push(...this.parts.vacated())
     if (leads && seeds.length > 0 && seeds.every(isFree)) elsewhere.push(...this.parts.leftAt())
     if (seeds.length > 0 && seeds.every(isFree)) elsewhere.push(...this.movedFrom())
-    // The own address also counts as free in the step that downs this node.
-    const isOther = (address: Address) => !sameAddress(address, this.context.settings.self.address)
     dialTargets.setTargets('search', elsewhere.filter(isFree).filter(isOther))
     this.remindMs = this.context.nowMs
   }
 
-  /** No seed is a reachable member. */
-  private areSeedsMissed(): boolean {
+  /** F6: one more member dials the seeds, in case the leader is blocked or has failed unnoticed. */
+  private isDeputy(): boolean {
     const { context } = this
-    const seeds = new Set(this.unaware.sought().map(addressKey))
-    return !context
+    const leader = this.parts.leader()
+    const deputy = context
       .living()
-      .some((member) => seeds.has(addressKey(member.address)) && isReached(context, member))
+      .find(({ uid, status }) => status === 'up' && uid !== leader && !context.verdicts.status.has(uid))
+    return deputy?.uid === context.self
   }
 
   /** Repeats the card on open links, because a non-member may since have joined another cluster. */

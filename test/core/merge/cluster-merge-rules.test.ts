@@ -41,9 +41,20 @@ it('the leader dials absent seeds, downed members and 15 remembered members', ()
   node.leader = 4
   expect(step().effects(), 'no seed is a member').toEqual([])
   s.context.seeds = [2, 4, 7].map(at)
-  expect(step().effects()).toHaveLength(19)
+  expect(step().effects(), 'as the deputy, it keeps one configured seed').toHaveLength(18)
   node.leader = 1
-  expect(step().effects()).toHaveLength(18)
+  expect(step().effects()).toHaveLength(17)
+})
+
+it.each([
+  [2, [], ['connect 50']],
+  [3, [], []],
+  [3, [2], ['connect 50']],
+])('beside the leader, only one member dials absent seeds: %i, with %j stalled', (self, stalled, dials) => {
+  const { s, node, step } = setUp(20, { self: peer(self), seeds: [1, 50].map(at) })
+  node.leader = 1
+  s.setVerdicts([], stalled)
+  expect(step().effects()).toEqual(dials)
 })
 
 it('repeats its card to searched peers every 5 s', () => {
