@@ -76,6 +76,7 @@ export async function startMember<Node extends MemberNode>(
     requiredContactPoints,
     isFoundAloneExplicit: explicitFoundAloneAfterMs !== undefined,
     mayBeSought: requiredContactPoints === undefined && isKnownElsewhere(options),
+    hasEphemeralPort: options.listen.port === 0 && options.advertise.port === 0,
   }
   const parts: NodeParts = {
     explicitFoundAloneAfterMs,

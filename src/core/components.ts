@@ -101,7 +101,7 @@ export class Components {
       new SuspicionDebounce(context, this.partitionBatching),
     )
     this.epochs = registry.add(new Epochs(context, this.acks))
-    this.formation = registry.add(new FormationTracker(context))
+    this.formation = registry.add(new FormationTracker(context, () => this.clusterMerge.anyContact()))
     this.joining = registry.add(new Joining(context, this.formation))
     const isFenced = () => this.fence.isChecking
     this.clusterMerge = registry.add(
@@ -116,12 +116,7 @@ export class Components {
     this.downRequests = registry.add(
       new DownRequests(context, this.quarantine, this.rollCall, this.downing.timing),
     )
-    this.deathWatch = registry.add(
-      new DeathWatch(context, {
-        send: (node, notice) => this.system.send(node, notice),
-        failed: ({ uid }, failAfterMs) => this.downRequests.add(uid, failAfterMs),
-      }),
-    )
+    this.deathWatch = registry.add(this.makeDeathWatch())
     this.broadcasts = registry.add(new Broadcasts(context))
     this.fence = registry.add(new SelfFence(context, this.links, this.rollCall))
     this.leaving = registry.add(new Leaving(context, this.links))
@@ -188,6 +183,13 @@ export class Components {
       mayBeCleared: (uid) => this.staleObservers.mayBeCleared(uid),
       hears: (uid) =>
         this.localSuspicions.isWatching(uid) && this.localSuspicions.suspicionOf(uid) === undefined,
+    })
+  }
+
+  private makeDeathWatch(): DeathWatch {
+    return new DeathWatch(this.context, {
+      send: (node, notice) => this.system.send(node, notice),
+      failed: ({ uid }, failAfterMs) => this.downRequests.add(uid, failAfterMs),
     })
   }
 

@@ -25,6 +25,8 @@ export function authorityWaitText(wait: AuthorityWait): string {
       )
     }
     case 'seeds': {
+      if (detail !== undefined)
+        return `${WORK} wait until this cluster has merged with the one at ${detail}, which may be running them. If the two stay apart, stop one of them, or ${OVERRIDE}`
       const who =
         names === ''
           ? '`requiredContactPoints` nodes have joined'

@@ -1,8 +1,9 @@
 /** What the authority service needs to know about seeds and absent nodes before it starts a history (A7). */
-import type { Context } from '../context/context.js'
+import { type Context, earliest } from '../context/context.js'
 import { type Address, addressKey, sameAddress, type UniqueAddress } from '../model/address.js'
 import type { Input } from '../model/machine-io.js'
 import { configuredSeeds, DIAL_INTERVAL_MS } from './contacts.js'
+import { FirstHistoryWait } from './first-history.js'
 import type { FoundingReason } from './founding.js'
 
 export interface FirstStart {
@@ -11,6 +12,10 @@ export interface FirstStart {
    * connections for `seedNodeTimeoutMs`. With discovery: it has had `requiredContactPoints` members.
    */
   readonly isAllowed: boolean
+  /** A7a: a running cluster may still be about to dial a seed. No first history starts within this time. */
+  readonly listensForMs?: number
+  /** A member of another cluster of this deployment. If there is one, this is no first start. */
+  readonly otherCluster?: UniqueAddress | undefined
   /** Seeds that have never been members. Pass them to `probe` while waiting. */
   readonly missingSeeds: readonly Address[]
   /** A former member that had a record on its disk. If there is one, this is no first start. */
@@ -76,9 +81,16 @@ export class FormationTracker {
   private missingNodeIds: readonly string[] = []
   private isForced: FirstStart['isForced']
   private membersVersion = -1
+  private readonly seedCount: number
+  readonly wait: FirstHistoryWait
 
-  constructor(private readonly context: Context) {
+  constructor(
+    private readonly context: Context,
+    otherCluster: () => UniqueAddress | undefined = () => undefined,
+  ) {
     this.missingSeeds = configuredSeeds(context.settings)
+    this.seedCount = this.missingSeeds.length
+    this.wait = new FirstHistoryWait(context, otherCluster)
   }
 
   get explicitFoundAloneAfterMs(): number | undefined {
@@ -88,6 +100,7 @@ export class FormationTracker {
 
   founded(reason: FoundingReason): void {
     const { settings, dials } = this.context
+    this.wait.founded()
     if (reason === 'operator' || (reason === 'timer' && settings.isFoundAloneExplicit)) this.isForced = reason
     this.missingNodeIds = settings.lastMembers
       .filter(({ isFormer, address }) => isFormer !== true && !dials.isOwn(address))
@@ -99,9 +112,13 @@ export class FormationTracker {
     const { missingSeeds, isForced } = this
     const holder = this.recordHolder
     const formerVoter = holder && this.context.state.living(holder.uid) === undefined ? holder : undefined
-    const isAllowed = this.context.isMember && formerVoter === undefined && this.hasEnoughSeeds(nowMs)
+    const { isMember, state } = this.context
+    const otherCluster = this.wait.otherCluster()
+    const isOnlyCluster = otherCluster === undefined && state.yieldsTo.length === 0
     return {
-      isAllowed,
+      isAllowed: isMember && isOnlyCluster && formerVoter === undefined && this.hasEnoughSeeds(nowMs),
+      listensForMs: this.hasSeed ? this.wait.remainingMs(nowMs) : 0,
+      otherCluster,
       missingSeeds,
       formerVoter,
       missesRemembered: this.missingNodeIds.length > 0,
@@ -131,13 +148,24 @@ export class FormationTracker {
     if (this.hasRecord && !state.ownPresence.hasRecord)
       state.putPresence({ ...state.ownPresence, hasRecord: true })
     if (state.membersVersion !== this.membersVersion) this.noteMembers()
+    if (this.hasSeed) this.wait.evaluate()
     if (this.probed.length === 0 || nowMs < this.dialAtMs) return
     this.dialAtMs = nowMs + DIAL_INTERVAL_MS
     for (const address of this.probed) dialTargets.redial(address)
   }
 
   nextDeadline(): number | undefined {
-    return this.probed.length > 0 && this.context.isMember ? this.dialAtMs : undefined
+    const dialAtMs = this.probed.length > 0 && this.context.isMember ? this.dialAtMs : undefined
+    return earliest(dialAtMs, this.wait.nextDeadline())
+  }
+
+  discountPause(gapMs: number): void {
+    this.wait.discountPause(gapMs)
+  }
+
+  /** A seed is or has been a member. With discovery, any member counts. */
+  private get hasSeed(): boolean {
+    return this.context.isMember && (this.seedCount === 0 || this.missingSeeds.length < this.seedCount)
   }
 
   /** Strikes off the seeds and remembered nodes that have become members. This outlasts their tombstones. */

@@ -104,6 +104,7 @@ export class Joining {
       this.patienceMs = nowMs
       this.retryAtMs = nowMs + settings.joinRetryMs
       this.founding.start()
+      this.formation.wait.start()
     }
     this.updateContacts()
     this.foundIfDue()

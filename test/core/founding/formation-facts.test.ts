@@ -47,6 +47,44 @@ it.each([
   expect(node.machine.formation.firstStart(sim.nowMs)).toMatchObject({ isAllowed: false, isForced })
 })
 
+it.each([
+  ['on loopback', {}, 1000],
+  ['between hosts', { mayBeSought: true }, 2000],
+  ['on an ephemeral port', { hasEphemeralPort: true }, 0],
+])('a seed %s listens for a running cluster from its start', (_, settings, listensMs) => {
+  const sim = new Simulation({ seed: 1, seeds: 1, settings })
+  const { formation } = start(sim, 0).machine
+  const remainingMs = () => formation.firstStart(sim.nowMs).listensForMs
+  sim.runUntil(() => sim.agree(1), 1500, 'a cluster')
+  expect(remainingMs()).toBeCloseTo(Math.max(0, listensMs - sim.nowMs), -1)
+  sim.runFor(listensMs)
+  expect(remainingMs()).toBe(0)
+})
+
+it('a node that is no seed waits from when a seed has become a member', () => {
+  const sim = new Simulation({ seed: 1, seeds: 1 })
+  const founder = start(sim, 5)
+  sim.command(founder, { type: 'found' })
+  sim.runFor(30_000)
+  start(sim, 0, { mayBeSought: true })
+  sim.runUntil(() => sim.agree(2), 1500, 'the seed has joined')
+  expect(founder.machine.formation.firstStart(sim.nowMs).listensForMs).toBeGreaterThan(1500)
+})
+
+it('allows no first start beside another cluster that stays apart', () => {
+  const sim = new Simulation({ seed: 1, seeds: 1, settings: { yieldsToOthers: false } })
+  const [seed, other] = [start(sim, 0), start(sim, 5)]
+  sim.runUntil(() => sim.agree(2), 5000, 'a cluster')
+  sim.command(seed, { type: 'leave', uid: seed.uid })
+  sim.runFor(20_000)
+  const { formation } = start(sim, 0).machine
+  sim.runFor(5000)
+  expect(formation.firstStart(sim.nowMs)).toMatchObject({
+    isAllowed: false,
+    otherCluster: { uid: other.uid },
+  })
+})
+
 it('with discovery, allows a first start at requiredContactPoints members', () => {
   const sim = new Simulation({ seed: 1, seeds: 1, settings: { requiredContactPoints: 2 } })
   const node = start(sim, 0)

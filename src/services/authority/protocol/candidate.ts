@@ -2,7 +2,7 @@
  * A coordinator before it is elected (A1, A7, A9). It polls the members, and asks for promises only when it
  * can win. So a minority never raises the term, and cannot depose the coordinator when a partition heals.
  */
-import type { Address } from '../../../core/model/address.js'
+import { type Address, formatAddress } from '../../../core/model/address.js'
 import { ENDED_HISTORIES_MAX } from './acceptor.js'
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Context } from './context.js'
@@ -184,10 +184,18 @@ export class Candidate {
       return undefined
     }
     if (silent.length > 0) return this.#waitIfSlow(context, 'members', silent)
-    const { isAllowed, missingSeeds, formerVoter } = settings.formation.firstStart()
+    const {
+      isAllowed,
+      missingSeeds,
+      formerVoter,
+      otherCluster,
+      listensForMs = 0,
+    } = settings.formation.firstStart()
     this.probed = missingSeeds
     const seeds = missingSeeds.map((address) => ({ address }))
     if (formerVoter !== undefined) this.wait = waitFor('voters', [{ ...formerVoter, isDurable: true }])
+    else if (otherCluster !== undefined) this.wait = waitFor('seeds', [], formatAddress(otherCluster.address))
+    else if (isAllowed && listensForMs > 0) context.wakeAt(context.nowMs + listensForMs)
     else this.wait = isAllowed ? waitFor('formerMembers', []) : waitFor('seeds', seeds)
     return undefined
   }

@@ -60,7 +60,8 @@ export function reasonToStart(
   const timeoutMs = formation.explicitFoundAloneAfterMs
   if (record === undefined) {
     if (peers.some(({ status }) => status.usesMargins)) return 'upgrade'
-    const { isAllowed, missesRemembered } = formation.firstStart()
+    const { isAllowed, missesRemembered, listensForMs = 0 } = formation.firstStart()
+    if (listensForMs > 0) return undefined
     // The remembered members may run an earlier release, which stops its work only after the margin.
     if (isAllowed && (!missesRemembered || waitedMs >= settings.marginMs)) return 'firstStart'
   }
