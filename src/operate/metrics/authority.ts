@@ -7,7 +7,7 @@ export const AUTHORITY: readonly Metric[] = [
     'authority_waiting',
     {
       label: 'reason',
-      help: '1 while units, locks and elections are blocked for this reason; skein explain gives the remedy',
+      help: '1 while units, locks and elections, or a change of voters, are blocked for this reason; skein explain gives the remedy',
     },
     ({ authority }) =>
       Object.fromEntries(WAIT_REASONS.map((reason) => [reason, Number(reason === authority?.wait?.reason)])),
