@@ -98,7 +98,8 @@ core::ControlPlaneOptions PlaneOptionsOf(const Napi::Object& object) {
   options.dial = DialOf(object.Get("dial").As<Napi::Object>());
   options.random_seed = UidOf(object.Get("randomSeed"));
   options.host_tag = UidOf(object.Get("hostTag"));
-  options.has_system_lanes = object.Get("hasSystemLanes").ToBoolean();
+  const Napi::Value system_lanes = object.Get("hasSystemLanes");
+  options.has_system_lanes = system_lanes.IsBoolean() && system_lanes.As<Napi::Boolean>().Value();
   options.secrets = SecretsOf(object.Get("secrets"));
   return options;
 }
