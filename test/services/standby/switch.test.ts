@@ -1,6 +1,6 @@
 /** The lock table moves between the coordinator and a unit when the rules change. All times are virtual. */
 import { expect, test, vi } from 'vitest'
-import type { Cluster } from '../../../src/index.js'
+import { type Cluster, keepMajority } from '../../../src/index.js'
 import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
 import { testCluster } from '../../../src/subpaths/testing.js'
 
@@ -55,4 +55,19 @@ test('held locks and units survive the switch in both directions, and tokens ris
   expect(units).toEqual(['job starts', ...table, ...table])
   expect(held.signal.aborted).toBe(false)
   expect(fences).toEqual([...new Set(fences)].sort((x, y) => x - y))
+})
+
+test('the lock table starts once as a unit when a member without leases joins', async () => {
+  await using cluster = await testCluster(3)
+  const [a, b] = cluster.nodes
+  const started: string[] = []
+  for (const node of cluster.nodes) node.on('unitStarted', ({ unit }) => started.push(unit))
+  await cluster.advanceUntil(a.lock('first'))
+  const held = await cluster.advanceUntil(b.lock('held'))
+  const { isEnough: _, ...withoutLeases } = keepMajority()
+  await cluster.add({ downing: withoutLeases })
+  await cluster.advanceUntil(() => b.explain().authority?.basis === 'margins')
+  expect((await cluster.advanceUntil(a.lock('free'), { timeoutMs: 2000 })).fence).toBeGreaterThan(held.fence)
+  expect(await cluster.advanceUntil(a.tryLock('held'))).toBeUndefined()
+  expect(started).toEqual(['skein:locks'])
 })

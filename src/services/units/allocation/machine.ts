@@ -213,7 +213,10 @@ export class AllocationMachine {
   }
 
   #useLeases(leases: LeaseView | undefined): void {
+    const wasIsolating = this.#isIsolating
     this.#leases = leases
+    // Margins need all reports, and a lock table that outranks the coordinator's. So they need a new term.
+    if (wasIsolating && !this.#isIsolating) this.#coordinator.end()
     // Without a record nothing tracks the leases of removed members, so their whole margin applies.
     if (leases === undefined)
       for (const [uid, removal] of this.#downed) this.#downed.set(uid, { ...removal, waivedMs: 0 })
