@@ -5,7 +5,8 @@ import type { HostOptions } from '../../../src/services/units/host.js'
 import { waitFor } from '../../cluster/support.js'
 import { realNodes } from './real-nodes.js'
 
-const start = realNodes('work', () => keepMajority({ stableAfterMs: 1000 }))
+// Of two nodes, one may be the tie-breaker. Its restart counts only within a quarter of `stableAfterMs`.
+const start = realNodes('work', () => keepMajority({ stableAfterMs: 20_000 }))
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 
