@@ -120,3 +120,15 @@ test('at a first start, a seed whose peers are silent founds a cluster but waits
   await expect(cluster.advanceUntil(alone.lock('x', { timeoutMs: 20_000 }))).rejects.toThrow('Missing seeds')
   expect(waitOf(alone)).toMatchObject({ reason: 'seeds', missingCount: 2 })
 })
+
+test('a sole seed that restarts without a disk starts no history beside a cluster that stays apart', async () => {
+  await using run = await deploy(3, { downing, onOtherCluster: 'tell' })
+  const [a] = run.test.nodes
+  const seeds = [a.self.address]
+  await run.test.advanceUntil(a.leave())
+  await run.test.advance(30_000)
+  const again = await run.test.restart(a, { seeds })
+  const lock = run.test.advanceUntil(again.lock('x', { timeoutMs: 5000 }))
+  await expect(lock).rejects.toThrow('until this cluster has merged')
+  expect([isAlone(again), run.histories]).toEqual([true, ['firstStart']])
+})
