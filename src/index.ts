@@ -24,6 +24,7 @@ export type {
   OwnershipOptions,
   UnitOwnership,
 } from './cluster/diagnostics/ownership.js'
+export type { BadDisk, WorkWait, WorkWaitReason, WorkWaits } from './cluster/diagnostics/work-waits.js'
 export type {
   Closed,
   DiagnosticsMessage,

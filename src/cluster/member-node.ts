@@ -35,6 +35,7 @@ import { type Health, HealthWatch } from './diagnostics/health.js'
 import { type BeatListener, HeartbeatRecorder } from './diagnostics/heartbeat-recorder.js'
 import { explainLanes } from './diagnostics/lane-facts.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
+import type { WorkWaits } from './diagnostics/work-waits.js'
 import type { Closed } from './events/events.js'
 import { EventHub } from './events/hub.js'
 import { NodeEvents } from './events/subscriptions.js'
@@ -66,6 +67,7 @@ export class MemberNode extends NodeEvents implements Membership {
   readonly operator: Operator = {
     troubles: () => this.#life.machine.troubles(this.#parts.clock.nowMs()),
     authority: () => this.authorityFacts(),
+    waits: () => this.workWaits(),
     ownership: async (options = {}) => {
       this.refuseIfEnded()
       return this.queryOwnership(options)
@@ -215,6 +217,10 @@ export class MemberNode extends NodeEvents implements Membership {
   /** A member without services has no lease. */
   protected authorityFacts(): AuthorityFacts | undefined {
     return undefined
+  }
+
+  protected workWaits(): WorkWaits {
+    return { listed: [], omitted: 0 }
   }
 
   /** A member without services has no units or locks. */

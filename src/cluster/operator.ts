@@ -5,6 +5,7 @@ import type { Troubles } from '../core/view/troubles.js'
 import type { AuthorityFacts } from './diagnostics/authority-facts.js'
 import type { BeatListener } from './diagnostics/heartbeat-recorder.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
+import type { WorkWaits } from './diagnostics/work-waits.js'
 
 export interface Operator {
   /**
@@ -13,6 +14,8 @@ export interface Operator {
   troubles(): Troubles
   /** Returns `explain().authority` without the cost of a full explanation. */
   authority(): AuthorityFacts | undefined
+  /** Returns the units and locks that wait, like `explain().waits`. It sends nothing. */
+  waits(): WorkWaits
   /**
    * Asks up to 128 members which units they run and which locks they hold or wait for. Resolves within 2 s,
    * even if some do not answer. Rejects with `ERR_SKEIN_INVALID_OPTION`, `_BUSY` or `_CLOSED`.

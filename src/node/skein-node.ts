@@ -7,6 +7,7 @@ import type { ClusterExplanation } from '../cluster/diagnostics/explanation.js'
 import type { Gauges } from '../cluster/diagnostics/os-resources.js'
 import type { Ownership, OwnershipOptions } from '../cluster/diagnostics/ownership.js'
 import { ResourceMonitor } from '../cluster/diagnostics/resource-monitor.js'
+import type { WorkWaits } from '../cluster/diagnostics/work-waits.js'
 import type { Closed } from '../cluster/events/events.js'
 import type { LastMembersStore } from '../cluster/founding/last-members.js'
 import type { Arbiter } from '../cluster/lease/arbiter.js'
@@ -25,6 +26,7 @@ import type { KnownNode } from '../services/directory/known-node.js'
 import type { LiveDirectory } from '../services/directory/live-directory.js'
 import { NodeRegistry } from '../services/directory/node-registry.js'
 import type { Election, Lock, LockOptions } from '../services/locks/lock.js'
+import { Waits } from '../services/ownership/waits.js'
 import { sessionsOn } from '../services/sessions/live-sessions.js'
 import type { SessionOptions } from '../services/sessions/options.js'
 import type { ResumeAfter } from '../services/sessions/receiver.js'
@@ -143,6 +145,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   readonly #sessions: Sessions
   readonly #tools: LazyServices
   readonly #services: Services
+  readonly #waits: Waits
   readonly #storage: Storage | undefined
   readonly #shortages: ResourceMonitor | undefined
   readonly #server: NodeResources['server']
@@ -184,6 +187,8 @@ export class SkeinNode extends MemberNode implements Cluster {
     })
     this.directory = this.#services.directory
     this.snapshots = this.#services.snapshots
+    const { directory, units, locks } = this.#services
+    this.#waits = new Waits({ runtime, directory, units, locks }, () => this.#services.diskFault)
     this.directory.onChange(() => this.changed())
     const isDurable = storage !== undefined
     this.#registry = new NodeRegistry(runtime, this.directory, { cluster, nodeSecret, isDurable })
@@ -279,6 +284,7 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   async #takeLock(name: string, options: LockOptions, isTry: boolean): Promise<Lock | undefined> {
     this.refuseIfEnded()
+    this.#waits.watch()
     return this.#services.locks.take(name, options, isTry)
   }
 
@@ -288,6 +294,10 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   protected override authorityFacts(): AuthorityFacts | undefined {
     return this.#services.authority.facts()
+  }
+
+  protected override workWaits(): WorkWaits {
+    return this.#waits.list()
   }
 
   protected override identityRules(self: UniqueAddress): ReturnType<NodeRegistry['rules']> {
@@ -325,9 +335,12 @@ export class SkeinNode extends MemberNode implements Cluster {
     const snapshots = this.#services.snapshotFacts()
     const shortages = this.#shortages?.facts() ?? []
     const authority = this.#services.authority.facts()
+    const [waits, badDisks] = [this.#waits.list(), this.#waits.badDisks()]
     return {
       ...explanation,
       ...(authority && { authority }),
+      ...(waits.listed.length > 0 && { waits }),
+      ...(badDisks.length > 0 && { badDisks }),
       ...(snapshots && { snapshots }),
       ...(shortages.length > 0 && { shortages }),
     }

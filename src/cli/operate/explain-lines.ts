@@ -2,12 +2,17 @@
 
 import { detectionFigures } from '../../cluster/detection/report-text.js'
 import type { ClusterExplanation, Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
+import { durationText } from '../../cluster/text/duration.js'
 import { nodeText } from '../../cluster/text/events.js'
+import { timedPendingText, waitLines } from '../../cluster/text/waits.js'
 import type { MemberFacts } from '../../core/view/explain.js'
 import type { Paint } from '../style.js'
 
 /** A heading with its sentences; one without any is left out. */
 export type Fact = readonly [heading: string, sentences: readonly string[]]
+
+/** Further waits are only counted. `--json` has more of them. */
+const WAITS_LISTED_MAX = 10
 
 /** Healthy members are counted but not listed. */
 export function clusterFacts(explanation: ClusterExplanation): Fact[] {
@@ -21,7 +26,7 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
     ['cluster', [`${cluster}, seen from ${observer === undefined ? 'outside' : nodeText(observer)}`]],
     ['other cluster', otherClusters.map((other) => `met through ${nodeText(other)}: ${other.why}`)],
     ...shortages.map(({ resource, why }): Fact => [resource, [why]]),
-    ['authority', explanation.authority === undefined ? [] : [explanation.authority.why]],
+    ...workFacts(explanation),
     ['phase', phase.why === 'formed' ? [] : [phase.why]],
     ['convergence', [explanation.convergence.why]],
     ['leader', [explanation.leadership.why]],
@@ -38,8 +43,17 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
   ]
 }
 
-function isWell({ fault, elsewhere, uncopied }: SnapshotFacts): boolean {
-  return fault === undefined && elsewhere === 0 && uncopied === 0
+function workFacts({ authority, waits, badDisks = [] }: ClusterExplanation): Fact[] {
+  const pending = (authority?.pending ?? []).map(timedPendingText)
+  return [
+    ['waiting', waits === undefined ? [] : waitLines(waits, WAITS_LISTED_MAX)],
+    ['authority', authority === undefined ? [] : [authority.why, ...pending]],
+    ['bad disks', badDisks.map(({ forMs, why }) => `for ${durationText(forMs)}, ${why}`)],
+  ]
+}
+
+function isWell({ fault, elsewhere, uncopied, avoided = 0 }: SnapshotFacts): boolean {
+  return fault === undefined && elsewhere === 0 && uncopied === 0 && avoided === 0
 }
 
 export function memberFacts(explanation: ClusterExplanation, member: Explained<MemberFacts>): Fact[] {

@@ -18,6 +18,7 @@ import { ExplainText } from '../text/explain.js'
 import { type ZoneFacts, zoneFacts } from '../text/zones.js'
 import type { AuthorityFacts } from './authority-facts.js'
 import type { LaneFacts } from './lane-facts.js'
+import type { BadDisk, WorkWaits } from './work-waits.js'
 
 /** Adds a human-readable description to `T`. */
 export type Explained<T> = T & { readonly why: string }
@@ -30,6 +31,8 @@ export interface SnapshotFacts {
   readonly elsewhere: number
   /** The number of units whose latest snapshot is stored only on this node. */
   readonly uncopied: number
+  /** The number of members whose slow or failing disk this node's saves avoid. Absent if there are none. */
+  readonly avoided?: number
 }
 
 /** A resource that is low or exhausted. */
@@ -73,6 +76,10 @@ export interface ClusterExplanation {
   readonly quarantined: readonly Explained<QuarantineFacts>[]
   /** The lease for units, locks and elections, and what it waits for. Absent if leases are not in use. */
   readonly authority?: AuthorityFacts
+  /** The units and locks that wait, on any reachable member. Absent if there are none. */
+  readonly waits?: WorkWaits
+  /** The first 16 reachable members whose disk fails. Absent if there are none. */
+  readonly badDisks?: readonly BadDisk[]
   /** The state of snapshot storage. Absent without `dataDir` or `snapshots`. */
   readonly snapshots?: Explained<SnapshotFacts>
   /** Current or recent resource shortages. Absent if there are none. */

@@ -71,7 +71,14 @@ export function authorityText(facts: Omit<AuthorityFacts, 'why'>): string {
     return `this node has no lease at the moment, so it runs no ${WORK.replace(' and ', ' or ')}`
   const backing =
     basis === 'arbiter' ? 'the arbiter' : `a quorum (voters: ${voters}, with a dataDir: ${durableVoters})`
-  return `this node holds a lease backed by ${backing}`
+  return `${delayText(facts.pending ?? [])}this node holds a lease backed by ${backing}`
+}
+
+function delayText(pending: readonly PendingWait[]): string {
+  if (pending.length === 0) return ''
+  if (pending.some(({ reason }) => reason === 'election')) return 'a coordinator is being elected; '
+  const missing = pending.flatMap((wait) => wait.missing)
+  return `some work waits for ${namesOf({ missing: missing.slice(0, 3), missingCount: missing.length })}; `
 }
 
 const HISTORY_CAUSES: Readonly<Record<EventOf<'historyStarted'>['reason'], string>> = {

@@ -1,5 +1,5 @@
 /** The metrics of the lease that units, locks and elections need. */
-import { WAIT_REASONS } from './label-values.js'
+import { WAIT_REASONS, WORK_WAIT_REASONS } from './label-values.js'
 import { gauge, type Metric } from './metric.js'
 
 export const AUTHORITY: readonly Metric[] = [
@@ -25,5 +25,18 @@ export const AUTHORITY: readonly Metric[] = [
     { help: '1 while this node holds a lease for units and locks; absent if leases are not in use' },
     ({ authority }) =>
       authority === undefined || authority.basis === 'margins' ? undefined : Number(authority.hasLease),
+  ),
+  gauge(
+    'work_wait',
+    {
+      unit: 's',
+      label: 'reason',
+      help: 'The longest current wait of a unit or lock for this reason; holder is ordinary contention',
+    },
+    ({ waits }) => {
+      const longestMs = (reason: string) =>
+        Math.max(0, ...waits.listed.flatMap((wait) => (wait.reason === reason ? wait.forMs : [])))
+      return Object.fromEntries(WORK_WAIT_REASONS.map((reason) => [reason, longestMs(reason) / 1000]))
+    },
   ),
 ]

@@ -1,5 +1,6 @@
 /** The fixed sets of label values, which bound the number of series. */
 import type { AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
+import type { WorkWaitReason } from '../../cluster/diagnostics/work-waits.js'
 import type { DropReason, QuarantineCause } from '../../core/model/model.js'
 import type { DeadLetterReason } from '../../messaging/messaging.js'
 
@@ -37,6 +38,18 @@ export const WAIT_REASONS = all<AuthorityWait['reason']>({
   arbiter: 0,
   newerState: 0,
   voterChange: 0,
+})
+
+export const WORK_WAIT_REASONS = all<WorkWaitReason>({
+  lease: 0,
+  owner: 0,
+  holder: 0,
+  reports: 0,
+  standby: 0,
+  coordinator: 0,
+  state: 0,
+  start: 0,
+  stop: 0,
 })
 
 export const DROP_REASONS = all<DropReason>({

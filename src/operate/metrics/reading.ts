@@ -3,6 +3,7 @@
 import type { DetectionReport } from '../../cluster/detection/report.js'
 import type { AuthorityFacts } from '../../cluster/diagnostics/authority-facts.js'
 import { type LaneFacts, laneFacts } from '../../cluster/diagnostics/lane-facts.js'
+import type { WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../core/model/address.js'
 import type { ClusterState } from '../../core/model/model.js'
@@ -20,6 +21,7 @@ export interface Live {
   readonly health: ReturnType<Membership['health']>
   readonly troubles: Troubles
   readonly authority: AuthorityFacts | undefined
+  readonly waits: WorkWaits
   /** By address: 1 if exclusive work waits for that node, 0 if it did earlier. */
   readonly missingPeers: Readonly<Record<string, number>>
   readonly detection: DetectionReport
@@ -88,6 +90,7 @@ export class MeteredNode {
         health: cluster.health(),
         troubles: cluster.operator.troubles(),
         authority,
+        waits: cluster.operator.waits(),
         missingPeers: this.missingPeers(authority),
         detection: cluster.detection(),
         queuedBytes: cluster.queuedBytes(),

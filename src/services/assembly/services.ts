@@ -1,6 +1,5 @@
 /** Assembles the services that do exclusive work. Live nodes and the simulator both use it. */
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
-import type { WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
@@ -14,7 +13,6 @@ import { Locks } from '../locks/locks.js'
 import type { LockRuntime } from '../locks/table-server.js'
 import { localInventory } from '../ownership/inventory.js'
 import { OwnershipService } from '../ownership/ownership-service.js'
-import { WaitList } from '../ownership/wait-list.js'
 import { watchedBackend } from '../snapshots/disk/watched-backend.js'
 import type { LocalBackend } from '../snapshots/model/backend.js'
 import {
@@ -72,11 +70,12 @@ export class Services {
   readonly locks: Locks
   readonly ownership: OwnershipService
   readonly #runtime: ServiceRuntime
+  readonly #storage: Storage | undefined
   readonly #watchdog: DiskWatchdog | undefined
-  readonly #waits: WaitList
   /** The store on the members' disks. Unlike an external store, it closes with the services. */
   readonly #replicated: ReplicatedStore | undefined
   readonly #monitor: StoreMonitor | undefined
+  #snapshotDisk: LocalBackend | undefined
 
   constructor(runtime: ServiceRuntime, given: ServiceResources) {
     const watchdog =
@@ -84,6 +83,7 @@ export class Services {
     const resources = { ...given, disk: given.disk && watchdog && watchedDisk(given.disk, watchdog) }
     const { identity, clusterName, downing, detectionMs, disk, arbiter, onCommitted } = resources
     const storage = disk?.storage
+    this.#storage = storage
     this.#watchdog = watchdog
     const directory = new LiveDirectory(runtime, identity, storage)
     const authority = new Authority({
@@ -117,7 +117,6 @@ export class Services {
       identity,
     )
     this.locks = new Locks(this.#lockRuntime(), this.units)
-    this.#waits = new WaitList({ runtime, directory, units: this.units, locks: this.locks })
     this.ownership = new OwnershipService({
       runtime,
       directory,
@@ -166,9 +165,9 @@ export class Services {
     return { ...this.directory.counters(), ...this.#replicated?.counters(), ...this.#monitor?.counters() }
   }
 
-  /** Its cost follows the number of units and of waiting callers. */
-  workWaits(): WorkWaits {
-    return this.#waits.list()
+  /** Why the `dataDir` accepts no writes, if it does not. */
+  get diskFault(): string | undefined {
+    return this.#storage?.fault ?? this.#snapshotDisk?.fault
   }
 
   snapshotFacts(): Explained<SnapshotFacts> | undefined {
@@ -181,8 +180,9 @@ export class Services {
     const { disk, snapshots, arbiter, downing, acceptOlderSnapshots } = resources
     // Safety: an arbiter grants leases without a quorum of members, so their disks could all be stale.
     if (disk === undefined || snapshots !== undefined || arbiter !== undefined) return undefined
+    this.#snapshotDisk = disk.openSnapshots(this.#reportFault)
     return replicatedSnapshots(this.#runtime, this.directory, {
-      disk: disk.openSnapshots(this.#reportFault),
+      disk: this.#snapshotDisk,
       storage: disk.storage,
       downing,
       authority: this.authority,

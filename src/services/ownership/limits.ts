@@ -17,4 +17,9 @@ export const OWNERSHIP_LIMITS = {
   /** The waits that a node lists, and the absent members whose time of departure it remembers. */
   waitsMax: 100,
   awayMax: 1024,
+  /** A shorter wait is normal, and is not listed. */
+  briefWaitMs: 1000,
+  /** The waits that a node reports to the other members, and how often it may change that report. */
+  sharedWaitsMax: 32,
+  shareEveryMs: 1000,
 } as const

@@ -1,5 +1,5 @@
 /** Lists the units and locks that wait, from this node's own knowledge. It sends nothing. */
-import type { WorkWait, WorkWaitReason, WorkWaits } from '../../cluster/diagnostics/work-waits.js'
+import type { WorkWaitReason } from '../../cluster/diagnostics/work-waits.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import { memberByUid } from '../../core/model/member-index.js'
@@ -11,6 +11,7 @@ import { SHARD_SIGN, unitsOf } from '../units/allocation/offer.js'
 import { ownerOf, UNIT_PREFIX, type UnitOwner } from '../units/delivery/locate.js'
 import type { UnitService } from '../units/unit-service.js'
 import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
+import type { Wait } from './shared-waits.js'
 
 export interface WaitSources {
   readonly runtime: ServiceRuntime
@@ -23,8 +24,6 @@ interface Cause {
   readonly reason: WorkWaitReason
   readonly nodes: readonly string[]
 }
-
-type Wait = Cause & Pick<WorkWait, 'kind' | 'name'> & { readonly sinceMs: number }
 
 export class WaitList {
   readonly #sources: WaitSources
@@ -50,17 +49,9 @@ export class WaitList {
       })
   }
 
-  list(): WorkWaits {
-    const nowMs = this.#sources.runtime.clock.nowMs()
-    const all = [...this.#unitWaits(), ...this.#lockWaits()]
-    const rows = new Map<string, WorkWait>()
-    for (const { sinceMs, ...wait } of all) {
-      const key = JSON.stringify(wait)
-      const { count = 0, forMs = 0 } = rows.get(key) ?? {}
-      rows.set(key, { ...wait, count: count + 1, forMs: Math.max(forMs, Math.round(nowMs - sinceMs)) })
-    }
-    const waits = [...rows.values()].sort((a, b) => b.forMs - a.forMs).slice(0, LIMITS.waitsMax)
-    return { waits, total: all.length }
+  /** The waits that other members cannot infer: of its callers, its units, and the lock table if it runs here. */
+  ofThisNode(): Wait[] {
+    return [...this.#assignedWaits(), ...this.#lockWaits(), ...this.#lostLocks()]
   }
 
   #miss(members: readonly Member[]): void {
@@ -72,8 +63,19 @@ export class WaitList {
     }
   }
 
-  /** Covers the units that this node declares, and all others whose owner is away. */
-  #unitWaits(): Wait[] {
+  #assignedWaits(): Wait[] {
+    const { runtime, units } = this.#sources
+    if (!units.exclusive.mayClaim) return []
+    const nodes = [runtime.cluster.self.nodeId]
+    return units.inspect().units.flatMap(({ name, why, wait }) => {
+      if (wait === undefined || name === TABLE_UNIT) return []
+      const detail = wait.reason === 'stop' ? undefined : why.slice(0, LIMITS.whyCharactersMax)
+      return { ...oneOf(name), ...wait, nodes, detail }
+    })
+  }
+
+  /** Covers the units without an owner that this node declares, and all units whose owner is away. */
+  ofOtherUnits(): Wait[] {
     const { directory, units } = this.#sources
     const declared = new Map<string, number>()
     for (const { offer, sinceMs } of units.declared)
@@ -87,7 +89,7 @@ export class WaitList {
     const blocker = this.#blocker(units.awaited)
     return [...owners].flatMap(([unit, owner]) => {
       const wait = this.#waitOf(unit, owner, declared.get(unit), blocker)
-      return wait === undefined ? [] : { kind: 'unit', name: unit.split(SHARD_SIGN)[0] as string, ...wait }
+      return wait === undefined ? [] : { ...oneOf(unit), ...wait }
     })
   }
 
@@ -118,14 +120,31 @@ export class WaitList {
     )
     return locks.waiting().map(({ name, holder, sinceMs }) => {
       const isHeld = holder !== undefined && blocker.reason !== 'lease'
-      return { kind: 'lock', name, ...(isHeld ? { reason: 'holder', nodes: [holder] } : blocker), sinceMs }
+      const cause: Cause = isHeld ? { reason: 'holder', nodes: [holder] } : blocker
+      return { kind: 'lock', name, count: 1, ...cause, sinceMs }
+    })
+  }
+
+  /** The locks whose holder is away. Only the lock table has the claims of other nodes. */
+  #lostLocks(): Wait[] {
+    if (this.#away.size === 0 || !this.#sources.units.exclusive.mayClaim) return []
+    const claims = this.#sources.locks.inspect()
+    const callers = new Map<string, number>()
+    for (const { name, uid, fence } of claims)
+      if (fence === 0 && !this.#away.has(uid)) callers.set(name, (callers.get(name) ?? 0) + 1)
+    return claims.flatMap(({ name, uid, fence }) => {
+      const away = fence === 0 ? undefined : this.#away.get(uid)
+      if (away === undefined) return []
+      const { nodeId, sinceMs } = away
+      return { kind: 'lock', name, count: callers.get(name) ?? 0, reason: 'owner', nodes: [nodeId], sinceMs }
     })
   }
 
   /** Why free work is not granted. `awaited`: the members whose reports this node waits for. */
   #blocker(awaited: readonly Uid[]): Cause {
-    const { exclusive } = this.#sources.units
-    if (!exclusive.mayClaim) return { reason: 'lease', nodes: [] }
+    const { runtime, units } = this.#sources
+    const { exclusive } = units
+    if (!exclusive.mayClaim) return { reason: 'lease', nodes: [runtime.cluster.self.nodeId] }
     if (awaited.length > 0) return { reason: 'reports', nodes: this.#nodeIdsOf(awaited) }
     if (exclusive.waitsForStandby) return { reason: 'standby', nodes: [] }
     return {
@@ -139,4 +158,8 @@ export class WaitList {
     const nodeIdOf = (uid: Uid) => (memberByUid(members, uid) ?? this.#away.get(uid))?.nodeId ?? uid
     return uids.slice(0, LIMITS.waitersMax).map(nodeIdOf)
   }
+}
+
+function oneOf(unit: string): Pick<Wait, 'kind' | 'name' | 'count'> {
+  return { kind: 'unit', name: unit.split(SHARD_SIGN)[0] as string, count: 1 }
 }

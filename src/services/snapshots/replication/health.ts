@@ -26,7 +26,13 @@ export function snapshotHealth(
       ? []
       : [`saves avoid the slow or failing disk of ${namesOf(avoided.map((name) => [name]))}`]),
   ]
-  return { fault, elsewhere: elsewhere.length, uncopied: uncopied.length, why: sentences.join('; ') }
+  const counts = { elsewhere: elsewhere.length, uncopied: uncopied.length }
+  return {
+    fault,
+    ...counts,
+    ...(avoided.length > 0 && { avoided: avoided.length }),
+    why: sentences.join('; '),
+  }
 }
 
 function namesOf(holdings: readonly (readonly [name: string, unknown?])[]): string {

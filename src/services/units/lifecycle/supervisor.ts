@@ -48,6 +48,12 @@ export interface UnitPorts {
 /** The decay factor of the estimated snapshot duration. */
 const DURATION_DECAY = 0.9
 
+/** Why a unit that is assigned to this node does not run, and since when. */
+export interface UnitWait {
+  readonly reason: 'state' | 'start' | 'stop'
+  readonly sinceMs: number
+}
+
 type TakeSnapshot = () => Promise<void>
 
 interface Incarnation {
@@ -81,6 +87,8 @@ export class UnitSupervisor {
   #lateSnapshots: LateSnapshotCheck | undefined
   #endPause: (() => void) | undefined
   #startedMs = Number.NEGATIVE_INFINITY
+  /** When the unit was assigned, or last ceased to run. */
+  #idleSinceMs: number
   #timer: { cancel(): void } | undefined
   #reason: UnitStopReason | undefined
   /** Set even if the unit was already stopping for another reason. */
@@ -95,6 +103,7 @@ export class UnitSupervisor {
     this.name = name
     this.#program = program
     this.#ports = ports
+    this.#idleSinceMs = ports.runtime.clock.nowMs()
     this.#mailbox = new Mailbox(undefined, turnsOf(ports.runtime.clock))
     this.#drain = new Drain(ports.runtime.clock)
     // A unit outlives the call that happened to start it, and must not inherit its async context.
@@ -105,14 +114,13 @@ export class UnitSupervisor {
   }
 
   /** For operators. */
-  get status(): { name: string; state: 'starting' | 'running' | 'stopping'; why: string } {
-    const { name } = this
-    if (this.#reason !== undefined) return { name, state: 'stopping', why: this.#reason }
-    return {
-      name,
-      state: this.isRunning && this.#trouble === '' ? 'running' : 'starting',
-      why: this.#trouble,
-    }
+  get status(): { name: string; state: 'starting' | 'running' | 'stopping'; why: string; wait?: UnitWait } {
+    const [{ name }, why, sinceMs] = [this, this.#trouble, this.#idleSinceMs]
+    if (this.#reason !== undefined)
+      return { name, state: 'stopping', why: this.#reason, wait: { reason: 'stop', sinceMs } }
+    // A factory that is a loop never returns, although its unit works.
+    if (this.isRunning) return { name, state: why === '' ? 'running' : 'starting', why }
+    return { name, state: 'starting', why, wait: { reason: this.#isClaimed ? 'start' : 'state', sinceMs } }
   }
 
   /** An instance exists, and may have state that is not saved. */
@@ -232,6 +240,7 @@ export class UnitSupervisor {
     if (reason === 'fenced') this.#isFenced = true
     if (this.#reason !== undefined) return
     this.#reason = reason
+    this.#idleSinceMs = this.#ports.runtime.clock.nowMs()
     const order = new SkeinError('ERR_SKEIN_ABORTED', `${this.name} must stop on this node: ${reason}`)
     this.#control.abort(order)
     this.#endPause?.()
@@ -463,6 +472,7 @@ export class UnitSupervisor {
     this.#running = undefined
     this.#timer?.cancel()
     if (incarnation === undefined) return
+    if (this.#reason === undefined) this.#idleSinceMs = this.#ports.runtime.clock.nowMs()
     // Wait for all activity, so that none overlaps the next incarnation. Queued messages are declined, and go
     // to the next owner.
     await Promise.allSettled([

@@ -38,12 +38,14 @@ export function statusPanel(): Show {
     const { explanation } = view
     if (explanation === undefined) return
     const { leadership, convergence, downing, detection, authority } = explanation
+    const isWaiting = explanation.waits?.listed.some(({ reason }) => reason !== 'holder') === true
+    const isCalm = authority?.wait === undefined && !authority?.pending?.length && !isWaiting
     // Unhealthy subsystems already appear among the problems.
     const facts = [
       ['Leader', leadership.why, leadership.leader !== undefined],
       ['Convergence', convergence.why, convergence.converged],
       ['Downing', downing.why, downing.undecided.length === 0],
-      ['Authority', authority?.why ?? '', authority !== undefined && authority.wait === undefined],
+      ['Authority', authority?.why ?? '', authority !== undefined && isCalm],
       ['Quarantined', quarantineText(explanation), explanation.quarantined.length > 0],
       ['Detection', detection.why, true],
     ] as const

@@ -2,6 +2,7 @@
 
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import { nodeText } from '../../../../cluster/text/events.js'
+import { timedPendingText, waitLines } from '../../../../cluster/text/waits.js'
 import type { Uid } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
 import type { ClusterView } from './cluster-view.js'
@@ -26,6 +27,7 @@ export function findings(view: ClusterView): readonly Finding[] {
   return [
     ...ofZones(explanation),
     ...ofDataCenters(explanation),
+    ...ofWork(explanation),
     ...ofCluster(explanation),
     ...ofNode(explanation),
     ...ofMembers(view),
@@ -39,14 +41,32 @@ export function findings(view: ClusterView): readonly Finding[] {
     .map(({ finding }) => finding)
 }
 
+/** Contention for a lock is no problem. */
+function ofWork({ authority, waits, badDisks = [] }: ClusterExplanation): Finding[] {
+  const listed = waits?.listed.filter(({ reason }) => reason !== 'holder') ?? []
+  const lines = listed.length === 0 ? [] : waitLines({ listed, omitted: waits?.omitted ?? 0 }, LISTED_MAX)
+  const pending = (authority?.pending ?? []).slice(0, LISTED_MAX).map(timedPendingText)
+  const entries = (severity: Severity, about: string, texts: readonly string[]) =>
+    texts.map((why): Finding => ({ severity, about, why }))
+  return [
+    ...entries('alarm', 'Authority', authority?.wait === undefined ? [] : [authority.why]),
+    ...entries('alarm', 'Waiting', lines),
+    ...entries(lines.length > 0 ? 'alarm' : 'warning', 'Authority', pending),
+    ...entries(
+      'warning',
+      'Disk',
+      badDisks.slice(0, LISTED_MAX).map(({ why }) => why),
+    ),
+  ]
+}
+
 function ofCluster(explanation: ClusterExplanation): Finding[] {
-  const { phase, convergence, downing, leadership, otherClusters, authority } = explanation
+  const { phase, convergence, downing, leadership, otherClusters } = explanation
   const found: Finding[] = otherClusters.map((other) => ({
     severity: 'alarm',
     about: `Another cluster, met through ${nodeText(other)}`,
     why: other.why,
   }))
-  if (authority?.wait !== undefined) found.push({ severity: 'alarm', about: 'Authority', why: authority.why })
   if (downing.undecided.length > 0) found.push({ severity: 'alarm', about: 'Downing', why: downing.why })
   if (phase.why !== 'formed')
     found.push({ severity: phase.fenced ? 'alarm' : 'change', about: 'Cluster', why: phase.why })
@@ -86,6 +106,8 @@ function ofNode({ shortages = [], snapshots }: ClusterExplanation): Finding[] {
   )
   if (snapshots?.fault !== undefined)
     found.push({ severity: 'alarm', about: 'Snapshots', why: snapshots.why })
+  else if (snapshots?.avoided !== undefined)
+    found.push({ severity: 'warning', about: 'Snapshots', why: snapshots.why })
   return found
 }
 

@@ -37,6 +37,7 @@ export function headline(view: ClusterView, nowMs: number): Headline {
     blocked(view) ??
     resourceProblem(view) ??
     stalledOrDown(view, nowMs) ??
+    waitingWork(view) ??
     remoteOutage(view) ??
     changing(view) ??
     settled(view)
@@ -135,6 +136,18 @@ function stalledOrDown(view: ClusterView, nowMs: number): Headline | undefined {
   if (down.length > 0)
     return plain('warning', `${names(down)} ${down.length === 1 ? 'is' : 'are'} down, and will be removed`)
   return undefined
+}
+
+/** Work can wait, and a disk can fail, after the membership has settled. */
+function waitingWork({ explanation }: ClusterView): Headline | undefined {
+  const { waits, badDisks = [] } = explanation ?? {}
+  const listed = waits?.listed.filter(({ reason }) => reason !== 'holder') ?? []
+  if (listed.length === 0)
+    return badDisks.length === 0 ? undefined : plain('warning', `Failing disks: ${names(badDisks)}`)
+  const all = [...new Set(listed.map(({ kind, name }) => `${kind} ${name}`))]
+  const who = names(all.map((nodeId) => ({ nodeId })))
+  const longestMs = Math.max(...listed.map(({ forMs }) => forMs))
+  return { severity: 'alarm', text: `Waiting for ${seconds(longestMs)}: ${who}`, spoken: `Waiting: ${who}` }
 }
 
 function remoteOutage({ explanation }: ClusterView): Headline | undefined {

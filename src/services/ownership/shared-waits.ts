@@ -1,0 +1,136 @@
+/**
+ * Tells the other members what only this node knows: its waits and the fault of its disk. The report is a
+ * directory record, which exists only during a fault and changes at most once per `shareEveryMs`.
+ */
+import type { WorkWait } from '../../cluster/diagnostics/work-waits.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { memberByUid } from '../../core/model/member-index.js'
+import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'
+import { DIRECTORY_LIMITS } from '../directory/limits.js'
+import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
+
+const PREFIX = 'waits/'
+const REASONS = ['lease', 'owner', 'reports', 'standby', 'coordinator', 'state', 'start', 'stop']
+
+/** `sinceMs` is on this node's clock. In a record it is relative to the write, so no clocks are compared. */
+export type Wait = Omit<WorkWait, 'why' | 'forMs'> & {
+  readonly sinceMs: number
+  readonly detail?: string | undefined
+}
+
+export interface WaitReport {
+  readonly waits: readonly Wait[]
+  readonly omitted: number
+  readonly disk?: { readonly fault: string; readonly sinceMs: number } | undefined
+}
+
+export class SharedWaits {
+  readonly #runtime: ServiceRuntime
+  readonly #directory: Directory
+  readonly #report: () => WaitReport
+  /** When the current record of each key arrived. */
+  readonly #arrivals = new Map<string, number>()
+  #written: string | undefined
+  #timer: { cancel(): void } | undefined
+  #isClosed = false
+
+  constructor(runtime: ServiceRuntime, directory: Directory, report: () => WaitReport) {
+    this.#runtime = runtime
+    this.#directory = directory
+    this.#report = report
+    const { cluster, clock } = runtime
+    directory.onChange(({ key, value }) => {
+      if (!key.startsWith(PREFIX)) return
+      if (value === undefined) this.#arrivals.delete(key)
+      else this.#arrivals.set(key, clock.nowMs())
+    })
+    cluster.on('memberRemoved', ({ member }) => {
+      const key = PREFIX + member.nodeId
+      if (uidOf(directory.get(key)) === member.uid && cluster.state.leader?.uid === cluster.self.uid)
+        this.#write(key)
+    })
+    cluster.on('closed', () => {
+      this.#isClosed = true
+      this.#timer?.cancel()
+    })
+  }
+
+  /** Call it when a wait may have begun. The checks continue until nothing waits. */
+  watch(): void {
+    if (this.#isClosed) return
+    this.#timer ??= this.#runtime.clock.schedule(LIMITS.shareEveryMs, () => this.#share())
+  }
+
+  /** The reports of the other reachable members. Malformed and unknown parts are skipped. */
+  others(): (WaitReport & { readonly nodeId: string })[] {
+    const { self, members } = this.#runtime.cluster.state
+    const nowMs = this.#runtime.clock.nowMs()
+    return this.#directory.list(PREFIX).flatMap((record) => {
+      const author = memberByUid(members, uidOf(record) ?? '')
+      if (author?.reachability !== 'reachable' || author.uid === self.uid) return []
+      const { waits, omitted, disk } = record.value as unknown as WaitReport
+      const report = {
+        waits: Array.isArray(waits) ? waits.filter(isWait) : [],
+        omitted: Number.isSafeInteger(omitted) ? omitted : 0,
+        disk: typeof disk?.fault === 'string' && Number.isFinite(disk.sinceMs) ? disk : undefined,
+      }
+      return { nodeId: author.nodeId, ...shifted(report, this.#arrivals.get(record.key) ?? nowMs) }
+    })
+  }
+
+  #share(): void {
+    this.#timer = undefined
+    const { cluster, clock } = this.#runtime
+    const { uid, nodeId } = cluster.self
+    const all = this.#report()
+    if (all.waits.length > 0 || all.disk !== undefined) this.watch()
+    const report = bounded(shifted(all, -clock.nowMs()))
+    const isEmpty = report.waits.length === 0 && report.disk === undefined
+    const content = isEmpty
+      ? undefined
+      : JSON.stringify({ uid, ...report }, (key, value) => (key === 'sinceMs' ? undefined : value))
+    if (content === this.#written) return
+    this.#written = content
+    this.#write(PREFIX + nodeId, isEmpty ? undefined : JSON.parse(JSON.stringify({ uid, ...report })))
+  }
+
+  #write(key: string, value?: JsonValue): void {
+    try {
+      if (value === undefined) this.#directory.remove(key)
+      else this.#directory.put(key, value)
+    } catch (err) {
+      this.#runtime.logger.debug({ err }, 'the waits of a node were not recorded in the directory')
+    }
+  }
+}
+
+function uidOf(record: DirectoryRecord | undefined): string | undefined {
+  const { uid } = (record?.value ?? {}) as { uid?: unknown }
+  return typeof uid === 'string' ? uid : undefined
+}
+
+function shifted({ waits, omitted, disk }: WaitReport, byMs: number): WaitReport {
+  const shift = <T extends { sinceMs: number }>(one: T) => ({ ...one, sinceMs: one.sinceMs + byMs })
+  return { waits: waits.map(shift), omitted, disk: disk && shift(disk) }
+}
+
+/** Keeps the first waits that are worth reporting and fit a record. Its times are relative to now. */
+function bounded({ waits: all, disk }: WaitReport): WaitReport {
+  const lasting = all.filter(({ reason, sinceMs }) => reason === 'owner' || -sinceMs >= LIMITS.briefWaitMs)
+  const waits = lasting.slice(0, LIMITS.sharedWaitsMax)
+  while (Buffer.byteLength(JSON.stringify(waits)) > DIRECTORY_LIMITS.valueBytesMax / 2) waits.pop()
+  return { waits, omitted: lasting.length - waits.length, disk }
+}
+
+function isWait(wait: Partial<Wait> | null): boolean {
+  return (
+    (wait?.kind === 'unit' || wait?.kind === 'lock') &&
+    typeof wait.name === 'string' &&
+    Number.isSafeInteger(wait.count) &&
+    REASONS.includes(wait.reason ?? '') &&
+    Array.isArray(wait.nodes) &&
+    wait.nodes.every((node) => typeof node === 'string') &&
+    Number.isFinite(wait.sinceMs) &&
+    typeof (wait.detail ?? '') === 'string'
+  )
+}

@@ -1,0 +1,115 @@
+/** Combines the waits that this node knows of with those that other members report. */
+import type { BadDisk, WorkWaits } from '../../cluster/diagnostics/work-waits.js'
+import { workWaitText } from '../../cluster/text/waits.js'
+import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
+import { SharedWaits, type Wait, type WaitReport } from './shared-waits.js'
+import { WaitList, type WaitSources } from './wait-list.js'
+
+/** Events after which a unit or lock may start to wait. */
+const CAUSES = [
+  'unreachable',
+  'stalled',
+  'memberUp',
+  'memberLeft',
+  'memberDowned',
+  'memberRemoved',
+  'unitFailed',
+  'snapshotMissing',
+  'leaseExpired',
+] as const
+
+export class Waits {
+  readonly #sources: WaitSources
+  readonly #diskFault: () => string | undefined
+  readonly #own: WaitList
+  readonly #shared: SharedWaits
+  #diskSinceMs: number | undefined
+
+  constructor(sources: WaitSources, diskFault: () => string | undefined) {
+    const { runtime, directory, units, locks } = sources
+    this.#sources = sources
+    this.#diskFault = diskFault
+    this.#own = new WaitList(sources)
+    this.#shared = new SharedWaits(runtime, directory, () => this.#report())
+    const isInUse = () => locks.isCoordinator || units.exclusive.isBegun || [...units.declared].length > 0
+    for (const type of CAUSES) runtime.cluster.on(type, () => void (isInUse() && this.watch()))
+    runtime.cluster.on('storageFault', () => {
+      this.#disk()
+      this.watch()
+    })
+  }
+
+  /** Call it when a caller asks for a lock. */
+  watch(): void {
+    this.#shared.watch()
+  }
+
+  /** Its cost follows the number of units and of lock claims. */
+  list(): WorkWaits {
+    const nowMs = this.#sources.runtime.clock.nowMs()
+    const reports = this.#shared.others()
+    const known = [...this.#own.ofThisNode(), ...reports.flatMap(({ waits }) => waits)]
+    const all = merged(withoutGuesses([...known, ...this.#own.ofOtherUnits()])).filter(
+      ({ reason, sinceMs }) => reason === 'owner' || nowMs - sinceMs >= LIMITS.briefWaitMs,
+    )
+    const listed = all.slice(0, LIMITS.waitsMax).map(({ sinceMs, detail, ...rest }) => {
+      const wait = { ...rest, forMs: Math.max(0, Math.round(nowMs - sinceMs)) }
+      return { ...wait, why: workWaitText({ ...wait, detail }) }
+    })
+    return { listed, omitted: reports.reduce((sum, one) => sum + one.omitted, all.length - listed.length) }
+  }
+
+  badDisks(): BadDisk[] {
+    const { cluster, clock } = this.#sources.runtime
+    const reports = [{ nodeId: cluster.self.nodeId, disk: this.#disk() }, ...this.#shared.others()]
+    return reports
+      .flatMap(({ nodeId, disk }) => {
+        if (disk === undefined) return []
+        const why = `the disk of ${nodeId} fails: ${disk.fault}. Saves use other disks where they can. Repair it, or replace the node`
+        return { nodeId, forMs: Math.max(0, Math.round(clock.nowMs() - disk.sinceMs)), why }
+      })
+      .slice(0, LIMITS.waitersMax)
+  }
+
+  #report(): WaitReport {
+    const waits = merged(this.#own.ofThisNode().filter(({ reason }) => reason !== 'holder'))
+    return { waits, omitted: 0, disk: this.#disk() }
+  }
+
+  #disk(): WaitReport['disk'] {
+    const fault = this.#diskFault()?.slice(0, LIMITS.whyCharactersMax)
+    const sinceMs = this.#diskSinceMs ?? this.#sources.runtime.clock.nowMs()
+    this.#diskSinceMs = fault === undefined ? undefined : sinceMs
+    return fault === undefined ? undefined : { fault, sinceMs }
+  }
+}
+
+/** Drops what a node has inferred, where the lock table or the unit's owner has given the real cause. */
+function withoutGuesses(waits: readonly Wait[]): Wait[] {
+  const lostLocks = new Set<string>()
+  const assigned = new Map<string, number>()
+  for (const { kind, name, reason, count } of waits) {
+    if (kind === 'lock' && reason === 'owner') lostLocks.add(name)
+    if (reason === 'state' || reason === 'start') assigned.set(name, (assigned.get(name) ?? 0) + count)
+  }
+  return waits.filter(({ kind, name, reason }) => {
+    if (kind === 'lock') return reason !== 'holder' || !lostLocks.has(name)
+    const left = assigned.get(name) ?? 0
+    if (reason !== 'coordinator' || left === 0) return true
+    assigned.set(name, left - 1)
+    return false
+  })
+}
+
+/** Sums the waits of one name and cause. The longest come first, and ordinary contention comes last. */
+function merged(waits: readonly Wait[]): Wait[] {
+  const rows = new Map<string, Wait>()
+  for (const wait of waits) {
+    const key = JSON.stringify([wait.kind, wait.name, wait.reason, wait.nodes])
+    const row = rows.get(key)
+    const sum = row && { count: row.count + wait.count, sinceMs: Math.min(row.sinceMs, wait.sinceMs) }
+    rows.set(key, { ...(row ?? wait), ...sum })
+  }
+  const rank = ({ reason, count }: Wait) => (reason === 'holder' ? 2 : Number(count === 0))
+  return [...rows.values()].sort((a, b) => rank(a) - rank(b) || a.sinceMs - b.sinceMs)
+}
