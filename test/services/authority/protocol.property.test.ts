@@ -168,9 +168,14 @@ class World {
   #apply(host: Host, effect: AuthorityEffect): void {
     const from = host.self.uid
     if (effect.type === 'send') {
+      const { message } = effect
+      const committed =
+        message.type === 'grant' ? this.commits.findLast(({ term }) => term === message.term) : undefined
+      if (committed?.revocations?.some(({ uid }) => uid === effect.to))
+        this.faults.push(`${effect.to} is revoked, and gets a lease`)
       const ticket = this.#callers.push({ host, machine: host.machine }) - 1
       const to = this.hosts.find(({ self }) => self.uid === effect.to)
-      this.#deliver(to, { type: 'message', from, ticket, message: decodeMessage(encode(effect.message))! })
+      this.#deliver(to, { type: 'message', from, ticket, message: decodeMessage(encode(message))! })
     } else if (effect.type === 'reply' && effect.status !== undefined) {
       const caller = this.#callers[effect.ticket]!
       const status = host.hidesRules ? { ...effect.status, rules: undefined } : effect.status
@@ -198,6 +203,12 @@ class World {
   }
 
   #committed(coordinator: string, record: AuthorityRecord): void {
+    const isHolderIn = (one: AuthorityRecord, uid: string) =>
+      holdersOf(one).some((holder) => holder.uid === uid)
+    const before = this.commits.filter(({ term }) => term === record.term)
+    for (const { uid } of holdersOf(record))
+      if (before.some((one) => isHolderIn(one, uid)) && !isHolderIn(before.at(-1)!, uid))
+        this.faults.push(`${uid} was dropped, and returns within term ${record.term}`)
     this.commits.push(record)
     if ((this.#coordinators.get(record.term) ?? coordinator) !== coordinator)
       this.faults.push(`term ${record.term} has two coordinators`)
