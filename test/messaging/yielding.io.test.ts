@@ -1,7 +1,7 @@
 /** On a real event loop, every kind of delivery lets the loop turn during a burst, and keeps its order. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { connectCluster } from '../../src/client/connect-cluster.js'
-import { type Cluster, joinCluster, text } from '../../src/index.js'
+import { type Cluster, joinCluster, jsonCodec, text, withCodec } from '../../src/index.js'
 import { at, NATIVE_MISSING, Nodes, waitFor } from '../cluster/support.js'
 import { ends, gate, WAYS } from './live-ends.js'
 
@@ -59,6 +59,42 @@ const BURSTS: Record<string, Burst> = {
       for await (const bytes of to.topic('news')) work(bytes)
     })()
     return publish(from)
+  },
+  'a topic iterator that starts late': async (from, to, work) => {
+    const messages = to.topic('news').messages()
+    to.handle('sync', () => {})
+    await publish(from)
+    await from.request(to.self, 'sync', '')
+    void (async () => {
+      for await (const bytes of messages) work(bytes)
+    })()
+  },
+  'the source of a stream': async (from, to, work) => {
+    to.handleStream('rows', async function* () {
+      for (const one of ALL) {
+        work(Buffer.from(one))
+        yield one
+      }
+    })
+    for await (const _ of from.stream(to.self, 'rows'));
+  },
+  'a stream reader that starts late': async (from, to, work) => {
+    const { opened, open } = gate()
+    to.handleStream('rows', async function* () {
+      for (const one of ALL) yield one.padEnd(4200)
+      open()
+    })
+    to.handleStream('empty', async () => {})
+    const rows = from.stream(to.self, 'rows')
+    await opened
+    await from.stream(to.self, 'empty').sent
+    for await (const chunk of rows) work(Buffer.from(text(chunk).trimEnd()))
+  },
+  'the values in one chunk of a stream': async (from, to, work) => {
+    withCodec(to, jsonCodec<string>()).handleStream('rows', async function* () {
+      yield* ALL
+    })
+    for await (const one of withCodec(from, jsonCodec<string>()).stream(to.self, 'rows')) work(Buffer.from(one))
   },
   'a session': async (from, to, work) => {
     to.handle('job', work)

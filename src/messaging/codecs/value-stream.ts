@@ -4,6 +4,7 @@
  */
 
 import { MESSAGING_LIMITS } from '../limits.js'
+import { IncomingHalf } from '../streams/incoming.js'
 import { type Codec, CodecError, decodeValue, encodeValue } from './codec.js'
 
 const LENGTH_BYTES = 4
@@ -37,7 +38,10 @@ export async function* decodeStream<T>(
 ): AsyncGenerator<T, void, undefined> {
   const reassembler = new Reassembler()
   let length: number | undefined
-  for await (const chunk of chunks) {
+  const iterator = chunks[Symbol.asyncIterator]()
+  // One chunk can hold thousands of values.
+  const pace = iterator instanceof IncomingHalf ? iterator.pace : undefined
+  for await (const chunk of { [Symbol.asyncIterator]: () => iterator }) {
     reassembler.add(chunk)
     for (;;) {
       if (length === undefined) {
@@ -49,6 +53,8 @@ export async function* decodeStream<T>(
       const bytes = reassembler.take(length)
       if (bytes === undefined) break
       length = undefined
+      const pause = pace?.pause()
+      if (pause !== undefined) await pause
       yield decodeValue(codec, topic, bytes)
     }
   }

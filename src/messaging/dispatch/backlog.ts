@@ -16,7 +16,7 @@ export interface Work {
 }
 
 /** The part of the backlog for services that queue messages themselves. */
-export type Turns = Pick<Backlog, 'mayContinue' | 'continueLater'>
+export type Turns = Pick<Backlog, 'mayContinue' | 'continueLater' | 'turn'>
 
 const { turnMs: TURN_MS, handlersPerClockRead: STRIDE_MAX } = MESSAGING_LIMITS
 const RESOLVED = Promise.resolve()
@@ -38,6 +38,8 @@ export class Backlog {
   isOpen = false
   /** The size of the waiting frames of all lanes. */
   bytes = 0
+  /** Changes with each turn of the event loop in which handlers have run. */
+  turn = 0
   private readonly listed: Work[] = []
   /** The source whose share is running. The share includes the promise continuations of its handlers. */
   private current: Work | undefined
@@ -131,6 +133,7 @@ export class Backlog {
 
   private onTurn(): void {
     this.isMeasuring = false
+    this.turn = (this.turn + 1) & 0xfff_ffff
     if (!this.isOpen) return
     this.measure(this.clock.nowMs())
     if (this.current === undefined) this.runNext()

@@ -3,6 +3,7 @@
  * gets new credit as the reader consumes data.
  */
 
+import type { LoopPace } from '../dispatch/loop-pace.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { ChunkQueue } from './chunk-queue.js'
 
@@ -40,7 +41,10 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   /** The reader has found nothing to read since the last grant. */
   private hasWaited = false
 
-  constructor(private readonly owner: IncomingOwner) {}
+  constructor(
+    private readonly owner: IncomingOwner,
+    readonly pace?: LoopPace,
+  ) {}
 
   [Symbol.asyncIterator](): this {
     this.isClaimed = true
@@ -50,6 +54,15 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   /** Returns buffered chunks first. After those, every call on a failed stream rejects. */
   next(): Promise<Result> {
     this.isClaimed = true
+    const pause = this.waiting.isEmpty ? undefined : this.pace?.pause()
+    return pause === undefined ? this.read() : this.readAfter(pause)
+  }
+
+  private readAfter(pause: Promise<void>): Promise<Result> {
+    return pause.then(() => this.read())
+  }
+
+  private read(): Promise<Result> {
     const chunk = this.waiting.shift()
     if (chunk !== undefined) {
       this.noteTaken(chunk.length)

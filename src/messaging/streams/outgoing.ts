@@ -5,6 +5,7 @@
 import { bindContext } from '../../platform/async-context.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import { isBytes, notBytes, PAYLOAD, type Payload } from '../bytes.js'
+import type { LoopPace } from '../dispatch/loop-pace.js'
 
 export interface OutgoingOwner {
   /** True if the lane has room and no other stream is waiting for it. */
@@ -33,7 +34,10 @@ export class OutgoingHalf {
   /** Bytes written that the peer has not read yet. */
   private unreadBytes = 0
 
-  constructor(private readonly owner: OutgoingOwner) {}
+  constructor(
+    private readonly owner: OutgoingOwner,
+    private readonly pace?: LoopPace,
+  ) {}
 
   /** Starts pulling from the source. Without a source, this direction ends immediately. */
   start(source: AsyncIterable<Payload> | undefined): void {
@@ -106,6 +110,11 @@ export class OutgoingHalf {
     this.isReading = true
     this.chunk = undefined
     for (;;) {
+      const pause = this.pace?.pause()
+      if (pause !== undefined) {
+        await pause
+        if (this.source !== source) break
+      }
       let result: IteratorResult<Payload> | undefined
       try {
         result = await source.next()

@@ -6,6 +6,7 @@ import { SkeinError } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
+import type { LoopPace } from '../dispatch/loop-pace.js'
 import { InboundContext } from '../dispatch/message-context.js'
 import { about, isRefusal, peerText, remoteFailure, textOf } from '../failures.js'
 import type { MessageHeaders } from '../headers.js'
@@ -18,6 +19,8 @@ import { ReceiveWindow } from './windows.js'
 export interface StreamHost {
   readonly peer: Sender
   readonly isFree: boolean
+  /** Undefined if streams of this topic never yield. */
+  paceFor(topic: string): LoopPace | undefined
   schedule(stream: Stream): void
   accept(stream: Stream): void
   forget(stream: Stream): void
@@ -42,8 +45,8 @@ interface Break {
 }
 
 export abstract class Stream implements IncomingOwner, OutgoingOwner {
-  readonly incoming = new IncomingHalf(this)
-  readonly outgoing = new OutgoingHalf(this)
+  readonly incoming: IncomingHalf
+  readonly outgoing: OutgoingHalf
   readonly window = new ReceiveWindow()
   /** The sum of the peer's changes to the window of the outgoing direction. */
   peerGrowthBytes = 0
@@ -54,7 +57,10 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
     readonly id: number,
     readonly topic: string,
     readonly isOpener: boolean,
-  ) {}
+  ) {
+    this.incoming = new IncomingHalf(this, table.paceFor(topic))
+    this.outgoing = new OutgoingHalf(this, table.paceFor(topic))
+  }
 
   /** Handles a reset frame from the peer. */
   protected abstract onResetBy(peer: Sender, code: FailureCode, text: string, details?: MessageHeaders): void

@@ -7,6 +7,7 @@ import type { Lane } from '../../transport/data/lane.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import { CREDIT_BYTES, DataFlag, DataKind, FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
+import { LoopPace } from '../dispatch/loop-pace.js'
 import { RELAY_TOPIC, RESERVED_TOPICS, type Topic } from '../dispatch/topics.js'
 import { endError, failureBody, peerText, readFailure } from '../failures.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
@@ -170,6 +171,11 @@ export class StreamTable implements StreamHost {
   /** True if the lane has room and no stream is waiting for it. */
   get isFree(): boolean {
     return this.ready.length === 0 && this.hasRoom(this.lane)
+  }
+
+  paceFor(topic: string): LoopPace | undefined {
+    const { backlog } = this.link.endpoint
+    return backlog.isTimed && !topic.startsWith(RESERVED_TOPICS) ? new LoopPace(backlog) : undefined
   }
 
   schedule(stream: Stream): void {

@@ -1,5 +1,6 @@
 /** An async iterator over a subscription. On overflow it yields the buffered messages, and then throws. */
 import { SkeinError } from '../../errors.js'
+import type { LoopPace } from '../../messaging/dispatch/loop-pace.js'
 import type { Sender } from '../../messaging/messaging.js'
 import type { TopicMessages } from './topic.js'
 
@@ -15,6 +16,8 @@ export interface ReaderOwner<Value> {
   readonly topic: string
   readonly bufferMax: number
   readonly bufferBytesMax: number
+  /** Undefined in virtual time. */
+  readonly pace: LoopPace | undefined
   /** Called once, when the reader accepts no more messages. */
   ended(): void
   /** Called once, when iteration has finished. */
@@ -76,6 +79,11 @@ export class TopicReader<Value> implements TopicMessages<Value> {
 
   /** Calls may overlap, and settle in order. An overflow rejects only one of them. */
   next(): Promise<Result<Value>> {
+    const pause = this.#incoming.length + this.#next.length === 0 ? undefined : this.#owner.pace?.pause()
+    return pause === undefined ? this.#read() : pause.then(() => this.#read())
+  }
+
+  #read(): Promise<Result<Value>> {
     if (this.#next.length === 0) [this.#next, this.#incoming] = [this.#incoming.reverse(), this.#next]
     const message = this.#next.pop()
     if (message !== undefined) {

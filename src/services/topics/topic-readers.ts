@@ -3,7 +3,9 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { SkeinError } from '../../errors.js'
 import type { Coding } from '../../messaging/codecs/shape.js'
+import { turnsOf } from '../../messaging/dispatch/backlog.js'
 import { readsAtOnce } from '../../messaging/dispatch/lending.js'
+import { LoopPace } from '../../messaging/dispatch/loop-pace.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { copyBytes } from '../../messaging/messaging.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
@@ -51,10 +53,12 @@ export class TopicReaders {
     const { group, signal, bufferMax, bufferBytesMax } = settings
     let unsubscribe: (() => void) | undefined
     const dispose = () => reader[Symbol.dispose]()
+    const turns = turnsOf(this.#runtime.clock)
     const reader: TopicReader<unknown> = new TopicReader({
       topic,
       bufferMax,
       bufferBytesMax,
+      pace: turns && new LoopPace(turns),
       ended: () => {
         this.#open.delete(reader)
         unsubscribe?.()
