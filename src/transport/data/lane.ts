@@ -25,70 +25,17 @@ import {
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { DataLane } from '../transport.js'
+import type { FrameReceiver, LaneFault, LaneOwner } from './lane-ports.js'
 import { LaneProgress } from './lane-progress.js'
 import { OutgoingTopics, readTopicName } from './lane-topics.js'
 import { Outbox } from './outbox.js'
 import type { SegmentPool } from './segments.js'
 
+export type * from './lane-ports.js'
+
 const { resume: RESUME, ack: ACK, topic: TOPIC } = DataKind
 const NO_BYTES = new Uint8Array(0)
 const FRAME_LENGTH_MAX = DATA_HEADER_BYTES + DATA_LIMITS.frameBodyBytesMax
-
-/** A protocol violation that closes a lane socket. */
-export type LaneFault =
-  | 'frameTooLarge'
-  | 'frameTooShort'
-  | 'unexpectedFrame'
-  | 'sequenceGap'
-  | 'badPosition'
-  | 'badTopic'
-
-/** Receives all frames except `resume`, `ack` and `topic`, which the lane handles itself. */
-export interface FrameReceiver<T> {
-  onFrame(
-    lane: Lane<T>,
-    kind: number,
-    flags: number,
-    topic: T | undefined,
-    correlation: number,
-    bytes: Uint8Array,
-    from: number,
-    to: number,
-  ): void
-  /** Sees each frame that a muted lane skips, once. Such a frame may carry the acks of a relayed lane. */
-  onMutedFrame?(
-    kind: number,
-    flags: number,
-    correlation: number,
-    bytes: Uint8Array,
-    from: number,
-    to: number,
-  ): void
-}
-
-/** Callbacks from a lane to the data plane. */
-export interface LaneOwner<T> {
-  /** Resolves a topic name. The lane caches the result and passes it with each frame of that topic. */
-  topicOf(name: string): T
-  /** A batch of frames is about to be delivered. */
-  onBatchBegin(): void
-  /** The batch has been delivered. */
-  onBatch(lane: Lane<T>): void
-  /** The lane needs a flush. */
-  onWork(lane: Lane<T>): void
-  /** Received data must be acknowledged within `ackDelayMs`. */
-  onOwesAck(lane: Lane<T>): void
-  /** The peer's `resume` has arrived on a new socket. */
-  onResumed(lane: Lane<T>): void
-  onAcknowledged(lane: Lane<T>): void
-  /** The outbox may have room, after an ack or a write. */
-  onRoom(lane: Lane<T>): void
-  /** The peer's stream restarted. Partly received messages must be discarded. */
-  onPeerReset(lane: Lane<T>): void
-  /** The peer has lost its position in our stream. The owner must abandon the stream. */
-  onForgotten(lane: Lane<T>): void
-  onSocketEnd(lane: Lane<T>, how: LaneEnd | LaneFault): void
-}
 
 export class Lane<T> implements LaneSocketHandler {
   readonly outbox: Outbox

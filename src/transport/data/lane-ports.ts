@@ -1,0 +1,59 @@
+/** The interfaces through which a lane passes on its frames and reports to the data plane. */
+import type { LaneEnd } from '../lane-socket.js'
+import type { Lane } from './lane.js'
+
+/** A protocol violation that closes a lane socket. */
+export type LaneFault =
+  | 'frameTooLarge'
+  | 'frameTooShort'
+  | 'unexpectedFrame'
+  | 'sequenceGap'
+  | 'badPosition'
+  | 'badTopic'
+
+/** Receives all frames except `resume`, `ack` and `topic`, which the lane handles itself. */
+export interface FrameReceiver<T> {
+  onFrame(
+    lane: Lane<T>,
+    kind: number,
+    flags: number,
+    topic: T | undefined,
+    correlation: number,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+  ): void
+  /** Sees each frame that a muted lane skips, once. Such a frame may carry the acks of a relayed lane. */
+  onMutedFrame?(
+    kind: number,
+    flags: number,
+    correlation: number,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+  ): void
+}
+
+/** Callbacks from a lane to the data plane. */
+export interface LaneOwner<T> {
+  /** Resolves a topic name. The lane caches the result and passes it with each frame of that topic. */
+  topicOf(name: string): T
+  /** A batch of frames is about to be delivered. */
+  onBatchBegin(): void
+  /** The batch has been delivered. */
+  onBatch(lane: Lane<T>): void
+  /** The lane needs a flush. */
+  onWork(lane: Lane<T>): void
+  /** Received data must be acknowledged within `ackDelayMs`. */
+  onOwesAck(lane: Lane<T>): void
+  /** The peer's `resume` has arrived on a new socket. */
+  onResumed(lane: Lane<T>): void
+  onAcknowledged(lane: Lane<T>): void
+  /** The outbox may have room, after an ack or a write. */
+  onRoom(lane: Lane<T>): void
+  /** The peer's stream restarted. Partly received messages must be discarded. */
+  onPeerReset(lane: Lane<T>): void
+  /** The peer has lost its position in our stream. The owner must abandon the stream. */
+  onForgotten(lane: Lane<T>): void
+  onSocketEnd(lane: Lane<T>, how: LaneEnd | LaneFault): void
+}
