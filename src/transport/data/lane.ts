@@ -6,6 +6,7 @@
 import { inCleanContext } from '../../platform/async-context.js'
 import { share } from '../../platform/shared-buffers.js'
 import {
+  type Ack,
   BODY_AT,
   CORRELATION_AT,
   DATA_HEADER_BYTES,
@@ -64,6 +65,9 @@ export class Lane<T> implements LaneSocketHandler {
   /** Acks stop at this position, while the frames after it wait for their handlers. */
   private ackLimit = Number.POSITIVE_INFINITY
   private ackLimitFrames = 0
+  /** A `resume` omits the waiting frames too. This is how much of them the peer has yet to resend. */
+  private repeatedBytes = 0
+  private repeatedFrames = 0
   /** Reasons not to read: the receiver has no room, or the data plane is on hold. */
   private isPaused = false
   private isHeld = false
@@ -247,11 +251,13 @@ export class Lane<T> implements LaneSocketHandler {
     this.needsRedial = false
     this.blocked = false
     this.streamAllowed = this.outbox.isFresh
-    const { inEpoch: seenEpoch, received, receivedFrames: frames } = this
-    const resume = { epoch: this.outbox.epoch, seenEpoch, received, frames }
+    const { received, frames } = this.limited(this.received, this.receivedFrames)
+    const resume = { epoch: this.outbox.epoch, seenEpoch: this.inEpoch, received, frames }
     this.outbox.queueResume(encodeResume(this.number, resume, DataFlag.reassignsTopics))
-    this.acknowledged = this.received
-    this.acknowledgedFrames = this.receivedFrames
+    this.acknowledged = received
+    this.acknowledgedFrames = frames
+    this.repeatedBytes = this.received - received
+    this.repeatedFrames = this.receivedFrames - frames
     // The new socket must be read, for the peer's `resume`.
     this.isPaused = false
     socket.attach(this)
@@ -290,12 +296,8 @@ export class Lane<T> implements LaneSocketHandler {
    */
   acknowledge(): void {
     if (!this.owesAck && !this.isPaused) return
-    const isLimited = this.ackLimit < this.received
-    const position = isLimited ? this.ackLimit : this.received
-    const ack =
-      position > this.acknowledged
-        ? { received: position, frames: isLimited ? this.ackLimitFrames : this.receivedFrames }
-        : { received: this.acknowledged, frames: this.acknowledgedFrames }
+    // The peer rejects an ack beyond what it has sent on this socket.
+    const ack = this.limited(this.received - this.repeatedBytes, this.receivedFrames - this.repeatedFrames)
     // A partly written ack cannot be replaced, so try again later.
     const isRepeat = ack.received === this.acknowledged
     if (!(isRepeat && this.isHeld) && this.outbox.queueAck(encodeAck(this.number, ack))) {
@@ -305,6 +307,15 @@ export class Lane<T> implements LaneSocketHandler {
     if (this.isPaused) this.excuseSilence()
     if (this.owesAck || this.isPaused) this.owner.onOwesAck(this)
     this.owner.onWork(this)
+  }
+
+  /** Returns how much to acknowledge of the stream up to this position. */
+  private limited(received: number, frames: number): Ack {
+    if (Math.min(received, this.ackLimit) <= this.acknowledged)
+      return { received: this.acknowledged, frames: this.acknowledgedFrames }
+    return this.ackLimit < received
+      ? { received: this.ackLimit, frames: this.ackLimitFrames }
+      : { received, frames }
   }
 
   /** The peer's acks lie unread while reading is paused, so their absence must not count against it. */
@@ -374,7 +385,7 @@ export class Lane<T> implements LaneSocketHandler {
 
   private noteReceived(): void {
     if (!this.owesAck) return
-    const owed = Math.min(this.received, this.ackLimit) - this.acknowledged
+    const owed = Math.min(this.received - this.repeatedBytes, this.ackLimit) - this.acknowledged
     if (owed >= DATA_LIMITS.ackEveryBytes) this.acknowledge()
     else this.owner.onOwesAck(this)
   }
@@ -394,13 +405,13 @@ export class Lane<T> implements LaneSocketHandler {
       const head = view.getUint32(offset + at + KIND_AT, true)
       if (((head >>> 16) & 0xff) !== this.number) return 'unexpectedFrame'
       const kind = head & 0xff
-      if (this.isMuted && kind > ACK) {
+      if (this.repeatedFrames > 0 && kind > ACK) {
+        const fault = this.skipRepeated(view.getUint32(offset + at + SEQUENCE_AT, true), end - at)
+        if (fault !== undefined) return fault
+      } else if (this.isMuted && kind > ACK) {
         this.passMutedFrame(view, bytes, at, end)
         if (this.socket !== socket) return to - from
-        at = end
-        continue
-      }
-      if (kind > TOPIC) {
+      } else if (kind > TOPIC) {
         if (view.getUint32(offset + at + SEQUENCE_AT, true) !== this.expected || !this.hasPeerResumed)
           return this.hasPeerResumed ? 'sequenceGap' : 'unexpectedFrame'
         const topicNumber = view.getUint32(offset + at + TOPIC_AT, true)
@@ -420,6 +431,14 @@ export class Lane<T> implements LaneSocketHandler {
       at = end
     }
     return at - from
+  }
+
+  private skipRepeated(sequence: number, bytes: number): LaneFault | undefined {
+    if (!this.hasPeerResumed) return 'unexpectedFrame'
+    if (sequence !== (this.expected - this.repeatedFrames) >>> 0) return 'sequenceGap'
+    this.repeatedFrames -= 1
+    this.repeatedBytes = this.repeatedFrames === 0 ? 0 : Math.max(0, this.repeatedBytes - bytes)
+    return undefined
   }
 
   private passMutedFrame(view: DataView, bytes: Uint8Array, at: number, end: number): void {
@@ -518,6 +537,8 @@ export class Lane<T> implements LaneSocketHandler {
     this.expected = 1
     this.acknowledged = 0
     this.acknowledgedFrames = 0
+    this.repeatedBytes = 0
+    this.repeatedFrames = 0
     this.topicsIn = []
     if (isLoss) this.owner.onPeerReset(this)
   }
