@@ -245,7 +245,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     const associations = [...this.plane.associations()].filter(
       ({ uid }) => to === 'all' || uid !== this.self?.uid,
     )
-    return associations.flatMap(({ client }) => [...client.owed()])
+    return [...associations.map(({ client }) => client), ...this.departed].flatMap((one) => [...one.owed()])
   }
 
   /** Whether messages for a reachable peer still wait for their connection, or for room in its outbox. */
