@@ -58,6 +58,8 @@ export const MESSAGING_LIMITS = {
   /** The unfinished async handlers of one peer's messages, and the size of those. Further messages wait. */
   runningMessagesMax: 16_384,
   runningBytesMax: 64 * 1024 * 1024,
+  /** If none of them finishes for this long, they may be waiting in `drain` for a peer that waits in turn. */
+  runningStalledMs: 1000,
   /** If none of them finishes for this long, they no longer count, since they may wait for a later message. */
   runningForgottenMs: 60_000,
   /** The memory of a waiting frame, apart from its body. */

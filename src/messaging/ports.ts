@@ -82,6 +82,8 @@ export interface Link extends AssociationClient<Topic> {
   readonly sender: Sender
   readonly isCutOff: boolean
   readonly largeResponseBytes: number
+  /** The unfinished requests and streams that this node has started. */
+  readonly pendingCalls: number
   readonly transfers: { cancel(correlation: number): void }
   readonly requests: { readonly size: number; conclude(correlation: number): void }
   lane(name: DataLane): Lane<Topic>

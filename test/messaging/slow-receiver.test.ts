@@ -130,15 +130,32 @@ describe('a burst for a slow handler', () => {
     expect([handled.length, lost(b), b.endpoint.backlog.bytes]).toEqual([5, 45, 0])
   })
 
-  it('is reported by its sender if the receiver crashes', async () => {
+  it.each([0, 2])('is reported by its sender if the receiver crashes after %i reconnects', async (count) => {
     const { world, a, b, handled, burst, until } = slowNode()
     burst(1000)
-    await until(400)
+    for (let done = 1; done <= count; done += 1) {
+      await until(50 * done)
+      const lane = a.to(b).lane('ordinary')
+      const { socket } = lane
+      world.killLanes()
+      await world.until(() => lane.isOpen && lane.socket !== socket, 'a new socket')
+    }
+    await until(handled.length + 300)
     world.crash(b.node)
     const before = handled.length
     await world.pass(30_000)
     expect(lost(a)).toBeGreaterThanOrEqual(1000 - before)
     expect(lost(a)).toBeLessThan(1000)
+  })
+
+  it('is owed by a node that leaves after its sender', async () => {
+    const { world, a, b, handled, burst, until } = slowNode()
+    burst(50)
+    await until(5)
+    b.endpoint.plane.endPeer(a.node.uid, 'left')
+    b.endpoint.refuses = 'all'
+    await world.until(() => b.endpoint.owed().length === 0, 'the burst')
+    expect(handled).toHaveLength(50)
   })
 
   it('is owed by a node that leaves, unlike later messages', async () => {
@@ -201,6 +218,38 @@ describe('async handlers that do not finish', () => {
     for (const finish of running) finish()
     await world.settle(sending)
     await world.until(() => running.length === 1400, 'the rest')
+  })
+
+  it('do not deadlock on two nodes whose handlers await drain', async () => {
+    const world = new LaneWorld()
+    const [a, b] = [addEndpoint(world, 0), addEndpoint(world, 1)]
+    let finished = 0
+    for (const link of [a.to(b), b.to(a)]) {
+      link.endpoint.topics.handle('receipt', () => {})
+      link.endpoint.topics.handle('job', async () => {
+        if (!link.send('receipt', '')) await link.drain()
+        finished += 1
+      })
+      for (let sent = 0; sent < 120; sent += 1) link.send('job', new Uint8Array(MIB))
+    }
+    await world.pass(10_000)
+    expect(finished).toBe(240)
+  })
+
+  it('get the stream that they open to the sender', async () => {
+    const world = new LaneWorld()
+    const [a, b] = [addEndpoint(world, 0), addEndpoint(world, 1)]
+    let finished = 0
+    a.endpoint.topics.handleStream('details', async function* () {
+      await new Promise<void>((resolve) => world.clock.schedule(1000, resolve))
+      yield 'details'
+    })
+    b.endpoint.topics.handle('job', async () => {
+      for await (const _ of b.to(a).stream('details')) finished += 1
+    })
+    for (let sent = 0; sent < 70; sent += 1) a.to(b).send('job', new Uint8Array(MIB))
+    await world.pass(10_000)
+    expect(finished).toBe(70)
   })
 
   it('no longer count after a while, since they may wait for a later message', async () => {

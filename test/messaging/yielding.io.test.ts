@@ -94,7 +94,8 @@ const BURSTS: Record<string, Burst> = {
     withCodec(to, jsonCodec<string>()).handleStream('rows', async function* () {
       yield* ALL
     })
-    for await (const one of withCodec(from, jsonCodec<string>()).stream(to.self, 'rows')) work(Buffer.from(one))
+    for await (const one of withCodec(from, jsonCodec<string>()).stream(to.self, 'rows'))
+      work(Buffer.from(one))
   },
   'a session': async (from, to, work) => {
     to.handle('job', work)

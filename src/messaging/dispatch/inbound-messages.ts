@@ -8,7 +8,7 @@ import type { BorrowedBytes } from '../types.js'
 import { InboundContext } from './message-context.js'
 import type { Topic } from './topics.js'
 
-const { runningMessagesMax, runningBytesMax, runningForgottenMs } = MESSAGING_LIMITS
+const { runningMessagesMax, runningBytesMax, runningStalledMs, runningForgottenMs } = MESSAGING_LIMITS
 
 /** Counts the async handlers that have not finished. */
 class Running {
@@ -40,13 +40,19 @@ export class InboundMessages {
     const { running } = this
     if (running === undefined || (running.count < runningMessagesMax && running.bytes < runningBytesMax))
       return true
-    // The handlers may wait for responses, which the peer has queued behind further messages.
-    if (running.count <= 2 * this.link.requests.size) return true
+    // The handlers may wait for responses or streams, which the peer has queued behind further messages.
+    if (running.count <= 2 * this.link.pendingCalls) return true
     const nowMs = this.link.endpoint.plane.nowMs()
     running.fullSinceMs ??= nowMs
     if (nowMs - running.fullSinceMs < runningForgottenMs) return false
     this.running = undefined
     return true
+  }
+
+  /** Whether the handlers are at a limit, and none has finished for a while. */
+  get isStalled(): boolean {
+    const sinceMs = this.running?.fullSinceMs
+    return sinceMs !== undefined && this.link.endpoint.plane.nowMs() - sinceMs >= runningStalledMs
   }
 
   /** Returns true if the handler is async. */

@@ -33,6 +33,7 @@ export interface DispatchingLink extends Link {
   readonly messages: InboundMessages
   readonly inbound: InboundRequests
   readonly streams: StreamTable
+  readonly isDrainAwaited: boolean
 }
 
 export class LaneInbox implements Work {
@@ -329,6 +330,8 @@ export class LaneInbox implements Work {
   private readsAhead({ unanswered }: WaitingFrames): boolean {
     // The peer may in turn wait for this node, and its responses are behind its other frames.
     if (this.obstacle !== undefined && this.link.requests.size > 0) return true
+    // Or the handlers of both nodes wait in `drain`, for each other's acks.
+    if (this.obstacle === 'handlers' && this.link.isDrainAwaited && this.link.messages.isStalled) return true
     // The sooner a request is read, the sooner this node notices that its caller has given up.
     return unanswered === 0 && this.backlog.bytes <= LIMITS.backlogRequestBytesMax
   }

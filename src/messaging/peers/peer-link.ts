@@ -186,6 +186,14 @@ export class PeerLink implements DispatchingLink {
     return this.requests.size > 0 || (this.association.large?.held ?? 0) > 0
   }
 
+  get pendingCalls(): number {
+    return this.requests.size + (this.lazyStreams?.openedHere ?? 0)
+  }
+
+  get isDrainAwaited(): boolean {
+    return this.drainWaiters.length > 0
+  }
+
   get isBusy(): boolean {
     return this.isWaiting || this.waitingBytes > 0 || this.owed().next().done !== true
   }

@@ -62,6 +62,10 @@ export class StreamTable implements StreamHost {
     return this.link.sender
   }
 
+  get openedHere(): number {
+    return this.opened.size
+  }
+
   /** Opens a stream. If it throws, nothing was queued. */
   open(
     topic: string,
