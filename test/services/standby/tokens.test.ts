@@ -69,8 +69,8 @@ test('quick changes of coordinator take no token ahead of the clock', async () =
     locks.push(lock.fence)
     void lock.release()
     expect(lock.fence).toBeLessThan(floorAt(Date.now() + 1))
+    await cluster.advanceUntil(() => units.length > locks.length)
   }
-  await cluster.advanceUntil(() => units.length === 8)
   for (const tokens of [units, locks]) expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b))
   const seconds = Math.ceil((cluster.nowMs - sinceMs) / 1000)
   expect(seconds).toBeLessThan(5)
