@@ -192,7 +192,8 @@ export class LockTableServer {
     this.#isAnnouncing = true
     const { directory, runtime } = this.#parts
     if (this.#ceiling === 0) {
-      if (!(await this.#synchronize())) return
+      // A recovered table has brought that ceiling.
+      if (this.#host.shared?.recovered === undefined && !(await this.#synchronize())) return
       const previous = directory.get(LOCK_CEILING_KEY)?.value
       if (Number.isSafeInteger(previous)) this.#startAbove(previous as number)
     }
