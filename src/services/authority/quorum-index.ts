@@ -90,10 +90,15 @@ export class QuorumIndex {
   /** `task` resolves with the member's voter id if it has succeeded there. Slow members are not waited for. */
   #untilQuorum(record: AuthorityRecord, task: (uid: Uid) => Promise<string | undefined>): Promise<boolean> {
     const members = this.runtime.cluster.state.members.filter((one) => one.reachability !== 'unreachable')
+    const stamp = stampOf(record)
     const done = new Set<string>()
     const failed = new Set<Uid>()
+    // Liveness: after a refusal, a new attempt is quicker than a wait for a member that may not answer at all.
+    const stalled = new Set(members.flatMap((one) => (one.reachability === 'stalled' ? one.uid : [])))
     const mayYetSucceed = () => {
-      const open = allVoters(record).flatMap(({ uid, id }) => (failed.has(uid) ? [] : id))
+      const own = this.voter()?.record
+      if (own === undefined || !isStampOf(stamp, own)) return false
+      const open = allVoters(record).flatMap(({ uid, id }) => (failed.has(uid) || stalled.has(uid) ? [] : id))
       return isQuorum(this.rule, record, new Set([...done, ...open]))
     }
     // Counting a quorum visits all voters, so a large cluster counts only after every few answers.
