@@ -37,6 +37,8 @@ export class Coordinator {
   /** The other histories that members hold, and the highest term seen in one. */
   #losers: readonly string[]
   #loserTerm = 0
+  /** Copies that are not handed to `#next` yet, and the round that a quorum must answer first. */
+  #proposal: { readonly copies: TableCopies; round?: number } | undefined
   #isShutDown = false
   #roundAtMs: number
   #confirmedAtMs: number
@@ -67,7 +69,7 @@ export class Coordinator {
   }
 
   proposeCopies(copies: TableCopies): void {
-    if (copies.term === this.term) this.#next.copies = copies
+    if (copies.term === this.term) this.#proposal = { copies }
   }
 
   /** Returns false if the term is over. */
@@ -81,6 +83,7 @@ export class Coordinator {
     this.#commit(context, answered)
     if (this.#grants !== undefined) {
       const inReach = followers.filter(isInReach)
+      this.#admitProposal(context)
       if (!this.#advance(context, this.#grants, inReach)) return false
       if (this.#record.previous !== undefined) this.#next.change.noteWait(context, this.#record, inReach)
       this.#renew(context, this.#grants, followers)
@@ -166,6 +169,18 @@ export class Coordinator {
     if (!isDue && !followers.some((peer) => grants.isUrgent(peer, this.#leaseMs))) return
     grants.open(context, followers)
     this.#roundAtMs = nowMs
+  }
+
+  /** Liveness (B3): a coordinator that can send but not hear must not leave its successor without a copy. */
+  #admitProposal({ arbiter, peers, settings }: Context): void {
+    const proposal = this.#proposal
+    if (proposal === undefined) return
+    if (proposal.copies.uids.length === 1 && arbiter === undefined) {
+      proposal.round ??= ++peers.round
+      if (!isQuorum(settings.rule, this.#record, idsOf(peers.answeredSince(proposal.round)))) return
+    }
+    this.#next.copies = proposal.copies
+    this.#proposal = undefined
   }
 
   /** Writes the next record if one is due. Returns false if it needs a new term. */

@@ -4,6 +4,8 @@ import type { Uid } from '../../../core/model/address.js'
 export const STANDBY_LIMITS = {
   /** Entries in one message. */
   pageEntries: 256,
+  /** Grants wait for a new standby only if the table has at most this many entries. */
+  awaitedEntriesMax: 1024,
   /** A copy that does not answer within this time is replaced. */
   answerMs: 1000,
   /** How long a member whose copy has failed is not chosen again. */

@@ -205,8 +205,9 @@ export class Primary {
     const { self, copies } = this.#view
     const successor = this.#successor
     const isBlocked = copies?.term !== this.id.term || this.#standby?.hasFailed === true
+    const isQuick = !this.#isImpatient && this.#entries.size <= STANDBY_LIMITS.awaitedEntriesMax
     if (successor !== undefined && successor.acknowledged >= this.stored) this.#name(self.uid, successor.uid)
-    else if (isBlocked && (successor === undefined || this.#isImpatient)) this.#name(self.uid)
+    else if (isBlocked && (successor === undefined || !isQuick)) this.#name(self.uid)
   }
 
   #name(...uids: Uid[]): void {
