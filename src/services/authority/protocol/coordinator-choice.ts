@@ -1,15 +1,18 @@
-/** Which member this node follows as its coordinator (A1, R3). */
+/** Which member this node follows as its coordinator (A1, R3, R4). */
 import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import type { Member } from '../../../core/model/model.js'
 import { isBackwardCompatible } from './compatibility.js'
 import type { Call } from './messages.js'
 import { type AuthorityRecord, isIsolating } from './record.js'
+import { overdueMs } from './timing.js'
 
 export class CoordinatorChoice {
   #members: readonly Member[] = []
   #oldest: Uid | undefined
   #incumbent: { readonly uid: Uid; readonly untilMs: number } | undefined
+  /** The last other member that has granted a lease, and when it is passed over unless it renews that lease. */
+  #grantor: { readonly uid: Uid; readonly fromMs: number; readonly untilMs: number } | undefined
   /** Members of release 0.3.0 that have called this node. */
   readonly #outdated = new Set<Uid>()
 
@@ -27,9 +30,24 @@ export class CoordinatorChoice {
     this.#incumbent = isIsolating(accepted) && call.losers.length === 0 ? { uid: from, untilMs } : undefined
   }
 
+  /** R4. `from` is undefined if this node expects no renewal from another member. */
+  granted(from: Uid | undefined, leaseMs: number, nowMs: number): void {
+    this.#grantor =
+      from === undefined
+        ? undefined
+        : { uid: from, fromMs: nowMs + overdueMs(leaseMs), untilMs: nowMs + leaseMs }
+  }
+
+  get overdueAtMs(): number {
+    return this.#grantor?.fromMs ?? Number.POSITIVE_INFINITY
+  }
+
   /** Liveness: a coordinator that has stopped calling loses its precedence, so that all choices agree again. */
   choose(record: AuthorityRecord | undefined, nowMs: number): Uid | undefined {
     const { uid = '', untilMs = nowMs } = this.#incumbent ?? {}
+    const grantor = this.#grantor
+    if (grantor?.uid === uid && nowMs >= grantor.fromMs && nowMs < grantor.untilMs)
+      return oldestOf(this.#members.filter((member) => member.uid !== uid))?.uid ?? this.#oldest
     const incumbent = nowMs < untilMs ? memberByUid(this.#members, uid) : undefined
     if (incumbent?.status === 'up' && incumbent.reachability === 'reachable') return uid
     if (this.#outdated.size === 0 || record === undefined || isBackwardCompatible(record)) return this.#oldest

@@ -14,7 +14,7 @@ import { Coordinator } from './coordinator.js'
 import { CoordinatorChoice } from './coordinator-choice.js'
 import { Follower } from './follower.js'
 import type { AuthorityEffect, AuthorityInput, AuthoritySettings, View, VoterState } from './machine-io.js'
-import { type Message, waitFor } from './messages.js'
+import { type Grant, type Message, waitFor } from './messages.js'
 import { Peers } from './peers.js'
 import { type Pending, PendingWaits } from './pending.js'
 import type { AuthorityRecord } from './record.js'
@@ -166,6 +166,7 @@ export class AuthorityMachine {
       case 'retire':
         return this.follower.retire()
       case 'release':
+        this.#choice.granted(undefined, 0, nowMs)
         return this.follower.release()
       case 'force':
         return this.follower.force()
@@ -207,8 +208,15 @@ export class AuthorityMachine {
     }
     this.#emit({ type: 'reply', ticket, status: undefined })
     if (!isMember) return
-    if (message.type === 'grant') this.follower.granted(message, nowMs)
+    if (message.type === 'grant') this.#granted(from, message, nowMs)
     else this.#peers.get(from)!.isDue = true
+  }
+
+  #granted(from: Uid, grant: Grant, nowMs: number): void {
+    this.follower.granted(grant, nowMs)
+    if (!this.#settings.hasFastFailover || this.follower.lease.grant !== grant) return
+    const other = from === this.#view?.self.uid ? undefined : from
+    this.#choice.granted(other, grant.leaseMs, nowMs - this.#pausedMs)
   }
 
   #noteLegacy(uid: Uid): void {
@@ -229,6 +237,7 @@ export class AuthorityMachine {
     )
     this.#revocationTimes.note(this.record, context.nowMs)
     this.#choose(nowMs)
+    context.wakeAt(this.#choice.overdueAtMs)
     this.#acceptor.flush()
     follower.answer(nowMs, renewalMs(this.#leaseMs))
     if (follower.wait !== undefined) this.#waitsSinceMs ??= context.nowMs

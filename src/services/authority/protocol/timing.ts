@@ -18,6 +18,9 @@ export const FAILOVER_MS_MAX = 3_600_000
 /** R3: a coordinator keeps its precedence for this long after its last call, which is two renewals and a half. */
 export const precedenceMs = (leaseMs: number): number => Math.ceil(leaseMs / 4)
 
+/** R4: a renewal is overdue this long after the last one. Half of the lease then remains for an election. */
+export const overdueMs = (leaseMs: number): number => Math.ceil(leaseMs * 0.4)
+
 /** An unanswered call is repeated after this time. Large clusters take longer to answer. */
 export function retryMs(members: number, leaseMs: number): number {
   return Math.min(renewalMs(leaseMs), 250 * Math.max(1, Math.ceil(members / 10)))
