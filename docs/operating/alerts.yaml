@@ -71,8 +71,9 @@ groups:
         annotations:
           summary: '{{ $labels.skein_node }} is running but is not a ready member of {{ $labels.skein_cluster }}'
           runbook: >-
-            The node has not joined, was removed, has left, or is fenced after a pause. `/health/ready` gives
-            the reason. A rejoining node recovers once it reaches its cluster. A closed node needs a restart;
+            The node has not joined, was removed, has left, is fenced after a pause, or has an expired
+            certificate or a wrong shard count. `/health/ready` gives the reason.
+            A rejoining node recovers once it reaches its cluster. A closed node needs a restart;
             consider `rejoin: true`.
 
       # The range bridges restarts, between which Kubernetes waits up to five minutes. `for` is longer, so that one scrape is not enough.

@@ -99,6 +99,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       links: () => wishes.layer(),
       emit: (event) => this.#tell(event),
     })
+    for (const one of this.#endpoints.both) one.certificateNote = (peer) => this.#certificate?.noteFor(peer)
     const endpoint = this.#endpoints.user
     this.#endpoint = endpoint
     this.#callees = new OnDemandDialer(endpoint, transport, dial)
@@ -356,6 +357,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     this.#endpoints.onTransportEvent(event, (endpoint, own) =>
       this.#calleesOf(endpoint).onTransportEvent(own),
     )
+    if (event.type === 'badInput') this.#certificate?.noteRejection(event)
     if (event.type === 'linkDown') this.#linked.delete(event.uid)
     if (event.type !== 'linkUp') return
     this.#linked.set(event.peer.uid, event.peer)

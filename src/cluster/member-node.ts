@@ -140,6 +140,7 @@ export class MemberNode extends NodeEvents implements Membership {
         clock,
         publish: (event) => hub.publish(event),
       })
+    hub.on('connectionRejected', (event) => this.#certificate?.noteRejection(event))
     hub.once('listening', () => this.#certificate?.start())
     hub.once('closed', () => this.#certificate?.stop())
   }
@@ -177,7 +178,8 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   health(): Health {
-    const health = this.#health.of(this.#incarnations.ending === undefined ? this.state : undefined)
+    const state = this.#incarnations.ending === undefined ? this.state : undefined
+    const health = this.#health.of(state, this.#certificate?.expiry ?? this.workFault())
     return { ...health, ...(this.#certificate && { certificateExpiresAt: this.#certificate.expiresAt }) }
   }
 
@@ -216,6 +218,11 @@ export class MemberNode extends NodeEvents implements Membership {
 
   /** A member without services has no lease. */
   protected authorityFacts(): AuthorityFacts | undefined {
+    return undefined
+  }
+
+  /** Why this node cannot run the units that it declares. */
+  protected workFault(): string | undefined {
     return undefined
   }
 
@@ -426,6 +433,7 @@ export class MemberNode extends NodeEvents implements Membership {
       hub: this.#hub,
       topics,
       beats: this.#beats,
+      certificateNote: (address) => this.#certificate?.noteFor(address),
       watches: this.#watches,
       takeSetup: () => {
         const setup = this.#isSetUp ? undefined : this.#parts.setup

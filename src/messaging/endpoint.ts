@@ -27,7 +27,7 @@ import { RequestDeclined, RequestExpired } from './failures.js'
 import type { ResolvedMessagingOptions } from './options.js'
 import { PeerLink } from './peers/peer-link.js'
 import type { LaneRecovered, LaneStalled } from './peers/stalled-lanes.js'
-import type { Link, LinkEndpoint } from './ports.js'
+import type { CertificateNote, Link, LinkEndpoint } from './ports.js'
 import { ExpiredRequests } from './requests/expired-requests.js'
 import { Slab } from './requests/slab.js'
 import type { DeadLetter, MessageContext, Sender } from './types.js'
@@ -70,6 +70,8 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   self: PeerHello | undefined
   /** Whose new requests and streams this node refuses while it leaves the cluster. */
   refuses: 'none' | 'others' | 'all' = 'none'
+  /** Set by the owner of the certificates. */
+  certificateNote: CertificateNote | undefined
   /** Resolves the relay topic. Each endpoint has its own relay, and shares all other handlers. */
   readonly relayTopics: TopicTable
   readonly backlog: Backlog

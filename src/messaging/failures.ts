@@ -103,11 +103,18 @@ export function forLackOfDescriptors(error: SkeinError, peer: Sender, what: stri
   return new SkeinError(error.code, message, { retryable: true })
 }
 
-/** Adds a failed lookup of the peer's name to an error that blames the peer or the network. */
-export function withLookupFailure(error: SkeinError, peer: Sender, failure: string | undefined): SkeinError {
-  if (failure !== undefined && (error.code === 'ERR_SKEIN_UNREACHABLE' || error.code === 'ERR_SKEIN_TIMEOUT'))
-    error.message += `. The DNS lookup of ${peer.address.host} failed (${failure})`
+const CAUSE = '. Probable cause: '
+
+/** Adds a certificate fault or a failed DNS lookup to an error that blames the peer or the network. */
+export function withCause(error: SkeinError, cause: string | undefined): SkeinError {
+  if (cause !== undefined && (error.code === 'ERR_SKEIN_UNREACHABLE' || error.code === 'ERR_SKEIN_TIMEOUT'))
+    error.message += CAUSE + cause
   return error
+}
+
+/** The cause that `withCause` has added. */
+export function causeIn({ message }: Error): string | undefined {
+  return message.split(CAUSE)[1]
 }
 
 /** Converts a failure frame to the caller's error. */

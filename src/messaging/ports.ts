@@ -29,6 +29,9 @@ export interface LinkEndpoint<L extends Link> extends Endpoint {
   laneRejected(peer: Sender, lane: DataLane, reason: LaneFault): void
 }
 
+/** Describes the certificate fault that prevents connections to this address, if one is known. */
+export type CertificateNote = (peer: Sender['address']) => string | undefined
+
 /** The node-wide state that the tables of a link use. */
 export interface Endpoint {
   readonly plane: Pick<
@@ -45,6 +48,7 @@ export interface Endpoint {
   readonly slab: Slab
   readonly views: ViewMaker
   readonly self: PeerHello | undefined
+  readonly certificateNote: CertificateNote | undefined
   defer(task: () => void): void
   checkLength(bytes: number): void
   timeoutOf(timeoutMs: number | undefined): number

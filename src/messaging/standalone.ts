@@ -179,7 +179,7 @@ export function prepareTransport(
   const messaging = readMessaging(reader)
   const log = reader.optional('logger', logger, silent)
   const choice = chooseTransport(wanted)
-  if (choice.fallbackReason !== undefined) log.warn({ name }, `native transport: ${choice.fallbackReason}`)
+  if (choice.fallbackReason !== undefined) announceFallback(name, choice.fallbackReason, options.logger)
   const uid = nextUid(name)
   const identity = { cluster: name, nodeId: nodeId ?? `${advertise.host}/${uid}`, uid }
   const transport = choice.create({
@@ -400,4 +400,10 @@ function addressOf(to: AddressOption): Address {
   if (parsed === undefined) throw new InvalidOptionError('to', to, "'host:port' or { host, port }")
   portCheck(parsed.port, `to (${formatAddress(parsed)})`)
   return parsed
+}
+
+function announceFallback(name: string, reason: string, log: Logger | undefined): void {
+  const text = `using the net transport instead of the native transport: ${reason}`
+  if (log !== undefined) log.warn({ name }, text)
+  else process.emitWarning(text, { type: 'SkeinWarning', code: 'SKEIN_TRANSPORT_FALLBACK' })
 }

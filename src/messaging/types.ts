@@ -119,8 +119,8 @@ export interface DeadLetter {
   readonly topic: string
   readonly bytes: number
   /**
-   * The number of messages that this event covers. After 256 events of one incident, one event sums up the
-   * rest.
+   * The number of messages that this event covers. After 256 events of one incident, one event per topic
+   * sums up the rest.
    */
   readonly count: number
   /** True if the message had left this node, so the peer may have received it. */

@@ -296,6 +296,10 @@ export class SkeinNode extends MemberNode implements Cluster {
     return this.#services.authority.facts()
   }
 
+  protected override workFault(): string | undefined {
+    return this.#services.units.fault
+  }
+
   protected override workWaits(): WorkWaits {
     return this.#waits.list()
   }

@@ -1,6 +1,6 @@
 /** Certificate checks of an embedded node: refusal in `setTls`, events, health and metrics. */
 import { X509Certificate } from 'node:crypto'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { connectCluster, type EventOf, type JoinOptions, joinCluster } from '../../src/index.js'
 import { silent } from '../../src/options/network.js'
 import { Authority } from '../transport/tls-certificates.js'
@@ -60,6 +60,28 @@ it('warns before expiry, and shows a renewal in health and metrics', async () =>
   expect(await (await fetch(new URL('/health/ready', url))).json()).toEqual(node.health())
   const metrics = await (await fetch(new URL('/metrics', url))).text()
   expect(Number(/^skein_certificate_expiry_seconds\S* (\S+)/m.exec(metrics)?.[1]) / 86_400).toBeCloseTo(30, 0)
+})
+
+it('is not ready while its certificate has expired', async () => {
+  const { node, url } = await start({ tls: expired, management: { listen } })
+  const probe = await fetch(new URL('/health/ready', url))
+  expect(probe.status).toBe(503)
+  expect(await probe.json()).toMatchObject({
+    why: expect.stringContaining('certificate of this node has expired'),
+  })
+  node.setTls(good)
+  expect(node.health().ready).toBe(true)
+})
+
+it("names the expired certificate in the caller's error", async () => {
+  const { node: a } = await start({ tls: good })
+  const { node: b } = await start({ tls: good, seeds: [a.self.address] })
+  b.handle('never', () => new Promise(() => {}))
+  const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 40 * 86_400_000)
+  onTestFinished(() => now.mockRestore())
+  await expect(a.request(b.self, 'never', '', { timeoutMs: 50 })).rejects.toThrow(
+    'the certificate of this node has expired',
+  )
 })
 
 it("checks the management server's own certificate", async () => {

@@ -133,6 +133,13 @@ describe('an explanation', () => {
     expect(downing.why).toContain('n7 and 2 more')
   })
 
+  it('gives no remedy for a node that has already restarted', () => {
+    const node = { ...member(9), reason: 'removedAfterDown', returnedAs: undefined } as const
+    const admissions = [{ ...member(9), uid: UID3, heldBy: [node.uid], forMs: 0 }]
+    const { quarantined } = explanationOf(facts({ quarantined: [node], admissions }))
+    expect(quarantined[0]?.why).toMatch(/; it is joining again as uid \w+$/)
+  })
+
   it('says how a quarantined node can rejoin', () => {
     const node = { ...member(9), reason: 'removedAfterDown' } as const
     const { quarantined } = explanationOf(

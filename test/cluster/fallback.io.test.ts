@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { joinAsMember } from '../../src/cluster/join-as-member.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { SkeinError } from '../../src/errors.js'
@@ -28,6 +28,16 @@ describe('without a native binary', () => {
     expect(heard).toEqual([{ type: 'transportFallback', from: 'native', to: 'net', reason }])
     expect(lines.some((line) => line.level === 'warn' && line.message.includes(reason))).toBe(true)
     expect(node.self.status).toBe('up')
+  })
+
+  it('auto warns a program that has no logger', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    onTestFinished(() => warn.mockRestore())
+    node = await joinAsMember({ name: 'orders', listen: '127.0.0.1:0' }, noBinary)
+    await waitFor(() => warn.mock.calls.length > 0)
+    expect(warn.mock.calls).toMatchObject([
+      [expect.stringContaining('skein.node: not found'), { code: 'SKEIN_TRANSPORT_FALLBACK' }],
+    ])
   })
 
   it('native fails with the searched paths and the remedy', async () => {

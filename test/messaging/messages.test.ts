@@ -306,7 +306,7 @@ describe('dead letters', () => {
         sum(Array.from({ length: count }, (_, index) => index % 7)),
       )
       if (count > deadLettersEventsMax)
-        expect(letters.at(-1)).toMatchObject({ topic: '', count: count - deadLettersEventsMax })
+        expect(letters.at(-1)).toMatchObject({ topic: 't', count: count - deadLettersEventsMax })
       expect(a.endpoint.counters.deadLetters).toBe(count)
     },
   )

@@ -94,7 +94,7 @@ describe('dead letters', () => {
     box.close()
     box.close()
     expect(a.events.slice(MESSAGING_LIMITS.deadLettersEventsMax)).toMatchObject([
-      { topic: '', count: 2, bytes: 5, maybeDelivered: true },
+      { topic: 't', count: 2, bytes: 5, maybeDelivered: true },
     ])
   })
 })

@@ -3,17 +3,22 @@
  * only new connections, so without these checks it would go unnoticed until a peer has to reconnect.
  */
 import { X509Certificate } from 'node:crypto'
+import { type Address, formatAddress } from '../../core/model/address.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { ShellClock } from '../../time/clock.js'
 import { type OwnFault, ownCertificateFaults } from '../../transport/own-certificate.js'
 import { subjectOf } from '../../transport/tls-options.js'
-import type { TlsOptions } from '../../transport/transport.js'
+import type { CertificateFault, TlsOptions } from '../../transport/transport.js'
 import type { EventOf } from '../events/events.js'
+import { certificateText } from '../text/certificates.js'
 
 /** A certificate is `expiring` during this last fraction of its lifetime. */
 const EXPIRING_FRACTION = 0.1
 /** Expiry is polled, because the wall clock can jump. A check is only two comparisons. */
 const CHECK_EVERY_MS = 1000
+/** How many rejected peers are remembered, and for how long. A failing peer is dialled more often than that. */
+const REJECTED_MAX = 256
+const REJECTED_KEEP_MS = 30_000
 
 type FaultEvent = EventOf<'certificateFault'>
 
@@ -31,6 +36,7 @@ export class CertificateMonitor {
   #current: Inspected
   /** The faults of the current certificate that have been published. */
   readonly #reported = new Set<FaultEvent['fault']>()
+  readonly #rejected = new Map<string, { readonly certificate: CertificateFault; readonly atMs: number }>()
   #timer: { cancel(): void } | undefined
 
   constructor(tls: TlsOptions, owner: CertificateOwner) {
@@ -41,6 +47,28 @@ export class CertificateMonitor {
   /** When the current certificate expires, in ISO 8601. */
   get expiresAt(): string {
     return dateText(this.#current.untilMs)
+  }
+
+  /** Describes the expiry and its remedy, once the certificate has expired. */
+  get expiry(): string | undefined {
+    if (this.#nowMs <= this.#current.untilMs) return undefined
+    return `the certificate of this node has expired at ${this.expiresAt}, so peers refuse new connections; renew it`
+  }
+
+  /** Remembers that the certificate of the peer at `remote` was rejected. */
+  noteRejection({ remote, certificate }: { remote: string; certificate?: CertificateFault }): void {
+    if (certificate === undefined || certificate === 'missing') return
+    this.#rejected.delete(remote)
+    this.#rejected.set(remote, { certificate, atMs: this.#owner.clock.nowMs() })
+    if (this.#rejected.size > REJECTED_MAX)
+      this.#rejected.delete(this.#rejected.keys().next().value as string)
+  }
+
+  /** For a caller's error: the certificate fault that prevents connections to this peer, if one is known. */
+  noteFor(peer: Address): string | undefined {
+    const rejected = this.#rejected.get(formatAddress(peer))
+    const isRecent = rejected !== undefined && this.#owner.clock.nowMs() - rejected.atMs < REJECTED_KEEP_MS
+    return this.expiry ?? (isRecent ? certificateText(rejected) : undefined)
   }
 
   /** Reports the current faults in a new task, then watches for expiry. */

@@ -8,10 +8,7 @@ export type Health = (
   | { readonly ready: true; readonly why?: undefined }
   | { readonly ready: false; readonly why: string }
 ) & {
-  /**
-   * When the node's certificate expires, in ISO 8601. Absent without `tls`. Expiry does not affect `ready`,
-   * because established connections keep working.
-   */
+  /** When the node's certificate expires, in ISO 8601. Absent without `tls`. After that it is not ready. */
   readonly certificateExpiresAt?: string
 }
 
@@ -40,10 +37,11 @@ export class HealthWatch {
       })
   }
 
-  /** `state` is undefined once the node has stopped. */
-  of(state: ClusterState | undefined): Health {
+  /** `state` is undefined once the node has stopped. `fault` keeps even a member from working. */
+  of(state: ClusterState | undefined, fault: string | undefined): Health {
     if (state === undefined) return { ready: false, why: ENDED }
-    const why = state.members.length > 0 ? whyNotReady(state) : `this node is in no cluster: ${this.#said}`
+    const why =
+      state.members.length > 0 ? (whyNotReady(state) ?? fault) : `this node is in no cluster: ${this.#said}`
     return why === undefined ? { ready: true } : { ready: false, why }
   }
 }

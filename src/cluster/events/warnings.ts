@@ -29,6 +29,7 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   formingWaits: { delay: { afterMs: 5000, persists: ({ formed }) => !formed } },
   otherCluster: { key: ({ outcome }) => outcome === 'stays' && outcome },
   downingWarning: {},
+  transportFallback: {},
   deadLetter: { key: (letter) => isUnexpectedLoss(letter) && letter.reason },
   authorityWaits: { key: ({ reason }) => reason },
   certificateFault: { key: ({ of, fault }) => `${of} ${fault}` },

@@ -3,6 +3,7 @@
  * joining, member, ending and closed, and closes its transport exactly once. The object that users hold
  * outlives it (`member-node.ts`).
  */
+
 import type { Address, UniqueAddress } from '../../core/model/address.js'
 import type { NextIncarnation } from '../../core/model/machine-io.js'
 import type { Message } from '../../core/model/messages.js'
@@ -12,6 +13,7 @@ import type { TopicTable } from '../../messaging/dispatch/topics.js'
 import type { MessagingEvent } from '../../messaging/endpoint.js'
 import { Endpoints } from '../../messaging/endpoints.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import type { CertificateNote } from '../../messaging/ports.js'
 import type { ShellClock } from '../../time/clock.js'
 import { Deferred } from '../../time/deferred.js'
 import type { Transport, TransportCounters, TransportEvent } from '../../transport/transport.js'
@@ -63,6 +65,7 @@ export interface Holder {
   readonly hub: EventHub
   readonly topics: TopicTable
   readonly beats: HeartbeatRecorder
+  readonly certificateNote: CertificateNote
   readonly state: ClusterState
   /** The node has never been a member, so the caller still awaits the join. */
   readonly isNew: boolean
@@ -153,6 +156,7 @@ export class Incarnation {
       { clock, defer, random, transport, links, emit },
       holder.topics,
     )
+    for (const endpoint of this.endpoints.both) endpoint.certificateNote = holder.certificateNote
     this.#lease = new LeaseRenewer(leaseOf(options.downing), identity.uid, clock, (answer) =>
       this.submit({ type: 'lease', answer }),
     )

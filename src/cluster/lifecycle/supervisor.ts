@@ -206,6 +206,7 @@ export class Supervisor {
       hub: staying.hub,
       topics: staying.topics,
       beats: staying.beats,
+      certificateNote: staying.certificateNote,
       get state() {
         return state()
       },

@@ -15,6 +15,7 @@ import type { EventOf, ShellEvent } from '../events/events.js'
 import { authorityEventText } from './authority.js'
 import { certificateText } from './certificates.js'
 import { dataCenterEventText, isOfDataCenters } from './data-centers.js'
+import { fateText, topicText } from './dead-letters.js'
 import { CERTIFICATE_RULES, NOT_ADMITTED, secretsText } from './secrets.js'
 import { isOfZones, zoneEventText } from './zones.js'
 
@@ -276,17 +277,21 @@ function workText(
   }
 }
 
+/** The address is empty for a unit that has no owner, or whose owner is no longer a member. */
+export function letterPeerText({ peer }: DeadLetter): string {
+  return peer.address.host === '' ? peer.nodeId || 'a unit without an owner' : nodeText(peer)
+}
+
 function deadLetterText(letter: DeadLetter): string {
-  const { count, bytes, topic, peer, reason } = letter
-  const what = count === 1 ? `a message (${JSON.stringify(topic)}, ${bytes} bytes)` : `${count} messages`
-  if (reason === 'noHandler')
-    return `${what} from ${nodeText(peer)} found no handler; register handlers in \`setup\`, before the node joins`
-  const maybe = letter.maybeDelivered ? '; it may have been delivered' : ''
-  // The address is empty for a unit that has no owner, or whose owner is no longer a member.
-  const to = peer.address.host === '' ? peer.nodeId || 'a unit without an owner' : nodeText(peer)
+  const { count, bytes, topic, reason } = letter
+  const details = `${topic === '' ? '' : `${topicText(topic)}, `}${bytes} bytes`
+  const fate = fateText(letter, letterPeerText(letter), count === 1 ? 'was' : 'were')
+  const text = `${count === 1 ? 'a message' : `${count} messages`} (${details}) ${fate}`
+  if (reason === 'noHandler') return `${text}; register handlers in \`setup\`, before the node joins`
+  const maybe = letter.maybeDelivered ? `; ${count === 1 ? 'it' : 'some'} may have been delivered` : ''
   const isPublished = reason === 'outboxFull' && topic.startsWith('skein:topic/')
   const advice = isPublished ? ". Await the topic's drain() while its writableNeedDrain is true" : ''
-  return `${what} to ${to} was not delivered: ${reason}${maybe}${advice}`
+  return `${text}${maybe}${advice}`
 }
 
 function machineEventText(event: ClusterEvent): EventText {
@@ -458,13 +463,13 @@ function healthText(event: HealthEvent): EventText {
       return warn(`${event.strategy}: ${event.warning}`)
     case 'quarantined':
       return warn(
-        `${nodeText(event.node)} is quarantined as uid ${event.node.uid}: ${QUARANTINE_CAUSES[event.node.reason]}. ` +
-          'It can return only as a new incarnation: restart its process, or enable `rejoin`',
+        `the incarnation ${event.node.uid} of ${nodeText(event.node)} is quarantined: ${QUARANTINE_CAUSES[event.node.reason]}. ` +
+          'A node that has restarted or rejoined is a new incarnation, and is not affected',
       )
     case 'thisNodeQuarantined':
       return {
         level: 'error',
-        text: `${nodeText(event.by)} has quarantined this node: ${QUARANTINE_CAUSES[event.reason]}. It can return only as a new incarnation: restart this process, or enable \`rejoin\``,
+        text: `${nodeText(event.by)} has quarantined this node: ${QUARANTINE_CAUSES[event.reason]}. It can return only as a new incarnation. With \`rejoin\` it does so by itself; otherwise restart this process`,
       }
     case 'terminated':
       return info(`watched node ${nodeText(event.node)} has terminated: ${event.cause}`)

@@ -110,9 +110,15 @@ export class ExplainText {
     )
   }
 
-  quarantined({ reason, returnedAs }: QuarantineFacts): string {
-    const outcome = returnedAs === undefined ? COMES_BACK : `it is back as uid ${returnedAs}`
+  quarantined({ reason, returnedAs, uid, nodeId }: QuarantineFacts): string {
+    const outcome = returnedAs === undefined ? this.#returnOf(uid, nodeId) : `it is back as uid ${returnedAs}`
     return `${quarantineCauseText(reason)}; ${outcome}`
+  }
+
+  /** A node that has already restarted needs no remedy. */
+  #returnOf(uid: Uid, nodeId: string): string {
+    const successor = this.#facts.admissions.find((one) => one.nodeId === nodeId && one.uid !== uid)
+    return successor === undefined ? COMES_BACK : `it is joining again as uid ${successor.uid}`
   }
 
   /** Describes a member's reachability by the most severe cause that applies. */
@@ -122,7 +128,7 @@ export class ExplainText {
     const silent = accusers.filter((a) => a.status === 'unreachable').map((a) => a.observer)
     const refusing = accusers.filter((a) => a.quarantine !== 'none').map((a) => a.observer)
     if (refusing.length > 0)
-      return `${reachability} for ${since}: quarantined by ${this.#some(refusing)}, so ${COMES_BACK}`
+      return `${reachability} for ${since}: quarantined by ${this.#some(refusing)}, so ${this.#returnOf(member.uid, member.nodeId)}`
     if (reachability === 'stalled')
       return `stalled for ${since}: its process is alive, but its event loop is blocked`
     if (reachability === 'unreachable') {

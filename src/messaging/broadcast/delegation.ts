@@ -258,6 +258,8 @@ export class Delegation {
       if (reply !== undefined) return this.take(request, reply)
     } catch (error) {
       if (isSkeinError(error) && error.code === 'ERR_SKEIN_TIMEOUT') return this.timeOut(request)
+      if (isSkeinError(error))
+        error.message = error.message.replaceAll(JSON.stringify(ASK_TOPIC), () => JSON.stringify(topic))
       // A delegate may have delivered the request already.
       return this.fail(
         request,

@@ -1,8 +1,10 @@
 /** Dispatches the one-way messages of one peer to their handlers. */
+
 import type { DataLane } from '../../transport/transport.js'
 import { isThenable } from '../bytes.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
+import { reportedTopic } from '../peers/dead-letters.js'
 import type { Link } from '../ports.js'
 import type { BorrowedBytes } from '../types.js'
 import { InboundContext } from './message-context.js'
@@ -70,7 +72,12 @@ export class InboundMessages {
     const handler =
       named?.handler ?? (named === undefined ? undefined : endpoint.topics.messageHandlerOf(named, to - from))
     if (handler === undefined) {
-      endpoint.notTaken('noHandler', link.sender, named?.name ?? '', to - from)
+      endpoint.notTaken(
+        'noHandler',
+        link.sender,
+        reportedTopic(named?.name ?? '', bytes, from, to),
+        to - from,
+      )
       return false
     }
     const view = endpoint.views.view(bytes, from, to) as BorrowedBytes

@@ -10,7 +10,7 @@ import type { Lane } from '../../transport/data/lane.js'
 import { DataKind, decodeTimeout, FailureCode } from '../../wire/data-frame.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS as LIMITS } from '../limits.js'
-import { DeadLetterBox } from '../peers/dead-letters.js'
+import { DeadLetterBox, reportedTopic } from '../peers/dead-letters.js'
 import type { Link } from '../ports.js'
 import type { InboundRequests } from '../requests/inbound-requests.js'
 import type { StreamTable } from '../streams/streams.js'
@@ -152,7 +152,7 @@ export class LaneInbox implements Work {
     for (const frame of waiting) {
       const { kind, topic, bytes, correlation } = frame
       waiting.withdraw(frame)
-      if (kind === MESSAGE) letters.add(topic!.name, bytes.length, false)
+      if (kind === MESSAGE) letters.add(reportedTopic(topic!.name, bytes), bytes.length, false)
       else link.requests.conclude(correlation)
     }
     letters.close()
@@ -292,7 +292,7 @@ export class LaneInbox implements Work {
   private skip(request: WaitingFrame): void {
     const { endpoint, sender } = this.link
     endpoint.counters.requestsIn += 1
-    endpoint.requestExpired(sender, request.topic!.name, request.bytes.length)
+    endpoint.requestExpired(sender, reportedTopic(request.topic!.name, request.bytes), request.bytes.length)
     this.waiting!.withdraw(request)
   }
 

@@ -1,14 +1,27 @@
-/** Emits the dead letters of one incident: individually up to `deadLettersEventsMax`, then as one summary. */
+/** Emits the dead letters of one incident: individually up to `deadLettersEventsMax`, then as sums by topic. */
 
-import { PUBLISHED_TOPIC, RESERVED_TOPICS } from '../dispatch/topics.js'
+import { PUBLISHED_TOPIC, RESERVED_TOPICS, UNIT_TOPIC } from '../dispatch/topics.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { DeadLetter, DeadLetterReason, Sender } from '../types.js'
 
+/** Further topics share one sum, with an empty topic. */
+const SUMS_MAX = 32
+
+/**
+ * Adds the application's name to a topic that all publications or all units share. It is at the start of the
+ * message: after three bytes of which the second is its length, or after a 16-bit length.
+ */
+export function reportedTopic(topic: string, bytes: Uint8Array, from = 0, to = bytes.length): string {
+  if (topic !== PUBLISHED_TOPIC && topic !== UNIT_TOPIC) return topic
+  const [first = 0, second = 0] = [bytes[from], bytes[from + 1]]
+  const [start, length] = topic === UNIT_TOPIC ? [from + 2, first | (second << 8)] : [from + 3, second]
+  if (length === 0 || start + length > to) return topic
+  return `${topic}/${Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString()}`
+}
+
 export class DeadLetterBox {
   private emitted = 0
-  private rest = 0
-  private restBytes = 0
-  private restMaybe = false
+  private readonly sums = new Map<string, Pick<DeadLetter, 'count' | 'bytes' | 'maybeDelivered'>>()
 
   constructor(
     private readonly endpoint: { deadLetter(letter: DeadLetter): void },
@@ -17,22 +30,25 @@ export class DeadLetterBox {
   ) {}
 
   add(topic: string, bytes: number, maybeDelivered: boolean): void {
-    if (topic.startsWith(RESERVED_TOPICS) && topic !== PUBLISHED_TOPIC) return
+    if (topic.startsWith(RESERVED_TOPICS) && !topic.startsWith(PUBLISHED_TOPIC)) return
     if (this.emitted < MESSAGING_LIMITS.deadLettersEventsMax) {
       this.emitted += 1
       this.endpoint.deadLetter({ ...this.base, topic, bytes, count: 1, maybeDelivered })
       return
     }
-    this.rest += 1
-    this.restBytes += bytes
-    this.restMaybe ||= maybeDelivered
+    const key = this.sums.has(topic) || this.sums.size < SUMS_MAX ? topic : ''
+    const sum = this.sums.get(key) ?? { count: 0, bytes: 0, maybeDelivered: false }
+    this.sums.set(key, {
+      count: sum.count + 1,
+      bytes: sum.bytes + bytes,
+      maybeDelivered: sum.maybeDelivered || maybeDelivered,
+    })
   }
 
   close(): void {
-    if (this.rest === 0) return
-    const { rest: count, restBytes: bytes, restMaybe: maybeDelivered } = this
-    this.rest = 0
-    this.endpoint.deadLetter({ ...this.base, topic: '', bytes, count, maybeDelivered })
+    const sums = [...this.sums]
+    this.sums.clear()
+    for (const [topic, sum] of sums) this.endpoint.deadLetter({ ...this.base, topic, ...sum })
   }
 
   private get base() {

@@ -36,7 +36,7 @@ import { OutboundRequests } from '../requests/outbound-requests.js'
 import { requestChannel } from '../requests/request-tracing.js'
 import { StreamTable } from '../streams/streams.js'
 import type { MessageStream, RequestOptions, Sender, SendOptions, StreamOptions } from '../types.js'
-import { DeadLetterBox } from './dead-letters.js'
+import { DeadLetterBox, reportedTopic } from './dead-letters.js'
 import { Transfers } from './transfers.js'
 
 const {
@@ -526,7 +526,8 @@ export class PeerLink implements DispatchingLink {
       return this.requests.reject(frame.correlation, (what) => unsentAtEnd(this.sender, reason, what))
     // Requests, transfers and streams report their own failures.
     if (frame.kind !== MESSAGE) return
-    this.deadLetters(reason).add(topic, frame.to - frame.from, frame.sent)
+    const { bytes, from, to, sent } = frame
+    this.deadLetters(reason).add(reportedTopic(topic, bytes, from, to), to - from, sent)
   }
 
   deadLetters(reason: AssociationEnd): DeadLetterBox {

@@ -4,6 +4,7 @@
  * limiting the transfers in progress: frames arrive in order, so these are exactly the ones that the peer
  * holds.
  */
+
 import type { AssociationEnd } from '../../transport/data/association.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import {
@@ -18,6 +19,7 @@ import type { Topic } from '../dispatch/topics.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link, Refusal } from '../ports.js'
+import { reportedTopic } from './dead-letters.js'
 
 const CHUNK_BYTES = DATA_LIMITS.frameBodyBytesMax - CHUNK_HEAD_BYTES
 /**
@@ -253,7 +255,8 @@ export class Transfers {
       const { kind, topic, bytes, sent } = message
       this.waitingBytes -= unsentOf(message)
       if (kind === DataKind.response) this.responseBytes -= bytes.length
-      if (kind === DataKind.message) this.link.deadLetters(reason).add(topic, bytes.length, sent > 0)
+      if (kind === DataKind.message)
+        this.link.deadLetters(reason).add(reportedTopic(topic, bytes), bytes.length, sent > 0)
     }
     this.begun = this.begun.filter((message) => !isLost(message))
     this.waiting = this.waiting.filter((message) => !isLost(message))
@@ -279,7 +282,8 @@ export class Transfers {
     if (message.isCanceled) this.link.writeCancel(this.link.lane('large'), message.correlation)
     // A lost request or response rejects the caller's promise, so it needs no dead letter.
     if (message.kind !== DataKind.message) return
-    this.handed.push({ id: message.id, topic: message.topic, bytes: message.bytes.length, endPosition })
+    const { id, topic, bytes } = message
+    this.handed.push({ id, topic: reportedTopic(topic, bytes), bytes: bytes.length, endPosition })
   }
 
   private forgetAcknowledged(position: number): void {

@@ -2,9 +2,11 @@
  * Moves messages that were never sent from one link to another, after a new incarnation is found at the
  * address.
  */
+
 import { DataKind } from '../../wire/data-frame.js'
 import { decodeHeaders } from '../headers.js'
 import type { PendingRequest } from '../requests/request-table.js'
+import { reportedTopic } from './dead-letters.js'
 import type { PeerLink } from './peer-link.js'
 import type { Queued } from './transfers.js'
 
@@ -84,7 +86,7 @@ export function passOn(unsent: readonly Unsent[], link: PeerLink): void {
       link.post(DataKind.message, topic, 0, bytes, options)
     } catch {
       // The original `send` has returned, so report the failure as a dead letter.
-      link.deadLetters('peerReset').add(topic, bytes.length, false)
+      link.deadLetters('peerReset').add(reportedTopic(topic, bytes), bytes.length, false)
     }
   }
   link.closeLetters()

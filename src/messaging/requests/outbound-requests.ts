@@ -22,7 +22,7 @@ import {
   timeoutError,
   tooManyRequests,
   UnsentError,
-  withLookupFailure,
+  withCause,
 } from '../failures.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
@@ -208,8 +208,15 @@ export class OutboundRequests {
     const { association, sender } = this.link
     const reported = association.lacksDescriptors
       ? forLackOfDescriptors(error, sender, whatOf({ topic }))
-      : withLookupFailure(error, sender, association.lookupFailure)
+      : withCause(error, this.dialFault())
     reject(about(reported, sender, topic, maybeHandled))
+  }
+
+  private dialFault(): string | undefined {
+    const { association, sender, endpoint } = this.link
+    return association.lookupFailure === undefined
+      ? endpoint.certificateNote?.(sender.address)
+      : `the DNS lookup of ${sender.address.host} failed (${association.lookupFailure})`
   }
 
   private sendCancel(correlation: number, { isLarge }: PendingRequest): void {
@@ -263,7 +270,7 @@ export class OutboundRequests {
     const leftMs = Math.max(0, Math.round(association.gatedUntilMs - this.link.endpoint.plane.nowMs()))
     const { sender } = this.link
     const why = `cannot connect to ${peerText(sender)}; the next attempt is in ${leftMs} ms`
-    throw withLookupFailure(new UnsentError(sender, why), sender, association.lookupFailure)
+    throw withCause(new UnsentError(sender, why), this.dialFault())
   }
 
   onResponse(correlation: number, bytes: Uint8Array, from: number, to: number): void {

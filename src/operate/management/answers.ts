@@ -181,7 +181,7 @@ export class Answers {
     const cluster = this.cluster
     if (this.#closed) return ENDED
     if (cluster === undefined || this.#isOutside) return this.#absence()
-    return whyNotReady(cluster.state)
+    return whyNotReady(cluster.state) ?? cluster.health().why
   }
 
   get #isOutside(): boolean {

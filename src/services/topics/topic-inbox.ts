@@ -135,7 +135,7 @@ function isUnhandled(error: unknown): boolean {
   return error instanceof RequestDeclined || refusedIssues(error) !== undefined
 }
 
-/** Builds a dead letter that names the topic. Those of the messaging layer name only `PUBLISHED_TOPIC`. */
+/** Builds a dead letter that names the topic. */
 export function lostMessage(
   reason: DeadLetterReason,
   { uid, nodeId, address }: Sender,

@@ -34,7 +34,7 @@ import { onMemberArrival } from './lifecycle/late-snapshots.js'
 import { UnitSupervisor } from './lifecycle/supervisor.js'
 import { UNIT_LIMITS } from './limits.js'
 import { OwnerRecords } from './owner-records.js'
-import { recordedShardCount } from './sharding/shard-count.js'
+import { mismatchError } from './sharding/shard-count.js'
 import type { UnitProgram } from './unit.js'
 
 /** The reserved topic of messages to units. */
@@ -178,6 +178,17 @@ export class UnitService {
   /** The members without whose reports this node, as the coordinator, assigns nothing. */
   get awaited(): readonly Uid[] {
     return this.#machine.awaited
+  }
+
+  /** Why this node cannot run a group that it offers. Only another configuration ends that. */
+  get fault(): string | undefined {
+    const [group] = this.#machine.mismatched
+    if (group !== undefined) return `this node cannot run ${group}: ${this.#mismatchOf(group).message}`
+    for (const [name, { program }] of this.#groups) {
+      const fault = program.fault?.()
+      if (fault !== undefined) return `this node cannot run ${name}: ${fault}`
+    }
+    return undefined
   }
 
   /** Loads the stored term before the node joins. Rejects with `ERR_SKEIN_STORAGE`. */
@@ -457,7 +468,7 @@ export class UnitService {
     if (effect.type === 'complete') return this.exclusive.leaseChanged()
     if (effect.type === 'storeTerm') return this.#terms?.store(effect.term)
     if (effect.type === 'endTerm') return this.#parts.authority.endTerm(effect.term)
-    if (effect.type === 'differs') return this.#reportMismatch(effect.group)
+    if (effect.type === 'differs') return this.reportFailure(effect.group, this.#mismatchOf(effect.group))
     const { unit } = effect
     if (effect.type === 'stop') return this.#supervisors.get(unit)?.stop(effect.reason)
     const { program } = this.#groups.get(effect.group) as Group
@@ -473,17 +484,8 @@ export class UnitService {
     })
   }
 
-  /** Reports that this node gets no unit of the group, because its offer conflicts with an older member's. */
-  #reportMismatch(group: string): void {
-    const expected = `the same kind of unit with the same number of shards as on members that have offered ${group} for longer`
-    const [own, theirs] = [
-      this.#groups.get(group)?.offer.shards,
-      recordedShardCount(this.#parts.directory, group),
-    ]
-    const counts =
-      theirs === undefined ? '' : ` (${own} here, ${theirs} there). Restart this node with shards: ${theirs}`
-    const error = new InvalidOptionError('name', group, expected + counts)
-    this.reportFailure(group, error)
+  #mismatchOf(group: string): Error {
+    return mismatchError(this.#parts.directory, group, this.#groups.get(group)?.offer.shards)
   }
 
   #supervise(unit: string, program: UnitProgram, given: number): UnitSupervisor {

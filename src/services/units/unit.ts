@@ -66,6 +66,8 @@ export interface UnitProgram {
   readonly mayRunInStart?: boolean
   /** How long it may take to start, and to stop. Undefined: it is waited for until the node shuts down. */
   readonly abandonAfterMs?: number | undefined
+  /** Why no unit of the group can start with this node's configuration, if that is known. */
+  fault?(): string | undefined
   /** Called for each message that is refused because the unit is stopping. */
   refused?(unit: string, bytes: Uint8Array): void
   /** `saveState` is for units that implement `save`. It is undefined if the unit is not persisted. */

@@ -128,7 +128,10 @@ describe('a request', () => {
     const cause = new SkeinError(`ERR_SKEIN_${code}`, 'cut', { retryable })
     node.calls[0]?.fail(cause)
     expect(await outcome(answer)).toMatchObject({
-      ...saying(code, 'true to allow retries. cut'),
+      ...saying(
+        code,
+        'failed: cut. It may have been handled, so it is not sent again. If handling it twice is harmless',
+      ),
       cause,
       retryable,
     })

@@ -90,6 +90,11 @@ export class AllocationMachine {
     return this.#coordinator.awaited
   }
 
+  /** The groups in which this member's offer conflicts with an older member's. */
+  get mismatched(): readonly string[] {
+    return this.#runner.mismatched
+  }
+
   /** The units that may be running here. */
   get holds(): readonly string[] {
     return this.#runner.holds

@@ -67,6 +67,11 @@ export class Runner {
     return [...this.#holds.keys()]
   }
 
+  /** The offered groups that the coordinator has refused. */
+  get mismatched(): readonly string[] {
+    return this.#mismatched.filter((group) => this.#offers.has(group))
+  }
+
   /** True if no unit runs here and the coordinator has acknowledged that. */
   get isReleased(): boolean {
     return this.#holds.size === 0 && this.#heard === this.#report

@@ -2,7 +2,7 @@
 import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../../errors.js'
 import { InvalidMessageError } from '../../../messaging/codecs/invalid-message.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
-import { CutOffError, UnsentError } from '../../../messaging/failures.js'
+import { CutOffError, causeIn, UnsentError } from '../../../messaging/failures.js'
 import { SERVICE_LIMITS } from '../../topics/limits.js'
 import { STARTING } from '../lifecycle/errors.js'
 import { type Addressee, textOfAddressee } from '../unit-names.js'
@@ -53,7 +53,8 @@ const TOPIC = JSON.stringify(UNIT_TOPIC)
 
 /** The reason why an attempt was declined, or an empty string. */
 export function refusalOf(error: unknown): string {
-  if (error instanceof UnsentError) return 'this node cannot connect to it; check the network between the two'
+  if (error instanceof UnsentError)
+    return `this node cannot connect to it; ${causeIn(error) ?? 'check the network between the two'}`
   if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return ''
   const said = error.message.slice(error.message.indexOf(TOPIC) + TOPIC.length)
   return /^: (.*); the request was not handled$/s.exec(said)?.[1] ?? ''
@@ -83,9 +84,16 @@ function textFor(to: Addressee, message: string): string {
 /** The error for a message whose connection failed in flight. It keeps the code of `error`. */
 export function broken(to: Addressee, error: unknown): unknown {
   if (!isSkeinError(error)) return error
+  // The messaging layer's own advice is for a plain request.
+  const failure = textFor(to, error.message).replace(
+    /\. (It may have been handled|Send to the node again).*/s,
+    '',
+  )
+  const cause = causeIn(error)
+  const what = failure.includes(aMessage(to)) ? failure : `${aMessage(to)} failed: ${failure}`
   return new SkeinError(
     error.code,
-    `${aMessage(to)} may have been handled, and is not sent again: set idempotent: true to allow retries. ${textFor(to, error.message)}`,
+    `${what}${cause === undefined ? '' : `; ${cause}`}. It may have been handled, so it is not sent again. If handling it twice is harmless, set idempotent: true to allow retries`,
     { cause: error, retryable: error.retryable },
   )
 }

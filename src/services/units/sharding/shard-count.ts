@@ -34,6 +34,15 @@ export function recordedShardCount(directory: Pick<Directory, 'get'>, name: stri
   return asCount(directory.get(SHARD_COUNT_PREFIX + name)?.value)
 }
 
+/** The error of a node whose offer conflicts with an older member's. */
+export function mismatchError(directory: Directory, name: string, own: number | undefined): Error {
+  const expected = `the same kind of unit with the same number of shards as on members that have offered ${name} for longer`
+  const theirs = recordedShardCount(directory, name)
+  const counts =
+    theirs === undefined ? '' : ` (${own} here, ${theirs} there). Restart this node with shards: ${theirs}`
+  return new InvalidOptionError('name', name, expected + counts)
+}
+
 function asCount(value: unknown): number | undefined {
   return Number.isInteger(value) && Number(value) >= 1 && Number(value) <= UNIT_LIMITS.shardsMax
     ? Number(value)
@@ -42,12 +51,19 @@ function asCount(value: unknown): number | undefined {
 
 export class ShardCount {
   #check: Promise<void> | undefined
+  #mismatch: Error | undefined
 
   constructor(
     private readonly name: string,
     private readonly shards: number,
     private readonly ports: ShardCountPorts,
   ) {}
+
+  /** Set if the last check has found entities in another number of shards. */
+  get fault(): string | undefined {
+    const isResolved = recordedShardCount(this.ports.directory, this.name) === this.shards
+    return isResolved ? undefined : this.#mismatch?.message
+  }
 
   /** To be awaited before a shard starts. Rejects with `ERR_SKEIN_INVALID_OPTION` on a mismatch. */
   async verify(shard: string, fence: number): Promise<void> {
@@ -72,12 +88,14 @@ export class ShardCount {
     const known = recordedShardCount(ports.directory, name)
     if (known === shards) return
     const stored = ports.snapshots && (await this.#storedCount((await this.#readFromStore()) ?? known))
-    if (stored !== undefined && stored !== shards)
-      throw new InvalidOptionError(
+    if (stored !== undefined && stored !== shards) {
+      this.#mismatch = new InvalidOptionError(
         'shards',
         shards,
         `${stored}, because the stored entities of ${name} are in ${stored} shards. Nothing was changed. Restart with shards: ${stored}, or copy the entities to a new name`,
       )
+      throw this.#mismatch
+    }
     ports.directory.put(SHARD_COUNT_PREFIX + name, shards)
   }
 

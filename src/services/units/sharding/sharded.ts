@@ -94,6 +94,7 @@ export function sharded(
     isPersisted,
     refused: (shard, bytes) => running.get(shard)?.refused(bytes),
     intervalMs,
+    fault: () => count?.fault,
     start: async (context, kept, saveState) => {
       if (count !== undefined) await count.verify(context.name, context.fence)
       const entities = new Entities(factory, context, kept, {
