@@ -76,7 +76,7 @@ it('is not ready while its certificate has expired', async () => {
 it("names the expired certificate in the caller's error", async () => {
   const { node: a } = await start({ tls: good })
   const { node: b } = await start({ tls: good, seeds: [a.self.address] })
-  b.handle('never', () => new Promise(() => {}))
+  b.handle('never', () => new Promise<void>(() => {}))
   const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 40 * 86_400_000)
   onTestFinished(() => now.mockRestore())
   await expect(a.request(b.self, 'never', '', { timeoutMs: 50 })).rejects.toThrow(
