@@ -2,12 +2,21 @@
 import { expect, test } from 'vitest'
 import { clusterFacts } from '../../../src/cli/operate/explain-lines.js'
 import type { Cluster } from '../../../src/index.js'
+import { ClusterView } from '../../../src/operate/management/dashboard/view/cluster-view.js'
+import { findings } from '../../../src/operate/management/dashboard/view/findings.js'
 import { testCluster } from '../../../src/subpaths/testing.js'
 
 const textOn = (node: Cluster) =>
   clusterFacts(node.explain())
     .flatMap(([, lines]) => lines)
     .join('\n')
+function problemsOn(node: Cluster): string {
+  const view = new ClusterView()
+  view.explain(node.explain(), 0)
+  return findings(view)
+    .map(({ why }) => why)
+    .join('\n')
+}
 const waitsOf = (node: Cluster) => node.explain().waits?.listed ?? []
 
 /** The oldest member runs the singleton `job`, and holds the lock `held`. */
@@ -36,6 +45,7 @@ test('the work of a crashed member waits for that member, until it has moved', a
     ])
     expect(textOn(node)).toMatch(/2 callers of lock "held" have waited 7\.\d s for the holder node-0/)
     expect(textOn(node)).toMatch(/node-0 .* move when it is downed .*the lease ends within/)
+    expect(problemsOn(node)).toMatch(/unit "job" has waited 7\.\d s for the owner node-0/)
     expect(node.explain().authority?.why).toMatch(/^some work waits for node-0/)
   }
   await cluster.advanceUntil(Promise.all(locks))
@@ -68,6 +78,19 @@ test('a node that is cut off waits for a lease', async () => {
   await cluster.advanceUntil(expired)
   await cluster.advance(1500)
   expect(waitsOn(0)).toMatchObject([{ name: 'job', reason: 'lease', forMs: expect.closeTo(1500, -2) }])
+})
+
+test('an election that cannot finish is named, with the lock that waits for it', async () => {
+  await using run = await atWork()
+  const { cluster } = run
+  const [a, b, c, d] = cluster.nodes
+  for (const node of [a, b, c]) cluster.crash(node)
+  d.lock('free').catch(() => {})
+  await cluster.advance(6000)
+  for (const text of cluster.nodes.slice(3).flatMap((node) => [textOn(node), problemsOn(node)])) {
+    expect(text).toMatch(/until node-3 .* is elected as coordinator \(waiting for \d/)
+    expect(text).toMatch(/lock "free" has waited \d/)
+  }
 })
 
 test('contention is listed on the node of the caller, and is not shared', async () => {
