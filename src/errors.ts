@@ -51,6 +51,8 @@ export type SkeinErrorCode =
    * A value does not match its `message()` schema; see `issues`. An invalid input does not reach the handler.
    */
   | 'ERR_SKEIN_INVALID_MESSAGE'
+  /** The typed state of a unit or entity fails its schema, or cannot be serialized or loaded. */
+  | 'ERR_SKEIN_INVALID_STATE'
   /** The peer reset a stream before it was complete. */
   | 'ERR_SKEIN_STREAM_RESET'
   /** No member matches the reference. Nothing changed. */

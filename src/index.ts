@@ -122,6 +122,7 @@ export {
   message,
 } from './messaging/codecs/message-type.js'
 export type { Shape, StandardSchema } from './messaging/codecs/shape.js'
+export type { MessageStreamHandler, StreamSource } from './messaging/codecs/typed-stream.js'
 export type { Call, Interceptor } from './messaging/dispatch/interceptors.js'
 export type { MessagingEvent } from './messaging/endpoint.js'
 export type { MessageHeaders } from './messaging/headers.js'
@@ -153,9 +154,11 @@ export type { ListenOptions, Registration } from './messaging/registration.js'
 export type { RequestTrace } from './messaging/requests/request-tracing.js'
 export type { Router, RouterCounters } from './messaging/routing/router.js'
 export type {
+  RoleRouterOptions,
   RouterOptions,
   RouterRequestOptions,
   RouterSendOptions,
+  RouterStreamOptions,
 } from './messaging/routing/router-options.js'
 export type { RoutingStrategyName } from './messaging/routing/strategy.js'
 export {
@@ -169,7 +172,7 @@ export {
 export { describeOptions } from './node/describe-join-options.js'
 export { type JoinOptions, joinCluster } from './node/join-cluster.js'
 export { optionsFromEnv } from './node/settings/from-env.js'
-export type { Cluster } from './node/skein-node.js'
+export type { Cluster, UnitCalls } from './node/skein-node.js'
 export { type ControlOptions, type ControlSocket, serveControl } from './operate/control-socket/server.js'
 export type { ManagementOptions } from './operate/management/options.js'
 export { InvalidOptionError } from './options/invalid-option.js'
@@ -207,6 +210,13 @@ export type {
   SingletonHandle,
   SingletonOptions,
 } from './services/units/singleton.js'
+export type {
+  StatefulEntityContext,
+  StatefulHostOptions,
+  StatefulShardedOptions,
+  StatefulSingletonOptions,
+  StateOptions,
+} from './services/units/state/options.js'
 export type { UnitAnswer, UnitContext } from './services/units/unit.js'
 export type * from './subpaths/deprecated-types.js'
 export type {

@@ -23,7 +23,11 @@ import { logEvent, StallReach } from '../messaging/peers/stalled-lanes.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
 import type { RoutedState } from '../messaging/routing/routees.js'
 import { createRouter, type Router } from '../messaging/routing/router.js'
-import { type RouterOptions, resolveRouterOptions } from '../messaging/routing/router-options.js'
+import {
+  type RoleRouterOptions,
+  type RouterOptions,
+  resolveRouterOptions,
+} from '../messaging/routing/router-options.js'
 import type { PreparedTransport } from '../messaging/standalone.js'
 import { abortSignal, callable } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
@@ -173,7 +177,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   override request<Out>(
     to: NodeReference,
     topic: AnyTopic,
-    value: unknown,
+    value?: unknown,
     options?: RequestOptions,
   ): Promise<Out> {
     return this.#recovery.request(
@@ -188,7 +192,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     return this.#recovery.protect(super.peer(to))
   }
 
-  router(role: string, options: RouterOptions = {}): Router {
+  router(role?: string | RoleRouterOptions, options: RouterOptions = {}): Router {
     this.#refuseIfClosed()
     const router = createRouter(resolveRouterOptions(role, options), {
       state: () => this.#state,
@@ -197,6 +201,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       messaging: {
         send: (to, topic, bytes, options) => this.#linkTo(to).send(topic, bytes, options),
         request: (to, topic, bytes, options) => this.#linkTo(to).request(topic, bytes, options),
+        stream: (to, topic, source, options) => this.#linkTo(to).stream(topic, source, options),
       },
       reach: new StallReach(this.#endpoint.plane.health),
       requestTimeoutMs: this.#endpoint.options.requestTimeoutMs,

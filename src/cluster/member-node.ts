@@ -19,7 +19,7 @@ import type { AnyTopic } from '../messaging/messenger.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { type Registration, registered } from '../messaging/registration.js'
 import type { Router } from '../messaging/routing/router.js'
-import type { RouterOptions } from '../messaging/routing/router-options.js'
+import type { RoleRouterOptions, RouterOptions } from '../messaging/routing/router-options.js'
 import { integer } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { plainTls } from '../options/network.js'
@@ -170,6 +170,10 @@ export class MemberNode extends NodeEvents implements Membership {
 
   get state(): ClusterState {
     return this.#incarnations.state
+  }
+
+  get members(): readonly Member[] {
+    return this.state.members
   }
 
   /** The current incarnation. */
@@ -355,7 +359,7 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#members.requestAll(topic, value, options) as Answers<Out>
   }
 
-  router(role: string, options: RouterOptions = {}): Router {
+  router(role?: string | RoleRouterOptions, options: RouterOptions = {}): Router {
     this.refuseIfEnded()
     return this.#members.router(role, options)
   }

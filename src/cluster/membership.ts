@@ -10,7 +10,7 @@ import type { MessageHeaders } from '../messaging/headers.js'
 import type { Messaging } from '../messaging/messaging.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
 import type { Router } from '../messaging/routing/router.js'
-import type { RouterOptions } from '../messaging/routing/router-options.js'
+import type { RoleRouterOptions, RouterOptions } from '../messaging/routing/router-options.js'
 import type { CertificateOptions, DataLane, PeerStatus } from '../transport/transport.js'
 import type { DeathWatchHandle, WatchOptions } from './death-watches.js'
 import type { DetectionReport } from './detection/report.js'
@@ -58,6 +58,8 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   readonly self: Member
   /** The cluster as this node sees it: immutable, and the same object until something changes. */
   readonly state: ClusterState
+  /** Short for `state.members`: all members, including this node and unreachable ones. */
+  readonly members: readonly Member[]
   /**
    * Resolves with the state once `predicate` returns true. It is evaluated now and after each change. Rejects
    * with the predicate's error, `ERR_SKEIN_TIMEOUT`, `ERR_SKEIN_ABORTED` or `ERR_SKEIN_CLOSED`.
@@ -236,6 +238,8 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
    * ```
    */
   requestAll(topic: string, bytes: Payload, options?: RequestAllOptions): Answers
+  /** Creates a load balancer over all reachable members, including this node. */
+  router(options?: RoleRouterOptions): Router
   /** Creates a load balancer over the reachable members with `role`. Throws `ERR_SKEIN_INVALID_OPTION`. */
   router(role: string, options?: RouterOptions): Router
   /**

@@ -46,7 +46,12 @@ export interface ServiceCluster {
   send(to: Recipient, topic: string, bytes: Payload, options?: SendOptions): boolean
   peer(to: Recipient): Pick<Peer, 'drain'>
   request(to: Recipient, topic: string, bytes: Payload, options?: RequestOptions): Promise<Uint8Array>
-  stream(to: Recipient, topic: string, source: AsyncIterable<Payload>, options?: StreamOptions): MessageStream
+  stream(
+    to: Recipient,
+    topic: string,
+    source: AsyncIterable<Payload> | undefined,
+    options?: StreamOptions,
+  ): MessageStream
 }
 
 export interface ServiceRuntime {

@@ -7,7 +7,9 @@
  * can overtake them. A message that cannot be confirmed as delivered is reported as a dead letter.
  */
 import type { Payload } from './bytes.js'
+import type { TypedStream } from './codecs/codec-messaging.js'
 import type { Fixed, Handleable, MessageHandler, Sendable } from './codecs/message-type.js'
+import type { MessageStreamHandler, StreamSource } from './codecs/typed-stream.js'
 import type { MessageHeaders } from './headers.js'
 import type { ListenOptions, Registration } from './registration.js'
 import type {
@@ -41,6 +43,12 @@ export interface Peer {
    * `_OUTBOX_FULL` or `_CLOSED`. `error.maybeHandled` is false if the handler certainly did not run.
    */
   request(topic: string, bytes: Payload, options?: RequestOptions): Promise<Uint8Array>
+  /** Opens a stream of values. See `Messaging.stream`. */
+  stream<Given, Out>(
+    type: Sendable<Given, Out>,
+    source?: StreamSource<Fixed<Given>>,
+    options?: StreamOptions,
+  ): TypedStream<Out>
   /**
    * Opens a bidirectional stream and reads `source` as fast as the peer consumes it. Throws
    * `ERR_SKEIN_OUTBOX_FULL`, `_ABORTED` or `_CLOSED` without opening it. An open stream can fail with
@@ -74,6 +82,8 @@ export interface Messaging<To> {
     value: Fixed<Given>,
     options?: RequestOptions,
   ): Promise<Out>
+  /** Sends a typed request whose input is `void`. */
+  request<Out>(to: To, type: Sendable<void, Out>): Promise<Out>
   /**
    * Sends a request and resolves with the response bytes; decode them with `text()` or `json()`. Rejects with
    * `ERR_SKEIN_UNREACHABLE`, `_QUARANTINED`, `_TIMEOUT` (after 10 s by default), `_NO_HANDLER`, `_BUSY`,
@@ -81,6 +91,16 @@ export interface Messaging<To> {
    * the handler certainly did not run.
    */
   request(to: To, topic: string, bytes: Payload, options?: RequestOptions): Promise<Uint8Array>
+  /**
+   * Sends the values of `source`, such as `[value]`, and yields those of the handler. An invalid response
+   * throws `ERR_SKEIN_INVALID_MESSAGE` in the read loop. Fails like the overload for bytes.
+   */
+  stream<Given, Out>(
+    to: To,
+    type: Sendable<Given, Out>,
+    source?: StreamSource<Fixed<Given>>,
+    options?: StreamOptions,
+  ): TypedStream<Out>
   /** Opens a bidirectional stream. Read the result with `for await`. See `Peer.stream` for the errors. */
   stream(to: To, topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream
   /** Returns a handle to one peer, for repeated sends and for back-pressure: `await peer(to).drain()`. */
@@ -100,6 +120,12 @@ export interface Messaging<To> {
    * borrows its bytes; see `copyBytes`. Throws `ERR_SKEIN_INVALID_OPTION` if the topic already has a handler.
    */
   handle(topic: string, handler: Handler, options?: ListenOptions): Registration
+  /** Registers the stream handler of a `message()` type. An invalid input throws in its read loop. */
+  handleStream<In, Answered>(
+    type: Handleable<In, Answered>,
+    handler: NoInfer<MessageStreamHandler<In, Answered>>,
+    options?: ListenOptions,
+  ): Registration
   /** Registers the stream handler of a topic (one per topic) and returns a function that removes it. */
   handleStream(topic: string, handler: StreamHandler, options?: ListenOptions): Registration
 }

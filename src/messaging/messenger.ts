@@ -7,12 +7,12 @@ import type { Payload } from './bytes.js'
 import { checkRequest, checkSend, checkStream } from './call-options.js'
 import { type AnyMessageType, handlerOf, type MessageHandler, typeOf } from './codecs/message-type.js'
 import { payloadOf } from './codecs/shape.js'
+import { type MessageStreamHandler, openStream, streamHandlerOf } from './codecs/typed-stream.js'
 import type { Interceptor } from './dispatch/interceptors.js'
 import { isSystemTopic, type TopicTable } from './dispatch/topics.js'
 import { about } from './failures.js'
 import type {
   Handler,
-  MessageStream,
   Messaging,
   Peer,
   RequestOptions,
@@ -56,7 +56,7 @@ export abstract class Messenger<To> implements Messaging<To> {
     return this.#linkFor(to, type.topic).send(type.topic, payloadOf(type.input, value), options)
   }
 
-  request<Out>(to: To, topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
+  request<Out>(to: To, topic: AnyTopic, value?: unknown, options?: RequestOptions): Promise<Out> {
     try {
       const type = typeof topic === 'string' ? undefined : typeOf(topic)
       if (options !== undefined) checkRequest(options, topic)
@@ -73,9 +73,11 @@ export abstract class Messenger<To> implements Messaging<To> {
     }
   }
 
-  stream(to: To, topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream {
+  stream<Stream>(to: To, topic: AnyTopic, source?: unknown, options?: StreamOptions): Stream {
     if (options !== undefined) checkStream(options, topic)
-    return this.#linkFor(to, topic, true).stream(topic, source, options)
+    return openStream(topic, source, (name, chunks) =>
+      this.#linkFor(to, name, true).stream(name, chunks, options),
+    )
   }
 
   peer(to: To): Peer {
@@ -96,8 +98,17 @@ export abstract class Messenger<To> implements Messaging<To> {
     return registered(() => this.#topics.handle(type.topic, typed), signal)
   }
 
-  handleStream(topic: string, handler: StreamHandler, options?: ListenOptions): Registration {
-    return registered(() => this.#topics.handleStream(topic, handler), signalOf(options))
+  handleStream(
+    topic: AnyTopic,
+    handler: MessageStreamHandler<never, unknown>,
+    options?: ListenOptions,
+  ): Registration {
+    const signal = signalOf(options)
+    if (typeof topic === 'string')
+      return registered(() => this.#topics.handleStream(topic, handler as StreamHandler), signal)
+    const type = typeOf(topic)
+    const typed = streamHandlerOf(type, handler as MessageStreamHandler<unknown, unknown>)
+    return registered(() => this.#topics.handleStream(type.topic, typed), signal)
   }
 
   use(interceptor: Interceptor, options?: ListenOptions): Registration {
@@ -153,9 +164,9 @@ class NamedPeer<To> implements Peer {
     }
   }
 
-  stream(topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream {
+  stream<Stream>(topic: AnyTopic, source?: unknown, options?: StreamOptions): Stream {
     if (options !== undefined) checkStream(options, topic)
-    return this.#current(topic).stream(topic, source, options)
+    return openStream(topic, source, (name, chunks) => this.#current(name).stream(name, chunks, options))
   }
 
   get writableNeedDrain(): boolean {

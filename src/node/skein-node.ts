@@ -18,7 +18,7 @@ import type { Membership } from '../cluster/membership.js'
 import type { NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { ResolvedOptions } from '../cluster/options/member-options.js'
 import type { UniqueAddress } from '../core/model/address.js'
-import { oneOf } from '../options/checks.js'
+import { callable, oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { createServices, type ServiceDisk, type Services } from '../services/assembly/services.js'
 import type { Directory } from '../services/directory/directory.js'
@@ -46,7 +46,16 @@ import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../servi
 import { recordedShardCount } from '../services/units/sharding/shard-count.js'
 import { type Sharded, type ShardedOptions, sharded } from '../services/units/sharding/sharded.js'
 import { type SingletonDefinition, type SingletonHandle, singleton } from '../services/units/singleton.js'
+import type {
+  StatefulHostOptions,
+  StatefulShardedOptions,
+  StatefulSingletonOptions,
+} from '../services/units/state/options.js'
+import { entitiesWithState, hasState, unitWithState } from '../services/units/state/stateful.js'
 import type { CertificateOptions } from '../transport/transport.js'
+
+/** Sends messages to a declared unit, wherever it runs, like `cluster.unit(name)`. */
+export type UnitCalls = Pick<Unit, 'request' | 'send'>
 
 /** A running cluster member, as returned by `joinCluster`. */
 export interface Cluster extends TopicSource, Membership {
@@ -78,16 +87,49 @@ export interface Cluster extends TopicSource, Membership {
    * unit has no owner. Throws `ERR_SKEIN_INVALID_OPTION`.
    */
   unit(name: string): Unit
+  /** Runs a job with a persistent, typed `state` on this node. Otherwise like the overload with `snapshot`. */
+  host<State extends object>(name: string, options: StatefulHostOptions<State>): HostedUnit & UnitCalls
   /**
    * Runs a named, persisted unit on this node, from its last snapshot if there is one. The unit does not move
    * while this node is merely unreachable. By default a standby hands it back when this node returns. Throws
    * `ERR_SKEIN_INVALID_OPTION` or `_CLOSED`.
    */
-  host<State>(name: string, options: HostOptions<State>): HostedUnit
+  host<State>(name: string, options: HostOptions<State>): HostedUnit & UnitCalls
+  /** Accepts either form. The compiler reports a mistake against the last overload. */
+  host<State>(
+    name: string,
+    options: StatefulHostOptions<State & object> | HostOptions<State>,
+  ): HostedUnit & UnitCalls
+  /** Runs one instance in the cluster, with a persistent, typed `state`. Throws like `host`. */
+  singleton<State extends object>(
+    name: string,
+    options: StatefulSingletonOptions<State>,
+  ): HostedUnit & UnitCalls
   /** Runs one instance in the cluster, on the oldest member that declares this name. Throws like `host`. */
-  singleton(name: string, definition: SingletonDefinition): SingletonHandle
-  /** Distributes entities over the nodes that declare this name, one instance of each. Throws like `host`. */
-  sharded(name: string, options: ShardedOptions): Sharded
+  singleton(name: string, definition: SingletonDefinition): SingletonHandle & UnitCalls
+  /** Accepts either form. The compiler reports a mistake against the last overload. */
+  singleton<State extends object>(
+    name: string,
+    definition: StatefulSingletonOptions<State> | SingletonDefinition,
+  ): SingletonHandle & UnitCalls
+  /**
+   * Distributes entities over the nodes that declare this name, one instance per id. Give them a persistent,
+   * typed `state`, or a `factory`. Throws like `host`.
+   *
+   * ```ts
+   * const carts = cluster.sharded('carts', {
+   *   state: { items: [] as string[] },
+   *   handle: dispatch(on(add, (item, cart) => cart.items.push(item))),
+   * })
+   * await carts.entity('anna').request(add, 'pear')
+   * ```
+   */
+  sharded<State extends object>(
+    name: string,
+    options:
+      | (StatefulShardedOptions<State> & { factory?: never; remember?: never })
+      | (ShardedOptions & { state?: never }),
+  ): Sharded
   /**
    * Addresses the entities of `sharded(name)` without hosting any. Resolves once their number of shards is
    * known. Rejects with `ERR_SKEIN_TIMEOUT`, `_INVALID_OPTION` or `_CLOSED`.
@@ -105,6 +147,11 @@ export interface Cluster extends TopicSource, Membership {
    * ```
    */
   lock(name: string, options?: LockOptions): Promise<Lock>
+  /**
+   * Acquires the lock, runs `task`, and releases the lock when the task has settled. Resolves with the task's
+   * result. Rejects with its error, or like `lock`. The task should stop when `lock.signal` aborts.
+   */
+  withLock<T>(name: string, task: (lock: Lock) => T | PromiseLike<T>, options?: LockOptions): Promise<T>
   /** Like `lock`, but resolves with undefined if the lock is already held. */
   tryLock(name: string, options?: LockOptions): Promise<Lock | undefined>
   /**
@@ -239,18 +286,35 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#sessions.resume(after)
   }
 
-  host<State>(name: string, options: HostOptions<State>): HostedUnit {
+  host(name: string, given: object): HostedUnit & UnitCalls {
     this.refuseIfEnded()
-    return host(this.#services.units, name, options)
+    const options = hasState(given) ? unitWithState('host', name, given) : given
+    return this.#withCalls(host(this.#services.units, name, options as HostOptions<unknown>))
   }
 
-  singleton(name: string, definition: SingletonDefinition): SingletonHandle {
+  singleton(name: string, given: object): HostedUnit & UnitCalls {
     this.refuseIfEnded()
-    return singleton(this.#services.units, name, definition)
+    const { units } = this.#services
+    if (hasState(given))
+      return this.#withCalls(host(units, name, unitWithState('singleton', name, given), 'oldest'))
+    return this.#withCalls(singleton(units, name, given as SingletonDefinition) as HostedUnit)
   }
 
-  sharded(name: string, options: ShardedOptions): Sharded {
+  #withCalls(handle: HostedUnit): HostedUnit & UnitCalls {
+    const forward =
+      (method: keyof UnitCalls) =>
+      (...args: unknown[]) => {
+        const unit = this.unit(handle.name)
+        return Reflect.apply(unit[method], unit, args)
+      }
+    return Object.assign(handle, { request: forward('request'), send: forward('send') })
+  }
+
+  sharded(name: string, given: object): Sharded {
     this.refuseIfEnded()
+    const options = hasState(given)
+      ? entitiesWithState(name, given as StatefulShardedOptions<object>)
+      : (given as ShardedOptions)
     const { directory, snapshots } = this
     const stored = {
       directory,
@@ -271,6 +335,20 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return this.#takeLock(name, options, false) as Promise<Lock>
+  }
+
+  async withLock<T>(
+    name: string,
+    task: (lock: Lock) => T | PromiseLike<T>,
+    options?: LockOptions,
+  ): Promise<T> {
+    callable()(task, 'task')
+    const lock = await this.lock(name, options)
+    try {
+      return await task(lock)
+    } finally {
+      await lock.release()
+    }
   }
 
   tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {

@@ -3,7 +3,7 @@
  * in virtual time. `memoryNetwork` provides only the network, in real time.
  *
  * ```ts
- * await using test = await testCluster(3)
+ * await using test = await testCluster({ nodes: 3 })
  * const [a, b, c] = test.nodes
  * test.cut(a, [b, c])
  * await test.advance(30_000)
@@ -13,6 +13,7 @@
 import { spellingOf } from '../options/spelling.js'
 import '../platform/node-version.js'
 import { integer } from '../options/checks.js'
+import { InvalidOptionError } from '../options/invalid-option.js'
 import { readPlan, TEST_LIMITS } from '../test-cluster/options.js'
 import type {
   AdvanceOptions,
@@ -44,6 +45,12 @@ export type {
   WayOptions,
 }
 
+const nodeCount = integer(1, TEST_LIMITS.nodesMax)
+
+/** Starts `nodes` nodes, like `testCluster(count, options)`. */
+export function testCluster<const Count extends number>(
+  options: TestClusterOptions & { readonly nodes: Count },
+): Promise<TestCluster<Count>>
 /**
  * Starts 1 to 250 nodes in virtual time, and resolves a virtual second after all are up. `options` applies to
  * all nodes, or is a function of the node's index. Rejects like `joinCluster`, after closing all nodes.
@@ -54,14 +61,24 @@ export type {
  * await test.advance(30_000)
  * ```
  */
-export async function testCluster<const Count extends number>(
+export function testCluster<const Count extends number>(
   count: Count,
   options?: TestClusterOptions | ((index: number) => TestNodeOptions | undefined),
-): Promise<TestCluster<Count>> {
-  integer(1, TEST_LIMITS.nodesMax)(count, 'count')
+): Promise<TestCluster<Count>>
+export async function testCluster(
+  count: number | (TestClusterOptions & { readonly nodes: number }),
+  options?: TestClusterOptions | TestClusterOptions['each'],
+): Promise<TestCluster> {
+  if (typeof count === 'object' && count !== null) {
+    const { nodes, ...rest } = count
+    if (options !== undefined)
+      throw new InvalidOptionError('options', options, 'none: pass them beside nodes, in the first argument')
+    return testCluster(nodeCount(nodes, 'nodes'), rest)
+  }
+  nodeCount(count, 'count')
   const cluster = new VirtualCluster(readPlan(options))
   await cluster.form(count)
-  return cluster as unknown as TestCluster<Count>
+  return cluster as unknown as TestCluster
 }
 
 const spelling = spellingOf<{ latency: unknown; seed: unknown }>({ latency: true, seed: true })

@@ -17,6 +17,9 @@ function routerOn(sim: Simulation, node: SimNode, options: RouterOptions = {}) {
     random: forkRandom(sim.random),
     requestTimeoutMs: 1000,
     messaging: {
+      stream: () => {
+        throw new Error('this test opens no streams')
+      },
       send: (to) => {
         called.push(to.nodeId)
         return true

@@ -91,6 +91,9 @@ export class RouterRig {
       random,
       requestTimeoutMs: 10_000,
       messaging: {
+        stream: () => {
+          throw new Error('this test opens no streams')
+        },
         send: (to, topic, _bytes, sendOptions = {}) => this.#send(to, topic, sendOptions),
         request: (to, topic, _bytes, requestOptions = {}) => this.#request(to, topic, requestOptions),
       },

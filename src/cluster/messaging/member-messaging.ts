@@ -19,7 +19,11 @@ import { StallReach } from '../../messaging/peers/stalled-lanes.js'
 import { RelayedPeers } from '../../messaging/relay/relayed-peers.js'
 import { RouteLog } from '../../messaging/relay/route-log.js'
 import { createRouter, type Router, type RouterPorts } from '../../messaging/routing/router.js'
-import { type RouterOptions, resolveRouterOptions } from '../../messaging/routing/router-options.js'
+import {
+  type RoleRouterOptions,
+  type RouterOptions,
+  resolveRouterOptions,
+} from '../../messaging/routing/router-options.js'
 import { silent } from '../../options/network.js'
 import type { Logger } from '../../options/types.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -134,10 +138,11 @@ export class MemberMessaging implements Reach {
     return this.#allMembers.ask(topic, value, options)
   }
 
-  router(role: string, options: RouterOptions): Router {
+  router(role: string | RoleRouterOptions | undefined, options: RouterOptions): Router {
     const messaging: RouterPorts['messaging'] = {
       send: (to, topic, bytes, options) => this.linkTo(to).send(topic, bytes, options),
       request: (to, topic, bytes, options) => this.linkTo(to).request(topic, bytes, options),
+      stream: (to, topic, source, options) => this.linkTo(to).stream(topic, source, options),
     }
     const resolved = resolveRouterOptions(role, options, true)
     return createRouter(resolved, {

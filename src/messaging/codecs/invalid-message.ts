@@ -85,6 +85,6 @@ export function decodeIssues(text: string): readonly MessageIssue[] {
   return [{ message: text, path: [] }]
 }
 
-function issueText({ message, path }: MessageIssue): string {
+export function issueText({ message, path }: MessageIssue): string {
   return path.length === 0 ? message : `${path.join('.')}: ${message}`
 }

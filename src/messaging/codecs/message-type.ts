@@ -80,9 +80,13 @@ export function message<In = unknown, Out = unknown, Given = In, Answered = Out>
 /** A message type with its value types erased, for internal use. */
 export type AnyMessageType = MessageType<unknown, unknown, never, never>
 
+export function isMessageType(value: unknown): value is MessageType {
+  return typeof (value as Partial<MessageType> | null | undefined)?.input?.encode === 'function'
+}
+
 /** Checks that a non-string topic is a message type. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function typeOf(type: AnyMessageType): MessageType {
-  if (typeof type?.input?.encode === 'function') return type as MessageType
+  if (isMessageType(type)) return type
   if (typeof type !== 'object' || type === null) checkTopic(type as unknown as string)
   throw new InvalidOptionError('topic', type, 'a string or a type created by message()')
 }

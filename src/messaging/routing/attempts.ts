@@ -5,6 +5,7 @@ import { isSkeinError, SkeinError } from '../../errors.js'
 import { about } from '../failures.js'
 import { retryRule } from './retry-rules.js'
 import type { Routee } from './routee.js'
+import { ANY_ROLE } from './router-options.js'
 
 export interface Attempt {
   readonly routee: Routee
@@ -35,9 +36,10 @@ export function requestFailed(topic: string, role: string, failed: readonly Atte
   const list = failed
     .map((attempt) => `${attempt.routee.member.nodeId} (${codeOf(attempt.error)})`)
     .join(', ')
+  const to = role === ANY_ROLE ? '' : ` to the role ${JSON.stringify(role)}`
   const whole = new SkeinError(
     error.code,
-    `request ${JSON.stringify(topic)} to the role ${JSON.stringify(role)} failed ${failed.length} times: ${list}. ${error.message}`,
+    `request ${JSON.stringify(topic)}${to} failed ${failed.length} times: ${list}. ${error.message}`,
     { cause: error, retryable: error.retryable },
   )
   return about(whole, error.peer, topic, maybeHandled)

@@ -8,6 +8,7 @@ import type { Member } from '../../core/model/model.js'
 import { DISTANCE, nearestOf, type Reach } from '../peers/local-reachability.js'
 import { ROUTING_LIMITS } from './limits.js'
 import { Routee } from './routee.js'
+import { ANY_ROLE } from './router-options.js'
 
 /** The part of the cluster state that a router reads. `self` need not be a member. */
 export interface RoutedState {
@@ -77,13 +78,17 @@ export class Routees {
 
   /** Explains why no member can be chosen, naming at most `namedMembersMax` members. */
   why(state: RoutedState): string {
-    const members = state.members.filter(({ roles }) => roles.includes(this.#role))
-    if (members.length === 0) return 'no member has it'
+    const members = state.members.filter((member) => this.#hasRole(member))
+    if (members.length === 0) return this.#role === ANY_ROLE ? 'none is known' : 'no member has it'
     const named = members.slice(0, ROUTING_LIMITS.namedMembersMax).map((member) => {
       return `${member.nodeId} at ${formatAddress(member.address)} ${this.#obstacle(member, state) ?? 'is eligible'}`
     })
     const rest = members.length - named.length
     return `${named.join('; ')}${rest === 0 ? '' : `; and ${rest} more`}`
+  }
+
+  #hasRole({ roles }: Member): boolean {
+    return this.#role === ANY_ROLE || roles.includes(this.#role)
   }
 
   #prefer(eligible: readonly Routee[], nowMs: number): readonly Routee[] {
@@ -112,7 +117,7 @@ export class Routees {
     const known = new Map<Uid, Routee>()
     const eligible: Routee[] = []
     for (const member of state.members) {
-      if (!member.roles.includes(this.#role)) continue
+      if (!this.#hasRole(member)) continue
       const routee = this.#known.get(member.uid) ?? new Routee(member)
       if (routee.member !== member) {
         routee.member = member

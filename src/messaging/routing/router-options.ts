@@ -8,7 +8,7 @@ import { spellingOf } from '../../options/spelling.js'
 import type { Resolved } from '../../options/types.js'
 import { callCheck, REQUEST_NAMES, SEND_NAMES } from '../call-options.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { RequestOptions, SendOptions } from '../types.js'
+import type { RequestOptions, SendOptions, StreamOptions } from '../types.js'
 import { ROUTING_LIMITS as LIMITS } from './limits.js'
 import { ROUTING_STRATEGIES, type RoutingStrategyName } from './strategy.js'
 
@@ -16,8 +16,8 @@ export interface RouterOptions {
   /** How the router chooses a member. Default `powerOfTwoChoices`. */
   readonly strategy?: RoutingStrategyName | undefined
   /**
-   * Whether the router may choose this node, if it has the role. A single-node cluster needs it. Default
-   * false.
+   * Whether the router may choose this node, if it has the role. A single-node cluster needs it. Default:
+   * false with a role, and true without one.
    */
   readonly includeSelf?: boolean | undefined
   /** Attempts per request, including the first. 1 to 16; 1 disables retries. Default 3. */
@@ -42,10 +42,24 @@ export interface RouterOptions {
   readonly dataCenter?: string | undefined
 }
 
+/** The options of `router(options)`. */
+export interface RoleRouterOptions extends RouterOptions {
+  /** Only members with this role. Default: all members. */
+  readonly role?: string | undefined
+}
+
+/** The `role` of a router over all members. No member can have it. */
+export const ANY_ROLE = ''
+
 export type ResolvedRouterOptions = Resolved<Omit<RouterOptions, 'dataCenter'>> &
   Pick<RouterOptions, 'dataCenter'> & { readonly role: string }
 
 export interface RouterSendOptions extends SendOptions {
+  /** The routing key. Required by `rendezvous` and ignored by other strategies. */
+  readonly key?: string | undefined
+}
+
+export interface RouterStreamOptions extends StreamOptions {
   /** The routing key. Required by `rendezvous` and ignored by other strategies. */
   readonly key?: string | undefined
 }
@@ -73,6 +87,9 @@ const KNOWN = namesOf<RouterOptions>({
 })
 
 export const checkRouterSend = callCheck(spellingOf<RouterSendOptions>({ ...SEND_NAMES, key: true }))
+export const checkRouterStream = callCheck(
+  spellingOf<RouterStreamOptions>({ headers: true, signal: true, key: true }),
+)
 export const checkRouterRequest = callCheck(
   spellingOf<RouterRequestOptions>({ ...REQUEST_NAMES, key: true, idempotent: true, attemptTimeoutMs: true }),
 )
@@ -87,17 +104,21 @@ const noCenter: Check<string> = (value, path) => {
   )
 }
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`. */
+/** Resolves the arguments of `router(role, options)` or `router(options)`. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function resolveRouterOptions(
-  roleName: string,
+  roleName: string | RoleRouterOptions | undefined,
   options: RouterOptions,
   knowsCenters = false,
 ): ResolvedRouterOptions {
+  if (typeof roleName === 'object' && roleName !== null && !Array.isArray(roleName)) {
+    const { role: named, ...rest } = roleName
+    return resolveRouterOptions(named === undefined ? named : role(named, 'role'), rest, knowsCenters)
+  }
   const reader = new Reader(options, '', KNOWN, new Map())
   return {
-    role: role(roleName, 'role'),
+    role: roleName === undefined ? ANY_ROLE : role(roleName, 'role'),
     strategy: reader.optional('strategy', oneOf(ROUTING_STRATEGIES), 'powerOfTwoChoices'),
-    includeSelf: reader.optional('includeSelf', flag, false),
+    includeSelf: reader.optional('includeSelf', flag, roleName === undefined),
     attemptsMax: reader.optional('attemptsMax', integer(1, LIMITS.attemptsCeiling), LIMITS.attemptsMax),
     retryRatio: reader.optional('retryRatio', real(0, 1), LIMITS.retryRatio),
     retryPerSecondMin: reader.optional(

@@ -9,10 +9,18 @@ import type { Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { bytesFor, type Payload } from '../bytes.js'
+import type { TypedStream } from '../codecs/codec-messaging.js'
 import { type Fixed, type MessageType, readAnswer, type Sendable, typeOf } from '../codecs/message-type.js'
 import { payloadOf } from '../codecs/shape.js'
+import { openStream, type StreamSource } from '../codecs/typed-stream.js'
 import { about } from '../failures.js'
-import type { ByteMessaging, RequestOptions, SendOptions } from '../messaging.js'
+import type {
+  ByteMessaging,
+  MessageStream,
+  RequestOptions,
+  SendOptions,
+  StreamOptions,
+} from '../messaging.js'
 import type { AnyTopic } from '../messenger.js'
 import type { Reach } from '../peers/local-reachability.js'
 import { type Attempt, requestFailed } from './attempts.js'
@@ -22,11 +30,14 @@ import { retryRule } from './retry-rules.js'
 import type { Routee, RoutingStrategy } from './routee.js'
 import { type RoutedState, Routees } from './routees.js'
 import {
+  ANY_ROLE,
   checkRouterRequest,
   checkRouterSend,
+  checkRouterStream,
   type ResolvedRouterOptions,
   type RouterRequestOptions,
   type RouterSendOptions,
+  type RouterStreamOptions,
   timeoutCheck,
 } from './router-options.js'
 import { routingStrategy } from './strategy.js'
@@ -44,6 +55,7 @@ export interface RouterCounters {
 }
 
 export interface Router {
+  /** Empty for a router over all members. */
   readonly role: string
   /** Sends a value of a `message()` type to a member of the role. */
   send<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: RouterSendOptions): boolean
@@ -59,6 +71,8 @@ export interface Router {
     value: Fixed<Given>,
     options?: RouterRequestOptions,
   ): Promise<Out>
+  /** Sends a typed request whose input is `void`. */
+  request<Out>(type: Sendable<void, Out>): Promise<Out>
   /**
    * Sends a request to a member with the role; see `Messaging.request`. The router retries:
    * - any request that was never sent, or failed with `ERR_SKEIN_OUTBOX_FULL`, `_BUSY`, `_NO_HANDLER` or
@@ -69,6 +83,17 @@ export interface Router {
    * Retries read `bytes` again, so do not modify them until the promise has settled.
    */
   request(topic: string, bytes: Payload, options?: RouterRequestOptions): Promise<Uint8Array>
+  /** Opens a stream of values to a member with the role. Fails like the overload for bytes. */
+  stream<Given, Out>(
+    type: Sendable<Given, Out>,
+    source?: StreamSource<Fixed<Given>>,
+    options?: RouterStreamOptions,
+  ): TypedStream<Out>
+  /**
+   * Opens a stream to a member with the role; see `Messaging.stream`. The router chooses as for `send`. It
+   * does not retry a stream that fails once it is open, because `source` cannot be read again.
+   */
+  stream(topic: string, source?: AsyncIterable<Payload>, options?: RouterStreamOptions): MessageStream
   /** Returns the members that the router currently chooses from, ordered by address. */
   members(): readonly Member[]
   counters(): RouterCounters
@@ -86,7 +111,14 @@ export interface RouterPorts {
   nowMs(): number
   /** In [0, 1). */
   random(): number
-  readonly messaging: Pick<ByteMessaging<Member>, 'send' | 'request'>
+  readonly messaging: Pick<ByteMessaging<Member>, 'send' | 'request'> & {
+    stream(
+      to: Member,
+      topic: string,
+      source: AsyncIterable<Payload> | undefined,
+      options: StreamOptions,
+    ): MessageStream
+  }
   /** A faster path for typed requests, which avoids intermediate byte arrays; see `PeerLink.requestValue`. */
   readonly requestValue?: (
     to: Member,
@@ -140,8 +172,19 @@ class RoleRouter implements Router {
     return this.#send(type.topic, type.input.encode(value), options)
   }
 
-  request<Out>(topic: AnyTopic, value: unknown, options: RouterRequestOptions = {}): Promise<Out> {
+  request<Out>(topic: AnyTopic, value?: unknown, options: RouterRequestOptions = {}): Promise<Out> {
     return this.#request(topic, value, options) as Promise<Out>
+  }
+
+  stream<Stream>(given: AnyTopic, source?: unknown, options: RouterStreamOptions = {}): Stream {
+    return openStream(given, source, (topic, chunks) => {
+      this.#refuseIfClosed(topic)
+      checkRouterStream(options, topic)
+      const { key, headers, signal } = options
+      return this.#toOne(key, topic, (to) =>
+        this.#ports.messaging.stream(to, topic, chunks, { headers, signal }),
+      )
+    })
   }
 
   #send(topic: string, bytes: Uint8Array, options: RouterSendOptions): boolean {
@@ -150,12 +193,17 @@ class RoleRouter implements Router {
     this.#counters.sends += 1
     const { lane, headers } = options
     const sendOptions: SendOptions = { ...(lane && { lane }), ...(headers !== undefined && { headers }) }
+    return this.#toOne(options.key, topic, (to) => this.#ports.messaging.send(to, topic, bytes, sendOptions))
+  }
+
+  /** Calls `send` with one member, and with another if it throws without having queued anything. */
+  #toOne<T>(key: string | undefined, topic: string, send: (to: Member) => T): T {
     const failed: Attempt[] = []
-    let routee = this.#choose(options.key, topic)
+    let routee = this.#choose(key, topic)
     for (;;) {
       const { member } = routee
       try {
-        return this.#ports.messaging.send(member, topic, bytes, sendOptions)
+        return send(member)
       } catch (error) {
         const attempt = { routee, member, error }
         failed.push(attempt)
@@ -250,10 +298,11 @@ class RoleRouter implements Router {
     this.#counters.withoutMember += 1
     const { dataCenter } = this.#options
     const where = dataCenter === undefined ? '' : ` in data centre ${dataCenter}`
+    const which = this.role === ANY_ROLE ? '' : ` with the role ${JSON.stringify(this.role)}`
     const why = this.#routees.why(this.#ports.state())
     const error = new SkeinError(
       'ERR_SKEIN_UNREACHABLE',
-      `${JSON.stringify(topic)}: no member with the role ${JSON.stringify(this.role)}${where} is available: ${why}. Nothing was sent; try again when one is up and reachable`,
+      `${JSON.stringify(topic)}: no member${which}${where} is available: ${why}. Nothing was sent; try again when one is up and reachable`,
       { retryable: true },
     )
     throw about(error, undefined, topic, false)
@@ -324,7 +373,8 @@ class RoleRouter implements Router {
 
   #refuseIfClosed(topic: string): void {
     if (!this.#closed) return
-    const why = `the router of role ${JSON.stringify(this.role)} is closed; nothing was sent`
+    const which = this.role === ANY_ROLE ? 'all members' : `role ${JSON.stringify(this.role)}`
+    const why = `the router of ${which} is closed; nothing was sent`
     throw about(new SkeinError('ERR_SKEIN_CLOSED', why), undefined, topic, false)
   }
 }

@@ -76,10 +76,13 @@ export interface TopicSource {
   /** Returns the topic of a `message()` type, whose input it carries. Throws `ERR_SKEIN_INVALID_OPTION`. */
   topic<Value, Given>(type: MessageType<Value, unknown, Given, never>): TypedTopic<Value, Given>
   /**
-   * Returns a topic whose values the receivers validate with a codec or Standard Schema. Throws
-   * `ERR_SKEIN_INVALID_OPTION`.
+   * Returns a topic whose values the receivers validate with a codec, a Standard Schema or the input of a
+   * `message()` type. Throws `ERR_SKEIN_INVALID_OPTION`.
    */
-  topic<Value, Given = Value>(name: string, shape: Shape<Value, Given>): TypedTopic<Value, Given>
+  topic<Value, Given = Value>(
+    name: string,
+    messageTypeOrSchema: Shape<Value, Given> | MessageType<Value, unknown, Given, never>,
+  ): TypedTopic<Value, Given>
   /** Returns a topic of bytes and strings. Throws `ERR_SKEIN_INVALID_OPTION`. */
   topic(name: string): Topic
 }

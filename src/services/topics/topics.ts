@@ -4,7 +4,7 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
 import { bytesOfText, isBytes } from '../../messaging/bytes.js'
-import { type AnyMessageType, typeOf } from '../../messaging/codecs/message-type.js'
+import { type AnyMessageType, isMessageType, typeOf } from '../../messaging/codecs/message-type.js'
 import type { Coding } from '../../messaging/codecs/shape.js'
 import { codingOf, type Shape } from '../../messaging/codecs/shape.js'
 import { readsAtOnce } from '../../messaging/dispatch/lending.js'
@@ -187,6 +187,7 @@ export class Topics {
 function resolveTopic(given: string | AnyMessageType, shape: Shape<unknown> | undefined) {
   if (typeof given !== 'object' || given === null) {
     const topic = name(given, 'name')
+    if (isMessageType(shape)) return { topic, coding: shape.input }
     return { topic, coding: shape === undefined ? undefined : codingOf(shape, topic, 'shape') }
   }
   const { topic, input } = typeOf(given)

@@ -25,8 +25,8 @@ export interface MessageCase<Given extends unknown[] = []> {
 
 /**
  * Pairs a message type with a handler, for `dispatch`. The handler's result is the response. It receives
- * `(value, state, context)` in a hosted unit, and `(value, context)` in a `{ run, handle }` singleton. Throws
- * `ERR_SKEIN_INVALID_OPTION`.
+ * `(value, state, context)` wherever there is a state, and `(value, context)` in a `{ run, handle }`
+ * singleton. Throws `ERR_SKEIN_INVALID_OPTION`.
  */
 export function on<In, Answered, Given extends unknown[] = []>(
   type: Handleable<In, Answered>,
@@ -37,8 +37,12 @@ export function on<In, Answered, Given extends unknown[] = []>(
 }
 
 /** The arguments of `handle` other than the bytes. */
-type Beside<Args extends unknown[]> = Args extends [infer State, Uint8Array, UnitContext]
-  ? [state: State, context: UnitContext]
+type Beside<Args extends unknown[]> = Args extends [
+  infer State,
+  Uint8Array,
+  infer Context extends UnitContext,
+]
+  ? [state: State, context: Context]
   : Args extends [Uint8Array, UnitContext]
     ? [context: UnitContext]
     : []

@@ -79,14 +79,20 @@ const isFunction = callable()
 const interval = integer(10, 86_400_000)
 const delayCheck = integer(0, 86_400_000)
 
-export function host<State>(units: UnitService, name: string, options: HostOptions<State>): HostedUnit {
+/** With the placement `oldest`, the unit is a persisted singleton. */
+export function host<State>(
+  units: UnitService,
+  name: string,
+  options: HostOptions<State>,
+  placement: 'home' | 'oldest' = 'home',
+): HostedUnit {
   for (const method of ['create', 'snapshot', 'restore'] as const) isFunction(options?.[method], method)
   for (const method of ['run', 'handle', 'stop'] as const)
     if (options[method] !== undefined) isFunction(options[method], method)
   // A class instance may have additional properties.
   if (Object.getPrototypeOf(options) === Object.prototype) refuseUnknownKeys(options, KEYS, '')
   const standBy = standByOf(options.standBy ?? false)
-  units.offer({ group: name, placement: 'home', shards: 0, standBy }, programOf(options))
+  units.offer({ group: name, placement, shards: 0, standBy }, programOf(options))
   return handleOf(units, name)
 }
 

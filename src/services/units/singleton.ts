@@ -7,7 +7,7 @@ import { UNIT_LIMITS } from './limits.js'
 import type { RunningUnit, UnitAnswer, UnitContext, UnitProgram } from './unit.js'
 import type { UnitService } from './unit-service.js'
 
-/** What a singleton factory may return. Use `host` for persisted state. */
+/** What a singleton factory may return. Declare the singleton with a `state` to persist one. */
 export type Singleton = Omit<RunningUnit, 'snapshot'>
 
 /** Called on each start. It may be a long-running loop like `run`, but messages wait until it returns. */

@@ -60,6 +60,8 @@ export interface Unit {
     value: Fixed<Given>,
     options?: UnitRequestOptions,
   ): Promise<Out>
+  /** Sends a typed request whose input is `void`. */
+  request<Out>(type: Sendable<void, Out>): Promise<Out>
   /**
    * Sends a request and resolves with the response. `error.maybeHandled` says whether a failed request may
    * have been handled. Rejects with:
@@ -74,6 +76,8 @@ export interface Unit {
    * Sends a typed one-way message. Throws like the overload for bytes. An invalid one becomes a dead letter.
    */
   send<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: UnitSendOptions): void
+  /** Sends a typed one-way message whose input is `void`. */
+  send(type: Sendable<void>): void
   /**
    * Sends a one-way message. A `deadLetter` event reports a failed delivery. Throws `ERR_SKEIN_OUTBOX_FULL`
    * or `_CLOSED` if the message is not accepted.
