@@ -14,7 +14,7 @@ import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { arbiterContract } from '../../arbiters/contract.js'
 import { type Etcd, startEtcd } from '../../arbiters/etcd.js'
 import { Authority } from '../../transport/tls-certificates.js'
-import { documents, type Manifest, one } from './manifests.js'
+import { documents, type Manifest, one, persistentDocuments } from './manifests.js'
 import { areInstalled, Programs } from './programs.js'
 
 const ADMIN = 'token-of-this-test'
@@ -93,13 +93,29 @@ describe.skipIf(!areInstalled('kube-apiserver', 'etcd'))('a real API server', ()
   afterAll(() => Promise.all([programs.end(), etcd.end()]))
 
   test('accepts every manifest, and rejects a misspelt field', async () => {
-    for (const document of documents) await expectCreated(document.toJS(), '&dryRun=All')
+    for (const document of [...documents, ...persistentDocuments])
+      await expectCreated(document.toJS(), '&dryRun=All')
     const wrong = one('StatefulSet')
     wrong.spec.template.spec.containers[0].lifecycle = { prestop: {} }
     expect(await create(wrong, '&dryRun=All')).toEqual({
       status: 400,
       reply: expect.stringContaining('prestop'),
     })
+  })
+
+  test('accepts the volume claim and the pod that the persistent StatefulSet creates', async () => {
+    const { template, volumeClaimTemplates } = one('StatefulSet', persistentDocuments).spec
+    const [claim] = volumeClaimTemplates
+    const claimName = `${claim.metadata.name}-orders-0`
+    const metadata = { ...claim.metadata, name: claimName }
+    await expectCreated({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec: claim.spec })
+    // The next test creates the manifest's own account.
+    await expectCreated({ apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'persistent' } })
+    const spec = { ...template.spec, serviceAccountName: 'persistent' }
+    const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'persistent-0' }, spec }
+    expect((await create(pod, '&dryRun=All')).status, 'a mount without its volume').toBe(422)
+    spec.volumes.push({ name: claim.metadata.name, persistentVolumeClaim: { claimName } })
+    await expectCreated(pod, '&dryRun=All')
   })
 
   test('lets the service account find pods, page by page, once it has the role', async () => {

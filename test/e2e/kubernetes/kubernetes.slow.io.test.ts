@@ -12,7 +12,7 @@ import { type ManagementServer, openManagement } from '../../../src/operate/mana
 import { HAS_IPV6, KubernetesApi } from '../../discovery/kubernetes-api.js'
 import { ROOT } from '../../repo/source/tree.js'
 import { Authority } from '../../transport/tls-certificates.js'
-import { documents, FOLDER, type Manifest, one } from './manifests.js'
+import { documents, FOLDER, type Manifest, one, persistentDocuments } from './manifests.js'
 
 const SECRET = 'the secret of this namespace'
 const WAIT = { timeout: 30_000, interval: 50 }
@@ -22,14 +22,14 @@ const pod = set.spec.template
 const [container] = pod.spec.containers
 
 /** Expands the container's arguments like the kubelet, and parses them like `skein agent`. */
-function flags(ip = '10.0.0.1'): AgentFlags {
+function flags(ip = '10.0.0.1', given: string[] = container.args): AgentFlags {
   const values: Readonly<Record<string, string>> = { POD_NAME: 'orders-0', POD_NAMESPACE: 'shop', POD_IP: ip }
   const mount = mkdtempSync(join(tmpdir(), 'skein-secret-'))
   onTestFinished(() => rmSync(mount, { recursive: true }))
   writeFileSync(join(mount, 'secret'), SECRET)
   const volume = pod.spec.volumes.find(({ secret }: Manifest) => secret !== undefined)
   const { mountPath } = container.volumeMounts.find(({ name }: Manifest) => name === volume.name)
-  const [command, ...args] = container.args.map((arg: string) =>
+  const [command, ...args] = given.map((arg: string) =>
     arg
       .replace(mountPath, mount)
       .replace(/\$\((\w+)\)/g, (whole, name) =>
@@ -49,6 +49,31 @@ function flags(ip = '10.0.0.1'): AgentFlags {
 
 test('the manifests are valid YAML', () => {
   expect(documents.flatMap(({ errors, warnings }) => [...errors, ...warnings])).toEqual([])
+})
+
+test('the persistent manifest differs only in its storage', () => {
+  for (const kind of ['ServiceAccount', 'RoleBinding', 'Service', 'PodDisruptionBudget'])
+    expect(one(kind, persistentDocuments)).toEqual(one(kind))
+  expect(one('Role', persistentDocuments).rules).toEqual(one('Role').rules.slice(0, 1))
+
+  const { spec } = one('StatefulSet', persistentDocuments)
+  const { containers, ...podSpec } = spec.template.spec
+  const [{ args, env, volumeMounts, ...rest }] = containers
+  const [disk, ...mounts] = volumeMounts
+  expect(disk.name).toBe(spec.volumeClaimTemplates[0].metadata.name)
+  expect(podSpec.securityContext.fsGroup).toBe(podSpec.securityContext.runAsGroup)
+  expect(flags(undefined, args)).toMatchObject({ dataDir: `${disk.mountPath}/skein` })
+  const withoutDisk = {
+    ...rest,
+    args: args.filter((arg: string) => !arg.startsWith('--data-dir')),
+    env: [...env, { name: 'XDG_STATE_HOME', value: '/tmp' }],
+    volumeMounts: mounts,
+  }
+  expect(withoutDisk).toEqual(container)
+  expect({
+    ...spec,
+    template: { ...spec.template, spec: { ...podSpec, containers: [container] } },
+  }).toMatchObject(set.spec)
 })
 
 describe('the parts fit together', () => {
