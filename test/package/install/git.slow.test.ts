@@ -5,11 +5,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { FLAGS, makeRepository } from './repository.js'
 import {
   COMMAND_TIMEOUT_MS,
+  GUIDE_EXAMPLE_OUTPUT,
+  guideExample,
   makeProject,
   makeScratch,
   NO_BINARY,
-  README_EXAMPLE_OUTPUT,
-  readmeExample,
   run,
   WHICH_TRANSPORT,
   withNative,
@@ -25,7 +25,7 @@ beforeAll(() => {
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
-test('with a compiler, the README example runs on the native transport', {
+test('with a compiler, the three-node example runs on the native transport', {
   timeout: 2 * COMMAND_TIMEOUT_MS,
 }, ({ skip }) => {
   skip(!withNative, NO_BINARY)
@@ -33,6 +33,6 @@ test('with a compiler, the README example runs on the native transport', {
   run('npm', ['install', ...FLAGS, url], project)
   writeFileSync(join(project, 'which.mjs'), WHICH_TRANSPORT)
   expect(run('node', ['which.mjs'], project)).toBe('native\n')
-  writeFileSync(join(project, 'three-nodes.mjs'), readmeExample(27_350))
-  expect(run('node', ['three-nodes.mjs'], project)).toMatch(README_EXAMPLE_OUTPUT)
+  writeFileSync(join(project, 'three-nodes.mjs'), guideExample(27_350))
+  expect(run('node', ['three-nodes.mjs'], project)).toMatch(GUIDE_EXAMPLE_OUTPUT)
 })

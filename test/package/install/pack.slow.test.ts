@@ -9,14 +9,14 @@ import manifest from '../../../package.json' with { type: 'json' }
 import {
   bareEnvironment,
   COMMAND_TIMEOUT_MS,
+  GUIDE_EXAMPLE_OUTPUT,
+  guideExample,
   INSTALL_FLAGS,
   makeProject,
   makeScratch,
   NO_BINARY,
   type Packed,
   pack,
-  README_EXAMPLE_OUTPUT,
-  readmeExample,
   run,
   withNative,
 } from './support.js'
@@ -118,8 +118,8 @@ describe('installed with scripts off and no compiler', () => {
     expect(script('native.mjs', joinTwo('native'))).toBe('a,b true\nleft left\n')
   })
 
-  test('the README example runs', () => {
-    expect(script('three-nodes.mjs', readmeExample(27_360))).toMatch(README_EXAMPLE_OUTPUT)
+  test('the three-node example runs', () => {
+    expect(script('three-nodes.mjs', guideExample(27_360))).toMatch(GUIDE_EXAMPLE_OUTPUT)
   })
 
   test("require('skein') works from CommonJS", () => {

@@ -112,14 +112,14 @@ function runNpmPack(scratch: string): Packed {
   return JSON.parse(listing.slice(listing.search(/^\[\s*$/m)))[0]
 }
 
-/** The README's three-node example, moved to other ports so that concurrent tests do not collide. */
-export function readmeExample(firstPort: number): string {
-  const snippets = snippetsOf(readFileSync(join(ROOT, 'README.md'), 'utf8'))
+/** The membership guide's three-node example, moved to other ports so that concurrent tests do not collide. */
+export function guideExample(firstPort: number): string {
+  const snippets = snippetsOf(readFileSync(join(ROOT, 'docs/guides/membership.md'), 'utf8'))
   const { code } = snippets.find(({ file }) => file === 'three-nodes.mjs')!
   return code.replaceAll(/\b735(\d)\b/g, (_, last: string) => String(firstPort + Number(last)))
 }
 
-export const README_EXAMPLE_OUTPUT = /^(\S+ up reachable\n){3}unreachable, still a member: \S+\n$/
+export const GUIDE_EXAMPLE_OUTPUT = /^(\S+ up reachable\n){3}unreachable, still a member: \S+\n$/
 
 /** Prints `native`, or the reason for the fallback to `net`. */
 export const WHICH_TRANSPORT = `

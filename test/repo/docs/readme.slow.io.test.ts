@@ -1,7 +1,10 @@
 /** Runs every named snippet of the README and the manual, and checks its output. */
-import { rmSync } from 'node:fs'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { expectToRun, folderWith, PAGES, RUN_TIMEOUT_MS, TURN_TIMEOUT_MS } from './reader.js'
+import { rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import ts from 'typescript'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { ROOT } from '../source/tree.js'
+import { expectToRun, folderWith, PAGES, RUN_TIMEOUT_MS, run, TURN_TIMEOUT_MS } from './reader.js'
 import { turn } from './turn.js'
 
 let folder: string
@@ -19,6 +22,32 @@ afterAll(() => {
 
 it('the README has something to run', () => {
   expect(PAGES[0]?.page).toBe('README.md')
+})
+
+it('the TypeScript snippets compile in strict mode', { timeout: RUN_TIMEOUT_MS }, () => {
+  const typed = PAGES.flatMap(({ snippets }) => snippets).filter(({ language }) => language === 'ts')
+  const paths = typed.map(({ file, code }) => {
+    const path = join(folder, `checked-${file}.mts`)
+    writeFileSync(path, code)
+    return path
+  })
+  const program = ts.createProgram(paths, {
+    strict: true,
+    target: ts.ScriptTarget.ES2022,
+    module: ts.ModuleKind.NodeNext,
+    lib: ['lib.es2023.d.ts', 'lib.esnext.disposable.d.ts'],
+    types: ['node'],
+    typeRoots: [join(ROOT, 'node_modules/@types')],
+  })
+  const errors = paths.flatMap((path) => program.getSemanticDiagnostics(program.getSourceFile(path)))
+  expect(ts.formatDiagnostics(errors, ts.createCompilerHost({}))).toBe('')
+})
+
+it("the README's cart keeps its items between runs", { timeout: 2 * RUN_TIMEOUT_MS }, async () => {
+  const own = folderWith(PAGES[0]!.snippets)
+  onTestFinished(() => rmSync(own, { recursive: true, force: true }))
+  await run(own, 'cart.mjs')
+  expect(await run(own, 'cart.mjs')).toEqual({ code: 0, stdout: "[ 'pear', 'pear' ]\n", stderr: '' })
 })
 
 describe.each(PAGES)('$page', ({ snippets }) => {
