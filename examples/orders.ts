@@ -8,8 +8,8 @@ const Order = z.object({ id: z.int(), from: z.string() })
 const getOrder = message('order.get', { input: Order.pick({ id: true }), output: Order })
 const setup = (node: Cluster) => node.handle(getOrder, ({ id }) => ({ id, from: node.self.nodeId }))
 const options = { listen, seeds: SEEDS.split(','), downing: keepMajority() }
-const cluster = await joinCluster({ name: 'orders', roles: ['orders'], setup, ...options })
-const orders = cluster.router('orders', { strategy: 'roundRobin', includeSelf: true })
+const cluster = await joinCluster({ name: 'orders', setup, ...options })
+const orders = cluster.router({ strategy: 'roundRobin' })
 
 const server = createServer((request, response) => {
   if (request.url === '/ready') return response.writeHead(cluster.health().ready ? 200 : 503).end()

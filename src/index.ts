@@ -208,6 +208,7 @@ export type {
   SingletonDefinition,
   SingletonFactory,
   SingletonHandle,
+  SingletonHandler,
   SingletonOptions,
 } from './services/units/singleton.js'
 export type {

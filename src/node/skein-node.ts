@@ -45,7 +45,12 @@ import { type HostedUnit, type HostOptions, host } from '../services/units/host.
 import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 import { recordedShardCount } from '../services/units/sharding/shard-count.js'
 import { type Sharded, type ShardedOptions, sharded } from '../services/units/sharding/sharded.js'
-import { type SingletonDefinition, type SingletonHandle, singleton } from '../services/units/singleton.js'
+import {
+  type SingletonDefinition,
+  type SingletonHandle,
+  type SingletonHandler,
+  singleton,
+} from '../services/units/singleton.js'
 import type {
   StatefulHostOptions,
   StatefulShardedOptions,
@@ -106,11 +111,11 @@ export interface Cluster extends TopicSource, Membership {
     options: StatefulSingletonOptions<State>,
   ): HostedUnit & UnitCalls
   /** Runs one instance in the cluster, on the oldest member that declares this name. Throws like `host`. */
-  singleton(name: string, definition: SingletonDefinition): SingletonHandle & UnitCalls
+  singleton(name: string, definition: SingletonDefinition | SingletonHandler): SingletonHandle & UnitCalls
   /** Accepts either form. The compiler reports a mistake against the last overload. */
   singleton<State extends object>(
     name: string,
-    definition: StatefulSingletonOptions<State> | SingletonDefinition,
+    definition: StatefulSingletonOptions<State> | SingletonDefinition | SingletonHandler,
   ): SingletonHandle & UnitCalls
   /**
    * Distributes entities over the nodes that declare this name, one instance per id. Give them a persistent,

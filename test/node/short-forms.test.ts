@@ -1,7 +1,15 @@
 /** `withLock`, typed streams, routers without a role, typed topics and `members`, in virtual time. */
 import { afterAll, beforeAll, describe, expect, expectTypeOf, it } from 'vitest'
 import { z } from 'zod'
-import { type Cluster, type ClusterClient, message, type TypedStream, text } from '../../src/index.js'
+import {
+  type Cluster,
+  type ClusterClient,
+  dispatch,
+  message,
+  on,
+  type TypedStream,
+  text,
+} from '../../src/index.js'
 import { type TestCluster, testCluster } from '../../src/subpaths/testing.js'
 
 const who = message<void, string>('who')
@@ -43,6 +51,11 @@ it('members lists the members of the state', () => {
 it('testCluster names the option for the number of nodes', async () => {
   // @ts-expect-error
   await expect(testCluster({ size: 3 })).rejects.toThrow('option nodes is undefined')
+})
+
+it('a singleton needs no run, and its handle reaches it', async () => {
+  const one = a.singleton('one', { handle: dispatch(on(who, (_, { name }) => name)) })
+  expect(await test.advanceUntil(one.request(who))).toBe('one')
 })
 
 describe('withLock', () => {

@@ -221,9 +221,11 @@ function rejectedText(event: EventOf<'connectionRejected'>): string {
 }
 
 const SAVE_REMEDIES = {
-  notRemembered: 'its entities are not persisted. Pass remember: true to sharded()',
+  notRemembered:
+    'its entities are not persisted. Pass remember: true to sharded(), or a state instead of a factory',
   noSnapshot: 'the entity provides no state. Give it a snapshot() method that returns bytes',
-  notPersisted: 'a singleton has no persisted state. Use host(), or sharded() with remember: true',
+  notPersisted:
+    'this singleton has no persisted state. Declare it with a state, such as { state: { count: 0 }, run }',
   starting:
     'its state does not exist yet. Call save() from handle or run, not from the factory, create or restore',
 } as const

@@ -150,7 +150,7 @@ export class Services implements ServiceRegistry {
       holders.set(member, holder)
       return holder
     }
-    return createRouter(resolveRouterOptions(key, options), {
+    return createRouter(resolveRouterOptions(name(key, 'key'), options), {
       // Present the providers to the router as members whose role is `key`.
       state: () => {
         const offers = this.find(key)

@@ -37,6 +37,12 @@ export interface SingletonOptions {
 /** What `singleton` runs: `{ run }`, or a factory. */
 export type SingletonDefinition = SingletonFactory | SingletonOptions
 
+/** A singleton that only handles messages. */
+export interface SingletonHandler extends Omit<SingletonOptions, 'run'> {
+  readonly run?: undefined
+  readonly handle: NonNullable<SingletonOptions['handle']>
+}
+
 export type SingletonHandle = Omit<HostedUnit, 'save'>
 
 const KEYS = namesOf<SingletonOptions>({ run: true, handle: true, stop: true, abandonAfterMs: true })
@@ -45,7 +51,7 @@ const isFunction = callable()
 export function singleton(
   units: UnitService,
   name: string,
-  definition: SingletonDefinition,
+  definition: SingletonDefinition | SingletonHandler,
 ): SingletonHandle {
   const start: UnitProgram['start'] =
     typeof definition === 'function'
@@ -65,16 +71,16 @@ export function singleton(
   return handleOf(units, name)
 }
 
-function startOf(options: SingletonOptions): UnitProgram['start'] {
+function startOf(options: SingletonOptions | SingletonHandler): UnitProgram['start'] {
   if (typeof options !== 'object' || options === null)
-    throw new InvalidOptionError('factory', options, 'a function, or an object with a method run')
+    throw new InvalidOptionError('factory', options, 'a function, or an object with a method run or handle')
   // A class instance may have additional properties.
   if (Object.getPrototypeOf(options) === Object.prototype) refuseUnknownKeys(options, KEYS, '')
   const { handle, stop } = options
-  isFunction(options.run, 'run')
+  if (handle === undefined || options.run !== undefined) isFunction(options.run, 'run')
   if (handle !== undefined) isFunction(handle, 'handle')
   if (stop !== undefined) isFunction(stop, 'stop')
-  const run = async (context: UnitContext) => options.run(context)
+  const run = async (context: UnitContext) => options.run?.(context)
   return (context) => ({
     handle: handle && ((bytes) => handle.call(options, bytes, context)),
     work: run(context),

@@ -10,6 +10,7 @@ import {
   type JoinOptions,
   joinCluster,
   manual,
+  message,
   text,
 } from '../../../src/index.js'
 import { pack } from '../../../src/messaging/broadcast/protocol.js'
@@ -52,6 +53,23 @@ it('receives the member list on a system lane, apart from its requests', async (
   expect(kinds()).toEqual([true])
   await client.request('a', 'who', '')
   expect(kinds()).toEqual([false, true])
+})
+
+it('routes typed requests and streams over members without a role', async () => {
+  const node = await start('a', undefined, { roles: [] })
+  const words = message<string, string>('words')
+  const answer = message<void, number>('answer')
+  node.handle(answer, () => 42)
+  node.handleStream(words, async function* (lines) {
+    for await (const line of lines) yield* line.split(' ')
+  })
+  const client = await connect([at(node)])
+  await client.until(areUp(1))
+  expect([await client.router().request(answer), await client.request('a', answer)]).toEqual([42, 42])
+  const heard: string[] = []
+  for await (const word of client.router().stream(words, ['one two'])) heard.push(word)
+  for await (const word of client.stream('a', words, ['three'])) heard.push(word)
+  expect(heard).toEqual(['one', 'two', 'three'])
 })
 
 it('sends requests by role, by name and to all members without affecting membership', async () => {

@@ -17,7 +17,7 @@ import { documents, FOLDER, type Manifest, one, persistentDocuments } from './ma
 const SECRET = 'the secret of this namespace'
 const WAIT = { timeout: 30_000, interval: 50 }
 
-const [service, set, budget] = ['Service', 'StatefulSet', 'PodDisruptionBudget'].map(one)
+const [service, set, budget] = ['Service', 'StatefulSet', 'PodDisruptionBudget'].map((kind) => one(kind))
 const pod = set.spec.template
 const [container] = pod.spec.containers
 
