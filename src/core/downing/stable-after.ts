@@ -36,6 +36,8 @@ export class StableAfterTimer {
   private absences = new Map<Uid, Absence>()
   /** The unreachable members that can be downed. Only `observe` writes it. */
   absent: readonly Absence[] = []
+  /** When members became reachable again. An entry is kept for at least `stableAfterMs`. */
+  private readonly returns = new Map<Uid, number>()
   private lastChangeMs = 0
   /** When a joiner's reachability last changed. It delays only decisions that concern joiners alone. */
   private joinerChangeMs = 0
@@ -69,6 +71,7 @@ export class StableAfterTimer {
     const { absences } = this
     const absent = new Map<Uid, Absence>()
     let haveSomeEnded = false
+    for (const uid of this.returns.keys()) if (!this.hasJustReturned(uid, nowMs)) this.returns.delete(uid)
     if (members !== this.members && restartsTimer(this.members, members)) this.lastChangeMs = nowMs
     for (const member of suspects === undefined ? members : this.withAbsent(members, suspects)) {
       const { uid, status } = member
@@ -76,6 +79,7 @@ export class StableAfterTimer {
       const reachable = isReachable(member)
       if (!reachable) absent.set(uid, { uid, status, sinceMs: absence?.sinceMs ?? nowMs })
       if ((absence === undefined) === reachable) continue
+      if (reachable) this.returns.set(uid, nowMs)
       // A joiner in a crash loop must neither postpone the decision forever nor trigger down-all.
       if (isJoiner(member)) {
         this.joinerChangeMs = nowMs
@@ -147,6 +151,11 @@ export class StableAfterTimer {
     this.unstableSinceMs = sinceMs
   }
 
+  /** Whether the member has become reachable again within the last `stableAfterMs`. */
+  hasJustReturned(uid: Uid, nowMs: number): boolean {
+    return nowMs <= (this.returns.get(uid) ?? Number.NEGATIVE_INFINITY) + this.stableAfterMs
+  }
+
   absentSinceMs(uid: Uid): number | undefined {
     return this.absences.get(uid)?.sinceMs
   }
@@ -166,6 +175,7 @@ export class StableAfterTimer {
     this.joinerChangeMs = moved(this.joinerChangeMs)
     if (this.unstableSinceMs !== undefined) this.unstableSinceMs = moved(this.unstableSinceMs)
     for (const absence of this.absences.values()) absence.sinceMs = moved(absence.sinceMs)
+    for (const [uid, sinceMs] of this.returns) this.returns.set(uid, moved(sinceMs))
   }
 
   /**

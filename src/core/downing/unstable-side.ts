@@ -2,8 +2,9 @@
  * The default rule for the down-all deadline: a side with a quorum survives it, and its leader downs the
  * members that have been unreachable for `stableAfterMs`.
  *
- * The removal margin still holds. No member is downed sooner than a stable decision would down it. A node
- * that loses its quorum starts the timer, and downs itself at the deadline.
+ * The removal margin still holds. The leader counts only members that it has reached for `stableAfterMs`: one
+ * that has just returned may have been part of the other side's quorum until now. A node that loses its quorum
+ * starts the timer, and downs itself at the deadline.
  *
  * Under a lease strategy, only the holder downs members. The other members of a majority wait for it, but only
  * until one member has been unreachable for the whole time: that member may hold the lease instead.
@@ -75,7 +76,8 @@ export class UnstableSide {
   decisionIfDue(holdsLease: boolean): Decided | undefined {
     const { nowMs, settings, state } = this.context
     if (nowMs <= (this.dueAtMs() ?? Number.POSITIVE_INFINITY)) return undefined
-    if (!(this.usesLease ? holdsLease : this.hasQuorum())) return undefined
+    const isSteady = (uid: Uid) => !this.timing.hasJustReturned(uid, nowMs)
+    if (!(this.usesLease ? holdsLease : this.hasQuorum(isSteady))) return undefined
     const overdue = this.undecided().filter(({ sinceMs }) => nowMs > sinceMs + settings.downing.stableAfterMs)
     return decideWhileUnstable(
       overdue.map(({ uid }) => ({ ...(state.living(uid) as MemberEntry), reachable: false })),
@@ -103,8 +105,9 @@ export class UnstableSide {
     })
   }
 
-  private hasQuorum(): boolean {
+  private hasQuorum(mayCount: (uid: Uid) => boolean = () => true): boolean {
     const { context } = this
-    return isQuorumSide(context, (uid: Uid) => isReached(context, context.state.living(uid) as MemberEntry))
+    const isHere = (uid: Uid) => isReached(context, context.state.living(uid) as MemberEntry)
+    return isQuorumSide(context, (uid) => isHere(uid) && mayCount(uid))
   }
 }

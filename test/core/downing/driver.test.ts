@@ -152,6 +152,19 @@ it.each(['quorum', 'any'] as const)(
   },
 )
 
+it('downs no member with a quorum that has only just come over from the other side', () => {
+  const { s, step, miss, down } = setUp()
+  miss(3, 4, 5)
+  s.time(4500)
+  miss(2, 3, 4, 5)
+  s.time(8000)
+  miss(2, 5)
+  step(13_000)
+  expect(down()).toEqual([])
+  step(13_001)
+  expect(down()).toEqual([2, 5])
+})
+
 it('has a new deadline if it loses its quorum after the first', () => {
   const { s, step, miss, down } = setUp({ self: peer(2) })
   const flap = (atMs: number, ...missed: number[]) => {
