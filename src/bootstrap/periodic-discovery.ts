@@ -37,6 +37,8 @@ export class PeriodicDiscovery {
   readonly #timer: OneTimer
   readonly #client: ContactClient
   readonly #ended = new AbortController()
+  /** The pending probes, by contact point. */
+  readonly #probes = new Map<string, Promise<ContactAnswer | undefined>>()
   #rounds = 0
   /** A member of this cluster that discovery listed at the last search. */
   #listed: Uid | undefined
@@ -67,8 +69,8 @@ export class PeriodicDiscovery {
     const searches = state().leader?.uid === self.uid && (isDue || !this.#isReachable(this.#listed))
     const missing = this.#parts.missing()
     const points = searches || missing.length > 0 ? await this.#lookUp() : []
+    if (searches) this.#search(points)
     if (missing.length > 0) undiscovered(await this.#unlisted(missing, points))
-    if (searches) await this.#search(points)
     this.start()
   }
 
@@ -76,16 +78,24 @@ export class PeriodicDiscovery {
     return this.#parts.state().members.some((m) => m.uid === uid && m.reachability === 'reachable')
   }
 
-  /** Probes a new random sample each time, which soon includes a member of any cluster of a similar size. */
-  async #search(points: readonly Address[]): Promise<void> {
+  /**
+   * Probes a new random sample each time, which soon includes a member of any cluster of a similar size.
+   * Safety (F6): a silent contact point must delay neither the other answers nor the next search.
+   */
+  #search(points: readonly Address[]): void {
     const keyed = points.map((point) => ({ point, key: this.#parts.random() })).sort((a, b) => a.key - b.key)
-    const sample = keyed.slice(0, BOOTSTRAP_LIMITS.searchProbesMax)
-    const answers = await Promise.all(sample.map(({ point }) => this.#ask(point)))
-    this.#listed = answers.find((answer) => answer !== undefined && this.#isReachable(answer.uid))?.uid
-    const named = answers.flatMap((answer) => (answer ? this.#foreignMembersIn(answer) : []))
-    const others = [...new Map(named.map((address) => [formatAddress(address), address])).values()]
-    if (others.length > 0 && !this.#ended.signal.aborted)
-      this.#parts.found(others.slice(0, BOOTSTRAP_LIMITS.membersNamedMax))
+    const others = new Map<string, Address>()
+    const receive = (answer: ContactAnswer | undefined) => {
+      if (answer === undefined || this.#ended.signal.aborted) return
+      if (this.#isReachable(answer.uid)) this.#listed = answer.uid
+      const before = others.size
+      for (const address of this.#foreignMembersIn(answer))
+        if (others.size < BOOTSTRAP_LIMITS.membersNamedMax) others.set(formatAddress(address), address)
+      if (others.size > before) this.#parts.found([...others.values()])
+    }
+    this.#listed = undefined
+    for (const { point } of keyed.slice(0, BOOTSTRAP_LIMITS.searchProbesMax))
+      void this.#ask(point).then(receive)
   }
 
   /**
@@ -114,7 +124,14 @@ export class PeriodicDiscovery {
     return points.map(({ host, port }) => ({ host, port: port ?? contactPoint.port }))
   }
 
-  async #ask(point: Address): Promise<ContactAnswer | undefined> {
+  #ask(point: Address): Promise<ContactAnswer | undefined> {
+    const key = formatAddress(point)
+    const probe = this.#probes.get(key) ?? this.#probe(point).finally(() => this.#probes.delete(key))
+    this.#probes.set(key, probe)
+    return probe
+  }
+
+  async #probe(point: Address): Promise<ContactAnswer | undefined> {
     const { self, contactPoint } = this.#parts
     const asker = askerText({ contactPoint: formatAddress(contactPoint), uid: self.uid, isMember: true })
     try {

@@ -9,7 +9,7 @@ import { type ContactAnswer, contactJson } from '../../src/bootstrap/contact.js'
 import { ContactClient } from '../../src/bootstrap/contact-client.js'
 import { type BootstrapOptions, resolveBootstrapOptions } from '../../src/bootstrap/options.js'
 import { PeriodicDiscovery } from '../../src/bootstrap/periodic-discovery.js'
-import type { Address } from '../../src/core/model/address.js'
+import { type Address, formatAddress } from '../../src/core/model/address.js'
 import type { Discovery } from '../../src/discovery/discovery.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { waitFor } from '../cluster/support.js'
@@ -196,8 +196,9 @@ describe('periodic discovery', () => {
     [{ members: [3, 2].map(addressOf) }, 0],
     [{ members: [] }, 0],
   ])('a response with %j reveals %i other clusters', async (change, count) => {
-    const { look, found, askers } = await rig({ ...strange, ...change })
+    const { look, found, askers, open } = await rig({ ...strange, ...change })
     await look()
+    await waitFor(() => askers.length > 0 && open.size === 0)
     expect([found.mock.calls.length, askers]).toEqual([count, [expect.stringContaining('!@')]])
   })
 
@@ -220,10 +221,10 @@ describe('periodic discovery', () => {
     ['a member', { uid: uidOf(2) }, 1],
     ['no member', {}, 2],
   ])('searches at the next lookup too, unless discovery lists a member: %s', async (_, change, lookups) => {
-    const { clock, discovery } = await rig({ ...strange, ...change })
+    const { clock, discovery, askers, open } = await rig({ ...strange, ...change })
     for (const round of [1, 2]) {
       clock.runFor(800)
-      await waitFor(() => clock.nextEventMs() === 800 * (round + 1))
+      await waitFor(() => clock.nextEventMs() === 800 * (round + 1) && askers.length > 0 && open.size === 0)
     }
     expect(discovery.lookup).toHaveBeenCalledTimes(lookups)
   })
@@ -244,18 +245,31 @@ describe('periodic discovery', () => {
     )
     discovery.lookup.mockResolvedValue(others.map(({ contactPoint }) => contactPoint))
     await look()
+    await waitFor(() => others.slice(0, 16).every(({ askers, open }) => askers.length > 0 && open.size === 0))
     expect(others.flatMap(({ askers }) => askers)).toHaveLength(16)
-    expect(found.mock.calls).toEqual([[[3, 11, 12, 13, 14].map(addressOf)]])
+    expect(found.mock.calls.map(([named]) => new Set(named.map(formatAddress)).size)).toEqual([2, 3, 4, 5])
+  })
+
+  it('reports another cluster and searches again while one contact point is silent', async () => {
+    const { discovery, found, clock } = await rig()
+    const mute = await serve()
+    const asked = vi.fn()
+    mute.server.removeAllListeners('request').on('request', asked)
+    discovery.lookup.mockResolvedValue([mute.contactPoint, { host }])
+    for (const round of [1, 2]) {
+      clock.runFor(800)
+      await waitFor(() => found.mock.calls.length === round && asked.mock.calls.length > 0)
+    }
+    expect([found.mock.lastCall, mute.open.size]).toEqual([[[addressOf(3)]], 1])
   })
 
   it('disconnects and reports nothing if stopped during a probe', async () => {
-    const { periodic, discovery, found, clock, askers, open } = await rig()
+    const { periodic, discovery, found, clock } = await rig()
     const mute = await serve()
     const asked = once(mute.server.removeAllListeners('request'), 'request')
-    discovery.lookup.mockResolvedValue([{ host }, mute.contactPoint])
+    discovery.lookup.mockResolvedValue([mute.contactPoint])
     clock.runFor(8000)
     await asked
-    await waitFor(() => askers.length === 1 && open.size === 0)
     periodic.stop()
     await waitFor(() => mute.open.size === 0)
     expect([found.mock.calls, clock.nextEventMs()]).toEqual([[], undefined])

@@ -92,7 +92,7 @@ it('a leader keeps searching for other clusters, and holds no connection between
   for (let look = 1; look <= 4; look += 1) {
     clock.runFor(10_000)
     await waitFor(() => lookups === look && clock.nextEventMs() !== undefined)
-    expect(found).toHaveLength(look < 2 ? look : look - 1)
+    await waitFor(() => found.length === (look < 2 ? look : look - 1))
     await waitFor(() => asked.open === 0)
   }
   expect(found[0]).toEqual([{ host: '127.0.0.1', port: 2 }])
