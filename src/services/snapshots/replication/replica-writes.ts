@@ -1,4 +1,4 @@
-/** Writes one snapshot to enough disks, without waiting for a slow or failed one (D2). */
+/** Writes one snapshot to enough disks, without waiting for a slow or failed one (P2). */
 import type { Member } from '../../../core/model/model.js'
 import type { ShellClock } from '../../../time/clock.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'

@@ -1,4 +1,4 @@
-/** D2: a full or hung disk delays no save for long, and no deploy. */
+/** P2: a full or hung disk delays no save for long, and no deploy. */
 import { describe, expect, test } from 'vitest'
 import type { Cluster } from '../../../../src/index.js'
 import { valuesOn } from './values.js'

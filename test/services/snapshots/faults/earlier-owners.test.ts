@@ -1,4 +1,4 @@
-/** D1: what an earlier owner has left on a disk never overrides an acknowledged save or discard. */
+/** P1: what an earlier owner has left on a disk never overrides an acknowledged save or discard. */
 import { expect, test } from 'vitest'
 import type { Cluster } from '../../../../src/index.js'
 import { valuesOn } from './values.js'
