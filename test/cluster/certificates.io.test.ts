@@ -69,6 +69,7 @@ it('is not ready while its certificate has expired', async () => {
   expect(await probe.json()).toMatchObject({
     why: expect.stringContaining('certificate of this node has expired'),
   })
+  expect(await (await fetch(new URL('/metrics', url))).text()).toMatch(/^skein_ready\S* 0$/m)
   node.setTls(good)
   expect(node.health().ready).toBe(true)
 })

@@ -20,8 +20,8 @@ const MEMBERSHIP: readonly Metric[] = [
   metric(
     'gauge',
     'ready',
-    { help: '1 while this node is up or weakly up and not fenced; otherwise 0, also after it has closed' },
-    ({ live }) => Number(live !== undefined && isReady(live)),
+    { help: '1 while this node is ready, as /health/ready reports; otherwise 0, also after it has closed' },
+    ({ live }) => Number(live?.health.ready === true),
   ),
   gauge(
     'in_cluster',
@@ -279,10 +279,6 @@ const TRAFFIC: readonly Metric[] = [
 ]
 
 export const METRICS: readonly Metric[] = [...MEMBERSHIP, ...AUTHORITY, ...DETECTION, ...TRAFFIC]
-
-function isReady({ state: { self, fenced } }: Live): boolean {
-  return (self.status === 'up' || self.status === 'weaklyUp') && !fenced
-}
 
 /** Returns the measured round-trip times in seconds, in ascending order. */
 function roundTrips(watched: Live['watched']): number[] {
