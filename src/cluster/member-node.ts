@@ -87,6 +87,8 @@ export class MemberNode extends NodeEvents implements Membership {
   readonly #shutdown: ShutdownSequence
   /** When `shutdown()` closes the node, and until when an explicit timeout of `leave()` waits. */
   #closeAtMs: number | undefined
+  /** The shutdown sequence of this incarnation, once it has begun. */
+  #finishing: Promise<void> | undefined
   #leaveByMs = 0
   readonly #removals: Removals
   readonly #incarnations: Supervisor
@@ -300,7 +302,7 @@ export class MemberNode extends NodeEvents implements Membership {
     )
     if (timeoutMs === 0) this.#incarnations.end()
     else if (!this.#incarnations.isMember) this.#incarnations.retreat()
-    else this.leave({ timeoutMs }).catch(() => this.#incarnations.end(this.#whyNotLeft(timeoutMs)))
+    else this.#leaveAndClose(timeoutMs)
     return this.closed
   }
 
@@ -458,11 +460,12 @@ export class MemberNode extends NodeEvents implements Membership {
         this.#members.onClusterEvent(event)
         if (event.type === 'terminated') this.#watches.fired(event.node, event.cause)
       },
-      finishWork: () => this.#shutdown.run(this.#shutdownTimeMs()),
+      finishWork: () => this.#finishWork(),
       outcomeOf: (closed) =>
         closed.reason === 'left' || this.#closeAtMs !== undefined ? this.#shutdown.outcomeOf(closed) : closed,
       stopWork: () => {
         this.#shutdown.cancel()
+        this.#finishing = undefined
         this.#members.stop()
         this.stopWork()
       },
@@ -491,6 +494,21 @@ export class MemberNode extends NodeEvents implements Membership {
   #refuseOutside(): void {
     this.refuseIfEnded()
     if (!this.#life.isInside) throw outside()
+  }
+
+  #leaveAndClose(timeoutMs: number): void {
+    // Liveness: an unreachable member blocks the exit. It must not keep this node's locks and vote too.
+    const timer = this.#parts.clock.schedule(Math.ceil(timeoutMs / 2), () => {
+      if (this.#incarnations.isMember) void this.#finishWork()
+    })
+    void this.leave({ timeoutMs })
+      .catch(() => this.#incarnations.end(this.#whyNotLeft(timeoutMs)))
+      .finally(() => timer.cancel())
+  }
+
+  #finishWork(): Promise<void> {
+    this.#finishing ??= this.#shutdown.run(this.#shutdownTimeMs())
+    return this.#finishing
   }
 
   /** The time for the shutdown sequence. `leave()` never closes the node, so its timeout can only extend it. */

@@ -1,6 +1,7 @@
 /** Voters that are stalled, misconfigured or refusing at an awkward moment. All times are virtual. */
 import { expect, test, vi } from 'vitest'
 import { keepMajority, manual } from '../../../src/index.js'
+import { testCluster } from '../../../src/subpaths/testing.js'
 import { DISKS, deploy } from './deployment.js'
 
 const downing = keepMajority({ stableAfterMs: 7000 })
@@ -64,4 +65,20 @@ test('a successor that was paused is confirmed by members that are exiting, and 
   run.test.resume(b)
   await run.test.advanceUntil(left, { timeoutMs: 4000 })
   expect(await run.failoverMs(b)).toBeLessThan(3000)
+})
+
+test('a leaver gives up its lock and its vote although a crashed member blocks its exit', async () => {
+  await using cluster = await testCluster(5)
+  const [a, b, , , e] = cluster.nodes
+  const held = await cluster.advanceUntil(a.lock('order'))
+  held.signal.addEventListener('abort', () => void held.release())
+  const exitTask = vi.fn()
+  a.beforeExit(exitTask)
+  cluster.crash(e)
+  await cluster.advance(8000)
+  const closed = a.shutdown()
+  await cluster.advanceUntil(b.lock('order'), { timeoutMs: 10_500 })
+  await cluster.advanceUntil(() => b.explain().authority?.voters === 4, { timeoutMs: 500 })
+  expect(a.self.status).toBe('leaving')
+  expect([(await cluster.advanceUntil(closed)).reason, exitTask.mock.calls.length]).toEqual(['left', 1])
 })
