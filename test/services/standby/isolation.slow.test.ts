@@ -1,7 +1,7 @@
 /** The failure of one member delays only its own units and locks (G4, B1 to B4). All times are virtual. */
 import { describe, expect, test } from 'vitest'
-import type { Cluster, EntityFactory } from '../../../src/index.js'
-import { type TestClusterOptions, testCluster } from '../../../src/subpaths/testing.js'
+import { type Cluster, type EntityFactory, manual } from '../../../src/index.js'
+import { memoryArbiter, type TestClusterOptions, testCluster } from '../../../src/subpaths/testing.js'
 
 const SHARDS = 10
 const FAST = { failoverAfterMs: 2000, heartbeat: { intervalMs: 250, acceptablePauseMs: 750 } }
@@ -187,3 +187,18 @@ test.each([0, 4])(
     expect(await countAll(5000 - (cluster.nowMs - sinceMs))).toEqual(ids.map(() => 2))
   },
 )
+
+test('a coordinator that reaches only the arbiter leaves its standby in the record', async () => {
+  await using run = await atWork({ arbiter: memoryArbiter() })
+  const [a, , c] = run.test.nodes
+  run.test.cut(a)
+  a.lock('own').catch(() => {})
+  expect(await run.test.advanceUntil(c.lock('free'), { timeoutMs: 6000 })).toMatchObject({ name: 'free' })
+})
+
+test('with an arbiter, the last member grants locks again within a lease', async () => {
+  await using run = await atWork({ arbiter: memoryArbiter(), downing: manual() })
+  const [a] = run.test.nodes
+  for (const node of run.besides(a)) run.test.crash(node)
+  expect(await run.test.advanceUntil(a.lock('free'), { timeoutMs: 25_000 })).toMatchObject({ name: 'free' })
+})

@@ -23,6 +23,12 @@ import { expiryMs, renewalMs } from './timing.js'
 /** A member that has missed more records than this gets the whole record. */
 const BASES_MAX = 16
 
+/** A round of calls, and when it began. */
+interface Asked {
+  readonly round: number
+  readonly atMs: number
+}
+
 export class Coordinator {
   /** The last record that a quorum has accepted in this term. */
   committed: AuthorityRecord | undefined
@@ -38,7 +44,7 @@ export class Coordinator {
   #losers: readonly string[]
   #loserTerm = 0
   /** Copies that are not handed to `#next` yet, and the round that a quorum must answer first. */
-  #proposal: { readonly copies: TableCopies; round?: number } | undefined
+  #proposal: { readonly copies: TableCopies; asked?: Asked } | undefined
   #isShutDown = false
   #roundAtMs: number
   #confirmedAtMs: number
@@ -172,15 +178,23 @@ export class Coordinator {
   }
 
   /** Liveness (B3): a coordinator that can send but not hear must not leave its successor without a copy. */
-  #admitProposal({ arbiter, peers, settings }: Context): void {
+  #admitProposal(context: Context): void {
     const proposal = this.#proposal
     if (proposal === undefined) return
-    if (proposal.copies.uids.length === 1 && arbiter === undefined) {
-      proposal.round ??= ++peers.round
-      if (!isQuorum(settings.rule, this.#record, idsOf(peers.answeredSince(proposal.round)))) return
+    if (proposal.copies.uids.length === 1) {
+      proposal.asked ??= { round: ++context.peers.round, atMs: context.nowMs }
+      if (!this.#isHeard(context, proposal.asked)) return
     }
     this.#next.copies = proposal.copies
     this.#proposal = undefined
+  }
+
+  /** An arbiter needs no quorum. One answer then suffices, and so does a lease in which nobody took over. */
+  #isHeard({ arbiter, peers, settings, self, nowMs }: Context, { round, atMs }: Asked): boolean {
+    const answered = peers.answeredSince(round)
+    if (arbiter === undefined) return isQuorum(settings.rule, this.#record, idsOf(answered))
+    const isOther = ({ member }: Peer) => member.uid !== self.uid && member.status === 'up'
+    return peers.all.filter(isOther).length < 2 || answered.some(isOther) || nowMs >= atMs + this.#leaseMs
   }
 
   /** Writes the next record if one is due. Returns false if it needs a new term. */
