@@ -11,6 +11,7 @@ const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 const SEARCHES = [
   ['swarm', '3..9', 1],
   ['units', '3..9', 1],
+  ['operations', '3..9', 1],
   ['units', '11..17', 0.1],
   ['swarm', '16..22', 0.1],
   ['swarm', '33..36', 0.05],

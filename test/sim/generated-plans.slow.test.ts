@@ -4,7 +4,7 @@ import { BadPlan, readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { SCENARIOS } from '../../src/lab/sim/plan/scenarios.js'
 import { runPlan } from '../../src/lab/sim/run-plan.js'
 
-const NAMED = Object.entries(SCENARIOS).filter(([name]) => name !== 'swarm' && name !== 'operations')
+const NAMED = Object.entries(SCENARIOS).filter(([name]) => name !== 'swarm')
 
 describe('scenarios', () => {
   it.each(NAMED)('%s breaks no rule and is deterministic', async (name, { draw }) => {

@@ -3,13 +3,14 @@ import { afterEach, expect, it, vi } from 'vitest'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { runPlan } from '../../src/lab/sim/run-plan.js'
 import { MEMBERSHIP_BUGS } from './planted/membership-bugs.js'
+import { OPERATION_BUGS } from './planted/operation-bugs.js'
 import { UNIT_BUGS } from './planted/unit-bugs.js'
 
 afterEach(() => {
   vi.restoreAllMocks()
 })
 
-for (const bug of [...MEMBERSHIP_BUGS, ...UNIT_BUGS])
+for (const bug of [...MEMBERSHIP_BUGS, ...UNIT_BUGS, ...OPERATION_BUGS])
   it(`${bug.rule} catches: ${bug.title}`, async () => {
     const plan = readPlan(JSON.stringify({ seed: 1, nodes: 3, faultsMs: 40_000, ...bug.plan }))
     expect((await runPlan(plan)).violation?.message, 'without the bug').toBeUndefined()

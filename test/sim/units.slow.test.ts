@@ -32,6 +32,10 @@ it(`${SEEDS} seeds leave no unit or lock with two owners, or without one`, () =>
   expect(failures.length).toBeLessThanOrEqual(3)
 })
 
+it('ordinary operations break none of G1 to G4', () => {
+  expect(simulate('operations', 12)).toEqual([])
+})
+
 it('the directory names the surviving owners after two clusters merge', async () => {
   const settings = { strategy: 'unsafeAutoDown', shards: 2 }
   const faults = [{ kind: 'cut', atMs: 10_000, forMs: 35_000, nodes: [3], others: [] }]

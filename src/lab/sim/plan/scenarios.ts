@@ -71,7 +71,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     description: 'a swarm with a singleton, shards, hosted units and locks, under the authority checks',
     draw: (options) => {
       const plan = withAuthorityFaults(withBusyLoop(drawSwarm(options)))
-      return { ...plan, settings: { ...plan.settings, shards: UNIT_SHARDS, locks: true } }
+      return { ...plan, settings: { ...plan.settings, shards: UNIT_SHARDS, locks: true, discards: true } }
     },
   },
   operations: {

@@ -28,6 +28,7 @@ export class FaultsStayLocal implements ServiceRule {
   private readonly failures: MemberFailures
   private readonly idle = new Map<string, Idle>()
   private leaseMs = 0
+  private history: string | undefined
   /** There is no history yet, or the majority was lost and nobody has had a lease since. */
   private isInterrupted = true
   /** From when on the majority must have recovered from an interruption, and also from a second failure. */
@@ -67,8 +68,13 @@ export class FaultsStayLocal implements ServiceRule {
     for (const node of failures.healthy.keys())
       if (node.ended === 'downed' || node.ended === 'quarantined') this.expectSpared(node, `is ${node.ended}`)
     failures.refresh()
+    const authorities = [...failures.healthy.keys()].flatMap(({ uid }) => byUid.get(uid)?.authority ?? [])
+    const history = authorities[0]?.history
+    // After the loss of a majority, returning disks may bring back a history that has no quorum (A8).
+    if (history !== this.history && this.resumedMs > 0) this.isInterrupted = true
+    this.history = history
     if (!failures.hasMajority || this.isInterrupted) {
-      const hasLease = [...failures.healthy.keys()].some(({ uid }) => byUid.get(uid)?.authority.hasLease)
+      const hasLease = authorities.some((authority) => authority.hasLease)
       this.isInterrupted = !failures.hasMajority || !hasLease
       // While the cluster forms, no lease has to run out.
       const isForming = this.resumedMs === 0 && this.failed.length === 0
