@@ -15,6 +15,7 @@ import { loadAddon } from '../transport/native/load.js'
 import { decodeMessage, encodeMessage } from '../wire/messages.js'
 import { cleanClock } from './clean-clock.js'
 import { joinChannel } from './events/tracing.js'
+import { isCopy } from './founding/copied-disk.js'
 import type { LastMembersStore } from './founding/last-members.js'
 import type { MessageCodec } from './lifecycle/driver.js'
 import { joinAborted } from './lifecycle/join-failure.js'
@@ -87,6 +88,7 @@ export async function startMember<Node extends MemberNode>(
     random: Math.random,
     findSeeds: environment.findSeeds,
     lastMembers: environment.lastMembers,
+    isCopy: (stored) => requiredContactPoints === undefined && isCopy(stored, options),
     setup: environment.setup,
     again: ({ address, tls, ...draw }) => {
       const uid = nextUid(options.name, draw)

@@ -11,7 +11,7 @@ import type { TlsOptions, Transport } from '../../transport/transport.js'
 import type { DeathWatches } from '../death-watches.js'
 import { CounterSums } from '../diagnostics/counter-sums.js'
 import type { Closed, ShellEvent } from '../events/events.js'
-import { changesLastMembers, type LastMembersStore } from '../founding/last-members.js'
+import { changesLastMembers, type LastMembersStore, type StoredMember } from '../founding/last-members.js'
 import type { Membership } from '../membership.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 import {
@@ -36,6 +36,8 @@ export interface NodeParts extends IncarnationParts {
   /** Creates the uid and transport of the next incarnation. Without it the node never rejoins. */
   readonly again?: ((place: NextPlace) => { readonly uid: Uid; readonly transport: Transport }) | undefined
   readonly lastMembers?: LastMembersStore | undefined
+  /** F5: whether the stored members are those of another node. */
+  readonly isCopy?: ((stored: readonly StoredMember[]) => boolean) | undefined
 }
 
 /** The address, certificates and uid constraints of the next incarnation. */
@@ -189,7 +191,12 @@ export class Supervisor {
 
   async #restore(store: LastMembersStore): Promise<void> {
     try {
-      this.#lifecycle.memory.restore(await store.read())
+      const stored = await store.read()
+      if (this.#parts.isCopy?.(stored) !== true) return this.#lifecycle.memory.restore(stored)
+      this.#options.logger.warn(
+        { nodeId: this.#nodeId },
+        'the stored members belong to another node, and this node is its own only seed, so it starts a separate cluster. To join them, list one of them as a seed',
+      )
     } catch (err) {
       this.#options.logger.warn(
         { err },

@@ -1,0 +1,33 @@
+/** F5: recognises a member list that belongs to another node, such as one in a backup that is being tested. */
+import { type Address, formatAddress, sameAddress } from '../../core/model/address.js'
+import type { StoredMember } from './last-members.js'
+
+export interface StartingNode {
+  /** Undefined if it is generated at each start. */
+  readonly nodeId: string | undefined
+  readonly listen: Address
+  readonly advertise: Address
+  readonly seeds: readonly Address[] | undefined
+}
+
+const LOOPBACK = /^(localhost$|127\.|::1$)/
+
+/**
+ * True if a node without discovery has no seed but itself, and is not the node that wrote `stored`. A nodeId
+ * that is generated or follows the address changes with a move, so it counts only together with new seeds.
+ */
+export function isCopy(stored: readonly StoredMember[], node: StartingNode): boolean {
+  const { nodeId, listen, seeds = [] } = node
+  const own = { host: node.advertise.host, port: node.advertise.port || listen.port }
+  const isOwn = (seed: Address) =>
+    sameAddress(seed, own) ||
+    (seed.port === listen.port && (seed.host === listen.host || LOOPBACK.test(seed.host)))
+  const members = stored.filter((member) => member.nodeId !== '')
+  if (members.length === 0 || !seeds.every(isOwn) || members.some((one) => one.nodeId === nodeId))
+    return false
+  const before = stored.filter(({ isSeed }) => isSeed)
+  const keepsSeed = before.some(({ address }) => seeds.some((seed) => sameAddress(seed, address)))
+  if (!keepsSeed && before.length + seeds.length > 0) return true
+  const isChosen = nodeId !== undefined && nodeId !== formatAddress(own)
+  return isChosen && !members.some(({ address }) => sameAddress(address, own))
+}
