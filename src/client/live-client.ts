@@ -13,6 +13,7 @@ import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.
 import { timeoutCheck } from '../messaging/check-options.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { Endpoints } from '../messaging/endpoints.js'
+import { ExceptionWarnings } from '../messaging/exception-warnings.js'
 import { peerText } from '../messaging/failures.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import type { Peer, RequestOptions, Sender } from '../messaging/messaging.js'
@@ -31,7 +32,7 @@ import {
 import type { PreparedTransport } from '../messaging/standalone.js'
 import { abortSignal, callable } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { plainTls } from '../options/network.js'
+import { plainTls, silent } from '../options/network.js'
 import { Reader } from '../options/reader.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { refuseUnknownEvent } from '../options/spelling.js'
@@ -75,7 +76,9 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   /** The number of the follower's pending requests on each link. */
   readonly #polls = new WeakMap<PeerLink, number>()
   readonly #linked = new Map<Uid, Sender>()
-  readonly #listeners = new Set<(event: ClientEvent) => void>()
+  /** Each listener with the type of its event. */
+  readonly #listeners = new Map<(event: ClientEvent) => void, ClientEvent['type']>()
+  readonly #exceptions: ExceptionWarnings
   /** Wake the pending `until` calls when the members change or the client closes. */
   readonly #looks = new Set<() => void>()
   readonly #shardRouters = new Map<string, ShardRouter>()
@@ -96,6 +99,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       random: Math.random,
     }
     this.#parts = parts
+    this.#exceptions = new ExceptionWarnings(identity.nodeId)
     this.#state = { self: { uid: identity.uid, zone }, members: [] }
     this.#endpoints = new Endpoints(messaging, {
       ...environment,
@@ -273,9 +277,9 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   on(type: ClientEvent['type'], listener: (event: never) => void, options?: ListenOptions): Registration {
     refuseUnknownEvent(type, EVENT_TYPES)
     callable()(listener, 'listener')
-    const own = (event: ClientEvent) => event.type === type && listener(event as never)
+    const own = (event: ClientEvent) => listener(event as never)
     return registered(() => {
-      this.#listeners.add(own)
+      this.#listeners.set(own, type)
       return () => this.#listeners.delete(own)
     }, signalOf(options))
   }
@@ -407,7 +411,9 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   /** Calls all listeners, even if one throws. */
   #tell(event: ClientEvent): void {
     logEvent(this.#parts.log, this.#parts.identity.nodeId, event)
-    for (const listener of [...this.#listeners]) {
+    const listeners = [...this.#listeners].filter(([, type]) => type === event.type)
+    if (listeners.length === 0 && this.#parts.log === silent) this.#exceptions.onEvent(event)
+    for (const [listener] of listeners) {
       try {
         inCleanContext(() => listener(event))
       } catch (error) {

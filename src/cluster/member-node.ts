@@ -15,6 +15,7 @@ import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.
 import type { Payload } from '../messaging/bytes.js'
 import { typeOf } from '../messaging/codecs/message-type.js'
 import { TopicTable } from '../messaging/dispatch/topics.js'
+import { ExceptionWarnings } from '../messaging/exception-warnings.js'
 import type { AnyTopic } from '../messaging/messenger.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { type Registration, registered } from '../messaging/registration.js'
@@ -22,7 +23,7 @@ import type { Router } from '../messaging/routing/router.js'
 import type { RoleRouterOptions, RouterOptions } from '../messaging/routing/router-options.js'
 import { integer } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { plainTls } from '../options/network.js'
+import { plainTls, silent } from '../options/network.js'
 import type { CertificateOptions, DataLane, PeerStatus } from '../transport/transport.js'
 import { checkGivenUp } from './check-go-on-without.js'
 import { DeathWatches, type DeathWatchHandle, type WatchOptions } from './death-watches.js'
@@ -40,9 +41,9 @@ import type { Closed } from './events/events.js'
 import { EventHub } from './events/hub.js'
 import { NodeEvents } from './events/subscriptions.js'
 import { leaveChannel } from './events/tracing.js'
-import { emitWarnings } from './events/warnings.js'
+import { emitWarnings, warnOfExceptions } from './events/warnings.js'
 import type { Incarnation, NodeIdentity } from './lifecycle/incarnation.js'
-import { drainOnShutdown } from './lifecycle/request-drain.js'
+import { drainOnShutdown, unanswered } from './lifecycle/request-drain.js'
 import { ShutdownSequence } from './lifecycle/shutdown-sequence.js'
 import { type NodeParts, type SupervisedNode, Supervisor } from './lifecycle/supervisor.js'
 import { RUNTIME_LIMITS } from './limits.js'
@@ -85,6 +86,8 @@ export class MemberNode extends NodeEvents implements Membership {
   readonly #members: MemberMessaging
   readonly #watches = new DeathWatches((input) => this.#life.submit(input))
   readonly #shutdown: ShutdownSequence
+  /** Undefined with a logger. */
+  readonly #exceptions: ExceptionWarnings | undefined
   /** When `shutdown()` closes the node, and until when an explicit timeout of `leave()` waits. */
   #closeAtMs: number | undefined
   /** The shutdown sequence of this incarnation, once it has begun. */
@@ -109,7 +112,11 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#hub = hub
     this.#beats = new HeartbeatRecorder(transport)
     const topics = new TopicTable(options.messaging.handlers, true, options.messaging)
-    this.#shutdown = new ShutdownSequence(clock, logger)
+    this.#exceptions = logger === silent ? new ExceptionWarnings(identity.nodeId) : undefined
+    if (this.#exceptions !== undefined) warnOfExceptions(hub, this.#exceptions)
+    this.#shutdown = new ShutdownSequence(clock, logger, topics.running, (error) =>
+      this.#exceptions?.warn('a beforeExit task', error),
+    )
     const isReachable = (uid: string) =>
       this.state.members.some((one) => one.uid === uid && one.reachability !== 'unreachable')
     drainOnShutdown(this.#shutdown, {
@@ -404,6 +411,7 @@ export class MemberNode extends NodeEvents implements Membership {
       random,
       logger,
       dateMs: () => Date.now(),
+      taskFailed: (source, error) => this.#exceptions?.warn(source, error),
       publish: (event) => this.#hub.publish(event),
       formation: formationFacts({
         tracker: () => this.#life.machine.formation,
@@ -462,7 +470,9 @@ export class MemberNode extends NodeEvents implements Membership {
       },
       finishWork: () => this.#finishWork(),
       outcomeOf: (closed) =>
-        closed.reason === 'left' || this.#closeAtMs !== undefined ? this.#shutdown.outcomeOf(closed) : closed,
+        closed.reason === 'left' || this.#closeAtMs !== undefined
+          ? this.#shutdown.outcomeOf(closed, unanswered(this.#life.endpoints.both))
+          : closed,
       stopWork: () => {
         this.#shutdown.cancel()
         this.#finishing = undefined

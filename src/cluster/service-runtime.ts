@@ -67,6 +67,8 @@ export interface ServiceRuntime {
   /** The host's wall clock, in milliseconds since 1970. */
   dateMs(): number
   publish(event: ShellEvent): void
+  /** Shows an exception of application code that has no event, if the node has no logger. */
+  taskFailed?(source: string, error: unknown): void
   affiliationOf(uid: Uid): Affiliation
   /** The date reported by the member that admitted this node. */
   reportedDate(): ReportedDate | undefined

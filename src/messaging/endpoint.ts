@@ -15,13 +15,14 @@ import {
 import type { Lane, LaneFault } from '../transport/data/lane.js'
 import type { DataLane, PeerHello } from '../transport/transport.js'
 import { FailureCode } from '../wire/data-frame.js'
+import { markAnswered } from './answered-failures.js'
 import { bytesFor, type Payload } from './bytes.js'
 import { timeoutCheck } from './check-options.js'
 import { refusedIssues } from './codecs/invalid-message.js'
 import { createCounters } from './counters.js'
 import { Backlog } from './dispatch/backlog.js'
 import type { LaneInbox } from './dispatch/lane-inbox.js'
-import type { InboundContext } from './dispatch/message-context.js'
+import { expectsResponse, type InboundContext } from './dispatch/message-context.js'
 import { checkTopic, RELAY_TOPIC, type Topic, TopicTable } from './dispatch/topics.js'
 import { RequestDeclined, RequestExpired } from './failures.js'
 import type { ResolvedMessagingOptions } from './options.js'
@@ -186,7 +187,9 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     if (error instanceof RequestExpired) this.requestExpired(context.from, error.topic, error.bytes)
     if (error instanceof RequestDeclined) return FailureCode.noHandler
     this.counters.handlersFailed += 1
-    this.emit({ type: 'handlerFailed', topic: context.topic, from: context.from, error })
+    const event = { type: 'handlerFailed', topic: context.topic, from: context.from, error } as const
+    if (expectsResponse(context)) markAnswered(event)
+    this.emit(event)
     return refusedIssues(error) === undefined ? FailureCode.remoteError : FailureCode.invalid
   }
 

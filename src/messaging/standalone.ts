@@ -38,6 +38,7 @@ import type {
 import { readMessaging } from './check-options.js'
 import type { Interceptor } from './dispatch/interceptors.js'
 import type { MessagingEndpoint, MessagingEvent } from './endpoint.js'
+import { ExceptionWarnings } from './exception-warnings.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import { LiveEndpoint } from './live-endpoint.js'
 import type { Messaging, Sender } from './messaging.js'
@@ -237,6 +238,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   readonly nodeId: string
   readonly #transport: Transport
   readonly #log: Logger
+  readonly #exceptions: ExceptionWarnings
   #bound: Address | undefined
   readonly #emitter = new EventEmitter()
   #closing: Promise<void> | undefined
@@ -254,6 +256,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     super()
     this.#transport = transport
     this.#log = log
+    this.#exceptions = new ExceptionWarnings(identity.nodeId)
     this.uid = identity.uid
     this.nodeId = identity.nodeId
     const live = make(this)
@@ -346,6 +349,8 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   /** Calls each listener. A listener's error is rethrown asynchronously, so the other listeners still run. */
   emit(event: MessageTransportEvent): void {
     logEvent(this.#log, this.nodeId, event)
+    if (this.#log === silent && this.#emitter.listenerCount('handlerFailed') === 0)
+      this.#exceptions.onEvent(event)
     for (const listener of this.#emitter.rawListeners(event.type)) {
       try {
         inCleanContext(() => (listener as (event: MessageTransportEvent) => void)(event))

@@ -24,6 +24,11 @@ export interface Closed {
    * `dataDir`. If there are any, the reason is `closed` instead of `left`.
    */
   readonly unitsAtRisk?: readonly string[]
+  /**
+   * The topics whose handlers, subscribers or loops a graceful shutdown did not see finish, and `beforeExit`
+   * for such a task. At most 64 names. They do not change the reason.
+   */
+  readonly cutOff?: readonly string[]
 }
 
 /**

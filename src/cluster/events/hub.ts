@@ -28,6 +28,14 @@ const channel = diagnostics.channel(EVENT_CHANNEL)
 
 export type Listener<T extends ShellEventType> = (event: EventOf<T>) => void
 
+const INTERNAL = new WeakSet<object>()
+
+/** Marks a listener as skein's own. It does not show that the application has seen the event. */
+export function internal<T extends ShellEventType>(listener: Listener<T>): Listener<T> {
+  INTERNAL.add(listener)
+  return listener
+}
+
 export interface HubOwner {
   readonly cluster: string
   readonly nodeId: string
@@ -142,6 +150,11 @@ export class EventHub {
 
   off<T extends ShellEventType>(type: T, listener: Listener<T>): void {
     this.#emitter.off(type, listener as (event: ShellEvent) => void)
+  }
+
+  /** Whether the application listens for this event. */
+  isHeard(type: ShellEventType): boolean {
+    return this.#emitter.listeners(type).some((listener) => !INTERNAL.has(listener))
   }
 
   /** Returns the event counts, and the numbers of listener errors and iterator overflows. */

@@ -12,7 +12,7 @@ import type { NodeReference } from '../messaging/member-lookup.js'
 import { METHOD_SPELLING } from '../options/method-options.js'
 import { type WaitOptions, Waits } from '../waits.js'
 import type { EventOf, ShellEventType, StreamItem } from './events.js'
-import type { EventHub, Listener } from './hub.js'
+import { type EventHub, internal, type Listener } from './hub.js'
 import { EVENT_TYPES } from './types.js'
 
 const bufferMaxCheck = integer(1, RUNTIME_LIMITS.eventsBufferCeiling)
@@ -90,6 +90,9 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
     if (intendedName(String(given[0]), EVENT_TYPES) !== undefined) refuseUnknownEvent(given[0], EVENT_TYPES)
     this.#target ??= eventTargetOf(this.#hub)
     this.#target.addEventListener(...given)
+    // The hub cannot see the listeners of the target.
+    const type = EVENT_TYPES.find((one) => one === given[0])
+    if (type !== undefined && !this.#hub.isHeard(type)) this.#hub.on(type, () => {})
   }
 
   removeEventListener(...given: Parameters<EventTarget['removeEventListener']>): void {
@@ -105,6 +108,9 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
 function eventTargetOf(hub: EventHub): EventTarget {
   const target = new EventTarget()
   for (const type of EVENT_TYPES)
-    hub.on(type, (detail) => target.dispatchEvent(new CustomEvent(type, { detail })))
+    hub.on(
+      type,
+      internal((detail) => target.dispatchEvent(new CustomEvent(type, { detail }))),
+    )
   return target
 }

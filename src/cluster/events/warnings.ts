@@ -1,10 +1,13 @@
 /** Reports the conditions that need an operator through `process.emitWarning`, for nodes without a logger. */
+
 import type { ClusterState } from '../../core/model/model.js'
-import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
+import { isAnswered } from '../../messaging/answered-failures.js'
+import { PUBLISHED_TOPIC, UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
+import { type ExceptionWarnings, handlerText } from '../../messaging/exception-warnings.js'
 import type { ShellClock } from '../../time/clock.js'
 import { eventText } from '../text/events.js'
 import type { EventOf, ShellEvent, ShellEventType } from './events.js'
-import type { EventHub } from './hub.js'
+import { type EventHub, internal } from './hub.js'
 
 interface WarningRule<Event> {
   /** A node warns once per event type and key. Keys must come from a small set. `false` means no warning. */
@@ -34,6 +37,7 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   authorityWaits: { key: ({ reason }) => reason },
   certificateFault: { key: ({ of, fault }) => `${of} ${fault}` },
   storageFault: {},
+  closed: { key: ({ cutOff }) => cutOff !== undefined && 'cutOff' },
   saveIgnored: { key: ({ reason }) => reason },
   laneStalled: { key: ({ cause }) => cause },
   shortage: { key: ({ resource }) => resource },
@@ -73,4 +77,24 @@ export function emitWarnings(
   hub.on('closed', () => {
     for (const { timer } of pending.values()) timer.cancel()
   })
+}
+
+/** Shows the exceptions of handlers and units, unless the application listens for their events. */
+export function warnOfExceptions(hub: EventHub, warnings: ExceptionWarnings): void {
+  const onHandler = internal<'handlerFailed'>((event) => {
+    const { type, topic, error } = event
+    if (isAnswered(event) || hub.isHeard(type)) return
+    const unit = topic.startsWith(`${UNIT_TOPIC}/`) ? topic.slice(UNIT_TOPIC.length + 1) : undefined
+    warnings.warn(unit === undefined ? handlerText(topic) : `the handler of ${unitSource(unit)}`, error, type)
+  })
+  const onUnit = internal<'unitFailed'>(({ type, unit, error }) => {
+    if (!hub.isHeard(type)) warnings.warn(unitSource(unit), error, type)
+  })
+  hub.on('handlerFailed', onHandler)
+  hub.on('unitFailed', onUnit)
+}
+
+/** All shards and entities of one name, such as `carts#3/anna`, are one source. */
+export function unitSource(path: string): string {
+  return `unit ${JSON.stringify(path.split('#', 1)[0])}`
 }

@@ -1,6 +1,7 @@
 /**
  * The part of messaging in the shutdown sequence. A leaving node refuses new requests, so that their senders
- * can retry elsewhere. It answers those that it has accepted, and delivers all that it has queued.
+ * can retry elsewhere. It finishes the requests and messages that it has accepted, and delivers all that it
+ * has queued.
  */
 import type { Uid } from '../../core/model/address.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
@@ -20,12 +21,25 @@ export interface DrainPorts {
   isReachable(uid: Uid): boolean
 }
 
+/** Resolves when `isDone` holds or the signal aborts. */
+export async function pollUntil(
+  clock: ShellClock,
+  signal: AbortSignal,
+  isDone: () => boolean,
+): Promise<void> {
+  while (!signal.aborted && !isDone())
+    await new Promise<void>((resolve) => void clock.schedule(MESSAGING_LIMITS.drainPollMs, resolve))
+}
+
+/** The topics of the unanswered requests and streams. The senders of messages to units retry elsewhere. */
+export function unanswered(endpoints: readonly MessagingEndpoint[]): string[] {
+  return endpoints.flatMap((endpoint) => endpoint.owed()).filter((topic) => topic !== UNIT_TOPIC)
+}
+
 export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): void {
   const { clock, logger } = ports
-  const until = async (signal: AbortSignal, isDone: () => boolean) => {
-    while (!signal.aborted && !isDone())
-      await new Promise<void>((resolve) => void clock.schedule(MESSAGING_LIMITS.drainPollMs, resolve))
-  }
+  const { work } = shutdown
+  const until = (signal: AbortSignal, isDone: () => boolean) => pollUntil(clock, signal, isDone)
   // Units take messages until they are handed over, in a later phase.
   const areAnswered = (owed: readonly string[]) => owed.every((topic) => topic === UNIT_TOPIC)
   const owedTo = (whom: 'others' | 'all') => ports.endpoints().flatMap((endpoint) => endpoint.owed(whom))
@@ -34,13 +48,41 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
   }
   const allOf = (conditions: readonly (() => boolean)[]) => () => conditions.every((holds) => holds())
 
-  shutdown.add('stopTakingWork', () => refuse('others'))
-  shutdown.add('finishRequests', (signal) => until(signal, () => areAnswered(owedTo('others'))))
+  // One-way messages cannot be refused, so each phase waits only for those that it has found.
+  const finish = async (signal: AbortSignal, whom: 'others' | 'all') => {
+    await until(signal, () => areAnswered(owedTo(whom)))
+    const mark = work.mark()
+    await until(signal, () => work.isFinished(mark))
+  }
+  /** Handlers that started before this mark have had their time when the units are handed over. */
+  let localMark = 0
+  /** `finishLocalWork` is over, or continues in the background. */
+  let hasMovedOn = false
+
+  shutdown.add('stopTakingWork', () => {
+    hasMovedOn = false
+    refuse('others')
+  })
+  shutdown.add('finishRequests', (signal) => finish(signal, 'others'))
   shutdown.add('finishLocalWork', async (signal) => {
+    localMark = work.mark()
+    // Running handlers may still send requests to this node.
+    if (!work.isFinished(localMark)) await until(signal, () => work.isFinished(localMark))
+    if (hasMovedOn) return
     refuse('all')
     await until(signal, () => areAnswered(owedTo('all')))
+    if (hasMovedOn) return
+    refuse('others')
+    await finish(signal, 'others')
+  })
+  shutdown.add('handOverUnits', () => {
+    hasMovedOn = true
     // Units may still call this node's handlers while they stop.
     refuse('others')
+  })
+  shutdown.add('finishLateMessages', (signal) => {
+    const mark = work.mark()
+    return until(signal, () => work.isFinished(mark, localMark))
   })
   shutdown.add('flushMessages', async (signal) => {
     const endpoints = ports.endpoints()

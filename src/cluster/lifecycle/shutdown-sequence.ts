@@ -3,6 +3,7 @@
  * phases, and have no shutdown timers of their own.
  */
 
+import { RunningWork } from '../../messaging/dispatch/running-work.js'
 import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Closed } from '../events/events.js'
@@ -17,11 +18,11 @@ export type ExitTask = () => Promise<void> | void
 const PHASES = {
   /** Refuse new requests from other nodes. */
   stopTakingWork: 0,
-  /** Answer the accepted requests. Their handlers can still use locks and units. */
+  /** Finish the accepted requests and messages. Their handlers can still use locks and units. */
   finishRequests: 0.25,
   /** Run the tasks of `beforeExit`. */
   userTasks: 0.55,
-  /** Finish the remaining requests, including those of this node to itself. */
+  /** Finish the remaining requests and messages, including those of this node to itself. */
   finishLocalWork: 0.55,
   /** Stop the units, each with a last snapshot. */
   handOverUnits: 0.7,
@@ -31,11 +32,14 @@ const PHASES = {
   releaseLocks: 0.85,
   /** Fence whatever still runs, and keep voting until the quorum can do without this node. */
   releaseLease: 0.9,
+  /** Finish the handlers of the one-way messages that have arrived meanwhile. */
+  finishLateMessages: 0.92,
   /** Wait until peers have acknowledged all queued messages. The rest of the time is for the removal. */
   flushMessages: 0.95,
 } as const
 
-const UNITS_NAMED_MAX = 8
+const NAMED_IN_TEXT_MAX = 8
+const CUT_OFF_MAX = 64
 
 export type ShutdownPhase = keyof typeof PHASES
 
@@ -43,16 +47,20 @@ export type ShutdownPhase = keyof typeof PHASES
 export type ShutdownTask = (signal: AbortSignal, timeoutMs: number) => unknown
 
 /** What services see of the sequence. */
-export type ShutdownHooks = Pick<ShutdownSequence, 'add' | 'reportRisks'>
+export type ShutdownHooks = Pick<ShutdownSequence, 'add' | 'reportRisks' | 'work'>
 
 export class ShutdownSequence {
   readonly #tasks = new Map<ShutdownPhase, Set<ShutdownTask>>()
   readonly #risks: (() => Iterable<string>)[] = []
   #running: AbortController | undefined
+  #runningUserTasks = 0
 
   constructor(
     private readonly clock: ShellClock,
     private readonly logger: Logger,
+    /** Services count the application code that they run here. */
+    readonly work = new RunningWork(),
+    private readonly userTaskFailed?: (error: unknown) => void,
   ) {}
 
   /** The tasks of one phase run concurrently. Returns a function that removes the task. */
@@ -67,13 +75,22 @@ export class ShutdownSequence {
     this.#risks.push(list)
   }
 
+  /** Adds what the shutdown has not achieved. `owed` are the topics of unanswered requests and streams. */
+  outcomeOf(closed: Closed, owed: readonly string[] = []): Closed {
+    const outcome = this.#withRisks(closed)
+    const tasks = this.#runningUserTasks > 0 ? ['beforeExit'] : []
+    const all = [...new Set([...tasks, ...this.work.topics(), ...owed])].sort()
+    if (all.length === 0) return outcome
+    const text = `the work of ${listOf(all)} was cut off. End it sooner, or raise timeoutMs of shutdown()`
+    const detail = [outcome.detail, text].filter(Boolean).join('; ')
+    return { ...outcome, detail, cutOff: all.slice(0, CUT_OFF_MAX) }
+  }
+
   /** `left` promises that all state has its copies. Otherwise the outcome names the units at risk. */
-  outcomeOf(closed: Closed): Closed {
+  #withRisks(closed: Closed): Closed {
     const unitsAtRisk = [...new Set(this.#risks.flatMap((list) => [...list()]))].sort()
     if (unitsAtRisk.length === 0) return closed
-    const more = unitsAtRisk.length - UNITS_NAMED_MAX
-    const names = unitsAtRisk.slice(0, UNITS_NAMED_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
-    const risk = `the latest state of ${names} was not saved or replicated in time. Keep this node's dataDir, and restart the node if these units wait for it`
+    const risk = `the latest state of ${listOf(unitsAtRisk)} was not saved or replicated in time. Keep this node's dataDir, and restart the node if these units wait for it`
     if (closed.reason === 'left') return { reason: 'closed', detail: `it left, but ${risk}`, unitsAtRisk }
     return { reason: closed.reason, detail: [closed.detail, risk].filter(Boolean).join('; '), unitsAtRisk }
   }
@@ -109,10 +126,15 @@ export class ShutdownSequence {
   }
 
   async #attempt(phase: ShutdownPhase, task: () => unknown): Promise<void> {
+    const isUsers = phase === 'userTasks'
+    if (isUsers) this.#runningUserTasks += 1
     try {
       await task()
     } catch (err) {
-      this.logger.error({ err, phase }, `a ${phase === 'userTasks' ? 'beforeExit' : 'shutdown'} task failed`)
+      this.logger.error({ err, phase }, `a ${isUsers ? 'beforeExit' : 'shutdown'} task failed`)
+      if (isUsers) this.userTaskFailed?.(err)
+    } finally {
+      if (isUsers) this.#runningUserTasks -= 1
     }
   }
 
@@ -130,4 +152,9 @@ export class ShutdownSequence {
       void done.then(() => finish(true))
     })
   }
+}
+
+function listOf(names: readonly string[]): string {
+  const more = names.length - NAMED_IN_TEXT_MAX
+  return names.slice(0, NAMED_IN_TEXT_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
 }

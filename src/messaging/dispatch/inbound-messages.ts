@@ -8,7 +8,7 @@ import { reportedTopic } from '../peers/dead-letters.js'
 import type { Link } from '../ports.js'
 import type { BorrowedBytes } from '../types.js'
 import { InboundContext } from './message-context.js'
-import type { Topic } from './topics.js'
+import { RESERVED_TOPICS, type Topic } from './topics.js'
 
 const { runningMessagesMax, runningBytesMax, runningStalledMs, runningForgottenMs } = MESSAGING_LIMITS
 
@@ -102,8 +102,17 @@ export class InboundMessages {
     const { running } = this
     running.count += 1
     running.bytes += bytes
-    Promise.resolve(result).then(running.onFinished, (error) => {
+    // Services count their own handlers, under the application's topic.
+    const { topic } = context
+    const tally = topic.startsWith(RESERVED_TOPICS)
+      ? undefined
+      : this.link.endpoint.topics.running.start(topic)
+    const onFinished = () => {
+      tally?.finish()
       running.onFinished()
+    }
+    Promise.resolve(result).then(onFinished, (error) => {
+      onFinished()
       this.link.endpoint.messageFailed(error, context, bytes)
     })
   }

@@ -7,6 +7,7 @@ import type { Handler, StreamHandler, Topic } from '../types.js'
 import { EarlyArrivals } from './early-arrivals.js'
 import { Interceptors } from './interceptors.js'
 import { lendTo, withOwnBytes, withPoison } from './lending.js'
+import { RunningWork } from './running-work.js'
 
 /**
  * The prefix of internal topics. Their services retransmit or report losses, so they produce no dead letters.
@@ -55,6 +56,8 @@ export type { Topic }
 
 export class TopicTable {
   readonly interceptors = new Interceptors(() => this.wrapAll())
+  /** The async handlers that no open request or stream accounts for. */
+  readonly running = new RunningWork()
   private readonly handled = new Map<string, Topic>()
   /** The handlers as registered, without interceptors. */
   private readonly handlers = new Map<string, Handler>()

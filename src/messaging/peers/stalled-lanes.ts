@@ -1,8 +1,10 @@
 /** The events of stalled lanes, their texts, and their effect on routers. The dashboard's bundle includes it. */
+
 import { formatAddress, type Uid } from '../../core/model/address.js'
 import type { Logger } from '../../options/types.js'
 import type { LaneHealth } from '../../transport/data/lane-health.js'
 import type { DataLane, StallCause } from '../../transport/transport.js'
+import { isAnswered } from '../answered-failures.js'
 import type { Sender } from '../types.js'
 import { DISTANCE, type Distance, type Reach } from './local-reachability.js'
 
@@ -44,6 +46,8 @@ export function stallText(event: LaneStalled | LaneRecovered): string {
 export function logEvent(log: Logger, nodeId: string, event: { readonly type: string }): void {
   if (event.type === 'laneStalled') log.warn({ nodeId, event }, stallText(event as LaneStalled))
   else if (event.type === 'laneRecovered') log.info({ nodeId, event }, stallText(event as LaneRecovered))
+  else if (event.type === 'handlerFailed' && !isAnswered(event))
+    log.warn({ nodeId, event, err: (event as { error?: unknown }).error }, 'a handler failed')
   else log.debug({ nodeId, event }, event.type)
 }
 

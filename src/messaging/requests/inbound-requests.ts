@@ -1,8 +1,10 @@
 /** Tracks the incoming requests of one peer until they are answered, canceled or expired. */
+
 import type { DataLane } from '../../transport/transport.js'
 import { FailureCode } from '../../wire/data-frame.js'
 import { isThenable, type Payload } from '../bytes.js'
 import { InboundContext } from '../dispatch/message-context.js'
+import type { Tally } from '../dispatch/running-work.js'
 import { ASK_TOPIC, RELAY_TOPIC, RESERVED_TOPICS, type Topic, UNIT_TOPIC } from '../dispatch/topics.js'
 import { failureText } from '../failures.js'
 import type { MessageHeaders } from '../headers.js'
@@ -18,6 +20,8 @@ export class InboundRequests {
   private readonly busy = new Map<number, InboundContext>()
   /** The number of async handlers running, including those of canceled requests. */
   private handling = 0
+  /** The application's handlers that still run although their callers have given up. */
+  private abandoned: Map<InboundContext, Tally> | undefined
 
   readonly responses: Responses
 
@@ -89,13 +93,21 @@ export class InboundRequests {
     const context = this.busy.get(correlation)
     if (context === undefined) return
     this.busy.delete(correlation)
-    context.abort()
+    this.abandon(context)
   }
 
   /** Aborts the running requests, because the caller is gone. */
   abortAll(): void {
-    for (const context of this.busy.values()) context.abort()
+    for (const context of this.busy.values()) this.abandon(context)
     this.busy.clear()
+  }
+
+  private abandon(context: InboundContext): void {
+    if (!context.topic.startsWith(RESERVED_TOPICS)) {
+      this.abandoned ??= new Map()
+      this.abandoned.set(context, this.link.endpoint.topics.running.start(context.topic))
+    }
+    context.abort()
   }
 
   /** Yields the topic of each request that application code has not answered yet. */
@@ -114,6 +126,8 @@ export class InboundRequests {
     this.handling += 1
     const settled = () => {
       this.handling -= 1
+      this.abandoned?.get(context)?.finish()
+      this.abandoned?.delete(context)
       return this.busy.get(correlation) === context && this.busy.delete(correlation)
     }
     result.then(

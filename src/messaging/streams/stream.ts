@@ -25,6 +25,8 @@ export interface StreamHost {
   accept(stream: Stream): void
   forget(stream: Stream): void
   noteReset(): void
+  /** Counts a handler as running until `result` settles, which may be after the stream has ended. */
+  follow(topic: string, result: Promise<unknown>): Promise<unknown>
   handlerFailed(error: unknown, context: InboundContext): void
   writeData(stream: Stream, bytes: Uint8Array, from: number, to: number): void
   grant(stream: Stream, bytes: number, hasWaited: boolean): void
@@ -249,7 +251,7 @@ export class AcceptedStream extends Stream {
       if (!this.isOver) this.table.accept(this)
       if (isAsyncIterable(result)) this.startSource(result)
       else
-        Promise.resolve(result).then(
+        this.table.follow(this.topic, Promise.resolve(result)).then(
           () => this.onSourceEnd(),
           (error) => this.onSourceFailed(error),
         )

@@ -213,6 +213,13 @@ export class StreamTable implements StreamHost {
     this.link.endpoint.counters.streamsReset += 1
   }
 
+  follow(topic: string, result: Promise<unknown>): Promise<unknown> {
+    if (topic.startsWith(RESERVED_TOPICS)) return result
+    const { finish } = this.link.endpoint.topics.running.start(topic)
+    result.then(finish, finish)
+    return result
+  }
+
   handlerFailed(error: unknown, context: MessageContext): void {
     this.link.endpoint.handlerFailed(error, context)
   }

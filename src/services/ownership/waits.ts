@@ -1,5 +1,7 @@
 /** Combines the waits that this node knows of with those that other members report. */
+
 import type { BadDisk, WorkWaits } from '../../cluster/diagnostics/work-waits.js'
+import { internal } from '../../cluster/events/hub.js'
 import { workWaitText } from '../../cluster/text/waits.js'
 import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
 import { SharedWaits, type Wait, type WaitReport } from './shared-waits.js'
@@ -32,7 +34,11 @@ export class Waits {
     this.#own = new WaitList(sources)
     this.#shared = new SharedWaits(runtime, directory, () => this.#report())
     const isInUse = () => locks.isCoordinator || units.exclusive.isBegun || [...units.declared].length > 0
-    for (const type of CAUSES) runtime.cluster.on(type, () => void (isInUse() && this.watch()))
+    for (const type of CAUSES)
+      runtime.cluster.on(
+        type,
+        internal(() => void (isInUse() && this.watch())),
+      )
     runtime.cluster.on('storageFault', () => {
       this.#disk()
       this.watch()

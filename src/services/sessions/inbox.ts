@@ -117,6 +117,12 @@ export class Inbox implements ReceiverPorts {
     }
   }
 
+  /** See `SessionReceiver.backlog`. */
+  backlog(): () => boolean {
+    const all = [...this.entries.values()].map(({ receiver }) => receiver.backlog())
+    return () => all.every((isHandled) => isHandled())
+  }
+
   /** Takes the pending ack for a peer, to piggyback it on a batch. */
   takeAckFor(uid: Uid): Ack | undefined {
     const entry = this.pendingAcks.get(uid)
@@ -148,6 +154,10 @@ export class Inbox implements ReceiverPorts {
 
   notHandled(from: Sender, topic: string, bytes: number): void {
     this.ports.notHandled(from, topic, bytes)
+  }
+
+  get handlerStarted() {
+    return this.ports.handlerStarted
   }
 
   handlerFailed(topic: string, from: Sender, error: unknown): void {

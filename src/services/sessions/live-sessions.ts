@@ -1,4 +1,5 @@
 /** Connects sessions to the messaging, membership events and shutdown sequence of a running node. */
+import { pollUntil } from '../../cluster/lifecycle/request-drain.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { formatAddress, NO_UID } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
@@ -27,6 +28,9 @@ export function sessionsOn(given: SessionRuntime): Sessions {
   const sessions = new Sessions({ ...portsOf(runtime, topicOf), rejoins }, storage, messageBytesMax)
   const handler: Handler = (bytes, { from }) => sessions.onFrame(from, bytes)
   runtime.cluster.handle(SESSION_TOPIC, handler)
+  runtime.shutdown.add('finishLocalWork', (signal) =>
+    pollUntil(runtime.clock, signal, sessions.inboundBacklog()),
+  )
   runtime.shutdown.add('flushMessages', (signal) => flush(sessions, runtime.cluster, signal))
   return sessions
 }
@@ -100,6 +104,7 @@ function portsOf(runtime: ServiceRuntime, topicOf: SessionRuntime['topicOf']): O
         count: 1,
         maybeDelivered: false,
       }),
+    handlerStarted: (topic) => runtime.shutdown.work.start(topic).finish,
     handlerFailed: (topic, from, error) => publish({ type: 'handlerFailed', topic, from, error }),
     undelivered: (peer, reason, messages) => {
       const box = new DeadLetterBox({ deadLetter: publish }, peer, reason)

@@ -32,6 +32,8 @@ export interface SessionPorts {
   isFenced(): boolean
   /** Reports a received message that no handler accepted. */
   notHandled(from: Sender, topic: string, bytes: number): void
+  /** Counts an async handler as running, until the returned function is called. */
+  readonly handlerStarted?: ((topic: string) => () => void) | undefined
   handlerFailed(topic: string, from: Sender, error: unknown): void
   undelivered(to: Sender, loss: SessionLoss, messages: readonly Undelivered[]): void
   /** Subscribes to membership changes. */

@@ -23,7 +23,10 @@ import type { HandledTopic, SessionPorts } from './ports.js'
 export type ResumeAfter = (session: string, from: Sender) => number | PromiseLike<number>
 
 export interface ReceiverPorts
-  extends Pick<SessionPorts, 'clock' | 'logger' | 'topicOf' | 'isFenced' | 'notHandled' | 'handlerFailed'> {
+  extends Pick<
+    SessionPorts,
+    'clock' | 'logger' | 'topicOf' | 'isFenced' | 'notHandled' | 'handlerFailed' | 'handlerStarted'
+  > {
   readonly resumeAfter: ResumeAfter | undefined
   readonly counters: { sessionMessagesIn: number }
   /** Reports asynchronous progress, which may need an ack. */
@@ -95,6 +98,12 @@ export class SessionReceiver {
 
   get isIdle(): boolean {
     return this.delivery === undefined
+  }
+
+  /** Returns a predicate that holds once the messages received so far are handled, or none can be. */
+  backlog(): () => boolean {
+    const { arrived } = this.incoming
+    return () => !this.isBusy || this.incoming.handled >= arrived
   }
 
   /** If `isBorrowed`, the bytes are valid only during this call. */
@@ -207,7 +216,9 @@ export class SessionReceiver {
 
   private wait(result: PromiseLike<unknown>, context: SessionContext): void {
     this.isBusy = true
+    const finish = this.ports.handlerStarted?.(context.topic)
     const proceed = () => {
+      finish?.()
       this.isBusy = false
       if (!this.isDeclined) this.incoming.progress(this.sequence, this.ports.clock.nowMs())
       this.resume()

@@ -174,6 +174,11 @@ export class Sessions implements SessionOwner, MembershipListener {
     )
   }
 
+  /** Returns a predicate that holds once the messages received so far are handled, or none can be. */
+  inboundBacklog(): () => boolean {
+    return this.inbox.backlog()
+  }
+
   // ---- `MembershipListener`
 
   changed(nodeId: string): void {

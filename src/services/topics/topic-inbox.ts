@@ -80,7 +80,9 @@ export class TopicInbox {
     const handlers = this.#subscribers.get(topic)?.choose(audience) ?? []
     if (handlers.length === 0)
       return void this.#runtime.publish(lostMessage('noHandler', from, topic, bytes.length))
-    return callEach(handlers, payload, { from, topic, headers }, this.#reportFailure)
+    const result = callEach(handlers, payload, { from, topic, headers }, this.#reportFailure)
+    if (result !== undefined) void result.then(this.#runtime.shutdown.work.start(topic).finish)
+    return result
   }
 
   /** Handles a message that was sent directly to this node, not published. */

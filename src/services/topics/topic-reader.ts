@@ -10,6 +10,8 @@ export interface Unread<Value> {
   readonly from: Sender
   /** Acknowledges or rejects a session message. The session waits for this call. */
   readonly release: ((isRead: boolean) => void) | undefined
+  /** Set while a loop owes the processing of this message. */
+  finish?: (() => void) | undefined
 }
 
 export interface ReaderOwner<Value> {
@@ -18,6 +20,8 @@ export interface ReaderOwner<Value> {
   readonly bufferBytesMax: number
   /** Undefined in virtual time. */
   readonly pace: LoopPace | undefined
+  /** Counts a message as running work, until the returned function is called. */
+  started(): () => void
   /** Called once, when the reader accepts no more messages. */
   ended(): void
   /** Called once, when iteration has finished. */
@@ -42,6 +46,10 @@ export class TopicReader<Value> implements TopicMessages<Value> {
   #isFinished = false
   /** Thrown after the buffered messages have been read. */
   #failure: SkeinError | undefined
+  /** Set by `for await`, which always comes back for the next message. A caller of `next` may never do so. */
+  #isLoop = false
+  /** Ends the work of the message that the loop has now. */
+  #finishCurrent: (() => void) | undefined
 
   constructor(owner: ReaderOwner<Value>) {
     this.#owner = owner
@@ -50,11 +58,11 @@ export class TopicReader<Value> implements TopicMessages<Value> {
   push(message: Unread<Value>): void {
     if (this.#isEnded) return this.#owner.lost([message])
     const waiter = this.#waiters.shift()
-    if (waiter !== undefined) return waiter(yielded(message))
+    if (waiter !== undefined) return waiter(this.#yield(this.#counted(message)))
     const { topic, bufferMax, bufferBytesMax } = this.#owner
     const count = this.#incoming.length + this.#next.length
     if (count === 0 || (count < bufferMax && this.#bytes + message.bytes <= bufferBytesMax)) {
-      this.#incoming.push(message)
+      this.#incoming.push(this.#counted(message))
       this.#bytes += message.bytes
       return
     }
@@ -79,6 +87,7 @@ export class TopicReader<Value> implements TopicMessages<Value> {
 
   /** Calls may overlap, and settle in order. An overflow rejects only one of them. */
   next(): Promise<Result<Value>> {
+    this.#endTurn()
     const pause = this.#incoming.length + this.#next.length === 0 ? undefined : this.#owner.pace?.pause()
     return pause === undefined ? this.#read() : pause.then(() => this.#read())
   }
@@ -88,7 +97,7 @@ export class TopicReader<Value> implements TopicMessages<Value> {
     const message = this.#next.pop()
     if (message !== undefined) {
       this.#bytes -= message.bytes
-      return Promise.resolve(yielded(message))
+      return Promise.resolve(this.#yield(message))
     }
     if (!this.#isEnded) return new Promise((resolve) => this.#waiters.push(resolve))
     const failure = this.#failure
@@ -98,6 +107,7 @@ export class TopicReader<Value> implements TopicMessages<Value> {
 
   /** `for await` calls it on `break`. */
   return(): Promise<Result<Value>> {
+    this.#endTurn()
     this[Symbol.dispose]()
     return Promise.resolve(DONE)
   }
@@ -109,15 +119,31 @@ export class TopicReader<Value> implements TopicMessages<Value> {
     this.end()
     for (const waiter of this.#waiters.splice(0)) waiter(DONE)
     this.#owner.finished()
-    this.#owner.lost([...this.#next.splice(0).reverse(), ...this.#incoming.splice(0)])
+    const unread = [...this.#next.splice(0).reverse(), ...this.#incoming.splice(0)]
+    for (const { finish } of unread) finish?.()
+    this.#owner.lost(unread)
   }
 
   [Symbol.asyncIterator](): this {
+    this.#isLoop = true
+    for (const message of [...this.#next, ...this.#incoming]) this.#counted(message)
     return this
   }
-}
 
-function yielded<Value>({ value, release }: Unread<Value>): Result<Value> {
-  release?.(true)
-  return { done: false, value }
+  #counted(message: Unread<Value>): Unread<Value> {
+    if (this.#isLoop) message.finish ??= this.#owner.started()
+    return message
+  }
+
+  #yield({ value, release, finish }: Unread<Value>): Result<Value> {
+    this.#endTurn()
+    this.#finishCurrent = finish
+    release?.(true)
+    return { done: false, value }
+  }
+
+  #endTurn(): void {
+    this.#finishCurrent?.()
+    this.#finishCurrent = undefined
+  }
 }

@@ -59,6 +59,7 @@ export class TopicReaders {
       bufferMax,
       bufferBytesMax,
       pace: turns && new LoopPace(turns),
+      started: () => this.#runtime.shutdown.work.start(topic).finish,
       ended: () => {
         this.#open.delete(reader)
         unsubscribe?.()

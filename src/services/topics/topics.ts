@@ -98,7 +98,7 @@ export class Topics {
         return registered(() => this.#inbox.subscribe(topic, ofBytes, group), signal)
       },
       messages,
-      [Symbol.asyncIterator]: () => messages(),
+      [Symbol.asyncIterator]: () => messages()[Symbol.asyncIterator](),
       members: () => this.#entries.of(topic).map(({ member }) => member),
     }
   }

@@ -40,7 +40,7 @@ it('stops waiting for a receiver that is removed meanwhile', async () => {
   const left = sender.leave()
   await test.advance(1000)
   expect(sender.self.status).not.toBe('removed')
-  await test.advanceUntil(Promise.all([left, receiver.leave()]), { timeoutMs: 3000 })
+  await test.advanceUntil(Promise.all([left, receiver.shutdown({ timeoutMs: 5000 })]), { timeoutMs: 6000 })
   expect(await sender.closed).toMatchObject({ reason: 'left' })
 })
 

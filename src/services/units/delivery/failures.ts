@@ -1,4 +1,5 @@
 /** Records in the directory why a unit keeps failing, so that its callers on any node are told the cause. */
+import { internal } from '../../../cluster/events/hub.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { textOf } from '../../../messaging/failures.js'
@@ -21,9 +22,12 @@ export function recordFailures(
       logger.debug({ err, unit }, 'the failure of a unit was not recorded in the directory')
     }
   }
-  cluster.on('unitFailed', ({ unit, error }) => {
-    if (isAssignedHere(unit)) record(unit, textOf(error).slice(0, CAUSE_LENGTH_MAX))
-  })
+  cluster.on(
+    'unitFailed',
+    internal<'unitFailed'>(({ unit, error }) => {
+      if (isAssignedHere(unit)) record(unit, textOf(error).slice(0, CAUSE_LENGTH_MAX))
+    }),
+  )
   for (const type of ['unitStarted', 'unitStopped'] as const) cluster.on(type, ({ unit }) => record(unit))
 }
 

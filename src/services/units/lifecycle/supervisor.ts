@@ -5,6 +5,7 @@
 
 import type { UnitStopReason } from '../../../cluster/events/events.js'
 import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
+import { unitSource } from '../../../cluster/events/warnings.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
@@ -483,13 +484,13 @@ export class UnitSupervisor {
     try {
       await incarnation.unit.stop?.()
     } catch (error) {
-      this.#warn(error, 'failed while stopping')
+      this.#stopFailed(error)
     }
   }
 
   #failed(error: unknown): void {
     if (isCode(error, 'ERR_SKEIN_FENCED')) this.stop('fenced')
-    else if (this.#reason !== undefined) this.#warn(error, 'failed while stopping')
+    else if (this.#reason !== undefined) this.#stopFailed(error)
     else {
       // Reset the backoff after a long healthy run.
       const { retryMaxMs } = UNIT_LIMITS
@@ -523,6 +524,13 @@ export class UnitSupervisor {
       turnMs,
       () => new SkeinError('ERR_SKEIN_TIMEOUT', why),
     )
+  }
+
+  #stopFailed(error: unknown): void {
+    this.#warn(error, 'failed while stopping')
+    // Code that obeys its signal ends with an abort. Errors of skein have their own reports.
+    if (!(error instanceof SkeinError) && (error as Error | undefined)?.name !== 'AbortError')
+      this.#ports.runtime.taskFailed?.(`the stop of ${unitSource(this.name)}`, error)
   }
 
   #warn(error: unknown, what: string): void {
