@@ -202,3 +202,12 @@ test('with an arbiter, the last member grants locks again within a lease', async
   for (const node of run.besides(a)) run.test.crash(node)
   expect(await run.test.advanceUntil(a.lock('free'), { timeoutMs: 25_000 })).toMatchObject({ name: 'free' })
 })
+
+test('the first grant of a history already has a copy', async () => {
+  await using cluster = await testCluster(5)
+  const [a, , c] = cluster.nodes
+  const election = a.election('first')
+  await cluster.advanceUntil(() => election.isLeader)
+  cluster.crash(a)
+  expect(await cluster.advanceUntil(c.lock('free'), { timeoutMs: 2000 })).toMatchObject({ name: 'free' })
+})

@@ -163,10 +163,10 @@ export class Primary {
     return Math.min(this.#flushAtMs, sealAtMs, chooseAtMs)
   }
 
-  /** B1. If the record names no copies, the next coordinator falls back on reports, so nothing need wait. */
+  /** B1, B2. Under rules without copies, the next coordinator collects reports, so nothing need wait. */
   #advance(): void {
-    const { copies } = this.#view
-    if (copies !== undefined && copies.term !== this.id.term) return
+    const { copies, usable } = this.#view
+    if (usable !== undefined && copies?.term !== this.id.term) return
     // A successor counts from the time that it has the whole table, so that it catches up.
     const successor = this.#successor?.acknowledged ?? -1
     const position = Math.min(
