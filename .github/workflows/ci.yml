@@ -1,0 +1,62 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  full:
+    name: All checks (Linux x64)
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    # .ci/run needs Debian and root. The partition tests create network namespaces, which needs --privileged.
+    # --init reaps the processes that tests kill.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade test builds the earlier releases from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      # The checkout belongs to the runner's user, and tests run git on it as root.
+      - run: git config --system --add safe.directory '*'
+      # .ci/setup installs SeaweedFS, etcd and the Kubernetes API server with it.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/run
+
+  quick:
+    name: Quick suite (${{ matrix.runner }})
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04-arm, macos-15, macos-15-intel]
+    env:
+      # Fails if the addon does not build or load, instead of testing only node:net.
+      SKEIN_REQUIRE_NATIVE: '1'
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+          cache: npm
+      - run: npm ci --no-audit --no-fund
+      # With CI=true, a test requires flatc. The job above runs that test.
+      - run: env -u CI npm test
