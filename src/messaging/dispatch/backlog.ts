@@ -109,9 +109,11 @@ export class Backlog {
   private readClock(): boolean {
     if (this.isTimed) {
       const nowMs = this.clock.nowMs()
-      if (this.isMeasuring && nowMs - this.sinceMs >= TURN_MS) return false
+      // The clock goes back when a test removes its fake timers, and this object outlives the test.
+      const elapsedMs = Math.abs(nowMs - this.sinceMs)
+      if (this.isMeasuring && elapsedMs >= TURN_MS) return false
       // A measurement costs a callback, so at most one starts per millisecond.
-      if (!this.isMeasuring && nowMs - this.sinceMs >= 1) this.measure(nowMs)
+      if (!this.isMeasuring && elapsedMs >= 1) this.measure(nowMs)
     }
     this.countdown = this.stride
     this.stride = Math.min(2 * this.stride, STRIDE_MAX)
