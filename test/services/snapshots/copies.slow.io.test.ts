@@ -90,9 +90,10 @@ test("if the owner's disk fails, the next owner restores from replicas", async (
   expect(textOf((await next!.snapshots.claim('job', ownerOf(next!))).snapshot?.bytes)).toBe('state 3')
   // There is room again.
   const again = await owner!.snapshots.claim('job', ownerOf(owner!))
-  await again.save(bytes('new'))
+  // The owner avoids its disk until a trial write has succeeded, after a back-off.
+  const saveAgain = () => again.save(bytes('new')).then(() => owner!.explain().snapshots)
+  await expect.poll(saveAgain, { timeout: 60_000 }).toMatchObject({ fault: undefined, elsewhere: 0 })
   expect(await holdersOf(folder, 'new')).toContain('n0')
-  expect(owner!.explain().snapshots).toMatchObject({ fault: undefined, elsewhere: 0 })
 })
 
 test('copies are on other hosts as soon as there are any, and never only on that of the owner', async () => {

@@ -33,7 +33,7 @@ const DECLARATIONS: [string, RegExp, (node: Cluster, save: Save) => readonly Uni
   ],
   [
     'a singleton',
-    /job .*host\(\)/,
+    /job .*Declare it with a state/,
     (node, save) => {
       node.singleton('job', { run: () => {}, handle: (_bytes, context) => save(context) })
       return [node.unit('job'), node.unit('job')]
