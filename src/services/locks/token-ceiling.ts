@@ -1,5 +1,6 @@
 /**
- * The ceiling of a lock table's fencing tokens (T1 in docs/guarantees.md). A token counts 1/1024 ms since 1970.
+ * The ceiling of a lock table's fencing tokens (T1 in docs/internals/rules.md).
+ * A token counts 1/1024 ms since 1970.
  * The ceiling never passes the wall clock, so a later table with the same clock starts above every token, even
  * if it knows nothing of this one.
  */

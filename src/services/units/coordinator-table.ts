@@ -1,4 +1,4 @@
-/** Connects the allocation of units to the coordinator's replicated table (B1 to B4 in docs/guarantees.md). */
+/** Connects the allocation of units to the replicated table (B1 to B4 in docs/internals/rules.md). */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Authority } from '../authority/authority.js'
 import { isIsolating } from '../authority/protocol/record.js'

@@ -1,6 +1,6 @@
 /**
  * The replicated record that says who votes and who may hold a lease. The rule numbers in this folder refer
- * to docs/guarantees.md.
+ * to docs/internals/rules.md.
  */
 import type { Uid, UniqueAddress } from '../../../core/model/address.js'
 

@@ -1,4 +1,4 @@
-/** What the coordinator sends to the copies of its table. Rule numbers refer to docs/guarantees.md. */
+/** What the coordinator sends to the copies of its table. Rule numbers refer to docs/internals/rules.md. */
 import type { Uid } from '../../../core/model/address.js'
 
 export const STANDBY_LIMITS = {

@@ -1,5 +1,5 @@
 /**
- * The coordinator assigns units to members (rule A6 in docs/guarantees.md).
+ * The coordinator assigns units to members (rule A6 in docs/internals/rules.md).
  *
  * Safety: it assigns a unit only if no node can hold it. It knows that from the previous coordinator's table
  * (B2), or else every member must first report its units, and promise to ignore earlier terms (B4). A member

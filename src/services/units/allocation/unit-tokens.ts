@@ -1,4 +1,4 @@
-/** The fencing tokens that a coordinator gives to units in one term (T1 in docs/guarantees.md). */
+/** The fencing tokens that a coordinator gives to units in one term (T1 in docs/internals/rules.md). */
 import { fencingToken, type TermStart, termAt, termOf } from './fencing-token.js'
 
 const STEP = fencingToken(0, 1)
