@@ -3,6 +3,7 @@
 import { sameAddress } from '../../../core/model/address.js'
 import { ownerOf, UNIT_PREFIX } from '../../../services/units/delivery/locate.js'
 import { UNIT_LIMITS } from '../../../services/units/limits.js'
+import { HOLD_MS } from '../services/lock-user.js'
 import type { SimProcesses } from '../services/processes.js'
 import type { SimNode } from '../sim-node.js'
 import type { Truth } from '../truth.js'
@@ -100,7 +101,8 @@ export class UnitRules {
       }
     for (const { uid, label } of nodes)
       for (const { name, sinceMs } of byUid.get(uid)?.locks.waits ?? [])
-        if (sim.nowMs > sinceMs + OWNED_WITHIN_MS) return `${label} still waits for the lock ${name}`
+        if (sim.nowMs > sinceMs + OWNED_WITHIN_MS + nodes.length * HOLD_MS)
+          return `${label} still waits for the lock ${name}`
     return undefined
   }
 

@@ -8,7 +8,7 @@ import type { SimNode } from '../sim-node.js'
 import type { SimProcess } from './process.js'
 
 /** The longest times for which the contended lock is held, and between two uses of a lock. */
-const HOLD_MS = 1000
+export const HOLD_MS = 1000
 const CONTENDED_GAP_MS = 8000
 const FREE_GAP_MS = 3000
 
