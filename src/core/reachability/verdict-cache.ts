@@ -36,7 +36,11 @@ export class VerdictCache {
     const { context } = this
     // Freeze the verdicts once this node is down. Its suspicions no longer count, so its suspects would
     // appear to recover just before it terminates.
-    if (context.selfEntry?.status === 'down') return
+    if (context.selfEntry?.status === 'down') {
+      // A downed voter keeps running for a while. A deadline in the past would make it spin.
+      if (context.nowMs >= (this.recomputeAtMs ?? 0)) this.recomputeAtMs = undefined
+      return
+    }
     const { membersVersion, rowsVersion, rollCallVersion } = context.state
     const version = membersVersion + rowsVersion + rollCallVersion
     const timedOut = this.rollCall.timedOut()
