@@ -22,6 +22,10 @@ export class InboundContext implements MessageContext {
     private readonly deadlineMs = Number.POSITIVE_INFINITY,
   ) {}
 
+  get isAborted(): boolean {
+    return this.aborted
+  }
+
   /** True if the caller has canceled the request or timed out. */
   isGivenUp(nowMs: number): boolean {
     return this.aborted || nowMs >= this.deadlineMs

@@ -12,12 +12,12 @@ import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link } from '../ports.js'
 import type { BorrowedBytes, Handler } from '../types.js'
 import { Responses } from './responses.js'
+import { RunningRequests } from './running-requests.js'
 
 const NO_BYTES = new Uint8Array(0)
 
 export class InboundRequests {
-  /** Requests whose async handler is running, by correlation id. */
-  private readonly busy = new Map<number, InboundContext>()
+  private readonly busy = new RunningRequests()
   /** The number of async handlers running, including those of canceled requests. */
   private handling = 0
   /** The application's handlers that still run although their callers have given up. */
@@ -48,7 +48,7 @@ export class InboundRequests {
     const { endpoint } = link
     endpoint.counters.requestsIn += 1
     // Ignore a duplicate correlation id: the caller could not tell the two responses apart.
-    if (this.handling > 0 && this.busy.has(correlation)) {
+    if (this.handling > 0 && this.busy.get(correlation) !== undefined) {
       endpoint.counters.requestsRepeated += 1
       return false
     }
@@ -122,26 +122,32 @@ export class InboundRequests {
     result: Promise<Payload | undefined | void>,
   ): void {
     const { link } = this
-    this.busy.set(correlation, context)
+    this.busy.add(correlation, context)
     this.handling += 1
-    const settled = () => {
-      this.handling -= 1
-      this.abandoned?.get(context)?.finish()
-      this.abandoned?.delete(context)
-      return this.busy.get(correlation) === context && this.busy.delete(correlation)
-    }
     result.then(
       (bytes) => {
-        if (!settled()) return
+        if (!this.settle(correlation, context)) return
         if (context.topic === RELAY_TOPIC) this.answerProbe(correlation, bytes ?? NO_BYTES)
         else this.responses.answer(correlation, context.topic, bytes ?? NO_BYTES)
       },
       (error) => {
-        const isWaitedFor = settled()
+        const isWaitedFor = this.settle(correlation, context)
         const code = link.endpoint.handlerFailed(error, context)
         if (isWaitedFor) this.responses.fail(correlation, code, failureText(error), error)
       },
     )
+  }
+
+  /** Returns false if the caller has given up. Its correlation id may then belong to another request. */
+  private settle(correlation: number, context: InboundContext): boolean {
+    this.handling -= 1
+    if (!context.isAborted) {
+      this.busy.delete(correlation)
+      return true
+    }
+    this.abandoned?.get(context)?.finish()
+    this.abandoned?.delete(context)
+    return false
   }
 
   /**

@@ -7,7 +7,7 @@ import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 
 const SLOT_BITS = 16
-const SLOT_MASK = (1 << SLOT_BITS) - 1
+export const SLOT_MASK = (1 << SLOT_BITS) - 1
 const USES_MASK = 0xffff
 
 /** A response or failure that has arrived, and waits behind earlier messages. */
