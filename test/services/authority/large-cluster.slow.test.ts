@@ -6,7 +6,7 @@ import { deploy } from './deployment.js'
 
 const NODES = 40
 
-test('a change of coordinator transfers no whole record, and takes the reports in batches', async () => {
+test('a change of coordinator sends patches instead of whole records, and takes the reports in batches', async () => {
   await using run = await deploy(NODES as number)
   await run.test.advance(3000)
   const authority = vi.spyOn(AuthorityMachine.prototype, 'handle')
@@ -22,7 +22,8 @@ test('a change of coordinator transfers no whole record, and takes the reports i
     }),
   )
   expect(patches.length).toBeGreaterThan(NODES)
-  expect(patches.filter(({ base }) => base === undefined)).toHaveLength(0)
+  // A1: the previous coordinator returns its record if its successor has not seen the last change.
+  expect(patches.filter(({ base }) => base === undefined).length).toBeLessThanOrEqual(1)
   const stepsWithReports = allocation.mock.calls.filter(([inputs]) =>
     inputs.some((input) => input.type === 'message' && input.message.type === 'report'),
   )
