@@ -214,7 +214,12 @@ export class Locks {
     // Safety: a lease covers only the verdicts of its own term or a later one.
     const isUncovered = isCoordinatorTable(table) && termOf(table) < (this.#parts.exclusive.leaseTerm ?? 0)
     if (isUncovered || table < (this.#table?.fence ?? 0)) return false
-    if (update !== undefined && !this.#parts.exclusive.storeUpdate(update)) return false
+    if (update !== undefined && !this.#parts.exclusive.storeUpdate(update)) {
+      // The table repeats its grants in answer to a full report.
+      this.#needsFullReport = true
+      void this.#report()
+      return false
+    }
     if (table !== this.#table?.fence) {
       this.#table = { fence: table, uid: from }
       this.#above = this.#ceiling

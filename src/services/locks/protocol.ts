@@ -1,6 +1,6 @@
-/** The JSON messages between members and the lock table. */
+/** The JSON messages between members and the lock table. The field names are the keys on the wire. */
 
-import { jsonKeys } from '../../wire/json-keys.js'
+import { readUtf8 } from '../../platform/utf8.js'
 import { LOCK_TABLE_UNIT } from '../units/allocation/offer.js'
 import { LOCK_LIMITS } from './limits.js'
 
@@ -41,23 +41,11 @@ export interface Notice {
   readonly update?: unknown
 }
 
-const KEYS = jsonKeys<Report | Notice>({
-  table: 'table',
-  number: 'number',
-  isWhole: 'isWhole',
-  claims: 'claims',
-  ended: 'ended',
-  above: 'above',
-  ceiling: 'ceiling',
-  verdicts: 'verdicts',
-  update: 'update',
-})
-
-export const encode = (word: Report | Notice) => JSON.stringify(KEYS.write(word))
+export const encode = (message: Report | Notice) => JSON.stringify(message)
 
 const isNumber = (value: unknown) => Number.isSafeInteger(value) && (value as number) >= 0
 const isName = (value: unknown) => typeof value === 'string' && value.length <= LOCK_LIMITS.nameBytesMax
-const parse = (bytes: Uint8Array) => KEYS.read(JSON.parse(Buffer.from(bytes).toString()))
+const parse = (bytes: Uint8Array) => JSON.parse(readUtf8(bytes, 0, bytes.length))
 
 /** Throws if the report is malformed. */
 export function readReport(bytes: Uint8Array): Report {

@@ -41,6 +41,9 @@ export interface TableHost {
   outrankedBy(id: number): void
 }
 
+/** B1 delays only grants. The other verdicts name a holder. */
+const hasGrant = (verdicts: readonly Verdict[]) => verdicts.some(([, said]) => typeof said === 'number')
+
 export class LockTableServer {
   /** The members without whose reports nothing is granted. */
   awaited: readonly Uid[] = []
@@ -156,7 +159,7 @@ export class LockTableServer {
       report.ended.length > 0 && this.#isComplete && uid === this.#parts.runtime.cluster.self.uid
     if (isOwnRelease) shared?.requireAll()
     this.#notifyAll()
-    const mustWait = shared !== undefined && !shared.isStored && (verdicts.length > 0 || isOwnRelease)
+    const mustWait = shared !== undefined && !shared.isStored && (hasGrant(verdicts) || isOwnRelease)
     return mustWait ? this.#noticeWhenStored(shared, uid, verdicts) : this.#notice(verdicts)
   }
 
@@ -301,10 +304,17 @@ export class LockTableServer {
     const options = { timeoutMs: LIMITS.requestTimeoutMs }
     do {
       const verdicts = this.#table.takeVerdicts(uid)
-      const mustWait = shared !== undefined && verdicts.length > 0 && !shared.isStored
+      const isPending = shared !== undefined && hasGrant(verdicts) && !shared.isStored
+      const update = isPending ? shared.lastUpdateFor(uid) : undefined
+      const mustWait = isPending && update === undefined
       if (mustWait && !(await new Promise<boolean>((resolve) => shared.whenStored(resolve)))) return
       try {
-        await this.#parts.runtime.cluster.request({ uid }, HOLDER_TOPIC, this.#notice(verdicts), options)
+        await this.#parts.runtime.cluster.request(
+          { uid },
+          HOLDER_TOPIC,
+          this.#notice(verdicts, update),
+          options,
+        )
       } catch (error) {
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER') this.#withoutLocks.add(uid)
         this.#table.requeue(uid, verdicts)

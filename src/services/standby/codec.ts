@@ -2,6 +2,7 @@
  * The JSON form of calls to a copy, and of their answers. The field names are the keys on the wire, and never
  * change. Each decoder returns undefined for anything that does not fit.
  */
+import { readUtf8 } from '../../platform/utf8.js'
 import { type Answer, type Call, STANDBY_LIMITS } from './protocol/messages.js'
 
 export const encode = (message: Call | Answer): string => JSON.stringify(message)
@@ -18,7 +19,7 @@ const isPage = (list: unknown, test: (entry: unknown) => boolean) =>
 
 function parse(bytes: Uint8Array): unknown {
   try {
-    return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
+    return JSON.parse(readUtf8(bytes, 0, bytes.length))
   } catch {
     return undefined
   }

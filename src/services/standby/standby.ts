@@ -30,7 +30,8 @@ export class Standby {
     cluster.on('rejoining', () => {
       this.#store = new CopyStore()
     })
-    cluster.handle(STANDBY_TOPIC, (bytes, { from }) => {
+    // Speed: an async answer is written after a grant that came with the update has reached its caller.
+    cluster.handle(STANDBY_TOPIC, async (bytes, { from }) => {
       const call = decodeCall(bytes)
       if (call === undefined || memberByUid(cluster.state.members, from.uid) === undefined) return undefined
       return encode(this.#store.answer(call))

@@ -15,6 +15,8 @@ interface Copy extends TermId {
   readonly entries: Map<string, Value>
   /** The number of its last update. */
   number: number
+  /** The number of the update that last emptied it. It has every later one. */
+  firstNumber: number
   /** The entries at the time of the first seal. */
   sealed?: readonly Entry[]
 }
@@ -37,7 +39,13 @@ export class CopyStore {
   open({ history, term }: TermId): Map<string, Value> {
     const entries = new Map<string, Value>()
     this.#promised = Math.max(this.#promised, term)
-    this.#copies.push({ history, term, entries, number: Number.POSITIVE_INFINITY })
+    this.#copies.push({
+      history,
+      term,
+      entries,
+      number: Number.POSITIVE_INFINITY,
+      firstNumber: Number.POSITIVE_INFINITY,
+    })
     return entries
   }
 
@@ -62,12 +70,16 @@ export class CopyStore {
     let copy = this.#find(history, term)
     if (copy === undefined) {
       if (!isFirst) return false
-      copy = { history, term, entries: new Map(), number: 0 }
+      copy = { history, term, entries: new Map(), number: 0, firstNumber: number }
       this.#copies.push(copy)
     }
-    if (number <= copy.number) return number === copy.number
+    // An update that also travels with a grant may be handled after the next one.
+    if (number <= copy.number) return number >= copy.firstNumber
     copy.number = number
-    if (isFirst) copy.entries.clear()
+    if (isFirst) {
+      copy.entries.clear()
+      copy.firstNumber = number
+    }
     for (const [key, value] of changes) {
       if (value === null) copy.entries.delete(key)
       else copy.entries.set(key, value)
