@@ -89,10 +89,10 @@ export const OPERATION_BUGS: readonly Bug[] = [
   },
   {
     rule: 'fencesRiseAcrossHistories',
-    title: 'the fencing tokens of locks start anew in each process',
+    title: 'a restarted process takes its fencing tokens from an earlier date',
     plant: () => {
       vi.spyOn(SimulatedFleet.prototype, 'dateOf').mockImplementation(
-        (node) => node.clock.nowMs() - node.startedMs,
+        (node) => 3_600_000 + node.clock.nowMs() - 10 * node.startedMs,
       )
     },
     plan: {
