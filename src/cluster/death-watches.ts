@@ -63,8 +63,8 @@ export class DeathWatches {
    * Restores the watches after a rejoin. Fires those of nodes that are no longer members, and returns them.
    */
   restoreAfterRejoin(members: readonly UniqueAddress[]): readonly UniqueAddress[] {
-    const living = new Set(members.map(({ uid }) => uid))
-    const ended = [...this.#nodes.values()].filter(({ uid }) => !living.has(uid))
+    const current = new Set(members.map(({ uid }) => uid))
+    const ended = [...this.#nodes.values()].filter(({ uid }) => !current.has(uid))
     for (const node of ended) this.fired(node, 'downed')
     for (const uid of this.#watchers.keys()) this.#renew(uid)
     return ended

@@ -39,7 +39,7 @@ export class Commands {
       case 'unwatchDeath':
         return this.deathWatch.unwatch(input.uid)
       case 'quarantine': {
-        const entry = this.context.state.living(input.uid)
+        const entry = this.context.state.currentMember(input.uid)
         if (entry !== undefined) this.quarantine.add(entry, 'operator')
         return
       }
@@ -59,7 +59,7 @@ export class Commands {
 
   /** Changes the member's status. The change spreads by gossip, and the member is also notified directly. */
   private downOrLeave(uid: Uid, downOrLeave: 'down' | 'leave'): void {
-    const entry = this.context.state.living(uid)
+    const entry = this.context.state.currentMember(uid)
     if (entry === undefined) return
     this.context.state.changeMember(
       uid,

@@ -220,9 +220,9 @@ export class Rules {
   }
 
   private updateOverlay(): void {
-    const living = this.context.living()
-    if (living === this.overlayMembers) return
-    this.overlayMembers = living
+    const members = this.context.currentMembers()
+    if (members === this.overlayMembers) return
+    this.overlayMembers = members
     this.context.overlay.update(this.context.memberCounts().uids)
   }
 

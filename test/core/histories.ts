@@ -52,7 +52,7 @@ export function act(states: readonly ReplicatedState[], at: number, what: Action
   } else if (what.do === 'move') {
     const cause = what.status === 'removed' ? (what.upNumber % 2 === 0 ? 'left' : 'downed') : 'none'
     state.changeMember(uid(what.subject), { status: what.status, upNumber: what.upNumber, cause })
-  } else if (state.living(state.self) !== undefined) writeOwnEntry(state, what)
+  } else if (state.currentMember(state.self) !== undefined) writeOwnEntry(state, what)
 }
 
 /** Like an admission, never adds an incarnation that was or may have been removed. */

@@ -97,8 +97,8 @@ export class TestMachines {
   }
 
   allUp(count: number): boolean {
-    const living = this.nodes.filter((n) => n.alive)
-    return living.every((n) => {
+    const running = this.nodes.filter((n) => n.alive)
+    return running.every((n) => {
       const { members } = n.machine.state()
       return members.length === count && members.every((m) => m.status === 'up')
     })

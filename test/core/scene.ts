@@ -173,7 +173,7 @@ export class Scene {
   }
 
   readonly viewOf = (of: Uid): Member | undefined => {
-    const member = this.state.living(of)
+    const member = this.state.currentMember(of)
     return member && memberView(member, this.context)
   }
 
@@ -204,6 +204,6 @@ export class Scene {
   }
 
   private updateOverlay(): void {
-    this.context.overlay.update(this.context.living().map((m) => m.uid))
+    this.context.overlay.update(this.context.currentMembers().map((m) => m.uid))
   }
 }

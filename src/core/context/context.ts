@@ -58,7 +58,7 @@ type Queries =
   | 'scaledDelayMs'
   | 'suspicionsDelayMs'
   | 'capDetectionDelay'
-  | 'living'
+  | 'currentMembers'
   | 'isLarge'
   | 'count'
   | 'memberCounts'
@@ -166,7 +166,7 @@ export class Context {
    * cluster would create work faster than it completes it.
    */
   scaledDelayMs(eachMs: number): number {
-    return this.living().length * eachMs * (1 + this.worstLagMs / SLOW_LAG_MS)
+    return this.currentMembers().length * eachMs * (1 + this.worstLagMs / SLOW_LAG_MS)
   }
 
   /**
@@ -176,7 +176,8 @@ export class Context {
   suspicionsDelayMs(): number {
     const { rowCount } = this.state
     if (rowCount === 0 || !this.isLarge) return 0
-    const turnsMs = Math.min(1, rowCount / this.living().length) * TURNS_PER_EVALUATION * this.worstLagMs
+    const turnsMs =
+      Math.min(1, rowCount / this.currentMembers().length) * TURNS_PER_EVALUATION * this.worstLagMs
     return this.capDetectionDelay(rowCount * PACE.rowMs + turnsMs)
   }
 
@@ -191,12 +192,12 @@ export class Context {
    * Returns the current members: all that are not removed, even if down or unreachable. They are in uid
    * order, which makes iteration deterministic. Returns the same array until an entry changes.
    */
-  living(): readonly MemberEntry[] {
+  currentMembers(): readonly MemberEntry[] {
     return this.state.counted().members
   }
 
   get isLarge(): boolean {
-    return this.living().length >= LARGE_FROM_MEMBERS
+    return this.currentMembers().length >= LARGE_FROM_MEMBERS
   }
 
   /** Returns statistics over the current members. */
@@ -209,7 +210,7 @@ export class Context {
     const { zoned, zones, uids } = this.memberCounts()
     if (zones < 2 || zoned < uids.length) return undefined
     this.overlay.update(uids)
-    return zoneObserversOf(this.living(), this.overlay.topology)
+    return zoneObserversOf(this.currentMembers(), this.overlay.topology)
   }
 
   /** Returns the number of members in any of these statuses. */

@@ -175,7 +175,7 @@ export class EpochAcks {
       this.groups.push(group)
     }
     for (const uid of uids) {
-      if (group.members.has(uid) || this.context.state.living(uid) === undefined) continue
+      if (group.members.has(uid) || this.context.state.currentMember(uid) === undefined) continue
       group.members.add(uid)
       group.unsent.push(uid)
       if (this.epoch.leader === this.context.self) this.version++

@@ -31,7 +31,7 @@ interface OwnEpoch {
   /** The leader's version vector at the start. */
   readonly vector: ReadonlyMap<Uid, number>
   /** The members at the start. `entries` holds them as a set, built on demand. */
-  readonly living: readonly MemberEntry[]
+  readonly members: readonly MemberEntry[]
   entries?: ReadonlySet<MemberEntry>
   readonly membersVersion: number
   readonly rowsVersion: number
@@ -73,7 +73,7 @@ export class Epochs {
   private cachedConvergence: { readonly basis: readonly unknown[]; readonly value: boolean } | undefined
   private cachedLeader:
     | {
-        readonly living: readonly MemberEntry[]
+        readonly members: readonly MemberEntry[]
         readonly status: Verdicts['status']
         readonly leader: MemberEntry | undefined
       }
@@ -95,11 +95,11 @@ export class Epochs {
    */
   leader(): MemberEntry | undefined {
     const { status } = this.context.verdicts
-    const living = this.context.living()
+    const members = this.context.currentMembers()
     const { lowestUp } = this.context.memberCounts()
     if (lowestUp !== undefined && !status.has(lowestUp.uid)) return lowestUp
-    if (this.cachedLeader?.living !== living || this.cachedLeader.status !== status) {
-      this.cachedLeader = { living, status, leader: this.leaderAmong(() => true) }
+    if (this.cachedLeader?.members !== members || this.cachedLeader.status !== status) {
+      this.cachedLeader = { members, status, leader: this.leaderAmong(() => true) }
     }
     return this.cachedLeader.leader
   }
@@ -108,7 +108,7 @@ export class Epochs {
   leaderAmong(counts: (member: MemberEntry) => boolean): MemberEntry | undefined {
     const { status: bad } = this.context.verdicts
     let first: MemberEntry | undefined
-    for (const member of this.context.living()) {
+    for (const member of this.context.currentMembers()) {
       if (PRECEDENCE[effectiveStatus(member)] === undefined || bad.has(member.uid) || !counts(member))
         continue
       if (first === undefined || leadsBefore(member, first, this.context.state)) first = member
@@ -191,7 +191,7 @@ export class Epochs {
    */
   private needsNoAcks(epoch: Epoch): boolean {
     const { context } = this
-    return this.isConcluded(epoch) && (context.formed || !context.hasMinMembers(context.living()))
+    return this.isConcluded(epoch) && (context.formed || !context.hasMinMembers(context.currentMembers()))
   }
 
   private isConcluded(epoch: Epoch): boolean {
@@ -213,15 +213,15 @@ export class Epochs {
 
   /** Whether no member blocks `epoch`. It tests the previous blocker first, which usually still blocks. */
   isUnblocked(epoch: Epoch): boolean {
-    const living = this.context.living()
+    const members = this.context.currentMembers()
     const isConcluded = this.isConcluded(epoch)
     // Fast path: if all members are confirmed, as they are without a roll call, only unreachable ones can block.
     const { state, verdicts } = this.context
-    if (isConcluded && (state.newest.rollCall === 0 || verdicts.confirmed.size === living.length))
+    if (isConcluded && (state.newest.rollCall === 0 || verdicts.confirmed.size === members.length))
       return !this.isAnyAwaitedUnreachable()
-    for (let asked = 0; asked < living.length; asked++, this.lastBlockerIndex++) {
-      if (this.lastBlockerIndex >= living.length) this.lastBlockerIndex = 0
-      const member = living[this.lastBlockerIndex] as MemberEntry
+    for (let asked = 0; asked < members.length; asked++, this.lastBlockerIndex++) {
+      if (this.lastBlockerIndex >= members.length) this.lastBlockerIndex = 0
+      const member = members[this.lastBlockerIndex] as MemberEntry
       if (this.blockingReason(member, epoch, isConcluded) !== undefined) return false
     }
     return true
@@ -229,7 +229,7 @@ export class Epochs {
 
   private isAnyAwaitedUnreachable(): boolean {
     for (const [uid, verdict] of this.context.verdicts.status) {
-      const member = this.context.state.living(uid)
+      const member = this.context.state.currentMember(uid)
       if (verdict === 'unreachable' && member !== undefined && this.isAwaited(member)) return true
     }
     return false
@@ -249,7 +249,7 @@ export class Epochs {
 
   private *findBlockers(epoch: Epoch): Generator<Blocker, undefined> {
     const isConcluded = this.isConcluded(epoch)
-    for (const member of this.context.living()) {
+    for (const member of this.context.currentMembers()) {
       const reason = this.blockingReason(member, epoch, isConcluded)
       const { uid, nodeId, address } = member
       if (reason !== undefined) yield { uid, nodeId, address, reason }
@@ -303,10 +303,10 @@ export class Epochs {
 
   private computeConverged(ownEpoch: OwnEpoch, epoch: Epoch): boolean {
     const { voters, state } = this.context
-    const living = this.context.living()
-    for (let asked = 0; asked < living.length; asked++, this.lastBlockerIndex++) {
-      if (this.lastBlockerIndex >= living.length) this.lastBlockerIndex = 0
-      const member = living[this.lastBlockerIndex] as MemberEntry
+    const members = this.context.currentMembers()
+    for (let asked = 0; asked < members.length; asked++, this.lastBlockerIndex++) {
+      if (this.lastBlockerIndex >= members.length) this.lastBlockerIndex = 0
+      const member = members[this.lastBlockerIndex] as MemberEntry
       if (this.blockingReason(member, epoch, false, ownEpoch.views) === undefined) continue
       this.lastBlocker = member
       return false
@@ -326,7 +326,7 @@ export class Epochs {
    */
   isKnownToAll(): boolean {
     if (this.ownEpoch === undefined) return false
-    return this.context.living().every(({ uid, status }) => status === 'down' || this.hasAcked(uid))
+    return this.context.currentMembers().every(({ uid, status }) => status === 'down' || this.hasAcked(uid))
   }
 
   /** Whether the member has acknowledged this node's epoch, and so was alive after it started. */
@@ -350,7 +350,7 @@ export class Epochs {
     if (known !== undefined) return known >= entry.seq
     // The origin was pruned. It may have admitted a member behind a partition whose entry arrived only now,
     // so compare the entries themselves.
-    ownEpoch.entries ??= new Set(ownEpoch.living)
+    ownEpoch.entries ??= new Set(ownEpoch.members)
     return ownEpoch.entries.has(entry)
   }
 
@@ -401,7 +401,7 @@ export class Epochs {
     const { ownEpoch } = this
     const seen = new Set([this.context.self])
     if (ownEpoch === undefined || ownEpoch.atMs < sinceMs) return seen
-    for (const { uid } of this.context.living()) {
+    for (const { uid } of this.context.currentMembers()) {
       if ((this.context.state.presences.get(uid)?.reportNumber ?? 0) >= ownEpoch.number) seen.add(uid)
     }
     return seen
@@ -449,7 +449,7 @@ export class Epochs {
       ackCount: Math.max(0, this.context.count('up', 'leaving') - 1),
       isDone: false,
       vector: new Map(state.vector),
-      living: this.context.living(),
+      members: this.context.currentMembers(),
       membersVersion: state.membersVersion,
       rowsVersion: state.rowsVersion,
       views: [this.context.voters.view()],

@@ -45,7 +45,7 @@ export class LeaderActions {
       return
     }
     epochs.conclude()
-    const covered = sortedByAddress(context.living()).filter((m) => epochs.covers(m))
+    const covered = sortedByAddress(context.currentMembers()).filter((m) => epochs.covers(m))
     const handsOver = this.hasSuccessor()
     for (const member of covered) {
       if (member.status === 'down') this.removeDown(member)
@@ -74,9 +74,12 @@ export class LeaderActions {
    */
   private hasSuccessor(): boolean {
     const { context } = this
-    if (context.count('up') > 0 || !context.formed || !mayPromote(context, context.living())) return false
+    if (context.count('up') > 0 || !context.formed || !mayPromote(context, context.currentMembers()))
+      return false
     const silent = this.timedOut()
-    return context.living().some((m) => isEntering(m) && !context.isUnreachable(m.uid) && !silent.has(m.uid))
+    return context
+      .currentMembers()
+      .some((m) => isEntering(m) && !context.isUnreachable(m.uid) && !silent.has(m.uid))
   }
 
   /**
@@ -101,7 +104,7 @@ export class LeaderActions {
     if (state.membersVersion === this.notedVersion) return
     this.notedVersion = state.membersVersion
     for (const uid of this.downSinceMs.keys())
-      if (state.living(uid) === undefined) this.downSinceMs.delete(uid)
+      if (state.currentMember(uid) === undefined) this.downSinceMs.delete(uid)
     if (this.context.count('down') === 0) return
     for (const { uid, status } of this.context.memberCounts().notUp)
       if (status === 'down' && !this.downSinceMs.has(uid)) this.downSinceMs.set(uid, nowMs)
@@ -119,7 +122,7 @@ export class LeaderActions {
     if (!overdue && !context.isUnreachable(uid) && !hasEnded) return
     const { state, self, settings } = context
     if (!hasEnded && settings.downing.isEnough === undefined && state.lineage !== undefined)
-      state.lineage = nextGeneration(state.lineage, self, context.living().length - 1)
+      state.lineage = nextGeneration(state.lineage, self, context.currentMembers().length - 1)
     state.changeMember(uid, { status: 'removed', cause: 'downed' })
   }
 
@@ -137,9 +140,14 @@ export class LeaderActions {
   private promoteToWeaklyUp(): void {
     const { context } = this
     const at = this.weaklyUpAtMs()
-    if (at === undefined || context.nowMs < at || !context.formed || !mayPromote(context, context.living()))
+    if (
+      at === undefined ||
+      context.nowMs < at ||
+      !context.formed ||
+      !mayPromote(context, context.currentMembers())
+    )
       return
-    for (const { uid, status } of context.living()) {
+    for (const { uid, status } of context.currentMembers()) {
       if (status === 'joining' && !context.verdicts.status.has(uid) && context.verdicts.confirmed.has(uid))
         context.state.changeMember(uid, { status: 'weaklyUp' })
     }
@@ -168,7 +176,7 @@ function removeExiting(context: Context, { uid }: MemberEntry): void {
 /** Moves the joiners to `up`, numbering them in the given order. */
 function promote(context: Context, epochs: Epochs, joiners: readonly MemberEntry[]): void {
   const holders = holdersOfNodeIds(context, epochs)
-  let highest = context.living().reduce((max, m) => Math.max(max, m.upNumber), 0)
+  let highest = context.currentMembers().reduce((max, m) => Math.max(max, m.upNumber), 0)
   for (const { uid, nodeId } of joiners) {
     // Two seeds may have admitted the same nodeId concurrently. The duplicate is downed.
     if (holders.get(nodeId) === uid) context.state.changeMember(uid, { status: 'up', upNumber: ++highest })
@@ -179,7 +187,7 @@ function promote(context: Context, epochs: Epochs, joiners: readonly MemberEntry
 /** Maps each nodeId to its owner: the established member, or else the oldest reachable joiner. */
 function holdersOfNodeIds(context: Context, epochs: Epochs): ReadonlyMap<string, Uid> {
   const holders = new Map<string, Uid>()
-  const here = context.living().filter((m) => m.status !== 'down')
+  const here = context.currentMembers().filter((m) => m.status !== 'down')
   for (const { nodeId, uid } of here.filter((m) => !isEntering(m))) holders.set(nodeId, uid)
   for (const member of here.filter((m) => isEntering(m) && !context.isUnreachable(m.uid)))
     if (epochs.covers(member) && !holders.has(member.nodeId)) holders.set(member.nodeId, member.uid)

@@ -108,7 +108,9 @@ export class TombstonePruning {
     const newest = lastUidOf(startOf(self) + elapsedMs - settings.tombstoneKeepMs)
     // Stay below members about to be removed. A node that never knew one, and received its tombstone together
     // with the floor, would discard the tombstone.
-    const going = this.context.living().find(({ status }) => status === 'down' || status === 'exiting')
+    const going = this.context
+      .currentMembers()
+      .find(({ status }) => status === 'down' || status === 'exiting')
     let floor: Uid | undefined
     for (const uid of [...this.since.keys()].sort()) {
       const entry = state.members.get(uid)

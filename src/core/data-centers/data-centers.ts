@@ -311,7 +311,7 @@ export class DataCenters {
     const contacts =
       context.isMember && (isLacking || this.ports.isLeader()) ? context.settings.dataCenterContacts : []
     const known = [
-      ...context.living(),
+      ...context.currentMembers(),
       ...centers.flatMap(({ sourceEntry, view }) => (sourceEntry && view?.members) ?? []),
     ]
     const targets = (contacts ?? []).filter(

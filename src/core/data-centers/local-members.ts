@@ -27,7 +27,7 @@ export class LocalMembers {
     this.basis = basis
     const { entries, metadata } = this
     const shown = this.context
-      .living()
+      .currentMembers()
       .filter(({ upNumber, site }) => upNumber > 0 && site?.dataCenter === this.name)
     this.entries = new Map(shown.map((entry) => [entry.uid, entry]))
     this.metadata = new Map([...state.metadata].filter(([uid]) => this.entries.has(uid)))

@@ -116,11 +116,11 @@ export class DowningDriver {
     this.acquireDelay.observe()
     this.possiblyUp.observe()
     const { status: reachability } = context.verdicts
-    const living = context.living()
+    const current = context.currentMembers()
     const { version } = context.voters
-    const isSame = living === this.observedMembers && reachability === this.observedStatus
+    const isSame = current === this.observedMembers && reachability === this.observedStatus
     if (isSame && version === this.observedVotersVersion) return
-    this.observedMembers = living
+    this.observedMembers = current
     this.observedStatus = reachability
     this.observedVotersVersion = version
     this.isOnWinningSide = false
@@ -133,11 +133,11 @@ export class DowningDriver {
       areAllReachable &&= reachable
       return reachable
     }
-    const members = this.hasQuorumRule ? timedMembers(context) : living
+    const members = this.hasQuorumRule ? timedMembers(context) : current
     const downed = isAnyDown ? context.memberCounts().notUp.filter(({ status }) => status === 'down') : []
-    const areFew = reachability.size + downed.length < living.length / 8
+    const areFew = reachability.size + downed.length < current.length / 8
     const suspects = areFew
-      ? [...reachability.keys()].flatMap((uid) => context.state.living(uid) ?? []).concat(downed)
+      ? [...reachability.keys()].flatMap((uid) => context.state.currentMember(uid) ?? []).concat(downed)
       : undefined
     this.timing.observe(members, isReachable, context.nowMs, suspects)
     this.noteDownedMembers()
@@ -302,7 +302,7 @@ export class DowningDriver {
    */
   private termsFor(down: readonly Uid[], terms: LeaseTerms): LeaseTerms {
     const { state, settings } = this.context
-    if (down.some((uid) => state.living(uid)?.status !== 'down') || this.isKnownToAll(down))
+    if (down.some((uid) => state.currentMember(uid)?.status !== 'down') || this.isKnownToAll(down))
       return this.acquireDelay.withRestarted(terms)
     const { acquireDelayMs = terms.acquireDelayMs } = settings.downing as Partial<LeaseTerms>
     return { ...terms, acquireDelayMs }
@@ -328,7 +328,7 @@ export class DowningDriver {
     if (downing.decidesByLease !== true || !this.leads || context.count('down') === 0) return
     const isDownAndUnreachable = (m: MemberEntry) => m.status === 'down' && context.isUnreachable(m.uid)
     const uids = context
-      .living()
+      .currentMembers()
       .flatMap((m) => (isDownAndUnreachable(m) && this.mayHoldUp(m) ? [m.uid] : []))
     if (uids.length === 0) return this.leaseRequestedFor.clear()
     // A holder that is no longer the leader receives no acks. It needs none, since no other node can have the
@@ -355,8 +355,8 @@ export class DowningDriver {
   private isKnownToAll(downed: readonly Uid[]): boolean {
     const { context, epochs } = this
     return (
-      downed.every((uid) => epochs.covers(context.state.living(uid) as MemberEntry)) &&
-      context.living().every((member) => !epochs.isAwaited(member) || epochs.hasAcked(member.uid))
+      downed.every((uid) => epochs.covers(context.state.currentMember(uid) as MemberEntry)) &&
+      context.currentMembers().every((member) => !epochs.isAwaited(member) || epochs.hasAcked(member.uid))
     )
   }
 
@@ -405,7 +405,9 @@ export class DowningDriver {
       return this.downSelf({ decision: 'downReachable', evidence: { lease: 'removed', why } })
     }
     // An earlier holder may have failed before it gossiped its decision.
-    const notYetDown = removed.filter((uid) => (context.state.living(uid)?.status ?? 'down') !== 'down')
+    const notYetDown = removed.filter(
+      (uid) => (context.state.currentMember(uid)?.status ?? 'down') !== 'down',
+    )
     this.downOrRemove(removed)
     const why = 'the lease records that an earlier holder has removed these members'
     if (notYetDown.length > 0)
@@ -416,7 +418,7 @@ export class DowningDriver {
   private downOrRemove(uids: readonly Uid[]): void {
     const { state } = this.context
     for (const uid of uids) {
-      const { status, downReason } = state.living(uid) ?? {}
+      const { status, downReason } = state.currentMember(uid) ?? {}
       const isDowned = status === 'down'
       // Leave this removal to the leader, so that all members learn of the `down` first.
       if (isDowned && downReason === 'strategy') continue

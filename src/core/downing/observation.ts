@@ -31,8 +31,8 @@ export function observedMembers(
   context: ReadonlyContext,
   isAbsent: (uid: Uid) => boolean = () => true,
 ): readonly ObservedMember[] {
-  const living = sortedByAddress(context.living())
-  return living.map(({ uid, nodeId, address, status, roles, upNumber }) => {
+  const members = sortedByAddress(context.currentMembers())
+  return members.map(({ uid, nodeId, address, status, roles, upNumber }) => {
     const reachable = status !== 'down' && !(context.isUnreachable(uid) && isAbsent(uid))
     return { uid, nodeId, address, status, roles, upNumber, reachable }
   })

@@ -29,7 +29,7 @@ export function quorumObservation(
   const { voters } = context
   const members: ObservedMember[] = []
   const unreachableJoiners: MemberEntry[] = []
-  for (const member of sortedByAddress(context.living())) {
+  for (const member of sortedByAddress(context.currentMembers())) {
     const { uid, nodeId, address, roles, upNumber } = member
     const reachable = isReached(context, member) || !isAbsent(uid)
     const show = (status: MemberStatus): void =>
@@ -48,13 +48,13 @@ export function quorumObservation(
  * Returns the corresponding list for the `stableAfterMs` timer, in uid order. Unchanged entries are reused.
  */
 export function timedMembers(context: ReadonlyContext): readonly TimedMember[] {
-  const living = context.living()
-  if (context.count('down', 'exiting', 'leaving') === 0) return living
+  const members = context.currentMembers()
+  if (context.count('down', 'exiting', 'leaving') === 0) return members
   const { voters } = context
   const timed: TimedMember[] = []
   const { notUp } = context.memberCounts()
   let next = 0
-  for (const member of living) {
+  for (const member of members) {
     if (member !== notUp[next]) {
       timed.push(member)
       continue

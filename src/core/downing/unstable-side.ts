@@ -80,7 +80,7 @@ export class UnstableSide {
     if (!(this.usesLease ? holdsLease : this.hasQuorum(isSteady))) return undefined
     const overdue = this.undecided().filter(({ sinceMs }) => nowMs > sinceMs + settings.downing.stableAfterMs)
     return decideWhileUnstable(
-      overdue.map(({ uid }) => ({ ...(state.living(uid) as MemberEntry), reachable: false })),
+      overdue.map(({ uid }) => ({ ...(state.currentMember(uid) as MemberEntry), reachable: false })),
     )
   }
 
@@ -99,7 +99,7 @@ export class UnstableSide {
   /** The unreachable members that need a decision. One that is down by command still needs the lease. */
   private undecided(): readonly Absence[] {
     return this.timing.absent.filter(({ uid }) => {
-      const member = this.context.state.living(uid)
+      const member = this.context.state.currentMember(uid)
       if (member === undefined) return false
       return isDownable(member) || (this.usesLease && this.context.voters.counts(member))
     })
@@ -107,7 +107,7 @@ export class UnstableSide {
 
   private hasQuorum(mayCount: (uid: Uid) => boolean = () => true): boolean {
     const { context } = this
-    const isHere = (uid: Uid) => isReached(context, context.state.living(uid) as MemberEntry)
+    const isHere = (uid: Uid) => isReached(context, context.state.currentMember(uid) as MemberEntry)
     return isQuorumSide(context, (uid) => isHere(uid) && mayCount(uid))
   }
 }

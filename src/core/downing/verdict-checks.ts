@@ -44,7 +44,7 @@ export function decideForSide(
   const decided = decide(downing, observation)
   if (decided.decision === 'downNothing') return { ...decided, hasLost: false }
   const canBeDowned = ({ uid }: ObservedMember): boolean => {
-    const status = context.state.living(uid)?.status
+    const status = context.state.currentMember(uid)?.status
     return status !== undefined && (isDownable({ status }) || (downing.decidesByLease ?? false))
   }
   const down = [...decided.down.filter(canBeDowned), ...gone]

@@ -48,7 +48,7 @@ export class IsolatedLeaver {
     const { isEnough, decidesByLease } = context.settings.downing
     // With a lease strategy, the other side needs the lease, which it requests only after `stableAfterMs`.
     if (context.verdicts.status.size === 0 || decidesByLease === true) return false
-    const members = context.living().filter(({ status }) => status === 'up' || status === 'leaving')
+    const members = context.currentMembers().filter(({ status }) => status === 'up' || status === 'leaving')
     const reached = members.filter(({ uid }) => !context.isUnreachable(uid))
     if (reached.length === members.length || reached.some(({ status }) => status === 'up')) return false
     return isEnough === undefined || !context.voters.hasQuorum((uid) => !context.isUnreachable(uid))

@@ -102,7 +102,7 @@ export class MinorityTimer {
     const { context } = this
     if (!context.formed || context.settings.downing.stableAfterMs === 0) return false
     if (context.settings.downing.name === 'downAll')
-      return context.living().some((m) => m.status === 'up' && lost.has(m.uid))
+      return context.currentMembers().some((m) => m.status === 'up' && lost.has(m.uid))
     return !context.voters.hasQuorum((uid) => !lost.has(uid))
   }
 
@@ -111,7 +111,7 @@ export class MinorityTimer {
     if (context.verdicts.status.size === 0 || !context.formed || context.settings.downing.stableAfterMs === 0)
       return false
     if (context.settings.downing.name === 'downAll')
-      return context.living().some((m) => m.status === 'up' && context.isUnreachable(m.uid))
+      return context.currentMembers().some((m) => m.status === 'up' && context.isUnreachable(m.uid))
     const isAnyDown = context.count('down') > 0
     return !context.voters.hasQuorum(
       (uid) =>

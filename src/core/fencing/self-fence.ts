@@ -122,7 +122,7 @@ export class SelfFence {
    */
   receive(from: Uid, message: MemberMessage): void {
     const { state, self, formed } = this.context
-    const status = state.living(from)?.status
+    const status = state.currentMember(from)?.status
     if (!this.isChecking || status === undefined || status === 'down') return
     // A joiner cannot confirm anything: it may know only what this node told it.
     if (formed && (status === 'joining' || status === 'weaklyUp')) return
@@ -262,7 +262,7 @@ export class SelfFence {
   private hasOthers(): boolean {
     const { voters, self } = this.context
     return this.context
-      .living()
+      .currentMembers()
       .some((m) => m.uid !== self && ((m.status !== 'down' && m.status !== 'exiting') || voters.counts(m)))
   }
 }

@@ -111,7 +111,8 @@ export class FormationTracker {
     this.noteMembers()
     const { missingSeeds, isForced } = this
     const holder = this.recordHolder
-    const formerVoter = holder && this.context.state.living(holder.uid) === undefined ? holder : undefined
+    const formerVoter =
+      holder && this.context.state.currentMember(holder.uid) === undefined ? holder : undefined
     const { isMember, state } = this.context
     const otherCluster = this.wait.otherCluster()
     const isOnlyCluster = otherCluster === undefined && state.yieldsTo.length === 0
@@ -189,7 +190,9 @@ export class FormationTracker {
     const { context, missingSeeds } = this
     const { requiredContactPoints, seedNodeTimeoutMs } = context.settings
     if (requiredContactPoints !== undefined)
-      return Math.max(context.living().length, context.state.lineage?.peak ?? 0) >= requiredContactPoints
+      return (
+        Math.max(context.currentMembers().length, context.state.lineage?.peak ?? 0) >= requiredContactPoints
+      )
     if (missingSeeds.length === 0) return true
     // Two names of one node count once.
     const seeds = new Set(

@@ -28,7 +28,7 @@ export class AggregationWindow {
   get endMs(): number | undefined {
     const { context, sinceMs } = this
     if (sinceMs === undefined) return undefined
-    const baseMs = Math.min(context.living().length * PACE.suspicionUpdateMs, AGGREGATION_MS_MAX)
+    const baseMs = Math.min(context.currentMembers().length * PACE.suspicionUpdateMs, AGGREGATION_MS_MAX)
     return sinceMs + baseMs + context.capDetectionDelay(Math.min(context.worstLagMs, LATE_MS) * TREE_HOPS)
   }
 
@@ -73,7 +73,10 @@ export class AggregationWindow {
 
   /** With this many suspects, verdicts wait for a roll call anyway, and updates arrive in a constant stream. */
   private isPartitioned(): boolean {
-    return this.context.state.suspicionCounts.bySuspect.size > this.context.living().length * PARTITION_SHARE
+    return (
+      this.context.state.suspicionCounts.bySuspect.size >
+      this.context.currentMembers().length * PARTITION_SHARE
+    )
   }
 
   /** A counter that rises with every change except suspicions and answers. A new roll call raises it. */

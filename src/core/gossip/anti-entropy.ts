@@ -153,7 +153,7 @@ export class AntiEntropy {
     const { nowMs, settings, state } = context
     const links = [...this.links.values()]
     this.inviteUnknownPeers(links)
-    const ready = links.filter((link) => state.living(link.uid) !== undefined)
+    const ready = links.filter((link) => state.currentMember(link.uid) !== undefined)
     const timeoutMs = context.scaledDelayMs(PACE.vectorMs)
     for (const link of ready)
       if (link.isUnsynced && nowMs >= link.vectorMs + timeoutMs) this.ports.exchangeVectors(link)

@@ -56,7 +56,8 @@ export class Broadcasts {
     }
     if (state.broadcastsVersion === this.seenVersion) return
     this.seenVersion = state.broadcastsVersion
-    for (const uid of this.delivered.keys()) if (state.living(uid) === undefined) this.delivered.delete(uid)
+    for (const uid of this.delivered.keys())
+      if (state.currentMember(uid) === undefined) this.delivered.delete(uid)
     for (const uid of [...state.broadcasts.keys()].sort()) {
       const from = viewOf(uid)
       if (from !== undefined) this.deliver(from)

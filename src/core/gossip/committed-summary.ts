@@ -45,7 +45,7 @@ export class CommittedSummary {
     if (settled.length <= LISTED_MAX) return delta
     const { upNumber, digest, isContiguous, hasUnnumbered } = this.localSummary()
     if (!isContiguous) return delta
-    const others = hasUnnumbered ? settled.filter((uid) => this.state.living(uid)?.upNumber === 0) : []
+    const others = hasUnnumbered ? settled.filter((uid) => this.state.currentMember(uid)?.upNumber === 0) : []
     return deltaOf(delta, { settled: others, settledTo: { upNumber, digest } }, delta)
   }
 

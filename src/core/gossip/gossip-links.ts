@@ -75,7 +75,7 @@ export class GossipLinks {
   towardsRoot(avoided: ReadonlySet<Uid>): Uid | undefined {
     const { parent, isParentSyncing } = this.gossipPeers
     const synced = this.active.filter(
-      (link) => !link.isUnsynced && this.context.state.living(link.uid) !== undefined,
+      (link) => !link.isUnsynced && this.context.state.currentMember(link.uid) !== undefined,
     )
     const others = isParentSyncing ? [] : synced.filter(({ uid }) => !avoided.has(uid))
     const link =
@@ -188,7 +188,7 @@ export class GossipLinks {
   receiveDigest(from: Uid, message: DigestMessage): void {
     const link = this.links.get(from)
     // Do not sync with a non-member: its gossip would be dropped here, while it assumed delivery.
-    if (link === undefined || this.context.state.living(from) === undefined) return
+    if (link === undefined || this.context.state.currentMember(from) === undefined) return
     if (message.asks === undefined) this.antiEntropy.receive(link, message)
     else this.answer(link, message.asks)
   }
@@ -209,7 +209,7 @@ export class GossipLinks {
     const { state } = this.context
     if (link.cursor === undefined) return this.sendVector(link, true)
     this.push(link)
-    if (state.living(link.uid)?.status === 'down') return
+    if (state.currentMember(link.uid)?.status === 'down') return
     this.context.send(link.uid, { ...this.context.digestMessage(), answers: asks })
   }
 
@@ -303,7 +303,7 @@ export class GossipLinks {
     const { context } = this
     if (!context.isLarge || context.selfEntry?.status !== 'down') return []
     const staying = links.filter(
-      ({ uid }) => context.state.living(uid)?.status === 'up' && !context.isUnreachable(uid),
+      ({ uid }) => context.state.currentMember(uid)?.status === 'up' && !context.isUnreachable(uid),
     )
     // An operator downs members one by one, so a peer that is still up may be the next.
     const isCovered =

@@ -177,7 +177,7 @@ export class GossipPeers {
   /** A member that suspects all its subjects has lost its inbound traffic, even if its heartbeats arrive. */
   private canRelay(uid: Uid): boolean {
     const { state, settings } = this.context
-    if (!this.isResponsive(uid) || (state.living(uid)?.status ?? 'down') === 'down') return false
+    if (!this.isResponsive(uid) || (state.currentMember(uid)?.status ?? 'down') === 'down') return false
     return (state.rows.get(uid)?.rows.length ?? 0) < settings.observersMax
   }
 
@@ -199,7 +199,7 @@ export class GossipPeers {
     const { settings, state } = this.context
     const zone = settings.site?.zone
     if (zone === undefined) return chosen
-    const near = healthy.filter(({ uid }) => state.living(uid)?.site?.zone === zone)
+    const near = healthy.filter(({ uid }) => state.currentMember(uid)?.site?.zone === zone)
     return new Set([...chosen, ...neighboursOf(this.positions, near)])
   }
 
@@ -216,7 +216,7 @@ export class GossipPeers {
     const { state, verdicts, self } = this.context
     const suspected = new Set(state.rows.get(self)?.rows.map((row) => row.subject))
     const heard = [...links.values()].filter(({ uid }) => {
-      const status = state.living(uid)?.status
+      const status = state.currentMember(uid)?.status
       return status !== undefined && status !== 'down' && !suspected.has(uid)
     })
     const healthy = heard.filter(({ uid }) => !verdicts.status.has(uid))

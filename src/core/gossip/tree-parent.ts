@@ -12,7 +12,7 @@ import type { Uid } from '../model/address.js'
 export function rootOf(context: ReadonlyContext): Uid {
   const { lowestUp, uids } = context.memberCounts()
   const founder = context.state.lineage?.founder
-  return lowestUp?.uid ?? (founder && context.state.living(founder)?.uid) ?? (uids[0] as Uid)
+  return lowestUp?.uid ?? (founder && context.state.currentMember(founder)?.uid) ?? (uids[0] as Uid)
 }
 
 /** Returns the subjects that rank before this node, best first. `current` goes first if it is good enough. */

@@ -271,7 +271,7 @@ export class Admission {
       return Math.min(this.newestMs + patienceMs, this.batchSinceMs + longestMs)
     }
     // In a large cluster, a joiner that misses the batch costs every member a second epoch.
-    const affected = this.expected.size + (this.context.isLarge ? this.context.living().length : 0)
+    const affected = this.expected.size + (this.context.isLarge ? this.context.currentMembers().length : 0)
     const waitMs = this.expected.size === 0 ? 0 : EXPECTED_WAIT_MS + affected * PACE.welcomeMs
     return Math.min(
       Math.max(this.batchSinceMs + waitMs, this.newestMs + size * PACE.gatherMs),
@@ -293,7 +293,7 @@ export class Admission {
   /** A newer incarnation has joined from the address. Dialling the older uid would reject its links. */
   private isSucceeded(uid: Uid, address: Address): boolean {
     return this.context
-      .living()
+      .currentMembers()
       .some((m) => m.uid > uid && sameAddress(m.address, address) && !this.context.isUnreachable(m.uid))
   }
 
@@ -324,9 +324,9 @@ export class Admission {
     if (shutdownPhase(this.context) !== 'none') return 'shuttingDown'
     if (request.configuration !== undefined && !this.isConfiguredAs(request.configuration))
       return 'incompatibleConfiguration'
-    const living = this.context.living()
+    const members = this.context.currentMembers()
     if (
-      living.length >= CORE_LIMITS.membersMax ||
+      members.length >= CORE_LIMITS.membersMax ||
       this.context.state.members.size >= CORE_LIMITS.tombstonesMax
     ) {
       return 'clusterFull'
@@ -373,7 +373,7 @@ export class Admission {
 
   private conflicts(peer: UniqueAddress): MemberEntry[] {
     return this.context
-      .living()
+      .currentMembers()
       .filter((m) => m.uid !== peer.uid && (m.nodeId === peer.nodeId || sameAddress(m.address, peer.address)))
   }
 
@@ -426,7 +426,7 @@ export class Admission {
     if (this.joiners.has(uid)) return
     const againMs = this.context.isLarge
       ? this.context.scaledDelayMs(PACE.welcomeAgainMs)
-      : this.context.living().length * PACE.welcomeAgainMs
+      : this.context.currentMembers().length * PACE.welcomeAgainMs
     if (this.context.nowMs < (this.welcomedMs.get(uid) ?? Number.NEGATIVE_INFINITY) + againMs) return
     if (this.joiners.size === 0) this.batchSinceMs = this.context.nowMs
     this.newestMs = this.context.nowMs
@@ -446,7 +446,7 @@ export class Admission {
     if (this.context.count('down') === 0) return false
     const isAbove = ({ status, uid }: MemberEntry) => status === 'down' && uid > peer.uid
     const mayRun = (m: MemberEntry) => m.status !== 'down' && !sameAddress(m.address, peer.address)
-    return this.context.living().some(isAbove) && this.conflicts(peer).some(mayRun)
+    return this.context.currentMembers().some(isAbove) && this.conflicts(peer).some(mayRun)
   }
 
   /**

@@ -27,7 +27,7 @@ export class InitialMembers {
     for (const uid of silentSinceMs.keys()) if (!silent.has(uid)) silentSinceMs.delete(uid)
     for (const uid of silent) if (!silentSinceMs.has(uid)) silentSinceMs.set(uid, context.nowMs)
     for (const [uid, sinceMs] of silentSinceMs) {
-      const member = context.state.living(uid)
+      const member = context.state.currentMember(uid)
       if (member === undefined || context.nowMs < sinceMs + this.patienceMs()) continue
       // This applies to a replaced founder too, because its removal needs its own vote.
       if (this.epochs.isAwaited(member) || context.voters.counts(member)) return this.startOver(member)

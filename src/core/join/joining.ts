@@ -323,7 +323,7 @@ export class Joining {
     const known = new Set(members.map(({ uid }) => uid))
     const isSucceeded = ({ uid, nodeId }: MemberEntry) =>
       members.some((m) => m.status === 'up' && m.nodeId === nodeId && m.uid > uid)
-    return this.context.living().some((m) => m.status === 'up' && !known.has(m.uid) && isSucceeded(m))
+    return this.context.currentMembers().some((m) => m.status === 'up' && !known.has(m.uid) && isSucceeded(m))
   }
 
   /** A welcome that is delayed beyond `stableAfterMs` is ignored: the cluster may have removed this node. */
@@ -475,7 +475,7 @@ export class Joining {
     if (this.context.isLarge && this.context.nowMs < this.enteredMs + ackTimeoutMs(this.context)) return
     const isKnownThere = this.orphanedJoiner.hasAsked(from)
     const isSameFounder = isKnownThere && founder !== undefined && founder === state.lineage?.founder
-    if (state.living(from) === undefined && !isSameFounder) return
+    if (state.currentMember(from) === undefined && !isSameFounder) return
     if (selfEntry?.status === 'leaving' && !isKnownThere)
       return this.context.end('left', 'left; the surviving members never learned of its join')
     this.askedAgain.add(from)

@@ -48,7 +48,7 @@ export class OrphanedJoiner {
     if (selfEntry?.upNumber !== 0 || !context.formed || context.count('up') > 0) return
     if (!isDownable(selfEntry) || voters.counted().length > 0) return
     const mayTakeOver = (m: MemberEntry) => m.upNumber === 0 && m.uid !== context.self && !voters.hasEnded(m)
-    if (context.living().some((m) => mayTakeOver(m) && context.isUnreachable(m.uid)))
+    if (context.currentMembers().some((m) => mayTakeOver(m) && context.isUnreachable(m.uid)))
       this.giveUp(
         'all members that were up have left, and another joining member that may take over is unreachable',
       )
@@ -82,7 +82,7 @@ export class OrphanedJoiner {
   private isAlone(): boolean {
     const { context } = this
     return !context
-      .living()
+      .currentMembers()
       .some((m) => counts({ status: effectiveStatus(m) }) && !context.isUnreachable(m.uid))
   }
 
@@ -118,7 +118,7 @@ export class OrphanedJoiner {
   private isOrphan(): boolean {
     const { context } = this
     if (!context.formed || context.count('up', 'exiting') > 0) return false
-    if (context.living().some((m) => m.status === 'leaving' && m.upNumber > 0)) return false
+    if (context.currentMembers().some((m) => m.status === 'leaving' && m.upNumber > 0)) return false
     return context.state.members
       .values()
       .some((m) => m.upNumber > 0 && (m.status === 'down' || m.cause === 'downed'))

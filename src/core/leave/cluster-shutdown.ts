@@ -21,7 +21,7 @@ export function shutdownPhase(context: ReadonlyContext): ClusterState['shutdown'
   const knows = (uid: string): boolean => context.state.presences.get(uid)?.shuttingDown ?? false
   if (!knows(context.self)) return 'none'
   const all = context
-    .living()
+    .currentMembers()
     .every(
       (m) => m.status === 'down' || m.status === 'exiting' || knows(m.uid) || context.isUnreachable(m.uid),
     )

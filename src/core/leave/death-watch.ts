@@ -50,7 +50,7 @@ export class DeathWatch {
     const watch = this.watches.get(uid)
     if (watch === undefined) return
     this.watches.delete(uid)
-    if (this.context.state.living(uid) !== undefined) this.hooks.send(watch.node, 'unwatch')
+    if (this.context.state.currentMember(uid) !== undefined) this.hooks.send(watch.node, 'unwatch')
   }
 
   receive(from: Uid, notice: 'watch' | 'unwatch' | 'ended'): void {
@@ -62,7 +62,7 @@ export class DeathWatch {
   /** Notifies the watchers of this node's graceful exit, so that they need not wait for its removal. */
   announceExit(): void {
     for (const uid of [...this.watchers].sort()) {
-      const entry = this.context.state.living(uid)
+      const entry = this.context.state.currentMember(uid)
       if (entry !== undefined) this.hooks.send(entry, 'ended')
     }
     this.watchers.clear()
@@ -85,7 +85,7 @@ export class DeathWatch {
   /** Fires the watches of removed members. Call it after `memberRemoved` is published. */
   evaluate(): void {
     for (const uid of this.watchers)
-      if (this.context.state.living(uid) === undefined) this.watchers.delete(uid)
+      if (this.context.state.currentMember(uid) === undefined) this.watchers.delete(uid)
     for (const uid of [...this.watches.keys()]) {
       const entry = this.context.state.members.get(uid)
       if (entry === undefined) this.fire(uid, 'downed')

@@ -53,7 +53,7 @@ export class DownRequests {
   evaluate(): void {
     const { context } = this
     for (const [uid, request] of this.requests) {
-      const member = context.state.living(uid)
+      const member = context.state.currentMember(uid)
       if (member === undefined || !isDownable(member) || context.selfEntry?.status === 'down')
         this.requests.delete(uid)
       else if (this.quarantine.has(uid)) this.down(uid)
@@ -100,7 +100,7 @@ export class DownRequests {
     const { rollCall } = request
     request.callAtMs = state.newest.rollCall < rollCall ? this.rollCall.deferredUntilMs() : undefined
     if (state.newest.rollCall < rollCall && request.callAtMs === undefined) openRollCall(context, rollCall)
-    const isHere = (uid: Uid) => isReached(context, state.living(uid) as MemberEntry)
+    const isHere = (uid: Uid) => isReached(context, state.currentMember(uid) as MemberEntry)
     request.lackedQuorum ||= !isQuorumSide(context, isHere)
     if (!isQuorumSide(context, (uid) => isHere(uid) && state.answeredBy(uid) >= rollCall)) {
       request.dueAtMs = undefined
@@ -132,7 +132,7 @@ export class DownRequests {
     if (context.count('down') === 0) return
     for (const { rows } of state.rows.values()) {
       for (const { subject } of rows.filter(isByWatch)) {
-        if (extraMargins.has(subject) || state.living(subject)?.status !== 'down') continue
+        if (extraMargins.has(subject) || state.currentMember(subject)?.status !== 'down') continue
         const absentMs = nowMs - (this.timing.absentSinceMs(subject) ?? nowMs)
         extraMargins.set(subject, Math.max(0, Math.ceil(settings.downing.stableAfterMs - absentMs)))
       }

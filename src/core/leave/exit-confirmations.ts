@@ -38,7 +38,7 @@ export class ExitConfirmations {
   /** Drops the buffers of removed members. */
   evaluate(): void {
     for (const uid of this.buffered.keys())
-      if (this.context.state.living(uid) === undefined) this.buffered.delete(uid)
+      if (this.context.state.currentMember(uid) === undefined) this.buffered.delete(uid)
   }
 
   /**
@@ -50,7 +50,7 @@ export class ExitConfirmations {
   }
 
   private isHealthy(uid: Uid): boolean {
-    const known = this.context.state.living(uid)
+    const known = this.context.state.currentMember(uid)
     return known !== undefined && known.status !== 'down' && !this.context.isUnreachable(uid)
   }
 }

@@ -98,7 +98,8 @@ export class Leaving {
   private keepsVoting(): boolean {
     const { selfEntry, voters, state, nowMs } = this.context
     if (!this.isVoting || selfEntry?.status !== 'down' || selfEntry.downReason !== 'operator') return false
-    const stays = (uid: Uid) => state.living(uid)?.status !== 'down' && !this.context.isUnreachable(uid)
+    const stays = (uid: Uid) =>
+      state.currentMember(uid)?.status !== 'down' && !this.context.isUnreachable(uid)
     this.votesUntilMs ??= voters.hasQuorum(stays) ? nowMs : nowMs + EXIT_WAIT_MS
     return nowMs < this.votesUntilMs
   }

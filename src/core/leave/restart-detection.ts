@@ -66,7 +66,7 @@ export class RestartDetection {
   /** Handles another incarnation answering at the address of `expected`. */
   answered(expected: Uid, actual: UniqueAddress): void {
     const { state } = this.context
-    const known = state.living(expected)
+    const known = state.currentMember(expected)
     if (known === undefined || known.nodeId !== actual.nodeId || !sameAddress(known.address, actual.address))
       return
     if (this.wasHeard(expected)) this.proven.add(expected)
@@ -81,7 +81,7 @@ export class RestartDetection {
   }
 
   private hasSuccessor(uid: Uid): boolean {
-    const member = this.context.state.living(uid)
+    const member = this.context.state.currentMember(uid)
     return this.joiners().some(
       ({ nodeId, address }) => nodeId === member?.nodeId && address.host === member.address.host,
     )
@@ -89,7 +89,7 @@ export class RestartDetection {
 
   refused(address: Address): void {
     for (const [uid, probe] of this.probes) {
-      const member = this.context.state.living(uid)
+      const member = this.context.state.currentMember(uid)
       if (member !== undefined && sameAddress(member.address, address)) probe.isRefused = true
     }
   }
@@ -135,7 +135,7 @@ export class RestartDetection {
       this.context.nowMs + Math.max(HEARD_AGAIN_AFTER_MS, this.context.settings.downing.stableAfterMs)
     this.doubtedUntilMs.clear()
     if (!this.context.isMember) this.allDoubtedUntilMs = untilMs
-    for (const { uid } of this.context.living()) this.doubtedUntilMs.set(uid, untilMs)
+    for (const { uid } of this.context.currentMembers()) this.doubtedUntilMs.set(uid, untilMs)
     for (const uid of this.silentSinceMs.keys()) this.silentSinceMs.set(uid, Number.NEGATIVE_INFINITY)
   }
 
@@ -147,7 +147,7 @@ export class RestartDetection {
     if (this.context.nowMs - askedMs >= RECENTLY_HEARD_SHARE * this.context.settings.downing.stableAfterMs)
       this.discardEvidence()
     // This node has never heard the members that were downed before it joined.
-    for (const { uid, status } of this.context.count('down') > 0 ? this.context.living() : [])
+    for (const { uid, status } of this.context.count('down') > 0 ? this.context.currentMembers() : [])
       if (status === 'down') this.silentSinceMs.set(uid, Number.NEGATIVE_INFINITY)
   }
 
@@ -157,11 +157,11 @@ export class RestartDetection {
       for (const member of this.context.memberCounts().notUp)
         if (this.isReplaced(member) && this.context.voters.counts(member) && !this.proven.has(member.uid))
           this.probe(member)
-    for (const uid of this.probes.keys()) if (state.living(uid) === undefined) this.probes.delete(uid)
+    for (const uid of this.probes.keys()) if (state.currentMember(uid) === undefined) this.probes.delete(uid)
     for (const uid of this.silentSinceMs.keys())
-      if (state.living(uid) === undefined) this.silentSinceMs.delete(uid)
+      if (state.currentMember(uid) === undefined) this.silentSinceMs.delete(uid)
     for (const uid of this.proven) {
-      const member = state.living(uid)
+      const member = state.currentMember(uid)
       if (member === undefined) this.proven.delete(uid)
       else if (this.isReplaced(member)) {
         this.context.voters.noteRestart(uid)

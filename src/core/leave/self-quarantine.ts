@@ -26,7 +26,7 @@ export class SelfQuarantine {
   by(by: Uid, reason: QuarantineCause, at?: Address): void {
     if (!this.context.isMember) return this.joining.removed(at)
     if (at !== undefined) this.clusterMerge.refusedBy(by, at)
-    const entry = this.context.state.living(by)
+    const entry = this.context.state.currentMember(by)
     if (entry === undefined || !endsByQuarantine(this.context.selfEntry?.status, entry.status)) return
     if (reason === 'deathWatch' && this.outlastsWatchOf(by)) return
     const { uid, nodeId, address } = entry

@@ -122,7 +122,7 @@ export class SystemMessages {
   }
 
   private isGone(uid: Uid): boolean {
-    return this.context.state.living(uid) === undefined || this.quarantine.has(uid)
+    return this.context.state.currentMember(uid) === undefined || this.quarantine.has(uid)
   }
 
   /** Returns true if the peer is linked. Otherwise requests a link. */

@@ -105,7 +105,7 @@ export class ClusterIdentity {
     const { context } = this
     if (sameAddress(seed, peer.address)) return false
     return context
-      .living()
+      .currentMembers()
       .some((m) => sameAddress(m.address, seed) && m.status !== 'down' && !context.isUnreachable(m.uid))
   }
 

@@ -116,7 +116,7 @@ export class ClusterMerge {
     const { context } = this
     const isGone = ({ uid, status }: MemberEntry): boolean =>
       uid === context.self || status === 'down' || this.elsewhere.has(uid)
-    return this.isFenced() && context.living().every(isGone)
+    return this.isFenced() && context.currentMembers().every(isGone)
   }
 
   /** This node does not know whether its cluster still exists, so no other cluster may yield to it. */
@@ -189,7 +189,9 @@ export class ClusterMerge {
   private isOwn(uid: Uid, lineage: Lineage): boolean {
     const { state } = this.context
     if (isSameCluster(lineage, state.lineage)) return true
-    return state.living(uid) !== undefined && state.presences.has(uid) && precedes(lineage, state.lineage)
+    return (
+      state.currentMember(uid) !== undefined && state.presences.has(uid) && precedes(lineage, state.lineage)
+    )
   }
 
   /** Handles an ack meant for joiners. If it names another founder, starts an exchange of cards. */
@@ -331,14 +333,14 @@ export class ClusterMerge {
   private hasNothingToLose(card: ClusterCard): boolean {
     const { context } = this
     const isLost = ({ uid }: MemberEntry) => uid === context.self || context.isUnreachable(uid)
-    return !context.formed && this.isAhead(card) && context.living().every(isLost)
+    return !context.formed && this.isAhead(card) && context.currentMembers().every(isLost)
   }
 
   private judgementOf(contact: Contact): Judgement | undefined {
     const { card } = contact
     const { context } = this
     const own = this.lineage
-    const isAlone = context.living().length === 1
+    const isAlone = context.currentMembers().length === 1
     if (!context.settings.yieldsToOthers)
       return {
         outcome: 'stays',
@@ -433,7 +435,7 @@ export class ClusterMerge {
   private yieldTo(there: readonly (Address | undefined)[], isLeaderLate = false): void {
     const { context } = this
     const addresses = there.flatMap((address) => address ?? [])
-    if (context.living().length === 1 || this.isLeftOver) this.moveTo(addresses)
+    if (context.currentMembers().length === 1 || this.isLeftOver) this.moveTo(addresses)
     else if (
       (this.leads || isLeaderLate || this.isElsewhere(this.leader()?.uid)) &&
       context.state.yieldsTo.length === 0

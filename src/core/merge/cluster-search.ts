@@ -115,7 +115,7 @@ export class ClusterSearch {
   private search(): void {
     const { state, dialTargets, seeds, verdicts } = this.context
     const leads = this.parts.leader() === this.context.self
-    const maySearch = leads || this.context.living().length <= ALL_SEARCH_UP_TO
+    const maySearch = leads || this.context.currentMembers().length <= ALL_SEARCH_UP_TO
     const dialsSeeds = leads || this.isDeputy()
     const basis = maySearch || dialsSeeds ? [state.membersVersion, leads, dialsSeeds, seeds] : [leads]
     const isSame =
@@ -125,7 +125,7 @@ export class ClusterSearch {
     if (isSame) return
     this.searchedFor = basis
     const isFree = (address: Address) =>
-      !this.context.living().some((m) => m.status !== 'down' && sameAddress(m.address, address))
+      !this.context.currentMembers().some((m) => m.status !== 'down' && sameAddress(m.address, address))
     // The own address also counts as free in the step that downs this node.
     const isOther = (address: Address) => !sameAddress(address, this.context.settings.self.address)
     if (!leads && !(maySearch && seeds.every(isFree)))
@@ -147,7 +147,7 @@ export class ClusterSearch {
     const { context } = this
     const leader = this.parts.leader()
     const deputy = context
-      .living()
+      .currentMembers()
       .find(({ uid, status }) => status === 'up' && uid !== leader && !context.verdicts.status.has(uid))
     return deputy?.uid === context.self
   }
@@ -165,7 +165,7 @@ export class ClusterSearch {
    * The previous addresses of members that have moved. A duplicate that starts there must find this cluster.
    */
   private movedFrom(): readonly Address[] {
-    const now = new Map(this.context.living().map((m) => [m.nodeId, m.address]))
+    const now = new Map(this.context.currentMembers().map((m) => [m.nodeId, m.address]))
     return dialledMembers(this.context.settings)
       .filter(({ nodeId, address }) => !sameAddress(now.get(nodeId) ?? address, address))
       .slice(0, MISSED_MAX)
@@ -175,7 +175,7 @@ export class ClusterSearch {
   /** Remembered members that have not returned. They may have founded another cluster. */
   private missed(): readonly Address[] {
     const { settings } = this.context
-    const here = new Set(this.context.living().map((m) => m.nodeId))
+    const here = new Set(this.context.currentMembers().map((m) => m.nodeId))
     return dialledMembers(settings)
       .filter((m) => !here.has(m.nodeId))
       .slice(0, MISSED_MAX)

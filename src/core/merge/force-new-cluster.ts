@@ -11,10 +11,10 @@ export function goOnWithout(context: Context): void {
   const { state, self } = context
   if (!context.isMember) return
   const lost = context
-    .living()
+    .currentMembers()
     .filter((m) => m.uid !== self && (m.status === 'down' || context.isUnreachable(m.uid)))
   if (lost.length === 0) return
-  const peak = context.living().length - lost.length
+  const peak = context.currentMembers().length - lost.length
   state.lineage = nextGeneration(state.lineage, self, peak)
   for (const { uid } of lost)
     state.changeMember(uid, { status: 'removed', cause: 'downed', downReason: 'operator' })

@@ -86,7 +86,7 @@ export class MutualRemoval {
   /** The dialled node has quarantined this one. */
   refusedBy(uid: Uid, address: Address): void {
     this.note()
-    if (this.context.state.living(uid) !== undefined) return
+    if (this.context.state.currentMember(uid) !== undefined) return
     const lost = this.lost.get(uid) ?? this.lostAt(address)
     if (lost !== undefined) this.met(uid, address, lost, true)
     else if (!this.context.state.members.has(uid)) {
@@ -172,7 +172,7 @@ export class MutualRemoval {
     if (this.others.size === 0) return this.settled()
     const theirs = [...this.others.keys()].sort()
     const ours = this.context
-      .living()
+      .currentMembers()
       .flatMap((m) => (first.companions.has(m.uid) ? m.uid : []))
       .sort()
     const isSmaller = ours.length < theirs.length
@@ -241,7 +241,10 @@ export class MutualRemoval {
       }
       if (cause !== 'downed' || this.known.has(uid)) continue
       this.known.add(uid)
-      this.lost.set(uid, { node: { uid, nodeId, address }, companions: uidsOf(this.context.living()) })
+      this.lost.set(uid, {
+        node: { uid, nodeId, address },
+        companions: uidsOf(this.context.currentMembers()),
+      })
     }
     for (const uids of [this.known, this.ended, this.leavers])
       for (const uid of uids) if (!state.members.has(uid)) uids.delete(uid)
@@ -258,6 +261,6 @@ export class MutualRemoval {
   }
 
   private isBack({ uid, nodeId }: UniqueAddress): boolean {
-    return (newestByNodeId(this.context.living()).get(nodeId) ?? NO_UID) > uid
+    return (newestByNodeId(this.context.currentMembers()).get(nodeId) ?? NO_UID) > uid
   }
 }

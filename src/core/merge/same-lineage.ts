@@ -26,7 +26,7 @@ export class SameLineage {
   hear(peer: Uid, leader: Address | undefined, decides: boolean): void {
     const { context } = this
     const { lineage } = context.state
-    const size = context.living().length
+    const size = context.currentMembers().length
     const isAtRest = context.verdicts.status.size === 0 && context.count('up') === size
     const sinceMs = decides && isAtRest ? (this.unknownPeers.get(peer)?.sinceMs ?? context.nowMs) : undefined
     this.unknownPeers.set(peer, { sinceMs, leader })
@@ -46,7 +46,7 @@ export class SameLineage {
     if (unknownPeers.size === 0) return []
     for (const uid of unknownPeers.keys()) if (context.state.members.has(uid)) unknownPeers.delete(uid)
     const named = [...unknownPeers.values()].flatMap(({ leader }) => leader ?? [])
-    return named.filter((at) => !context.living().some(({ address }) => sameAddress(address, at)))
+    return named.filter((at) => !context.currentMembers().some(({ address }) => sameAddress(address, at)))
   }
 
   forget(peer: Uid): void {

@@ -55,7 +55,7 @@ export class SeedRedial {
     const { context } = this
     return (
       context.dials.isOwn(seed) ||
-      context.living().some((m) => sameAddress(m.address, seed) && isReached(context, m))
+      context.currentMembers().some((m) => sameAddress(m.address, seed) && isReached(context, m))
     )
   }
 }

@@ -19,11 +19,11 @@ export class StaleYield {
   /** Returns true, and marks the sender, if the delta carries a stale decision to yield. */
   hear(from: Uid, { yieldsBy }: Delta): boolean {
     const { state } = this
-    if (yieldsBy === undefined || state.living(from) === undefined) return false
+    if (yieldsBy === undefined || state.currentMember(from) === undefined) return false
     // A member of 0.1.0 would relay the shutdown anyway, but without the target.
     if (state.newest.shuttingDown || state.hasSeenLegacyAck) return false
     if (state.members.get(yieldsBy)?.status !== 'removed' && !state.isForgotten(yieldsBy)) return false
-    this.uids = [...this.uids.filter((uid) => state.living(uid) !== undefined), from]
+    this.uids = [...this.uids.filter((uid) => state.currentMember(uid) !== undefined), from]
     return true
   }
 }

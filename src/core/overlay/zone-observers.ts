@@ -23,13 +23,13 @@ export class ZoneObservers {
   private readonly crossZone = new Map<Uid, Uid>()
   private readonly subjects = new Map<Uid, Uid[]>()
 
-  /** `living` must list the members of `topology` in the same order. */
-  constructor(living: readonly MemberEntry[], topology: RingTopology) {
+  /** `members` must list the members of `topology` in the same order. */
+  constructor(members: readonly MemberEntry[], topology: RingTopology) {
     const zones = new Map<string | undefined, Uid[]>()
-    for (const { uid, site } of living) append(zones, site?.zone, uid)
+    for (const { uid, site } of members) append(zones, site?.zone, uid)
     for (const [zone, uids] of zones) {
       this.assignSameZone(uids)
-      const isInOtherZone = (slot: number): boolean => living[slot]?.site?.zone !== zone
+      const isInOtherZone = (slot: number): boolean => members[slot]?.site?.zone !== zone
       const unseen = uids.filter(
         (uid) => !topology.observersOf(topology.slotOf(uid) as number).some(isInOtherZone),
       )
@@ -97,11 +97,11 @@ function append<Key>(lists: Map<Key, Uid[]>, key: Key, uid: Uid): void {
 /** Cache shared by the nodes of one process that know the same members. */
 const known = new WeakMap<readonly MemberEntry[], { topology: RingTopology; observers: ZoneObservers }>()
 
-export function zoneObserversOf(living: readonly MemberEntry[], topology: RingTopology): ZoneObservers {
-  let found = known.get(living)
+export function zoneObserversOf(members: readonly MemberEntry[], topology: RingTopology): ZoneObservers {
+  let found = known.get(members)
   if (found?.topology !== topology) {
-    found = { topology, observers: new ZoneObservers(living, topology) }
-    known.set(living, found)
+    found = { topology, observers: new ZoneObservers(members, topology) }
+    known.set(members, found)
   }
   return found.observers
 }

@@ -78,7 +78,7 @@ export class VotingMembers {
   /** Treats a restart as an exit confirmation. This is local knowledge, and not part of the view. */
   noteRestart(uid: Uid): void {
     for (const known of this.restarted)
-      if (this.state.living(known) === undefined) this.restarted.delete(known)
+      if (this.state.currentMember(known) === undefined) this.restarted.delete(known)
     this.restarted.add(uid)
     this.findings++
   }
@@ -167,7 +167,7 @@ export class VotingMembers {
     if (this.count?.version === version) return this.count.count
     const { state } = this
     const { members, memberCounts } = state.counted()
-    const restarted = [...this.restarted].flatMap((uid) => state.living(uid) ?? [])
+    const restarted = [...this.restarted].flatMap((uid) => state.currentMember(uid) ?? [])
     const others = new Set([...memberCounts.notUp, ...restarted].filter((member) => !this.counts(member)))
     const uids = [...others].map(({ uid }) => uid)
     const lists = voterLists(members)

@@ -47,7 +47,7 @@ export interface ReachabilityInputs {
   readonly overlay: Pick<Overlay, 'topology'>
   readonly policy: AggregationPolicy
   /** The current members, in uid order. */
-  readonly living: readonly MemberEntry[]
+  readonly members: readonly MemberEntry[]
   /** Members whose roll call answer has timed out. */
   readonly timedOut: ReadonlySet<Uid>
   /** Observers whose suspicions may predate a healed partition (`stale-observers.ts`). */
@@ -64,10 +64,19 @@ export interface ReachabilityInputs {
 }
 
 export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
-  const { state, overlay, policy, living, timedOut, stale, isAnswering = () => false, isNewObserver } = inputs
+  const {
+    state,
+    overlay,
+    policy,
+    members,
+    timedOut,
+    stale,
+    isAnswering = () => false,
+    isNewObserver,
+  } = inputs
   if (state.newest.rollCall === 0 && state.rowCount === 0)
-    return { confirmed: new AllMembers(living), status: new Map(), faulty: NO_UIDS, isProvisional: false }
-  const index = new SuspicionIndex(state, overlay.topology, living, timedOut, stale, isNewObserver)
+    return { confirmed: new AllMembers(members), status: new Map(), faulty: NO_UIDS, isProvisional: false }
+  const index = new SuspicionIndex(state, overlay.topology, members, timedOut, stale, isNewObserver)
   const { self, confirmed } = index
   const uidAt = (slot: number): Uid => index.topology.uids[slot] as Uid
   // Under `quorum`, faulty members are simply outvoted.
@@ -109,10 +118,10 @@ export function collectSuspicions(
 ): Map<Uid, Map<Uid, BadStatus>> {
   const suspicions = new Map<Uid, Map<Uid, BadStatus>>()
   for (const entry of state.rows.values()) {
-    const observer = state.living(entry.observer)
+    const observer = state.currentMember(entry.observer)
     if (observer === undefined || observer.status === 'down' || faulty.has(observer.uid)) continue
     for (const row of entry.rows) {
-      if (state.living(row.subject) === undefined || faulty.has(row.subject)) continue
+      if (state.currentMember(row.subject) === undefined || faulty.has(row.subject)) continue
       const observers = suspicions.get(row.subject) ?? new Map<Uid, BadStatus>()
       observers.set(entry.observer, row.status)
       suspicions.set(row.subject, observers)
@@ -132,9 +141,10 @@ export function degradedLinks(
   const isShared = (subject: Uid) => subject !== state.self && status.get(subject) === 'unreachable'
   if ([...state.suspicionCounts.bySuspect.keys()].every(isShared)) return links
   for (const { observer, rows } of state.rows.values()) {
-    if (rows.length === 0 || !confirmed.has(observer) || state.living(observer)?.status === 'down') continue
+    if (rows.length === 0 || !confirmed.has(observer) || state.currentMember(observer)?.status === 'down')
+      continue
     for (const row of rows) {
-      if (row.status !== 'unreachable' || state.living(row.subject) === undefined) continue
+      if (row.status !== 'unreachable' || state.currentMember(row.subject) === undefined) continue
       if (!isShared(row.subject)) links.push([observer, row.subject])
     }
   }
@@ -146,26 +156,26 @@ class AllMembers implements Confirmed {
   /** The index to try before a binary search. Most callers look members up in order. */
   private next = 0
 
-  constructor(private readonly living: readonly MemberEntry[]) {}
+  constructor(private readonly members: readonly MemberEntry[]) {}
 
   get size(): number {
-    return this.living.length
+    return this.members.length
   }
 
   has(uid: Uid): boolean {
-    let low = this.living[this.next]?.uid === uid ? this.next : 0
-    let high = low > 0 ? low : this.living.length
+    let low = this.members[this.next]?.uid === uid ? this.next : 0
+    let high = low > 0 ? low : this.members.length
     while (low < high) {
       const middle = (low + high) >>> 1
-      if ((this.living[middle] as MemberEntry).uid < uid) low = middle + 1
+      if ((this.members[middle] as MemberEntry).uid < uid) low = middle + 1
       else high = middle
     }
     this.next = low + 1
-    return this.living[low]?.uid === uid
+    return this.members[low]?.uid === uid
   }
 
   *[Symbol.iterator](): Generator<Uid, undefined> {
-    for (const { uid } of this.living) yield uid
+    for (const { uid } of this.members) yield uid
     return undefined
   }
 }

@@ -33,7 +33,7 @@ export class DirectProbes {
     const { status } = context.verdicts
     const timedOut = this.rollCall.timedOut()
     const isHeard = !this.rollCall.isSuspected(context.self)
-    const basis = [context.living(), status, timedOut, isHeard]
+    const basis = [context.currentMembers(), status, timedOut, isHeard]
     const isDue = this.rotateAtMs !== undefined && context.nowMs >= this.rotateAtMs
     if (!isDue && basis.every((value, i) => value === this.evaluatedFor[i])) return
     this.evaluatedFor = basis
@@ -41,7 +41,7 @@ export class DirectProbes {
     const isOver = status.size === 0 && isHeard
     if (isOver) this.waitMs = PROBE_ROUND_MS
     for (const uid of targets.keys())
-      if (isOver || context.state.living(uid) === undefined || (isDue && timedOut.has(uid)))
+      if (isOver || context.state.currentMember(uid) === undefined || (isDue && timedOut.has(uid)))
         targets.delete(uid)
     this.choose(timedOut, isDue)
     context.dialTargets.setTargets(
@@ -69,7 +69,7 @@ export class DirectProbes {
   private choose(timedOut: ReadonlySet<Uid>, isDue: boolean): void {
     const { context, targets } = this
     const missing =
-      timedOut.size === 0 ? [] : context.living().filter((member) => this.isMissing(member, timedOut))
+      timedOut.size === 0 ? [] : context.currentMembers().filter((member) => this.isMissing(member, timedOut))
     const next = missing.findIndex(({ uid }) => uid > this.lastTarget)
     for (let i = 0; i < missing.length && targets.size < context.settings.observersMax; i++) {
       const member = missing[(Math.max(next, 0) + i) % missing.length] as MemberEntry

@@ -33,7 +33,7 @@ export class LateObservers {
     const started = this.withoutPresence.filter((uid) => state.presences.has(uid))
     for (const uid of started) this.untilMs.set(uid, nowMs + OBSERVER_WARM_UP_MS)
     this.withoutPresence = this.context
-      .living()
+      .currentMembers()
       .filter(({ uid, status }) => status === 'up' && uid !== self && !state.presences.has(uid))
       .map(({ uid }) => uid)
     return started.length > 0

@@ -174,14 +174,14 @@ export class LocalSuspicions {
         health.handedOverMs = undefined
         continue
       }
-      const isMember = context.state.living(uid) !== undefined && !this.quarantine.has(uid)
+      const isMember = context.state.currentMember(uid) !== undefined && !this.quarantine.has(uid)
       if (isMember && (this.isSuspected(health) || this.isHandingOver(uid, health))) continue
       this.watched.delete(uid)
       this.peers.delete(uid)
       context.emit({ type: 'unwatch', uid })
     }
     for (const uid of wanted) {
-      const entry = this.watched.has(uid) ? undefined : context.state.living(uid)
+      const entry = this.watched.has(uid) ? undefined : context.state.currentMember(uid)
       if (entry === undefined) continue
       this.watched.set(uid, entry.address)
       this.peers.set(uid, {
@@ -205,7 +205,7 @@ export class LocalSuspicions {
     if (!context.isMember) return false
     // The watch keeps the link open until a new parent in the gossip tree has taken over.
     if (context.isLarge) return this.isFollowed(uid)
-    const isUp = (observer: Uid) => context.state.living(observer)?.status === 'up'
+    const isUp = (observer: Uid) => context.state.currentMember(observer)?.status === 'up'
     const areFew = () => context.overlay.observersOf(uid).filter(isUp).length < OBSERVERS_FEW
     this.mayHaveTimers = true
     health.handedOverMs ??= context.nowMs + (areFew() ? OBSERVER_HANDOVER_MS : 0)
@@ -220,7 +220,7 @@ export class LocalSuspicions {
     const rowsIfFaulty = context.verdicts.faulty.has(context.self)
       ? context.state.rows.get(context.self)
       : undefined
-    const basis = [context.living(), context.verdicts.status, quarantine.all(), rowsIfFaulty]
+    const basis = [context.currentMembers(), context.verdicts.status, quarantine.all(), rowsIfFaulty]
     if (basis.every((value, i) => value === this.wantedFor[i])) return this.wanted
     const { status } = context.verdicts
     // Watch past stalled members too, since they report nothing on their subjects. But many stalls mean
@@ -338,12 +338,12 @@ export class LocalSuspicions {
   private ownRows(): Row[] {
     const rows: Row[] = []
     for (const { uid, reason } of this.quarantine.all()) {
-      if (this.context.state.living(uid) === undefined) continue
+      if (this.context.state.currentMember(uid) === undefined) continue
       rows.push({ subject: uid, status: 'unreachable', quarantine: reason })
     }
     for (const [uid, health] of this.peers) {
       if (!this.isSuspected(health)) continue
-      const entry = this.context.state.living(uid)
+      const entry = this.context.state.currentMember(uid)
       if (entry === undefined || this.quarantine.has(uid)) continue
       const status = this.rowStatusOf(entry, health)
       if (status !== undefined) rows.push({ subject: uid, status, quarantine: 'none' })
@@ -370,7 +370,7 @@ export class LocalSuspicions {
   /** Returns how long a peer's event loop must be blocked before this node reports it as stalled. */
   private stalledAfterMs(): number {
     const { worstLagMs, settings } = this.context
-    const members = this.context.living().length
+    const members = this.context.currentMembers().length
     const lagMs = Math.min(worstLagMs * STALL_LAG_FACTOR, STALL_ALLOWANCE_MS_MAX + members * PACE.stallLagMs)
     return Math.min(Math.max(members * PACE.stallMs, lagMs), settings.maxLoopStallMs)
   }

@@ -173,7 +173,7 @@ export class PartitionBatching {
   }
 
   private windowMs(): number {
-    return BATCH_WINDOW_MS + this.context.living().length * PACE.evaluateMs
+    return BATCH_WINDOW_MS + this.context.currentMembers().length * PACE.evaluateMs
   }
 
   /** Whether the batch has timed out. Continuous suspicions could otherwise keep a roll call open forever. */

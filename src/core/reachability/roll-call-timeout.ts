@@ -32,7 +32,7 @@ export class RollCallTimeout {
     const { rollCallTimeoutMs } = context.settings
     if (!context.isLarge) return rollCallTimeoutMs
     const relayMs =
-      context.living().length * PACE.rollCallTimeoutMs +
+      context.currentMembers().length * PACE.rollCallTimeoutMs +
       Math.min(context.worstLagMs, LATE_MS) * ROUND_TRIP_HOPS
     return rollCallTimeoutMs + context.capDetectionDelay(relayMs + context.suspicionsDelayMs())
   }

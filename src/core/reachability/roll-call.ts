@@ -128,7 +128,7 @@ export class RollCall {
    */
   private mayHaveUndetectedFailures(suspectCount: number): boolean {
     const { observersMax } = this.context.settings
-    const members = this.context.living().length
+    const members = this.context.currentMembers().length
     if (members <= observersMax + 1) return true
     if (this.hasJustJoined()) return false
     // Failures within a zone are correlated, so the estimate does not apply.
@@ -147,7 +147,7 @@ export class RollCall {
    */
   private hasJustJoined(): boolean {
     const { nowMs, settings } = this.context
-    const members = this.context.living().length
+    const members = this.context.currentMembers().length
     return (
       members > settings.observersMax + 1 &&
       nowMs < (this.memberSinceMs ?? nowMs) + members * PACE.justJoinedMs
@@ -164,7 +164,7 @@ export class RollCall {
       this.deferred.callMs = Math.min(this.deferred.callMs, this.newestSinceMs + this.intervalMs())
     if (this.deferred !== undefined && nowMs >= this.deferred.callMs) {
       // Skip the deferred roll call if no suspect needs it any more. Beyond a full mesh it is expensive.
-      const isSparse = this.context.living().length > this.context.settings.observersMax + 1
+      const isSparse = this.context.currentMembers().length > this.context.settings.observersMax + 1
       if (isSparse && !this.isAnySuspectUncalled()) this.deferred = undefined
       else this.openNext()
     }
@@ -283,7 +283,9 @@ export class RollCall {
    * anyway.
    */
   private mayHaveAnswered(uid: Uid): boolean {
-    return this.context.state.living(uid) !== undefined && !(this.context.isLarge && this.pending.has(uid))
+    return (
+      this.context.state.currentMember(uid) !== undefined && !(this.context.isLarge && this.pending.has(uid))
+    )
   }
 
   /**
@@ -332,7 +334,7 @@ export class RollCall {
     if (context.nowMs < answer.sinceMs + ASK_DIRECTLY_SHARE * this.timeout.timeoutMs()) return
     answer.asked = true
     // Digests would wait in the links across a partition, and each would cost a full sync when it heals.
-    const member = context.state.living(uid)
+    const member = context.state.currentMember(uid)
     const isProbed = member !== undefined && context.dialTargets.isTarget('rollCall', member.address)
     if (context.isLarge && !isProbed) this.ports.answerIsSlow?.(uid)
     else context.send(uid, context.digestMessage())
@@ -493,18 +495,19 @@ export class RollCall {
 
   private track(newest: number): void {
     const { state } = this.context
-    const living = this.context.living()
+    const members = this.context.currentMembers()
     // There has never been a roll call.
     if (newest === 0) return
-    if (newest !== this.trackedCall || living !== this.trackedMembers) {
-      for (const uid of this.pending.keys()) if (state.living(uid) === undefined) this.pending.delete(uid)
-      for (const { uid } of living) this.trackMember(uid, newest)
+    if (newest !== this.trackedCall || members !== this.trackedMembers) {
+      for (const uid of this.pending.keys())
+        if (state.currentMember(uid) === undefined) this.pending.delete(uid)
+      for (const { uid } of members) this.trackMember(uid, newest)
     } else if (state.rollCallVersion !== this.trackedVersion) {
       for (const uid of this.pending.keys()) this.trackMember(uid, newest)
     }
     this.trackedCall = newest
     this.notedCall = newest
-    this.trackedMembers = living
+    this.trackedMembers = members
     this.trackedVersion = state.rollCallVersion
   }
 

@@ -88,7 +88,7 @@ export class StaleObservers {
     const isAway = (uid: Uid): boolean =>
       verdicts.status.get(uid) === 'unreachable' && !verdicts.confirmed.has(uid)
     for (const uid of this.away)
-      if (!isAway(uid) && state.living(uid) !== undefined) this.recoveredMs.set(uid, nowMs)
+      if (!isAway(uid) && state.currentMember(uid) !== undefined) this.recoveredMs.set(uid, nowMs)
     this.away = [...verdicts.status.keys()].filter(isAway)
     for (const uid of this.away) this.recoveredMs.delete(uid)
   }

@@ -65,11 +65,11 @@ export class SuspicionIndex {
   private readonly hasAnyLostInbound: boolean
   readonly confirmed: ConfirmedMembers
 
-  /** `living` must list the members of `topology` in the same order. */
+  /** `members` must list the members of `topology` in the same order. */
   constructor(
     state: ReadonlyState,
     topology: RingTopology,
-    private readonly living: readonly MemberEntry[],
+    private readonly members: readonly MemberEntry[],
     timedOut: ReadonlySet<Uid>,
     stale: ReadonlySet<Uid>,
     private readonly isNewObserver: IsNewObserver | undefined,
@@ -125,7 +125,7 @@ export class SuspicionIndex {
    */
   isCredible(observer: number): boolean {
     if (observer === this.self) return true
-    const { status } = this.living[observer] as MemberEntry
+    const { status } = this.members[observer] as MemberEntry
     const works = status === 'up' || status === 'leaving' || status === 'exiting'
     return works && !this.has(observer, TIMED_OUT | STALLED)
   }
@@ -261,7 +261,7 @@ export class SuspicionIndex {
     const { topology, suspicions } = this
     for (const entry of state.rows.values()) {
       const observer = topology.slotOf(entry.observer)
-      if (observer === undefined || this.living[observer]?.status === 'down') continue
+      if (observer === undefined || this.members[observer]?.status === 'down') continue
       for (const { subject, status } of entry.rows) {
         const slot = topology.slotOf(subject)
         if (slot === undefined) continue

@@ -33,7 +33,7 @@ export class SuspicionsBySubject {
     for (const { subject, status } of state.rows.get(self)?.rows ?? [])
       if (status === 'unreachable') this.own.add(subject)
     this.suspectingSelf = this.bySuspect.has(self) ? observersSuspectingSelf(context) : []
-    const watched = Math.min(settings.observersMax, context.living().length - 1)
+    const watched = Math.min(settings.observersMax, context.currentMembers().length - 1)
     this.mayBePartitioned = this.own.size > Math.max(0, watched) * PARTITION_SHARE
   }
 
@@ -74,13 +74,13 @@ export class SuspicionsBySubject {
     const basis = [state.rollCallVersion, state.membersVersion, rollCall]
     if (this.inboundLostCache?.basis.every((value, i) => value === basis[i]))
       return this.inboundLostCache.uids
-    const living = new Set<Uid>()
+    const alive = new Set<Uid>()
     for (const uid of this.bySuspect.keys())
-      if (uid === self || state.answeredBy(uid) >= rollCall) living.add(uid)
+      if (uid === self || state.answeredBy(uid) >= rollCall) alive.add(uid)
     const uids = new Set<Uid>()
-    if (living.size > 0)
+    if (alive.size > 0)
       for (const { observer, rows } of state.rows.values())
-        if (rows.some(({ subject, status }) => status === 'unreachable' && living.has(subject)))
+        if (rows.some(({ subject, status }) => status === 'unreachable' && alive.has(subject)))
           uids.add(observer)
     this.inboundLostCache = { basis, uids }
     return uids
@@ -91,7 +91,7 @@ function observersSuspectingSelf({ state, self }: ReadonlyContext): readonly Uid
   const suspectingSelf: Uid[] = []
   for (const { observer, rows } of state.rows.values()) {
     if (!rows.some(({ subject, status }) => subject === self && status === 'unreachable')) continue
-    const entry = state.living(observer)
+    const entry = state.currentMember(observer)
     if (entry !== undefined && entry.status !== 'down') suspectingSelf.push(observer)
   }
   return suspectingSelf

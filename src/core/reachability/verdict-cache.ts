@@ -57,7 +57,7 @@ export class VerdictCache {
       state: context.state,
       overlay: context.overlay,
       policy: context.settings.aggregation,
-      living: context.living(),
+      members: context.currentMembers(),
       timedOut,
       stale,
       // A member that already has a verdict gets no grace period from a new roll call.

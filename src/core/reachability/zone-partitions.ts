@@ -47,7 +47,12 @@ export class ZonePartitions {
       this.recoveryDueMs = undefined
       return
     }
-    const basis = [context.living(), context.publishedStatus, context.state.rowsVersion, inputs.badLinks()]
+    const basis = [
+      context.currentMembers(),
+      context.publishedStatus,
+      context.state.rowsVersion,
+      inputs.badLinks(),
+    ]
     const isDue = context.nowMs >= (this.nextDeadline() ?? Number.POSITIVE_INFINITY)
     if (!isDue && basis.every((value, i) => value === this.seen[i])) return
     this.seen = basis
@@ -113,7 +118,7 @@ export class ZonePartitions {
    */
   private publishLinks(zones: readonly Zone[]): void {
     const { context } = this
-    const zoneOf = (uid: Uid) => context.state.living(uid)?.site?.zone
+    const zoneOf = (uid: Uid) => context.state.currentMember(uid)?.site?.zone
     const bad = new Set<string>()
     const pairs = new Map<string, ZonePair>()
     for (const { observer, subject } of this.inputs.badLinks()) {

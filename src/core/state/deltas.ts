@@ -51,7 +51,7 @@ export function deltaFor(state: ReplicatedState, vector: VectorLookup, floor: Ui
     last = origin
     if (known !== undefined) return seq > known
     // If the peer pruned the origin, it has all of that origin's changes.
-    return origin > floor || state.living(origin) !== undefined
+    return origin > floor || state.currentMember(origin) !== undefined
   }
   const committed = state.committed.unknownTo(lacks)
   const stamps = state.vector.above(ADMISSION_SEQ).filter(([origin, seq]) => lacks(origin, seq))

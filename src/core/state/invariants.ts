@@ -27,7 +27,7 @@ export function checkInvariants(state: ReplicatedState): void {
     must(state.knows(entry.origin, entry.seq), 'member', uid, ': its stamp is not in the vector')
   }
   for (const [uid, entry] of state.rows) {
-    must(state.living(uid) !== undefined, 'rows of', uid, ', which is not a member')
+    must(state.currentMember(uid) !== undefined, 'rows of', uid, ', which is not a member')
     must((state.vector.get(uid) ?? 0) >= entry.seq, 'rows of', uid, ': the stamp is not in the vector')
     must(
       entry.rows.every((row) => row.subject !== uid),
@@ -37,7 +37,7 @@ export function checkInvariants(state: ReplicatedState): void {
     )
   }
   for (const [uid, entry] of [...state.metadata, ...state.broadcasts]) {
-    must(state.living(uid) !== undefined, 'metadata or broadcasts of', uid, ', which is not a member')
+    must(state.currentMember(uid) !== undefined, 'metadata or broadcasts of', uid, ', which is not a member')
     must(
       (state.vector.get(uid) ?? 0) >= entry.seq,
       'metadata or broadcasts of',
@@ -46,7 +46,7 @@ export function checkInvariants(state: ReplicatedState): void {
     )
   }
   for (const [uid, entry] of state.presences) {
-    must(state.living(uid) !== undefined, 'presence of', uid, ', which is not a member')
+    must(state.currentMember(uid) !== undefined, 'presence of', uid, ', which is not a member')
     must((state.vector.get(uid) ?? 0) >= entry.seq, 'presence of', uid, ': the stamp is not in the vector')
   }
 }

@@ -58,7 +58,7 @@ function areSame(a: readonly MemberEntry[], b: readonly MemberEntry[]): boolean 
   return true
 }
 
-function computeCounts(living: readonly MemberEntry[]): MemberCounts {
+function computeCounts(members: readonly MemberEntry[]): MemberCounts {
   const counts = new Map<MemberStatus, number>()
   const roles = new Set<string>()
   const zones = new Set<string>()
@@ -67,7 +67,7 @@ function computeCounts(living: readonly MemberEntry[]): MemberCounts {
   let lowestUp: MemberEntry | undefined
   let noted: readonly string[] | undefined
   // Optimised for the common case: a member is up and shares its `roles` array with the previous one.
-  for (const member of living) {
+  for (const member of members) {
     if (member.status === 'up') up++
     else counts.set(member.status, (counts.get(member.status) ?? 0) + 1)
     if (member.roles !== noted) for (const role of member.roles) roles.add(role)
@@ -81,7 +81,7 @@ function computeCounts(living: readonly MemberEntry[]): MemberCounts {
     if (lowestUp === undefined || compareAddress(member.address, lowestUp.address) < 0) lowestUp = member
   }
   counts.set('up', up)
-  const uids = living.map(({ uid }) => uid)
-  const notUp = living.filter(({ status, upNumber }) => status !== 'up' || upNumber === 0)
+  const uids = members.map(({ uid }) => uid)
+  const notUp = members.filter(({ status, upNumber }) => status !== 'up' || upNumber === 0)
   return { counts, roles: [...roles].sort(), zoned, zones: zones.size, uids, notUp, lowestUp }
 }

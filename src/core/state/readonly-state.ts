@@ -18,7 +18,7 @@ type Queries =
   | 'yieldsBy'
   | 'ownPresence'
   | 'rowCount'
-  | 'living'
+  | 'currentMember'
   | 'answeredBy'
   | 'tombstones'
   | 'isForgotten'

@@ -160,7 +160,7 @@ export class ReplicatedState {
   }
 
   /** Returns the member's entry unless it is unknown or removed. The member may be down or unreachable. */
-  living(uid: Uid): MemberEntry | undefined {
+  currentMember(uid: Uid): MemberEntry | undefined {
     const entry = this.members.get(uid)
     return entry?.status === 'removed' ? undefined : entry
   }
@@ -406,7 +406,7 @@ export class ReplicatedState {
       this.log.noteKnownBy(from, kind, this.slotOf(uid))
       return false
     }
-    const isNewer = seq > known && this.living(uid) !== undefined
+    const isNewer = seq > known && this.currentMember(uid) !== undefined
     this.recordStamp(uid, seq, from, isNewer)
     return isNewer
   }
@@ -415,7 +415,7 @@ export class ReplicatedState {
     const { uid } = entry
     const slot = this.slotOf(uid)
     const before = this.members.at(slot)
-    const wasLiving = before !== undefined && before.status !== 'removed'
+    const wasCurrent = before !== undefined && before.status !== 'removed'
     this.members.put(slot, entry)
     // Knowing a member implies knowing its admission stamp.
     if (this.vector.at(slot) < ADMISSION_SEQ) this.vector.put(slot, ADMISSION_SEQ)
@@ -423,9 +423,9 @@ export class ReplicatedState {
       this.keepStamp(before.origin, slot, ['member'])
     this.membersVersion++
     this.logChange('member', slot, from)
-    const isLiving = entry.status !== 'removed'
-    if (wasLiving !== isLiving) this.note(slot, this.vector.at(slot), undefined)
-    if (isLiving) return
+    const isCurrent = entry.status !== 'removed'
+    if (wasCurrent !== isCurrent) this.note(slot, this.vector.at(slot), undefined)
+    if (isCurrent) return
     this.suspicionCounts.replace(this.rows.get(uid), undefined)
     if (this.rows.delete(uid)) this.rowsVersion++
     this.presences.delete(uid)

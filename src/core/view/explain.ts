@@ -292,7 +292,7 @@ function awaited(
 
 function suspicionsBySubject(context: ReadonlyContext): ReadonlyMap<Uid, readonly Accusation[]> {
   const bySubject = new Map<Uid, Accusation[]>()
-  for (const { uid: observer } of context.living()) {
+  for (const { uid: observer } of context.currentMembers()) {
     for (const { subject, status, quarantine } of context.state.rows.get(observer)?.rows ?? []) {
       const known = bySubject.get(subject)
       if (known === undefined) bySubject.set(subject, [{ observer, status, quarantine }])

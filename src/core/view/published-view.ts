@@ -312,7 +312,7 @@ export class PublishedView {
       formed,
       shutdown,
       fenced: this.fence.isWorkSuspended,
-      converged: agreed && steadyCount === context.living().length && context.voters.isSettled,
+      converged: agreed && steadyCount === context.currentMembers().length && context.voters.isSettled,
       isBlocked,
       quarantined: this.quarantine.all(),
       otherClusters: this.clusterMerge.others(),

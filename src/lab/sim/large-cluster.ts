@@ -41,7 +41,7 @@ export class LargeCluster {
   }
 
   /** Nodes that have not been killed. */
-  get living(): number {
+  get runningCount(): number {
     return this.views.size
   }
 
@@ -52,7 +52,7 @@ export class LargeCluster {
 
   /** Mean work per running node since the last `start` or `kill`. */
   get perNode(): WorkPerNode {
-    return workPerNode(workBetween(this.workBefore, this.simulation.work), this.living)
+    return workPerNode(workBetween(this.workBefore, this.simulation.work), this.runningCount)
   }
 
   start(count: number): void {
@@ -87,7 +87,7 @@ export class LargeCluster {
   settle(maxMs: number, onEvent: () => void): boolean {
     return this.simulation.clock.runUntil(() => {
       onEvent()
-      return this.agreeing === this.living
+      return this.agreeing === this.runningCount
     }, maxMs)
   }
 
@@ -110,6 +110,8 @@ export class LargeCluster {
   }
 
   private isRight({ up, detected, falsePositives }: ViewCounts): boolean {
-    return up === this.living + this.killed.size && detected === this.killed.size && falsePositives === 0
+    return (
+      up === this.runningCount + this.killed.size && detected === this.killed.size && falsePositives === 0
+    )
   }
 }

@@ -10,7 +10,7 @@ import { DEAD_LETTER_REASONS, DROP_REASONS, QUARANTINE_CAUSES } from './label-va
 import { byValue, counter, gauge, type Metric, metric, type Values } from './metric.js'
 import type { Counters, Live } from './reading.js'
 
-const LIVING = MEMBER_STATUSES.filter((status) => status !== 'removed')
+const CURRENT_STATUSES = MEMBER_STATUSES.filter((status) => status !== 'removed')
 
 function byZone({ members }: Live['state'], figure: (zone: Zone) => number): Values {
   return Object.fromEntries(zonesOf(members).map((zone) => [zone.name, figure(zone)]))
@@ -29,7 +29,7 @@ const MEMBERSHIP: readonly Metric[] = [
     ({ state }) => Number(state.members.length > 0),
   ),
   gauge('members', { label: 'status', help: 'Members as this node sees them' }, ({ state }) => {
-    const counts = Object.fromEntries(LIVING.map((status) => [status, 0]))
+    const counts = Object.fromEntries(CURRENT_STATUSES.map((status) => [status, 0]))
     for (const { status } of state.members) counts[status] = (counts[status] ?? 0) + 1
     return counts
   }),

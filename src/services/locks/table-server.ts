@@ -261,10 +261,10 @@ export class LockTableServer {
     this.#isWatching = true
     for (let round = 0; !this.#isOver; round++) {
       const gone = [...this.#gone]
-      const living = await this.#host.mayRun()
+      const mayRun = await this.#host.mayRun()
       if (this.#isOver) break
-      for (const uid of gone) this.#settleGone(uid, living)
-      const silent = this.#requestReports(living)
+      for (const uid of gone) this.#settleGone(uid, mayRun)
+      const silent = this.#requestReports(mayRun)
       this.#decide()
       this.#notifyAll()
       if (this.#isComplete && silent.length + this.#gone.size === 0 && this.#host.mayGrant()) break
@@ -273,21 +273,21 @@ export class LockTableServer {
     this.#isWatching = false
   }
 
-  #settleGone(uid: Uid, living: ReadonlySet<Uid> | undefined): void {
+  #settleGone(uid: Uid, mayRun: ReadonlySet<Uid> | undefined): void {
     const isBack = (this.#memberOf(uid)?.status ?? 'down') !== 'down' && this.#parts.exclusive.mayHold(uid)
-    if (living?.has(uid) === false) this.#table.forget(uid)
+    if (mayRun?.has(uid) === false) this.#table.forget(uid)
     else if (!isBack) return
     this.#gone.delete(uid)
   }
 
   /** Returns the members that it has asked. A recovered table asks its holders, to learn of lost releases. */
-  #requestReports(living: ReadonlySet<Uid> | undefined): readonly Uid[] {
+  #requestReports(mayRun: ReadonlySet<Uid> | undefined): readonly Uid[] {
     const { members } = this.#parts.runtime.cluster.state
     const others = this.#host.shared === undefined ? members.map(({ uid }) => uid) : []
-    const asked = this.#isComplete ? [...this.#table.claimants()] : [...(living ?? []), ...others]
+    const asked = this.#isComplete ? [...this.#table.claimants()] : [...(mayRun ?? []), ...others]
     const silent = asked.filter((uid) => !this.#table.hasReported(uid) && !this.#withoutLocks.has(uid))
     for (const uid of silent) void this.#notify(uid)
-    if (!this.#isComplete && living !== undefined && silent.length === 0) this.#complete()
+    if (!this.#isComplete && mayRun !== undefined && silent.length === 0) this.#complete()
     this.awaited = this.#isComplete ? [] : [...new Set(silent)]
     return silent
   }

@@ -11,19 +11,19 @@ const inZones = (i: number) => ({ zone: ZONES[i % 3], downing: manual() })
 
 function observersAmong(sizes: readonly number[]) {
   const zones = sizes.flatMap((size, zone) => Array.from({ length: size }, () => `z${zone}`))
-  const living = zones.map((zone, i) => ({ uid: makeUid(1e12 + i, i), site: { zone } }) as MemberEntry)
+  const members = zones.map((zone, i) => ({ uid: makeUid(1e12 + i, i), site: { zone } }) as MemberEntry)
   const overlay = new Overlay(10)
-  overlay.update(living.map(({ uid }) => uid))
-  return { living, overlay, zones: new ZoneObservers(living, overlay.topology) }
+  overlay.update(members.map(({ uid }) => uid))
+  return { members, overlay, zones: new ZoneObservers(members, overlay.topology) }
 }
 
 describe('observers', () => {
   it.each([[[4, 4, 4]], [[2, 2, 300]], [[90, 3]], [Array(40).fill(5)]])(
     'are in the own zone and in another, for every member of zones of %j',
     (sizes) => {
-      const { living, overlay, zones } = observersAmong(sizes)
-      const zoneOf = new Map(living.map(({ uid, site }) => [uid, site?.zone]))
-      const seenFromAbroad = living.filter(({ uid }) => {
+      const { members, overlay, zones } = observersAmong(sizes)
+      const zoneOf = new Map(members.map(({ uid, site }) => [uid, site?.zone]))
+      const seenFromAbroad = members.filter(({ uid }) => {
         expect(zones.sameZoneObserversOf(uid).map((mate) => zoneOf.get(mate))).toContain(zoneOf.get(uid))
         for (const observer of zones.observersOf(uid)) expect(zones.subjectsOf(observer)).toContain(uid)
         expect(zones.subjectsOf(uid).length).toBeLessThanOrEqual(35)
@@ -32,7 +32,7 @@ describe('observers', () => {
       })
       // Four cannot watch three hundred.
       if (sizes.at(-1) === 300) expect(seenFromAbroad.length).toBeGreaterThan(4 * 32)
-      else expect(seenFromAbroad).toHaveLength(living.length)
+      else expect(seenFromAbroad).toHaveLength(members.length)
     },
   )
 

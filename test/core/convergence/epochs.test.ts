@@ -32,7 +32,7 @@ it('starts a new epoch when the last has converged and is stale, subject to a ra
   epochAt()
   s.admit(4)
   expect(epochAt(50)).toBe(1)
-  expect(s.context.living().map((m) => epochs.covers(m))).toEqual([true, true, true, false])
+  expect(s.context.currentMembers().map((m) => epochs.covers(m))).toEqual([true, true, true, false])
   s.ack(2, 3)
   expect(epochAt()).toBe(2)
   s.ack(2, 3)

@@ -46,7 +46,7 @@ it('promotes covered, reachable joiners in address order, and downs duplicates',
   s.admit(10)
   expect(
     act()
-      .context.living()
+      .context.currentMembers()
       .slice(3)
       .map((m) => `${m.status} ${m.upNumber} ${m.downReason}`),
   ).toEqual([

@@ -16,7 +16,7 @@ function setUp(count = 3, setup: Setup = {}) {
   s.state.lineage = cardOf(3, 1).lineage
   const clusterMerge = new ClusterMerge(
     s.context,
-    () => s.state.living(uid(node.leader)),
+    () => s.state.currentMember(uid(node.leader)),
     () => node.isFenced,
     { peer: () => undefined, peers: () => node.peers, flushNow: () => void node.flushes++ },
   )

@@ -13,7 +13,7 @@ function setUp() {
   s.state.lineage = lineage
   const clusterMerge = new ClusterMerge(
     s.context,
-    () => s.state.living(uid(node.leader)),
+    () => s.state.currentMember(uid(node.leader)),
     () => node.isFenced,
     { peer: () => undefined, peers: () => [], flushNow() {} },
   )

@@ -52,12 +52,12 @@ describe('overlay', () => {
     overlay.update(members)
     const dead = new Set(members.slice(0, 25))
     const unreachable = (uid: string) => dead.has(uid)
-    const living = members.filter((m) => !dead.has(m))
-    for (const uid of living) {
+    const running = members.filter((m) => !dead.has(m))
+    for (const uid of running) {
       expect(overlay.watchedBy(uid, unreachable).filter((s) => !dead.has(s)).length).toBe(10)
     }
     for (const uid of dead)
-      expect(living.some((l) => overlay.watchedBy(l, unreachable).includes(uid))).toBe(true)
+      expect(running.some((l) => overlay.watchedBy(l, unreachable).includes(uid))).toBe(true)
   })
 
   it('is connected: an update reaches 200 nodes in a few hops', () => {

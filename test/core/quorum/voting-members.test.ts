@@ -13,37 +13,37 @@ function cluster(size: number, settings: ConstructorParameters<typeof TestMachin
   const between = (what: 'cut' | 'heal', a: readonly TestNode[], b: readonly TestNode[]) => {
     for (const x of a) for (const y of b) net[what](x, y)
   }
-  const living = () => net.nodes.filter((n) => n.alive)
+  const running = () => net.nodes.filter((n) => n.alive)
   /** All that run are one cluster, and know it. */
   const areOne = () =>
-    living().every(
+    running().every(
       (n) =>
-        names(living()) ===
+        names(running()) ===
         n.machine
           .state()
           .members.map((m) => m.nodeId)
           .join(' '),
     )
-  return { net, group, between, living, areOne }
+  return { net, group, between, running, areOne }
 }
 
 describe('at most one side survives', () => {
   it('if a duplicate replaces a member across the partition', () => {
-    const { net, group, between, living, areOne } = cluster(4)
+    const { net, group, between, running, areOne } = cluster(4)
     const [left, right] = [group(1, 2), group(3, 4)]
     between('cut', left, right)
     net.run(1000)
     const copy = net.start(9, { nodeId: 'n1', seeds: [{ host: '10.0.0.1', port: 1003 }] })
     between('cut', left, [copy])
     net.run(20_000)
-    expect(names(living().filter((n) => n !== copy))).toBe('n1 n2')
+    expect(names(running().filter((n) => n !== copy))).toBe('n1 n2')
     expect(left[0]?.machine.state().members).toHaveLength(2)
     expect(copy.machine.state().members.some((m) => m.uid === copy.self.uid && m.status === 'up')).toBe(false)
-    expect(areOne() || living().includes(copy)).toBe(true)
+    expect(areOne() || running().includes(copy)).toBe(true)
   })
 
   it('if an operator repeatedly downs members of the other side', () => {
-    const { net, group, between, living, areOne } = cluster(5)
+    const { net, group, between, running, areOne } = cluster(5)
     const [left, right] = [group(1, 2), group(3, 4, 5)]
     between('cut', left, right)
     net.run(1000)
@@ -54,32 +54,32 @@ describe('at most one side survives', () => {
     )
     expect(n1.machine.explain(net.nowMs).downing.notEnough).toEqual({ reached: 2, counted: 5 })
     net.run(20_000)
-    expect(names(living())).toBe('n3 n4 n5')
+    expect(names(running())).toBe('n3 n4 n5')
     expect(areOne()).toBe(true)
   })
 
   it('if the partition shifts after a decision', () => {
-    const { net, group, between, living, areOne } = cluster(5)
+    const { net, group, between, running, areOne } = cluster(5)
     between('cut', group(1), group(2, 3, 4, 5))
     net.run(5050)
     between('heal', group(1), group(4, 5))
     between('cut', group(2, 3), group(4, 5))
     net.run(30_000)
-    expect(living().length === 0 || areOne()).toBe(true)
+    expect(running().length === 0 || areOne()).toBe(true)
   })
 })
 
 describe('a quorum survives', () => {
   it('once the downed members have confirmed their exit, down to a single member', () => {
-    const { net, group, living, areOne } = cluster(3)
+    const { net, group, running, areOne } = cluster(3)
     const [n1, n2, n3] = group(1, 2, 3) as [TestNode, TestNode, TestNode]
     net.input(n3, { type: 'down', uid: n1.self.uid })
     net.run(1000)
-    expect(names(living())).toBe('n2 n3')
+    expect(names(running())).toBe('n2 n3')
     expect(areOne()).toBe(true)
     net.input(n3, { type: 'down', uid: n2.self.uid })
     net.run(20_000)
-    expect(names(living())).toBe('n3')
+    expect(names(running())).toBe('n3')
     expect(areOne()).toBe(true)
   })
 
@@ -108,7 +108,7 @@ describe('a quorum survives', () => {
   })
 
   it("and a minority does by an operator's override, with a new lineage", () => {
-    const { net, group, between, living, areOne } = cluster(5)
+    const { net, group, between, running, areOne } = cluster(5)
     const before = group(1)[0]?.machine.state()
     for (const node of group(3, 4, 5)) net.kill(node)
     between('cut', group(1, 2), group(3, 4, 5))
@@ -116,7 +116,7 @@ describe('a quorum survives', () => {
     net.input(group(2)[0] as TestNode, { type: 'goOnWithout' })
     net.run(20_000)
     expect(before?.members).toHaveLength(5)
-    expect(names(living())).toBe('n1 n2')
+    expect(names(running())).toBe('n1 n2')
     expect(areOne()).toBe(true)
   })
 })

@@ -79,10 +79,10 @@ function verdictsFor(s: Situation): Outcome {
   const overlay = new Overlay(10)
   overlay.update([...state.members.keys()])
   const timedOut = new Set(s.over ? names.filter((n) => !(s.answered ?? '').includes(n)).map(uidOf) : [])
-  const living = [...state.members.values()]
+  const members = [...state.members.values()]
   const stale = new Set([...(s.stale ?? '')].map(uidOf))
   const policy = s.policy ?? 'quorum'
-  const verdicts = computeVerdicts({ state, overlay, policy, living, timedOut, stale })
+  const verdicts = computeVerdicts({ state, overlay, policy, members, timedOut, stale })
   return { ...verdicts, degraded: degradedLinks(state, verdicts) }
 }
 

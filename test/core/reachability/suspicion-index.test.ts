@@ -22,7 +22,7 @@ function setUp(count: number, rows: string, silent: number[] = []) {
       state: s.state,
       overlay: s.context.overlay,
       policy: 'quorum',
-      living: s.context.living(),
+      members: s.context.currentMembers(),
       timedOut: new Set(silent.map(uid)),
       stale: new Set(),
       ...more,

@@ -41,7 +41,7 @@ describe('replicated state', () => {
           act(states, at, what)
           for (const [id, seqs] of sequences) {
             const now = sequencesOf(touched).get(id) ?? []
-            if (touched.living(id) === undefined) continue
+            if (touched.currentMember(id) === undefined) continue
             for (const [i, seq] of seqs.entries()) expect(now[i]).toBeGreaterThanOrEqual(seq)
           }
           for (const [id, before] of members) {

@@ -145,7 +145,7 @@ it('removes only members that a neighbour knew and has pruned', () => {
   s.add(3)
   s.state.merge(delta({ members: [entry(4, { origin: uid(5) }), entry(0)] }), uid(5))
   s.state.removePrunedByPeer(known, uid(4))
-  expect(s.context.living().map((m) => numberOf(m.uid))).toEqual([1, 3, 4, 5])
+  expect(s.context.currentMembers().map((m) => numberOf(m.uid))).toEqual([1, 3, 4, 5])
 })
 
 it('includes itself, members with changes and all uids up to the floor in its vector', () => {

@@ -53,8 +53,8 @@ class World {
     for (const subject of removed)
       act(this.states, 0, { do: 'move', subject, status: 'removed', upNumber: 0 })
     exchange(this.states)
-    this.members = this.states.filter((s) => (s.living(s.self)?.status ?? 'down') !== 'down')
-    this.gone = UIDS.filter((id) => this.states[0]?.living(id) === undefined)
+    this.members = this.states.filter((s) => (s.currentMember(s.self)?.status ?? 'down') !== 'down')
+    this.gone = UIDS.filter((id) => this.states[0]?.currentMember(id) === undefined)
     for (const state of this.members) putPresence(state, 0, 0)
     exchange(this.members)
     this.members[0]?.raiseFloor(floor)
@@ -80,9 +80,9 @@ class World {
 }
 
 /** Returns the state without tombstones, which nodes may prune at different times. */
-function ofTheLiving(state: ReplicatedState): unknown {
+function withoutTombstones(state: ReplicatedState): unknown {
   const { members: _, vector: __, ...rest } = snapshotOf(state) as Record<string, unknown>
-  return { ...rest, floor: state.floor, members: UIDS.map((id) => state.living(id)) }
+  return { ...rest, floor: state.floor, members: UIDS.map((id) => state.currentMember(id)) }
 }
 
 const situation = fc.record({
@@ -103,16 +103,18 @@ describe('the floor', () => {
         world.raiseFloor(removed, floor)
         world.play(after)
         world.deliverAgain(again)
-        const members = world.members.filter((s) => s.living(s.self) !== undefined)
+        const members = world.members.filter((s) => s.currentMember(s.self) !== undefined)
         exchange(members)
         const digests = members.map((s) => [s.digest.high, s.digest.low])
         for (const other of digests) expect(other).toEqual(digests[0])
         // Every presence update carries the floor.
-        for (const state of members) if (state.living(state.self) !== undefined) putPresence(state, 6, 6)
+        for (const state of members)
+          if (state.currentMember(state.self) !== undefined) putPresence(state, 6, 6)
         exchange(members)
-        const pictures = members.map(ofTheLiving)
+        const pictures = members.map(withoutTombstones)
         for (const other of pictures) expect(other).toEqual(pictures[0])
-        for (const state of members) for (const id of world.gone) expect(state.living(id)).toBeUndefined()
+        for (const state of members)
+          for (const id of world.gone) expect(state.currentMember(id)).toBeUndefined()
         forgotten += world.gone.filter((id) => members[0]?.members.has(id) === false).length
       }),
       { numRuns: 1000 },
@@ -131,7 +133,7 @@ describe('the floor', () => {
           const newcomer = blank()
           expect(isValidDelta(newcomer, wholeState(member))).toBe(true)
           newcomer.merge(wholeState(member), member.self)
-          expect(ofTheLiving(newcomer)).toEqual(ofTheLiving(member))
+          expect(withoutTombstones(newcomer)).toEqual(withoutTombstones(member))
         }
       }),
     )

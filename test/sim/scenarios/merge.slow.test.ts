@@ -40,8 +40,8 @@ function tell(from: ReplicatedState, to: ReplicatedState): void {
 
 /** The members that are not removed, as in `a:up b:leaving`. */
 function members(state: ReplicatedState): string {
-  const living = [...state.members.values()].filter((m) => m.status !== 'removed')
-  return living
+  const members = [...state.members.values()].filter((m) => m.status !== 'removed')
+  return members
     .map((m) => `${m.nodeId}:${m.status}`)
     .sort()
     .join(' ')
@@ -124,7 +124,7 @@ it('#13 stale gossip does not revive a removed member, and its next incarnation 
   tell(a, b)
   for (const state of [a, b]) {
     expect(members(state)).toBe('a:up d:joining')
-    expect(state.living(again)?.nodeId).toBe('d')
+    expect(state.currentMember(again)?.nodeId).toBe('d')
   }
 })
 

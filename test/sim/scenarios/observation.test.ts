@@ -32,7 +32,7 @@ function observer() {
   const member = { roles: [], appVersion: '', status: 'up', cause: 'none', downReason: 'none' } as const
   for (const [i, name] of [...'abcde'].entries())
     env.state.addMember({ ...identity(name), ...member, upNumber: i + 1 })
-  env.overlay.update(env.living().map((m) => m.uid))
+  env.overlay.update(env.currentMembers().map((m) => m.uid))
   observation.reconcileWatches()
   const suspect = (names: string, suspected: boolean): void => {
     for (const name of names) observation.suspicion(uidOf(name), suspected, 'silence')
@@ -104,7 +104,7 @@ it('#23 after any number of joins, deaths and recoveries a node watches living m
   env.state.addMember({ ...self, ...member, status: 'up' })
   const watched = new Set<string>()
   for (let step = 2; step < 5000; step++) {
-    const others = env.living().filter((m) => m.uid !== self.uid)
+    const others = env.currentMembers().filter((m) => m.uid !== self.uid)
     const kind = others.length < 3 ? 0 : others.length > 20 ? 1 : randomInteger(random, 0, 3)
     const subject = kind === 0 ? makeUid(step, step) : pick(random, others).uid
     if (kind === 0)
@@ -117,15 +117,15 @@ it('#23 after any number of joins, deaths and recoveries a node watches living m
       })
     else if (kind === 1) env.state.changeMember(subject, { status: 'removed', cause: 'left' })
     else observation.suspicion(subject, kind === 2, 'silence')
-    const living = env.living()
-    env.overlay.update(living.map((m) => m.uid))
+    const members = env.currentMembers()
+    env.overlay.update(members.map((m) => m.uid))
     observation.updateRows()
     const { state, overlay } = env
     env.verdicts = computeVerdicts({
       state,
       overlay,
       policy: 'any',
-      living,
+      members,
       timedOut: new Set(),
       stale: new Set(),
     })
@@ -134,8 +134,8 @@ it('#23 after any number of joins, deaths and recoveries a node watches living m
       if (effect.type === 'watch') watched.add(effect.uid)
       else if (effect.type === 'unwatch') expect(watched.delete(effect.uid)).toBe(true)
     }
-    const reachable = living.filter((m) => m.uid !== self.uid && !env.isUnreachable(m.uid)).map((m) => m.uid)
-    expect(living.map((m) => m.uid)).toEqual(expect.arrayContaining([...watched]))
+    const reachable = members.filter((m) => m.uid !== self.uid && !env.isUnreachable(m.uid)).map((m) => m.uid)
+    expect(members.map((m) => m.uid)).toEqual(expect.arrayContaining([...watched]))
     expect(watched.has(self.uid)).toBe(false)
     expect(reachable.filter((uid) => watched.has(uid)).length).toBeGreaterThanOrEqual(
       Math.min(observersMax, reachable.length),

@@ -75,13 +75,13 @@ export function epochsOf(view: OneView): Epochs {
     },
     uidOf('z'),
   )
-  env.overlay.update(env.living().map((m) => m.uid))
+  env.overlay.update(env.currentMembers().map((m) => m.uid))
   const { state, overlay } = env
   env.verdicts = computeVerdicts({
     state,
     overlay,
     policy,
-    living: env.living(),
+    members: env.currentMembers(),
     timedOut: new Set(),
     stale: new Set(),
   })

@@ -71,7 +71,7 @@ function run(scenario: string, begin: () => void): boolean {
   const { user, system } = process.cpuUsage(cpuBefore)
   const result = {
     scenario,
-    nodes: cluster.living,
+    nodes: cluster.runningCount,
     ok,
     lastMs: Math.round(cluster.passedMs),
     falseUnreachable: cluster.falseUnreachable - falseBefore,

@@ -48,7 +48,7 @@ export class AcquireDelay {
 
   dialFailed(address: Address, isRefused: boolean): void {
     for (const uid of this.suspectedMs.keys()) {
-      const member = this.context.state.living(uid)
+      const member = this.context.state.currentMember(uid)
       if (member !== undefined && sameAddress(member.address, address))
         this.dials.set(uid, isRefused ? 'refused' : 'silent')
     }
@@ -111,7 +111,9 @@ export class AcquireDelay {
   private isMajorityWithRestarted(hasAnswered: (member: MemberEntry) => boolean = () => true): boolean {
     const { context } = this
     const role = context.settings.downing.settings?.['role']
-    const members = context.living().filter(({ roles }) => typeof role !== 'string' || roles.includes(role))
+    const members = context
+      .currentMembers()
+      .filter(({ roles }) => typeof role !== 'string' || roles.includes(role))
     const all = members.filter((member) => context.voters.counts(member) || this.hasRestartedHere(member))
     const dead = this.deadAmong(all)
     const hasHostHere = (member: MemberEntry) => this.hasRestartedHere(member) || dead.has(member)
@@ -137,7 +139,7 @@ export class AcquireDelay {
   /** Whether the member's next incarnation has asked to join on this side. */
   private hasRestartedHere({ uid, upNumber, downReason, origin }: MemberEntry): boolean {
     const { context } = this
-    const asked = downReason === 'replaced' ? context.state.living(origin) : undefined
+    const asked = downReason === 'replaced' ? context.state.currentMember(origin) : undefined
     return (
       upNumber > 0 && (context.voters.isRestarted(uid) || (asked !== undefined && isReached(context, asked)))
     )

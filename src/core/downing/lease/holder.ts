@@ -91,7 +91,7 @@ export class LeaseHolder {
       context.emit({ type: 'acquireLease' })
     }
     if (phase.name !== 'held' || this.isRecording) return
-    for (const uid of this.downed) if (context.state.living(uid) === undefined) this.downed.delete(uid)
+    for (const uid of this.downed) if (context.state.currentMember(uid) === undefined) this.downed.delete(uid)
     if (this.downed.size > 0) return
     phase.releaseAtMs ??= context.nowMs + this.releaseAfterMs
     if (context.nowMs < phase.releaseAtMs) return

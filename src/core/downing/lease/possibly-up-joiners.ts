@@ -18,8 +18,8 @@ export class PossiblyUpJoiners {
 
   observe(): void {
     const { context, known } = this
-    if (context.settings.downing.decidesByLease !== true || context.living() === known) return
-    this.known = context.living()
+    if (context.settings.downing.decidesByLease !== true || context.currentMembers() === known) return
+    this.known = context.currentMembers()
     // Until this node is up, it cannot tell whether a removal preceded a join, so it considers all
     // tombstones.
     const wasUp = known.some(({ uid, upNumber }) => uid === context.self && upNumber > 0)

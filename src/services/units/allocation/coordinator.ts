@@ -156,14 +156,14 @@ export class Coordinator {
     if (term === undefined) return
     this.#leases = leases
     this.#deadlineMs = Number.POSITIVE_INFINITY
-    const living = new Map(members.filter(({ status }) => HOLDS.has(status)).map((m) => [m.uid, m]))
-    this.#syncMembers(living, nowMs)
-    if (leases?.isIsolating === true) this.#isolate(leases, living)
+    const current = new Map(members.filter(({ status }) => HOLDS.has(status)).map((m) => [m.uid, m]))
+    this.#syncMembers(current, nowMs)
+    if (leases?.isIsolating === true) this.#isolate(leases, current)
     const silent = [...this.#peers.values()].filter(({ hasAnswered }) => !hasAnswered)
     this.#ask(term, silent, nowMs)
-    const mayAssign = this.#isComplete ? !this.#awaitsOffers(silent, living, nowMs) : silent.length === 0
+    const mayAssign = this.#isComplete ? !this.#awaitsOffers(silent, current, nowMs) : silent.length === 0
     // Wait for this node's own report, which a slow disk can delay: other offers are compared with its own.
-    if (!silent.some(({ uid }) => uid === this.#self)) this.#allocate(living, mayAssign, nowMs)
+    if (!silent.some(({ uid }) => uid === this.#self)) this.#allocate(current, mayAssign, nowMs)
     for (const peer of this.#peers.values()) {
       const message = peer.nextAssignment(term, nowMs, UNIT_LIMITS.repeatMs)
       if (message !== undefined) this.#emit({ type: 'send', to: peer.uid, message })
@@ -179,14 +179,14 @@ export class Coordinator {
     this.#deadlineMs = Math.min(this.#deadlineMs, atMs)
   }
 
-  #syncMembers(living: ReadonlyMap<Uid, Member>, nowMs: number): void {
-    const gone = [...this.#peers.keys()].filter((uid) => !living.has(uid) && !this.#leaseHolders?.has(uid))
+  #syncMembers(current: ReadonlyMap<Uid, Member>, nowMs: number): void {
+    const gone = [...this.#peers.keys()].filter((uid) => !current.has(uid) && !this.#leaseHolders?.has(uid))
     for (const uid of gone) {
       this.#peers.get(uid)?.endAll()
       this.#peers.delete(uid)
     }
     if (gone.length > 0) this.#changedMs = nowMs
-    for (const { uid, nodeId, address } of living.values()) {
+    for (const { uid, nodeId, address } of current.values()) {
       if (this.#peers.has(uid)) continue
       this.#add(uid, nodeId, address.host, nowMs)
       this.#changedMs = nowMs
@@ -211,7 +211,7 @@ export class Coordinator {
   }
 
   /** The rules that keep one member's failure from delaying the units of others (G4). */
-  #isolate({ recovered, dateMs }: Leases, living: ReadonlyMap<Uid, Member>): void {
+  #isolate({ recovered, dateMs }: Leases, current: ReadonlyMap<Uid, Member>): void {
     if (!this.#isComplete && (recovered !== undefined || this.awaited.length === 0)) {
       if (recovered !== undefined) this.#restore(recovered, dateMs)
       for (const peer of this.#peers.values()) peer.isKnown = true
@@ -221,7 +221,7 @@ export class Coordinator {
     }
     for (const peer of this.#peers.values()) {
       // A reachable member is given the time to stop its units, although its lease has ended.
-      if (!this.#mayWork(peer.uid) && living.get(peer.uid)?.reachability !== 'reachable') peer.endAll()
+      if (!this.#mayWork(peer.uid) && current.get(peer.uid)?.reachability !== 'reachable') peer.endAll()
       // The coordinator itself hosts the lock table.
       if (peer.assigned.has(LOCK_TABLE_UNIT)) peer.revoke(LOCK_TABLE_UNIT)
     }
@@ -237,10 +237,10 @@ export class Coordinator {
   }
 
   /** True while it is worth waiting for more offers. Otherwise the first member to report would get all units. */
-  #awaitsOffers(silent: readonly MemberRecord[], living: ReadonlyMap<Uid, Member>, nowMs: number): boolean {
+  #awaitsOffers(silent: readonly MemberRecord[], current: ReadonlyMap<Uid, Member>, nowMs: number): boolean {
     const { offersMs, repeatMembers, inFlightMsMax } = UNIT_LIMITS
-    const waitMs = Math.min(inFlightMsMax, offersMs * Math.ceil(living.size / repeatMembers))
-    const expected = silent.filter(({ uid }) => living.get(uid)?.reachability === 'reachable')
+    const waitMs = Math.min(inFlightMsMax, offersMs * Math.ceil(current.size / repeatMembers))
+    const expected = silent.filter(({ uid }) => current.get(uid)?.reachability === 'reachable')
     const untilMs = Math.max(...expected.map((peer) => (this.#addedMs.get(peer) ?? nowMs) + waitMs))
     if (untilMs > nowMs) this.#wakeAt(untilMs)
     return untilMs > nowMs
@@ -258,14 +258,14 @@ export class Coordinator {
     }
   }
 
-  #allocate(living: ReadonlyMap<Uid, Member>, mayAssign: boolean, nowMs: number): void {
+  #allocate(current: ReadonlyMap<Uid, Member>, mayAssign: boolean, nowMs: number): void {
     const holders = this.#holders()
-    for (const candidates of this.#candidates(living).values()) {
+    for (const candidates of this.#candidates(current).values()) {
       const { offer } = candidates[0] as Candidate
       const units = unitsOf(offer)
       const steady = this.#steady(candidates, nowMs)
       const staying = new Set(candidates.map(({ uid }) => uid))
-      const letsGo = (uid: Uid) => !staying.has(uid) && living.get(uid)?.reachability === 'reachable'
+      const letsGo = (uid: Uid) => !staying.has(uid) && current.get(uid)?.reachability === 'reachable'
       const shares = offer.placement === 'spread' ? sharesOf(units, holders, steady, letsGo) : undefined
       let moving = units.filter((unit) => isMoving(unit, holders.get(unit))).length
       const movingMax = Math.max(1, Math.ceil(units.length / UNIT_LIMITS.movingShare))
@@ -276,9 +276,9 @@ export class Coordinator {
           continue
         }
         this.#freeSince.delete(unit)
-        const holder = living.get((held[0] as MemberRecord).uid)
+        const holder = current.get((held[0] as MemberRecord).uid)
         if (offer.placement === 'home' && holder !== undefined) this.#see(unit, holder)
-        if (moving < movingMax && this.#move(unit, held, candidates, steady, living)) moving += 1
+        if (moving < movingMax && this.#move(unit, held, candidates, steady, current)) moving += 1
       }
       if (shares !== undefined) this.#rebalance(units, shares, movingMax - moving, nowMs)
     }
@@ -336,9 +336,9 @@ export class Coordinator {
   }
 
   /** The eligible members of each group, oldest first. Their offers must match that of the oldest. */
-  #candidates(living: ReadonlyMap<Uid, Member>): ReadonlyMap<string, readonly Candidate[]> {
+  #candidates(current: ReadonlyMap<Uid, Member>): ReadonlyMap<string, readonly Candidate[]> {
     const groups = new Map<string, Candidate[]>()
-    const able = [...living.values()]
+    const able = [...current.values()]
       .filter(({ status, reachability }) => status !== 'down' && reachability === 'reachable')
       .filter(({ uid }) => this.#leaseHolders?.has(uid) !== false)
       .sort((a, b) => Number(b.status === 'up') - Number(a.status === 'up') || a.upNumber - b.upNumber)
@@ -451,14 +451,14 @@ export class Coordinator {
     holders: readonly MemberRecord[],
     candidates: readonly Candidate[],
     steady: readonly Candidate[],
-    living: ReadonlyMap<Uid, Member>,
+    current: ReadonlyMap<Uid, Member>,
   ): boolean {
     const assigned = holders.filter((peer) => peer.assigned.has(unit))
     const first = assigned[0]
     if (first === undefined) return false
     // Two owners exist only after a cluster merge.
     for (const other of assigned.slice(1)) other.revoke(unit)
-    const member = living.get(first.uid)
+    const member = current.get(first.uid)
     // An unreachable member keeps its units. Otherwise it would stop them needlessly when it returns.
     if (member?.reachability !== 'reachable' || !first.hasAnswered) return false
     const holder = memberByUid(candidates, first.uid)
