@@ -56,7 +56,6 @@ export {
   unsafeAutoDown,
 } from './cluster/options/strategies.js'
 export type { WaitOptions } from './cluster/waits.js'
-export type { DataCenter } from './core/data-centers/model.js'
 export { indirectVerdict } from './core/downing/strategies/indirectly-connected.js'
 export type { KeepMajorityOptions } from './core/downing/strategies/keep-majority.js'
 export type { KeepOldestOptions } from './core/downing/strategies/keep-oldest.js'
@@ -65,6 +64,8 @@ export { manual } from './core/downing/strategies/manual.js'
 export type { DowningOptions } from './core/downing/strategies/options.js'
 export type { StaticQuorumOptions } from './core/downing/strategies/static-quorum.js'
 export type { UnsafeAutoDownOptions } from './core/downing/strategies/unsafe-auto-down.js'
+export type { Address, Uid, UniqueAddress } from './core/model/address.js'
+export type { DataCenter } from './core/model/data-centers.js'
 export type {
   DowningStrategy,
   LeaseTerms,
@@ -72,8 +73,7 @@ export type {
   ObservedAccusation,
   ObservedMember,
   Verdict,
-} from './core/downing/strategy.js'
-export type { Address, Uid, UniqueAddress } from './core/model/address.js'
+} from './core/model/downing-strategy.js'
 export type {
   Blocker,
   ClusterEvent,

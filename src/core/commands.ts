@@ -1,16 +1,16 @@
 /** Executes the commands of this node's application or operator, by passing each to its component. */
 
 import type { Context } from './context/context.js'
+import { prepareShutdown } from './convergence/cluster-shutdown.js'
 import type { Broadcasts } from './gossip/broadcasts.js'
 import type { Command } from './input-kinds.js'
 import type { Joining } from './join/joining.js'
-import { prepareShutdown } from './leave/cluster-shutdown.js'
 import type { DeathWatch } from './leave/death-watch.js'
 import type { Leaving } from './leave/leaving.js'
-import type { Quarantine } from './leave/quarantine.js'
 import type { SystemMessages } from './leave/system-messages.js'
 import { goOnWithout, missingQuorumWarning } from './merge/force-new-cluster.js'
 import type { Uid } from './model/address.js'
+import type { Quarantine } from './reachability/quarantine.js'
 
 export class Commands {
   constructor(

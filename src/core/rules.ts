@@ -19,8 +19,8 @@
 
 import type { Components } from './components.js'
 import { type Context, earliest } from './context/context.js'
+import { followShutdown } from './convergence/cluster-shutdown.js'
 import { ackTimeoutMs } from './convergence/epoch-acks.js'
-import { followShutdown } from './leave/cluster-shutdown.js'
 import { notePeak } from './merge/cluster-merge.js'
 import type { MemberEntry } from './model/model.js'
 import { ALL_INPUTS, MEMBERS, PRESENCES, RuleInputs, SUSPICIONS, VERDICTS } from './rule-inputs.js'

@@ -4,7 +4,7 @@
  */
 
 import { ByteBuffer } from 'flatbuffers'
-import { CENTER_MESSAGE_KINDS } from '../core/data-centers/model.js'
+import { CENTER_MESSAGE_KINDS } from '../core/model/data-centers.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type { Message } from '../core/model/messages.js'
 import type { ClusterCard, IdentityProof, JoinRequest } from '../core/model/model.js'

@@ -4,8 +4,8 @@
  */
 
 import { Builder, type Offset } from 'flatbuffers'
-import { CENTER_MESSAGE_KINDS, type DataCenterMessage } from '../core/data-centers/model.js'
 import { NO_UID, type Uid } from '../core/model/address.js'
+import { CENTER_MESSAGE_KINDS, type DataCenterMessage } from '../core/model/data-centers.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type { Message } from '../core/model/messages.js'
 import type {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { type DrivenMachine, Driver, type DriverOutlet } from '../../src/cluster/lifecycle/driver.js'
-import type { Observation } from '../../src/core/downing/strategy.js'
+import type { Observation } from '../../src/core/model/downing-strategy.js'
 import type { Effect, Input } from '../../src/core/model/machine-io.js'
 import type { Message } from '../../src/core/model/messages.js'
 import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'

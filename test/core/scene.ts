@@ -4,6 +4,7 @@
  */
 
 import { Context } from '../../src/core/context/context.js'
+import { memberView } from '../../src/core/context/member-view.js'
 import {
   type Address,
   makeUid,
@@ -25,7 +26,6 @@ import type {
 } from '../../src/core/model/model.js'
 import type { MachineSettings } from '../../src/core/model/settings.js'
 import type { MemberChange, ReplicatedState } from '../../src/core/state/replicated-state.js'
-import { memberView } from '../../src/core/view/published-view.js'
 import { settingsOf } from './machines.js'
 
 const STARTED_MS = 1_700_000_000_000

@@ -2,9 +2,8 @@
 import { describe, expect, it } from 'vitest'
 import { Context } from '../../src/core/context/context.js'
 import { DialTargets } from '../../src/core/context/dial-targets.js'
-import { MembershipCheck } from '../../src/core/fencing/membership-check.js'
+import { MembershipCheck } from '../../src/core/gossip/membership-check.js'
 import { DeathWatch } from '../../src/core/leave/death-watch.js'
-import { Quarantine } from '../../src/core/leave/quarantine.js'
 import { RestartDetection } from '../../src/core/leave/restart-detection.js'
 import { SystemMessages } from '../../src/core/leave/system-messages.js'
 import { Machine } from '../../src/core/machine.js'
@@ -12,6 +11,7 @@ import { makeUid } from '../../src/core/model/address.js'
 import { digestOf } from '../../src/core/model/config-check.js'
 import type { Notice } from '../../src/core/model/model.js'
 import { FlapDamping } from '../../src/core/reachability/flap-damping.js'
+import { Quarantine } from '../../src/core/reachability/quarantine.js'
 import { settingsOf } from './machines.js'
 
 const at = (port: number) => ({ host: '10.0.0.1', port })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { CENTER_MESSAGE_KINDS } from '../../src/core/data-centers/model.js'
+import { CENTER_MESSAGE_KINDS } from '../../src/core/model/data-centers.js'
 import { EMPTY_DELTA } from '../../src/core/model/entry-factories.js'
 import type { Message } from '../../src/core/model/messages.js'
 import type { MemberEntry } from '../../src/core/model/model.js'

@@ -1,6 +1,6 @@
 /** Converts a downing decision to the output of `skein decide`. */
 import { type Decided, reverse } from '../../core/downing/decide.js'
-import type { Observation, Verdict } from '../../core/downing/strategy.js'
+import type { Observation, Verdict } from '../../core/model/downing-strategy.js'
 import type { DowningDecision, DowningEvidence } from '../../core/model/model.js'
 
 export interface Answer {

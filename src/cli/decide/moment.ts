@@ -1,7 +1,7 @@
 /** Evaluates one situation from the viewpoint of its `self` node. */
 
 import { decide } from '../../core/downing/decide.js'
-import type { Observation, ObservedAccusation } from '../../core/downing/strategy.js'
+import type { Observation, ObservedAccusation } from '../../core/model/downing-strategy.js'
 import type { MemberStatus } from '../../core/model/model.js'
 import { endsByQuarantine, mayDecide } from '../../core/state/member-status.js'
 import { type Answer, answerOf, nothing } from './answer.js'

@@ -4,8 +4,12 @@
  */
 
 import { DOWNING_NAMES, strategyOf } from '../../core/downing/by-name.js'
-import type { DowningStrategy, ObservedAccusation, ObservedMember } from '../../core/downing/strategy.js'
 import { type Address, compareAddress, formatAddress, type Uid } from '../../core/model/address.js'
+import type {
+  DowningStrategy,
+  ObservedAccusation,
+  ObservedMember,
+} from '../../core/model/downing-strategy.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import { type MemberStatus, ROW_STATUSES } from '../../core/model/model.js'
 import { address, type Check, flag, integer, text } from '../../options/checks.js'

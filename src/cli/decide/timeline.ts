@@ -1,10 +1,10 @@
 /** Replays a timeline of events through the real downing timers, and reports the decision at each tick. */
 import { decide, decideDownAll } from '../../core/downing/decide.js'
+import { countingRule } from '../../core/downing/side-quorum.js'
 import { type Due, StableAfterTimer } from '../../core/downing/stable-after.js'
-import type { Observation, ObservedAccusation } from '../../core/downing/strategy.js'
 import { decideWhileUnstable, sparesQuorum } from '../../core/downing/unstable-side.js'
+import type { Observation, ObservedAccusation } from '../../core/model/downing-strategy.js'
 import type { MemberStatus } from '../../core/model/model.js'
-import { countingRule } from '../../core/quorum/side-quorum.js'
 import { counts, isDownable } from '../../core/state/member-status.js'
 import { type Check, integer } from '../../options/checks.js'
 import { type Answer, answerOf } from './answer.js'

@@ -1,7 +1,7 @@
 // The public `leaseMajority` strategy, which combines the core's rule with a lease.
 
 import { type LeaseMajorityRule, leaseMajorityRule } from '../../core/downing/strategies/lease-majority.js'
-import type { DowningStrategy, LeaseTerms } from '../../core/downing/strategy.js'
+import type { DowningStrategy, LeaseTerms } from '../../core/model/downing-strategy.js'
 import { spellingOf } from '../../options/spelling.js'
 import { TIME_NAMES } from '../options/strategies.js'
 import type { Lease } from './lease.js'

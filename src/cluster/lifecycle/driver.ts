@@ -5,9 +5,9 @@
  * The machine is never re-entered: an input that arrives while effects are applied waits for the next step.
  */
 
-import type { Observation } from '../../core/downing/strategy.js'
 import type { FormationTracker } from '../../core/founding/formation-facts.js'
 import { type Address, parseAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
+import type { Observation } from '../../core/model/downing-strategy.js'
 import type { Effect, Input, NextIncarnation } from '../../core/model/machine-io.js'
 import type { Message } from '../../core/model/messages.js'
 import type {

@@ -1,7 +1,7 @@
 /** Connects messaging to membership: resolves destinations, and ends associations with removed members. */
 
-import type { RemovedMember } from '../../core/data-centers/model.js'
 import type { Uid } from '../../core/model/address.js'
+import type { RemovedMember } from '../../core/model/data-centers.js'
 import type { ClusterEvent, ClusterState, Member } from '../../core/model/model.js'
 import { isSkeinError, type SkeinError } from '../../errors.js'
 import { AllMembers } from '../../messaging/broadcast/all-members.js'

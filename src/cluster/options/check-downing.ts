@@ -2,9 +2,9 @@
  * Validates the `downing` option at startup. For a custom strategy, only its shape and timeouts are checked.
  */
 
-import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { LEASE_ANSWER_MS } from '../../core/downing/timing.js'
 import { formatAddress } from '../../core/model/address.js'
+import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import { address, type Check, flag, integer } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'

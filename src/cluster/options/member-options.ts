@@ -1,7 +1,7 @@
 /** The options of a member. `resolve.ts` validates them, and `rules.ts` has the cross-option rules. */
 
-import type { DowningStrategy } from '../../core/downing/strategy.js'
 import type { Address } from '../../core/model/address.js'
+import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import type { Metadata } from '../../core/model/model.js'
 import type { AggregationPolicy } from '../../core/model/settings.js'
 import type { DetectionTargets } from '../../detectors/quality/configurator.js'

@@ -23,7 +23,7 @@ import {
   type UnsafeAutoDownOptions,
   unsafeAutoDown as unsafeAutoDownRule,
 } from '../../core/downing/strategies/unsafe-auto-down.js'
-import type { DowningStrategy } from '../../core/downing/strategy.js'
+import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import { spellingOf } from '../../options/spelling.js'
 
 /** The timing options common to strategies that wait for `stableAfterMs`. */

@@ -3,8 +3,8 @@
  * an operator needs to act.
  */
 
-import type { DataCenterEvent } from '../../core/data-centers/model.js'
 import { type Address, formatAddress, type UniqueAddress } from '../../core/model/address.js'
+import type { DataCenterEvent } from '../../core/model/data-centers.js'
 import type { Blocker, ClusterEvent, JoinRefusal, QuarantineCause } from '../../core/model/model.js'
 import type { ZoneEvent } from '../../core/model/zones.js'
 import type { DeadLetter } from '../../messaging/messaging.js'

@@ -6,7 +6,6 @@
  * - `Context`: also change shared state and terminate the node.
  */
 
-import { DialLog } from '../founding/dial-log.js'
 import type { Address, Uid } from '../model/address.js'
 import type { Effect, NextIncarnation } from '../model/machine-io.js'
 import type { Message } from '../model/messages.js'
@@ -23,12 +22,12 @@ import type { MachineSettings } from '../model/settings.js'
 import { Overlay } from '../overlay/overlay.js'
 import { type ZoneObservers, zoneObserversOf } from '../overlay/zone-observers.js'
 import { VotingMembers } from '../quorum/voting-members.js'
-import type { Verdicts } from '../reachability/aggregate.js'
 import type { MemberCounts } from '../state/member-counts.js'
 import type { ReadonlyState } from '../state/readonly-state.js'
 import { ReplicatedState } from '../state/replicated-state.js'
 import { WorkCounts } from '../work-counts.js'
 import { ClusterDate } from './cluster-date.js'
+import { DialLog } from './dial-log.js'
 import { DialTargets } from './dial-targets.js'
 import { StatusTimes } from './status-times.js'
 import {
@@ -39,6 +38,7 @@ import {
   SLOW_LAG_MS,
   TURNS_PER_EVALUATION,
 } from './timing.js'
+import type { Verdicts } from './verdicts.js'
 
 const ENTERING: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'])
 

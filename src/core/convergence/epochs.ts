@@ -10,10 +10,10 @@
  */
 
 import { type Context, nextAfter } from '../context/context.js'
+import type { Verdicts } from '../context/verdicts.js'
 import { compareAddress, type Uid } from '../model/address.js'
 import type { Blocker, Digest, MemberEntry, MemberStatus, PresenceEntry } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
-import type { Verdicts } from '../reachability/aggregate.js'
 import { ackedEpochOf, compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'
 import { effectiveStatus } from '../state/member-status.js'
 import type { ReplicatedState } from '../state/replicated-state.js'

@@ -5,11 +5,11 @@
  */
 
 import { type Context, nextAfter } from '../context/context.js'
-import { shutdownPhase } from '../leave/cluster-shutdown.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import { nextGeneration } from '../state/lineage.js'
 import { sortedByAddress } from '../state/member-counts.js'
+import { shutdownPhase } from './cluster-shutdown.js'
 import type { Epochs } from './epochs.js'
 import { DOWN_REMOVAL_TIMEOUT_MS } from './timing.js'
 

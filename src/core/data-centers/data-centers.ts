@@ -9,12 +9,12 @@
 
 import { type Context, earliest } from '../context/context.js'
 import { formatAddress, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
+import type { DataCenter, DataCenterMessage } from '../model/data-centers.js'
 import { EMPTY_DELTA } from '../model/entry-factories.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { Input } from '../model/machine-io.js'
 import type { ClusterState, Delta } from '../model/model.js'
 import { LocalMembers } from './local-members.js'
-import type { DataCenter, DataCenterMessage } from './model.js'
 import { RemoteCenter } from './remote-center.js'
 import { HELLO_INTERVAL_MS, RESEND_MS } from './timing.js'
 

@@ -6,10 +6,10 @@
 
 import { type EffectContext, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
+import type { DataCenter } from '../model/data-centers.js'
 import { EMPTY_DELTA } from '../model/entry-factories.js'
 import { mix, ringPosition } from '../model/hash.js'
 import type { Delta, Member, MemberEntry } from '../model/model.js'
-import type { DataCenter } from './model.js'
 import { RemoteMembers } from './remote-members.js'
 import { FIRST_CONTACT_TIMEOUT_MS, LOST_ROUND_MS, SEARCH_ROUND_MS, UNREACHABLE_AFTER_MS } from './timing.js'
 

@@ -2,9 +2,9 @@
  * A copy of a remote data centre's member list. It is informational: no membership decision depends on it.
  */
 import { compareAddress, type Uid } from '../model/address.js'
+import type { RemovedMember } from '../model/data-centers.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { Delta, Member, MemberEntry, MetadataEntry, RowStatus } from '../model/model.js'
-import type { RemovedMember } from './model.js'
 
 export class RemoteMembers {
   private readonly entries = new Map<Uid, MemberEntry>()

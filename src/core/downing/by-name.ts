@@ -1,4 +1,6 @@
 /** Builds a downing strategy from a name and options, as given on the command line or in a file. */
+
+import type { DowningStrategy } from '../model/downing-strategy.js'
 import { downAll } from './strategies/down-all.js'
 import { keepMajority } from './strategies/keep-majority.js'
 import { keepOldest } from './strategies/keep-oldest.js'
@@ -8,7 +10,6 @@ import { manual } from './strategies/manual.js'
 import type { DowningOptions } from './strategies/options.js'
 import { staticQuorum } from './strategies/static-quorum.js'
 import { unsafeAutoDown } from './strategies/unsafe-auto-down.js'
-import type { DowningStrategy } from './strategy.js'
 
 export const DOWNING_NAMES = [
   'staticQuorum',

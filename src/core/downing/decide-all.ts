@@ -1,5 +1,6 @@
 /** A dry run of all built-in strategies on one observation, for comparison. No member is downed. */
 import { formatAddress } from '../model/address.js'
+import type { DowningStrategy, Observation } from '../model/downing-strategy.js'
 import { counts } from '../state/member-status.js'
 import { type Decided, decide } from './decide.js'
 import { downAll } from './strategies/down-all.js'
@@ -8,7 +9,6 @@ import { keepOldest } from './strategies/keep-oldest.js'
 import { keepReferee } from './strategies/keep-referee.js'
 import { leaseMajorityRule } from './strategies/lease-majority.js'
 import { staticQuorum } from './strategies/static-quorum.js'
-import type { DowningStrategy, Observation } from './strategy.js'
 
 export interface WhatIf extends Decided {
   readonly strategy: string

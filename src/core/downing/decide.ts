@@ -1,9 +1,9 @@
 /** Runs a strategy on an observation and resolves its decision to the list of members to down. */
 import type { Uid } from '../model/address.js'
+import type { DowningStrategy, Observation, ObservedMember, Verdict } from '../model/downing-strategy.js'
 import { DOWNING_DECISIONS, type DowningDecision } from '../model/model.js'
 import { isDownable } from '../state/member-status.js'
 import { indirectlyConnected, isIndirect, withoutIndirect } from './strategies/indirectly-connected.js'
-import type { DowningStrategy, Observation, ObservedMember, Verdict } from './strategy.js'
 
 /** A verdict with the members that it downs, ordered by address. */
 export interface Decided extends Verdict {

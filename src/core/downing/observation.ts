@@ -2,10 +2,10 @@
 
 import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
+import type { Observation, ObservedAccusation, ObservedMember } from '../model/downing-strategy.js'
 import type { AggregationPolicy } from '../model/settings.js'
 import { collectSuspicions } from '../reachability/aggregate.js'
 import { sortedByAddress } from '../state/member-counts.js'
-import type { Observation, ObservedAccusation, ObservedMember } from './strategy.js'
 
 /** `seenBy` is used only under `any` aggregation. */
 export function observe(

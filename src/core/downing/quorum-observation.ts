@@ -8,11 +8,11 @@
 
 import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
+import type { ObservedMember } from '../model/downing-strategy.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
 import { sortedByAddress } from '../state/member-counts.js'
 import { effectiveStatus } from '../state/member-status.js'
 import type { TimedMember } from './stable-after.js'
-import type { ObservedMember } from './strategy.js'
 
 export interface QuorumObservation {
   /** Ordered by address. */

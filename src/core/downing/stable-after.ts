@@ -6,9 +6,9 @@
 
 import { earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
+import type { DowningStrategy } from '../model/downing-strategy.js'
 import type { MemberStatus } from '../model/model.js'
 import { counts, isDownable, isJoiner, mayDecide } from '../state/member-status.js'
-import type { DowningStrategy } from './strategy.js'
 
 export interface TimedMember {
   readonly uid: Uid

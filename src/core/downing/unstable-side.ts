@@ -12,13 +12,13 @@
 
 import { earliest, nextAfter, type ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
+import type { DowningStrategy, ObservedMember } from '../model/downing-strategy.js'
 import type { MemberEntry } from '../model/model.js'
-import { isQuorumSide } from '../quorum/side-quorum.js'
 import { counts, isDownable } from '../state/member-status.js'
 import type { Decided } from './decide.js'
 import { isReached } from './quorum-observation.js'
+import { isQuorumSide } from './side-quorum.js'
 import type { Absence, StableAfterTimer } from './stable-after.js'
-import type { DowningStrategy, ObservedMember } from './strategy.js'
 import { DOWN_ALL_SKEW_MS } from './timing.js'
 
 /** False if the strategy has no quorum rule, or the user has set `downAllWhenUnstableMs`. */

@@ -3,10 +3,10 @@
  * loses, whatever `decide` returned.
  */
 import type { ReadonlyContext } from '../context/context.js'
+import type { Observation, ObservedMember } from '../model/downing-strategy.js'
 import type { MemberEntry } from '../model/model.js'
 import { isDownable } from '../state/member-status.js'
 import { type Decided, decide } from './decide.js'
-import type { Observation, ObservedMember } from './strategy.js'
 
 export interface SideVerdict extends Decided {
   /** This side loses. Each of its nodes downs itself, and no other member. */

@@ -16,15 +16,6 @@ export const ISOLATED_LEAVER_GRACE_MS = 2000
  */
 export const ACCUMULATED_LAG_MS_MAX = 15_000
 
-// membership-check.ts
-
-/**
- * Interval between rounds of a membership check. Doubles after all neighbours were asked, up to the maximum,
- * because a partitioned link buffers every retry.
- */
-export const MEMBERSHIP_CHECK_MS = 100
-export const MEMBERSHIP_CHECK_MS_MAX = 10_000
-
 // minority-timer.ts
 
 /**

@@ -7,7 +7,6 @@
  */
 
 import { type Context, earliest } from '../context/context.js'
-import { MembershipCheck, type Question } from '../fencing/membership-check.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
 import { deltaOf, EMPTY_DELTA } from '../model/entry-factories.js'
 import type { AnswerBitmaps, Message } from '../model/messages.js'
@@ -19,6 +18,7 @@ import { AntiEntropy, type DigestMessage } from './anti-entropy.js'
 import { CommittedSummary } from './committed-summary.js'
 import { GossipPeers } from './gossip-peers.js'
 import { Link } from './link.js'
+import { MembershipCheck, type Question } from './membership-check.js'
 import { TREE_HOPS } from './timing.js'
 
 /** The number of peers to which a terminating node sends the full state, which is O(members) in size. */

@@ -7,7 +7,7 @@
  */
 
 import { type Context, earliest } from '../context/context.js'
-import { shutdownPhase } from '../leave/cluster-shutdown.js'
+import { shutdownPhase } from '../convergence/cluster-shutdown.js'
 import { type Address, NO_UID, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import { digestOf } from '../model/config-check.js'
 import { CORE_LIMITS } from '../model/limits.js'

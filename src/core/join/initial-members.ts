@@ -4,10 +4,10 @@
  */
 
 import { type Context, earliest } from '../context/context.js'
+import { memberView } from '../context/member-view.js'
 import type { Epochs } from '../convergence/epochs.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
-import { memberView } from '../view/published-view.js'
 
 export class InitialMembers {
   private readonly context: Context

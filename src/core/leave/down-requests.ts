@@ -11,14 +11,14 @@
 
 import { type Context, earliest, nextAfter } from '../context/context.js'
 import { isReached } from '../downing/quorum-observation.js'
+import { isQuorumSide } from '../downing/side-quorum.js'
 import type { StableAfterTimer } from '../downing/stable-after.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry, Row } from '../model/model.js'
-import { isQuorumSide } from '../quorum/side-quorum.js'
+import type { Quarantine } from '../reachability/quarantine.js'
 import type { RollCall } from '../reachability/roll-call.js'
 import { openRollCall } from '../reachability/roll-call-entries.js'
 import { isDownable } from '../state/member-status.js'
-import type { Quarantine } from './quarantine.js'
 
 interface Request {
   readonly failAfterMs: number

@@ -1,11 +1,11 @@
 /** Decides whether this node terminates when it learns that another node has quarantined it. */
 
 import type { EffectContext } from '../context/context.js'
+import { isQuorumSide } from '../downing/side-quorum.js'
 import type { Joining } from '../join/joining.js'
 import type { ClusterMerge } from '../merge/cluster-merge.js'
 import type { Address, Uid } from '../model/address.js'
 import type { QuarantineCause, TerminationReason } from '../model/model.js'
-import { isQuorumSide } from '../quorum/side-quorum.js'
 import { endsByQuarantine } from '../state/member-status.js'
 
 export class SelfQuarantine {

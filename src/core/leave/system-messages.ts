@@ -11,7 +11,7 @@ import { type EffectContext, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../model/address.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { Notice, QuarantinedNode } from '../model/model.js'
-import type { Quarantine } from './quarantine.js'
+import type { Quarantine } from '../reachability/quarantine.js'
 
 interface Outbox {
   readonly peer: UniqueAddress

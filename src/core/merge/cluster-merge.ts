@@ -5,8 +5,8 @@
  */
 
 import { type Context, earliest } from '../context/context.js'
+import { prepareShutdown, shutdownPhase } from '../convergence/cluster-shutdown.js'
 import type { GossipLinks } from '../gossip/gossip-links.js'
-import { prepareShutdown, shutdownPhase } from '../leave/cluster-shutdown.js'
 import { type Address, formatAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import { digestOf } from '../model/config-check.js'
 import type { ClusterCard, Digest, Lineage, MemberEntry, OtherCluster } from '../model/model.js'

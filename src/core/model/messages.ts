@@ -1,6 +1,7 @@
 /** The membership protocol's messages. They travel on control links, which identify sender and receiver. */
-import type { DataCenterMessage } from '../data-centers/model.js'
+
 import type { Uid } from './address.js'
+import type { DataCenterMessage } from './data-centers.js'
 import type {
   ClusterCard,
   Delta,

@@ -7,8 +7,8 @@
  * loss and duplication.
  */
 
-import type { DataCenter, DataCenterEvent } from '../data-centers/model.js'
 import type { Address, Uid, UniqueAddress } from './address.js'
+import type { DataCenter, DataCenterEvent } from './data-centers.js'
 import type { Site } from './site.js'
 import type { ZoneEvent } from './zones.js'
 

@@ -1,7 +1,7 @@
 /** The machine's fixed settings. The I/O layer validates the user's options and fills in the defaults. */
 
-import type { DowningStrategy } from '../downing/strategy.js'
 import type { Address, Uid, UniqueAddress } from './address.js'
+import type { DowningStrategy } from './downing-strategy.js'
 import type { IdentityProof, Metadata } from './model.js'
 import type { Site } from './site.js'
 

@@ -4,8 +4,8 @@
  */
 
 import { memoized } from '../collections/memoized.js'
-import type { DowningStrategy, ObservedMember } from '../downing/strategy.js'
 import { compareAddress, type Uid } from '../model/address.js'
+import type { DowningStrategy, ObservedMember } from '../model/downing-strategy.js'
 import type { MemberEntry } from '../model/model.js'
 
 export class Quorum {

@@ -9,8 +9,8 @@
  */
 
 import { memoized } from '../collections/memoized.js'
-import type { DowningStrategy } from '../downing/strategy.js'
 import type { Uid } from '../model/address.js'
+import type { DowningStrategy } from '../model/downing-strategy.js'
 import { half, VectorDigest } from '../model/hash.js'
 import type { Digest, MemberEntry } from '../model/model.js'
 import type { ReplicatedState } from '../state/replicated-state.js'

@@ -12,35 +12,17 @@
  *   all others and decide alone. The cost is one extra verdict, milliseconds after a crash.
  */
 
+import type { BadStatus, Confirmed, Verdicts } from '../context/verdicts.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry, RowStatus } from '../model/model.js'
 import type { AggregationPolicy } from '../model/settings.js'
 import type { Overlay } from '../overlay/overlay.js'
 import type { ZoneObservers } from '../overlay/zone-observers.js'
 import type { ReadonlyState } from '../state/readonly-state.js'
-import { type BadStatus, type IsNewObserver, type Suspicion, SuspicionIndex } from './suspicion-index.js'
-
-export interface Verdicts {
-  /** Members known to be alive by fresh evidence. */
-  readonly confirmed: Confirmed
-  /** The members that are stalled or unreachable. All others are reachable. */
-  readonly status: ReadonlyMap<Uid, BadStatus>
-  /**
-   * Under `any`, the members at fault for one-way failures. Suspicions by or of them do not indicate a bad
-   * link.
-   */
-  readonly faulty: ReadonlySet<Uid>
-  /**
-   * True if a member is reachable only because roll call answers are pending. The verdicts must be recomputed
-   * soon.
-   */
-  readonly isProvisional: boolean
-}
+import { type IsNewObserver, type Suspicion, SuspicionIndex } from './suspicion-index.js'
 
 const NO_UIDS: ReadonlySet<Uid> = new Set()
 const NO_SLOTS: ReadonlySet<number> = new Set()
-
-export type Confirmed = Pick<ReadonlySet<Uid>, 'has' | 'size' | typeof Symbol.iterator>
 
 export interface ReachabilityInputs {
   readonly state: ReadonlyState

@@ -4,9 +4,10 @@
  */
 
 import { type EffectContext, earliest } from '../context/context.js'
+import type { Verdicts } from '../context/verdicts.js'
 import type { Uid } from '../model/address.js'
 import type { Member } from '../model/model.js'
-import { degradedLinks, type Verdicts } from './aggregate.js'
+import { degradedLinks } from './aggregate.js'
 import { DEGRADED_AFTER_MS, LINK_SCAN_INTERVAL_MS } from './timing.js'
 
 interface DegradedLink {

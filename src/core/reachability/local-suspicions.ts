@@ -4,11 +4,11 @@
  */
 
 import { type Context, earliest, nextAfter, type PublishedStatus } from '../context/context.js'
-import type { Quarantine } from '../leave/quarantine.js'
 import type { Address, Uid } from '../model/address.js'
 import type { MemberEntry, Row } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { FlapDamping } from './flap-damping.js'
+import type { Quarantine } from './quarantine.js'
 import type { RollCall } from './roll-call.js'
 import {
   OBSERVER_HANDOVER_MS,

@@ -3,12 +3,12 @@
  * which members are confirmed alive, and which are at fault for one-way failures. Members are identified by
  * their slot in the topology, so that a thousand are evaluated in under a millisecond.
  */
+
+import type { BadStatus } from '../context/verdicts.js'
 import type { Uid } from '../model/address.js'
-import type { MemberEntry, RowStatus } from '../model/model.js'
+import type { MemberEntry } from '../model/model.js'
 import type { RingTopology } from '../overlay/rings.js'
 import type { ReadonlyState } from '../state/readonly-state.js'
-
-export type BadStatus = Exclude<RowStatus, 'reachable'>
 
 /** One observer's suspicion of a subject. */
 export interface Suspicion {

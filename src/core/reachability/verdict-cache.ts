@@ -4,9 +4,10 @@
  */
 
 import { type Context, earliest } from '../context/context.js'
+import type { Verdicts } from '../context/verdicts.js'
 import type { Uid } from '../model/address.js'
 import type { RingTopology } from '../overlay/rings.js'
-import { computeVerdicts, type Verdicts } from './aggregate.js'
+import { computeVerdicts } from './aggregate.js'
 import { LateObservers } from './late-observers.js'
 import type { RollCall } from './roll-call.js'
 import type { StaleObservers } from './stale-observers.js'

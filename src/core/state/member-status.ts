@@ -1,6 +1,6 @@
 /** Predicates on member status: which members count in a partition, may decide, and can be downed. */
 
-import type { ObservedMember } from '../downing/strategy.js'
+import type { ObservedMember } from '../model/downing-strategy.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
 
 type WithStatus = { readonly status: MemberStatus }

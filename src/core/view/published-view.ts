@@ -6,23 +6,16 @@
 
 import { SlotMap } from '../collections/slot-map.js'
 import { type Context, earliest, type ReadonlyContext } from '../context/context.js'
+import { memberView } from '../context/member-view.js'
+import { shutdownPhase } from '../convergence/cluster-shutdown.js'
 import type { Epochs } from '../convergence/epochs.js'
 import type { SelfFence } from '../fencing/self-fence.js'
-import { shutdownPhase } from '../leave/cluster-shutdown.js'
-import type { Quarantine } from '../leave/quarantine.js'
 import type { ClusterMerge } from '../merge/cluster-merge.js'
 import { compareAddress, type Uid } from '../model/address.js'
-import type {
-  Blocker,
-  ClusterEvent,
-  ClusterState,
-  Member,
-  MemberEntry,
-  MemberStatus,
-  RowStatus,
-} from '../model/model.js'
+import type { Blocker, ClusterEvent, ClusterState, Member, MemberStatus, RowStatus } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { DegradedLinks } from '../reachability/degraded-links.js'
+import type { Quarantine } from '../reachability/quarantine.js'
 import { ZonePartitions } from '../reachability/zone-partitions.js'
 import { sortedByAddress } from '../state/member-counts.js'
 
@@ -42,42 +35,6 @@ const STATUS_EVENT = {
 
 /** Assumed for a removed member whose tombstone is already pruned. */
 const FORGOTTEN = { cause: 'downed', downReason: 'none' } as const
-const NO_METADATA: Member['metadata'] = Object.freeze({})
-
-const sharedViews = new WeakMap<MemberEntry, Member>()
-
-/**
- * Converts an entry to a public `Member`. Nodes in one process share the object if the member is reachable
- * and has no metadata.
- */
-export function memberView(entry: MemberEntry, context: ReadonlyContext): Member {
-  const { publishedStatus, state } = context
-  const hasVerdict = publishedStatus.size > 0 && publishedStatus.has(entry.uid)
-  if (hasVerdict || (state.metadata.size > 0 && state.metadata.has(entry.uid))) return viewOf(entry, context)
-  let member = sharedViews.get(entry)
-  if (member === undefined) {
-    member = viewOf(entry, context)
-    sharedViews.set(entry, member)
-  }
-  return member
-}
-
-function viewOf(entry: MemberEntry, { state, publishedStatus }: ReadonlyContext): Member {
-  const metadataEntry = state.metadata.get(entry.uid)
-  return {
-    uid: entry.uid,
-    nodeId: entry.nodeId,
-    address: entry.address,
-    roles: entry.roles,
-    appVersion: entry.appVersion,
-    status: entry.status,
-    upNumber: entry.upNumber,
-    metadata: metadataEntry === undefined ? NO_METADATA : Object.fromEntries(metadataEntry.metadata),
-    metadataVersion: metadataEntry?.seq ?? 0,
-    reachability: publishedStatus.get(entry.uid) ?? 'reachable',
-    ...entry.site,
-  }
-}
 
 function removalMarginMs({ settings: { downing } }: ReadonlyContext): number {
   return downing.downRemovalMarginMs ?? downing.stableAfterMs

@@ -2,8 +2,8 @@
 
 import { changesLastMembers } from '../../cluster/founding/last-members.js'
 import { strategyOf } from '../../core/downing/by-name.js'
-import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { formatAddress, type Uid } from '../../core/model/address.js'
+import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import type { WorkCounters } from '../../core/work-counts.js'
 import { Injector } from './injector.js'
 import { Operator } from './operator.js'

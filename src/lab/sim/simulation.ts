@@ -5,8 +5,8 @@
 
 import { Driver, type MessageCodec } from '../../cluster/lifecycle/driver.js'
 import { keepMajority } from '../../core/downing/strategies/keep-majority.js'
-import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { type Address, makeUid, type Uid } from '../../core/model/address.js'
+import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import type { Input, LeaseAnswer } from '../../core/model/machine-io.js'
 import type { ClusterEvent } from '../../core/model/model.js'
 import { MACHINE_DEFAULTS, type MachineSettings } from '../../core/model/settings.js'

@@ -1,7 +1,7 @@
 /** Builds a downing strategy from flags or environment variables. */
 import { fileLease } from '../../cluster/lease/file-lease.js'
 import { DOWNING_NAMES, type DowningName, strategyOf } from '../../core/downing/by-name.js'
-import type { DowningStrategy } from '../../core/downing/strategy.js'
+import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 
 export interface DowningFlags {
   readonly downing?: DowningName

@@ -3,7 +3,7 @@ import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explana
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { DowningStrategy } from '../../core/downing/strategy.js'
+import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import { Authority } from '../authority/authority.js'
 import type { AuthorityRecord } from '../authority/protocol/record.js'
 import { LiveDirectory } from '../directory/live-directory.js'

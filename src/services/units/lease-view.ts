@@ -1,5 +1,5 @@
 /** Tells the allocation machine what it needs to know of the authority service, whenever that changes. */
-import type { DowningStrategy } from '../../core/downing/strategy.js'
+import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import type { Authority } from '../authority/authority.js'
 import {
   type AuthorityRecord,

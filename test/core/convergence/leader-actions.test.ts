@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { prepareShutdown } from '../../../src/core/convergence/cluster-shutdown.js'
 import { EpochAcks } from '../../../src/core/convergence/epoch-acks.js'
 import { Epochs } from '../../../src/core/convergence/epochs.js'
 import { LeaderActions } from '../../../src/core/convergence/leader-actions.js'
@@ -6,7 +7,6 @@ import { TombstonePruning } from '../../../src/core/convergence/tombstone-prunin
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { InitialMembers } from '../../../src/core/join/initial-members.js'
-import { prepareShutdown } from '../../../src/core/leave/cluster-shutdown.js'
 import { NO_UID } from '../../../src/core/model/address.js'
 import { nextGeneration } from '../../../src/core/state/lineage.js'
 import { numberOf, peer, range, Scene, type Setup, uid } from '../scene.js'

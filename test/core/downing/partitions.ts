@@ -2,7 +2,7 @@
  * A notation for clean partitions: `A B* C? | D`, with this side left of the bar. `?` is joining, `*`
  * leaving, `!` exiting and `-` down.
  */
-import type { Observation, ObservedMember } from '../../../src/core/downing/strategy.js'
+import type { Observation, ObservedMember } from '../../../src/core/model/downing-strategy.js'
 import type { MemberStatus } from '../../../src/core/model/model.js'
 
 const STATUSES: Readonly<Record<string, MemberStatus>> = {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { StableAfterTimer, type TimedMember } from '../../../src/core/downing/stable-after.js'
-import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
+import type { DowningStrategy } from '../../../src/core/model/downing-strategy.js'
 import type { MemberStatus } from '../../../src/core/model/model.js'
 
 type Times = Pick<DowningStrategy, 'stableAfterMs' | 'downAllWhenUnstableMs' | 'perMember'>

@@ -9,7 +9,7 @@ import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-ma
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum.js'
 import { unsafeAutoDown } from '../../../src/core/downing/strategies/unsafe-auto-down.js'
-import type { DowningStrategy, Verdict } from '../../../src/core/downing/strategy.js'
+import type { DowningStrategy, Verdict } from '../../../src/core/model/downing-strategy.js'
 import { mirrored, observe } from './partitions.js'
 
 type Row = readonly [partition: string, here: string, there: string]

@@ -1,6 +1,6 @@
 /** The dial log retains only outcomes that still carry evidence. */
 import { expect, it } from 'vitest'
-import { DialLog } from '../../../src/core/founding/dial-log.js'
+import { DialLog } from '../../../src/core/context/dial-log.js'
 
 const at = (port: number) => ({ host: '10.0.0.1', port })
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { MembershipCheck } from '../../../src/core/fencing/membership-check.js'
 import { GossipLinks } from '../../../src/core/gossip/gossip-links.js'
 import { neighboursOf } from '../../../src/core/gossip/gossip-peers.js'
+import { MembershipCheck } from '../../../src/core/gossip/membership-check.js'
 import { NO_UID, type Uid } from '../../../src/core/model/address.js'
 import type { Message } from '../../../src/core/model/messages.js'
 import { nextGeneration } from '../../../src/core/state/lineage.js'

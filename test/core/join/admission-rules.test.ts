@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
+import { prepareShutdown } from '../../../src/core/convergence/cluster-shutdown.js'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import { Admission, type AdmissionHooks } from '../../../src/core/join/admission.js'
-import { prepareShutdown } from '../../../src/core/leave/cluster-shutdown.js'
 import { NO_UID, type UniqueAddress } from '../../../src/core/model/address.js'
 import { digestOf } from '../../../src/core/model/config-check.js'
 import { CORE_LIMITS } from '../../../src/core/model/limits.js'

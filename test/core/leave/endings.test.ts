@@ -3,8 +3,8 @@ import { Broadcasts } from '../../../src/core/gossip/broadcasts.js'
 import { GossipLinks } from '../../../src/core/gossip/gossip-links.js'
 import { ExitConfirmations } from '../../../src/core/leave/exit-confirmations.js'
 import { Leaving } from '../../../src/core/leave/leaving.js'
-import { Quarantine } from '../../../src/core/leave/quarantine.js'
 import type { MemberEntry } from '../../../src/core/model/model.js'
+import { Quarantine } from '../../../src/core/reachability/quarantine.js'
 import { at, delta, entry, peer, presence, range, Scene, uid } from '../scene.js'
 
 const CONFIRMATION = delta({ presences: [presence(2, { seq: 50, exitConfirmed: true })] })

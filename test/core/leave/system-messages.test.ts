@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { Quarantine } from '../../../src/core/leave/quarantine.js'
 import { SystemMessages } from '../../../src/core/leave/system-messages.js'
 import type { Notice } from '../../../src/core/model/model.js'
+import { Quarantine } from '../../../src/core/reachability/quarantine.js'
 import { peer, range, Scene, uid } from '../scene.js'
 
 function setUp() {

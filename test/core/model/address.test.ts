@@ -2,8 +2,8 @@ import { isIPv6 } from 'node:net'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { keepReferee } from '../../../src/core/downing/strategies/keep-referee.js'
-import type { ObservedMember } from '../../../src/core/downing/strategy.js'
 import { addressKey, formatAddress, parseAddress, sameAddress } from '../../../src/core/model/address.js'
+import type { ObservedMember } from '../../../src/core/model/downing-strategy.js'
 import { address, isLoopback, isUnspecified } from '../../../src/options/checks.js'
 
 const isSame = (a: string, b: string, port = 7000) =>

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import type { Verdicts } from '../../../src/core/context/verdicts.js'
 import { makeUid, NO_UID } from '../../../src/core/model/address.js'
 import { Overlay } from '../../../src/core/overlay/overlay.js'
-import { computeVerdicts, degradedLinks, type Verdicts } from '../../../src/core/reachability/aggregate.js'
+import { computeVerdicts, degradedLinks } from '../../../src/core/reachability/aggregate.js'
 import { ReplicatedState } from '../../../src/core/state/replicated-state.js'
 
 const NAMES = ['A', 'B', 'C', 'D', 'E'] as const

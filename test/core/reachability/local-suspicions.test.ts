@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { Quarantine } from '../../../src/core/leave/quarantine.js'
 import { FlapDamping } from '../../../src/core/reachability/flap-damping.js'
 import { LocalSuspicions } from '../../../src/core/reachability/local-suspicions.js'
+import { Quarantine } from '../../../src/core/reachability/quarantine.js'
 import { RollCall } from '../../../src/core/reachability/roll-call.js'
 import { StaleObservers } from '../../../src/core/reachability/stale-observers.js'
 import { numberOf, peer, range, Scene, type Setup, uid } from '../scene.js'

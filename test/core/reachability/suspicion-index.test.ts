@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
+import type { Verdicts } from '../../../src/core/context/verdicts.js'
 import {
   collectSuspicions,
   computeVerdicts,
   degradedLinks,
   type ReachabilityInputs,
-  type Verdicts,
 } from '../../../src/core/reachability/aggregate.js'
 import { numberOf, range, Scene, uid } from '../scene.js'
 

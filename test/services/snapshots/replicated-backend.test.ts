@@ -1,6 +1,6 @@
 /** Claims, saves and discards with failed disks, failed members and later claims. */
 import { describe, expect, test, vi } from 'vitest'
-import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
+import type { DowningStrategy } from '../../../src/core/model/downing-strategy.js'
 import type { Member } from '../../../src/core/model/model.js'
 import type { Authority } from '../../../src/services/authority/authority.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'

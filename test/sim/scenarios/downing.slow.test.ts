@@ -6,7 +6,7 @@ import { keepOldest } from '../../../src/core/downing/strategies/keep-oldest.js'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum.js'
 import { unsafeAutoDown } from '../../../src/core/downing/strategies/unsafe-auto-down.js'
-import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
+import type { DowningStrategy } from '../../../src/core/model/downing-strategy.js'
 import { type SimNode, Simulation, type SimulationOptions } from '../../../src/lab/sim/simulation.js'
 
 const ids = (nodes: readonly SimNode[]): string => nodes.map((n) => n.nodeId).join(' ')

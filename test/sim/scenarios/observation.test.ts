@@ -1,12 +1,12 @@
 /** An observer's reachability records, its subjects and its gossip peers. */
 import { describe, expect, it } from 'vitest'
 import { Context } from '../../../src/core/context/context.js'
-import { Quarantine } from '../../../src/core/leave/quarantine.js'
 import { makeUid, type UniqueAddress } from '../../../src/core/model/address.js'
 import type { Row } from '../../../src/core/model/model.js'
 import { Overlay } from '../../../src/core/overlay/overlay.js'
 import { computeVerdicts } from '../../../src/core/reachability/aggregate.js'
 import { LocalSuspicions } from '../../../src/core/reachability/local-suspicions.js'
+import { Quarantine } from '../../../src/core/reachability/quarantine.js'
 import { RollCall } from '../../../src/core/reachability/roll-call.js'
 import { StaleObservers } from '../../../src/core/reachability/stale-observers.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'

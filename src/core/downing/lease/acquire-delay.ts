@@ -7,12 +7,12 @@
 import type { ReadonlyContext } from '../../context/context.js'
 import type { Epochs } from '../../convergence/epochs.js'
 import { type Address, sameAddress, type Uid } from '../../model/address.js'
+import type { LeaseTerms, Observation } from '../../model/downing-strategy.js'
 import type { MemberEntry } from '../../model/model.js'
 import { SuspicionsBySubject } from '../../reachability/suspicions-by-subject.js'
 import { decide } from '../decide.js'
 import { hasOnlyJoiners, isReached } from '../quorum-observation.js'
 import type { StableAfterTimer } from '../stable-after.js'
-import type { LeaseTerms, Observation } from '../strategy.js'
 import { EARLY_ACQUIRE_GAIN_MS_MIN, VERDICT_WITHIN_MS } from '../timing.js'
 import type { LeaseHolder } from './holder.js'
 

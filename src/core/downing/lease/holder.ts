@@ -10,8 +10,8 @@
 
 import type { EffectContext } from '../../context/context.js'
 import type { Uid } from '../../model/address.js'
+import type { LeaseTerms } from '../../model/downing-strategy.js'
 import type { LeaseAnswer } from '../../model/machine-io.js'
-import type { LeaseTerms } from '../strategy.js'
 
 type Phase =
   | { readonly name: 'none' | 'asked' }

@@ -6,9 +6,9 @@
 
 import type { ReadonlyContext } from '../../context/context.js'
 import type { Uid } from '../../model/address.js'
+import type { LeaseTerms } from '../../model/downing-strategy.js'
 import type { MemberEntry } from '../../model/model.js'
 import type { Decided } from '../decide.js'
-import type { LeaseTerms } from '../strategy.js'
 
 export class PossiblyUpJoiners {
   private known: readonly MemberEntry[] = []

@@ -8,9 +8,9 @@
 
 import { nextAfter, type ReadonlyContext } from '../../context/context.js'
 import type { Epochs } from '../../convergence/epochs.js'
+import type { LeaseTerms, Observation } from '../../model/downing-strategy.js'
 import { type Decided, decide } from '../decide.js'
 import type { StableAfterTimer } from '../stable-after.js'
-import type { LeaseTerms, Observation } from '../strategy.js'
 import { SIDE_SKEW_MS } from '../timing.js'
 import type { LeaseHolder } from './holder.js'
 

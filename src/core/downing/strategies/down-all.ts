@@ -1,5 +1,5 @@
 /** The `downAll` strategy. */
-import type { DowningStrategy } from '../strategy.js'
+import type { DowningStrategy } from '../../model/downing-strategy.js'
 import { type DowningOptions, timesOf } from './options.js'
 
 /**

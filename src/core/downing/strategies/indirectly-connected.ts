@@ -4,7 +4,12 @@
  * resolver.
  */
 import type { Uid } from '../../model/address.js'
-import type { Observation, ObservedAccusation, ObservedMember, Verdict } from '../strategy.js'
+import type {
+  Observation,
+  ObservedAccusation,
+  ObservedMember,
+  Verdict,
+} from '../../model/downing-strategy.js'
 
 export interface IndirectlyConnected {
   /** Members that are suspected and also suspect another member. */

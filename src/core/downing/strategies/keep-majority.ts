@@ -1,7 +1,7 @@
 /** The `keepMajority` strategy, and the majority tests that other strategies share. */
 import type { Uid } from '../../model/address.js'
+import type { DowningStrategy, ObservedMember, Verdict } from '../../model/downing-strategy.js'
 import { counts, isJoiner, isLeaving, split, withRole } from '../../state/member-status.js'
-import type { DowningStrategy, ObservedMember, Verdict } from '../strategy.js'
 import { indirectVerdict } from './indirectly-connected.js'
 import { type DowningOptions, roleSetting, timesOf } from './options.js'
 

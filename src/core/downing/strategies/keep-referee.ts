@@ -1,7 +1,7 @@
 /** The `keepReferee` strategy. */
 import { type Address, formatAddress, parseAddress, sameAddress } from '../../model/address.js'
+import type { DowningStrategy, ObservedMember, Verdict } from '../../model/downing-strategy.js'
 import { counts, split } from '../../state/member-status.js'
-import type { DowningStrategy, ObservedMember, Verdict } from '../strategy.js'
 import { type DowningOptions, timesOf } from './options.js'
 
 export interface KeepRefereeOptions extends DowningOptions {

@@ -1,6 +1,6 @@
 /** The decision rule of the `leaseMajority` strategy. `../lease/` manages the lease. */
 
-import type { DowningStrategy, LeaseTerms } from '../strategy.js'
+import type { DowningStrategy, LeaseTerms } from '../../model/downing-strategy.js'
 import { LEASE_ANSWER_MS, LEASE_MARGIN_MS } from '../timing.js'
 import { indirectVerdict } from './indirectly-connected.js'
 import { isMinority } from './keep-majority.js'

@@ -1,5 +1,5 @@
 /** The `manual` strategy. */
-import type { DowningStrategy } from '../strategy.js'
+import type { DowningStrategy } from '../../model/downing-strategy.js'
 
 /** Never downs a member automatically. An operator decides, with `cluster.down`. */
 export function manual(): DowningStrategy {

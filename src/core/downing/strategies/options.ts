@@ -1,6 +1,6 @@
 /** The timing options that all automatic strategies share. */
 
-import type { DowningStrategy } from '../strategy.js'
+import type { DowningStrategy } from '../../model/downing-strategy.js'
 import { STABLE_AFTER_MS, UNSTABLE_MIN_MS } from '../timing.js'
 
 export interface DowningOptions {

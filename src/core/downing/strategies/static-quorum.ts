@@ -1,6 +1,7 @@
 /** The `staticQuorum` strategy. */
+
+import type { DowningStrategy, ObservedMember, Verdict } from '../../model/downing-strategy.js'
 import { counts, split, withRole } from '../../state/member-status.js'
-import type { DowningStrategy, ObservedMember, Verdict } from '../strategy.js'
 import { indirectVerdict } from './indirectly-connected.js'
 import { type DowningOptions, roleSetting, timesOf } from './options.js'
 

@@ -1,5 +1,5 @@
 /** The `unsafeAutoDown` strategy. */
-import type { DowningStrategy } from '../strategy.js'
+import type { DowningStrategy } from '../../model/downing-strategy.js'
 
 export interface UnsafeAutoDownOptions {
   /** How long a member may be unreachable, 1_000 to 600_000. */

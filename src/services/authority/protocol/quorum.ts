@@ -1,6 +1,6 @@
 /** Decides whether some voters are a quorum. Any two quorums of one set of voters intersect. */
 import { keepMajority } from '../../../core/downing/strategies/keep-majority.js'
-import type { DowningStrategy, ObservedMember } from '../../../core/downing/strategy.js'
+import type { DowningStrategy, ObservedMember } from '../../../core/model/downing-strategy.js'
 import type { AuthorityRecord, Voter } from './record.js'
 
 export type QuorumRule = NonNullable<DowningStrategy['isEnough']>

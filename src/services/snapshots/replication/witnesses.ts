@@ -5,8 +5,8 @@
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import type { DowningStrategy } from '../../../core/downing/strategy.js'
 import { compareAddress, type Uid } from '../../../core/model/address.js'
+import type { DowningStrategy } from '../../../core/model/downing-strategy.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
 import type { Authority, IndexQuorum } from '../../authority/authority.js'

@@ -1,10 +1,10 @@
 /** A test for a quorum that at most one side of a partition passes, under every strategy. */
 
 import type { ReadonlyContext } from '../context/context.js'
-import { keepMajority } from '../downing/strategies/keep-majority.js'
-import type { DowningStrategy } from '../downing/strategy.js'
 import type { Uid } from '../model/address.js'
-import { Quorum } from './quorum.js'
+import type { DowningStrategy } from '../model/downing-strategy.js'
+import { Quorum } from '../quorum/quorum.js'
+import { keepMajority } from './strategies/keep-majority.js'
 
 /** Whether the `reached` members are a quorum of the voters. */
 export function isQuorumSide({ settings, voters }: ReadonlyContext, reached: (uid: Uid) => boolean): boolean {

@@ -1,5 +1,5 @@
 /** Types of the messages between data centres, and of the state and events that users see. */
-import type { Delta, Member } from '../model/model.js'
+import type { Delta, Member } from './model.js'
 
 /** A remote data centre, as this node sees it. */
 export interface DataCenter {

@@ -2,8 +2,8 @@
  * The interface of a downing strategy: a pure function from an observation to a verdict. Every side of a
  * partition runs the same strategy, after `stableAfterMs` without a change.
  */
-import type { Uid, UniqueAddress } from '../model/address.js'
-import type { DowningDecision, DowningEvidence, MemberStatus } from '../model/model.js'
+import type { Uid, UniqueAddress } from './address.js'
+import type { DowningDecision, DowningEvidence, MemberStatus } from './model.js'
 
 /** A member as a downing strategy sees it. */
 export interface ObservedMember extends UniqueAddress {
