@@ -9,6 +9,7 @@ import type { Arbiter } from '../cluster/lease/arbiter.js'
 import type { Lease, LeaseReply } from '../cluster/lease/lease.js'
 import { NOTED_MAX } from '../cluster/lease/lease-state.js'
 import { SkeinError } from '../errors.js'
+import * as json from '../wire/json.js'
 import { ARBITER_LIMITS } from './limits.js'
 import { arbiterErrors } from './requests.js'
 
@@ -134,23 +135,21 @@ async function load(store: Arbiter): Promise<Stored | undefined> {
   )
 }
 
-function encode({ token, holder, client, ttlMs, removed }: LeaseRecord): string {
-  return JSON.stringify({ lease: FORMAT, token, holder, client, ttlMs, removed })
+const RECORD = json.object<LeaseRecord & { readonly lease: typeof FORMAT }>({
+  lease: json.oneOf(FORMAT),
+  token: json.countIn(1),
+  holder: json.normalized(json.optional(json.text), (holder) => holder ?? undefined),
+  client: json.text,
+  ttlMs: json.countIn(1, ARBITER_LIMITS.ttlMsMax),
+  removed: json.list(json.text),
+})
+
+function encode(record: LeaseRecord): string {
+  return JSON.stringify(RECORD.write({ ...record, lease: FORMAT }))
 }
 
 function decode(value: string): LeaseRecord | undefined {
-  try {
-    const { lease, token, holder, client, ttlMs, removed } = JSON.parse(value)
-    const isValid =
-      lease === FORMAT &&
-      [token, ttlMs].every((number) => Number.isSafeInteger(number) && number > 0) &&
-      ttlMs <= ARBITER_LIMITS.ttlMsMax &&
-      Array.isArray(removed) &&
-      [holder ?? '', client, ...removed].every((text) => typeof text === 'string')
-    return isValid ? { token, holder: holder ?? undefined, client, ttlMs, removed } : undefined
-  } catch {
-    return undefined
-  }
+  return json.decode(RECORD, value)
 }
 
 function contended({ description }: Arbiter): Error {

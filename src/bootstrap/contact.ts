@@ -1,6 +1,7 @@
 /** The request and response formats of a contact point. */
 import { type Address, formatAddress, isUid, parseAddress, type Uid } from '../core/model/address.js'
 import type { ClusterState, MemberStatus } from '../core/model/model.js'
+import * as json from '../wire/json.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
 /** The response of `GET /bootstrap/contact`. */
@@ -38,43 +39,22 @@ export function memberContact({ cluster, self, members }: ClusterState): Contact
 
 const WELCOMING: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'])
 
-export function contactJson(answer: ContactAnswer): Readonly<Record<string, unknown>> {
-  return {
-    ...answer,
-    address: formatAddress(answer.address),
-    members: answer.members.map(formatAddress),
-    founder: answer.founder ?? null,
-  }
-}
+const ADDRESS = json.where(json.converted(json.text, parseAddress, formatAddress), ({ port }) => port !== 0)
+const ANSWER = json.object<ContactAnswer>({
+  cluster: json.text,
+  nodeId: json.text,
+  uid: json.uid,
+  address: ADDRESS,
+  members: json.list(ADDRESS, BOOTSTRAP_LIMITS.membersNamedMax),
+  mayFound: json.flag,
+  founder: json.nullable(json.uid),
+})
+
+export const contactJson = (answer: ContactAnswer) =>
+  ANSWER.write(answer) as Readonly<Record<string, unknown>>
 
 /** Parses a response body. Returns undefined if it is invalid. */
-export function readContact(text: string): ContactAnswer | undefined {
-  let json: Record<string, unknown>
-  try {
-    json = JSON.parse(text) as Record<string, unknown>
-  } catch {
-    return undefined
-  }
-  if (typeof json !== 'object' || json === null) return undefined
-  const { cluster, nodeId, uid, mayFound, founder } = json
-  const address = readAddress(json['address'])
-  const members = readMembers(json['members'])
-  if (typeof cluster !== 'string' || typeof nodeId !== 'string' || !isUid(uid)) return undefined
-  if (address === undefined || members === undefined || typeof mayFound !== 'boolean') return undefined
-  if (founder !== null && !isUid(founder)) return undefined
-  return { cluster, nodeId, uid, address, members, mayFound, founder: founder ?? undefined }
-}
-
-function readAddress(value: unknown): Address | undefined {
-  const address = typeof value === 'string' ? parseAddress(value) : undefined
-  return address === undefined || address.port === 0 ? undefined : address
-}
-
-function readMembers(value: unknown): readonly Address[] | undefined {
-  if (!Array.isArray(value) || value.length > BOOTSTRAP_LIMITS.membersNamedMax) return undefined
-  const members = value.map(readAddress)
-  return members.includes(undefined) ? undefined : (members as Address[])
-}
+export const readContact = (text: string) => json.decode(ANSWER, text)
 
 /** The sender of a probe. It is not authenticated, and only used to probe the sender sooner. */
 export interface Asker {

@@ -2,8 +2,9 @@
  * The JSON form of authority messages and stored state. The field names below are the keys on the wire and
  * on disk, and never change. Each decoder returns undefined for anything that does not fit.
  */
-import { type Address, isUid } from '../../core/model/address.js'
+import type { Address } from '../../core/model/address.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
+import * as json from '../../wire/json.js'
 import { basicPart, isBackwardCompatible, placeholderFor } from './protocol/compatibility.js'
 import type { ArbiterValue, VoterState } from './protocol/machine-io.js'
 import {
@@ -33,38 +34,14 @@ export const TEXT_LENGTH_MAX = 1024
 
 type BasicRecord = Omit<AuthorityRecord, 'rules' | 'previousRules' | 'holders' | 'revocations' | 'copies'>
 
-type Test = (value: unknown) => boolean
+const { count, flag, oneOf, openObject, optional, uid } = json
+const text = json.textUpTo(TEXT_LENGTH_MAX)
+const list = <T>(item: json.Format<T>) => json.list(item, 2 * CORE_LIMITS.membersMax)
 
-const text: Test = (value) => typeof value === 'string' && value.length <= TEXT_LENGTH_MAX
-const count: Test = (value) => Number.isSafeInteger(value) && (value as number) >= 0
-const flag: Test = (value) => typeof value === 'boolean'
-const oneOf =
-  (...values: readonly unknown[]): Test =>
-  (value) =>
-    values.includes(value)
-const optional =
-  (test: Test): Test =>
-  (value) =>
-    value === undefined || test(value)
-const either =
-  (...tests: readonly Test[]): Test =>
-  (value) =>
-    tests.some((test) => test(value))
-const list =
-  (test: Test): Test =>
-  (value) =>
-    Array.isArray(value) && value.length <= 2 * CORE_LIMITS.membersMax && value.every(test)
-
-function shape<T>(fields: Readonly<Record<keyof T, Test>>): Test {
-  const tests = Object.entries<Test>(fields)
-  return (value) =>
-    typeof value === 'object' && value !== null && tests.every(([key, test]) => test(Reflect.get(value, key)))
-}
-
-const address = shape<Address>({ host: text, port: count })
-const voter = shape<Voter>({
+const address = openObject<Address>({ host: text, port: count })
+const voter = openObject<Voter>({
   id: text,
-  uid: isUid,
+  uid,
   nodeId: text,
   address,
   roles: list(text),
@@ -72,25 +49,25 @@ const voter = shape<Voter>({
   isDurable: flag,
   since: count,
 })
-const history = shape<History>({
+const history = openObject<History>({
   id: text,
   reason: oneOf(...HISTORY_REASONS),
   term: count,
-  startedBy: isUid,
+  startedBy: uid,
   replaces: list(text),
 })
-const stamp = shape<Stamp>({ history: text, term: count, version: count })
+const stamp = openObject<Stamp>({ history: text, term: count, version: count })
 const header = { history, term: count, version: count, leaseMs: count }
-const record = shape<BasicRecord>({ ...header, voters: list(voter), previous: optional(list(voter)) })
+const record = openObject<BasicRecord>({ ...header, voters: list(voter), previous: optional(list(voter)) })
 
-const range: Test = (value) => Array.isArray(value) && value.length === 2 && value.every(count)
+const range = json.where(json.tuple(count, count), ({ length }) => length === 2)
 const sizeOf = (item: PatchItem) => ('id' in item ? 1 : Math.abs(item[1] - item[0]))
-const items = list(either(range, voter))
-const packed: Test = (value) =>
-  items(value) &&
-  (value as PatchItem[]).reduce((sum, item) => sum + sizeOf(item), 0) <= 2 * CORE_LIMITS.membersMax
+const packed = json.where(
+  list(json.either(range, voter)),
+  (items) => items.reduce((sum, item) => sum + sizeOf(item), 0) <= 2 * CORE_LIMITS.membersMax,
+)
 const rules = oneOf(ISOLATING_RULES, undefined)
-const patchFields = shape<RecordPatch>({
+const patchFields = openObject<RecordPatch>({
   ...header,
   base: optional(stamp),
   voters: optional(packed),
@@ -99,25 +76,25 @@ const patchFields = shape<RecordPatch>({
   rules,
   previousRules: rules,
   holders: optional(packed),
-  revocations: optional(list(shape<Revocation>({ uid: isUid, term: count, version: count }))),
-  copies: optional(shape<TableCopies>({ term: count, uids: list(isUid) })),
+  revocations: optional(list(openObject<Revocation>({ uid, term: count, version: count }))),
+  copies: optional(openObject<TableCopies>({ term: count, uids: list(uid) })),
 })
 const isWhole = (one: RecordPatch) =>
   (one.voters === undefined) !== (one.guardedVoters === undefined) &&
   (one.holders === undefined) === ((one.rules ?? one.previousRules) === undefined)
-const patch: Test = (value) => patchFields(value) && isWhole(value as RecordPatch)
+const patch = json.where(patchFields, isWhole)
 
-const wait = shape<Wait>({
+const wait = openObject<Wait>({
   reason: oneOf(...WAIT_REASONS),
   missing: list(
-    shape<Wait['missing'][number]>({ address: text, nodeId: optional(text), isDurable: optional(flag) }),
+    openObject<Wait['missing'][number]>({ address: text, nodeId: optional(text), isDurable: optional(flag) }),
   ),
   missingCount: count,
   detail: optional(text),
 })
 const round = { rules: optional(count), round: count, stamp: optional(stamp), patch: optional(patch) }
-const message = either(
-  shape<Accept>({
+const message = json.either(
+  openObject<Accept>({
     type: oneOf('accept'),
     ...round,
     stamp,
@@ -127,32 +104,32 @@ const message = either(
     isShutDown: flag,
     stuck: optional(wait),
   }),
-  shape<Grant>({
+  openObject<Grant>({
     type: oneOf('grant'),
     history: text,
     term: count,
     since: count,
-    requestedAtMs: Number.isFinite,
+    requestedAtMs: json.finite,
     leaseMs: count,
   }),
-  shape<Prepare>({
+  openObject<Prepare>({
     type: oneOf('prepare'),
     ...round,
     term: optional(count),
     wait: optional(wait),
-    legacy: optional(isUid),
+    legacy: optional(uid),
   }),
-  shape<Wake>({ type: oneOf('wake') }),
+  openObject<Wake>({ type: oneOf('wake') }),
 )
 const votes = { id: text, promisedTerm: count, promisedTo: text, discarded: list(text) }
-const status = shape<Status>({
+const status = openObject<Status>({
   ...votes,
   round: count,
-  sentAtMs: Number.isFinite,
+  sentAtMs: json.finite,
   isDurable: flag,
   stamp: optional(stamp),
   record: optional(patch),
-  follows: optional(isUid),
+  follows: optional(uid),
   termMin: count,
   isReleased: flag,
   force: oneOf('operator', 'timer', undefined),
@@ -203,16 +180,17 @@ export interface Successor {
   readonly address: Address
 }
 
-const entries = optional(list((value) => Array.isArray(value) && text(value[0])))
-const successors = list(shape<Successor>({ nodeId: text, address }))
+const entries = optional(list(json.tuple(text, json.unchecked())))
+const successors = list(openObject<Successor>({ nodeId: text, address }))
 
-export const isStamp = (value: unknown): value is Stamp => stamp(value)
-export const areSuccessors = (value: unknown): value is readonly Successor[] => successors(value)
+export const isStamp = (value: unknown): value is Stamp => json.read(stamp, value) !== undefined
+export const areSuccessors = (value: unknown): value is readonly Successor[] =>
+  json.read(successors, value) !== undefined
 
 export const decodeMessage = decoder<Message>(message)
-export const decodeStatus = decoder<Status>(status)
-export const decodeIndexRequest = decoder<IndexRequest>(
-  shape<IndexRequest>({
+export const decodeStatus = decoder(status)
+export const decodeIndexRequest = decoder(
+  openObject<IndexRequest>({
     stamp,
     digest: optional(text),
     after: optional(text),
@@ -220,17 +198,17 @@ export const decodeIndexRequest = decoder<IndexRequest>(
     acceptsUnstored: optional(flag),
   }),
 )
-export const decodeIndexReply = decoder<IndexReply>(
-  shape<IndexReply>({ voterId: text, entries, isUnstored: optional(flag) }),
+export const decodeIndexReply = decoder(
+  openObject<IndexReply>({ voterId: text, entries, isUnstored: optional(flag) }),
 )
-export const decodeSuccessors = decoder<readonly Successor[]>(successors)
+export const decodeSuccessors = decoder(successors)
 
 export function encode(value: Message | Status | IndexRequest | IndexReply | readonly Successor[]): Buffer {
   return Buffer.from(JSON.stringify(value))
 }
 
-const decodeStateFile = decoder<StateFile>(
-  shape<StateFile>({
+const decodeStateFile = decoder(
+  openObject<StateFile>({
     ...votes,
     cluster: text,
     record: optional(record),
@@ -238,8 +216,8 @@ const decodeStateFile = decoder<StateFile>(
     fullId: optional(text),
   }),
 )
-const decodeArbiterObject = decoder<Layered<ArbiterValue>>(
-  shape<Layered<ArbiterValue>>({ coordinator: isUid, record, full: optional(patch) }),
+const decodeArbiterObject = decoder(
+  openObject<Layered<ArbiterValue>>({ coordinator: uid, record, full: optional(patch) }),
 )
 
 export function encodeState(state: StoredState): Buffer {
@@ -274,14 +252,6 @@ function layersOf(real: AuthorityRecord): Layered<{ readonly record: AuthorityRe
   return { record: visible, full: patchOf(real, visible) }
 }
 
-function decoder<T>(test: Test): (bytes: Uint8Array) => T | undefined {
-  return (bytes) => {
-    if (bytes.length === 0) return undefined
-    try {
-      const value: unknown = JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
-      return test(value) ? (value as T) : undefined
-    } catch {
-      return undefined
-    }
-  }
+function decoder<T>(format: json.Format<T>): (bytes: Uint8Array) => T | undefined {
+  return (bytes) => json.decode(format, bytes)
 }

@@ -1,8 +1,9 @@
 /** Persists the directory in `dataDir`. Changes are written in batches, one batch at a time. */
 import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'
+import { parse } from '../../wire/json.js'
 import type { Change, StoragePart } from '../storage/storage.js'
-import { parse, plainRecord, readRecord } from './codec.js'
+import { plainRecord, readRecord } from './codec.js'
 import type { WireRecord } from './replica-io.js'
 
 /** The delay after a failed write. */

@@ -1,6 +1,7 @@
 /** The JSON messages between members and the lock table. The field names are the keys on the wire. */
 
 import { readUtf8 } from '../../platform/utf8.js'
+import * as json from '../../wire/json.js'
 import { LOCK_TABLE_UNIT } from '../units/allocation/offer.js'
 import { LOCK_LIMITS } from './limits.js'
 
@@ -43,26 +44,32 @@ export interface Notice {
 
 export const encode = (message: Report | Notice) => JSON.stringify(message)
 
-const isNumber = (value: unknown) => Number.isSafeInteger(value) && (value as number) >= 0
-const isName = (value: unknown) => typeof value === 'string' && value.length <= LOCK_LIMITS.nameBytesMax
-const parse = (bytes: Uint8Array) => JSON.parse(readUtf8(bytes, 0, bytes.length))
+const name = json.textUpTo(LOCK_LIMITS.nameBytesMax)
+const REPORT = json.openObject<Report>({
+  table: json.count,
+  number: json.count,
+  isWhole: json.unchecked(),
+  claims: json.list(json.tuple(json.count, name, json.count, json.unchecked<boolean>())),
+  ended: json.list(json.count),
+  above: json.count,
+})
+const NOTICE = json.openObject<Notice>({
+  table: json.count,
+  ceiling: json.count,
+  verdicts: json.list(json.tuple(json.count, json.either(json.count, name))),
+  update: json.unchecked(),
+})
 
 /** Throws if the report is malformed. */
 export function readReport(bytes: Uint8Array): Report {
-  const report = parse(bytes) as Report
-  const isClaim = ([id, name, fence]: ClaimEntry) => isNumber(id) && isName(name) && isNumber(fence)
-  if (
-    [report.table, report.number, report.above, ...report.ended].every(isNumber) &&
-    report.claims.every(isClaim)
-  )
-    return report
+  const report = json.decode(REPORT, readUtf8(bytes, 0, bytes.length))
+  if (report !== undefined) return report
   throw new Error('a report to the lock table is malformed')
 }
 
 /** Throws if the notice is malformed. */
 export function readNotice(bytes: Uint8Array): Notice {
-  const notice = parse(bytes) as Notice
-  const isVerdict = ([id, said]: Verdict) => isNumber(id) && (isNumber(said) || isName(said))
-  if (isNumber(notice.table) && isNumber(notice.ceiling) && notice.verdicts.every(isVerdict)) return notice
+  const notice = json.decode(NOTICE, readUtf8(bytes, 0, bytes.length))
+  if (notice !== undefined) return notice
   throw new Error('a notice of the lock table is malformed')
 }

@@ -1,6 +1,7 @@
 /** What one member reports about its units and locks. The JSON keys and tuple order are the wire format. */
 import type { UnitOwnership } from '../../cluster/diagnostics/ownership.js'
 import type { Uid } from '../../core/model/address.js'
+import * as json from '../../wire/json.js'
 import type { Locks } from '../locks/locks.js'
 import { TABLE_UNIT } from '../locks/protocol.js'
 import type { Offer } from '../units/allocation/offer.js'
@@ -17,6 +18,15 @@ export interface Inventory {
   /** Its own claims and, if it runs the lock table, those of other nodes. */
   readonly locks: readonly LockEntry[]
 }
+
+/** A later release may report kinds and states that this one does not know. */
+const label = <T extends string>() => json.text as json.Format<T>
+const shardCount = json.where(json.finite, (shards) => shards <= UNIT_LIMITS.shardsMax)
+const INVENTORY = json.object<Inventory>({
+  declared: json.list(json.tuple(json.text, label<UnitOwnership['kind']>(), shardCount)),
+  units: json.list(json.tuple(json.text, label<UnitOwnership['state']>(), json.text)),
+  locks: json.list(json.tuple(json.text, json.text, json.text, json.finite, json.finite)),
+})
 
 const KINDS = { oldest: 'singleton', spread: 'sharded', home: 'hosted' } as const
 
@@ -55,17 +65,7 @@ function lockEntries(locks: Locks, prefix: string): LockEntry[] {
 
 /** Throws if the bytes are not an inventory. Extra keys and columns of later releases are ignored. */
 export function decodeInventory(bytes: Uint8Array): Inventory {
-  const { declared, units, locks } = JSON.parse(Buffer.from(bytes).toString()) as Inventory
-  const isValid =
-    hasColumns(declared, ['string', 'string', 'number']) &&
-    hasColumns(units, ['string', 'string', 'string']) &&
-    hasColumns(locks, ['string', 'string', 'string', 'number', 'number']) &&
-    declared.every(([, , shards]) => shards <= UNIT_LIMITS.shardsMax)
-  if (!isValid) throw new Error('the ownership report is malformed')
-  return { declared, units, locks }
-}
-
-function hasColumns(rows: unknown, types: readonly string[]): boolean {
-  const isRow = (row: unknown) => Array.isArray(row) && types.every((type, i) => typeof row[i] === type)
-  return Array.isArray(rows) && rows.every(isRow)
+  const inventory = json.decode(INVENTORY, bytes)
+  if (inventory === undefined) throw new Error('the ownership report is malformed')
+  return inventory
 }

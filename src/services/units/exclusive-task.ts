@@ -2,8 +2,9 @@
  * Gives locks and elections the same ownership rules as units: when they must stop, and when they may move.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { isUid, type Uid } from '../../core/model/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
+import * as json from '../../wire/json.js'
 import type { Authority } from '../authority/authority.js'
 import type { WorkPermit } from '../authority/permit.js'
 import { isIsolating } from '../authority/protocol/record.js'
@@ -156,8 +157,8 @@ export class ExclusiveTasks {
     const term = `${authority.record?.term ?? ''}`
     try {
       const answer = await cluster.request({ uid }, TOPIC, term, { timeoutMs: UNIT_LIMITS.requestTimeoutMs })
-      const uids: unknown = JSON.parse(Buffer.from(answer).toString())
-      return Array.isArray(uids) && uids.every(isUid) ? new Set(uids) : undefined
+      const uids = json.decode(json.list(json.uid), answer)
+      return uids && new Set(uids)
     } catch (error) {
       // A coordinator of an earlier release has no handler for this topic.
       if (permit.usesLease || !isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return undefined

@@ -26,8 +26,8 @@ const LAYERS: Readonly<Record<string, string>> = {
   cluster: `${BASE} core detectors wire transport messaging node:`,
   client: `${BASE} wire/data-frame transport messaging cluster services/directory services/units node:`,
   discovery: `${BASE} node:`,
-  bootstrap: `${BASE} core/founding transport discovery node:`,
-  arbiters: `${BASE} discovery cluster/lease node:`,
+  bootstrap: `${BASE} core/founding wire/json transport discovery node:`,
+  arbiters: `${BASE} wire/json discovery cluster/lease node:`,
 
   'services/storage': `${BASE} wire node: npm:classic-level`,
   'services/directory': `${SERVICE} services/storage node:`,

@@ -3,8 +3,9 @@
  * must rise above that term even if no record of its assignments has survived.
  */
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import * as json from '../../../wire/json.js'
 import type { Term } from '../allocation/machine-io.js'
-import { readTerm, TERM_KEYS } from './codec.js'
+import { TERM } from './codec.js'
 
 const KEY = 'term'
 const RETRY_MS = 5000
@@ -35,7 +36,7 @@ export class TermStore {
   async load(): Promise<Term | undefined> {
     const bytes = await this.disk.get(KEY)
     if (bytes === undefined) return undefined
-    const term = termIn(bytes)
+    const term = json.decode(TERM, bytes)
     if (term === undefined)
       this.runtime.logger.warn({}, `the stored allocation term could not be read; ${RISK}`)
     return term
@@ -70,7 +71,7 @@ export class TermStore {
 
   private async write(term: Term): Promise<boolean> {
     try {
-      await this.disk.write([{ key: KEY, value: Buffer.from(JSON.stringify(TERM_KEYS.write(term))) }])
+      await this.disk.write([{ key: KEY, value: json.encode(TERM, term) }])
       return true
     } catch (err) {
       if (this.refused !== term)
@@ -78,13 +79,5 @@ export class TermStore {
       this.refused = term
       return false
     }
-  }
-}
-
-function termIn(bytes: Uint8Array): Term | undefined {
-  try {
-    return readTerm(JSON.parse(Buffer.from(bytes).toString()))
-  } catch {
-    return undefined
   }
 }

@@ -1,7 +1,7 @@
 /** Lists entities by querying each shard in bounded pages. Listing starts no entity. */
 
 import { isSkeinError, SkeinError } from '../../../errors.js'
-import { jsonKeys } from '../../../wire/json-keys.js'
+import * as json from '../../../wire/json.js'
 import { hashOf } from '../allocation/placement.js'
 import { shardQuery } from '../delivery/protocol.js'
 import type { Unit } from '../delivery/unit-proxy.js'
@@ -23,8 +23,8 @@ export interface EntityList extends AsyncIterable<EntityInfo> {
 
 /** Selects a page by the hash of the entity ids. Without `parts`, only the count is returned. */
 interface Query {
-  readonly part?: number
-  readonly parts?: number
+  readonly part?: number | undefined
+  readonly parts?: number | undefined
 }
 
 interface Answer {
@@ -33,13 +33,17 @@ interface Answer {
   readonly resting: readonly string[]
 }
 
-export const QUERY_KEYS = jsonKeys<Query>({ part: 'part', parts: 'parts' })
-export const ANSWER_KEYS = jsonKeys<Answer>({ count: 'count', running: 'running', resting: 'resting' })
+export const QUERY = json.object<Query>({ part: json.optional(json.count), parts: json.optional(json.count) })
+export const ANSWER = json.object<Answer>({
+  count: json.count,
+  running: json.list(json.text),
+  resting: json.list(json.text),
+})
 
 export function entityList(shards: readonly string[], unitOf: (name: string) => Unit): EntityList {
   const ask = async (shard: string, query: Query): Promise<Answer> => {
     try {
-      const answer = await unitOf(shard).request(shardQuery(JSON.stringify(QUERY_KEYS.write(query))), {
+      const answer = await unitOf(shard).request(shardQuery(JSON.stringify(QUERY.write(query))), {
         idempotent: true,
       })
       return readAnswer(shard, answer)
@@ -66,14 +70,16 @@ export function entityList(shards: readonly string[], unitOf: (name: string) => 
   }
 }
 
-export function answerQuery(query: Uint8Array, all: Iterable<EntityInfo>, count: number): Uint8Array {
-  const { part, parts } = QUERY_KEYS.read(JSON.parse(Buffer.from(query).toString())) as Query
+export function answerQuery(bytes: Uint8Array, all: Iterable<EntityInfo>, count: number): Uint8Array {
+  const query = json.decode(QUERY, bytes)
+  if (query === undefined) throw new Error('a query for entities is malformed')
+  const { part, parts } = query
   const running: string[] = []
   const resting: string[] = []
   if (part !== undefined && parts !== undefined)
     for (const { id, isRunning } of all)
       if (partOf(id, parts) === part) (isRunning ? running : resting).push(id)
-  return Buffer.from(JSON.stringify(ANSWER_KEYS.write({ count, running, resting })))
+  return json.encode(ANSWER, { count, running, resting })
 }
 
 /** Skips the low bits of the hash, which have already selected the shard. */
@@ -90,8 +96,7 @@ function tooOld(shard: string, cause: SkeinError): SkeinError {
 }
 
 function readAnswer(shard: string, bytes: Uint8Array): Answer {
-  const answer = ANSWER_KEYS.read(JSON.parse(Buffer.from(bytes).toString())) as Partial<Answer> | null
-  const { count, running, resting } = answer ?? {}
-  if (Number.isSafeInteger(count) && Array.isArray(running) && Array.isArray(resting)) return answer as Answer
+  const answer = json.decode(ANSWER, bytes)
+  if (answer !== undefined) return answer
   throw new SkeinError('ERR_SKEIN_REMOTE_ERROR', `${shard} returned a malformed entity list`)
 }

@@ -33,13 +33,9 @@ import {
 } from '../../../../src/services/snapshots/replication/replica-server.js'
 import type { Change, StoragePart } from '../../../../src/services/storage/storage.js'
 import { fenceIn, ownerOf } from '../../../../src/services/units/delivery/locate.js'
-import {
-  decodeAllocation,
-  encodeAllocation,
-  readTerm,
-  TERM_KEYS,
-} from '../../../../src/services/units/io/codec.js'
-import { ANSWER_KEYS, QUERY_KEYS } from '../../../../src/services/units/sharding/entity-list.js'
+import { decodeAllocation, encodeAllocation, TERM } from '../../../../src/services/units/io/codec.js'
+import { ANSWER, QUERY } from '../../../../src/services/units/sharding/entity-list.js'
+import * as json from '../../../../src/wire/json.js'
 import type { JsonKeys } from '../../../../src/wire/json-keys.js'
 
 const SAMPLES: Record<string, string[]> = JSON.parse(
@@ -47,6 +43,11 @@ const SAMPLES: Record<string, string[]> = JSON.parse(
 )
 
 type RoundTrip = (sample: Buffer) => string | Uint8Array | Promise<Uint8Array>
+
+const declared =
+  <T>(format: json.Format<T>): RoundTrip =>
+  (sample) =>
+    json.encode(format, json.decode(format, sample)!)
 
 const through =
   (keys: JsonKeys<never>): RoundTrip =>
@@ -66,9 +67,9 @@ function storageWith(value: Buffer | undefined) {
 
 const ROUND_TRIPS: Record<string, RoundTrip> = {
   unitMessage: (sample) => encodeAllocation(decodeAllocation(sample)!),
-  term: (sample) => JSON.stringify(TERM_KEYS.write(readTerm(JSON.parse(`${sample}`))!)),
-  entityQuery: through(QUERY_KEYS),
-  entityReply: through(ANSWER_KEYS),
+  term: declared(TERM),
+  entityQuery: declared(QUERY),
+  entityReply: declared(ANSWER),
   lockReport: (sample) => encode(readReport(sample)),
   lockNotice: (sample) => encode(readNotice(sample)),
   snapshotRequest: (sample) => encodeRequest(decodeRequest(sample) as never),
