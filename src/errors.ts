@@ -118,3 +118,8 @@ export class SkeinError extends Error {
 export function isSkeinError(value: unknown): value is SkeinError {
   return typeof value === 'object' && value !== null && (value as Record<symbol, unknown>)[BRAND] === true
 }
+
+/** The message of an `Error`, or any other thrown value as a string. */
+export function errorText(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

@@ -8,6 +8,7 @@ import { setMaxListeners } from 'node:events'
 import type { ErrorFactory } from '../discovery/discovery.js'
 import { FailedAttempt } from '../discovery/http.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
+import { backoffMs } from '../time/delays.js'
 import { ARBITER_LIMITS } from './limits.js'
 
 export interface RepeatableRequest<T> {
@@ -63,7 +64,7 @@ class Attempts<T> {
     const { silenceMs, silentAttemptsMin } = ARBITER_LIMITS
     const server = this.#started++ % servers
     const shareMs = timeoutMs / Math.max(servers, silentAttemptsMin)
-    this.#startAfter(Math.min(shareMs, silenceMs * 2 ** Math.floor(this.#running / servers)))
+    this.#startAfter(backoffMs(silenceMs, shareMs, Math.floor(this.#running / servers)))
     this.#running += 1
     this.request.attempt(server, this.#controller.signal).then(
       (outcome) => this.#receive(server, outcome),
@@ -82,7 +83,7 @@ class Attempts<T> {
     this.#mayBeApplied ||= outcome.mayBeApplied
     const { retryMinMs, retryMaxMs } = ARBITER_LIMITS
     const rounds = Math.floor(this.#started / this.request.servers)
-    const waitMs = Math.max(outcome.retryAfterMs, Math.min(retryMinMs * 2 ** rounds, retryMaxMs))
+    const waitMs = Math.max(outcome.retryAfterMs, backoffMs(retryMinMs, retryMaxMs, rounds))
     const isPermanent = this.#failures.every((failure) => failure?.isTransient === false)
     const isTooLate = this.#running === 0 && performance.now() + waitMs >= this.#deadlineMs
     if (isPermanent || isTooLate) this.#fail(this.request.explain(this.#failures))

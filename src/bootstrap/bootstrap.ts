@@ -1,7 +1,7 @@
 /** Runs the bootstrap coordinator: performs its lookups and HTTP probes, and reports its results. */
 import { type Address, formatAddress, type UniqueAddress } from '../core/model/address.js'
 import type { Discovered } from '../core/model/model.js'
-import { SkeinError } from '../errors.js'
+import { errorText, SkeinError } from '../errors.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import { askerText, type ContactAnswer, readAsker } from './contact.js'
 import { ContactClient, Rejection } from './contact-client.js'
@@ -149,7 +149,7 @@ export class Bootstrap {
         contactPoints: found.map((point) => ({ host: point.host, port: point.port ?? port })),
       })
     } catch (error) {
-      this.#handle({ type: 'lookupFailed', fault: messageOf(error) })
+      this.#handle({ type: 'lookupFailed', fault: errorText(error) })
     }
   }
 
@@ -166,7 +166,7 @@ export class Bootstrap {
       this.#handle({
         type: 'silent',
         contactPoint,
-        fault: messageOf(error),
+        fault: errorText(error),
         isRejected: error instanceof Rejection,
       })
     }
@@ -179,8 +179,4 @@ export class Bootstrap {
       { retryable: true },
     )
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -3,6 +3,7 @@
  * valid until the next one is overdue or a probe fails. Does no I/O.
  */
 import { type Address, formatAddress, type Uid } from '../core/model/address.js'
+import { backoffMs } from '../time/delays.js'
 import type { ContactAnswer } from './contact.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
@@ -122,8 +123,8 @@ export class ContactPoints {
     point.failures += 1
     const intervalMs = this.intervalMs()
     const ceilingMs = Math.max(intervalMs, BOOTSTRAP_LIMITS.backoffMaxMs)
-    const backoffMs = Math.min(ceilingMs, intervalMs * 2 ** (Math.min(point.failures, 32) - 1))
-    point.dueMs = nowMs + backoffMs * (0.5 + 0.5 * this.#times.random())
+    const delayMs = backoffMs(intervalMs, ceilingMs, point.failures - 1)
+    point.dueMs = nowMs + delayMs * (0.5 + 0.5 * this.#times.random())
     point.slackMs = 0
   }
 

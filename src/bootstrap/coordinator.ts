@@ -10,6 +10,7 @@ import {
   sameAddress,
   type UniqueAddress,
 } from '../core/model/address.js'
+import { backoffMs } from '../time/delays.js'
 import type { Asker, ContactAnswer } from './contact.js'
 import { type ContactPoint, ContactPoints } from './contact-points.js'
 import type { BootstrapEffect, BootstrapInput } from './coordinator-io.js'
@@ -162,8 +163,8 @@ export class Coordinator {
     this.#lookupFailures += 1
     this.#lookupFault = fault
     const ceilingMs = Math.max(lookupIntervalMs, BOOTSTRAP_LIMITS.lookupBackoffMaxMs)
-    const backoffMs = Math.min(ceilingMs, lookupIntervalMs * 2 ** Math.min(this.#lookupFailures - 1, 32))
-    this.#planLookup(nowMs + backoffMs * (0.5 + 0.5 * random()))
+    const delayMs = backoffMs(lookupIntervalMs, ceilingMs, this.#lookupFailures - 1)
+    this.#planLookup(nowMs + delayMs * (0.5 + 0.5 * random()))
   }
 
   #planLookup(dueMs: number): void {

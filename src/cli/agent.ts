@@ -7,7 +7,7 @@ import { EVENT_CHANNEL } from '../cluster/events/hub.js'
 import { RepeatSummary } from '../cluster/events/repeats.js'
 import type { Membership } from '../cluster/membership.js'
 import { formatAddress } from '../core/model/address.js'
-import { isSkeinError } from '../errors.js'
+import { errorText, isSkeinError } from '../errors.js'
 import { type JoinOptions, joinWithDependencies } from '../node/join-cluster.js'
 import type { Cluster } from '../node/skein-node.js'
 import type { Controlled } from '../operate/control-socket/commands.js'
@@ -110,7 +110,7 @@ async function openControlSocket(
     return { socket: await openControl(controlled, path) }
   } catch (error) {
     if (path !== undefined) throw error
-    return { fault: error instanceof Error ? error.message : String(error) }
+    return { fault: errorText(error) }
   }
 }
 
@@ -180,7 +180,7 @@ function isUsageError(error: unknown): boolean {
 }
 
 function failureLine(error: unknown): Line {
-  const message = error instanceof Error ? error.message : String(error)
+  const message = errorText(error)
   return { type: 'failed', code: isSkeinError(error) ? error.code : 'ERR_UNKNOWN', message }
 }
 

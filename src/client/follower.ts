@@ -3,7 +3,6 @@
  * the contact fails, leaves or may be on the minority side of a partition.
  */
 import { VIEW_KEYS, VIEW_TOPIC, type View } from '../cluster/messaging/client-views.js'
-
 import { isUid, type Uid } from '../core/model/address.js'
 import type { Member } from '../core/model/model.js'
 import { isSkeinError } from '../errors.js'
@@ -11,6 +10,7 @@ import { json } from '../messaging/bytes.js'
 import { peerText, textOf } from '../messaging/failures.js'
 import type { Sender } from '../messaging/messaging.js'
 import type { ShellClock } from '../time/clock.js'
+import { sleep } from '../time/delays.js'
 import { CLIENT_LIMITS as LIMITS } from './limits.js'
 
 export interface FollowerPorts {
@@ -106,7 +106,7 @@ export class Follower {
       this.isStale = false
       this.take(first, peer)
       while (this.contact === peer) {
-        await new Promise<void>((resolve) => this.ports.clock.schedule(LIMITS.restMs, resolve))
+        await sleep(this.ports.clock, LIMITS.restMs)
         if (this.contact !== peer) return
         const view = await this.ask(peer, this.view.version)
         if (view !== undefined && this.contact === peer) this.take(view, peer)

@@ -14,6 +14,7 @@ import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import type { ShellClock } from '../time/clock.js'
 import { Deferred } from '../time/deferred.js'
+import { waitAtMost } from '../time/delays.js'
 import { DataKind } from '../wire/data-frame.js'
 import { CLIENT_LIMITS } from './limits.js'
 
@@ -101,10 +102,12 @@ export class PauseRecovery {
   async #wait(refreshed: Promise<void>, untilMs: number, signal: AbortSignal | undefined): Promise<void> {
     if (signal?.aborted === true) return
     const { promise, resolve } = new Deferred<void>()
-    const timer = this.#clock.schedule(Math.max(0, untilMs - this.#clock.nowMs()), resolve)
     whenAborted(signal, resolve)
-    await Promise.race([refreshed, promise])
-    timer.cancel()
+    await waitAtMost(
+      Promise.race([refreshed, promise]),
+      this.#clock,
+      Math.max(0, untilMs - this.#clock.nowMs()),
+    )
     forgetAbort(signal, resolve)
   }
 }

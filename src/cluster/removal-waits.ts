@@ -3,6 +3,7 @@ import type { ClusterState, Member } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
 import type { ShellClock } from '../time/clock.js'
 import { Deferred } from '../time/deferred.js'
+import { withTimeout } from '../time/with-timeout.js'
 import type { EventOf } from './events/events.js'
 import type { EventHub } from './events/hub.js'
 import { blockersText, nodeText } from './text/events.js'
@@ -44,23 +45,15 @@ export class Removals {
   }
 
   /** Rejects with `ERR_SKEIN_LEAVE_TIMEOUT` when `promise` takes longer. */
-  async within<T>(promise: Promise<T>, timeoutMs: number, who: string): Promise<T> {
-    const late = new Deferred<never>()
-    const timer = this.#clock.schedule(timeoutMs, () => {
+  within<T>(promise: Promise<T>, timeoutMs: number, who: string): Promise<T> {
+    return withTimeout(promise, this.#clock, timeoutMs, () => {
       const { blockers } = this.#state()
       const why = blockers.length === 0 ? '' : ` Convergence is blocked: ${blockersText(blockers)}.`
-      late.reject(
-        new SkeinError(
-          'ERR_SKEIN_LEAVE_TIMEOUT',
-          `${who} has not been removed within ${timeoutMs} ms and is still leaving.${why} Wait for it, or close()`,
-          { retryable: true },
-        ),
+      return new SkeinError(
+        'ERR_SKEIN_LEAVE_TIMEOUT',
+        `${who} has not been removed within ${timeoutMs} ms and is still leaving.${why} Wait for it, or close()`,
+        { retryable: true },
       )
     })
-    try {
-      return await Promise.race([promise, late.promise])
-    } finally {
-      timer.cancel()
-    }
   }
 }

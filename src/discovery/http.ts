@@ -1,6 +1,7 @@
 /** One HTTP request with a size-limited response. Used for the Kubernetes API and for etcd. */
 import { request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
 import { request as httpsRequest, type RequestOptions } from 'node:https'
+import { readAtMost } from '../platform/read-at-most.js'
 import type { DiscoveryFailure } from './discovery.js'
 import { DISCOVERY_LIMITS } from './limits.js'
 
@@ -73,18 +74,8 @@ export async function exchange(
     if (json !== undefined) request.setHeader('content-type', 'application/json')
     request.end(JSON.stringify(json))
   })
-  const chunks: Buffer[] = []
-  let length = 0
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    length += chunk.length
-    if (length > bytesMax) return undefined
-    chunks.push(chunk)
-  }
-  return {
-    status: response.statusCode ?? 0,
-    headers: response.headers,
-    body: Buffer.concat(chunks).toString(),
-  }
+  const body = await readAtMost(response, bytesMax)
+  return body && { status: response.statusCode ?? 0, headers: response.headers, body: body.toString() }
 }
 
 /** Parses the body without validating it. Returns undefined if it is not JSON, or is null. */

@@ -4,6 +4,8 @@
  */
 import { Resolver } from 'node:dns/promises'
 import { forgetAbort, whenAborted } from '../options/signals.js'
+import { systemClock } from '../time/clock.js'
+import { waitAtMost } from '../time/delays.js'
 import { DISCOVERY_LIMITS } from './limits.js'
 
 export interface NameServers {
@@ -50,21 +52,12 @@ export async function askInTurn<T>(
       })
       .finally(() => pending.delete(asked))
     pending.add(asked)
-    await firstOf(pending, nameServers.timeoutMs)
+    await waitAtMost(Promise.race(pending), systemClock, nameServers.timeoutMs)
   }
   while (!isOver() && pending.size > 0) await Promise.race(pending)
   forgetAbort(signal, cancel)
   cancel()
   return found ?? { faults }
-}
-
-async function firstOf(pending: Iterable<Promise<void>>, timeoutMs: number): Promise<void> {
-  let timer: NodeJS.Timeout | undefined
-  const late = new Promise((done) => {
-    timer = setTimeout(done, timeoutMs)
-  })
-  await Promise.race([...pending, late])
-  clearTimeout(timer)
 }
 
 /** Creates new resolvers for each lookup, which avoids caching and picks up system changes. */

@@ -1,5 +1,5 @@
 /** Selects the transport for the `transport` option. `auto` falls back from `native` to `net`. */
-import { SkeinError } from '../errors.js'
+import { errorText, SkeinError } from '../errors.js'
 import { loadAddon } from './native/load.js'
 import { createNativeTransport } from './native/native-transport.js'
 import { createNetTransport } from './net/net-transport.js'
@@ -26,7 +26,7 @@ export function chooseTransport(
     load()
     return { create: createNativeTransport }
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error)
+    const why = errorText(error)
     if (wanted === 'auto') return { create: createNetTransport, fallbackReason: why }
     throw new SkeinError(
       'ERR_SKEIN_ADDON_LOAD',

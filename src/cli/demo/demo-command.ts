@@ -1,6 +1,7 @@
 /** `skein demo`: real agents on loopback, driven through a script of faults. */
 import { randomBytes } from 'node:crypto'
 import { Command, InvalidArgumentError, Option } from 'commander'
+import { errorText } from '../../errors.js'
 import { freePorts } from '../../lab/live/free-ports.js'
 import { type EndingSignal, EXIT, exitHelp } from '../exit.js'
 import { stdoutSink } from '../stdout.js'
@@ -120,7 +121,7 @@ async function runDemo(flags: DemoFlags): Promise<number> {
     await runScript(ctx)
   } catch (error) {
     summary.failedStep ??= 'setup'
-    summary.error ??= error instanceof Error ? error.message : String(error)
+    summary.error ??= errorText(error)
     report.failed(summary.error)
   } finally {
     board.stop()

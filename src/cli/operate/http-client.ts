@@ -5,6 +5,7 @@ import { CERTIFICATE_FILE_BYTES_MAX } from '../../node/settings/certificate-file
 import { printable } from '../../operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import { readBytes } from '../../options/text-file.js'
+import { readAtMost } from '../../platform/read-at-most.js'
 import { BadTlsOption } from '../../transport/bad-tls-option.js'
 import { checkAuthorities } from '../../transport/tls-options.js'
 import { NOT_JOINED, NoAgent, OperatorError, wrongUsage } from './operator-error.js'
@@ -140,14 +141,9 @@ function checked(token: string, source: string): string {
 
 /** Reads the body, up to `replyBytesMax`. */
 async function textOf(response: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    bytes += chunk.length
-    if (bytes > CONTROL_LIMITS.replyBytesMax) throw new Error('the response exceeds the size limit')
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks).toString('utf8')
+  const body = await readAtMost(response, CONTROL_LIMITS.replyBytesMax)
+  if (body === undefined) throw new Error('the response exceeds the size limit')
+  return body.toString()
 }
 
 /** Returns undefined unless the text is a JSON object. */

@@ -4,6 +4,7 @@
  */
 import { LEASE_ANSWER_MS } from '../../core/downing/timing.js'
 import type { LeaseAnswer } from '../../core/model/machine-io.js'
+import { errorText } from '../../errors.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Lease } from './lease.js'
 
@@ -47,7 +48,7 @@ export class LeaseRenewer {
       await this.#lease.renew(0)
       return undefined
     } catch (error) {
-      return textOf(error)
+      return errorText(error)
     }
   }
 
@@ -83,7 +84,7 @@ export class LeaseRenewer {
         this.#renewUntil(askedAtMs + (reply.waitedMs ?? 0) + this.#lease.ttlMs)
         this.#answer({ outcome: 'granted', token: reply.token, removed })
       },
-      (error) => refuse(`the lease request failed: ${textOf(error)}`),
+      (error) => refuse(`the lease request failed: ${errorText(error)}`),
     )
   }
 
@@ -162,8 +163,4 @@ export class LeaseRenewer {
 
 function holderText(holder: string | undefined): string {
   return holder === undefined ? 'another node has it' : `${holder} has it`
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

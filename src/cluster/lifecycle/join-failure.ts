@@ -1,7 +1,7 @@
 /** Builds the errors of a failed join: what happened at each seed, and what to do. */
 import { type Address, formatAddress, sameAddress, type Uid } from '../../core/model/address.js'
 import type { Blocker, JoinRefusal, TerminationReason } from '../../core/model/model.js'
-import { SkeinError } from '../../errors.js'
+import { errorText, SkeinError } from '../../errors.js'
 import type { TransportEvent } from '../../transport/transport.js'
 import type { EventOf } from '../events/events.js'
 import { certificateText } from '../text/certificates.js'
@@ -12,7 +12,7 @@ const CLOSED = '. This node is closed'
 
 /** The message of a failed attempt that will be retried, without the note that the node is closed. */
 export function attemptText(error: unknown): string {
-  const message = error instanceof Error ? error.message : String(error)
+  const message = errorText(error)
   return message.endsWith(CLOSED) ? message.slice(0, -CLOSED.length) : message
 }
 

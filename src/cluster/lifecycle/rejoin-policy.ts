@@ -1,6 +1,7 @@
 /** Decides whether a node rejoins after an incarnation has ended, when, and with which uid. */
 import type { Address, Uid } from '../../core/model/address.js'
 import type { JoinRefusal } from '../../core/model/model.js'
+import { backoffMs } from '../../time/delays.js'
 import type { Ending } from './incarnation.js'
 import { refusalOf } from './join-failure.js'
 
@@ -106,7 +107,7 @@ export class RejoinPolicy {
   /** No delay at first, then exponential back-off with jitter, because many nodes may rejoin at once. */
   #delayMs(): number {
     if (this.#attempts === 0) return 0
-    const mostMs = Math.min(DELAY_MAX_MS, DELAY_MIN_MS * 2 ** Math.min(this.#attempts - 1, 16))
+    const mostMs = backoffMs(DELAY_MIN_MS, DELAY_MAX_MS, this.#attempts - 1)
     return Math.round(mostMs * (1 - this.#random() / 2))
   }
 }

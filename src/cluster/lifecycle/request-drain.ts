@@ -9,6 +9,7 @@ import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'
+import { sleep } from '../../time/delays.js'
 import { RUNTIME_LIMITS } from '../limits.js'
 import type { ShutdownHooks } from './shutdown-sequence.js'
 
@@ -27,8 +28,7 @@ export async function pollUntil(
   signal: AbortSignal,
   isDone: () => boolean,
 ): Promise<void> {
-  while (!signal.aborted && !isDone())
-    await new Promise<void>((resolve) => void clock.schedule(MESSAGING_LIMITS.drainPollMs, resolve))
+  while (!signal.aborted && !isDone()) await sleep(clock, MESSAGING_LIMITS.drainPollMs)
 }
 
 /** The topics of the unanswered requests and streams. The senders of messages to units retry elsewhere. */

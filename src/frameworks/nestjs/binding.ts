@@ -5,6 +5,8 @@
 import type { EventOf, ShellEventType } from '../../cluster/events/events.js'
 import { SkeinError } from '../../errors.js'
 import type { Cluster } from '../../node/skein-node.js'
+import { systemClock } from '../../time/clock.js'
+import { waitAtMost } from '../../time/delays.js'
 import type { ClusterSource } from '../cluster-option.js'
 
 /** The status is `reconnecting` while a downed node rejoins. */
@@ -83,10 +85,5 @@ export class NodeBinding {
 
 /** Resolves when `work` has settled or `graceMs` has passed. */
 export async function withinGrace(work: PromiseLike<unknown>, graceMs: number): Promise<void> {
-  let timer: NodeJS.Timeout | undefined
-  const over = new Promise((resolve) => {
-    timer = setTimeout(resolve, graceMs)
-  })
-  await Promise.race([Promise.allSettled([work]), over])
-  clearTimeout(timer)
+  await waitAtMost(Promise.allSettled([work]), systemClock, graceMs)
 }

@@ -4,7 +4,7 @@ import type { Membership } from '../../cluster/membership.js'
 import { findMember } from '../../cluster/messaging/member-lookup.js'
 import { nodeText } from '../../cluster/text/events.js'
 import { formatAddress } from '../../core/model/address.js'
-import { isSkeinError } from '../../errors.js'
+import { errorText, isSkeinError } from '../../errors.js'
 import type { Outsider } from './outsider.js'
 import { overrideObstacle } from './override.js'
 import type {
@@ -62,7 +62,7 @@ export async function answerUnits(
 
 function refusalOf(id: number, error: unknown): ControlReply {
   const known = isSkeinError(error) || error instanceof Refused
-  const message = error instanceof Error ? error.message : String(error)
+  const message = errorText(error)
   return { id, ok: false, code: known ? error.code : 'ERR_UNKNOWN', message }
 }
 

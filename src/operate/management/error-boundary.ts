@@ -1,6 +1,8 @@
 /**
  * Catches, counts and logs errors in the server's callbacks and timers, so that they cannot crash the node.
  */
+
+import { errorText } from '../../errors.js'
 import type { Logger } from '../../options/types.js'
 import { RequestRate } from './request-rate.js'
 
@@ -31,7 +33,7 @@ export class ErrorBoundary {
   note(error: unknown): void {
     this.#count += 1
     if (!this.#lines.admits('', performance.now())) return
-    const what = error instanceof Error ? error.message : String(error)
+    const what = errorText(error)
     this.#logger.error(
       { err: error },
       `management: internal error on a connection: ${what}; the node is unaffected, and the client can retry`,

@@ -1,6 +1,7 @@
 /** Routes the requests of both hosts. It applies limits and authorization, cheapest check first. */
 
 import { wallClockMs } from '../../cluster/events/json.js'
+import { errorText } from '../../errors.js'
 import type { Logger } from '../../options/types.js'
 import type { AllowedHosts } from './allowed-hosts.js'
 import type { Answers } from './answers.js'
@@ -90,7 +91,7 @@ export class RequestRouter {
 
   /** Converts a handler's exception to a 500 response. */
   fault(error: unknown): Reply {
-    const message = error instanceof Error ? error.message : String(error)
+    const message = errorText(error)
     return this.countRefusal(refusal(500, 'unknown', `internal error: ${message}`))
   }
 

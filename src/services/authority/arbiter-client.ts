@@ -1,5 +1,6 @@
 /** Runs the machine's reads and writes against the user's arbiter (A9), each with a deadline. */
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
+import { errorText } from '../../errors.js'
 import type { ShellClock } from '../../time/clock.js'
 import { decodeArbiterValue, encodeArbiterValue, TEXT_LENGTH_MAX } from './codec.js'
 import type { ArbiterResult, ArbiterValue } from './protocol/machine-io.js'
@@ -55,7 +56,7 @@ export class ArbiterClient {
         control.abort()
       })
       task(control.signal).then(finish, (error) => {
-        const cause = error instanceof Error ? error.message : String(error)
+        const cause = errorText(error)
         fail(control.signal.aborted ? `${late} (${cause})` : cause)
       })
     })

@@ -11,6 +11,7 @@ import { memberByUid } from '../../core/model/member-index.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { RequestDeclined } from '../../messaging/failures.js'
+import { backoffMs } from '../../time/delays.js'
 import { LOCK_CEILING_KEY } from '../authority/quorum-index.js'
 import type { RankedDirectory } from '../directory/directory.js'
 import type { ReplicatedTable } from '../standby/replicated-table.js'
@@ -268,7 +269,7 @@ export class LockTableServer {
       this.#decide()
       this.#notifyAll()
       if (this.#isComplete && silent.length + this.#gone.size === 0 && this.#host.mayGrant()) break
-      await this.#pause(Math.min(2 ** round, 2 * LIMITS.retryMs))
+      await this.#pause(backoffMs(1, 2 * LIMITS.retryMs, round))
     }
     this.#isWatching = false
   }

@@ -2,6 +2,9 @@
  * The open-loop load generator of one process. It calls at a fixed rate, round-robin over the local members.
  * Latency is measured from when a call was due, which avoids coordinated omission.
  */
+
+import { systemClock } from '../../../time/clock.js'
+import { waitAtMost } from '../../../time/delays.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { LOAD_BOUNDS } from '../bounds.js'
 import type { FlowClient } from './built-in-flows.js'
@@ -41,9 +44,7 @@ export class CallSource {
     const flushed = idle.then(() =>
       Promise.allSettled([...this.lines.values()].map((line) => line.flushed?.())),
     )
-    let timer: NodeJS.Timeout | undefined
-    await Promise.race([flushed, new Promise((resolve) => (timer = setTimeout(resolve, DRAIN_MS)))])
-    clearTimeout(timer)
+    await waitAtMost(flushed, systemClock, DRAIN_MS)
   }
 }
 
