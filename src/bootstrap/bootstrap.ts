@@ -78,7 +78,7 @@ export class Bootstrap {
   /** Ends the search with these seeds; the own address means founding. False if it has ended already. */
   join(seeds: readonly Address[]): boolean {
     if (this.#coordinator.waiting === undefined) return false
-    this.#handle({ type: 'told', seeds })
+    this.#handle({ type: 'seedsGiven', seeds })
     return true
   }
 

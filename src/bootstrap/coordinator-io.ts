@@ -18,7 +18,7 @@ export type BootstrapInput =
   /** Another node has probed this one. */
   | { readonly type: 'asked'; readonly by: Asker | undefined }
   /** An operator has named seeds, or the membership machine has joined or founded a cluster. */
-  | { readonly type: 'told'; readonly seeds: readonly Address[] }
+  | { readonly type: 'seedsGiven'; readonly seeds: readonly Address[] }
 
 export type BootstrapEffect =
   | { readonly type: 'lookUp' }

@@ -137,7 +137,7 @@ export class Coordinator {
       }
       case 'asked':
         return this.#asked(input.by)
-      case 'told': {
+      case 'seedsGiven': {
         const { address } = this.#settings.self
         const isOwn = input.seeds.every((seed) => sameAddress(seed, address))
         return this.#conclude(isOwn ? 'found' : 'join', input.seeds, nowMs)

@@ -40,11 +40,11 @@ export class AgentCertificates {
   /**
    * Starts reloading. Without certificates it installs no handler, so SIGHUP still terminates the process.
    */
-  renewFor(node: Cluster, tell: (line: Line) => void): void {
+  renewFor(node: Cluster, log: (line: Line) => void): void {
     if (this.#first.size === 0) return
     const renewals = [...this.#first].map(([of, { files, tls }]) => {
       const use = (next: TlsOptions) => node.setTls(next, of)
-      return new CertificateRenewal(files, tls, { of, use, tell })
+      return new CertificateRenewal(files, tls, { of, use, log })
     })
     let isAsked = false
     let isPolling = false

@@ -19,17 +19,17 @@ export interface RememberedNode {
 const LABEL_CHARACTERS_MAX = 32
 const DIGEST_DIGITS = 16
 
-/** Returns undefined if the node gets no file. Does no I/O; `tell` receives later read and write errors. */
-export function memoryOf(node: RememberedNode, tell: (message: string) => void): MembersFile | undefined {
+/** Returns undefined if the node gets no file. Does no I/O; `log` receives later read and write errors. */
+export function memoryOf(node: RememberedNode, log: (message: string) => void): MembersFile | undefined {
   const { port = 0 } = parseAddress(node.listen) ?? {}
   if (port === 0) return undefined
   const folder = stateFolder()
   if (folder === undefined) {
-    tell(`cannot persist the member list: there is no home directory; ${REMEDY}`)
+    log(`cannot persist the member list: there is no home directory; ${REMEDY}`)
     return undefined
   }
   return new MembersFile(join(folder, fileNameOf(node)), node.cluster, ({ path, fault }) =>
-    tell(`cannot use the saved member list in ${path}: ${fault}; ${REMEDY}`),
+    log(`cannot use the saved member list in ${path}: ${fault}; ${REMEDY}`),
   )
 }
 

@@ -55,16 +55,16 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
   const parent = serveParent(controlled)
   let control: ControlResult | undefined
   let certificates: AgentCertificates | undefined
-  const { tell, unsubscribe } = printEvents(print, style)
+  const { log, unsubscribe } = printEvents(print, style)
   try {
     certificates = new AgentCertificates(style.certificates)
     control = await openControlSocket(controlled, style.control)
-    if (control.fault !== undefined) tell({ type: 'uncontrolled', message: control.fault })
+    if (control.fault !== undefined) log({ type: 'uncontrolled', message: control.fault })
     const made = (node: Membership) => {
       outsider = new Outsider(node, { hasStarted: false })
     }
-    const lastMembers = memoryFor(options, style, tell)
-    const setup = (node: Cluster) => certificates?.renewFor(node, tell)
+    const lastMembers = memoryFor(options, style, log)
+    const setup = (node: Cluster) => certificates?.renewFor(node, log)
     // The agent prints all events itself. An explicit logger prevents duplicates as process warnings.
     const all = { ...certificates.addTo(options), setup, signal: joining.signal, logger: silent }
     cluster = await joinWithDependencies(all, lastMembers, made)
@@ -86,11 +86,11 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
 function memoryFor(
   { name, nodeId, listen, dataDir }: JoinOptions,
   { memory }: AgentStyle,
-  tell: (line: Line) => void,
+  log: (line: Line) => void,
 ): MembersFile | undefined {
   if (memory === false || dataDir !== undefined) return undefined
   return memoryOf({ cluster: name, nodeId, listen: String(listen) }, (message) =>
-    tell({ type: 'memoryFault', message }),
+    log({ type: 'memoryFault', message }),
   )
 }
 
@@ -123,14 +123,14 @@ function printer(style: AgentStyle): (line: Line) => void {
 }
 
 /**
- * Prints events from the diagnostics channel, which includes those before the join. `tell` buffers other
+ * Prints events from the diagnostics channel, which includes those before the join. `log` buffers other
  * lines until `started` has been printed, because that must be the first line.
  */
 function printEvents(
   print: (line: Line) => void,
   { json }: AgentStyle,
 ): {
-  readonly tell: (line: Line) => void
+  readonly log: (line: Line) => void
   readonly unsubscribe: () => void
 } {
   let early: Line[] | undefined = []
@@ -148,7 +148,7 @@ function printEvents(
   }
   diagnostics.subscribe(EVENT_CHANNEL, listener)
   return {
-    tell: (line) => {
+    log: (line) => {
       if (early === undefined) print(line)
       else early.push(line)
     },

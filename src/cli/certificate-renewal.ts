@@ -13,7 +13,7 @@ export interface RenewalParts {
   readonly of: 'node' | 'management'
   /** Applies the certificates, or throws if they are unusable. */
   readonly use: (tls: TlsOptions) => void
-  readonly tell: (line: Line) => void
+  readonly log: (line: Line) => void
 }
 
 export class CertificateRenewal {
@@ -68,9 +68,9 @@ export class CertificateRenewal {
 
   #loaded(tls: TlsOptions): void {
     const certificate = new X509Certificate(tls.cert)
-    const { of, tell } = this.#parts
+    const { of, log } = this.#parts
     this.#validUntil = dateText(Date.parse(certificate.validTo))
-    tell({
+    log({
       type: 'certificateLoaded',
       of,
       subject: subjectOf(certificate),
@@ -80,6 +80,6 @@ export class CertificateRenewal {
   }
 
   #warn(message: string): void {
-    this.#parts.tell({ type: 'certificateFault', of: this.#parts.of, message })
+    this.#parts.log({ type: 'certificateFault', of: this.#parts.of, message })
   }
 }

@@ -105,7 +105,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       ...environment,
       transport,
       links: () => wishes.layer(),
-      emit: (event) => this.#tell(event),
+      emit: (event) => this.#publish(event),
     })
     for (const one of this.#endpoints.both) one.certificateNote = (peer) => this.#certificate?.noteFor(peer)
     const endpoint = this.#endpoints.user
@@ -221,7 +221,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   shardedProxy(name: string, options: ShardedProxyOptions = {}): Promise<ShardedProxy> {
     const router =
       this.#shardRouters.get(name) ??
-      new ShardRouter(name, this, this.#parts.log, (letter) => this.#tell(letter))
+      new ShardRouter(name, this, this.#parts.log, (letter) => this.#publish(letter))
     this.#shardRouters.set(name, router)
     const hostedShards = () => {
       this.#refuseIfClosed()
@@ -382,7 +382,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       const gone = before.filter(({ uid }) => !uids.has(uid))
       this.#allMembers.onUnreachable(members.filter(({ reachability }) => reachability === 'unreachable'))
       for (const { uid } of gone) for (const endpoint of this.#endpoints.both) this.#endLater(endpoint, uid)
-      this.#tell({ type: 'membersChanged', members })
+      this.#publish({ type: 'membersChanged', members })
     }
     const { contact } = this
     if (contact !== undefined) this.#recovery.finish()
@@ -392,7 +392,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       if (contact !== undefined)
         log.info(this.toJSON(), `receiving the member list from ${peerText(contact)}`)
       else log.warn(this.toJSON(), `cannot update the member list (${this.fault}); using the last known one`)
-      this.#tell({ type: 'contactChanged', contact })
+      this.#publish({ type: 'contactChanged', contact })
     }
     for (const look of [...this.#looks]) look()
   }
@@ -409,7 +409,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   }
 
   /** Calls all listeners, even if one throws. */
-  #tell(event: ClientEvent): void {
+  #publish(event: ClientEvent): void {
     logEvent(this.#parts.log, this.#parts.identity.nodeId, event)
     const listeners = [...this.#listeners].filter(([, type]) => type === event.type)
     if (listeners.length === 0 && this.#parts.log === silent) this.#exceptions.onEvent(event)

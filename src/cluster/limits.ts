@@ -13,7 +13,7 @@ export const RUNTIME_LIMITS = {
   /** How long an exiting node waits for user tasks and requests at least, if its deadline allows. */
   exitTasksTimeoutMs: 10_000,
   /** The warning about unanswered requests names at most this many topics. */
-  owedTopicsTold: 16,
+  owedTopicsLogged: 16,
   /** How long a node stays connected after its membership ends, so that its final gossip is delivered. */
   lingerMs: 300,
   /** A joining node that waits for others before founding a cluster reports this at shorter intervals. */

@@ -66,25 +66,25 @@ const shutdownTimeoutCheck = integer(0, RUNTIME_LIMITS.timerDelayMaxMs)
 
 export class MemberNode extends NodeEvents implements Membership {
   readonly operator: Operator = {
-    troubles: () => this.#life.machine.troubles(this.#parts.clock.nowMs()),
+    troubles: () => this.#incarnation.machine.troubles(this.#parts.clock.nowMs()),
     authority: () => this.authorityFacts(),
     waits: () => this.workWaits(),
     ownership: async (options = {}) => {
       this.refuseIfEnded()
       return this.queryOwnership(options)
     },
-    whatIf: () => decideAll(this.#life.machine.downingObservation(), this.#options.downing),
+    whatIf: () => decideAll(this.#incarnation.machine.downingObservation(), this.#options.downing),
     recordBeats: (listener) => {
       this.refuseIfEnded()
-      return this.#beats.listen(listener)
+      return this.#heartbeatRecorder.listen(listener)
     },
   }
   readonly #options: ResolvedOptions
   readonly #parts: NodeParts
   readonly #hub: EventHub
-  readonly #beats: HeartbeatRecorder
-  readonly #members: MemberMessaging
-  readonly #watches = new DeathWatches((input) => this.#life.submit(input))
+  readonly #heartbeatRecorder: HeartbeatRecorder
+  readonly #messaging: MemberMessaging
+  readonly #watches = new DeathWatches((input) => this.#incarnation.submit(input))
   readonly #shutdown: ShutdownSequence
   /** Undefined with a logger. */
   readonly #exceptions: ExceptionWarnings | undefined
@@ -94,7 +94,7 @@ export class MemberNode extends NodeEvents implements Membership {
   #finishing: Promise<void> | undefined
   #leaveByMs = 0
   readonly #removals: Removals
-  readonly #incarnations: Supervisor
+  readonly #supervisor: Supervisor
   readonly #health: HealthWatch
   readonly #certificate: CertificateMonitor | undefined
   #isSetUp = false
@@ -110,7 +110,7 @@ export class MemberNode extends NodeEvents implements Membership {
     const { clock, random, transport } = parts
     const { logger } = options
     this.#hub = hub
-    this.#beats = new HeartbeatRecorder(transport)
+    this.#heartbeatRecorder = new HeartbeatRecorder(transport)
     const topics = new TopicTable(options.messaging.handlers, true, options.messaging)
     this.#exceptions = logger === silent ? new ExceptionWarnings(identity.nodeId) : undefined
     if (this.#exceptions !== undefined) warnOfExceptions(hub, this.#exceptions)
@@ -123,19 +123,19 @@ export class MemberNode extends NodeEvents implements Membership {
       clock,
       logger,
       isReachable,
-      endpoints: () => this.#life.endpoints.both,
+      endpoints: () => this.#incarnation.endpoints.both,
     })
     const state = () => this.state
     this.#removals = new Removals(this.#hub, clock, state)
     this.#health = new HealthWatch(this.#hub)
-    this.#incarnations = new Supervisor(options, identity, parts, this.#staying(topics))
-    this.#members = new MemberMessaging(this.#life.endpoints, identity.uid, state, random, logger)
+    this.#supervisor = new Supervisor(options, identity, parts, this.#supervisedNode(topics))
+    this.#messaging = new MemberMessaging(this.#incarnation.endpoints, identity.uid, state, random, logger)
     this.serve(
       topics,
       (to) => this.#linkTo(to),
       (to, isStream) => {
         this.refuseIfEnded()
-        return this.#members.systemLinkTo(to, isStream)
+        return this.#messaging.systemLinkTo(to, isStream)
       },
     )
     serveView(this)
@@ -157,7 +157,7 @@ export class MemberNode extends NodeEvents implements Membership {
   /** Resolves once this node is up or weakly up. If the join fails, closes the node and rejects. */
   async join(fallbackReason?: string): Promise<void> {
     try {
-      await this.#incarnations.join(fallbackReason)
+      await this.#supervisor.join(fallbackReason)
     } catch (error) {
       await this.closed
       throw error
@@ -174,11 +174,11 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   get self(): Member {
-    return this.#life.machine.self()
+    return this.#incarnation.machine.self()
   }
 
   get state(): ClusterState {
-    return this.#incarnations.state
+    return this.#supervisor.state
   }
 
   get members(): readonly Member[] {
@@ -186,23 +186,23 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   /** The current incarnation. */
-  get #life(): Incarnation {
-    return this.#incarnations.current
+  get #incarnation(): Incarnation {
+    return this.#supervisor.current
   }
 
   health(): Health {
-    const state = this.#incarnations.ending === undefined ? this.state : undefined
+    const state = this.#supervisor.ending === undefined ? this.state : undefined
     const health = this.#health.of(state, this.#certificate?.expiry ?? this.workFault())
     return { ...health, ...(this.#certificate && { certificateExpiresAt: this.#certificate.expiresAt }) }
   }
 
   /** Identifies the node in logs, without internal state or secrets. */
   toJSON(): Readonly<Record<string, string | number | readonly string[]>> {
-    const { address, identity } = this.#life
+    const { address, identity } = this.#incarnation
     const who = { cluster: this.#options.name, ...identity, roles: this.#options.roles }
-    if (address === undefined) return { ...who, status: this.#incarnations.ending ? 'closed' : 'joining' }
+    if (address === undefined) return { ...who, status: this.#supervisor.ending ? 'closed' : 'joining' }
     const { self, members } = this.state
-    const status = this.#incarnations.ending === undefined ? self.status : 'closed'
+    const status = this.#supervisor.ending === undefined ? self.status : 'closed'
     return { ...who, address: formatAddress(address), status, members: members.length }
   }
 
@@ -211,18 +211,18 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   explain(): ClusterExplanation {
-    const facts = this.#life.machine.explain(this.#parts.clock.nowMs())
+    const facts = this.#incarnation.machine.explain(this.#parts.clock.nowMs())
     const lanes = explainLanes(this.peers())
     return { ...explanationOf(facts), detection: this.detection(), ...(lanes && { lanes }) }
   }
 
   detection(): DetectionReport {
-    return this.#life.detection.report()
+    return this.#incarnation.detection.report()
   }
 
   /** Equals `detection().set.silenceMs`, without the cost of a report. */
   protected silenceMs(): number {
-    return this.#life.detection.silenceMs
+    return this.#incarnation.detection.silenceMs
   }
 
   troubles(): Troubles {
@@ -253,23 +253,23 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   get closed(): Promise<Closed> {
-    return this.#incarnations.closed
+    return this.#supervisor.closed
   }
 
   down(node: NodeReference): void {
     this.refuseIfEnded()
     const { uid } = findMember(this.state.members, node)
-    this.#life.submit({ type: 'down', uid })
+    this.#incarnation.submit({ type: 'down', uid })
   }
 
   goOnWithout(nodes: readonly NodeReference[]): void {
     this.refuseIfEnded()
     checkGivenUp(this.state, nodes, 'nodes')
-    this.#life.submit({ type: 'goOnWithout' })
+    this.#incarnation.submit({ type: 'goOnWithout' })
   }
 
   found(): boolean {
-    return this.#life.found()
+    return this.#incarnation.found()
   }
 
   async leave(first?: NodeReference | LeaveOptions, second: LeaveOptions = {}): Promise<void> {
@@ -277,25 +277,25 @@ export class MemberNode extends NodeEvents implements Membership {
     const options = named ? second : (first ?? {})
     METHOD_SPELLING.leave(options)
     const timeoutMs = leaveTimeoutCheck(options.timeoutMs ?? RUNTIME_LIMITS.leaveTimeoutMs, 'timeoutMs')
-    if (this.#incarnations.ending !== undefined && !named) return this.#awaitOwnRemoval(timeoutMs)
+    if (this.#supervisor.ending !== undefined && !named) return this.#awaitOwnRemoval(timeoutMs)
     this.refuseIfEnded()
     const subject = named ? findMember(this.state.members, first) : this.self
     if (subject.uid === this.self.uid) this.#leaveByMs = this.#parts.clock.nowMs() + (options.timeoutMs ?? 0)
     const leave = () => {
-      if (subject.uid === this.#life.identity.uid) return this.#leaveItself(timeoutMs)
+      if (subject.uid === this.#incarnation.identity.uid) return this.#leaveItself(timeoutMs)
       const removed = this.#removals.of(subject, timeoutMs)
-      this.#life.submit({ type: 'leave', uid: subject.uid })
+      this.#incarnation.submit({ type: 'leave', uid: subject.uid })
       return removed
     }
     return leaveChannel.tracePromise(leave, {
       cluster: this.#options.name,
-      ...this.#life.identity,
+      ...this.#incarnation.identity,
       member: subject,
     })
   }
 
   async close(): Promise<void> {
-    this.#incarnations.end()
+    this.#supervisor.end()
     await this.closed
   }
 
@@ -307,8 +307,8 @@ export class MemberNode extends NodeEvents implements Membership {
       this.#closeAtMs ?? Number.POSITIVE_INFINITY,
       this.#parts.clock.nowMs() + timeoutMs,
     )
-    if (timeoutMs === 0) this.#incarnations.end()
-    else if (!this.#incarnations.isMember) this.#incarnations.retreat()
+    if (timeoutMs === 0) this.#supervisor.end()
+    else if (!this.#supervisor.isMember) this.#supervisor.retreat()
     else this.#leaveAndClose(timeoutMs)
     return this.closed
   }
@@ -319,7 +319,7 @@ export class MemberNode extends NodeEvents implements Membership {
 
   quarantine(node: NodeReference): void {
     const { uid } = this.#another(node, 'use leave() or close() to stop this node')
-    this.#life.submit({ type: 'quarantine', uid })
+    this.#incarnation.submit({ type: 'quarantine', uid })
   }
 
   watch(node: NodeReference, options: WatchOptions = {}): DeathWatchHandle {
@@ -333,21 +333,21 @@ export class MemberNode extends NodeEvents implements Membership {
   setMetadata(metadata: Readonly<Record<string, string>>): void {
     this.refuseIfEnded()
     this.#metadata = metadataCheck(metadata, 'metadata')
-    this.#life.submit({ type: 'setMetadata', metadata: this.#metadata })
+    this.#incarnation.submit({ type: 'setMetadata', metadata: this.#metadata })
   }
 
   broadcast(name: string, payload: Payload): void {
     this.#refuseOutside()
     const bytes = typeof payload === 'string' ? Buffer.from(payload) : payload
     checkBroadcast(name, bytes)
-    const roomInMs = this.#life.machine.broadcastRoomInMs(this.#parts.clock.nowMs())
+    const roomInMs = this.#incarnation.machine.broadcastRoomInMs(this.#parts.clock.nowMs())
     if (roomInMs > 0) throw broadcastsFull(roomInMs)
-    this.#life.submit({ type: 'broadcast', name, bytes })
+    this.#incarnation.submit({ type: 'broadcast', name, bytes })
   }
 
   prepareShutdown(): void {
     this.#refuseOutside()
-    this.#life.submit({ type: 'prepareShutdown' })
+    this.#incarnation.submit({ type: 'prepareShutdown' })
   }
 
   beforeExit(task: () => unknown): Registration {
@@ -358,36 +358,36 @@ export class MemberNode extends NodeEvents implements Membership {
   sendToAll(topic: AnyTopic, value: unknown, options: SendToAllOptions = {}): number {
     this.refuseIfEnded()
     METHOD_SPELLING.sendToAll(options)
-    if (typeof topic === 'string') return this.#members.sendToAll(topic, value as Payload, options)
+    if (typeof topic === 'string') return this.#messaging.sendToAll(topic, value as Payload, options)
     const type = typeOf(topic)
-    return this.#members.sendToAll(type.topic, type.input.encode(value), options)
+    return this.#messaging.sendToAll(type.topic, type.input.encode(value), options)
   }
 
   requestAll<Out>(topic: AnyTopic, value: unknown, options: RequestAllOptions = {}): Answers<Out> {
     this.#refuseOutside()
-    return this.#members.requestAll(topic, value, options) as Answers<Out>
+    return this.#messaging.requestAll(topic, value, options) as Answers<Out>
   }
 
   router(role?: string | RoleRouterOptions, options: RouterOptions = {}): Router {
     this.refuseIfEnded()
-    return this.#members.router(role, options)
+    return this.#messaging.router(role, options)
   }
 
   setTls(tls: CertificateOptions): void {
-    if (this.#life.transport.setTls === undefined)
+    if (this.#incarnation.transport.setTls === undefined)
       throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport does not support TLS')
     // Without the `tls` option, the transport reports the error.
-    if (this.#certificate === undefined) this.#incarnations.setTls(plainTls(tls))
-    else this.#certificate.replace(plainTls(tls), (next) => this.#incarnations.setTls(next))
+    if (this.#certificate === undefined) this.#supervisor.setTls(plainTls(tls))
+    else this.#certificate.replace(plainTls(tls), (next) => this.#supervisor.setTls(next))
   }
 
   peers(): readonly PeerStatus[] {
-    return this.#life.peers()
+    return this.#incarnation.peers()
   }
 
   queuedBytes(): Readonly<Record<'control' | DataLane | 'system', number>> {
     const control = this.peers().reduce((sum, { outboxBytes }) => sum + outboxBytes, 0)
-    return { control, ...this.#life.endpoints.queuedBytes() }
+    return { control, ...this.#incarnation.endpoints.queuedBytes() }
   }
 
   recordBeats(listener: BeatListener): () => void {
@@ -395,8 +395,8 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   counters(): Readonly<Record<string, number>> {
-    const { joinMs } = this.#life
-    return { ...this.#incarnations.counters(), ...this.#hub.counters(), joinMs }
+    const { joinMs } = this.#incarnation
+    return { ...this.#supervisor.counters(), ...this.#hub.counters(), joinMs }
   }
 
   /** Returns the interface through which services use this node. */
@@ -406,7 +406,7 @@ export class MemberNode extends NodeEvents implements Membership {
     return {
       cluster: this,
       shutdown: this.#shutdown,
-      reach: this.#members,
+      reach: this.#messaging,
       clock,
       random,
       logger,
@@ -414,13 +414,13 @@ export class MemberNode extends NodeEvents implements Membership {
       taskFailed: (source, error) => this.#exceptions?.warn(source, error),
       publish: (event) => this.#hub.publish(event),
       formation: formationFacts({
-        tracker: () => this.#life.machine.formation,
-        submit: (input) => this.#life.submit(input),
+        tracker: () => this.#incarnation.machine.formation,
+        submit: (input) => this.#incarnation.submit(input),
         nowMs: () => clock.nowMs(),
         explicitFoundAloneAfterMs: this.#parts.explicitFoundAloneAfterMs,
       }),
-      affiliationOf: (uid) => this.#life.machine.affiliationOf?.(uid) ?? 'forgotten',
-      reportedDate: () => this.#life.machine.reportedDate?.(),
+      affiliationOf: (uid) => this.#incarnation.machine.affiliationOf?.(uid) ?? 'forgotten',
+      reportedDate: () => this.#incarnation.machine.reportedDate?.(),
       setSubscribers: (topic, handler) => this.topics.setSubscribers(topic, handler),
     }
   }
@@ -439,14 +439,14 @@ export class MemberNode extends NodeEvents implements Membership {
   protected stopWork(): void {}
 
   protected refuseIfEnded(): void {
-    this.#incarnations.refuseIfEnded()
+    this.#supervisor.refuseIfEnded()
   }
 
-  #staying(topics: TopicTable): SupervisedNode {
+  #supervisedNode(topics: TopicTable): SupervisedNode {
     return {
       hub: this.#hub,
       topics,
-      beats: this.#beats,
+      beats: this.#heartbeatRecorder,
       certificateNote: (address) => this.#certificate?.noteFor(address),
       watches: this.#watches,
       takeSetup: () => {
@@ -461,41 +461,41 @@ export class MemberNode extends NodeEvents implements Membership {
           self,
           (event) => this.#hub.publish(event),
           // An existing member treats `join` as a request to contact those addresses.
-          (seeds) => this.#life.submit({ type: 'join', seeds }),
+          (seeds) => this.#incarnation.submit({ type: 'join', seeds }),
           seeker,
         ),
       noted: (event) => {
-        this.#members.onClusterEvent(event)
+        this.#messaging.onClusterEvent(event)
         if (event.type === 'terminated') this.#watches.fired(event.node, event.cause)
       },
       finishWork: () => this.#finishWork(),
       outcomeOf: (closed) =>
         closed.reason === 'left' || this.#closeAtMs !== undefined
-          ? this.#shutdown.outcomeOf(closed, unanswered(this.#life.endpoints.both))
+          ? this.#shutdown.outcomeOf(closed, unanswered(this.#incarnation.endpoints.both))
           : closed,
       stopWork: () => {
         this.#shutdown.cancel()
         this.#finishing = undefined
-        this.#members.stop()
+        this.#messaging.stop()
         this.stopWork()
       },
       moveTo: ({ endpoints, identity, transport }) => {
-        this.#members.moveTo(endpoints, identity.uid)
-        this.#beats.moveTo(transport)
+        this.#messaging.moveTo(endpoints, identity.uid)
+        this.#heartbeatRecorder.moveTo(transport)
       },
     }
   }
 
   #linkTo(to: NodeReference): PeerLink {
-    this.#incarnations.refuseIfEnded()
-    return this.#members.linkTo(to)
+    this.#supervisor.refuseIfEnded()
+    return this.#messaging.linkTo(to)
   }
 
   /** Looks up a member, and throws if it is this node. */
   #another(node: NodeReference, instead: string): Member {
     this.refuseIfEnded()
     const member = findMember(this.state.members, node)
-    if (member.uid === this.#life.identity.uid)
+    if (member.uid === this.#incarnation.identity.uid)
       throw new InvalidOptionError('node', member.nodeId, `another member: ${instead}`)
     return member
   }
@@ -503,16 +503,16 @@ export class MemberNode extends NodeEvents implements Membership {
   /** Throws unless this node is currently in a cluster. */
   #refuseOutside(): void {
     this.refuseIfEnded()
-    if (!this.#life.isInside) throw outside()
+    if (!this.#incarnation.isInside) throw outside()
   }
 
   #leaveAndClose(timeoutMs: number): void {
     // Liveness: an unreachable member blocks the exit. It must not keep this node's locks and vote too.
     const timer = this.#parts.clock.schedule(Math.ceil(timeoutMs / 2), () => {
-      if (this.#incarnations.isMember) void this.#finishWork()
+      if (this.#supervisor.isMember) void this.#finishWork()
     })
     void this.leave({ timeoutMs })
-      .catch(() => this.#incarnations.end(this.#whyNotLeft(timeoutMs)))
+      .catch(() => this.#supervisor.end(this.#whyNotLeft(timeoutMs)))
       .finally(() => timer.cancel())
   }
 
@@ -534,18 +534,18 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   #leaveItself(timeoutMs: number): Promise<void> {
-    this.#incarnations.leave()
+    this.#supervisor.leave()
     return this.#awaitOwnRemoval(timeoutMs)
   }
 
   async #awaitOwnRemoval(timeoutMs: number): Promise<void> {
-    const before = this.#incarnations.ending
-    const closed = await this.#removals.within(this.closed, timeoutMs, this.#life.identity.nodeId)
+    const before = this.#supervisor.ending
+    const closed = await this.#removals.within(this.closed, timeoutMs, this.#incarnation.identity.nodeId)
     if (before !== undefined || closed.reason === 'left') return
     const why = closed.detail === '' ? closed.reason : `${closed.reason}, ${closed.detail}`
     throw new SkeinError(
       'ERR_SKEIN_CLOSED',
-      `node ${this.#life.identity.nodeId} ended before it had left: ${why}`,
+      `node ${this.#incarnation.identity.nodeId} ended before it had left: ${why}`,
     )
   }
 }

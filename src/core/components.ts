@@ -175,7 +175,7 @@ export class Components {
     const { context } = this
     return new Admission(context, {
       evidenceFor: (peer) => this.clusterMerge.identity.evidenceFor(peer),
-      names: () => this.joining.tell(),
+      names: () => this.joining.nackContent(),
       isLooking: () => this.fence.isSearching,
       seesGone: (uid) => this.localSuspicions.seesGone(uid),
       isLeftOver: () =>

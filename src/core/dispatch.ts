@@ -111,8 +111,8 @@ function receive(components: Components, from: Uid, message: Message): void {
         components.clusterMerge.answer(from)
         return components.joining.foreignAck(from)
       }
-      if (message.founder === undefined) components.clusterMerge.hear(peer, message)
-      else components.clusterMerge.hearOf(peer, message.founder)
+      if (message.founder === undefined) components.clusterMerge.receiveCard(peer, message)
+      else components.clusterMerge.receiveJoinAck(peer, message.founder)
       return components.joining.ack(from, message.founder ?? message.lineage?.founder, message.lineage?.peak)
     case 'initJoinNack':
       components.clusterMerge.declinedBy(from)

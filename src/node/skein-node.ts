@@ -195,7 +195,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   readonly snapshots: SnapshotStore | undefined
   readonly #registry: NodeRegistry
   readonly #sessions: Sessions
-  readonly #tools: LazyServices
+  readonly #lazyServices: LazyServices
   readonly #services: Services
   readonly #waits: Waits
   readonly #storage: Storage | undefined
@@ -247,7 +247,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     const { messageBytesMax } = options.messaging
     const topicOf = (name: string) => this.topics.ofMessages(name)
     this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, rejoins: options.rejoin })
-    this.#tools = new LazyServices(runtime, this.directory, () => this.#services.authority.waitText)
+    this.#lazyServices = new LazyServices(runtime, this.directory, () => this.#services.authority.waitText)
     this.#shortages = gauges && this.#watchShortages(gauges)
     this.#allClosed = this.#closeAll()
   }
@@ -258,15 +258,15 @@ export class SkeinNode extends MemberNode implements Cluster {
   }
 
   get registry(): ServiceRegistry {
-    return this.#tools.registry
+    return this.#lazyServices.registry
   }
 
   topic<T>(name: string | object, shape?: object): T {
-    return this.#tools.topic(name, shape)
+    return this.#lazyServices.topic(name, shape)
   }
 
   unit(name: string): Unit {
-    return this.#tools.unit(name)
+    return this.#lazyServices.unit(name)
   }
 
   override async join(fallbackReason?: string): Promise<void> {
@@ -327,7 +327,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       isExternal: this.#services.hasExternalSnapshots,
       self: () => this.self,
     }
-    return sharded(this.#services.units, this.#tools, name, options, stored)
+    return sharded(this.#services.units, this.#lazyServices, name, options, stored)
   }
 
   shardedProxy(name: string, options: ShardedProxyOptions = {}): Promise<ShardedProxy> {
@@ -335,7 +335,11 @@ export class SkeinNode extends MemberNode implements Cluster {
       this.refuseIfEnded()
       return recordedShardCount(this.directory, name)
     }
-    return openProxy(name, options, { post: this.#tools, clock: this.#services.units.clock, hostedShards })
+    return openProxy(name, options, {
+      post: this.#lazyServices,
+      clock: this.#services.units.clock,
+      hostedShards,
+    })
   }
 
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
@@ -413,7 +417,11 @@ export class SkeinNode extends MemberNode implements Cluster {
   }
 
   override counters(): Readonly<Record<string, number>> {
-    const own = { ...this.#services.counters(), ...this.#sessions.allCounters(), ...this.#tools.counters() }
+    const own = {
+      ...this.#services.counters(),
+      ...this.#sessions.allCounters(),
+      ...this.#lazyServices.counters(),
+    }
     return { ...super.counters(), ...own }
   }
 

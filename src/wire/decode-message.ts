@@ -149,7 +149,7 @@ function readDataCenter(root: Root, tables: DecodeTables): Message {
   return {
     type: 'dataCenter',
     name: tables.string(root.texts(0) as number, CORE_LIMITS.siteNameBytesMax, 'texts'),
-    word: CENTER_MESSAGE_KINDS[root.number() - 1] ?? malformed(`number: ${root.number()}`),
+    kind: CENTER_MESSAGE_KINDS[root.number() - 1] ?? malformed(`number: ${root.number()}`),
     delta: readDelta(root, tables),
   }
 }

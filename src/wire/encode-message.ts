@@ -172,12 +172,12 @@ function addAbove(above: Uid | undefined): void {
 function encodeDataCenter(
   builder: Builder,
   tables: EncodeTables,
-  { type, name, word, delta }: DataCenterMessage,
+  { type, name, kind, delta }: DataCenterMessage,
 ): Uint8Array {
   const texts = Root.createTextsVector(builder, [tables.string(name, CORE_LIMITS.siteNameBytesMax)])
   return encodeDelta(builder, tables, type, delta, false, () => {
     Root.addTexts(builder, texts)
-    Root.addNumber(builder, CENTER_MESSAGE_KINDS.indexOf(word) + 1)
+    Root.addNumber(builder, CENTER_MESSAGE_KINDS.indexOf(kind) + 1)
   })
 }
 

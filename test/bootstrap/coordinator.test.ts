@@ -69,7 +69,9 @@ test('an operator names members to join through, or this node itself to found a 
     const node = new Alone({ requiredContactPoints: 9 })
     node.at(0, found(2))
     const seeds = [seed as Address]
-    expect(decisions(node.at(10, { type: 'told', seeds }))).toEqual([{ type: 'decided', decision, seeds }])
+    expect(decisions(node.at(10, { type: 'seedsGiven', seeds }))).toEqual([
+      { type: 'decided', decision, seeds },
+    ])
   }
 })
 

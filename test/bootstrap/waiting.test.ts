@@ -167,7 +167,7 @@ describe('the end', () => {
   })
 
   it('is a join if an operator names other nodes as well as this one', () => {
-    expect(rig().at(0, { type: 'told', seeds: [5, 6].map(addressOf) })).toBe('join,over')
+    expect(rig().at(0, { type: 'seedsGiven', seeds: [5, 6].map(addressOf) })).toBe('join,over')
     expect(rig({ newClusterEnabled: false }).node.answer(0).mayFound).toBe(false)
   })
 

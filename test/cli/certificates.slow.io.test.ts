@@ -65,7 +65,7 @@ describe('files that change', () => {
     const renewal = new CertificateRenewal(files, checkTls(first), {
       of: 'node',
       use: (tls) => monitor.replace(tls, () => seen.used.push(serialOf(tls))),
-      tell: (line) => seen.lines.push(humanLine(line)),
+      log: (line) => seen.lines.push(humanLine(line)),
     })
     seen.lines.length = 0
     const look = async (times: number) => {

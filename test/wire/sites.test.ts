@@ -21,11 +21,11 @@ const member: MemberEntry = {
   seq: 2,
 }
 
-it.each(CENTER_MESSAGE_KINDS)('the data centre message %s round-trips with its members’ sites', (word) => {
+it.each(CENTER_MESSAGE_KINDS)('the data centre message %s round-trips with its members’ sites', (kind) => {
   const message: Message = {
     type: 'dataCenter',
     name: 'eu',
-    word,
+    kind,
     delta: { ...EMPTY_DELTA, members: [member] },
   }
   expect(decodeMessage(encodeMessage(message))).toEqual({ ok: true, message })
@@ -35,7 +35,7 @@ it('an unknown data centre message is malformed', () => {
   const bytes = encodeMessage({
     type: 'dataCenter',
     name: 'eu',
-    word: 'shout' as 'hello',
+    kind: 'shout' as 'hello',
     delta: EMPTY_DELTA,
   })
   expect(decodeMessage(bytes)).toMatchObject({ ok: false, detail: 'number: 0' })

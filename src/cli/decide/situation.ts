@@ -145,8 +145,8 @@ export function given<T>(source: Fields, key: string, path: string, check: Check
 /** Parses `[observer, subject, status?]`. Both statuses count as unreachable. */
 export function accusation(member: Check<Uid>): Check<ObservedAccusation> {
   return (value, path) => {
-    const [observer, subject, said = 'Unreachable'] = list((part) => part)(value, path)
-    parseRecordStatus(said, `${path}[2]`)
+    const [observer, subject, statusName = 'Unreachable'] = list((part) => part)(value, path)
+    parseRecordStatus(statusName, `${path}[2]`)
     return { observer: member(observer, `${path}[0]`), subject: member(subject, `${path}[1]`) }
   }
 }

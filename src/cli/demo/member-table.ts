@@ -51,9 +51,9 @@ export function memberRows(states: readonly ClusterState[], departed: readonly D
 /** Ignores the member's own view, in which it is always reachable. */
 function verdict(states: readonly ClusterState[], uid: string): string {
   const others = states.filter((state) => state.self.uid !== uid)
-  const said = others.map((state) => state.members.find((m) => m.uid === uid)?.reachability)
+  const verdicts = others.map((state) => state.members.find((m) => m.uid === uid)?.reachability)
   for (const status of ['unreachable', 'stalled'] as const) {
-    const count = said.filter((s) => s === status).length
+    const count = verdicts.filter((s) => s === status).length
     if (count > 0) return `${status} (${count} of ${others.length})`
   }
   return 'reachable'

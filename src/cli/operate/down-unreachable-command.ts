@@ -48,23 +48,23 @@ async function downUnreachable(
     else print('there are no unreachable members to down; nothing changed')
     return
   }
-  const say = (text: string) => process.stderr.write(`${text}\n`)
-  say(`unreachable, ${open.length} of ${members.length}:`)
-  for (const member of open) say(`  ${nodeText(member)}, ${member.status}, uid ${member.uid}`)
+  const log = (text: string) => process.stderr.write(`${text}\n`)
+  log(`unreachable, ${open.length} of ${members.length}:`)
+  for (const member of open) log(`  ${nodeText(member)}, ${member.status}, uid ${member.uid}`)
   if (2 * open.length >= members.length)
-    say(
+    log(
       'That is half of the cluster or more. If they are still running, they may down this side too.' +
         (flags.force === true
           ? ' There would then be two clusters until they reconnect.'
           : ' Without a quorum they are not removed; --force overrides that.'),
     )
-  if (flags.force === true) say(`--force also overrides a missing quorum. ${OVERRIDE_RISK}`)
+  if (flags.force === true) log(`--force also overrides a missing quorum. ${OVERRIDE_RISK}`)
   if (flags.yes !== true) {
     if (!canAsk()) throw new OperatorError('nothing changed: repeat it with --yes to down them')
     await confirm('They are removed permanently, and can rejoin only as new incarnations. Down them?')
   }
   const downed =
-    flags.force === true ? await goOnWithout(client, unreachable) : await downAll(client, open, say)
+    flags.force === true ? await goOnWithout(client, unreachable) : await downAll(client, open, log)
   if (flags.json) print(JSON.stringify({ downed }))
   else if (flags.force === true)
     print(`${open.length} of ${open.length} declared down; the remaining members continue without them`)
@@ -83,11 +83,11 @@ async function goOnWithout(client: AgentClient, unreachable: readonly Member[]):
 async function downAll(
   client: AgentClient,
   members: readonly Member[],
-  say: (text: string) => void,
+  log: (text: string) => void,
 ): Promise<readonly Member[]> {
   const downed: Member[] = []
   for (const member of members) {
-    if (await downIfUnreachable(client, member, say)) downed.push(member)
+    if (await downIfUnreachable(client, member, log)) downed.push(member)
   }
   return downed
 }
@@ -96,7 +96,7 @@ async function downAll(
 async function downIfUnreachable(
   client: AgentClient,
   { uid }: Member,
-  say: (text: string) => void,
+  log: (text: string) => void,
 ): Promise<boolean> {
   try {
     await client.ask({ cmd: 'down', node: uid, onlyUnreachable: true })
@@ -104,7 +104,7 @@ async function downIfUnreachable(
   } catch (error) {
     const { code, message } = error as OperatorError
     if (code !== 'ERR_REACHABLE' && code !== 'ERR_SKEIN_NOT_MEMBER') throw error
-    say(message)
+    log(message)
     return false
   }
 }

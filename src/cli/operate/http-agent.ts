@@ -97,10 +97,10 @@ export class HttpAgent implements AgentClient {
   async #read(
     path: string,
     isIt: (answer: Json) => boolean,
-    tell: (answer: never) => ControlAnswer,
+    convert: (answer: never) => ControlAnswer,
   ): Promise<ControlAnswer> {
     const answer = await this.#client.request(path)
-    if (isIt(answer)) return tell(answer as never)
+    if (isIt(answer)) return convert(answer as never)
     throw this.#client.notSkeinError('its response has an unexpected format')
   }
 }

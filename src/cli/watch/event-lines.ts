@@ -10,16 +10,16 @@ export interface EventLine extends EventText {
 }
 
 /** Falls back to the type name for unknown events from a later release. */
-export function receivedText(told: EventJson): EventText {
-  const unknown: EventText = { level: 'info', text: String(told.type) }
+export function receivedText(json: EventJson): EventText {
+  const unknown: EventText = { level: 'info', text: String(json.type) }
   try {
-    return (eventText(eventOf(told)) as EventText | undefined) ?? unknown
+    return (eventText(eventOf(json)) as EventText | undefined) ?? unknown
   } catch {
     return unknown
   }
 }
 
-function eventOf(told: EventJson): ShellEvent {
-  const event = told as unknown as ShellEvent
+function eventOf(json: EventJson): ShellEvent {
+  const event = json as unknown as ShellEvent
   return event.type === 'broadcast' ? { ...event, bytes: Buffer.from(String(event.bytes), 'base64') } : event
 }

@@ -79,7 +79,7 @@ export class DetectionController {
     const { silenceMs } = this
     const { detection, observersMax, isSilenceGiven } = this.#options
     const fixed = isSilenceGiven ? 'given' : 'default'
-    const told: Omit<DetectionReport, 'why'> = {
+    const facts: Omit<DetectionReport, 'why'> = {
       ...(detection && { asked: detection.targets }),
       set: {
         intervalMs,
@@ -98,7 +98,7 @@ export class DetectionController {
         { intervalMs, silenceMs },
       ),
     }
-    return { why: detectionText(told), ...told }
+    return { why: detectionText(facts), ...facts }
   }
 
   #lookLater(): void {

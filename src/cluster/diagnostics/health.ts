@@ -28,12 +28,12 @@ export function whyNotReady({ self, fenced, formed }: ClusterState): string | un
 }
 
 export class HealthWatch {
-  #said = 'it looks for one'
+  #lastEventText = 'it looks for one'
 
   constructor(hub: EventHub) {
     for (const type of ABSENCES)
       hub.on(type, (event) => {
-        this.#said = eventText(event).text
+        this.#lastEventText = eventText(event).text
       })
   }
 
@@ -41,7 +41,9 @@ export class HealthWatch {
   of(state: ClusterState | undefined, fault: string | undefined): Health {
     if (state === undefined) return { ready: false, why: ENDED }
     const why =
-      state.members.length > 0 ? (whyNotReady(state) ?? fault) : `this node is in no cluster: ${this.#said}`
+      state.members.length > 0
+        ? (whyNotReady(state) ?? fault)
+        : `this node is in no cluster: ${this.#lastEventText}`
     return why === undefined ? { ready: true } : { ready: false, why }
   }
 }

@@ -389,8 +389,8 @@ export class Incarnation {
       if (this.#ending !== undefined) continue
       this.#joinDeadline.note(event)
       this.#holder.beats.note(event)
-      const told = shellEventOf(event)
-      if (told !== undefined) this.#holder.hub.publish(told)
+      const shellEvent = shellEventOf(event)
+      if (shellEvent !== undefined) this.#holder.hub.publish(shellEvent)
     }
     if (this.#ending === undefined) this.#driver.receive(batch)
   }

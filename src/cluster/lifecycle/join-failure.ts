@@ -63,8 +63,8 @@ export class SeedOutcomes {
 
   /** Every seed that was reached failed authentication, so other advice would mislead. */
   get isLockedOut(): boolean {
-    const words = this.#seeds.flatMap((seed) => this.#last.get(formatAddress(seed)) ?? [])
-    return words.length > 0 && words.every((word) => word.locksOut === true)
+    const outcomes = this.#seeds.flatMap((seed) => this.#last.get(formatAddress(seed)) ?? [])
+    return outcomes.length > 0 && outcomes.every((outcome) => outcome.locksOut === true)
   }
 
   /** Whether the seed rejected the latest handshake. */

@@ -95,7 +95,7 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
     const owed = owedTo('all')
     if (owed.length === 0) return
     logger.warn(
-      { topics: [...new Set(owed)].slice(0, RUNTIME_LIMITS.owedTopicsTold) },
+      { topics: [...new Set(owed)].slice(0, RUNTIME_LIMITS.owedTopicsLogged) },
       `${owed.length} incoming requests and streams were not answered in time; the node exits, and they fail`,
     )
   })

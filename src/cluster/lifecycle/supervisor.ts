@@ -74,7 +74,7 @@ export class Supervisor {
   readonly #options: ResolvedOptions
   readonly #nodeId: string
   readonly #parts: NodeParts
-  readonly #staying: SupervisedNode
+  readonly #node: SupervisedNode
   readonly #holder: Holder
   readonly #lifecycle: NodeLifecycle
   readonly #sums = new CounterSums()
@@ -94,11 +94,11 @@ export class Supervisor {
   #address: Address | undefined
   #tls: TlsOptions | undefined
 
-  constructor(options: ResolvedOptions, identity: NodeIdentity, parts: NodeParts, staying: SupervisedNode) {
+  constructor(options: ResolvedOptions, identity: NodeIdentity, parts: NodeParts, node: SupervisedNode) {
     this.#options = options
     this.#nodeId = identity.nodeId
     this.#parts = parts
-    this.#staying = staying
+    this.#node = node
     this.#tls = options.tls
     this.#lifecycle = new NodeLifecycle(options, {
       clock: parts.clock,
@@ -206,32 +206,32 @@ export class Supervisor {
   }
 
   #makeHolder(): Holder {
-    const staying = this.#staying
+    const node = this.#node
     const state = () => this.state
     const isNew = () => !this.#lifecycle.hasJoined
     return {
-      hub: staying.hub,
-      topics: staying.topics,
-      beats: staying.beats,
-      certificateNote: staying.certificateNote,
+      hub: node.hub,
+      topics: node.topics,
+      beats: node.beats,
+      certificateNote: node.certificateNote,
       get state() {
         return state()
       },
       get isNew() {
         return isNew()
       },
-      takeSetup: () => staying.takeSetup(),
-      factsOf: (self) => ({ ...staying.factsOf(self), ...this.#lifecycle.inherited }),
-      findSeeds: (self, seeker) => staying.findSeeds(self, seeker),
+      takeSetup: () => node.takeSetup(),
+      factsOf: (self) => ({ ...node.factsOf(self), ...this.#lifecycle.inherited }),
+      findSeeds: (self, seeker) => node.findSeeds(self, seeker),
       noted: (event) => this.#note(event),
-      finishWork: () => staying.finishWork(),
+      finishWork: () => node.finishWork(),
       entered: () => this.#entered(),
       ended: (ending) => this.#ended(ending),
     }
   }
 
   #note(event: ClusterEvent): void {
-    this.#staying.noted(event)
+    this.#node.noted(event)
     if (changesLastMembers(event)) this.#lifecycle.membersChanged()
   }
 
@@ -239,14 +239,14 @@ export class Supervisor {
     this.#lifecycle.entered()
     this.#admission.resolve()
     if (this.#isFirst) return
-    this.#staying.hub.publish({ type: 'rejoined', self: this.state.self })
+    this.#node.hub.publish({ type: 'rejoined', self: this.state.self })
     const { members } = this.state
-    for (const node of this.#staying.watches.restoreAfterRejoin(members))
-      this.#staying.hub.publish({ type: 'terminated', node, cause: 'downed' })
+    for (const node of this.#node.watches.restoreAfterRejoin(members))
+      this.#node.hub.publish({ type: 'terminated', node, cause: 'downed' })
   }
 
   #ended(ending: Ending): void {
-    this.#staying.stopWork()
+    this.#node.stopWork()
     this.#address = this.#current.address ?? this.#address
     const rejoin = this.#lifecycle.ended(ending, !this.#isToEnd && this.#parts.again !== undefined)
     if (rejoin === undefined) this.#finish(ending)
@@ -269,11 +269,11 @@ export class Supervisor {
     this.#closing.add(last)
     this.#current = next
     this.#isFirst = false
-    this.#staying.moveTo(next)
+    this.#node.moveTo(next)
     const { reason, detail: known, error } = ending
     const detail = known === '' && error !== undefined ? attemptText(error) : known
-    this.#staying.hub.publish({ type: 'rejoining', reason, detail, uid, delayMs })
-    this.#staying.hub.switchIncarnation(uid, this.state)
+    this.#node.hub.publish({ type: 'rejoining', reason, detail, uid, delayMs })
+    this.#node.hub.switchIncarnation(uid, this.state)
     const ended = last.closed.then(() => {
       this.#closing.delete(last)
       this.#sums.add(last.counters())
@@ -288,7 +288,7 @@ export class Supervisor {
 
   #finish({ reason, detail: known, error }: Ending): void {
     const detail = reason === 'downed' ? `${known}; restart it to join as a new incarnation` : known
-    this.#ending = this.#staying.outcomeOf({ reason, detail })
+    this.#ending = this.#node.outcomeOf({ reason, detail })
     this.#startTimer?.cancel()
     // Has no effect if the join has completed.
     this.#admission.reject(error ?? this.#closedError())
@@ -297,9 +297,9 @@ export class Supervisor {
 
   async #close(closed: Closed): Promise<void> {
     await Promise.all([this.#before, this.#current.closed, this.#parts.lastMembers?.settled?.()])
-    this.#staying.hub.publish({ type: 'closed', ...closed })
-    this.#staying.hub.end()
-    this.#staying.watches.close()
+    this.#node.hub.publish({ type: 'closed', ...closed })
+    this.#node.hub.end()
+    this.#node.watches.close()
     this.#closed.resolve(closed)
   }
 

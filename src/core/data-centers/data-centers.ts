@@ -176,19 +176,19 @@ export class DataCenters {
     })
   }
 
-  private receive(from: Uid, { name, word, delta }: DataCenterMessage): void {
+  private receive(from: Uid, { name, kind, delta }: DataCenterMessage): void {
     const link = this.links.get(from)
     if (link === undefined) return this.context.drop(from, 'staleSession')
     this.isDirty = true
     if (link.center === undefined) this.identify(link, name)
-    if (word === 'hello')
+    if (kind === 'hello')
       for (const entry of delta.members) this.centerOf(entry.site?.dataCenter)?.hint(entry)
     if (!this.isRemote(from)) return
-    if (word === 'follow' || word === 'unfollow') link.sent = word === 'follow' ? 'nothing' : undefined
+    if (kind === 'follow' || kind === 'unfollow') link.sent = kind === 'follow' ? 'nothing' : undefined
     // Ignore a suspected node. This may be its last message, and no second suspicion would report that.
     const center = link.isAsked && !this.silent.has(from) ? this.remotes.get(name) : undefined
-    if (word === 'members') center?.receiveMembers(link.peer, delta)
-    else if (word === 'changes') center?.receiveChanges(from, delta)
+    if (kind === 'members') center?.receiveMembers(link.peer, delta)
+    else if (kind === 'changes') center?.receiveChanges(from, delta)
   }
 
   private identify(link: CenterLink, name: string): void {
@@ -214,8 +214,8 @@ export class DataCenters {
     return remotes.get(name)
   }
 
-  private send(to: Uid, word: DataCenterMessage['word'], delta: Delta = EMPTY_DELTA): void {
-    this.context.send(to, { type: 'dataCenter', name: this.name, word, delta })
+  private send(to: Uid, kind: DataCenterMessage['kind'], delta: Delta = EMPTY_DELTA): void {
+    this.context.send(to, { type: 'dataCenter', name: this.name, kind, delta })
   }
 
   private sendHello(uid: Uid): void {

@@ -263,12 +263,12 @@ export class Admission {
     const { size } = this.joiners
     const batchSize = size + this.expected.size
     if (this.expected.size > 0 && batchSize >= LARGE_FROM_MEMBERS) {
-      const patienceMs = WELCOME_WAIT_MS + this.expected.size * PACE.crowdMs + this.context.worstLagMs * 2
+      const quietMs = WELCOME_WAIT_MS + this.expected.size * PACE.crowdMs + this.context.worstLagMs * 2
       const longestMs = Math.min(
         LARGE_BATCH_WAIT_MS,
         this.context.settings.joinTimeoutMs * ANSWER_TIMEOUT_SHARE,
       )
-      return Math.min(this.newestMs + patienceMs, this.batchSinceMs + longestMs)
+      return Math.min(this.newestMs + quietMs, this.batchSinceMs + longestMs)
     }
     // In a large cluster, a joiner that misses the batch costs every member a second epoch.
     const affected = this.expected.size + (this.context.isLarge ? this.context.currentMembers().length : 0)

@@ -28,7 +28,7 @@ export class InitialMembers {
     for (const uid of silent) if (!silentSinceMs.has(uid)) silentSinceMs.set(uid, context.nowMs)
     for (const [uid, sinceMs] of silentSinceMs) {
       const member = context.state.currentMember(uid)
-      if (member === undefined || context.nowMs < sinceMs + this.patienceMs()) continue
+      if (member === undefined || context.nowMs < sinceMs + this.silenceMsMax()) continue
       // This applies to a replaced founder too, because its removal needs its own vote.
       if (this.epochs.isAwaited(member) || context.voters.counts(member)) return this.startOver(member)
       const decides =
@@ -45,7 +45,7 @@ export class InitialMembers {
 
   nextDeadline(): number | undefined {
     if (this.silentSinceMs.size === 0) return undefined
-    const ends = [...this.silentSinceMs.values()].map((sinceMs) => sinceMs + this.patienceMs())
+    const ends = [...this.silentSinceMs.values()].map((sinceMs) => sinceMs + this.silenceMsMax())
     return earliest(...ends.filter((at) => at > this.context.nowMs))
   }
 
@@ -58,7 +58,7 @@ export class InitialMembers {
     return new Set([...unreachable, ...marked.map(({ uid }) => uid)])
   }
 
-  private patienceMs(): number {
+  private silenceMsMax(): number {
     const { downing, joinTimeoutMs } = this.context.settings
     return downing.stableAfterMs === 0 ? joinTimeoutMs : downing.stableAfterMs
   }

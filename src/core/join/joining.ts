@@ -70,7 +70,7 @@ export class Joining {
   /** Earlier targets, and when each was last heard. They may still admit this node. */
   private readonly formerTargets = new Map<Uid, number>()
   /** The time from which `joinTimeoutMs` counts. */
-  private patienceMs = 0
+  private timeoutFromMs = 0
   /** The request includes the configuration digest. */
   private checked = true
   /** The join does not time out before this, so that a pending request can be answered. */
@@ -101,7 +101,7 @@ export class Joining {
       this.phase = 'seeking'
       this.startedMs = nowMs
       this.context.dates.start(nowMs)
-      this.patienceMs = nowMs
+      this.timeoutFromMs = nowMs
       this.retryAtMs = nowMs + settings.joinRetryMs
       this.founding.start()
       this.formation.wait.start()
@@ -128,11 +128,11 @@ export class Joining {
     this.founding.discountPause(gapMs)
     // Otherwise it would read the queued acks, request admission and time out in one step.
     if (gapMs >= this.context.settings.fenceAfterMs)
-      this.patienceMs = Math.min(this.context.nowMs, this.patienceMs + gapMs)
+      this.timeoutFromMs = Math.min(this.context.nowMs, this.timeoutFromMs + gapMs)
   }
 
   /** The content of this non-member's `initJoinNack`. */
-  tell(): { readonly named: Uid; readonly remembers?: boolean } {
+  nackContent(): { readonly named: Uid; readonly remembers?: boolean } {
     const named = this.hearsMember && !this.isClosing ? NO_UID : this.founding.lowestCandidate()
     const remembers = this.context.settings.lastMembers.some(({ isFormer }) => isFormer !== true)
     return { named, ...(remembers && { remembers }) }
@@ -205,9 +205,9 @@ export class Joining {
     if (uid !== this.target || this.phase !== 'asking') return
     if (this.isPlaceHeld && !this.wasExtended) {
       // Removing the predecessor closes the link, so this node may have been admitted.
-      const { patienceMs } = this
+      const { timeoutFromMs } = this
       this.allowForAnswer()
-      this.wasExtended = this.patienceMs > patienceMs
+      this.wasExtended = this.timeoutFromMs > timeoutFromMs
     }
     this.seekAgain()
   }
@@ -245,7 +245,7 @@ export class Joining {
   private allowForAnswer(): void {
     const { nowMs, settings } = this.context
     this.answerDueMs = nowMs + Math.min(settings.joinRetryMs, settings.joinTimeoutMs * ANSWER_TIMEOUT_SHARE)
-    this.patienceMs = Math.max(this.patienceMs, this.answerDueMs - settings.joinTimeoutMs)
+    this.timeoutFromMs = Math.max(this.timeoutFromMs, this.answerDueMs - settings.joinTimeoutMs)
   }
 
   /**
@@ -258,7 +258,7 @@ export class Joining {
     const asked = this.linked.get(this.target as Uid)
     if (asked === undefined || settings.clusterAt.some((at) => sameAddress(at, asked.address)))
       return undefined
-    if (nowMs < this.patienceMs + settings.joinTimeoutMs / 2) return undefined
+    if (nowMs < this.timeoutFromMs + settings.joinTimeoutMs / 2) return undefined
     return this.linked.get(this.otherOffer)?.address
   }
 
@@ -270,18 +270,18 @@ export class Joining {
     return this.context.nowMs >= this.asked.atMs + CLUSTER_GONE_MS
   }
 
-  nack(from: Uid, word: Extract<Message, { type: 'initJoinNack' }>): void {
+  nack(from: Uid, message: Extract<Message, { type: 'initJoinNack' }>): void {
     const peer = this.linked.get(from)
     if (peer === undefined || this.done) return
     if (from === this.target) {
       this.asked = undefined
       this.seekAgain()
     }
-    this.isClosing = word.reason === 'closing'
+    this.isClosing = message.reason === 'closing'
     if (this.isClosing) this.speaks(from)
     else {
       this.members.delete(from)
-      peer.answer = { ...word, atMs: this.context.nowMs }
+      peer.answer = { ...message, atMs: this.context.nowMs }
       peer.unanswered = 0
       this.founding.heard(peer)
     }
@@ -389,8 +389,8 @@ export class Joining {
     if (this.done) this.orphanedJoiner.tick(this.startedMs)
     if (this.phase !== 'seeking' && this.phase !== 'asking') return
     const { nowMs, settings } = this.context
-    if (this.isTimeoutSuspended) this.patienceMs = nowMs
-    if (nowMs >= this.patienceMs + settings.joinTimeoutMs) {
+    if (this.isTimeoutSuspended) this.timeoutFromMs = nowMs
+    if (nowMs >= this.timeoutFromMs + settings.joinTimeoutMs) {
       this.context.end('joinTimeout', this.describeContacts())
       return
     }
@@ -437,7 +437,7 @@ export class Joining {
     if (this.phase === 'idle') return undefined
     return earliest(
       this.retryAtMs,
-      this.patienceMs + settings.joinTimeoutMs,
+      this.timeoutFromMs + settings.joinTimeoutMs,
       this.phase === 'seeking' ? this.founding.nextDeadline() : undefined,
       this.memberGoneMs > this.context.nowMs ? this.memberGoneMs : undefined,
     )

@@ -2,6 +2,10 @@
  * Merges clusters of the same name and deployment (F5, `cluster-identity.ts`). When members of two clusters
  * connect (`cluster-search.ts`), they exchange cluster cards. Both sides compute which cluster yields
  * (`lineage.ts`). Its members stop their work, and join the other as new incarnations.
+ *
+ * A lineage identifies a cluster, and has its peak size. A card has the lineage, a digest of the configuration
+ * and the leader's address. Each contact has one of three outcomes: this cluster `yields`, it `waits` for the
+ * other to yield, or it `stays` because the two cannot merge.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -36,12 +40,12 @@ interface Contact {
   card: ClusterCard
   /** When its latest card arrived. */
   heardMs: number
-  greetedMs: number
+  cardSentMs: number
   /** Since when its cluster outranks this one. */
-  behindMs?: number | undefined
+  outrankedSinceMs?: number | undefined
 }
 
-interface Judgement {
+interface Decision {
   readonly outcome: OtherCluster['outcome']
   readonly why: string
 }
@@ -53,22 +57,22 @@ export class ClusterMerge {
   /** Linked members of other clusters. */
   private readonly contacts = new Map<Uid, Contact>()
   /** Members that were admitted here, but missed the welcome and belong to another cluster. */
-  private readonly elsewhere = new Set<Uid>()
+  private readonly inOtherCluster = new Set<Uid>()
   /** When each peer was last sent a card in reply. */
   private readonly answeredMs = new Map<Uid, number>()
   /** By lineage: the outcome that was last published, and when the cluster was last heard. */
-  private readonly told = new Map<string, { outcome: OtherCluster['outcome']; heardMs: number }>()
+  private readonly reported = new Map<string, { outcome: OtherCluster['outcome']; heardMs: number }>()
   private readonly mutualRemoval: MutualRemoval
   private readonly sameLineage: SameLineage
   readonly identity: ClusterIdentity
   readonly search: ClusterSearch
-  private list: readonly OtherCluster[] = []
+  private otherClusters: readonly OtherCluster[] = []
   /** The latest card of a node that is the only remainder of its cluster. */
-  private over: { readonly by: Uid; readonly lineage: Lineage; readonly atMs: number } | undefined
+  private endReport: { readonly by: Uid; readonly lineage: Lineage; readonly atMs: number } | undefined
   private leftOverMs: number | undefined
   private yieldingSinceMs: number | undefined
   /** The lineages that this node has recently announced. Other clusters may be yielding to them. */
-  private claims: readonly { readonly lineage: Lineage; readonly untilMs: number }[] = []
+  private announcements: readonly { readonly lineage: Lineage; readonly untilMs: number }[] = []
   private readonly configuration: Digest
 
   /** `isFenced`: this node may have been removed without knowing it. */
@@ -98,7 +102,7 @@ export class ClusterMerge {
 
   /** The other clusters in contact with this node. Returns the same array until it changes. */
   others(): readonly OtherCluster[] {
-    return this.list
+    return this.otherClusters
   }
 
   /** Any linked member of another cluster, whether or not the two have been compared yet. */
@@ -112,10 +116,11 @@ export class ClusterMerge {
     return this.isLeftOver && lineage !== undefined ? { ...lineage, peak: 0 } : lineage
   }
 
+  /** This node is fenced, and every other member is down or has joined another cluster. */
   get isLeftOver(): boolean {
     const { context } = this
     const isGone = ({ uid, status }: MemberEntry): boolean =>
-      uid === context.self || status === 'down' || this.elsewhere.has(uid)
+      uid === context.self || status === 'down' || this.inOtherCluster.has(uid)
     return this.isFenced() && context.currentMembers().every(isGone)
   }
 
@@ -133,7 +138,7 @@ export class ClusterMerge {
     const { self } = this.context
     const { lineage } = this
     const leader = this.leader()
-    if (lineage !== undefined) this.claim(lineage)
+    if (lineage !== undefined) this.noteAnnounced(lineage)
     return {
       ...(lineage && { lineage }),
       configuration: this.configuration,
@@ -145,40 +150,44 @@ export class ClusterMerge {
     this.context.send(to, { type: 'initJoinAck', ...this.card(), evidence: this.identity.evidenceFor(to) })
   }
 
-  private claim(lineage: Lineage): void {
+  private noteAnnounced(lineage: Lineage): void {
     const { nowMs } = this.context
-    const others = this.claims.filter((one) => nowMs < one.untilMs && !isSameCluster(one.lineage, lineage))
-    this.claims = [...others, { lineage, untilMs: nowMs + YIELD_WAIT_MS }]
+    const others = this.announcements.filter(
+      (one) => nowMs < one.untilMs && !isSameCluster(one.lineage, lineage),
+    )
+    this.announcements = [...others, { lineage, untilMs: nowMs + YIELD_WAIT_MS }]
   }
 
-  private hasClaimedMore(lineage: Lineage): boolean {
-    return this.claims.some((one) => this.context.nowMs < one.untilMs && shouldYield(lineage, one.lineage))
+  private hasAnnouncedHigher(lineage: Lineage): boolean {
+    return this.announcements.some(
+      (one) => this.context.nowMs < one.untilMs && shouldYield(lineage, one.lineage),
+    )
   }
 
   /** Handles the cluster card of a peer. */
-  hear(peer: UniqueAddress, card: ClusterCard): void {
+  receiveCard(peer: UniqueAddress, card: ClusterCard): void {
     const { context } = this
     if (!context.isMember) return
     if (card.lineage !== undefined && this.isOwn(peer.uid, card.lineage)) {
       this.contacts.delete(peer.uid)
-      this.elsewhere.delete(peer.uid)
+      this.inOtherCluster.delete(peer.uid)
       if (context.state.members.has(peer.uid)) return
-      const isUndisputed = !this.isFenced() && !this.isYielding && this.list.length === 0
-      this.sameLineage.hear(peer.uid, card.leader, this.leads && isUndisputed)
+      const isUndisputed = !this.isFenced() && !this.isYielding && this.otherClusters.length === 0
+      this.sameLineage.receiveCard(peer.uid, card.leader, this.leads && isUndisputed)
       // The other cluster may know no address of this one.
       return this.answer(peer.uid)
     }
     if (context.state.members.has(peer.uid)) {
       // It was admitted here, but founded or joined another cluster before the welcome arrived.
       if (card.lineage !== undefined) {
-        this.elsewhere.add(peer.uid)
+        this.inOtherCluster.add(peer.uid)
         this.answer(peer.uid)
       }
-      if (!this.isAhead(card)) return
+      if (!this.isOutrankedBy(card)) return
     }
     const known = this.contacts.get(peer.uid)
     const { nowMs } = context
-    if (card.lineage?.peak === 0) this.over = { by: peer.uid, lineage: card.lineage, atMs: nowMs }
+    if (card.lineage?.peak === 0) this.endReport = { by: peer.uid, lineage: card.lineage, atMs: nowMs }
     if (known !== undefined) {
       known.card = card
       known.heardMs = nowMs
@@ -195,26 +204,27 @@ export class ClusterMerge {
   }
 
   /** Handles an ack meant for joiners. If it names another founder, starts an exchange of cards. */
-  hearOf({ uid }: UniqueAddress, founder: Uid): void {
+  receiveJoinAck({ uid }: UniqueAddress, founder: Uid): void {
     if (this.context.isMember && founder !== this.context.state.lineage?.founder) this.answer(uid)
   }
 
   /** Whether that cluster outranks this one. */
-  private isAhead({ lineage }: ClusterCard): boolean {
+  private isOutrankedBy({ lineage }: ClusterCard): boolean {
     const own = this.lineage
     return own !== undefined && lineage !== undefined && shouldYield(own, lineage)
   }
 
   /** Whether a member of this cluster keeps sending the card of a higher-ranking one. */
-  private isElsewhere(uid: Uid | undefined): boolean {
+  private isInHigherCluster(uid: Uid | undefined): boolean {
     const contact = uid === undefined ? undefined : this.contacts.get(uid)
-    return contact !== undefined && this.isAhead(contact.card) && this.isOld(contact)
+    return contact !== undefined && this.isOutrankedBy(contact.card) && this.isOld(contact)
   }
 
   private isOld({ sinceMs }: Contact): boolean {
     return this.context.nowMs >= sinceMs + FOREIGN_AFTER_MS
   }
 
+  /** Sends this cluster's card, at most once per interval to each peer. */
   answer(uid: Uid): void {
     const { context } = this
     if (!context.isMember || this.isInDoubt || this.isYielding) return
@@ -249,7 +259,7 @@ export class ClusterMerge {
     this.answeredMs.delete(uid)
     this.sameLineage.forget(uid)
     this.contacts.delete(uid)
-    this.elsewhere.delete(uid)
+    this.inOtherCluster.delete(uid)
   }
 
   /**
@@ -258,7 +268,7 @@ export class ClusterMerge {
    */
   evaluate(isDowningDue = false): void {
     this.search.evaluate()
-    this.judge()
+    this.decide()
     const { context } = this
     const { yieldsTo } = context.state
     if (context.ended || yieldsTo.length === 0) return
@@ -270,10 +280,10 @@ export class ClusterMerge {
   nextDeadline(): number | undefined {
     const { nowMs } = this.context
     const ends: number[] = []
-    for (const { greetedMs, sinceMs } of this.contacts.values())
-      ends.push(greetedMs + CARD_INTERVAL_MS, sinceMs + FOREIGN_AFTER_MS)
+    for (const { cardSentMs, sinceMs } of this.contacts.values())
+      ends.push(cardSentMs + CARD_INTERVAL_MS, sinceMs + FOREIGN_AFTER_MS)
     // An announcement of the current lineage delays nothing.
-    for (const { lineage, untilMs } of this.claims)
+    for (const { lineage, untilMs } of this.announcements)
       if (this.contacts.size > 0 && !isSameCluster(lineage, this.context.state.lineage)) ends.push(untilMs)
     if (this.leftOverMs !== undefined && this.contacts.size > 0) ends.push(this.leftOverMs + CARD_INTERVAL_MS)
     if (this.yieldingSinceMs !== undefined) ends.push(this.yieldingSinceMs + YIELD_WAIT_MS)
@@ -288,55 +298,56 @@ export class ClusterMerge {
     return this.leader()?.uid === this.context.self
   }
 
-  private judge(): void {
+  /** Decides the outcome for each contact, reports it, and starts to yield if this cluster must. */
+  private decide(): void {
     const { context } = this
     this.leftOverMs = this.isLeftOver ? (this.leftOverMs ?? context.nowMs) : undefined
-    const list: OtherCluster[] = []
+    const otherClusters: OtherCluster[] = []
     for (const contact of [...this.contacts.values()]) {
       const { peer, card } = contact
       if (context.state.members.has(peer.uid)) {
         // It is a member here, and stays a contact only while it sends the other cluster's card.
-        if (!this.isAhead(card) || context.nowMs >= contact.heardMs + FOREIGN_AFTER_MS)
+        if (!this.isOutrankedBy(card) || context.nowMs >= contact.heardMs + FOREIGN_AFTER_MS)
           this.contacts.delete(peer.uid)
-        if (!this.isElsewhere(peer.uid)) continue
+        if (!this.isInHigherCluster(peer.uid)) continue
       }
-      const judgement = this.isInDoubt && !this.hasNothingToLose(card) ? undefined : this.judgementOf(contact)
-      if (judgement === undefined) continue
-      const other: OtherCluster = { ...peer, lineage: card.lineage, ...judgement }
-      list.push(other)
-      this.tell(other)
-      this.greet(contact)
-      if (judgement.outcome === 'yields')
-        this.yieldTo([card.leader, peer.address], this.isLeaderLate(contact))
+      const decision = this.isInDoubt && !this.hasNothingToLose(card) ? undefined : this.decisionFor(contact)
+      if (decision === undefined) continue
+      const other: OtherCluster = { ...peer, lineage: card.lineage, ...decision }
+      otherClusters.push(other)
+      this.report(other)
+      this.repeatCard(contact)
+      if (decision.outcome === 'yields') this.yieldTo([card.leader, peer.address], this.isLeaderLate(contact))
       if (context.ended) return
     }
-    const outcast = this.mutualRemoval.outcast()
-    if (outcast !== undefined && context.settings.yieldsToOthers) {
-      this.tell(outcast)
-      return this.moveTo([outcast.address])
+    const removingCluster = this.mutualRemoval.removingCluster()
+    if (removingCluster !== undefined && context.settings.yieldsToOthers) {
+      this.report(removingCluster)
+      return this.moveTo([removingCluster.address])
     }
-    const estranged = this.mutualRemoval.judge()
-    if (estranged !== undefined) {
-      const other = context.settings.yieldsToOthers ? estranged : { ...estranged, outcome: 'stays' as const }
-      list.push(other)
-      this.tell(other)
-      if (other.outcome === 'yields') this.yieldTo(this.mutualRemoval.whereabouts())
+    const otherSide = this.mutualRemoval.decide()
+    if (otherSide !== undefined) {
+      const other = context.settings.yieldsToOthers ? otherSide : { ...otherSide, outcome: 'stays' as const }
+      otherClusters.push(other)
+      this.report(other)
+      if (other.outcome === 'yields') this.yieldTo(this.mutualRemoval.otherAddresses())
       if (context.ended) return
     }
     // The other cluster's leader decides, so it needs this cluster's card.
     const leaders = [...this.contacts.values()].flatMap(({ card }) => card.leader ?? [])
     context.dialTargets.setTargets('meeting', [...(this.leads ? leaders : []), ...this.sameLineage.leaders()])
-    if (!isSameList(list, this.list)) this.list = list
+    if (!isSameList(otherClusters, this.otherClusters)) this.otherClusters = otherClusters
   }
 
   /** No member is up, and none is reachable that could unfence this node. */
   private hasNothingToLose(card: ClusterCard): boolean {
     const { context } = this
     const isLost = ({ uid }: MemberEntry) => uid === context.self || context.isUnreachable(uid)
-    return !context.formed && this.isAhead(card) && context.currentMembers().every(isLost)
+    return !context.formed && this.isOutrankedBy(card) && context.currentMembers().every(isLost)
   }
 
-  private judgementOf(contact: Contact): Judgement | undefined {
+  /** Undefined while it is too early to decide. */
+  private decisionFor(contact: Contact): Decision | undefined {
     const { card } = contact
     const { context } = this
     const own = this.lineage
@@ -363,15 +374,15 @@ export class ClusterMerge {
     return this.compare(contact, own, card.lineage)
   }
 
-  private compare(contact: Contact, own: Lineage, other: Lineage): Judgement | undefined {
+  private compare(contact: Contact, own: Lineage, other: Lineage): Decision | undefined {
     const { nowMs } = this.context
     const yields = shouldYield(own, other)
-    contact.behindMs = yields ? (contact.behindMs ?? nowMs) : undefined
-    if (!yields) this.claim(own)
+    contact.outrankedSinceMs = yields ? (contact.outrankedSinceMs ?? nowMs) : undefined
+    if (!yields) this.noteAnnounced(own)
     // The lineage has just changed, and the other cluster may be yielding to the previous one.
-    if (yields && this.hasClaimedMore(other) && !this.isLeftOver) return undefined
-    if (yields && this.isOvertaken(contact)) return void this.greet(contact)
-    if (yields && this.isSaidToBeOver(contact)) return void this.greet(contact)
+    if (yields && this.hasAnnouncedHigher(other) && !this.isLeftOver) return undefined
+    if (yields && this.isCardOutdated(contact)) return void this.repeatCard(contact)
+    if (yields && this.isReportedEnded(contact)) return void this.repeatCard(contact)
     return yields
       ? {
           outcome: 'yields',
@@ -386,7 +397,7 @@ export class ClusterMerge {
   }
 
   /** The card predates the end of this cluster's other members. Its sender may have yielded since. */
-  private isOvertaken({ heardMs }: Contact): boolean {
+  private isCardOutdated({ heardMs }: Contact): boolean {
     const { leftOverMs } = this
     return (
       leftOverMs !== undefined && heardMs < leftOverMs && this.context.nowMs < leftOverMs + CARD_INTERVAL_MS
@@ -394,36 +405,41 @@ export class ClusterMerge {
   }
 
   /** Another member of that cluster has reported its end, so this card may be stale. */
-  private isSaidToBeOver({ peer, card }: Contact): boolean {
-    const { over } = this
-    if (over === undefined || over.by === peer.uid || this.context.nowMs >= over.atMs + YIELD_WAIT_MS)
+  private isReportedEnded({ peer, card }: Contact): boolean {
+    const { endReport } = this
+    if (
+      endReport === undefined ||
+      endReport.by === peer.uid ||
+      this.context.nowMs >= endReport.atMs + YIELD_WAIT_MS
+    )
       return false
-    return isSameCluster(over.lineage, card.lineage)
+    return isSameCluster(endReport.lineage, card.lineage)
   }
 
   /** The leader may never get the card, for example if the other cluster has quarantined it. */
-  private isLeaderLate({ behindMs }: Contact): boolean {
-    return behindMs !== undefined && this.context.nowMs >= behindMs + 2 * YIELD_WAIT_MS
+  private isLeaderLate({ outrankedSinceMs }: Contact): boolean {
+    return outrankedSinceMs !== undefined && this.context.nowMs >= outrankedSinceMs + 2 * YIELD_WAIT_MS
   }
 
-  private tell(other: OtherCluster): void {
+  private report(other: OtherCluster): void {
     const { uid, nodeId, address, lineage, outcome, why } = other
     const key = lineage === undefined ? 'unknown' : `${lineage.founder} ${lineage.generation}`
-    const before = this.told.get(key)
-    const isNews = before?.outcome !== outcome || this.context.nowMs >= before.heardMs + REPORT_AGAIN_MS
-    this.told.delete(key)
-    this.told.set(key, { outcome, heardMs: this.context.nowMs })
-    for (const old of this.told.keys()) if (this.told.size > CONTACTS_MAX) this.told.delete(old)
-    if (isNews)
+    const before = this.reported.get(key)
+    const shouldPublish =
+      before?.outcome !== outcome || this.context.nowMs >= before.heardMs + REPORT_AGAIN_MS
+    this.reported.delete(key)
+    this.reported.set(key, { outcome, heardMs: this.context.nowMs })
+    for (const old of this.reported.keys()) if (this.reported.size > CONTACTS_MAX) this.reported.delete(old)
+    if (shouldPublish)
       this.context.publish({ type: 'otherCluster', by: { uid, nodeId, address }, lineage, outcome, why })
   }
 
   /** A yielding cluster must not attract a lower-ranking one, which may be the remainder of its target. */
-  private greet(contact: Contact): void {
+  private repeatCard(contact: Contact): void {
     const { context } = this
-    if (context.nowMs < contact.greetedMs + CARD_INTERVAL_MS) return
-    contact.greetedMs = context.nowMs
-    if (this.isYielding && !this.isAhead(contact.card))
+    if (context.nowMs < contact.cardSentMs + CARD_INTERVAL_MS) return
+    contact.cardSentMs = context.nowMs
+    if (this.isYielding && !this.isOutrankedBy(contact.card))
       context.send(contact.peer.uid, { type: 'initJoinNack', reason: 'closing' })
     else this.sendCard(contact.peer.uid)
   }
@@ -437,7 +453,7 @@ export class ClusterMerge {
     const addresses = there.flatMap((address) => address ?? [])
     if (context.currentMembers().length === 1 || this.isLeftOver) this.moveTo(addresses)
     else if (
-      (this.leads || isLeaderLate || this.isElsewhere(this.leader()?.uid)) &&
+      (this.leads || isLeaderLate || this.isInHigherCluster(this.leader()?.uid)) &&
       context.state.yieldsTo.length === 0
     ) {
       context.state.yieldsTo = addresses
@@ -455,13 +471,13 @@ export class ClusterMerge {
 }
 
 function newContact(peer: UniqueAddress, card: ClusterCard, nowMs: number): Contact {
-  return { peer, card, sinceMs: nowMs, heardMs: nowMs, greetedMs: Number.NEGATIVE_INFINITY }
+  return { peer, card, sinceMs: nowMs, heardMs: nowMs, cardSentMs: Number.NEGATIVE_INFINITY }
 }
 
 function isSameList(a: readonly OtherCluster[], b: readonly OtherCluster[]): boolean {
   if (a.length === 0 && b.length === 0) return true
-  const key = (list: readonly OtherCluster[]) =>
-    list.map(({ uid, outcome, lineage }) => `${uid} ${outcome} ${lineage?.peak}`).join()
+  const key = (otherClusters: readonly OtherCluster[]) =>
+    otherClusters.map(({ uid, outcome, lineage }) => `${uid} ${outcome} ${lineage?.peak}`).join()
   return key(a) === key(b)
 }
 

@@ -100,7 +100,7 @@ export class MutualRemoval {
    * Reports an unknown cluster that has removed this node, for example before its welcome arrived. The node
    * can only join it as a new incarnation.
    */
-  outcast(): OtherCluster | undefined {
+  removingCluster(): OtherCluster | undefined {
     const { refusal } = this
     if (refusal === undefined || !this.isConfirmed(refusal.sinceMs)) return undefined
     this.refusal = undefined
@@ -157,7 +157,7 @@ export class MutualRemoval {
   }
 
   /** Decides which side yields. Undefined if there is no other side. */
-  judge(): OtherCluster | undefined {
+  decide(): OtherCluster | undefined {
     this.note()
     if (this.others.size === 0) return this.settled()
     const first = this.others.values().next().value?.lost
@@ -217,7 +217,7 @@ export class MutualRemoval {
   }
 
   /** The addresses of the other side. */
-  whereabouts(): readonly Address[] {
+  otherAddresses(): readonly Address[] {
     return [...this.others.values()].map(({ address }) => address)
   }
 

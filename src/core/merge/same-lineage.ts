@@ -23,7 +23,7 @@ export class SameLineage {
   constructor(private readonly context: Context) {}
 
   /** A non-member has sent this lineage. `decides`: this node is the undisputed leader. */
-  hear(peer: Uid, leader: Address | undefined, decides: boolean): void {
+  receiveCard(peer: Uid, leader: Address | undefined, decides: boolean): void {
     const { context } = this
     const { lineage } = context.state
     const size = context.currentMembers().length

@@ -54,6 +54,6 @@ export interface DataCenterMessage {
   readonly type: 'dataCenter'
   /** The centre of the sender. */
   readonly name: string
-  readonly word: (typeof CENTER_MESSAGE_KINDS)[number]
+  readonly kind: (typeof CENTER_MESSAGE_KINDS)[number]
   readonly delta: Delta
 }

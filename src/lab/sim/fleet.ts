@@ -209,9 +209,9 @@ export class SimulatedFleet {
   private drawUid({ aheadMs, lives }: Host, comeback: Rejoin | undefined): Uid {
     const clockMs = Math.floor(EPOCH_MS + this.sim.nowMs + aheadMs + (comeback?.aheadMs ?? 0))
     const above = comeback?.above
-    const toldMs = above === undefined ? 0 : startOf(above) + 1 + randomInteger(this.random, 0, SPREAD_MS)
+    const earliestMs = above === undefined ? 0 : startOf(above) + 1 + randomInteger(this.random, 0, SPREAD_MS)
     const last = comeback === undefined ? undefined : lives.at(-1)?.uid
-    return makeUid(Math.max(clockMs, toldMs), randomInteger(this.random, 0, 2 ** 22 - 1), last)
+    return makeUid(Math.max(clockMs, earliestMs), randomInteger(this.random, 0, 2 ** 22 - 1), last)
   }
 
   /** Call this when the node's view of the members has changed. */

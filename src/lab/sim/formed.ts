@@ -37,13 +37,13 @@ export class ScriptedFormation {
   ) {
     this.nowMs = nowMs
     const [founder, ...others] = actors as [Actor, ...Actor[]]
-    this.tell(founder, { type: 'join' }, ...others.map(({ self }) => linkUp(self)))
-    for (const { self } of others) this.say(self, founder, { type: 'initJoinNack', reason: 'notJoined' })
-    for (const { self, roles } of others) this.say(self, founder, joinOf(roles))
+    this.handle(founder, { type: 'join' }, ...others.map(({ self }) => linkUp(self)))
+    for (const { self } of others) this.deliver(self, founder, { type: 'initJoinNack', reason: 'notJoined' })
+    for (const { self, roles } of others) this.deliver(self, founder, joinOf(roles))
     this.pass(actors.length * PACE.gatherMs)
     this.report(founder, others)
     const state = this.stateOf(founder)
-    this.tell(founder, ...others.map(({ self }) => linkDown(self)))
+    this.handle(founder, ...others.map(({ self }) => linkDown(self)))
     for (const actor of others) this.enter(actor, founder, state)
   }
 
@@ -59,13 +59,13 @@ export class ScriptedFormation {
 
   private enter(actor: Actor, founder: Actor, state: Delta): void {
     const { uid } = actor.self
-    this.tell(actor, { type: 'join' }, linkUp(founder.self))
-    this.say(founder.self, actor, { type: 'initJoinAck' })
+    this.handle(actor, { type: 'join' }, linkUp(founder.self))
+    this.deliver(founder.self, actor, { type: 'initJoinAck' })
     // The welcome must not contain entries that the joiner has yet to write.
     const presences = state.presences.filter((entry) => entry.uid !== uid)
     const vector = state.vector.filter(([origin]) => origin !== uid)
-    this.say(founder.self, actor, { type: 'welcome', state: { ...state, presences, vector } })
-    this.tell(actor, linkDown(founder.self))
+    this.deliver(founder.self, actor, { type: 'welcome', state: { ...state, presences, vector } })
+    this.handle(actor, linkDown(founder.self))
   }
 
   /** Acknowledges the founder's newest epoch on behalf of all other nodes. */
@@ -77,13 +77,19 @@ export class ScriptedFormation {
     const [messenger] = others as [Actor, ...Actor[]]
     if (this.actors.length >= LARGE_FROM_MEMBERS) {
       const members = others.map(({ self }) => self.uid)
-      this.say(messenger.self, founder, { type: 'report', number, leader: founder.self.uid, members, view })
-    } else this.say(messenger.self, founder, this.reportsByGossip(founder, others, number, view))
+      this.deliver(messenger.self, founder, {
+        type: 'report',
+        number,
+        leader: founder.self.uid,
+        members,
+        view,
+      })
+    } else this.deliver(messenger.self, founder, this.reportsByGossip(founder, others, number, view))
     this.pass(this.actors.length * PACE.answerMs)
   }
 
   private reportsByGossip(founder: Actor, others: readonly Actor[], number: number, view: Digest): Message {
-    const said = {
+    const presence = {
       seq: 2,
       rollCall: 0,
       cut: 0,
@@ -94,7 +100,7 @@ export class ScriptedFormation {
       floor: NO_UID,
       view,
     }
-    const presences = others.map(({ self }) => ({ ...said, uid: self.uid }))
+    const presences = others.map(({ self }) => ({ ...presence, uid: self.uid }))
     return { type: 'gossip', delta: { ...NOTHING, presences } }
   }
 
@@ -102,7 +108,7 @@ export class ScriptedFormation {
   private stateOf(founder: Actor): Delta {
     const { self, roles } = this.actors[1] as Actor
     this.pass(this.actors.length * PACE.welcomeAgainMs)
-    this.say(self, founder, joinOf(roles))
+    this.deliver(self, founder, joinOf(roles))
     const effects = this.pass(PACE.gatherMs)
     for (const effect of effects)
       if (effect.type === 'send' && effect.message.type === 'welcome') return effect.message.state
@@ -118,17 +124,17 @@ export class ScriptedFormation {
       const atMs = founder.machine.nextDeadline()
       if (atMs === undefined || atMs > endMs) break
       this.nowMs = Math.max(this.nowMs, atMs)
-      effects.push(...this.tell(founder, { type: 'deadline' }))
+      effects.push(...this.handle(founder, { type: 'deadline' }))
     }
     this.nowMs = endMs
     return effects
   }
 
-  private say(from: UniqueAddress, to: Actor, message: Message): readonly Effect[] {
-    return this.tell(to, { type: 'message', from: from.uid, session: SESSION, message })
+  private deliver(from: UniqueAddress, to: Actor, message: Message): readonly Effect[] {
+    return this.handle(to, { type: 'message', from: from.uid, session: SESSION, message })
   }
 
-  private tell({ self, machine }: Actor, ...inputs: Input[]): readonly Effect[] {
+  private handle({ self, machine }: Actor, ...inputs: Input[]): readonly Effect[] {
     const effects = machine.handle(inputs, this.nowMs)
     const watches = this.watches.get(self.uid) ?? new Map<Uid, Address>()
     this.watches.set(self.uid, watches)

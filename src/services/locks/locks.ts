@@ -229,12 +229,12 @@ export class Locks {
       void this.#report()
     } else if (verdicts.length === 0 && this.#needsFullReport) void this.#report()
     this.#ceiling = Math.max(this.#ceiling, ceiling)
-    for (const [id, said] of verdicts) {
+    for (const [id, fenceOrHolder] of verdicts) {
       const claim = this.#claims.get(id)
       if (claim === undefined || claim.lock !== undefined) continue
-      if (typeof said === 'number') this.#grant(claim, said)
+      if (typeof fenceOrHolder === 'number') this.#grant(claim, fenceOrHolder)
       else if (claim.isTry) this.#refuse(claim, undefined)
-      else claim.holder = said
+      else claim.holder = fenceOrHolder
     }
     return true
   }

@@ -43,7 +43,8 @@ export interface TableHost {
 }
 
 /** B1 delays only grants. The other verdicts name a holder. */
-const hasGrant = (verdicts: readonly Verdict[]) => verdicts.some(([, said]) => typeof said === 'number')
+const hasGrant = (verdicts: readonly Verdict[]) =>
+  verdicts.some(([, fenceOrHolder]) => typeof fenceOrHolder === 'number')
 
 export class LockTableServer {
   /** The members without whose reports nothing is granted. */

@@ -93,13 +93,13 @@ it('redials a searched address after a quarantine', () => {
 
 it("answers another founder's ack once a second per link, unless fenced", () => {
   const { s, node, clusterMerge } = setUp()
-  const hear = s.stepper(() => clusterMerge.hearOf(peer(9), uid(9)))
-  clusterMerge.hearOf(peer(8), uid(1))
-  expect([0, 999, 1000].map((ms) => hear(ms).effects().length)).toEqual([1, 0, 1])
+  const receiveCard = s.stepper(() => clusterMerge.receiveJoinAck(peer(9), uid(9)))
+  clusterMerge.receiveJoinAck(peer(8), uid(1))
+  expect([0, 999, 1000].map((ms) => receiveCard(ms).effects().length)).toEqual([1, 0, 1])
   expect(clusterMerge.card().leader).toBeUndefined()
   node.leader = 2
   clusterMerge.linkDown(uid(9))
-  expect(hear().sent()).toEqual([
+  expect(receiveCard().sent()).toEqual([
     {
       type: 'initJoinAck',
       evidence: expect.anything(),
@@ -109,14 +109,14 @@ it("answers another founder's ack once a second per link, unless fenced", () => 
     },
   ])
   node.isFenced = true
-  clusterMerge.hear(peer(9), cardOf(5))
+  clusterMerge.receiveCard(peer(9), cardOf(5))
   clusterMerge.evaluate()
-  expect(hear(5000).effects()).toEqual([])
+  expect(receiveCard(5000).effects()).toEqual([])
 })
 
 it('sends its card to a smaller cluster, dials its leader, and lists it', () => {
   const { node, clusterMerge, step } = setUp()
-  clusterMerge.hear(peer(9), { ...cardOf(1), leader: at(8) })
+  clusterMerge.receiveCard(peer(9), { ...cardOf(1), leader: at(8) })
   expect(step().effects()).toEqual(['otherCluster', 'initJoinAck 9', 'connect 8'])
   expect(clusterMerge.search.isSought(peer(8))).toBe(true)
   const list = clusterMerge.others()
@@ -125,38 +125,38 @@ it('sends its card to a smaller cluster, dials its leader, and lists it', () => 
   expect(clusterMerge.others()).toBe(list)
   node.leader = 2
   expect(step(1000).effects()).toEqual(['initJoinAck 9', 'disconnect 8'])
-  clusterMerge.hear(peer(9), cardOf(2))
+  clusterMerge.receiveCard(peer(9), cardOf(2))
   step()
   expect(clusterMerge.others()).toMatchObject([{ ...peer(9), ...cardOf(2), outcome: 'waits' }])
-  clusterMerge.hear(peer(9), cardOf(2, 1))
+  clusterMerge.receiveCard(peer(9), cardOf(2, 1))
   step()
   expect(clusterMerge.others()).toEqual([])
 })
 
 it('reports a cluster again after a minute of absence, or when the outcome changes', () => {
   const { clusterMerge, step } = setUp()
-  clusterMerge.hear(peer(9), cardOf(1))
+  clusterMerge.receiveCard(peer(9), cardOf(1))
   expect([0, 59_999, 60_000, 120_000].map((ms) => step(ms).events().length)).toEqual([1, 0, 0, 1])
-  clusterMerge.hear(peer(9), cardOf(5))
+  clusterMerge.receiveCard(peer(9), cardOf(5))
   expect(step().events()).toMatchObject([{ by: peer(9), ...cardOf(5), outcome: 'yields' }])
 })
 
 it('keeps 64 contacts, and remembers the 64 clusters that were heard last', () => {
   const { clusterMerge, step } = setUp()
-  for (const n of range(10, 80)) clusterMerge.hear(peer(n), cardOf(1, n))
+  for (const n of range(10, 80)) clusterMerge.receiveCard(peer(n), cardOf(1, n))
   expect(step().events()).toHaveLength(64)
   clusterMerge.linkDown(uid(20))
-  clusterMerge.hear(peer(80), cardOf(1, 80))
+  clusterMerge.receiveCard(peer(80), cardOf(1, 80))
   expect(step().events()).toHaveLength(1)
   clusterMerge.linkDown(uid(80))
-  clusterMerge.hear(peer(20), cardOf(1, 20))
+  clusterMerge.receiveCard(peer(20), cardOf(1, 20))
   expect(step().events()).toMatchObject([{ by: peer(20) }])
 })
 
 it.each([true, false])('moves when all members know (%s), or after 5 s', (allKnow) => {
   const { s, node, clusterMerge, step } = setUp(2)
-  clusterMerge.hear(peer(9), { ...cardOf(5), leader: at(8) })
-  clusterMerge.hear(peer(7), cardOf(5))
+  clusterMerge.receiveCard(peer(9), { ...cardOf(5), leader: at(8) })
+  clusterMerge.receiveCard(peer(7), cardOf(5))
   step(100)
   clusterMerge.linkDown(uid(9))
   clusterMerge.linkDown(uid(7))
@@ -176,7 +176,7 @@ it('leaves the decision to its leader for 10 s', () => {
     [1000, 1],
     [2000, 5],
   ] as const) {
-    clusterMerge.hear(peer(9), cardOf(peak))
+    clusterMerge.receiveCard(peer(9), cardOf(peak))
     step(ms)
   }
   expect(step(11_999).state.yieldsTo).toEqual([])
@@ -186,16 +186,16 @@ it('leaves the decision to its leader for 10 s', () => {
 it.each([true, false])('follows a leader that keeps sending the card of a larger cluster: %s', (goesOn) => {
   const { node, clusterMerge, step } = setUp()
   node.leader = 2
-  clusterMerge.hear(peer(2), cardOf(5))
+  clusterMerge.receiveCard(peer(2), cardOf(5))
   expect(step(4999).effects()).toEqual(['initJoinAck 2'])
   expect(clusterMerge.nextDeadline()).toBe(5000)
-  if (goesOn) clusterMerge.hear(peer(2), cardOf(5))
+  if (goesOn) clusterMerge.receiveCard(peer(2), cardOf(5))
   expect(step(5000).state.yieldsTo).toEqual(goesOn ? [at(2)] : [])
 })
 
 it('does not yield at once to a cluster that was yielding to its previous lineage', () => {
   const { s, clusterMerge, step } = setUp()
-  clusterMerge.hear(peer(9), cardOf(2))
+  clusterMerge.receiveCard(peer(9), cardOf(2))
   step()
   s.state.lineage = nextGeneration(s.state.lineage, uid(1), 1)
   expect(step(4999).state.yieldsTo).toEqual([])
@@ -204,25 +204,28 @@ it('does not yield at once to a cluster that was yielding to its previous lineag
 
 it('is left over while it is fenced and all others are down or elsewhere', () => {
   const { s, node, clusterMerge, step } = setUp()
-  clusterMerge.hear(peer(9), cardOf(1))
+  clusterMerge.receiveCard(peer(9), cardOf(1))
   step()
   s.move(3, 'down')
-  clusterMerge.hear(peer(2), cardOf(1))
+  clusterMerge.receiveCard(peer(2), cardOf(1))
   expect(clusterMerge.isLeftOver).toBe(false)
   node.isFenced = true
-  for (const back of [() => clusterMerge.linkDown(uid(2)), () => clusterMerge.hear(peer(2), cardOf(3, 1))]) {
+  for (const back of [
+    () => clusterMerge.linkDown(uid(2)),
+    () => clusterMerge.receiveCard(peer(2), cardOf(3, 1)),
+  ]) {
     expect(clusterMerge.card().lineage?.peak).toBe(0)
     back()
-    clusterMerge.hear(peer(2), {})
+    clusterMerge.receiveCard(peer(2), {})
     expect(clusterMerge.isLeftOver).toBe(false)
-    clusterMerge.hear(peer(2), cardOf(1))
+    clusterMerge.receiveCard(peer(2), cardOf(1))
   }
   expect(step().effects().at(-1)).toBe('terminate yielded')
 })
 
 it('joins a cluster of 0.1.0 if alone, and otherwise only reports it', () => {
   const [alone, three] = [setUp(1), setUp()]
-  for (const { clusterMerge } of [alone, three]) clusterMerge.hear(peer(9), {})
+  for (const { clusterMerge } of [alone, three]) clusterMerge.receiveCard(peer(9), {})
   expect(alone.step().context.ended).toBe(true)
   expect(three.step(4999).events()).toEqual([])
   expect(three.step(5000).events()).toMatchObject([{ outcome: 'stays' }])
@@ -230,7 +233,7 @@ it('joins a cluster of 0.1.0 if alone, and otherwise only reports it', () => {
 
 it.each([{ high: 0 }, { low: 0 }])('stays beside a configuration that differs by %o', (half) => {
   const { clusterMerge, step } = setUp()
-  clusterMerge.hear(peer(9), { ...cardOf(5), configuration: { ...digestOf([]), ...half } })
+  clusterMerge.receiveCard(peer(9), { ...cardOf(5), configuration: { ...digestOf([]), ...half } })
   expect(step().events()).toMatchObject([{ outcome: 'stays' }])
 })
 
@@ -260,7 +263,7 @@ it('delays yielding after it has announced a higher peak', () => {
     clusterMerge.card()
   }
   s.time(2000)
-  clusterMerge.hear(peer(9), cardOf(2))
+  clusterMerge.receiveCard(peer(9), cardOf(2))
   expect([step(5999).context.ended, clusterMerge.nextDeadline()]).toEqual([false, 6000])
   expect(step(6000).context.ended).toBe(true)
 })
@@ -279,7 +282,7 @@ it.each([
     s.state.lineage = { generation: 2, founder: uid(1), peak: 2 }
     for (const ms of [0, 4000, 5000]) {
       s.time(ms)
-      clusterMerge.hear(peer(2), { lineage: { generation, founder: uid(by), peak: 3 } })
+      clusterMerge.receiveCard(peer(2), { lineage: { generation, founder: uid(by), peak: 3 } })
     }
     step()
     expect(clusterMerge.others()).toHaveLength(isOther ? 1 : 0)
@@ -318,8 +321,8 @@ it.each([true, false])(
 
 it('sends no card before it is a member', () => {
   const { s, clusterMerge, step } = setUp(0)
-  clusterMerge.hearOf(peer(9), uid(9))
-  clusterMerge.hear(peer(9), cardOf(5))
+  clusterMerge.receiveJoinAck(peer(9), uid(9))
+  clusterMerge.receiveCard(peer(9), cardOf(5))
   s.add(1)
   expect(step().effects()).toEqual([])
 })

@@ -11,7 +11,7 @@ function setUp(count: number, lost: number[], setup: Setup = {}) {
   }
   const outcome = (ms: number) => {
     s.time(ms)
-    return sides.judge()?.outcome
+    return sides.decide()?.outcome
   }
   return { s, sides, refuse, outcome }
 }
@@ -51,7 +51,7 @@ it('yields if the other side does not, and resets that timeout afterwards', () =
     expect(outcome(ms + 20_000)).toBe('yields')
     expect(s.effects()).toEqual(['probe 3', 'probe 3'])
     sides.succeeded(peer(9, 3))
-    expect(sides.judge()).toBeUndefined()
+    expect(sides.decide()).toBeUndefined()
   }
 })
 
@@ -65,14 +65,14 @@ it('requires a rejection and an answer to the confirming dial', () => {
   sides.answers(at(3))
   expect(outcome(10_000)).toBe('waits')
   expect(outcome(12_500)).toBeUndefined()
-  expect(sides.whereabouts()).toEqual([])
+  expect(sides.otherAddresses()).toEqual([])
 })
 
 it('does not count members, or nodes that have left, exited or rejoined', () => {
   const { s, sides, refuse } = setUp(6, [5, 6])
   s.move(2, 'down')
   s.setPresence(2, { exitConfirmed: true })
-  sides.judge()
+  sides.decide()
   s.remove(2)
   s.remove(3, 'left')
   refuse(2, 3)
@@ -82,10 +82,10 @@ it('does not count members, or nodes that have left, exited or rejoined', () => 
   sides.refusedBy(uid(8), at(6))
   sides.succeeded(peer(20))
   sides.succeeded(peer(5))
-  expect(sides.whereabouts()).toEqual([at(5), at(6)])
+  expect(sides.otherAddresses()).toEqual([at(5), at(6)])
   s.add(9, peer(9, 5))
   expect(sides.addresses()).toEqual([at(6), at(2)])
-  expect(sides.whereabouts()).toEqual([at(6)])
+  expect(sides.otherAddresses()).toEqual([at(6)])
 })
 
 it('searches for the 32 most recently downed members', () => {
@@ -97,7 +97,7 @@ it('searches for the 32 most recently downed members', () => {
 
 it('yields to an unknown cluster that rejects it twice, and reports it once', () => {
   const { s, sides, refuse } = setUp(2, [])
-  const step = s.stepper(() => expect(sides.outcast()).toBeUndefined())
+  const step = s.stepper(() => expect(sides.removingCluster()).toBeUndefined())
   refuse(8)
   expect(sides.nextDeadline()).toBe(10_000)
   expect(step(10_000).effects()).toEqual(['probe 8'])
@@ -106,7 +106,7 @@ it('yields to an unknown cluster that rejects it twice, and reports it once', ()
   expect(step(22_500).effects()).toEqual(['probe 9'])
   refuse(9)
   s.time(25_000)
-  expect(sides.outcast()).toMatchObject({
+  expect(sides.removingCluster()).toMatchObject({
     uid: uid(9),
     nodeId: '10.0.0.1:9',
     address: at(9),
@@ -120,5 +120,5 @@ it('attributes an answer to the member last removed at the address', () => {
   s.add(4, { address: at(3) })
   s.remove(4)
   sides.refusedBy(uid(9), at(3))
-  expect(sides.judge()?.nodeId).toBe('n4')
+  expect(sides.decide()?.nodeId).toBe('n4')
 })

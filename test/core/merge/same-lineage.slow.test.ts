@@ -20,7 +20,7 @@ function setUp() {
   const generationsAt = (n: number, ...timesMs: number[]) =>
     timesMs.map((atMs) => {
       s.time(atMs)
-      clusterMerge.hear(peer(n), { lineage: s.state.lineage })
+      clusterMerge.receiveCard(peer(n), { lineage: s.state.lineage })
       return s.state.lineage?.generation
     })
   return { s, node, clusterMerge, generationsAt }
@@ -45,7 +45,7 @@ it('lets a larger cluster go first', () => {
 it("a non-leader dials the peer's leader until the peer is a member", () => {
   const { s, node, clusterMerge } = setUp()
   node.leader = 2
-  clusterMerge.hear(peer(9), { lineage, leader: at(8) })
+  clusterMerge.receiveCard(peer(9), { lineage, leader: at(8) })
   clusterMerge.evaluate()
   expect(s.effects()).toEqual(['initJoinAck 9', 'connect 8'])
   s.add(9)

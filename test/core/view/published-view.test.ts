@@ -151,7 +151,7 @@ it('keeps its snapshot until anything in it changes', () => {
   expect(now().quarantined).toHaveLength(1)
   fence.paused(5000)
   expect(now().fenced).toBe(true)
-  clusterMerge.hear(peer(9), {})
+  clusterMerge.receiveCard(peer(9), {})
   clusterMerge.evaluate()
   expect(now().otherClusters).toHaveLength(1)
   s.effects()

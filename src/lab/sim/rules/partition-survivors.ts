@@ -121,10 +121,10 @@ export class OneSideGoesOn implements Rule {
       members.every((m) => m.status === 'up' && m.reachability === 'reachable') &&
       awake.every((n) => viewOf(n) === view && members.some((m) => m.uid === n.uid))
     // A node that downed itself has announced that, so the others have nothing to decide.
-    const saidSo = this.sim.nodes.some(
+    const wasReported = this.sim.nodes.some(
       ({ ended, uid }) => ended === 'downed' && members.some((m) => m.uid === uid),
     )
-    const parts = isCommon && !saidSo ? this.partsOf(awake) : undefined
+    const parts = isCommon && !wasReported ? this.partsOf(awake) : undefined
     if (parts === undefined || (parts.length === 1 && awake.length === members.length)) return undefined
     return { sinceMs: this.sim.nowMs, members, parts, quorum: quorumOf(this.plan.nodes) }
   }

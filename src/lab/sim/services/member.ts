@@ -243,7 +243,7 @@ export class SimulatedMember implements ServiceCluster {
     if (node.frozen) return void node.deferred.push(later)
     sim.runner.notePromises()
     if (this.pendingEvents.length === 0) return task()
-    for (const tell of this.pendingEvents.splice(0)) tell()
+    for (const deliver of this.pendingEvents.splice(0)) deliver()
     later()
   }
 }

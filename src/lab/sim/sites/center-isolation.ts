@@ -63,13 +63,13 @@ export class CentersStandApart implements Rule {
       for (const [other, there] of members.entries())
         for (const node of own === other ? [] : nodes) {
           const seen = node.state.dataCenters?.find(({ name }) => name === centerName(other))
-          const told = seen?.reachability === 'reachable' ? listOf(seen.members) : undefined
+          const reported = seen?.reachability === 'reachable' ? listOf(seen.members) : undefined
           const isRight =
             there.length === 0
-              ? told === undefined
-              : there.some(({ state }) => listOf(state.members) === told)
+              ? reported === undefined
+              : there.some(({ state }) => listOf(state.members) === reported)
           if (!isRight)
-            return `${nameOf(node)} has ${centerName(other)} as ${told ?? 'unreachable'}; there: ${listOf(there[0]?.state.members ?? [])}`
+            return `${nameOf(node)} has ${centerName(other)} as ${reported ?? 'unreachable'}; there: ${listOf(there[0]?.state.members ?? [])}`
         }
     return undefined
   }

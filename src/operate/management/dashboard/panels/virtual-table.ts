@@ -56,7 +56,7 @@ export class VirtualTable<T> {
     if (version === this.#version) return
     this.#version = version
     this.#ordered = [...rows]
-    this.#post()
+    this.#sort()
     this.#reveal()
     this.#draw()
   }
@@ -78,11 +78,11 @@ export class VirtualTable<T> {
     for (const heading of this.#headings) heading.removeAttribute('aria-sort')
     const direction = this.#sorted.sign === 1 ? 'ascending' : 'descending'
     this.#headings[this.#columns.indexOf(column)]!.setAttribute('aria-sort', direction)
-    this.#post()
+    this.#sort()
     this.#draw()
   }
 
-  #post(): void {
+  #sort(): void {
     if (this.#sorted === undefined) return
     const { column, sign } = this.#sorted
     this.#ordered.sort((a, b) => sign * compare(column.key(a), column.key(b)))
