@@ -37,16 +37,21 @@ export type { JoinTrace, LeaveTrace } from './cluster/events/tracing.js'
 export type { Arbiter } from './cluster/lease/arbiter.js'
 export { type FileLeaseOptions, fileLease } from './cluster/lease/file-lease.js'
 export type { Lease, LeaseReply } from './cluster/lease/lease.js'
+export { type MemoryLeaseOptions, memoryLease } from './cluster/lease/memory-lease.js'
+export type { ExitTask } from './cluster/membership.js'
+export type { NodeReference } from './cluster/messaging/member-lookup.js'
+export type { OptionDescription } from './cluster/options/describe.js'
 export {
   type LeasedStrategy,
   type LeaseMajorityOptions,
   leaseMajority,
-} from './cluster/lease/lease-majority.js'
-export { type MemoryLeaseOptions, memoryLease } from './cluster/lease/memory-lease.js'
-export type { ExitTask } from './cluster/lifecycle/shutdown-sequence.js'
-export type { EventsOptions, LeaveOptions, SendToAllOptions, ShutdownOptions } from './cluster/membership.js'
-export type { NodeReference } from './cluster/messaging/member-lookup.js'
-export type { OptionDescription } from './cluster/options/describe.js'
+} from './cluster/options/lease-majority.js'
+export type {
+  EventsOptions,
+  LeaveOptions,
+  SendToAllOptions,
+  ShutdownOptions,
+} from './cluster/options/method-options.js'
 export {
   downAll,
   keepMajority,

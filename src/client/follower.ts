@@ -2,7 +2,7 @@
  * Keeps a client's member list current by long-polling one member, the contact. Switches to another member if
  * the contact fails, leaves or may be on the minority side of a partition.
  */
-import { VIEW_KEYS, VIEW_TOPIC, type View } from '../cluster/messaging/client-views.js'
+import { VIEW_KEYS, VIEW_TOPIC, type View } from '../cluster/client-views.js'
 import { isUid, type Uid } from '../core/model/address.js'
 import type { Member } from '../core/model/model.js'
 import { isSkeinError } from '../errors.js'

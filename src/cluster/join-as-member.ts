@@ -7,13 +7,14 @@ import { siteOf } from '../core/model/site.js'
 import { isLoopback } from '../options/checks.js'
 import { admissionOf } from '../options/network.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
+import { inCleanContext } from '../platform/async-context.js'
 import type { ShellClock } from '../time/clock.js'
+import { systemClock } from '../time/clock.js'
 import { Deferred } from '../time/deferred.js'
 import { type AddonLoader, chooseTransport } from '../transport/choice.js'
 import { nextUid } from '../transport/incarnation.js'
 import { loadAddon } from '../transport/native/load.js'
 import { decodeMessage, encodeMessage } from '../wire/messages.js'
-import { cleanClock } from './clean-clock.js'
 import { joinChannel } from './events/tracing.js'
 import { isCopy } from './founding/copied-disk.js'
 import type { LastMembersStore } from './founding/last-members.js'
@@ -26,6 +27,14 @@ import { version } from './options/checks.js'
 import type { MemberOptions, ResolvedOptions } from './options/member-options.js'
 import { resolveOptions } from './options/resolve.js'
 import { configurationOf } from './options/shared-config.js'
+
+/** The system clock for a node's shared timers, which must not inherit the async context of any one caller. */
+const cleanClock: ShellClock = {
+  nowMs: () => systemClock.nowMs(),
+  preciseMs: () => performance.now(),
+  schedule: (delayMs, task) => systemClock.schedule(delayMs, () => inCleanContext(task)),
+  loop: systemClock.loop,
+}
 
 const wireCodec: MessageCodec = { encode: encodeMessage, decode: decodeMessage }
 

@@ -6,7 +6,6 @@ import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.
 import type { Payload } from '../messaging/bytes.js'
 import type { Fixed, Sendable } from '../messaging/codecs/message-type.js'
 import type { Interceptor } from '../messaging/dispatch/interceptors.js'
-import type { MessageHeaders } from '../messaging/headers.js'
 import type { Messaging } from '../messaging/messaging.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
 import type { Router } from '../messaging/routing/router.js'
@@ -18,36 +17,15 @@ import type { ClusterExplanation } from './diagnostics/explanation.js'
 import type { Health } from './diagnostics/health.js'
 import type { BeatListener } from './diagnostics/heartbeat-recorder.js'
 import type { Closed, EventOf, ShellEventType, StreamItem } from './events/events.js'
-import type { ExitTask } from './lifecycle/shutdown-sequence.js'
 import type { NodeReference } from './messaging/member-lookup.js'
 import type { Operator } from './operator.js'
+import type {
+  EventsOptions,
+  LeaveOptions,
+  SendToAllOptions,
+  ShutdownOptions,
+} from './options/method-options.js'
 import type { WaitOptions } from './waits.js'
-
-export interface EventsOptions {
-  /** The most unread items before the iterator ends with `ERR_SKEIN_EVENTS_OVERFLOW`. Default: 10,000. */
-  readonly bufferMax?: number | undefined
-  /** Ends the iteration without an error when aborted. */
-  readonly signal?: AbortSignal | undefined
-}
-
-export interface LeaveOptions {
-  /** How long to wait for the removal. Default 30_000. */
-  readonly timeoutMs?: number | undefined
-}
-
-export interface ShutdownOptions {
-  /** How long to try to leave before the node is closed; 0 closes it at once. Default 20_000. */
-  readonly timeoutMs?: number | undefined
-}
-
-export interface SendToAllOptions {
-  /** Only members with this role. */
-  readonly role?: string | undefined
-  /** Also send to this node. Default: false. */
-  readonly includeSelf?: boolean | undefined
-  /** String key-value pairs that are sent with the message. */
-  readonly headers?: MessageHeaders | undefined
-}
 
 /**
  * A running node. The object and its registrations stay valid across a `rejoin`. Between the `rejoining` and
@@ -272,3 +250,5 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
    */
   counters(): Readonly<Record<string, number>>
 }
+
+export type ExitTask = () => Promise<void> | void

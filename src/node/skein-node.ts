@@ -37,7 +37,6 @@ import type { SnapshotStore } from '../services/snapshots/snapshot-store.js'
 import type { StorageFault } from '../services/storage/faults.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
 import type { Storage } from '../services/storage/storage.js'
-import { LazyServices } from '../services/topics/lazy-services.js'
 import type { ServiceRegistry } from '../services/topics/registry.js'
 import type { TopicSource } from '../services/topics/topic.js'
 import type { Unit } from '../services/units/delivery/unit-proxy.js'
@@ -58,6 +57,7 @@ import type {
 } from '../services/units/state/options.js'
 import { entitiesWithState, hasState, unitWithState } from '../services/units/state/stateful.js'
 import type { CertificateOptions } from '../transport/transport.js'
+import { LazyServices } from './lazy-services.js'
 
 /** Sends messages to a declared unit, wherever it runs, like `cluster.unit(name)`. */
 export type UnitCalls = Pick<Unit, 'request' | 'send'>

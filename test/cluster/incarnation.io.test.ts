@@ -1,9 +1,9 @@
 /** Tests the lifecycle of one incarnation: the inputs to its state machine, its events and their timing. */
 
 import { describe, expect, it, vi } from 'vitest'
-import { leaseMajority } from '../../src/cluster/lease/lease-majority.js'
 import { memoryLease } from '../../src/cluster/lease/memory-lease.js'
 import type { FindSeeds } from '../../src/cluster/lifecycle/supervisor.js'
+import { leaseMajority } from '../../src/cluster/options/lease-majority.js'
 import type { Address } from '../../src/core/model/address.js'
 import { Deferred } from '../../src/time/deferred.js'
 import { joining, member, OTHER, OWN, starting } from './scripted-node.js'

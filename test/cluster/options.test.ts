@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { leaseMajority } from '../../src/cluster/lease/lease-majority.js'
 import { memoryLease } from '../../src/cluster/lease/memory-lease.js'
+import { leaseMajority } from '../../src/cluster/options/lease-majority.js'
 import type { MemberOptions } from '../../src/cluster/options/member-options.js'
 import { resolveOptions } from '../../src/cluster/options/resolve.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'

@@ -4,18 +4,22 @@ import type { DetectionSetting } from '../../detectors/quality/configurator.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { HeartbeatOptions, PeerStatus, Transport } from '../../transport/transport.js'
 import type { ShellEvent } from '../events/events.js'
-import type { ResolvedOptions } from '../options/member-options.js'
 import { beatBytes } from './cost.js'
 import { DelayHistory } from './delay-history.js'
 import { FalsePositiveCounter } from './false-positives.js'
 import { type DetectionReport, linksSeen, membersSeen, peerQuality, shadowQuality } from './report.js'
 import { detectionText } from './report-text.js'
-import { pauseOf, silenceOf } from './targets.js'
+import { pauseOf, type ResolvedDetection, silenceOf } from './targets.js'
 import { DetectionTuner } from './tuner.js'
 
 const LOOK_EVERY_MS = 10_000
 
-type ControllerOptions = Pick<ResolvedOptions, 'detection' | 'heartbeat' | 'observersMax' | 'isSilenceGiven'>
+interface ControllerOptions {
+  readonly detection: ResolvedDetection | undefined
+  readonly heartbeat: HeartbeatOptions
+  readonly observersMax: number
+  readonly isSilenceGiven: boolean
+}
 
 export interface ControllerParts {
   readonly transport: Pick<Transport, 'peers' | 'setHeartbeat'>

@@ -1,6 +1,7 @@
-/** The error and messages for `detection` targets that cannot be met. */
+/** The error for `detection` targets that cannot be met. */
 import type { DetectionTargets } from '../../detectors/quality/configurator.js'
 import { SkeinError } from '../../errors.js'
+import { remedyText, targetsText } from '../text/targets.js'
 
 /** `ERR_SKEIN_DETECTION_INFEASIBLE`: even a perfect network cannot meet the targets. Nothing was started. */
 export class DetectionInfeasibleError extends SkeinError {
@@ -16,16 +17,4 @@ export class DetectionInfeasibleError extends SkeinError {
     this.targets = targets
     this.nearest = nearest
   }
-}
-
-export function targetsText(targets: DetectionTargets): string {
-  return `detectWithinMs ${targets.detectWithinMs}, mistakesPerNodeDay ${targets.mistakesPerNodeDay}, bytesPerSecond ${targets.bytesPerSecond}`
-}
-
-/** Suggests single changes that make the targets feasible. */
-export function remedyText(nearest: Partial<DetectionTargets>): string {
-  const ways = Object.entries(nearest).map(([target, value]) => `${target} ${value}`)
-  return ways.length === 0
-    ? 'Relax more than one of the targets'
-    : `The targets are feasible with ${ways.join(', or ')}`
 }

@@ -1,6 +1,6 @@
 /** Formats a detection report for `explain()` and the CLI. */
 import { durationText } from '../text/duration.js'
-import { remedyText, targetsText } from './infeasible.js'
+import { remedyText, targetsText } from '../text/targets.js'
 import type { AccuracySeen, DetectionReport, ShadowQuality } from './report.js'
 
 /** Lower daily rates are rounded up, because no observation is long enough to support them. */

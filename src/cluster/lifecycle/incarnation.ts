@@ -22,9 +22,9 @@ import type { HeartbeatRecorder } from '../diagnostics/heartbeat-recorder.js'
 import type { Closed, ShellEvent } from '../events/events.js'
 import { withOwnTopic } from '../events/handler-failure.js'
 import type { EventHub } from '../events/hub.js'
-import { leaseOf } from '../lease/lease-majority.js'
 import { LeaseRenewer } from '../lease/lease-renewer.js'
 import { RUNTIME_LIMITS } from '../limits.js'
+import { leaseOf } from '../options/lease-majority.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 import {
   type DrivenMachine,

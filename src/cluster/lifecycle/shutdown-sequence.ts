@@ -9,8 +9,6 @@ import type { ShellClock } from '../../time/clock.js'
 import type { Closed } from '../events/events.js'
 import { RUNTIME_LIMITS } from '../limits.js'
 
-export type ExitTask = () => Promise<void> | void
-
 /**
  * The phases in their order, each with the share of the whole time by which it must end. A phase that is late
  * continues in the background. So hung user code cannot use up the time that is needed to save state.

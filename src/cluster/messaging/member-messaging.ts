@@ -27,7 +27,7 @@ import {
 import { silent } from '../../options/network.js'
 import type { Logger } from '../../options/types.js'
 import { Deadline } from '../../time/deadlines.js'
-import type { SendToAllOptions } from '../membership.js'
+import type { SendToAllOptions } from '../options/method-options.js'
 import { membersFor, stateIn } from './data-center-view.js'
 import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 

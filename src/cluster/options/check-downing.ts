@@ -9,9 +9,9 @@ import { CORE_LIMITS } from '../../core/model/limits.js'
 import { address, type Check, flag, integer } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { Lease } from '../lease/lease.js'
-import { type LeasedStrategy, leaseOf } from '../lease/lease-majority.js'
 import { TTL_MS } from '../lease/ttl.js'
 import { role } from './checks.js'
+import { type LeasedStrategy, leaseOf } from './lease-majority.js'
 
 const STABLE_AFTER_MS = { min: 1000, max: 600_000 } as const
 const LEASE_TTL_MS = { min: 300, max: 600_000 } as const

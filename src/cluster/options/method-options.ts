@@ -1,7 +1,34 @@
 /** Checks for misspelled options in calls to a node's methods. */
+
+import type { MessageHeaders } from '../../messaging/headers.js'
 import { spellingOf } from '../../options/spelling.js'
 import type { WatchOptions } from '../death-watches.js'
-import type { EventsOptions, LeaveOptions, SendToAllOptions, ShutdownOptions } from '../membership.js'
+
+export interface EventsOptions {
+  /** The most unread items before the iterator ends with `ERR_SKEIN_EVENTS_OVERFLOW`. Default: 10,000. */
+  readonly bufferMax?: number | undefined
+  /** Ends the iteration without an error when aborted. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface LeaveOptions {
+  /** How long to wait for the removal. Default 30_000. */
+  readonly timeoutMs?: number | undefined
+}
+
+export interface SendToAllOptions {
+  /** Only members with this role. */
+  readonly role?: string | undefined
+  /** Also send to this node. Default: false. */
+  readonly includeSelf?: boolean | undefined
+  /** String key-value pairs that are sent with the message. */
+  readonly headers?: MessageHeaders | undefined
+}
+
+export interface ShutdownOptions {
+  /** How long to try to leave before the node is closed; 0 closes it at once. Default 20_000. */
+  readonly timeoutMs?: number | undefined
+}
 
 export const METHOD_SPELLING = {
   events: spellingOf<EventsOptions>({ bufferMax: true, signal: true }),

@@ -11,7 +11,6 @@ const isRoot = process.getuid?.() === 0
 const HOLD = 'echo held; read -r _'
 /** Addresses of each host: 10.64.0.0/16, 10.65.0.0/16 and so on. */
 const FIRST_NETWORK = 64
-export const HOSTS_MAX = 128
 const TABLE = 'skein'
 /** Deletes the table whether it is there or not. */
 const CLEAR = `add table inet ${TABLE}\ndelete table inet ${TABLE}\n`

@@ -42,7 +42,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   'services/locks': `${SERVICE} services/directory services/authority services/standby services/units`,
   'services/ownership': `${SERVICE} services/directory services/units services/locks`,
   'services/assembly': `${SERVICE} core services`,
-  'services/topics': `${SERVICE} services/directory services/units/delivery`,
+  'services/topics': `${SERVICE} services/directory`,
 
   'operate/control-socket': `${BASE} core transport cluster node:`,
   'operate/metrics': `${BASE} core transport messaging cluster npm:prom-client`,
@@ -50,7 +50,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   'operate/management': `${BASE} transport cluster operate/control-socket operate/metrics node: npm:ws`,
   'operate/management/dashboard': 'page core options transport/transport cluster',
 
-  node: `${BASE} transport cluster bootstrap services operate`,
+  node: `${BASE} transport messaging cluster bootstrap services operate`,
   'node/settings': `${BASE} core/downing transport cluster bootstrap discovery operate node node:`,
   frameworks: `${BASE} messaging cluster services/topics node node: npm:@nestjs npm:moleculer npm:socket.io-adapter`,
   'test-cluster': `${BASE} core transport/memory cluster services node node:`,
@@ -70,14 +70,24 @@ const LAYERS: Readonly<Record<string, string>> = {
     npm:commander npm:ws npm:@bomb.sh/tab`,
 }
 
-const typescript = sourceFiles('src').filter(({ path }) => path.endsWith('.ts'))
+/**
+ * The parts of a folder, lowest first. A part may import only those before it. The folder's other files are on
+ * top. The first four parts of `cluster` only declare types.
+ */
+const INNER_LAYERS: Readonly<Record<string, string>> = {
+  core: `model input-kinds work-counts collections state quorum overlay context convergence founding reachability
+    data-centers downing gossip join merge leave fencing view`,
+  cluster: `diagnostics/authority-facts diagnostics/ownership diagnostics/work-waits events/events limits text events
+    death-watches waits detection diagnostics lease founding options messaging operator membership lifecycle`,
+}
 
 const moduleOf = (path: string) => path.replace(/^src\/|\.[jt]s$/g, '')
 const isWithin = (module: string, folder: string) => `${module}/`.startsWith(`${folder}/`)
 
-function layerOf(path: string): string | undefined {
-  return Object.keys(LAYERS)
-    .filter((folder) => isWithin(moduleOf(path), folder))
+/** The innermost of `layers` that contains the module. */
+function layerOf(module: string, layers: readonly string[]): string | undefined {
+  return layers
+    .filter((folder) => isWithin(module, folder))
     .sort()
     .at(-1)
 }
@@ -90,22 +100,39 @@ function importsOf(path: string, text: string): string[] {
   })
 }
 
+const typescript = sourceFiles('src')
+  .filter(({ path }) => path.endsWith('.ts'))
+  .map(({ path, text }) => ({
+    path,
+    layer: layerOf(moduleOf(path), Object.keys(LAYERS)),
+    imports: importsOf(path, text),
+  }))
+
+function violations(layer: string, isAllowed: (module: string, importer: string) => boolean): string[] {
+  return typescript
+    .filter((file) => file.layer === layer)
+    .flatMap(({ path, imports }) =>
+      imports
+        .filter((module) => !isAllowed(module, moduleOf(path)))
+        .map((module) => `${path} imports ${module}`),
+    )
+}
+
 describe('TypeScript', () => {
   test('every file belongs to a layer', () => {
     expect(typescript.length).toBeGreaterThan(0)
-    expect(typescript.map(({ path }) => path).filter((path) => layerOf(path) === undefined)).toEqual([])
+    expect(typescript.filter(({ layer }) => layer === undefined).map(({ path }) => path)).toEqual([])
   })
 
   test.each(Object.entries(LAYERS))('%s imports only what its row allows', (layer, row) => {
     const allowed = [layer, ...row.split(/\s+/)]
-    const violations = typescript
-      .filter(({ path }) => layerOf(path) === layer)
-      .flatMap(({ path, text }) =>
-        importsOf(path, text)
-          .filter((module) => !allowed.some((folder) => isWithin(module, folder)))
-          .map((module) => `${path} imports ${module}`),
-      )
-    expect(violations).toEqual([])
+    expect(violations(layer, (module) => allowed.some((folder) => isWithin(module, folder)))).toEqual([])
+  })
+
+  test.each(Object.entries(INNER_LAYERS))('no part of %s imports a higher one', (layer, row) => {
+    const parts = [...row.split(/\s+/).map((part) => `${layer}/${part}`), layer]
+    const rankOf = (module: string) => parts.indexOf(layerOf(module, parts) ?? '')
+    expect(violations(layer, (module, importer) => rankOf(module) <= rankOf(importer))).toEqual([])
   })
 
   test('the rule sees type imports, re-exports and dynamic imports', () => {

@@ -1,7 +1,8 @@
 /** One node's topics and registry on a real directory, into which the test writes its peers' records. */
+
+import { LazyServices } from '../../../src/node/lazy-services.js'
 import type { JsonValue } from '../../../src/services/directory/directory.js'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
-import { LazyServices } from '../../../src/services/topics/lazy-services.js'
 import { memberOf, stagedNode } from '../directory/staged-node.js'
 
 export function stagedServices(prefix: string, random?: () => number) {

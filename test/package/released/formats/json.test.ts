@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { contactJson, readContact } from '../../../../src/bootstrap/contact.js'
-import { VIEW_KEYS } from '../../../../src/cluster/messaging/client-views.js'
+import { VIEW_KEYS } from '../../../../src/cluster/client-views.js'
 import { decodeFrame, encodeFrame } from '../../../../src/frameworks/nestjs/protocol.js'
 import { decodePacket, encodePacket } from '../../../../src/frameworks/socket-io/packet-codec.js'
 import { pack, unpack } from '../../../../src/messaging/broadcast/protocol.js'

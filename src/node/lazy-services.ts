@@ -1,12 +1,12 @@
 /** Creates a node's topics, service registry and unit proxies on first use, so unused ones cost nothing. */
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { AnyMessageType } from '../../messaging/codecs/message-type.js'
-import type { Shape } from '../../messaging/codecs/shape.js'
-import type { Directory } from '../directory/directory.js'
-import { type Unit, UnitMessages } from '../units/delivery/unit-proxy.js'
-import { type ServiceRegistry, Services } from './registry.js'
-import type { Topic } from './topic.js'
-import { Topics } from './topics.js'
+import type { ServiceRuntime } from '../cluster/service-runtime.js'
+import type { AnyMessageType } from '../messaging/codecs/message-type.js'
+import type { Shape } from '../messaging/codecs/shape.js'
+import type { Directory } from '../services/directory/directory.js'
+import { type ServiceRegistry, Services } from '../services/topics/registry.js'
+import type { Topic } from '../services/topics/topic.js'
+import { Topics } from '../services/topics/topics.js'
+import { type Unit, UnitMessages } from '../services/units/delivery/unit-proxy.js'
 
 export class LazyServices {
   readonly #runtime: ServiceRuntime

@@ -4,10 +4,10 @@
  */
 
 import { createHash } from 'node:crypto'
-import type { ClusterState, Member } from '../../core/model/model.js'
-import { RequestDeclined } from '../../messaging/failures.js'
-import { jsonKeys } from '../../wire/json-keys.js'
-import type { Membership } from '../membership.js'
+import type { ClusterState, Member } from '../core/model/model.js'
+import { RequestDeclined } from '../messaging/failures.js'
+import { jsonKeys } from '../wire/json-keys.js'
+import type { Membership } from './membership.js'
 
 /** The response is a `View` as JSON, or empty if the version is unchanged. */
 export const VIEW_TOPIC = 'skein:view'

@@ -3,8 +3,8 @@
 import { type LeaseMajorityRule, leaseMajorityRule } from '../../core/downing/strategies/lease-majority.js'
 import type { DowningStrategy, LeaseTerms } from '../../core/model/downing-strategy.js'
 import { spellingOf } from '../../options/spelling.js'
-import { TIME_NAMES } from '../options/strategies.js'
-import type { Lease } from './lease.js'
+import type { Lease } from '../lease/lease.js'
+import { TIME_NAMES } from './strategies.js'
 
 export interface LeaseMajorityOptions extends LeaseMajorityRule {
   /** The lease that all nodes share. Both sides of a partition should be able to reach it. */
