@@ -3,10 +3,10 @@ import { InvalidArgumentError } from 'commander'
 import { isSkeinError } from '../errors.js'
 import { BadSetting } from '../node/settings/bad-setting.js'
 
-export function flagParser<T>(parse: (text: string) => T): (text: string) => T {
-  return (text) => {
+export function flagParser<T>(parse: (text: string, before?: T) => T): (text: string, before?: T) => T {
+  return (text, before) => {
     try {
-      return parse(text)
+      return parse(text, before)
     } catch (error) {
       throw error instanceof BadSetting || isSkeinError(error)
         ? new InvalidArgumentError(error.message)

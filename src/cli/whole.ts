@@ -1,7 +1,5 @@
-import { InvalidArgumentError } from 'commander'
+import { parseWhole } from '../node/settings/kinds.js'
+import { flagParser } from './flag-parser.js'
 
 /** Digits only: no sign, no fraction, no exponent. At most 999,999,999. */
-export function whole(value: string): number {
-  if (!/^\d{1,9}$/.test(value)) throw new InvalidArgumentError('expected a whole number from 0 to 999999999')
-  return Number(value)
-}
+export const whole: (text: string) => number = flagParser(parseWhole)

@@ -81,15 +81,13 @@ export async function startMember<Node extends MemberNode>(
       ...admissionOf({ ...options, tls }),
     })
   const { requiredContactPoints } = environment
-  const explicitFoundAloneAfterMs = given.foundAloneAfterMs || undefined
   const formation = {
     requiredContactPoints,
-    isFoundAloneExplicit: explicitFoundAloneAfterMs !== undefined,
+    isFoundAloneExplicit: Boolean(given.foundAloneAfterMs),
     mayBeSought: requiredContactPoints === undefined && isKnownElsewhere(options),
     hasEphemeralPort: options.listen.port === 0 && options.advertise.port === 0,
   }
   const parts: NodeParts = {
-    explicitFoundAloneAfterMs,
     clock: environment.clock ?? cleanClock,
     codec: wireCodec,
     transport: transportAs(uid, options),

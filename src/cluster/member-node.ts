@@ -418,7 +418,6 @@ export class MemberNode extends NodeEvents implements Membership {
         tracker: () => this.#incarnation.machine.formation,
         submit: (input) => this.#incarnation.submit(input),
         nowMs: () => clock.nowMs(),
-        explicitFoundAloneAfterMs: this.#parts.explicitFoundAloneAfterMs,
       }),
       affiliationOf: (uid) => this.#incarnation.machine.affiliationOf?.(uid) ?? 'forgotten',
       reportedDate: () => this.#incarnation.machine.reportedDate?.(),

@@ -10,8 +10,8 @@ import type { HostConfig } from '../../lab/load/machines/host-agent.js'
 import { type NamedScenario, readScenarios } from '../../lab/load/scenarios.js'
 import type { NamedDowning, NodeSetup, PROFILES } from '../../lab/load/setup/node-setup.js'
 import { limitLines } from '../../lab/load/verdicts/limits.js'
+import { type DowningFlags, misplacedFlag } from '../../node/settings/downing.js'
 import { parseJson, readTextFile } from '../../options/text-file.js'
-import { type DowningFlags, misplacedFlag } from '../downing-flags.js'
 
 /** An unparsed limit, with its file and line if it has one. */
 export interface WrittenLimit {

@@ -4,11 +4,12 @@ import { type NamedScenario, readScenarios, SCENARIO_USAGES } from '../../lab/lo
 import { PROFILES } from '../../lab/load/setup/node-setup.js'
 import { LIMIT_USAGE } from '../../lab/load/verdicts/limits.js'
 import { FLOW_USAGE, LATE_DEFAULT_MS, readFlow } from '../../lab/load/work/flows.js'
+import { DOWNING_SETTINGS } from '../../node/settings/table.js'
 import { parseJson } from '../../options/text-file.js'
-import { addDowningFlags } from '../downing-flags.js'
 import { exitHelp } from '../exit.js'
 import { expectFolder } from '../expect-folder.js'
 import { clusterSecretsIn } from '../secret-file.js'
+import { addSettingFlags } from '../setting-flags.js'
 import { whole } from '../whole.js'
 import { wrapText } from '../wrap-text.js'
 import {
@@ -99,7 +100,7 @@ function addSettingsFlags(command: Command): void {
     )
     .option('--settings <file>', 'joinCluster options, as JSON or a module', orUsageError(settingsIn))
     .option('--data-dir <folder>', 'give each node a temporary dataDir under this directory')
-  addDowningFlags(command)
+  addSettingFlags(command, DOWNING_SETTINGS)
 }
 
 function addHostFlags(command: Command): void {

@@ -28,8 +28,6 @@ import type { Rejoin } from './rejoin-policy.js'
 
 /** The dependencies of a node. Tests supply their own clock, machine or codec. */
 export interface NodeParts extends IncarnationParts {
-  /** `foundAloneAfterMs`, if the user set it to a number. */
-  readonly explicitFoundAloneAfterMs?: number | undefined
   readonly findSeeds?: FindSeeds | undefined
   /** Called once, between binding and joining. */
   readonly setup?: ((node: Membership) => unknown) | undefined

@@ -1,4 +1,4 @@
-/** Checks for misspelled options in calls to a node's methods. */
+/** The options of a node's methods, and the checks for misspelled ones. */
 
 import type { MessageHeaders } from '../../messaging/headers.js'
 import { spellingOf } from '../../options/spelling.js'

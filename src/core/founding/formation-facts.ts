@@ -52,7 +52,6 @@ export function formationFacts(node: {
   tracker(): FormationTracker
   submit(input: Input): void
   nowMs(): number
-  readonly explicitFoundAloneAfterMs: number | undefined
 }): FormationFacts {
   return {
     firstStart: () => node.tracker().firstStart(node.nowMs()),
@@ -65,7 +64,9 @@ export function formationFacts(node: {
       if (addresses.map(addressKey).join() !== node.tracker().probed.map(addressKey).join())
         node.submit({ type: 'probeAddresses', addresses })
     },
-    explicitFoundAloneAfterMs: node.explicitFoundAloneAfterMs,
+    get explicitFoundAloneAfterMs() {
+      return node.tracker().explicitFoundAloneAfterMs
+    },
   }
 }
 

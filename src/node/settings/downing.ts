@@ -2,20 +2,10 @@
 import { fileLease } from '../../cluster/lease/file-lease.js'
 import { DOWNING_NAMES, type DowningName, strategyOf } from '../../core/downing/by-name.js'
 import type { DowningStrategy } from '../../core/model/downing-strategy.js'
+import { flagOf, type ValuesOf } from './kinds.js'
+import { DOWNING_SETTINGS } from './table.js'
 
-export interface DowningFlags {
-  readonly downing?: DowningName
-  readonly stableAfterMs?: number
-  readonly downAllWhenUnstableMs?: number
-  readonly downRemovalMarginMs?: number
-  readonly countRole?: string
-  readonly quorumSize?: number
-  readonly referee?: string
-  readonly downAllIfLessThan?: number
-  readonly downIfAlone?: boolean
-  readonly leaseFile?: string
-  readonly leaseTtlMs?: number
-}
+export type DowningFlags = ValuesOf<typeof DOWNING_SETTINGS>
 
 type Flag = Exclude<keyof DowningFlags, 'downing'>
 
@@ -39,7 +29,7 @@ export function misplacedFlag(flags: DowningFlags): string | undefined {
   const stray = [...known].find((flag) => !taken.includes(flag) && isGiven(flags, flag))
   if (stray === undefined) return undefined
   const takers = DOWNING_NAMES.filter((taker) => TAKES[taker].includes(stray))
-  return `${flagText(stray)} goes with --downing ${takers.join(' or ')}, not with ${name ?? 'none'}`
+  return `${flagOf(stray, DOWNING_SETTINGS[stray])} goes with --downing ${takers.join(' or ')}, not with ${name ?? 'none'}`
 }
 
 /** Returns undefined if no strategy is chosen. `joinCluster` decides whether one is required. */
@@ -58,9 +48,4 @@ function nameOf({ downing, stableAfterMs }: DowningFlags): DowningName | undefin
 
 function isGiven(flags: DowningFlags, flag: Flag): boolean {
   return flag === 'downIfAlone' ? flags.downIfAlone === false : flags[flag] !== undefined
-}
-
-function flagText(flag: Flag): string {
-  const words = flag.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
-  return flag === 'downIfAlone' ? `--no-${words}` : `--${words}`
 }

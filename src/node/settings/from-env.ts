@@ -1,107 +1,15 @@
-/** Reads a node's options from `SKEIN_*` variables, for `optionsFromEnv` and `skein agent --from-env`. */
-import { DOWNING_NAMES } from '../../core/downing/by-name.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
-import { splitList } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { checkServerTls, checkTls } from '../../transport/tls-options.js'
 import type { JoinOptions } from '../join-options.js'
 import { BadSetting } from './bad-setting.js'
 import { CertificateFiles, type CertificateSources } from './certificate-files.js'
-import { parseDiscovery } from './discovery.js'
-import { readClusterSecrets, readSecrets } from './secret-file.js'
-import { joinOptions, type NodeSettings, parsePair, settingsFault } from './settings.js'
+import { variableOf } from './kinds.js'
+import { joinOptions, type NodeSettings, settingsFault } from './settings.js'
+import { SETTINGS } from './table.js'
 import { sourcesOf } from './tls.js'
 
 type Environment = Readonly<Record<string, string | undefined>>
-
-const BOOLEANS = new Map([
-  ['true', true],
-  ['1', true],
-  ['false', false],
-  ['0', false],
-])
-
-function boolean(text: string): boolean {
-  const value = BOOLEANS.get(text.toLowerCase())
-  if (value === undefined) throw new BadSetting('expected true, false, 1 or 0')
-  return value
-}
-
-function whole(text: string): number {
-  if (!/^\d{1,9}$/.test(text)) throw new BadSetting('expected a whole number from 0 to 999999999')
-  return Number(text)
-}
-
-function choice<const T extends string>(names: readonly T[]): (text: string) => T {
-  return (text) => {
-    if (!names.includes(text as T)) throw new BadSetting(`expected one of ${names.join(', ')}`)
-    return text as T
-  }
-}
-
-function commaList(text: string): string[] {
-  return text
-    .split(',')
-    .map((item) => item.trim())
-    .filter((item) => item !== '')
-}
-
-/** The compiler checks that every setting has a parser. */
-const PARSERS: { readonly [K in keyof Required<NodeSettings>]: (text: string) => NodeSettings[K] } = {
-  cluster: String,
-  listen: String,
-  advertise: String,
-  seeds: splitList,
-  nodeId: String,
-  roles: commaList,
-  zone: String,
-  host: String,
-  dataCenter: String,
-  dataCenterContacts: splitList,
-  metadata: (text) => Object.assign({}, ...commaList(text).map(parsePair)),
-  minMembers: whole,
-  secretFile: readClusterSecrets,
-  joinTimeoutMs: whole,
-  foundAloneAfterMs: whole,
-  failoverAfterMs: whole,
-  onOtherCluster: choice(['join', 'tell']),
-  rejoin: boolean,
-  dataDir: String,
-  transport: choice(['auto', 'native', 'net']),
-  unixSockets: boolean,
-
-  downing: choice(DOWNING_NAMES),
-  stableAfterMs: whole,
-  downAllWhenUnstableMs: whole,
-  downRemovalMarginMs: whole,
-  countRole: String,
-  quorumSize: whole,
-  referee: String,
-  downAllIfLessThan: whole,
-  downIfAlone: boolean,
-  leaseFile: String,
-  leaseTtlMs: whole,
-
-  management: String,
-  managementTokenFile: readSecrets,
-  managementReadTokenFile: readSecrets,
-  managementTls: (text) => (BOOLEANS.get(text.toLowerCase()) ?? text) || undefined,
-  managementAllowedHosts: splitList,
-  discovery: (text) => text.split(';').map((part) => parseDiscovery(part.trim())),
-  requiredContactPoints: whole,
-  probeIntervalMs: whole,
-  stableMarginMs: whole,
-  newCluster: boolean,
-  allowPlainContactPoints: boolean,
-
-  tlsDir: String,
-  tlsCertFile: String,
-  tlsKeyFile: String,
-  tlsCaFile: String,
-  tlsCrlFile: String,
-  tlsPfxFile: String,
-  tlsPassphraseFile: String,
-}
 
 /** An empty value is an error for these, because a failed substitution must not switch security off. */
 const SECURITY_VARIABLE = /_(TLS|SECRET|TOKEN)(_|$)/
@@ -109,12 +17,12 @@ const SECURITY_VARIABLE = /_(TLS|SECRET|TOKEN)(_|$)/
 /** Completes `explicit` from the environment. Throws `ERR_SKEIN_INVALID_OPTION`, naming the variable. */
 export function settingsFromEnv(env: Environment, explicit: Partial<NodeSettings> = {}): NodeSettings {
   const settings: Record<string, unknown> = { ...explicit }
-  for (const [name, parse] of Object.entries(PARSERS)) {
-    const variable = `SKEIN_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}`
+  for (const [name, setting] of Object.entries(SETTINGS)) {
+    const variable = variableOf(name)
     const text = env[variable]?.trim()
     if (text === undefined || name in explicit) continue
     try {
-      if (text !== '') settings[name] = parse(text)
+      if (text !== '') settings[name] = setting.parseVariable(text)
       else if (SECURITY_VARIABLE.test(variable)) throw new BadSetting('it is empty; set it or remove it')
     } catch (cause) {
       if (!(cause instanceof BadSetting || isSkeinError(cause))) throw cause

@@ -2,23 +2,11 @@
 
 import type { BootstrapOptions } from '../../bootstrap/options.js'
 import { aggregateDiscovery } from '../../discovery/aggregate.js'
-import type { Discovery } from '../../discovery/discovery.js'
 import type { ManagementOptions } from '../../operate/management/options.js'
+import type { ValuesOf } from './kinds.js'
+import type { MANAGEMENT_SETTINGS } from './table.js'
 
-export interface ManagementFlags {
-  readonly management?: string
-  readonly managementTokenFile?: readonly string[]
-  readonly managementReadTokenFile?: readonly string[]
-  /** A directory with certificates, or true to use those of the node. */
-  readonly managementTls?: string | true
-  readonly managementAllowedHosts?: readonly string[]
-  readonly discovery?: readonly Discovery[]
-  readonly requiredContactPoints?: number
-  readonly probeIntervalMs?: number
-  readonly stableMarginMs?: number
-  readonly newCluster?: boolean
-  readonly allowPlainContactPoints?: boolean
-}
+export type ManagementFlags = ValuesOf<typeof MANAGEMENT_SETTINGS>
 
 /** Describes the first conflict between the flags, if there is one. */
 export function managementFault(flags: ManagementFlags): string | undefined {

@@ -1,33 +1,15 @@
 /** Converts flat settings, from the agent's flags or from `SKEIN_*` variables, to `joinCluster` options. */
 import type { JoinOptions } from '../join-options.js'
-import { BadSetting } from './bad-setting.js'
-import { type DowningFlags, downingOf, misplacedFlag } from './downing.js'
-import { type ManagementFlags, managementFault, managementOptions } from './management.js'
-import type { sourcesOf, TlsFlags } from './tls.js'
+import { downingOf, misplacedFlag } from './downing.js'
+import type { ValuesOf } from './kinds.js'
+import { managementFault, managementOptions } from './management.js'
+import type { SETTINGS } from './table.js'
+import type { sourcesOf } from './tls.js'
 
 /** Each key is the name of an agent flag in camel case. */
-export interface NodeSettings extends DowningFlags, ManagementFlags, TlsFlags {
+export interface NodeSettings extends ValuesOf<typeof SETTINGS> {
   readonly cluster: string
   readonly listen: string
-  readonly advertise?: string
-  readonly seeds?: readonly string[]
-  readonly nodeId?: string
-  readonly roles?: readonly string[]
-  readonly zone?: string
-  readonly host?: string
-  readonly dataCenter?: string
-  readonly dataCenterContacts?: readonly string[]
-  readonly metadata?: Readonly<Record<string, string>>
-  readonly minMembers?: number
-  readonly secretFile?: readonly string[]
-  readonly joinTimeoutMs?: number
-  readonly foundAloneAfterMs?: number
-  readonly failoverAfterMs?: number
-  readonly onOtherCluster?: 'join' | 'tell'
-  readonly rejoin?: boolean
-  readonly dataDir?: string
-  readonly transport?: 'auto' | 'native' | 'net'
-  readonly unixSockets?: boolean
 }
 
 /** Describes the first conflict between settings, if there is one. */
@@ -67,10 +49,4 @@ export function joinOptions(flags: NodeSettings): JoinOptions {
     transport: flags.transport,
     unixSockets: flags.unixSockets === false ? false : undefined,
   }
-}
-
-export function parsePair(text: string): Readonly<Record<string, string>> {
-  const at = text.indexOf('=')
-  if (at < 1) throw new BadSetting('expected key=value')
-  return { [text.slice(0, at)]: text.slice(at + 1) }
 }

@@ -2,28 +2,18 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CertificateField, CertificateSources, Source } from './certificate-files.js'
+import type { ValuesOf } from './kinds.js'
+import type { TLS_SETTINGS } from './table.js'
 
-export interface TlsFlags {
-  readonly tlsDir?: string
-  readonly tlsCertFile?: string
-  readonly tlsKeyFile?: string
-  readonly tlsCaFile?: string
-  readonly tlsCrlFile?: string
-  readonly tlsPfxFile?: string
-  readonly tlsPassphraseFile?: string
-}
+export type TlsFlags = ValuesOf<typeof TLS_SETTINGS>
 
-export const TLS_FILES: readonly (readonly [
-  field: CertificateField,
-  flag: keyof TlsFlags,
-  meaning: string,
-])[] = [
-  ['cert', 'tlsCertFile', 'the certificate of this node, for the host that it advertises'],
-  ['key', 'tlsKeyFile', 'its private key'],
-  ['ca', 'tlsCaFile', 'the authorities that sign the certificates of the nodes'],
-  ['crl', 'tlsCrlFile', 'lists of revoked certificates'],
-  ['pfx', 'tlsPfxFile', 'certificate and key as PKCS #12'],
-  ['passphrase', 'tlsPassphraseFile', 'the passphrase of the key or the pfx'],
+const TLS_FILES: readonly (readonly [field: CertificateField, flag: keyof TlsFlags])[] = [
+  ['cert', 'tlsCertFile'],
+  ['key', 'tlsKeyFile'],
+  ['ca', 'tlsCaFile'],
+  ['crl', 'tlsCrlFile'],
+  ['pfx', 'tlsPfxFile'],
+  ['passphrase', 'tlsPassphraseFile'],
 ]
 
 /** The file names of a Kubernetes TLS Secret. */

@@ -2,11 +2,12 @@
 import { request } from 'node:http'
 import { Command } from 'commander'
 import { expect, onTestFinished, test } from 'vitest'
-import { addManagementFlags } from '../../../src/cli/management-flags.js'
+import { addSettingFlags } from '../../../src/cli/setting-flags.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { joinCluster } from '../../../src/node/join-cluster.js'
 import { managementFault, managementOptions } from '../../../src/node/settings/management.js'
+import { MANAGEMENT_SETTINGS } from '../../../src/node/settings/table.js'
 import { AllowedHosts } from '../../../src/operate/management/allowed-hosts.js'
 import { resolveManagementOptions } from '../../../src/operate/management/options.js'
 import { QUICK } from '../../cluster/support.js'
@@ -67,7 +68,8 @@ test.each(['https://ops.example', 'ops.example:443', 'a.*.example', '*example', 
 
 test('an agent takes names by a flag', () => {
   const flag = '--management-allowed-hosts'
-  const read = (...words: string[]) => addManagementFlags(new Command()).parse(words, { from: 'user' }).opts()
+  const read = (...words: string[]) =>
+    addSettingFlags(new Command(), MANAGEMENT_SETTINGS).parse(words, { from: 'user' }).opts()
   const flags = read('--management', '127.0.0.1:1', flag, 'a, b', flag, '*.c')
   expect(managementOptions(flags).management).toMatchObject({ allowedHosts: ['a', 'b', '*.c'] })
   expect(managementFault(read(flag, 'a'))).toContain('goes with --management')

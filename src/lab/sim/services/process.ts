@@ -152,7 +152,6 @@ export class SimProcess {
         tracker: () => member.node.machine.formation,
         submit: (input) => sim.command(member.node, input),
         nowMs: () => member.node.clock.nowMs(),
-        explicitFoundAloneAfterMs: member.node.machine.formation.explicitFoundAloneAfterMs,
       }),
       affiliationOf: (uid) => member.node.machine.affiliationOf(uid),
       reportedDate: () => member.node.machine.reportedDate(),
