@@ -26,6 +26,7 @@ export interface LoadFlags extends DowningFlags {
   readonly profile: keyof typeof PROFILES
   readonly timeout: number
   readonly json: boolean
+  readonly details: boolean
   readonly sweep?: readonly number[]
   readonly report?: string
   readonly results?: string

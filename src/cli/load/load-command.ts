@@ -70,6 +70,7 @@ function addTestFlags(command: Command): void {
       more,
     )
     .option('--limits <file>', 'file with one limit per line; may be repeated', moreLimits)
+    .option('--details', 'also print the membership work per node, by message type', false)
     .option('--json', 'print one JSON object per scenario', false)
     .option('--report <file.html>', 'write a self-contained HTML report')
     .option('--results <folder>', 'save all measurements in a timestamped JSON file in this directory')

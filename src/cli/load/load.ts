@@ -23,10 +23,12 @@ import { isLive, painter, wantsColours } from '../style.js'
 import { endingOf } from './ending.js'
 import type { LoadConfig } from './flags.js'
 import { LoadProgress } from './progress.js'
-import { growthLine, hostLine, resultLines, setupLines, verdictLines } from './result-lines.js'
+import { growthLine, hostLine, overloadLines, resultLines, setupLines, verdictLines } from './result-lines.js'
 
 export interface LoadOutput {
   readonly json: boolean
+  /** Prints the membership work of each scenario. */
+  readonly details: boolean
   /** Path of the HTML report to write. */
   readonly report?: string | undefined
   /** Directory for the JSON file with all measurements. */
@@ -58,12 +60,13 @@ class LoadRunner {
     const { exit, failure } = await endingOf((signal) => this.test(signal))
     this.progress.close()
     const { json } = this.output
-    const measured = this.measured(failure?.message)
+    const measured = this.measured(failure?.message.split('\n')[0])
     const { growth, verdicts, results } = measured
     const summary = summaryOf(measured)
     if (growth !== undefined) this.print([json ? JSON.stringify({ growth }) : growthLine(growth)])
     if (results.length > 0 || exit !== EXIT.notBegun) {
-      if (!json) this.print(verdictLines(verdicts, summary, this.paint))
+      if (!json)
+        this.print([...overloadLines(results, this.paint), ...verdictLines(verdicts, summary, this.paint)])
       else if (verdicts.length > 0) this.print([JSON.stringify({ verdicts })])
       if (json && failure === undefined && (!summary.hasPassed || summary.hasWarnings))
         this.remark(summary.verdict)
@@ -102,7 +105,7 @@ class LoadRunner {
       result: (result) => {
         this.results.push(result)
         const line = isPlain && result.downed.length === 0 ? result.line : figuresOf(result)
-        this.print(output.json ? [JSON.stringify(line)] : resultLines(result, this.paint))
+        this.print(output.json ? [JSON.stringify(line)] : resultLines(result, this.paint, output.details))
         if (output.json && result.advice !== undefined)
           this.remark(`${result.line.scenario}: ${result.advice.text}`)
       },

@@ -7,6 +7,7 @@ import type { SetupFacts } from '../../lab/load/setup/node-setup.js'
 import {
   countsText,
   downedText,
+  namesText,
   outcomeText,
   settingsText,
   unitsText,
@@ -33,8 +34,8 @@ export function hostLine({ address, roundTripMs, clockOffsetMs, clockErrorMs }: 
   return `Host ${address}: round trip ${timeText(roundTripMs)}, ${clock}`
 }
 
-export function resultLines(result: LoadResult, paint: Paint): string[] {
-  const { line, remark, disagreementNodeSeconds, fdsMaxPerNode, falseReports, advice } = result
+export function resultLines(result: LoadResult, paint: Paint, details: boolean): string[] {
+  const { line, remark, disagreementNodeSeconds, fdsMaxPerNode, falseReports } = result
   const { scenario, nodes, ok, views, falseUnreachable, flaps } = line
   const steps = [
     ['first', line.firstMs],
@@ -57,7 +58,7 @@ export function resultLines(result: LoadResult, paint: Paint): string[] {
     ...(Number.isFinite(line.rssKiBPerNode)
       ? [`  per node: ${cost.join(', ')}`, `  event loop lag: ${line.loopLagP99Ms} ms (p99)`]
       : []),
-    ...(line.work === undefined ? [] : workLines(line.work, '  ')),
+    ...(line.work === undefined || !details ? [] : workLines(line.work, '  ')),
     ...falseReports
       .slice(0, 1)
       .map(
@@ -66,16 +67,20 @@ export function resultLines(result: LoadResult, paint: Paint): string[] {
       ),
     ...(remark === '' ? [] : [`  ${remark}`]),
     ...consequenceLines(result, paint).map((text) => `  ${text}`),
-    ...(line.overloaded
-      ? [
-          paint(
-            'yellow',
-            '  Timings are unreliable: the machine was overloaded, or the program blocked the event loop.',
-          ),
-        ]
-      : []),
-    ...(advice === undefined ? [] : [paint('yellow', `  ${advice.text}`)]),
   ]
+}
+
+/** Warns once for all scenarios with event loop lag, and gives the advice of the worst. */
+export function overloadLines(results: readonly LoadResult[], paint: Paint): string[] {
+  const lagging = results
+    .filter(({ line, advice }) => line.overloaded || advice !== undefined)
+    .sort((a, b) => b.line.loopLagP99Ms - a.line.loopLagP99Ms)
+  if (lagging.length === 0) return []
+  const cause =
+    lagging.find(({ advice }) => advice !== undefined)?.advice?.text ??
+    'The machine was overloaded, or the program blocked the event loop.'
+  const text = `Timings are unreliable in ${namesText(lagging.map(({ line }) => line.scenario))}. ${cause}`
+  return ['', ...wrapText(text).map((line) => paint('yellow', line))]
 }
 
 function consequenceLines(result: LoadResult, paint: Paint): string[] {

@@ -2,10 +2,9 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { LiveFailure } from './live-failure.js'
 import type { HostReply } from './obey.js'
-
-/** A live process failed, exited or timed out. */
-export class LiveFailure extends Error {}
+import type { ProcessWarning } from './repeated-warnings.js'
 
 export class HostProcess<Command extends { readonly cmd: string }, Answer> {
   readonly #child: ChildProcess
@@ -16,16 +15,21 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
 
   /**
    * The child inherits this process's Node.js options, such as `--prof`, and prints to standard error. `wrap`
-   * can prefix the command, for example to enter a network namespace.
+   * can prefix the command, for example to enter a network namespace. `onWarning` receives the warnings of a
+   * child that calls `forwardWarnings`.
    */
   constructor(
     readonly name: string,
     program: URL,
     wrap: (command: readonly string[]) => readonly string[] = (command) => command,
+    onWarning?: (warning: ProcessWarning) => void,
   ) {
     const [command = '', ...args] = wrap([process.execPath, ...process.execArgv, fileURLToPath(program)])
     this.#child = spawn(command, args, { stdio: ['ignore', 2, 'inherit', 'ipc'] })
-    this.#child.on('message', (reply: HostReply<Answer>) => this.#waiting.get(reply.id)?.(reply))
+    this.#child.on('message', (message: HostReply<Answer> | { id?: undefined; warning?: ProcessWarning }) => {
+      if (message.id !== undefined) this.#waiting.get(message.id)?.(message)
+      else if (message.warning !== undefined) onWarning?.(message.warning)
+    })
     this.ended = once(this.#child, 'exit').then(
       () => this.#giveUp(),
       () => this.#giveUp(),
@@ -43,7 +47,10 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
     const what = `${this.name}: ${command.cmd}`
     let timer: NodeJS.Timeout | undefined
     const reply = await new Promise<HostReply<Answer> | undefined>((resolve, reject) => {
-      timer = setTimeout(() => reject(new LiveFailure(`${what} took longer than ${timeoutMs} ms`)), timeoutMs)
+      timer = setTimeout(
+        () => reject(new LiveFailure(`${what} took longer than ${timeoutMs} ms`, 'timeout')),
+        timeoutMs,
+      )
       this.#waiting.set(id, resolve)
       this.#child.send({ id, command }, (error) => {
         if (error !== null) resolve(undefined)
@@ -53,7 +60,12 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
       this.#waiting.delete(id)
     })
     if (reply === undefined) throw new LiveFailure(`${what}: the process exited`)
-    if (!reply.ok) throw new LiveFailure(`${what}: ${reply.message}`)
+    // A failure with a kind names its node, and has nothing to do with the command that revealed it.
+    if (!reply.ok)
+      throw new LiveFailure(
+        reply.kind === undefined ? `${what}: ${reply.message}` : reply.message,
+        reply.kind,
+      )
     return reply.answer
   }
 
@@ -62,6 +74,7 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
     if (signal === 'SIGSTOP' && process.platform === 'win32')
       throw new LiveFailure(
         `${this.name} cannot be paused: Windows has no SIGSTOP. Choose a scenario without pauses`,
+        'scenario',
       )
     this.#child.kill(signal)
   }

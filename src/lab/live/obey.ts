@@ -1,4 +1,6 @@
 /** The child's side of `HostProcess`: executes commands from the parent and exits when the parent does. */
+import { type FailureKind, failureKindOf } from './live-failure.js'
+import type { ProcessWarning } from './repeated-warnings.js'
 
 export interface HostRequest<Command> {
   readonly id: number
@@ -7,7 +9,12 @@ export interface HostRequest<Command> {
 
 export type HostReply<Answer> =
   | { readonly id: number; readonly ok: true; readonly answer: Answer }
-  | { readonly id: number; readonly ok: false; readonly message: string }
+  | {
+      readonly id: number
+      readonly ok: false
+      readonly message: string
+      readonly kind?: FailureKind | undefined
+    }
 
 /** Calls `answered` after a successful reply has been sent. */
 export function obey<Command, Answer>(
@@ -21,8 +28,24 @@ export function obey<Command, Answer>(
     run(command).then(
       (answer) => reply({ id, ok: true, answer }, () => answered(command)),
       (error: unknown) =>
-        reply({ id, ok: false, message: error instanceof Error ? error.message : String(error) }),
+        reply({
+          id,
+          ok: false,
+          kind: failureKindOf(error),
+          message: error instanceof Error ? error.message : String(error),
+        }),
     )
+  })
+}
+
+/** Sends this process's warnings to the parent instead of printing them. */
+export function forwardWarnings(): void {
+  // Node.js prints warnings from a listener, which `--no-warnings` omits.
+  if (process.listenerCount('warning') === 0) return
+  process.removeAllListeners('warning')
+  process.on('warning', ({ name, code = name, message, detail }: Error & Partial<ProcessWarning>) => {
+    if (process.connected)
+      process.send?.({ warning: { code, message, detail } }, undefined, undefined, () => {})
   })
 }
 

@@ -13,6 +13,9 @@ export const NEEDS = {
   memoryMiBPerProcess: 80,
 } as const
 
+/** The nodes have used up the CPU from this share of all cores. The mean includes a calm second at the end. */
+const CPU_BOUND_SHARE = 0.75
+
 export interface Capacity {
   /** The file descriptor limit per process. */
   readonly descriptors: number
@@ -80,16 +83,16 @@ export function adviceFor(
   const excess = loopLagP99Ms / lagMaxMs
   const nodesMax = Math.max(1, roundedDown(nodes / Math.sqrt(excess)))
   // Lag at low CPU use means that the nodes could not get the cores.
-  const isStarved = coresUsed < cores / 2
+  const isStarved = coresUsed < CPU_BOUND_SHARE * cores
   const coresNeeded = Math.max(1, Math.ceil((isStarved ? coresUsed : cores) * excess))
   const text = [
     `Event loop lag was ${loopLagP99Ms} ms (p99); timings are reliable up to ${lagMaxMs} ms.`,
     `The nodes used ${coresUsed} of ${cores} cores.`,
     isStarved
-      ? 'Stop other programs, or raise --processes.'
+      ? 'Stop other programs, raise --processes, or look for code that blocks the event loop.'
       : 'Use fewer --nodes, or more machines (--hosts).',
   ].join(' ')
-  return { nodesMax, coresNeeded, text }
+  return { nodesMax, coresNeeded, isCpuBound: !isStarved, text }
 }
 
 /** Rounds down to two significant digits. */

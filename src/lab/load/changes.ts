@@ -1,6 +1,6 @@
 /** Load scenarios for routine operation: joins, leaves, restarts, churn, traffic and idling. */
 import type { Uid } from '../../core/model/address.js'
-import { LiveFailure } from '../live/host-process.js'
+import { LiveFailure } from '../live/live-failure.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import type { LoadHost } from './load-cluster.js'
 import { allUp, type LoadTest } from './load-test.js'
@@ -130,7 +130,7 @@ function steadyNodes({ cluster }: LoadTest): readonly SteadyNode[] {
 function someOf(test: LoadTest, kind: Scenario['kind'], count: number): readonly SteadyNode[] {
   const nodes = steadyNodes(test).slice(0, count)
   if (nodes.length === 0 && count > 0)
-    throw new LiveFailure(`no node is eligible for ${kind}: ${SPARED}. Raise --nodes`)
+    throw new LiveFailure(`no node is eligible for ${kind}: ${SPARED}. Raise --nodes`, 'scenario')
   return nodes
 }
 

@@ -2,14 +2,16 @@
  * Enforces `--timeout` in the coordinating process, so that it holds even if the node processes are too busy
  * to answer.
  */
-import { LiveFailure } from '../live/host-process.js'
+import { LiveFailure } from '../live/live-failure.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 
 /** Time after the deadline in which processes can still deliver their measurements. */
 export const DEADLINE_GRACE_MS = 5000
 
 /** Ends the test. The scenario in progress is reported with the measurements received so far. */
-export class LoadTimeout extends LiveFailure {}
+export class LoadTimeout extends LiveFailure {
+  override readonly kind = 'timeout'
+}
 
 export interface DeadlineListener {
   /** Called halfway through the timeout and at the deadline, to request measurements before it is too late. */

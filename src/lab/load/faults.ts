@@ -1,6 +1,6 @@
 /** Load scenarios that inject faults: crashes, process pauses, partitions and packet loss. */
 import type { Uid } from '../../core/model/address.js'
-import { LiveFailure } from '../live/host-process.js'
+import { LiveFailure } from '../live/live-failure.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import { victimsKey } from './layout.js'
 import type { LoadCluster, LoadHost } from './load-cluster.js'
@@ -110,7 +110,8 @@ export function loss(test: LoadTest, { share, forMs }: Of<'loss'>): Promise<View
 function victimsOf(cluster: LoadCluster, scenario: Scenario): readonly LoadHost[] {
   const key = victimsKey(scenario)
   const victims = cluster.hosts.filter((host) => host.victimsOf === key)
-  if (victims.length === 0) throw new LiveFailure(`no node is eligible for ${scenario.kind}`)
+  if (victims.length === 0)
+    throw new LiveFailure(`no node is eligible for ${scenario.kind}. Raise --nodes`, 'scenario')
   return victims
 }
 

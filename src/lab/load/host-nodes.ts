@@ -76,7 +76,7 @@ export class HostNodes {
         joined: new Deferred(),
       }
       this.slots.set(place.nodeId, slot)
-      this.keep(slot).catch((error) => this.work.fail(error))
+      this.keep(slot).catch((error) => this.work.fail(place.nodeId, 'nodeStart', error))
       return slot.listens.promise
     })
     const startedMs = testClockMs()

@@ -3,10 +3,13 @@ import { setMaxListeners } from 'node:events'
 import { dirname } from 'node:path'
 import { joinAsMember } from '../../cluster/join-as-member.js'
 import type { Membership } from '../../cluster/membership.js'
+import { isSkeinError } from '../../errors.js'
 import type { JoinOptions } from '../../index.js'
 import type { Cluster } from '../../node/skein-node.js'
+import type { InvalidOptionError } from '../../options/invalid-option.js'
 import type { ProgramContext } from '../../subpaths/load.js'
 import { Deferred } from '../../time/deferred.js'
+import { LiveFailure } from '../live/live-failure.js'
 import type { NodePlace, ProcessConfig } from './host-protocol.js'
 import { TRAFFIC_TOPIC } from './host-traffic.js'
 import { factsOf, importSkein, nodeOptions } from './setup/node-options.js'
@@ -41,8 +44,8 @@ export class HostWork {
     return this.failure.promise
   }
 
-  fail(error: unknown): void {
-    this.failure.reject(error)
+  fail(nodeId: string, during: 'nodeStart' | 'program', cause: unknown): void {
+    this.failure.reject(nodeFailure(nodeId, during, cause))
   }
 
   /** Returns the parent directories that the test creates for these nodes' `dataDir`. */
@@ -116,8 +119,7 @@ export class HostWork {
       await this.modules.run?.(cluster, context)
     } catch (cause) {
       const isEnd = context.signal.aborted || (cause as { code?: string } | null)?.code === 'ERR_SKEIN_CLOSED'
-      const told = cause instanceof Error ? cause.stack : String(cause)
-      if (!isEnd) this.fail(new Error(`the program threw on ${context.nodeId}: ${told}`, { cause }))
+      if (!isEnd) this.fail(context.nodeId, 'program', cause)
     }
   }
 
@@ -133,4 +135,17 @@ export class HostWork {
   private noteJoin({ self: { nodeId, uid } }: Membership): void {
     this.journal.happened({ type: 'joined', atMs: testClockMs(), nodeId, uid })
   }
+}
+
+function nodeFailure(nodeId: string, during: 'nodeStart' | 'program', cause: unknown): LiveFailure {
+  if (isSkeinError(cause)) {
+    const { path, value, expectation } = cause as InvalidOptionError
+    if ((path === 'snapshot' || path === 'durable') && expectation.includes('dataDir'))
+      return new LiveFailure(`the program persists "${value}", but ${nodeId} has no storage`, 'noStorage')
+    if (during === 'nodeStart')
+      return new LiveFailure(`${nodeId} could not start: ${cause.code}: ${cause.message}`, during)
+  }
+  // At the start, an error that is not skein's comes from the program's `setup`.
+  const stack = (cause as Error | undefined)?.stack ?? String(cause)
+  return new LiveFailure(`the program threw on ${nodeId}: ${stack}`, 'program')
 }

@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Uid } from '../../core/model/address.js'
 import { Deferred } from '../../time/deferred.js'
-import { LiveFailure } from '../live/host-process.js'
+import { LiveFailure } from '../live/live-failure.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import { DEADLINE_GRACE_MS, Deadline } from './deadline.js'
 import type { Collected, HostAnswer, HostCommand, NodePlace, ProcessConfig, Pulse } from './host-protocol.js'
@@ -83,7 +83,7 @@ export class LoadCluster {
     this.ledger = new Ledger(facts.flows)
     this.#broken.promise.catch(() => {})
     environment.failed.catch(this.#broken.reject)
-    const interrupt = () => this.#broken.reject(new LiveFailure('interrupted'))
+    const interrupt = () => this.#broken.reject(new LiveFailure('interrupted', 'interrupted'))
     if (signal.aborted) interrupt()
     else signal.addEventListener('abort', interrupt, { once: true })
     if (hasWork(terms.setup)) this.#noting = setInterval(() => this.#takeNotesMeanwhile(), NOTES_EVERY_MS)
@@ -106,9 +106,7 @@ export class LoadCluster {
     const terms = { ...this.#terms, host: spec.host, process: ++this.#processes }
     const { prepared } = await this.ask(host, { cmd: 'prepare', nodes: spec.places, terms })
     if (prepared!.digest !== this.#digest)
-      throw new LiveFailure(
-        `${process.name} has a different program or settings module. Copy the same files to every host`,
-      )
+      throw new LiveFailure(`${process.name} has a different program or settings module`, 'host')
     this.#hosts.add(host)
     void process.ended.then(() => {
       if (this.#hosts.has(host)) this.#broken.reject(new LiveFailure(`${process.name} exited unexpectedly`))

@@ -1,7 +1,7 @@
 /** Runs a load test plan: starts the cluster, runs each scenario and cleans up. */
 import { randomBytes } from 'node:crypto'
 import { SkeinError } from '../../errors.js'
-import { LiveFailure } from '../live/host-process.js'
+import { LiveFailure } from '../live/live-failure.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import { adviceFor } from './capacity.js'
 import { add, churn, leave, quiet, rollingRestart, start, traffic } from './changes.js'
@@ -57,7 +57,7 @@ export async function describeLoad(
   try {
     return (await own.start('setup').ask({ cmd: 'describe', terms }, timeoutMs + DEADLINE_GRACE_MS)).facts!
   } catch (error) {
-    if (signal.aborted) throw new LiveFailure('interrupted')
+    if (signal.aborted) throw new LiveFailure('interrupted', 'interrupted')
     const why = (error as Error).message.replace(/^setup: describe:? /, '')
     throw new SkeinError('ERR_SKEIN_INVALID_OPTION', `cannot set up the nodes: ${why}. Nothing was started`)
   } finally {
@@ -133,7 +133,10 @@ export async function runLoad(plan: LoadPlan, { facts, machines, listener, signa
         advice: isStarved ? undefined : adviceFor(result, lagMaxMs, machines.distinct()),
       })
       if (isFirst && !result.line.ok && plan.scenarios.length > 1)
-        throw new LiveFailure('the cluster did not form, so the remaining scenarios were skipped')
+        throw new LiveFailure(
+          'the cluster did not form, so the remaining scenarios were skipped',
+          'notFormed',
+        )
     }
   } finally {
     clearInterval(pulse)

@@ -99,6 +99,8 @@ export interface Advice {
   readonly nodesMax: number
   /** @deprecated See `nodesMax`. */
   readonly coresNeeded: number
+  /** True if the nodes themselves used up the CPU. Otherwise the lag says nothing about scale. */
+  readonly isCpuBound: boolean
   readonly text: string
 }
 

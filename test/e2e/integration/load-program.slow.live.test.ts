@@ -99,16 +99,23 @@ it.skipIf(noHostNetwork() !== undefined).concurrent(
   300_000,
 )
 
+const PERSISTS = `export const setup = (cluster) => cluster.singleton('ids', { state: { last: 0 }, handle() {} })`
+
 it.concurrent.for([
   [['--program', join(root, 'none.mjs')], 2, 'none.mjs cannot be loaded'],
   [['--settings', file('wrong.json', '{ "heartbeat": { "intervalMS": 5 } }')], 2, 'heartbeat.intervalMs'],
   [['--expect', 'form.lastms<1'], 2, 'Did you mean lastMs?'],
   [['--hosts', '2', '--listen', '10.0.0.1:7400'], 2, '--secret-file is required'],
-  [['--program', SERVICE, '--program-options', '{"throws":true}'], 1, 'out of order'],
+  [
+    ['--program', SERVICE, '--program-options', '{"throws":true}'],
+    1,
+    /ERR_LOAD_PROGRAM: .*out of order\. Fix/,
+  ],
+  [['--program', file('state.mjs', PERSISTS)], 1, /ERR_LOAD_NO_STORAGE: .*"ids".*--data-dir/],
 ] as const)('explains the error in %j', { timeout: 120_000 }, async ([flags, code, why], { expect }) => {
   const run = new SkeinProcess(['load', '--nodes', '2', '--processes', '1', ...flags])
   expect(await run.ended).toBe(code)
-  expect(run.stderr.join('\n')).toContain(why)
+  expect(run.stderr.join('\n')).toMatch(why)
 })
 
 const TWO_NODES = ['load', '--nodes', '2', '--processes', '1', '--rest', '1']
@@ -120,6 +127,7 @@ it.for([
   const program = file(
     `${reason}.mjs`,
     `export const options = ({ index }) => ({ roles: [index ? 'web' : 'db'] })
+    export const setup = (_, { nodeId }) => process.emitWarning(nodeId + ' is cold', { code: 'COLD' })
     export const traffic = { buy: { perSecond: 10, timeoutMs: 3600000, call: () => ${body} } }`,
   )
   const run = new SkeinProcess([...TWO_NODES, '--timeout', '6', '--program', program])
@@ -127,6 +135,10 @@ it.for([
   const output = run.lines.join(' ').replace(/ +/g, ' ')
   expect(output).toContain(`Failed: flow "buy" had no successful call (${reason})`)
   expect(output).toContain('roles ["db"] on 1 node / ["web"] on 1 node')
+  expect(run.stderr.filter((line) => line.includes('COLD'))).toEqual([
+    expect.stringMatching(/node-\d is cold/),
+    'Repeated warnings that were not shown: 1 COLD',
+  ])
 })
 
 it('enforces --timeout on an unresponsive process and keeps its measurements', async ({ expect }) => {
@@ -139,6 +151,7 @@ it('enforces --timeout on an unresponsive process and keeps its measurements', a
   )
   const run = new SkeinProcess([...TWO_NODES, '--timeout', '6', '--program', program, '--results', results])
   expect(await run.ended).toBe(1)
+  expect(run.stderr.at(-1)).toMatch(/^ERR_LOAD_TIMEOUT: .*Raise --timeout/)
   const kept = keptIn(results)
   expect(kept.summary.verdict).toContain('did not finish within --timeout (6 s)')
   expect(kept.results).toMatchObject([

@@ -93,6 +93,13 @@ describe('the summary', () => {
     expect(answers.at(-1)!.answer).toBe('Between 200 and 1,000 nodes')
   })
 
+  it('claims no scaling limit unless the nodes used up the CPU', () => {
+    const blocked = { ...result({ loopLagP99Ms: 2000 }), coresUsed: 1.1 }
+    const advice = adviceFor(blocked, 500, [{ descriptors: 1, memoryMiB: 1, cores: 2 }])
+    for (const troubled of [{ ...blocked, advice }, result({ ok: false })])
+      expect(summaryOf(measured([troubled])).answers.at(-1)!.answer).toBe('Not determined')
+  })
+
   it('counts cores that hosts share once', () => {
     const host = (id: string, own: number, cores: number) => ({
       capacity: { descriptors: 1, memoryMiB: 1, cores: own },

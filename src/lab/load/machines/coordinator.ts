@@ -6,7 +6,7 @@ import { json, text } from '../../../messaging/bytes.js'
 import type { Sender } from '../../../messaging/messaging.js'
 import { createTransport, type MessageTransport } from '../../../messaging/standalone.js'
 import { Deferred } from '../../../time/deferred.js'
-import { LiveFailure } from '../../live/host-process.js'
+import { LiveFailure } from '../../live/live-failure.js'
 import { type Capacity, unsupportedScenario } from '../capacity.js'
 import { added, type Layout } from '../layout.js'
 import type { HostFacts } from '../result.js'
@@ -61,7 +61,9 @@ export class HostCoordinator implements Machines {
         ),
       )
     }, timeoutMs)
-    signal.addEventListener('abort', () => failure.reject(new LiveFailure('interrupted')), { once: true })
+    signal.addEventListener('abort', () => failure.reject(new LiveFailure('interrupted', 'interrupted')), {
+      once: true,
+    })
     try {
       await Promise.race([complete.promise.then(() => Promise.all(coordinator.watched)), failure.promise])
       coordinator.hosts.sort((a, b) => compareAddress(a.peer.address, b.peer.address))

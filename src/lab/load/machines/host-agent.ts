@@ -9,7 +9,7 @@ import { json } from '../../../messaging/bytes.js'
 import { createTransport, type MessageTransport } from '../../../messaging/standalone.js'
 import { Deferred } from '../../../time/deferred.js'
 import { freePorts } from '../../live/free-ports.js'
-import { LiveFailure } from '../../live/host-process.js'
+import { failureKindOf, LiveFailure } from '../../live/live-failure.js'
 import { noPortFilter, PortFilter } from '../../live/port-filter.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { describeMachine, machineText } from '../../report/machine.js'
@@ -55,7 +55,9 @@ export async function serveAsHost(
   const own = { ...listen, host: (await lookup(listen.host)).address }
   const transport = await createTransport({ name: NETWORK_NAME, listen: own, secret: config.secret })
   const agent = new HostAgent(transport, coordinator)
-  signal.addEventListener('abort', () => agent.over.reject(new LiveFailure('interrupted')), { once: true })
+  signal.addEventListener('abort', () => agent.over.reject(new LiveFailure('interrupted', 'interrupted')), {
+    once: true,
+  })
   try {
     await Promise.race([agent.greet(config, signal), agent.over.promise])
     log(`${own.host} joined the load test at ${formatAddress(coordinator)}`)
@@ -86,7 +88,7 @@ class HostAgent {
       this.silence?.refresh()
       const reply: Reply = await this.obey(json(bytes) as Order).then(
         (answer) => ({ answer }),
-        (error: Error) => ({ error: error.message }),
+        (error: Error) => ({ error: error.message, kind: failureKindOf(error) }),
       )
       return JSON.stringify(reply)
     })
@@ -106,7 +108,7 @@ class HostAgent {
     const { refusal } = await this.ask(hello, sharedClockMs() + timeoutMs, signal)
     if (refusal !== undefined) throw this.notJoined(refusal)
     const lost = `no message from the coordinator for ${SILENCE_MAX_MS / 1000} s; stopping the nodes on this host`
-    this.silence = setTimeout(() => this.over.reject(new LiveFailure(lost)), SILENCE_MAX_MS)
+    this.silence = setTimeout(() => this.over.reject(new LiveFailure(lost, 'host')), SILENCE_MAX_MS)
   }
 
   async close(): Promise<void> {
@@ -186,7 +188,7 @@ class HostAgent {
 
   private processOf(number: number): NodeProcess {
     const process = this.processes.get(number)
-    if (process === undefined) throw new Error('the process exited')
+    if (process === undefined) throw new LiveFailure('the process exited')
     return process
   }
 

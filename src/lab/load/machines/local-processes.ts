@@ -1,6 +1,7 @@
 /** Owns the node processes on this machine. They never outlive this process. */
 import { rmSync } from 'node:fs'
 import { HostProcess } from '../../live/host-process.js'
+import { RepeatedWarnings } from '../../live/repeated-warnings.js'
 import { ResumeWatchdog } from '../../live/resume-watchdog.js'
 import type { HostAnswer, HostCommand } from '../host-protocol.js'
 import type { NodeProcess } from './environment.js'
@@ -11,6 +12,7 @@ export class LocalProcesses {
   readonly #running = new Set<NodeProcess>()
   readonly #folders = new Set<string>()
   readonly #watchdog = new ResumeWatchdog()
+  readonly #warnings = new RepeatedWarnings(console.error)
   /** Cleans up if the process exits without `close`. Exit handlers must be synchronous. */
   readonly #onExit = () => {
     for (const process of this.#running) process.signal('SIGKILL')
@@ -23,7 +25,9 @@ export class LocalProcesses {
 
   /** `wrap` can prefix the command, for example to enter a network namespace. */
   start(name: string, wrap?: (words: readonly string[]) => readonly string[]): NodeProcess {
-    const child = new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, wrap)
+    const child = new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, wrap, (warning) =>
+      this.#warnings.add(warning),
+    )
     const started: NodeProcess = {
       name,
       pid: child.pid,
@@ -46,6 +50,7 @@ export class LocalProcesses {
     for (const process of running) process.signal('SIGKILL')
     await Promise.all(running.map(({ ended }) => ended))
     this.#watchdog.dismiss()
+    this.#warnings.summarise()
     process.off('exit', this.#onExit)
     for (const folder of this.#folders) rmSync(folder, { recursive: true, force: true })
   }

@@ -1,5 +1,6 @@
 /** The JSON messages between a load test's coordinator and its hosts, sent over skein's own transport. */
 import { createRequire } from 'node:module'
+import type { FailureKind } from '../../live/live-failure.js'
 import type { PacketRule } from '../../live/port-filter.js'
 import type { Capacity } from '../capacity.js'
 import type { HostCommand } from '../host-protocol.js'
@@ -49,4 +50,8 @@ export type Order =
   | { readonly do: 'clear' }
   | { readonly do: 'end' }
 
-export type Reply = { readonly answer?: unknown; readonly error?: string }
+export type Reply = {
+  readonly answer?: unknown
+  readonly error?: string
+  readonly kind?: FailureKind | undefined
+}

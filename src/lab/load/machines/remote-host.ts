@@ -4,7 +4,7 @@ import { json } from '../../../messaging/bytes.js'
 import type { Sender } from '../../../messaging/messaging.js'
 import type { MessageTransport } from '../../../messaging/standalone.js'
 import { Deferred } from '../../../time/deferred.js'
-import { LiveFailure } from '../../live/host-process.js'
+import { LiveFailure } from '../../live/live-failure.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import type { HostAnswer } from '../host-protocol.js'
 import type { HostFacts } from '../result.js'
@@ -62,10 +62,10 @@ export class RemoteHost {
     const bytes = await this.transport
       .request(this.peer, TOPIC.order, JSON.stringify(order), { timeoutMs })
       .catch((cause: Error) => {
-        throw new LiveFailure(`host ${this.address} is not responding: ${cause.message}`, { cause })
+        throw new LiveFailure(`host ${this.address} is not responding: ${cause.message}`, 'host', { cause })
       })
-    const { answer, error } = json(bytes) as Reply
-    if (error !== undefined) throw new LiveFailure(`on ${this.address}: ${error}`)
+    const { answer, error, kind = 'host' } = json(bytes) as Reply
+    if (error !== undefined) throw new LiveFailure(`on ${this.address}: ${error}`, kind)
     return answer
   }
 

@@ -97,15 +97,16 @@ function cost(all: readonly LoadResult[], nameOf: NameOf): Answer {
   return { question, answer, details, isBad: false }
 }
 
-/** Finds the smallest cluster that overloaded the machine, failed to converge or broke a limit. */
+/** Finds the smallest cluster whose nodes used up the CPU. Any other failure may be unrelated to its size. */
 function reach({ results, verdicts, growth }: Measured): Answer {
   const question = 'Scaling limit'
   const sizes = [...new Set(results.map(({ size }) => size))].sort((a, b) => a - b)
   const faultsOf = (size: number): string[] => {
     const own = results.filter((result) => result.size === size)
-    const advice = own
+    const lagging = own
       .toSorted((a, b) => b.line.loopLagP99Ms - a.line.loopLagP99Ms)
-      .find((result) => result.advice)?.advice
+      .flatMap((result) => result.advice ?? [])
+    const advice = lagging.find(({ isCpuBound }) => isCpuBound) ?? lagging[0]
     // A limit that already fails in the smallest cluster is unrelated to scale.
     const heldBefore = (limit: string): boolean =>
       verdicts.every((each) => each.limit !== limit || each.size !== sizes[0] || each.holds)
@@ -115,7 +116,7 @@ function reach({ results, verdicts, growth }: Measured): Answer {
       ),
     )
     return [
-      ...(advice === undefined ? [] : [`the machine was overloaded. ${advice.text}`]),
+      ...(advice === undefined ? [] : [advice.text]),
       ...own.flatMap(({ line }) => (line.ok ? [] : `${line.scenario} did not complete`)),
       ...(limits.size === 0 ? [] : [`failed limits: ${namesText([...limits])}`]),
     ].map((fault) => `At ${wholeText(size)} nodes: ${fault}`)
@@ -125,18 +126,27 @@ function reach({ results, verdicts, growth }: Measured): Answer {
     growth === undefined
       ? 'One size was measured; --sweep compares several.'
       : `Growth exponent of the cost per node: CPU ${cpu}, bytes ${bytes}, memory ${memory}.`
-  const at = sizes.findIndex((size) => faultsOf(size).length > 0)
-  if (at === -1)
-    return {
-      question,
-      answer: `Not reached at ${wholeText(sizes.at(-1) ?? 0)} nodes`,
-      details: [trend],
-      isBad: false,
-    }
-  const [held, failed] = [sizes[at - 1], wholeText(sizes[at]!)]
+  const limit = sizes.find((size) =>
+    results.some((result) => result.size === size && result.advice?.isCpuBound),
+  )
+  if (limit === undefined) {
+    const faults = sizes.flatMap(faultsOf)
+    if (faults.length === 0)
+      return {
+        question,
+        answer: `Not reached at ${wholeText(sizes.at(-1) ?? 0)} nodes`,
+        details: [trend],
+        isBad: false,
+      }
+    const details = ['Nothing shows that the nodes used up the CPU.', ...faults, trend]
+    return { question, answer: 'Not determined', details, isBad: false }
+  }
+  const held = sizes.findLast((size) => size < limit && faultsOf(size).length === 0)
   const answer =
-    held === undefined ? `${failed} nodes or fewer` : `Between ${wholeText(held)} and ${failed} nodes`
-  return { question, answer, details: [...faultsOf(sizes[at]!), trend], isBad: true }
+    held === undefined
+      ? `${wholeText(limit)} nodes or fewer`
+      : `Between ${wholeText(held)} and ${wholeText(limit)} nodes`
+  return { question, answer, details: [...faultsOf(limit), trend], isBad: true }
 }
 
 function fewer(details: readonly string[]): readonly string[] {

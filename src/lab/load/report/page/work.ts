@@ -1,4 +1,5 @@
 /** Builds the tables of membership work per node. */
+import { element } from '../../../../page/element.js'
 import type { Column } from '../../../report/page/sortable-table.js'
 import type { LiveWorkPerNode } from '../../../report/work-per-node.js'
 import { breakdownText, meanText } from '../../../report/work-text.js'
@@ -27,17 +28,29 @@ export function workTables(results: readonly LoadResult[]): HTMLElement[] {
   const rows = results.flatMap(({ line: { scenario, nodes, work } }) =>
     work === undefined ? [] : [{ scenario, nodes, ...work }],
   )
+  if (rows.length === 0) return []
+  const byType = 'Messages and entries received'
   return [
     ...table('Work counts', rows, [
       ...NAMING,
       ...MEANS.map(([heading, name]) => numbers<Row>(heading, (row) => row[name], meanText)),
       numbers('Copies per update', (row) => row.copiesPerUpdate, copiesText),
     ]),
-    ...table('Messages and entries received', rows, [
-      ...NAMING,
-      { heading: 'Gossip entries by kind', text: (row) => breakdownText(row.entriesByKind) || 'none' },
-      { heading: 'Messages by type', text: (row) => breakdownText(row.messagesByType) || 'none' },
-    ]),
+    element(
+      'details',
+      {},
+      element('summary', {}, byType),
+      ...table(
+        byType,
+        rows,
+        [
+          ...NAMING,
+          { heading: 'Gossip entries by kind', text: (row) => breakdownText(row.entriesByKind) || 'none' },
+          { heading: 'Messages by type', text: (row) => breakdownText(row.messagesByType) || 'none' },
+        ],
+        false,
+      ),
+    ),
   ]
 }
 
