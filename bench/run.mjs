@@ -15,6 +15,7 @@ const GROUPS = {
     regression: ['bench/summary/regression.mjs', 'this checkout against another one'],
   },
   messaging: {
+    workloads: ['bench/messaging/workloads/main.mjs', 'sizes and kinds of call against node:net and NATS'],
     rpc: ['bench/messaging/rpc/main.mjs', 'typed requests against node:net, NATS, gRPC and HTTP'],
     transport: ['bench/messaging/transport/main.mjs', 'latency and throughput against other transports'],
     typed: ['bench/messaging/typed.mjs', 'overhead of types, headers and interceptors'],

@@ -14,10 +14,10 @@ export const orderOf = (n) => ({
 })
 const quoteOf = ({ id, lines }) => ({ id, total: 450 * lines[0].quantity, currency: 'USD', depot: 'harbor' })
 
-const encode = (value) => Buffer.from(JSON.stringify(value))
-const decode = (bytes) => JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
+export const encode = (value) => Buffer.from(JSON.stringify(value))
+export const decode = (bytes) => JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
 const loadPeer = (name) => import(`../transport/peers/${name}.mjs`)
-const traceOf = (n) => ({ traceparent: `00-${'5e'.repeat(16)}-${10_000_000 + n}c0ffee00-01` })
+export const traceOf = (n) => ({ traceparent: `00-${'5e'.repeat(16)}-${10_000_000 + n}c0ffee00-01` })
 
 async function join({ checkout, unixSockets = false, messaging }, more) {
   const skein = createRequire(`${checkout}/package.json`)('skein')
@@ -54,7 +54,7 @@ const skein = {
 }
 
 /** Newline-delimited JSON with one write per tick. It has no timeouts, reconnects or error responses. */
-class JsonLines {
+export class JsonLines {
   #partial = ''
   #queued = ''
 

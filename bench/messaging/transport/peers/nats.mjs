@@ -15,14 +15,21 @@ export function missing() {
     : 'no nats-server on the PATH'
 }
 
-export async function serve({ onMessage, onRequest }) {
+export async function serve({ onMessage, onRequest, receivers = 1 }) {
   const port = await freePort()
   const broker = spawn('nats-server', ['-a', '127.0.0.1', '-p', String(port)], { stdio: 'ignore' })
   process.once('exit', () => broker.kill('SIGKILL'))
   const address = `127.0.0.1:${port}`
   const connection = await whenUp(() => natsConnect({ servers: address }))
-  connection.subscribe('sink', { callback: (_, message) => onMessage(message.data) })
-  connection.subscribe('echo', { callback: (_, message) => message.respond(onRequest(message.data)) })
+  const others = Array.from({ length: receivers - 1 }, () => natsConnect({ servers: address }))
+  for (const receiver of [connection, ...(await Promise.all(others))])
+    receiver.subscribe('sink', { callback: (_, message) => onMessage(message.data) })
+  const respond = (_, message) => {
+    const answer = onRequest(message.data)
+    if (answer instanceof Promise) answer.then((bytes) => message.respond(bytes))
+    else message.respond(answer)
+  }
+  connection.subscribe('echo', { callback: respond })
   await connection.flush()
   return { address, children: [broker.pid], close: () => broker.kill('SIGKILL') }
 }
