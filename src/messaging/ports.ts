@@ -101,7 +101,7 @@ export interface Link extends AssociationClient<Topic> {
     correlation: number,
     payload: Payload,
     options: SendOptions | undefined,
-    patience?: number,
+    timeoutCode?: number,
   ): DataLane
   writeCancel(lane: Lane<Topic>, correlation: number): void
   outboxFull(lane: Lane<Topic>): SkeinError

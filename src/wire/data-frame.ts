@@ -88,13 +88,13 @@ export interface ChunkHead {
   readonly correlation: number
   readonly kind: DataKind
   /** A request's timeout, as encoded by `encodeTimeout`. */
-  readonly patience: number
+  readonly timeoutCode: number
 }
 
 export function writeChunkHead(view: DataView, at: number, head: ChunkHead): void {
   setU64(view, at, head.total)
   view.setUint32(at + 8, head.correlation, true)
-  view.setUint32(at + 12, head.kind | (head.patience << 8), true)
+  view.setUint32(at + 12, head.kind | (head.timeoutCode << 8), true)
 }
 
 export function decodeChunkHead(view: DataView, at: number, end: number): ChunkHead | undefined {
@@ -103,7 +103,7 @@ export function decodeChunkHead(view: DataView, at: number, end: number): ChunkH
     total: getU64(view, at),
     correlation: view.getUint32(at + 8, true),
     kind: view.getUint8(at + 12),
-    patience: view.getUint8(at + 13),
+    timeoutCode: view.getUint8(at + 13),
   }
 }
 
@@ -125,7 +125,7 @@ function setU64(view: DataView, at: number, value: number): void {
   view.setUint32(at + 4, Math.floor(value / U32_RANGE), true)
 }
 
-const PATIENCE_MIN_MS = 9
+const TIMEOUT_MIN_MS = 9
 
 /**
  * Encodes a request timeout (an integer from 1 to 2^31 - 1) in one byte: a 5-bit exponent and a 3-bit
@@ -133,7 +133,7 @@ const PATIENCE_MIN_MS = 9
  * means no timeout, and is what older nodes send.
  */
 export function encodeTimeout(timeoutMs: number): number {
-  if (timeoutMs <= PATIENCE_MIN_MS) return 1
+  if (timeoutMs <= TIMEOUT_MIN_MS) return 1
   const doubled = 28 - Math.clz32(timeoutMs)
   // A mantissa that rounds up to 16 carries into the exponent.
   return (doubled << 3) + ((timeoutMs - 1) >>> doubled) - 7

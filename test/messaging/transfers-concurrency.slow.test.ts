@@ -110,7 +110,7 @@ describe('interleaved large messages', () => {
 describe('a large message that is refused', () => {
   function chunk(from: PlaneNode, to: EndpointNode, id: number, total: number, kind: DataKind, size = 1) {
     const body = new Uint8Array(CHUNK_HEAD_BYTES + size)
-    writeChunkHead(new DataView(body.buffer), 0, { total, correlation: id, kind, patience: 0 })
+    writeChunkHead(new DataView(body.buffer), 0, { total, correlation: id, kind, timeoutCode: 0 })
     from.frame(to.node, DataKind.chunk, DataFlag.first, 't', id, body)
   }
 

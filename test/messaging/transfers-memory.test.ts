@@ -26,7 +26,7 @@ describe('the reassembly budget', () => {
       total,
       correlation: 0,
       kind: DataKind.message,
-      patience: 0,
+      timeoutCode: 0,
     })
     link.transfers.onChunk(DataFlag.first, undefined, id, head, 0, head.length)
     return counters.transfersRefused === before

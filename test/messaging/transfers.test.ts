@@ -223,7 +223,7 @@ function chunk(
   const head = total === undefined ? 0 : CHUNK_HEAD_BYTES
   const body = new Uint8Array(head + size)
   if (total !== undefined)
-    writeChunkHead(new DataView(body.buffer), 0, { total, correlation, kind, patience: 0 })
+    writeChunkHead(new DataView(body.buffer), 0, { total, correlation, kind, timeoutCode: 0 })
   const flags = (total === undefined ? 0 : DataFlag.first) | (last ? DataFlag.last : 0)
   const topic = total === undefined ? undefined : (given.topic ?? 't')
   from.frame(to.node, DataKind.chunk, flags, topic, id, body)

@@ -176,9 +176,9 @@ describe('body headers', () => {
   it('of a chunk match the schema and round-trip', () => {
     const kind = fc.constantFrom(DataKind.message, DataKind.request, DataKind.response)
     fc.assert(
-      fc.property(position, u32, kind, fc.nat(255), fc.nat(3), (total, correlation, of, patience, at) => {
+      fc.property(position, u32, kind, fc.nat(255), fc.nat(3), (total, correlation, of, timeoutCode, at) => {
         const bytes = new Uint8Array(at + CHUNK_HEAD_BYTES)
-        const head = { total, correlation, kind: of, patience }
+        const head = { total, correlation, kind: of, timeoutCode }
         writeChunkHead(viewOf(bytes), at, head)
         const read = new ChunkHead().__init(at, new ByteBuffer(bytes))
         expect([read.total(), read.correlation(), read.kind()]).toEqual([BigInt(total), correlation, of])

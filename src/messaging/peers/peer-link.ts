@@ -226,12 +226,12 @@ export class PeerLink implements DispatchingLink {
     correlation: number,
     payload: Payload,
     given: SendOptions | undefined,
-    patience = 0,
+    timeoutCode = 0,
   ): DataLane {
     const headers = given?.headers === undefined ? undefined : stringifyHeaders(given.headers)
-    if (given?.lane !== 'large' && this.postFast(kind, topic, correlation, payload, patience, headers))
+    if (given?.lane !== 'large' && this.postFast(kind, topic, correlation, payload, timeoutCode, headers))
       return 'ordinary'
-    return this.postAny(kind, topic, correlation, payload, given, patience)
+    return this.postAny(kind, topic, correlation, payload, given, timeoutCode)
   }
 
   /**
@@ -243,7 +243,7 @@ export class PeerLink implements DispatchingLink {
     topic: string,
     correlation: number,
     bytes: Payload,
-    patience: number,
+    timeoutCode: number,
     headers?: string,
   ): boolean {
     const { association, endpoint } = this
@@ -254,8 +254,8 @@ export class PeerLink implements DispatchingLink {
     if (number === undefined || length > endpoint.options.largeMessageBytes || this.isFull(lane, length))
       return false
     if (headers !== undefined) lane.outbox.appendText(HEADERS, 0, 0, 0, headers)
-    if (typeof bytes === 'string') lane.outbox.appendText(kind, patience, number, correlation, bytes)
-    else lane.outbox.appendWhole(kind, patience, number, correlation, bytes, length)
+    if (typeof bytes === 'string') lane.outbox.appendText(kind, timeoutCode, number, correlation, bytes)
+    else lane.outbox.appendWhole(kind, timeoutCode, number, correlation, bytes, length)
     endpoint.plane.queued(association, lane)
     return true
   }
@@ -271,21 +271,21 @@ export class PeerLink implements DispatchingLink {
     correlation: number,
     payload: Payload,
     given: SendOptions | undefined,
-    patience: number,
+    timeoutCode: number,
   ): DataLane {
     this.refuseIfEnded('send')
     const bytes = bytesFor(topic, payload)
     const headers = encodeHeaders(given?.headers)
     const { options } = this.endpoint
     if (bytes.length > options.largeMessageBytes || given?.lane === 'large') {
-      this.transfers.send(kind, topic, correlation, bytes, patience, headers)
+      this.transfers.send(kind, topic, correlation, bytes, timeoutCode, headers)
       return 'large'
     }
     const lane = this.association.ordinary ?? this.lane('ordinary')
     if (kind !== RESPONSE && this.isFull(lane, bytes.length)) throw this.outboxFull(lane)
     const number = this.numberOf(lane, topic, kind)
     if (headers !== undefined) this.writeHeaders(lane, headers)
-    lane.outbox.appendWhole(kind, patience, number, correlation, bytes, bytes.length)
+    lane.outbox.appendWhole(kind, timeoutCode, number, correlation, bytes, bytes.length)
     this.endpoint.plane.queued(this.association, lane)
     return 'ordinary'
   }
@@ -448,10 +448,19 @@ export class PeerLink implements DispatchingLink {
   ): void {
     const whole = this.transfers.onChunk(flags, topic, transfer, bytes, from, to, headers)
     if (whole === undefined) return
-    const { kind, patience, correlation, bytes: body } = whole
+    const { kind, timeoutCode, correlation, bytes: body } = whole
     if (kind === RESPONSE) this.requests.onWholeResponse(correlation, body)
     else if (kind === MESSAGE || kind === REQUEST)
-      this.inboxOf(lane).take(kind, patience, whole.topic, correlation, body, 0, body.length, whole.headers)
+      this.inboxOf(lane).take(
+        kind,
+        timeoutCode,
+        whole.topic,
+        correlation,
+        body,
+        0,
+        body.length,
+        whole.headers,
+      )
   }
 
   /** Reports a refused large message: as a local dead letter, or to the caller of the request. */

@@ -40,7 +40,7 @@ export interface Queued {
 
 interface Outgoing extends Queued {
   readonly id: number
-  readonly patience: number
+  readonly timeoutCode: number
   sent: number
   /**
    * True if the request was canceled midway. Its chunks are still sent, so that the peer can free its buffer.
@@ -60,7 +60,7 @@ interface Incoming {
   readonly kind: number
   readonly topic: Topic | undefined
   readonly correlation: number
-  readonly patience: number
+  readonly timeoutCode: number
   readonly headers: MessageHeaders | undefined
   /** Undefined if the transfer was refused. Its remaining chunks are then skipped. */
   readonly bytes: Uint8Array | undefined
@@ -73,7 +73,7 @@ export interface WholeMessage {
   readonly kind: number
   readonly topic: Topic | undefined
   readonly correlation: number
-  readonly patience: number
+  readonly timeoutCode: number
   readonly bytes: Uint8Array
   readonly headers: MessageHeaders | undefined
 }
@@ -104,7 +104,7 @@ export class Transfers {
     topic: string,
     correlation: number,
     bytes: Uint8Array,
-    patience: number,
+    timeoutCode: number,
     headers?: Uint8Array,
   ): void {
     const { options } = this.link.endpoint
@@ -120,7 +120,7 @@ export class Transfers {
       kind,
       topic,
       correlation,
-      patience,
+      timeoutCode,
       // `Buffer.prototype.slice` would return a view, not a copy.
       bytes: new Uint8Array(bytes),
       headers,
@@ -201,9 +201,16 @@ export class Transfers {
     if (fits && !last) return undefined
     this.forget(id, transfer)
     if (transfer.bytes === undefined) return undefined
-    const { kind, topic: named, correlation, patience, taken, total } = transfer
+    const { kind, topic: named, correlation, timeoutCode, taken, total } = transfer
     if (taken === total)
-      return { kind, topic: named, correlation, patience, bytes: transfer.bytes, headers: transfer.headers }
+      return {
+        kind,
+        topic: named,
+        correlation,
+        timeoutCode,
+        bytes: transfer.bytes,
+        headers: transfer.headers,
+      }
     this.refuse(transfer, { code: FailureCode.tooLarge, text: `received ${taken} bytes instead of ${total}` })
     return undefined
   }
@@ -306,8 +313,8 @@ export class Transfers {
     }
     let at = lane.outbox.reserve(DataKind.chunk, flags, topic, message.id, head + size)
     if (first) {
-      const { kind, correlation, patience, bytes } = message
-      writeChunkHead(lane.outbox.segmentView(), at, { total: bytes.length, correlation, kind, patience })
+      const { kind, correlation, timeoutCode, bytes } = message
+      writeChunkHead(lane.outbox.segmentView(), at, { total: bytes.length, correlation, kind, timeoutCode })
       at += CHUNK_HEAD_BYTES
     }
     lane.outbox.segmentBytes().set(message.bytes.subarray(message.sent, message.sent + size), at)
@@ -326,9 +333,9 @@ export class Transfers {
     const view = new DataView(bytes.buffer, bytes.byteOffset)
     const head = decodeChunkHead(view, from, to)
     if (head === undefined || this.incoming.has(id)) return false
-    const { kind, correlation, patience, total } = head
+    const { kind, correlation, timeoutCode, total } = head
     const refusal = this.whyRefuse(total)
-    const transfer = { kind, topic, correlation, patience, headers, total, taken: 0 }
+    const transfer = { kind, topic, correlation, timeoutCode, headers, total, taken: 0 }
     if (refusal === undefined) {
       this.assemblyBytes += total
       this.incoming.set(id, { ...transfer, bytes: new Uint8Array(total) })

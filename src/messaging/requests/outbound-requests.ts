@@ -137,9 +137,9 @@ export class OutboundRequests {
     const correlation = this.table.add(pending)
     if (correlation === undefined) throw tooManyRequests(this.link.sender)
     try {
-      const patience = encodeTimeout(timeoutMs)
+      const timeoutCode = encodeTimeout(timeoutMs)
       pending.isLarge =
-        this.link.post(DataKind.request, topic, correlation, bytes, options, patience) === 'large'
+        this.link.post(DataKind.request, topic, correlation, bytes, options, timeoutCode) === 'large'
     } catch (error) {
       this.table.take(correlation)
       throw error
