@@ -40,8 +40,8 @@ export class LazyServices {
     return this.#messages.unit(name)
   }
 
-  entity(shard: string, id: string): Unit {
-    return this.#messages.entity(shard, id)
+  shard(name: string): (id: string) => Unit {
+    return this.#messages.shard(name)
   }
 
   get #messages(): UnitMessages {

@@ -20,7 +20,7 @@ export function text(bytesMax: number): Check<string> {
     const valid =
       typeof value === 'string' &&
       value.length > 0 &&
-      Buffer.byteLength(value) <= bytesMax &&
+      (3 * value.length <= bytesMax || Buffer.byteLength(value) <= bytesMax) &&
       !UNPRINTABLE.test(value)
     if (!valid) {
       throw new InvalidOptionError(

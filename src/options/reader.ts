@@ -11,9 +11,14 @@ export function namesOf<T>(names: Readonly<Record<keyof T, true>>): readonly str
 export class Reader {
   readonly #source: Record<string, unknown>
   readonly #prefix: string
-  readonly #origins: Map<string, OptionOrigin>
+  readonly #origins: Map<string, OptionOrigin> | undefined
 
-  constructor(source: unknown, prefix: string, known: readonly string[], origins: Map<string, OptionOrigin>) {
+  constructor(
+    source: unknown,
+    prefix: string,
+    known: readonly string[],
+    origins?: Map<string, OptionOrigin>,
+  ) {
     if (typeof source !== 'object' || source === null || Array.isArray(source)) {
       throw new InvalidOptionError(prefix === '' ? 'options' : prefix.slice(0, -1), source, 'an object')
     }
@@ -30,14 +35,14 @@ export class Reader {
 
   /** Passes a missing value to `check` too, so that the error says what is expected. */
   required<T>(key: string, check: Check<T>): T {
-    this.#origins.set(this.#prefix + key, 'given')
+    this.#origins?.set(this.#prefix + key, 'given')
     return check(this.#source[key], this.#prefix + key)
   }
 
   /** The caller must supply a valid `fallback`: it is not checked. */
   optional<T, U = T>(key: string, check: Check<T>, fallback: U, origin: OptionOrigin = 'default'): T | U {
     if (this.given(key)) return this.required(key, check)
-    this.#origins.set(this.#prefix + key, origin)
+    this.#origins?.set(this.#prefix + key, origin)
     return fallback
   }
 

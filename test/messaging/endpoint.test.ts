@@ -172,9 +172,9 @@ describe('expired requests', () => {
 })
 
 describe('incoming requests', () => {
-  const take = (kind: DataKind, topic: string, id: number, patience = 0) => {
+  const take = (kind: DataKind, topic: string, id: number, timeoutCode = 0) => {
     const link = a.to(b)
-    link.onFrame(link.lane('ordinary'), kind, patience, a.endpoint.topicOf(topic), id, BODY.slice(), 0, 3)
+    link.onFrame(link.lane('ordinary'), kind, timeoutCode, a.endpoint.topicOf(topic), id, BODY.slice(), 0, 3)
   }
 
   it('free their slot when the handler settles, even after a failure or cancellation', async () => {

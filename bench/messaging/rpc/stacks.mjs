@@ -15,7 +15,8 @@ export const orderOf = (n) => ({
 const quoteOf = ({ id, lines }) => ({ id, total: 450 * lines[0].quantity, currency: 'USD', depot: 'harbor' })
 
 export const encode = (value) => Buffer.from(JSON.stringify(value))
-export const decode = (bytes) => JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
+export const decode = (bytes) =>
+  JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
 const loadPeer = (name) => import(`../transport/peers/${name}.mjs`)
 export const traceOf = (n) => ({ traceparent: `00-${'5e'.repeat(16)}-${10_000_000 + n}c0ffee00-01` })
 

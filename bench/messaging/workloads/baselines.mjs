@@ -1,7 +1,7 @@
 // The workloads on node:net and NATS. Neither has units, sessions or streams here: an entity is an entry in a
 // Map, and the other two are plain messages. Entity ids and trace headers travel in the JSON body.
 import { once } from 'node:events'
-import { connect as dial, createServer } from 'node:net'
+import { createServer, connect as dial } from 'node:net'
 import { decode, encode, JsonLines, traceOf } from '../rpc/stacks.mjs'
 import { listening, Slots } from '../transport/peers/net.mjs'
 import { checkTrace, entityOf, handlerOf, messageOf, startOpenTelemetry } from './catalog.mjs'
@@ -70,7 +70,8 @@ async function connectLines(address) {
 async function callerOf(request, settings) {
   const value = messageOf(settings)
   if (settings.trace !== 'otel')
-    return (n) => request([value, settings.via === 'entity' ? entityOf(n) : 0, settings.trace ? traceOf(n) : 0])
+    return (n) =>
+      request([value, settings.via === 'entity' ? entityOf(n) : 0, settings.trace ? traceOf(n) : 0])
   const { trace, context, propagation } = await startOpenTelemetry()
   const tracer = trace.getTracer('baseline')
   return async () => {

@@ -62,8 +62,16 @@ if (against.includes('nats') && isAvailable('NATS', (await import('../transport/
 async function start(workload, name) {
   const settings = { ...WORKLOADS[workload], ...stacks[name], heapMb }
   const startEnd = (end, more) => {
-    const profile = ['--cpu-prof', `--cpu-prof-dir=${flags.profile}`, `--cpu-prof-name=${workload}-${end}.cpuprofile`]
-    return startRemote(WORKER, { ...settings, ...more }, { execArgv: flags.profile && name === 'skein' ? profile : [] })
+    const profile = [
+      '--cpu-prof',
+      `--cpu-prof-dir=${flags.profile}`,
+      `--cpu-prof-name=${workload}-${end}.cpuprofile`,
+    ]
+    return startRemote(
+      WORKER,
+      { ...settings, ...more },
+      { execArgv: flags.profile && name === 'skein' ? profile : [] },
+    )
   }
   const server = await startEnd('server')
   return { name, server, client: await startEnd('client', { address: await server.ready }), samples: [] }

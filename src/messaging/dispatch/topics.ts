@@ -176,7 +176,7 @@ export class TopicTable {
 
   private withBytes(name: string, handler: Handler): Handler {
     const { lendBytes, debugPoison } = this.lending
-    // Units copy their messages anyway.
+    // Units copy the bytes that reach application code.
     if (!lendBytes && isApplicationTopic(name) && name !== UNIT_TOPIC) return withOwnBytes(handler)
     if (debugPoison) return withPoison(handler)
     return name === UNIT_TOPIC || name === ASK_TOPIC ? handler : lendTo(handler)

@@ -1,5 +1,5 @@
 /** Combines handlers for `message()` types into the single `handle` of a unit or entity. */
-import { isBytes } from '../../messaging/bytes.js'
+import { isBytes, isThenable } from '../../messaging/bytes.js'
 import { refusedInput } from '../../messaging/codecs/invalid-message.js'
 import {
   answerOf,
@@ -9,10 +9,13 @@ import {
   typeOf,
   withInput,
 } from '../../messaging/codecs/message-type.js'
+import { payloadOf } from '../../messaging/codecs/shape.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { callable } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { readTyped } from './delivery/protocol.js'
+import type { NowOrLater } from '../../platform/now-or-later.js'
+import { withInPlace } from './delivery/in-place.js'
+import { splitName } from './delivery/protocol.js'
 import type { UnitAnswer, UnitContext } from './unit.js'
 
 /** A message type with its handler, for `dispatch`. `Given` lists the handler's arguments after the value. */
@@ -63,19 +66,34 @@ export function dispatch<Args extends unknown[] = [bytes: Uint8Array]>(
   ...cases: MessageCase<Beside<Args>>[]
 ): (...args: Args) => UnitAnswer | Promise<UnitAnswer> {
   const byTopic = tableOf(cases as readonly unknown[] as readonly AnyCase[])
-  return (...args) => {
-    // A hosted unit has its state first, which may be bytes too.
-    const [bytes] = args.splice(isBytes(args[1]) ? 1 : 0, 1)
-    const typed = readTyped(bytes as Uint8Array)
-    const found = typed && byTopic.get(typed.topic)
-    if (typed === undefined || found === undefined)
-      throw notTaken(typed?.topic.slice(0, SHOWN_MAX), [...byTopic.keys()])
-    const { type, handler } = found
-    return answerOf(
-      type,
-      withInput(type, typed.value, (value) => handler(value as never, ...args)),
-    )
-  }
+  const canBorrow = cases.every(({ type }) => type.input.borrows === false)
+  return withInPlace<(...args: Args) => NowOrLater<UnitAnswer>>(
+    (...args) => callCase(byTopic, args, answerOf),
+    canBorrow ? (...args) => callCase(byTopic, args, payloadAnswerOf) : undefined,
+  )
+}
+
+function callCase(
+  byTopic: ReadonlyMap<string, AnyCase>,
+  args: readonly unknown[],
+  encode: typeof payloadAnswerOf,
+): NowOrLater<UnitAnswer> {
+  // A hosted unit has its state first, which may be bytes too.
+  const bytesAt = args.length > 1 && isBytes(args[1]) ? 1 : 0
+  const typed = splitName(args[bytesAt] as Uint8Array)
+  const found = typed && byTopic.get(typed.name)
+  if (typed === undefined || found === undefined)
+    throw notTaken(typed?.name.slice(0, SHOWN_MAX), [...byTopic.keys()])
+  const { type, handler } = found
+  const take =
+    args.length === 1 ? handler : (value: never) => handler(value, ...args.filter((_, at) => at !== bytesAt))
+  return encode(type, withInput(type, typed.rest, take as (value: unknown) => unknown))
+}
+
+/** Like `answerOf`, but JSON stays a string. */
+function payloadAnswerOf(type: MessageType, result: unknown): NowOrLater<UnitAnswer> {
+  if (isThenable(result)) return Promise.resolve(result).then((late) => payloadAnswerOf(type, late))
+  return result === undefined ? undefined : payloadOf(type.output, result)
 }
 
 /** Truncates an unknown topic in errors, because untyped bytes can look like a long topic. */

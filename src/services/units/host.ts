@@ -4,6 +4,7 @@ import { callable, flag, integer } from '../../options/checks.js'
 import { refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import type { StandBy } from './allocation/offer.js'
+import { wrapHandler } from './delivery/in-place.js'
 import { UNIT_LIMITS } from './limits.js'
 import { type Save, withReceipt } from './save.js'
 import type { UnitAnswer, UnitContext, UnitProgram } from './unit.js'
@@ -126,7 +127,9 @@ function programOf<State>(options: HostOptions<State>): UnitProgram {
       const state = kept === undefined ? await options.create(context) : await options.restore(kept, context)
       const { handle, stop } = options
       return {
-        handle: handle && ((bytes) => handle.call(options, state, bytes, context)),
+        handle:
+          handle &&
+          wrapHandler(handle, (inner) => (bytes: Uint8Array) => inner.call(options, state, bytes, context)),
         snapshot: () => options.snapshot(state),
         work: options.run?.(state, context),
         stop: stop && (() => stop.call(options, state)),

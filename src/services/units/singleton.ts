@@ -2,6 +2,7 @@
 import { callable } from '../../options/checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf } from '../../options/reader.js'
+import { wrapHandler } from './delivery/in-place.js'
 import { abandonTimeOf, type HostedUnit, handleOf } from './host.js'
 import { UNIT_LIMITS } from './limits.js'
 import type { RunningUnit, UnitAnswer, UnitContext, UnitProgram } from './unit.js'
@@ -82,7 +83,8 @@ function startOf(options: SingletonOptions | SingletonHandler): UnitProgram['sta
   if (stop !== undefined) isFunction(stop, 'stop')
   const run = async (context: UnitContext) => options.run?.(context)
   return (context) => ({
-    handle: handle && ((bytes) => handle.call(options, bytes, context)),
+    handle:
+      handle && wrapHandler(handle, (inner) => (bytes: Uint8Array) => inner.call(options, bytes, context)),
     work: run(context),
     stop: stop && (() => stop.call(options)),
   })

@@ -8,9 +8,6 @@ import type { Uid } from '../../core/model/address.js'
 import { memberByUid } from '../../core/model/member-index.js'
 import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
-import type { Payload } from '../../messaging/bytes.js'
-import { isGivenUp, RequestDeclined, RequestExpired } from '../../messaging/failures.js'
-import type { MessageContext } from '../../messaging/messaging.js'
 import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { OneTimer, type ShellClock } from '../../time/clock.js'
@@ -23,7 +20,7 @@ import { AllocationMachine } from './allocation/machine.js'
 import type { AllocationEffect, AllocationInput, AllocationMessage } from './allocation/machine-io.js'
 import { groupOf, LOCK_TABLE_UNIT, type Offer, SHARD_SIGN } from './allocation/offer.js'
 import { CoordinatorTable } from './coordinator-table.js'
-import { fenceIn, ownerOf, stopsToo, UNIT_PREFIX } from './delivery/locate.js'
+import { fenceIn, ownerOf, UNIT_PREFIX } from './delivery/locate.js'
 import { ExclusiveTasks } from './exclusive-task.js'
 import { ALLOCATION_TOPIC, AllocationChannel } from './io/channel.js'
 import { decodeAllocation } from './io/codec.js'
@@ -34,11 +31,9 @@ import { onMemberArrival } from './lifecycle/late-snapshots.js'
 import { UnitSupervisor } from './lifecycle/supervisor.js'
 import { UNIT_LIMITS } from './limits.js'
 import { OwnerRecords } from './owner-records.js'
+import { receiveUnitMessages } from './receiver.js'
 import { mismatchError } from './sharding/shard-count.js'
 import type { UnitProgram } from './unit.js'
-
-/** The reserved topic of messages to units. */
-const UNIT_TOPIC = 'skein:unit'
 
 /** Events that can change the allocation. */
 const MOVES = [
@@ -404,7 +399,12 @@ export class UnitService {
         this.#submit([{ type: 'dialFailed', address, isRefused: reason === 'refused' }])
     })
     this.exclusive.serve()
-    cluster.handle(UNIT_TOPIC, (bytes, context) => this.#handle(bytes, context))
+    receiveUnitMessages({
+      ...this.#parts,
+      permit: this.#permit,
+      supervisors: this.#supervisors,
+      incarnation: () => (this.#isIdle ? undefined : this.#machine),
+    })
     this.#parts.directory.onChange((record) => {
       if (!record.key.startsWith(UNIT_PREFIX)) return
       this.#noteTerms([record])
@@ -560,31 +560,5 @@ export class UnitService {
       this.#groups.delete(group)
       for (const resolve of gone) resolve()
     }
-  }
-
-  async #handle(bytes: Uint8Array, context: MessageContext): Promise<Payload | undefined> {
-    const length = (bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8)
-    const name = Buffer.from(bytes.subarray(2, 2 + length)).toString()
-    const supervisor = this.#supervisors.get(name)
-    if (supervisor === undefined) throw new RequestDeclined()
-    const message = bytes.slice(2 + length)
-    const machine = this.#machine
-    // The sender retries with the next owner.
-    const refuseIfDraining = () => {
-      if (supervisor.isDraining && !stopsToo(context.from.uid, this.#parts.runtime.cluster.state))
-        throw new RequestDeclined()
-    }
-    refuseIfDraining()
-    const refuseLate = () => {
-      refuseIfDraining()
-      if (this.#permit.usesLease && !this.#parts.authority.hasLease)
-        throw new RequestDeclined('it is renewing its lease')
-      if (isGivenUp(context, this.clock.nowMs()))
-        throw new RequestExpired(`${UNIT_TOPIC}/${name}`, message.length)
-    }
-    const answer = await supervisor.handle(message, refuseLate, context.headers)
-    if (!this.#permit.isValid)
-      await this.#permit.require(name, () => this.#isIdle || machine !== this.#machine)
-    return answer
   }
 }

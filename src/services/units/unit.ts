@@ -40,7 +40,7 @@ export type SaveState = (state: UnitState, kind?: SaveKind) => Promise<number | 
 export type RefuseLate = () => void
 
 export interface RunningUnit {
-  /** If true, messages are not serialized, and headers are passed to `handle` instead of the context. */
+  /** If true, messages are not serialized, and `handle` gets borrowed bytes and the headers. */
   readonly isConcurrent?: boolean
   readonly handle?:
     | ((

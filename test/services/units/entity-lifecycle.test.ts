@@ -10,7 +10,7 @@ import {
   termAt,
 } from '../../../src/services/units/allocation/fencing-token.js'
 import { Mailbox } from '../../../src/services/units/delivery/mailbox.js'
-import { entityHead, readEntityMessage, shardQuery } from '../../../src/services/units/delivery/protocol.js'
+import { readEntityMessage, shardQuery } from '../../../src/services/units/delivery/protocol.js'
 import type { Unit } from '../../../src/services/units/delivery/unit-proxy.js'
 import { host } from '../../../src/services/units/host.js'
 import { decodeAllocation } from '../../../src/services/units/io/codec.js'
@@ -23,6 +23,7 @@ import type { UnitSender } from '../../../src/services/units/sharding/proxy.js'
 import { type ShardedOptions, sharded } from '../../../src/services/units/sharding/sharded.js'
 import { singleton } from '../../../src/services/units/singleton.js'
 import { withTimeout } from '../../../src/time/with-timeout.js'
+import { entityHead } from './heads.js'
 import { failure, gate, lower, outcome, ScriptedNode, settled } from './scripted-node.js'
 import { working } from './scripted-service.js'
 
@@ -39,7 +40,7 @@ async function carts(
   const made = working()
   const post = {
     unit: (name: string) => ({ name, send: nothing, request: (bytes: Uint8Array) => made.ask(name, bytes) }),
-    entity: (shard: string, name: string) => ({
+    shard: (shard: string) => (name: string) => ({
       name,
       send: nothing,
       request: () => made.ask(shard, entityHead(name)),
@@ -342,8 +343,8 @@ describe('a mailbox', () => {
     const late = () => {
       throw boom
     }
-    const all = [nothing, late, nothing, late].map((refuseLate, at) =>
-      mailbox.message(5, refuseLate, () => at),
+    const all = [nothing, late, nothing, late].map(async (refuseLate, at) =>
+      mailbox.message(5, refuseLate, async () => at),
     )
     expect(await Promise.all(all.map(outcome))).toEqual([0, boom, 2, boom])
   })

@@ -138,7 +138,7 @@ describe('a slow entity', () => {
 describe('with snapshotIdle false, a snapshot is taken', () => {
   function watched(kept?: Uint8Array) {
     const snapshot = vi.fn<NonNullable<Entity['snapshot']>>(() => Uint8Array.of(1))
-    const all = shard(() => ({ handle: () => {}, snapshot }), kept, undefined, false)
+    const all = shard(() => ({ handle: async () => {}, snapshot }), kept, undefined, false)
     const asked = async () => {
       snapshot.mockClear()
       await all.keep()

@@ -1,7 +1,6 @@
 /** Saves during another write, and around the final snapshot. */
 import { describe, expect, test, vi } from 'vitest'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
-import { entityHead } from '../../../src/services/units/delivery/protocol.js'
 import { host } from '../../../src/services/units/host.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
@@ -10,6 +9,7 @@ import { EntityStates } from '../../../src/services/units/sharding/entity-states
 import type { UnitSender } from '../../../src/services/units/sharding/proxy.js'
 import { sharded } from '../../../src/services/units/sharding/sharded.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
+import { entityHead } from './heads.js'
 import { failure, gate, lower, outcome, settled } from './scripted-node.js'
 import { working } from './scripted-service.js'
 

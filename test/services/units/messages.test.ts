@@ -225,7 +225,7 @@ describe('a dead letter', () => {
     const { node, job, post, moveTo } = sender()
     moveTo('f')
     job.send(BYTES, { timeoutMs: 1 })
-    post.entity('carts#1', 'x').send(BYTES)
+    post.shard('carts#1')('x').send(BYTES)
     node.clock.runFor(60_000)
     expect(node.events).toMatchObject([
       { peer: { nodeId: 'f', address: { port: 0 } }, maybeDelivered: false },

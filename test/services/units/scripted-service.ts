@@ -1,7 +1,7 @@
 /** The unit service of one node, with a store that accepts every write. */
 import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
-import { unitHead } from '../../../src/services/units/delivery/protocol.js'
 import { UnitService, type UnitServiceParts } from '../../../src/services/units/unit-service.js'
+import { unitHead } from './heads.js'
 import { member, ScriptedNode, uidOf } from './scripted-node.js'
 
 export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServiceParts> = {}) {

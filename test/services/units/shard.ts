@@ -1,11 +1,12 @@
 /** One shard with a manual clock and a store that accepts every write. */
 import { framed } from '../../../src/services/topics/framed.js'
-import { entityHead, shardQuery } from '../../../src/services/units/delivery/protocol.js'
+import { shardQuery } from '../../../src/services/units/delivery/protocol.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import type { Entity, EntityFactory } from '../../../src/services/units/sharding/entity.js'
 import { Entities } from '../../../src/services/units/sharding/shard.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { entityHead } from './heads.js'
 
 export const INTERVAL_MS = 1000
 
@@ -38,7 +39,7 @@ export function shard(
     saveIgnored: (id, reason) => void failures.push(`${id}: ${reason}`),
     failed: (id, error) => void failures.push(`${id}: ${(error as Error).message}`),
   })
-  const ask = (id: string, refuseLate?: () => void) =>
+  const ask = async (id: string, refuseLate?: () => void) =>
     entities.handle(framed(entityHead(id), Uint8Array.of(1)), refuseLate)
   const add = async (id: string) => ((await ask(id)) as Uint8Array | undefined)?.[0]
   /** Saves the shard and returns its snapshot. */

@@ -9,6 +9,8 @@ import type { RunningUnit, UnitContext } from '../../../src/services/units/unit.
 import { waitFor } from '../../cluster/support.js'
 import { ScriptedNode } from './scripted-node.js'
 
+const ask = async (supervisor: UnitSupervisor, bytes: Uint8Array) => supervisor.handle(bytes)
+
 /** A unit whose store takes one snapshot at a time, as the real ones do. */
 function live(
   start: (context: UnitContext, snapshot: Uint8Array | undefined) => RunningUnit,
@@ -59,7 +61,7 @@ describe('a unit that saves', () => {
       handle: async () => Uint8Array.of((await context.save()) ?? 0),
     }))
     await waitFor(() => supervisor.isRunning)
-    expect(await supervisor.handle(Uint8Array.of())).toEqual(Uint8Array.of(1))
+    expect(await ask(supervisor, Uint8Array.of())).toEqual(Uint8Array.of(1))
     expect(kept).toEqual(['in the middle'])
   })
 
@@ -69,7 +71,7 @@ describe('a unit that saves', () => {
       handle: async () => void (await supervisor.save()),
     }))
     await waitFor(() => supervisor.isRunning)
-    const handled = supervisor.handle(Uint8Array.of())
+    const handled = ask(supervisor, Uint8Array.of())
     await new Promise(setImmediate)
     clock.runFor(UNIT_LIMITS.turnMs)
     await expect(handled).rejects.toMatchObject({ code: 'ERR_SKEIN_TIMEOUT' })
@@ -146,7 +148,7 @@ describe('a unit that saves', () => {
         },
       }))
       await waitFor(() => supervisor.isRunning)
-      await expect(supervisor.handle(Uint8Array.of())).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+      await expect(ask(supervisor, Uint8Array.of())).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
       expect(kept).toEqual([])
     },
   )
@@ -212,7 +214,7 @@ describe('a unit that saves', () => {
       },
     )
     await waitFor(() => supervisor.isRunning)
-    await expect(supervisor.handle(Uint8Array.of())).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+    await expect(ask(supervisor, Uint8Array.of())).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
     expect(supervisor.isRunning).toBe(false)
     await supervisor.ended
     expect(events.at(-1)).toEqual({ type: 'unitStopped', unit: 'unit', reason: 'fenced' })
@@ -276,17 +278,17 @@ describe('a unit that fails', () => {
     })
     for (const number of [0, 1]) {
       await waitFor(() => supervisor.isRunning && fail.length === number + 1)
-      const first = supervisor.handle(Uint8Array.of())
+      const first = ask(supervisor, Uint8Array.of())
       finish.pop()!()
       expect(`${await first}`).toBe(`${number + 1}`)
       await supervisor.save()
-      const [late, waiting] = [supervisor.handle(Uint8Array.of()), supervisor.handle(Uint8Array.of())]
+      const [late, waiting] = [ask(supervisor, Uint8Array.of()), ask(supervisor, Uint8Array.of())]
       const refused = expect(waiting).rejects.toBeInstanceOf(RequestDeclined)
       fail[number]!(new Error('broken'))
       await waitFor(() => !supervisor.isRunning)
       finish.pop()!()
       await Promise.all([late, refused])
-      await expect(supervisor.handle(Uint8Array.of())).rejects.toBeInstanceOf(RequestDeclined)
+      await expect(ask(supervisor, Uint8Array.of())).rejects.toBeInstanceOf(RequestDeclined)
       expect(finish).toEqual([])
       clock.runFor(UNIT_LIMITS.retryMs * 2 ** number)
     }
@@ -329,7 +331,7 @@ describe('a unit that fails', () => {
     await waitFor(() => !supervisor.isRunning)
     clock.runFor(UNIT_LIMITS.retryMs)
     await waitFor(() => owned.length === 2)
-    await expect(supervisor.handle(Uint8Array.of())).rejects.toThrow(
+    await expect(ask(supervisor, Uint8Array.of())).rejects.toThrow(
       'it could not be restored from its snapshot 1: bad bytes',
     )
     isBroken = false

@@ -6,6 +6,8 @@ import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { RunningUnit, UnitContext, UnitProgram } from '../../../src/services/units/unit.js'
 import { failure, gate, outcome, ScriptedNode, settled } from './scripted-node.js'
 
+const ask = async (supervisor: UnitSupervisor, bytes: Uint8Array) => supervisor.handle(bytes)
+
 const boom = new Error('boom')
 const fail = () => Promise.reject(boom)
 const snapshot = () => Uint8Array.of(1)
@@ -117,9 +119,9 @@ describe('a unit that is stopped', () => {
     async (reason) => {
       const answer = gate<Uint8Array>()
       const { supervisor, log } = await live(() => ({ snapshot, handle: () => answer.passed }))
-      const [first, second] = [supervisor.handle(snapshot()), supervisor.handle(snapshot())]
+      const [first, second] = [ask(supervisor, snapshot()), ask(supervisor, snapshot())]
       supervisor.stop(reason)
-      expect(await outcome(supervisor.handle(snapshot()))).toBeInstanceOf(RequestDeclined)
+      expect(await outcome(ask(supervisor, snapshot()))).toBeInstanceOf(RequestDeclined)
       await settled()
       expect(log).toEqual(['started 5'])
       answer.open(snapshot())
@@ -179,14 +181,14 @@ describe('a unit that fails', () => {
     const { node, supervisor } = await live(
       vi.fn<UnitProgram['start']>(() => ({})).mockRejectedValueOnce(boom),
     )
-    await expect(supervisor.handle(snapshot())).rejects.toThrow('could not be started')
+    await expect(ask(supervisor, snapshot())).rejects.toThrow('could not be started')
     await node.pass(500)
-    await expect(supervisor.handle(snapshot())).rejects.toMatchObject({
+    await expect(ask(supervisor, snapshot())).rejects.toMatchObject({
       topic: 'skein:unit/job',
       thrown: { message: 'job has no message handler' },
     })
     supervisor.stop('closed')
-    await expect(supervisor.handle(snapshot())).rejects.toMatchObject({ message: '' })
+    await expect(ask(supervisor, snapshot())).rejects.toMatchObject({ message: '' })
   })
 
   test('has its work aborted, and restarts only after that has ended', async () => {
@@ -260,7 +262,7 @@ describe('a unit with a backlog', () => {
     }))
     const kept: number[] = []
     unit.disk.save = async (bytes) => kept.push(bytes[0]!)
-    for (const number of [1, 2, 3]) void unit.supervisor.handle(Uint8Array.of(number)).catch(() => {})
+    for (const number of [1, 2, 3]) void ask(unit.supervisor, Uint8Array.of(number)).catch(() => {})
     return { ...unit, gates, kept }
   }
 
@@ -304,7 +306,7 @@ test.each([false, true])(
       handle: () => save().then(snapshot, snapshot),
     }))
     disk.save = () => Promise.reject(failure('ERR_SKEIN_FENCED'))
-    const answer = supervisor.handle(snapshot())
+    const answer = ask(supervisor, snapshot())
     if (isGoing) supervisor.stop('handedOver')
     await expect(answer).rejects.toMatchObject({ topic: 'skein:unit/job', code: 'ERR_SKEIN_FENCED' })
   },
@@ -312,6 +314,6 @@ test.each([false, true])(
 
 test('a unit whose claim fails gives the reason, and is not announced', async () => {
   const { supervisor, log } = await live(() => ({}), { claim: fail })
-  await expect(supervisor.handle(snapshot())).rejects.toThrow(/could not be claimed: .*boom/)
+  await expect(ask(supervisor, snapshot())).rejects.toThrow(/could not be claimed: .*boom/)
   expect(log).toEqual([])
 })

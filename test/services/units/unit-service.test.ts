@@ -277,7 +277,7 @@ describe('a node with unconfirmed membership', () => {
     const { node, ask, stops } = await assigned({ handle: (bytes) => bytes }, { removalMarginMs: 1000 })
     await expect(ask('other')).rejects.toBeInstanceOf(RequestDeclined)
     node.stalledMs = 6499
-    expect(await outcome(ask('job', Buffer.of(7)))).toEqual(Buffer.of(7))
+    expect(await outcome(ask('job', Buffer.of(7)))).toEqual(Uint8Array.of(7))
     node.stalledMs = 9000
     const answer = ask('job')
     expect(await outcome(answer)).toBe('pending')

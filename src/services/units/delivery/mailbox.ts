@@ -1,6 +1,7 @@
 /** Serializes the messages and maintenance tasks of one unit or entity. The message queue is bounded. */
 import type { Turns } from '../../../messaging/dispatch/backlog.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
+import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { RefuseLate } from '../unit.js'
 
@@ -34,23 +35,42 @@ export class Mailbox {
     return !this.#isBusy
   }
 
-  /** Queues a message. Rejects with `RequestDeclined` if the mailbox is full; the sender then retries. */
-  async message<T>(bytes: number, refuseLate: RefuseLate, handle: () => T | Promise<T>): Promise<T> {
-    if (this.#isBusy) {
-      if (this.#isFull(bytes)) this.#dropLate()
-      if (this.#isFull(bytes)) throw new RequestDeclined('its mailbox is full')
-      this.#messages += 1
-      this.#bytes += bytes
-      await this.#wait(bytes, refuseLate, false)
-      const turns = this.#turns
-      if (turns?.mayContinue() === false) await new Promise<void>((resolve) => turns.continueLater(resolve))
-    } else this.#isBusy = true
-    try {
-      refuseLate()
-      return await handle()
-    } finally {
-      this.#pass()
-    }
+  /**
+   * Handles a message at once if the mailbox is idle, and otherwise queues it. Rejects with `RequestDeclined` if the
+   * mailbox is full; the sender then retries.
+   */
+  message<T>(bytes: number, refuseLate: RefuseLate, handle: () => NowOrLater<T>): NowOrLater<T> {
+    if (this.#isBusy) return this.#queue(bytes, refuseLate, handle)
+    this.#isBusy = true
+    return this.#handle(refuseLate, handle)
+  }
+
+  async #queue<T>(bytes: number, refuseLate: RefuseLate, handle: () => NowOrLater<T>): Promise<T> {
+    if (this.#isFull(bytes)) this.#dropLate()
+    if (this.#isFull(bytes)) throw new RequestDeclined('its mailbox is full')
+    this.#messages += 1
+    this.#bytes += bytes
+    await this.#wait(bytes, refuseLate, false)
+    const turns = this.#turns
+    if (turns?.mayContinue() === false) await new Promise<void>((resolve) => turns.continueLater(resolve))
+    return await this.#handle(refuseLate, handle)
+  }
+
+  #handle<T>(refuseLate: RefuseLate, handle: () => NowOrLater<T>): NowOrLater<T> {
+    return whenDone(
+      () => {
+        refuseLate()
+        return handle()
+      },
+      (answer) => {
+        this.#pass()
+        return answer
+      },
+      (error) => {
+        this.#pass()
+        throw error
+      },
+    )
   }
 
   /** Queues a task. `isNext` puts it at the front. */

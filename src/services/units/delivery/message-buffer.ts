@@ -4,6 +4,8 @@
  * A message goes only to the owner in the directory, and only while that owner is reachable. One that may
  * have been handled is resent only if it is idempotent. Each unit and entity has its own FIFO queue, so a
  * slow one does not block the others.
+ *
+ * A message that would be sent at once may bypass the buffer: see `allowsDirect`.
  */
 import type { Uid } from '../../../core/model/address.js'
 import { Deadline, DeadlineHeap } from '../../../time/deadlines.js'
@@ -43,6 +45,13 @@ export interface UnitMessage {
 
 export type BufferInput =
   | { readonly type: 'handedOver'; readonly message: UnitMessage; readonly place: UnitLocation }
+  /** A direct message is in flight to `sentTo`. The buffer tracks it from now on. */
+  | {
+      readonly type: 'adopted'
+      readonly message: UnitMessage
+      readonly sentTo: UnitLocation
+      readonly place: UnitLocation
+    }
   /** The location of a unit with buffered messages may have changed. */
   | { readonly type: 'moved'; readonly unit: string; readonly place: UnitLocation }
   /** The receiver declined the message without handling it. */
@@ -130,7 +139,26 @@ export class MessageBuffer {
     return this.#held.size
   }
 
+  /**
+   * Whether the buffer would send this message at once, even if it also held the `direct` messages. The caller may
+   * then send it directly. The buffer must adopt all direct messages before it takes a new message or a failure.
+   */
+  allowsDirect({ unit, entity, bytes }: UnitMessage, place: UnitLocation, direct: HeldLoad): boolean {
+    // With fewer messages in total, no limit of a recipient or an owner is reached.
+    const { unitMessagesMax, heldMessagesMax } = SERVICE_LIMITS
+    const messagesMax = Math.min(unitMessagesMax, heldMessagesMax, UNIT_LIMITS.ownerMessagesMax / 2)
+    if (!place.isOpen || this.#held.size + direct.messages >= messagesMax) return false
+    const heldBytes = this.#ofUnits.bytes + this.#ofEntities.bytes + direct.bytes
+    if (heldBytes + bytes > SERVICE_LIMITS.unitBytesMax) return false
+    const queue = this.#held.size === 0 ? undefined : this.#queues.get(unit)?.get(entity)
+    return (
+      queue === undefined ||
+      (queue.waiting.length === 0 && !isSet(queue.due) && samePlace(queue.place, place))
+    )
+  }
+
   #take(input: BufferInput): void {
+    if (input.type === 'adopted') return this.#adopt(input.message, input.sentTo, input.place)
     if (input.type === 'handedOver') return this.#handOver(input.message, input.place)
     if (input.type === 'moved') {
       for (const queue of [...(this.#queues.get(input.unit)?.values() ?? [])]) this.#move(queue, input.place)
@@ -164,15 +192,27 @@ export class MessageBuffer {
       return
     }
     const queue = known ?? this.#begin(message, place)
-    const held: Held = { message, sentTo: undefined, placeNumber: 0, deadline: undefined }
-    this.#held.set(message.id, held)
-    for (const load of [queue, all]) {
-      load.messages += 1
-      load.bytes += message.bytes
-    }
+    const held = this.#hold(queue, message)
     this.#move(queue, place)
     if (queue.waiting.length === 0 && this.#isOpen(queue)) return this.#send(queue, held)
     this.#wait(queue, held)
+  }
+
+  #adopt(message: UnitMessage, sentTo: UnitLocation, place: UnitLocation): void {
+    const queue = this.#queues.get(message.unit)?.get(message.entity) ?? this.#begin(message, place)
+    const held = this.#hold(queue, message)
+    this.#setInFlight(queue, held, sentTo.uid!)
+    if (!samePlace(queue.place, sentTo)) held.placeNumber -= 1
+  }
+
+  #hold(queue: Queue, message: UnitMessage): Held {
+    const held: Held = { message, sentTo: undefined, placeNumber: 0, deadline: undefined }
+    this.#held.set(message.id, held)
+    for (const load of [queue, queue.entity === undefined ? this.#ofUnits : this.#ofEntities]) {
+      load.messages += 1
+      load.bytes += message.bytes
+    }
+    return held
   }
 
   #begin({ unit, entity }: UnitMessage, place: UnitLocation): Queue {
@@ -225,6 +265,13 @@ export class MessageBuffer {
     waiting.splice(at, 0, held)
     held.deadline ??= new Deadline(() => this.#expire(queue, held))
     this.#deadlines.set(held.deadline, held.message.deadlineMs)
+  }
+
+  #setInFlight(queue: Queue, held: Held, uid: Uid): void {
+    held.sentTo = uid
+    held.placeNumber = queue.placeNumber
+    queue.inFlight += 1
+    this.#inFlight.set(uid, (this.#inFlight.get(uid) ?? 0) + 1)
   }
 
   /** Stops counting the message as in flight. */
@@ -310,10 +357,7 @@ export class MessageBuffer {
     const { id, deadlineMs } = held.message
     const uid = queue.place.uid!
     this.#clear(held.deadline)
-    held.sentTo = uid
-    held.placeNumber = queue.placeNumber
-    queue.inFlight += 1
-    this.#inFlight.set(uid, (this.#inFlight.get(uid) ?? 0) + 1)
+    this.#setInFlight(queue, held, uid)
     const timeoutMs = Math.max(1, deadlineMs - this.#nowMs)
     this.#effects.push({ type: 'send', id, uid, timeoutMs })
   }

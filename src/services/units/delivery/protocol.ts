@@ -1,49 +1,59 @@
-/** The wire format of messages to units, and their dead letters. */
+/**
+ * The wire format of messages to units, and their dead letters. Up to three names precede the payload: the unit,
+ * the entity if the unit is a shard, and the topic of a `message()` type.
+ */
+
 import { type Address, NO_UID, type Uid } from '../../../core/model/address.js'
 import { isSkeinError, type SkeinErrorCode } from '../../../errors.js'
+import type { Payload } from '../../../messaging/bytes.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import type { DeadLetter, DeadLetterReason } from '../../../messaging/messaging.js'
+import { nameLength, readName } from '../../../platform/utf8.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { type Addressee, topicOf } from '../unit-names.js'
 
 export { UNIT_TOPIC }
 
-/** Encodes a name: its length (16 bits, little endian), then its UTF-8 bytes. */
-function withLength(name: string): Uint8Array {
-  const bytes = Buffer.allocUnsafe(2 + Buffer.byteLength(name))
-  bytes.writeUInt16LE(bytes.length - 2)
-  bytes.write(name, 2)
+/** The 16-bit lengths that are also valid UTF-8. */
+const LENGTHS = Array.from({ length: 0x80 }, (_, length) => String.fromCharCode(length, 0))
+
+/**
+ * Encodes a name: its length (16 bits, little endian), then its UTF-8 bytes. The result is a string if its UTF-8
+ * form is that encoding.
+ */
+export function encodeName(name: string): Payload {
+  const length = nameLength(name)
+  if (length < LENGTHS.length) return LENGTHS[length] + name
+  return concat(Uint8Array.of(length & 0xff, length >> 8), name)
+}
+
+/** Joins two parts of a message. Strings stay a string, which the outbox encodes in place. Bytes are copied. */
+export function join(head: Payload, rest: Payload): Payload {
+  return typeof head === 'string' && typeof rest === 'string' ? head + rest : concat(head, rest)
+}
+
+function concat(head: Payload, rest: Payload): Uint8Array {
+  const at = Buffer.byteLength(head)
+  const bytes = Buffer.allocUnsafe(at + Buffer.byteLength(rest))
+  if (typeof head === 'string') bytes.write(head)
+  else bytes.set(head)
+  if (typeof rest === 'string') bytes.write(rest, at)
+  else bytes.set(rest, at)
   return bytes
 }
 
-/** The prefix of every message to a unit. */
-export function unitHead(unit: string): Uint8Array {
-  return withLength(unit)
-}
-
-/** Follows the unit prefix in a message to an entity. */
-export function entityHead(id: string): Uint8Array {
-  return withLength(id)
-}
-
-/** Precedes the value of a `message()` type, because a unit has one handler for all topics. */
-export function typeHead(topic: string): Uint8Array {
-  return withLength(topic)
-}
-
-/** Returns undefined if the bytes do not start with a topic. */
-export function readTyped(
+/** Splits the first name off, without a copy. Returns undefined if the name is empty or incomplete. */
+export function splitName(
   bytes: Uint8Array,
-): { readonly topic: string; readonly value: Uint8Array } | undefined {
-  const length = (bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8)
-  if (length === 0 || bytes.length < 2 + length) return undefined
-  const topic = Buffer.from(bytes.buffer, bytes.byteOffset + 2, length).toString()
-  return { topic, value: bytes.subarray(2 + length) }
+): { readonly name: string; readonly rest: Uint8Array } | undefined {
+  const end = 2 + ((bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8))
+  if (end === 2 || bytes.length < end) return undefined
+  return { name: readName(bytes, 2, end), rest: bytes.subarray(end) }
 }
 
 /** Encodes a query to the shard itself, which has an empty entity id. */
 export function shardQuery(text: string): Uint8Array {
-  return Buffer.concat([withLength(''), Buffer.from(text)])
+  return concat(encodeName(''), text)
 }
 
 /** Decodes a message to a shard. Without an `id` it is a query. */
@@ -56,7 +66,7 @@ export function readEntityMessage(bytes: Uint8Array): {
   if (length === 0 && message.length > 0) return { id: undefined, message }
   if (length === 0 || length > UNIT_LIMITS.entityBytesMax || bytes.length < 2 + length)
     throw new Error('this message names no entity; send it with sharded().entity(id)')
-  return { id: Buffer.from(bytes.buffer, bytes.byteOffset + 2, length).toString(), message }
+  return { id: readName(bytes, 2, 2 + length), message }
 }
 
 /** Dead letter reasons by error code. The default is `unreachable`. */

@@ -1,4 +1,4 @@
-/** Sends messages to units on any node. It performs the I/O that `MessageBuffer` decides on. */
+/** Sends messages to units on any node. It performs the I/O that `MessageBuffer` decides on, and bypasses it while nothing has to wait. */
 
 import { AsyncResource } from 'node:async_hooks'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
@@ -8,13 +8,15 @@ import { isSkeinError } from '../../../errors.js'
 import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
 import {
   type AnyMessageType,
-  askTyped,
   type Fixed,
+  type MessageType,
+  readAnswer,
   type Sendable,
   typeOf,
 } from '../../../messaging/codecs/message-type.js'
+import { payloadOf } from '../../../messaging/codecs/shape.js'
 import { about } from '../../../messaging/failures.js'
-import { checkHeaders, encodeHeaders, type MessageHeaders } from '../../../messaging/headers.js'
+import { checkHeaders, type MessageHeaders, stringifyHeaders } from '../../../messaging/headers.js'
 import type { DeadLetter, RequestOptions, Sender } from '../../../messaging/messaging.js'
 import { retryRule } from '../../../messaging/routing/retry-rules.js'
 import { timeoutCheck } from '../../../messaging/routing/router-options.js'
@@ -23,14 +25,21 @@ import { namesOf, Reader } from '../../../options/reader.js'
 import { forgetAbort, whenAborted } from '../../../options/signals.js'
 import { OneTimer } from '../../../time/clock.js'
 import type { Directory } from '../../directory/directory.js'
-import { framed } from '../../topics/framed.js'
 import { SERVICE_LIMITS } from '../../topics/limits.js'
 import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
+import { DirectMessages, type Listed } from './direct-messages.js'
 import { aborted, broken, bufferFull, closed, expired, named, refusalOf, verdictOf } from './errors.js'
 import { failureOf } from './failures.js'
 import { locate, ownerOf, UNIT_PREFIX } from './locate.js'
-import { type BufferEffect, type BufferInput, MessageBuffer } from './message-buffer.js'
-import { entityHead, typeHead, UNIT_TOPIC, undelivered, unitHead } from './protocol.js'
+import {
+  type BufferEffect,
+  type BufferInput,
+  MessageBuffer,
+  type UnitLocation,
+  type UnitMessage,
+} from './message-buffer.js'
+import { encodeName, join, UNIT_TOPIC, undelivered } from './protocol.js'
+import { Route } from './route.js'
 
 export interface UnitSendOptions {
   /** The time until the response, including buffering, in milliseconds. Default: 60,000. */
@@ -85,23 +94,24 @@ export interface Unit {
   send(bytes: Payload, options?: UnitSendOptions): void
 }
 
-type Outcome = { readonly answer: Uint8Array } | { readonly error: unknown; readonly maybeHandled: boolean }
-
 /** A unit or entity, with the encoded prefix of its messages. */
 interface Recipient extends Addressee {
-  readonly head: Uint8Array
-  /** The topic of a `message()` type. `head` ends with it. */
-  readonly topic?: string
+  readonly route: Route
+  readonly head: Payload
 }
 
 /** A message that is not settled yet. */
-interface PendingMessage {
+interface PendingMessage extends UnitMessage, Listed<PendingMessage> {
   readonly to: Recipient
-  readonly frame: Uint8Array
+  readonly type: MessageType | undefined
+  readonly frame: Payload
   readonly headers: MessageHeaders | undefined
   readonly signal: AbortSignal | undefined
-  readonly giveUp: () => void
-  readonly settle: (outcome: Outcome) => void
+  /** The unit's location when the message was accepted. */
+  readonly place: UnitLocation
+  readonly resolve: (answer: Uint8Array) => void
+  readonly reject: (error: unknown, maybeHandled: boolean) => void
+  giveUp: (() => void) | undefined
   /** The receiver of the last attempt. */
   sentTo: Uid | undefined
   /** The caller's async context, captured if the message is buffered, so that interceptors see its trace. */
@@ -126,7 +136,7 @@ const DEFAULTS = {
 
 function readOptions(options: UnitRequestOptions) {
   if (options === NO_OPTIONS) return DEFAULTS
-  const reader = new Reader(options, '', KNOWN, new Map())
+  const reader = new Reader(options, '', KNOWN)
   return {
     timeoutMs: reader.optional('timeoutMs', timeoutCheck, SERVICE_LIMITS.unitTimeoutMs),
     idempotent: reader.optional('idempotent', flag, false),
@@ -141,8 +151,13 @@ function isType(first: unknown): first is AnyMessageType {
   return typeof first === 'object' && first !== null && 'topic' in first
 }
 
-function typed(to: Recipient, topic: string): Recipient {
-  return { ...to, topic, head: framed(to.head, typeHead(topic)) }
+/** The frame does not refer to the caller's memory, so it can be sent later. */
+function frameOf(to: Recipient, type: MessageType | undefined, payload: unknown): Payload {
+  if (type !== undefined) return join(join(to.head, encodeName(type.topic)), payload as Payload)
+  return join(
+    to.head,
+    isBytes(payload) ? payload : bytesOfText(payload, `the message to ${textOfAddressee(to)}`),
+  )
 }
 
 const SCOPE = 'skein.unit'
@@ -169,7 +184,7 @@ export interface ProxyRuntime extends Pick<ServiceRuntime, 'clock' | 'logger'> {
     request(
       to: { readonly uid: Uid },
       topic: string,
-      bytes: Uint8Array,
+      bytes: Payload,
       options: RequestOptions,
     ): Promise<Uint8Array>
     on(type: (typeof MOVES)[number] | 'closed', listener: () => void): unknown
@@ -187,7 +202,9 @@ export class UnitMessages {
   #onSendsSettled: (() => void) | undefined
   readonly #buffer = new MessageBuffer()
   readonly #timer: OneTimer
+  /** The messages that the buffer knows, by id. */
   readonly #pending = new Map<number, PendingMessage>()
+  readonly #direct = new DirectMessages<PendingMessage>()
   #lastId = 0
   #isOver = false
 
@@ -226,100 +243,144 @@ export class UnitMessages {
 
   unit(name: string): Unit {
     unitName(name, 'name')
-    return this.#peer(name, { unit: name, head: unitHead(name) })
+    const route = new Route(name)
+    return this.#peer(name, { unit: name, entity: undefined, route, head: route.head })
   }
 
-  /** Returns the proxy for one entity of a shard. */
-  entity(shard: string, id: string): Unit {
-    const head = framed(unitHead(shard), entityHead(id))
-    return this.#peer(id, { unit: shard, entity: id, head })
+  /** Returns a function that creates the proxies for the entities of a shard. */
+  shard(unit: string): (id: string) => Unit {
+    const route = new Route(unit)
+    return (id) => this.#peer(id, { unit, entity: id, route, head: join(route.head, encodeName(id)) })
   }
 
   #peer(name: string, to: Recipient): Unit {
     const request = (first: unknown, second?: unknown, options?: UnitRequestOptions) =>
       isType(first)
-        ? askTyped(first, second, (topic, bytes) => this.#request(typed(to, topic), bytes, options))
-        : this.#request(to, first, second as UnitRequestOptions | undefined)
+        ? this.#requestTyped(to, first, second, options)
+        : new Promise((resolve, reject) =>
+            this.#take(to, undefined, first, resolve, reject, second as UnitRequestOptions | undefined),
+          )
     const send = (first: unknown, second?: unknown, options?: UnitSendOptions) => {
-      if (!isType(first)) return this.#send(to, first, second as UnitSendOptions | undefined)
-      const { topic, input } = typeOf(first)
-      this.#send(typed(to, topic), input.encode(second), options)
+      if (!isType(first)) return this.#send(to, undefined, first, second as UnitSendOptions | undefined)
+      const type = typeOf(first)
+      this.#send(to, type, payloadOf(type.input, second), options)
     }
     return { name, request: request as Unit['request'], send }
   }
 
-  async #request(to: Recipient, payload: unknown, options = NO_OPTIONS): Promise<Uint8Array> {
-    const outcome = await new Promise<Outcome>((settle) => this.#take(to, payload, options, settle))
-    if ('answer' in outcome) return outcome.answer
-    throw outcome.error
+  #requestTyped(
+    to: Recipient,
+    given: AnyMessageType,
+    value: unknown,
+    options?: UnitRequestOptions,
+  ): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const type = typeOf(given)
+      const decode = (answer: Uint8Array) => {
+        try {
+          resolve(readAnswer(type, answer))
+        } catch (error) {
+          reject(error)
+        }
+      }
+      this.#take(to, type, payloadOf(type.input, value), decode, reject, options)
+    })
   }
 
   /** Throws synchronous failures, and reports later ones as dead letters. */
-  #send(to: Recipient, payload: unknown, options: UnitSendOptions = NO_OPTIONS): void {
+  #send(to: Recipient, type: MessageType | undefined, payload: unknown, options?: UnitSendOptions): void {
+    const bytes = isBytes(payload) || typeof payload === 'string' ? Buffer.byteLength(payload) : 0
     let isTaken = false
-    let refusal: Outcome | undefined
-    const bytes = this.#take(to, payload, options, (outcome) => {
-      if (isTaken && --this.#unsettledSends === 0) this.#onSendsSettled?.()
-      if (!isTaken) refusal = outcome
-      else if ('error' in outcome) this.#reportDeadLetter(to, bytes, outcome.error, outcome.maybeHandled)
-    })
+    let refusal: { readonly error: unknown } | undefined
+    const onSettled = () => {
+      if (--this.#unsettledSends === 0) this.#onSendsSettled?.()
+    }
+    const onFailed = (error: unknown, maybeHandled: boolean) => {
+      refusal = { error }
+      if (!isTaken) return
+      onSettled()
+      this.#reportDeadLetter(to, bytes, error, maybeHandled)
+    }
+    this.#take(to, type, payload, onSettled, onFailed, options)
+    if (refusal !== undefined) throw refusal.error
     isTaken = true
-    if (refusal === undefined) this.#unsettledSends += 1
-    if (refusal !== undefined && 'error' in refusal) throw refusal.error
+    this.#unsettledSends += 1
   }
 
-  /** Returns the length of the payload. */
   #take(
     to: Recipient,
+    type: MessageType | undefined,
     payload: unknown,
-    options: UnitRequestOptions,
-    settle: PendingMessage['settle'],
-  ): number {
+    resolve: PendingMessage['resolve'],
+    reject: PendingMessage['reject'],
+    options = NO_OPTIONS,
+  ): void {
     try {
-      const bytes = isBytes(payload) ? payload : bytesOfText(payload, `the message to ${textOfAddressee(to)}`)
-      this.#handOver(to, bytes, options, settle)
-      return bytes.length
+      const frame = frameOf(to, type, payload)
+      const { timeoutMs, idempotent, signal, headers } = readOptions(options)
+      const headersJson = headers && stringifyHeaders(headers)
+      if (this.#isOver) throw closed(to, false)
+      if (signal?.aborted === true) throw aborted(to, false)
+      const { clock, cluster } = this.#runtime
+      const pending: PendingMessage = {
+        id: ++this.#lastId,
+        unit: to.unit,
+        entity: to.entity,
+        bytes: Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson)),
+        deadlineMs: clock.nowMs() + timeoutMs,
+        idempotent,
+        to,
+        type,
+        frame,
+        headers,
+        signal,
+        place: to.route.locate(this.#directory, cluster.state),
+        resolve,
+        reject,
+        giveUp: undefined,
+        sentTo: undefined,
+        scope: undefined,
+        fault: undefined,
+        maybeHandled: false,
+        previous: undefined,
+        next: undefined,
+      }
+      if (signal !== undefined) this.#watchSignal(pending)
+      this.#handOver(pending, timeoutMs)
     } catch (error) {
-      throw about(error, undefined, to.topic ?? topicOf(to), false)
+      throw about(error, undefined, type?.topic ?? topicOf(to), false)
     }
   }
 
-  #handOver(
-    to: Recipient,
-    bytes: Uint8Array,
-    options: UnitRequestOptions,
-    settle: PendingMessage['settle'],
-  ): void {
-    const { unit, entity, head } = to
-    const { timeoutMs, idempotent, signal, headers } = readOptions(options)
-    const headersBytes = encodeHeaders(headers)?.length ?? 0
-    if (this.#isOver) throw closed(to, false)
-    if (signal?.aborted === true) throw aborted(to, false)
-    this.#lastId += 1
-    const id = this.#lastId
-    const giveUp = () => {
-      this.#fail(id, (to, { maybeHandled }) => aborted(to, maybeHandled))
-      this.#run([{ type: 'givenUp', id }])
+  #watchSignal(pending: PendingMessage): void {
+    pending.giveUp = () => {
+      this.#fail(pending, (to, { maybeHandled }) => aborted(to, maybeHandled))
+      this.#run([{ type: 'givenUp', id: pending.id }])
     }
-    whenAborted(signal, giveUp)
-    const frame = framed(head, bytes)
-    const pending: PendingMessage = {
-      to,
-      frame,
-      headers,
-      signal,
-      giveUp,
-      settle,
-      sentTo: undefined,
-      scope: undefined,
-      fault: undefined,
-      maybeHandled: false,
+    whenAborted(pending.signal, pending.giveUp)
+  }
+
+  #handOver(pending: PendingMessage, timeoutMs: number): void {
+    const { id, place } = pending
+    if (this.#buffer.allowsDirect(pending, place, this.#direct)) {
+      this.#direct.add(pending)
+      return this.#transmit(pending, place.uid!, timeoutMs)
     }
     this.#pending.set(id, pending)
-    const deadlineMs = this.#runtime.clock.nowMs() + timeoutMs
-    const message = { id, unit, entity, bytes: frame.length + headersBytes, deadlineMs, idempotent }
-    this.#run([{ type: 'handedOver', message, place: this.#placeOf(unit) }])
+    this.#run([...this.#adoptDirect(), { type: 'handedOver', message: pending, place }])
     if (pending.sentTo === undefined) pending.scope = new AsyncResource(SCOPE)
+  }
+
+  /** Returns the inputs that pass all direct messages to the buffer. */
+  #adoptDirect(): BufferInput[] {
+    const inputs: BufferInput[] = []
+    for (let message = this.#direct.first; message !== undefined; message = this.#direct.first) {
+      this.#direct.delete(message)
+      this.#pending.set(message.id, message)
+      const place = message.to.route.locate(this.#directory, this.#runtime.cluster.state)
+      inputs.push({ type: 'adopted', message, sentTo: message.place, place })
+    }
+    return inputs
   }
 
   #placeOf(unit: string) {
@@ -342,20 +403,18 @@ export class UnitMessages {
   }
 
   #apply(effect: BufferEffect): void {
-    const { id } = effect
+    const pending = this.#pending.get(effect.id)
+    if (pending === undefined) return
     switch (effect.type) {
-      case 'send': {
-        const scope = this.#pending.get(id)?.scope
-        if (scope === undefined) void this.#transmit(id, effect.uid, effect.timeoutMs)
-        else void scope.runInAsyncScope(this.#transmit, this, id, effect.uid, effect.timeoutMs)
-        return
-      }
+      case 'send':
+        if (pending.scope === undefined) return this.#transmit(pending, effect.uid, effect.timeoutMs)
+        return pending.scope.runInAsyncScope(this.#transmit, this, pending, effect.uid, effect.timeoutMs)
       case 'full':
-        return this.#fail(id, (to) => bufferFull(to, effect.of))
+        return this.#fail(pending, (to) => bufferFull(to, effect.of))
       case 'broken':
-        return this.#fail(id, (to, { fault }) => broken(to, fault))
+        return this.#fail(pending, (to, { fault }) => broken(to, fault))
       case 'expired':
-        return this.#fail(id, (to, { fault, maybeHandled }) => {
+        return this.#fail(pending, (to, { fault, maybeHandled }) => {
           const failure = failureOf(this.#directory, this.#runtime.cluster.state.members, to.unit)
           const owner = this.#ownerOf(to.unit)?.nodeId ?? ''
           return expired(
@@ -367,36 +426,41 @@ export class UnitMessages {
     }
   }
 
-  async #transmit(id: number, uid: Uid, timeoutMs: number): Promise<void> {
-    const pending = this.#pending.get(id)
-    if (pending === undefined) return
+  #transmit(pending: PendingMessage, uid: Uid, timeoutMs: number): void {
     const { frame, headers, signal, maybeHandled } = pending
     pending.sentTo = uid
     pending.maybeHandled = true
-    try {
-      const options = { timeoutMs, signal, headers }
-      const answer = await this.#runtime.cluster.request({ uid }, UNIT_TOPIC, frame, options)
-      this.#settle(id, { answer })
-      this.#run([{ type: 'answered', id }])
-    } catch (error) {
-      pending.fault = error
-      const type = verdictOf(error)
-      if (type === 'refused') pending.maybeHandled = maybeHandled
-      if (type === 'answered') {
-        const said = isSkeinError(error) ? error.maybeHandled : undefined
-        pending.maybeHandled = maybeHandled || (said ?? retryRule(error)?.maybeHandled ?? true)
-        this.#fail(id, (to) => named(to, error))
-      } else pending.scope ??= new AsyncResource(SCOPE)
-      this.#run([{ type, id }])
-    }
+    this.#runtime.cluster.request({ uid }, UNIT_TOPIC, frame, { timeoutMs, signal, headers }).then(
+      (answer) => {
+        const from = this.#remove(pending)
+        if (from !== undefined) pending.resolve(answer)
+        if (from === 'buffer') this.#run([{ type: 'answered', id: pending.id }])
+      },
+      (error) => this.#onError(pending, error, maybeHandled),
+    )
   }
 
-  #fail(id: number, errorOf: (to: Addressee, pending: PendingMessage) => unknown): void {
-    const pending = this.#pending.get(id)
-    if (pending === undefined) return
-    const { to, maybeHandled } = pending
-    const error = about(errorOf(to, pending), this.#peerOf(pending), to.topic ?? topicOf(to), maybeHandled)
-    this.#settle(id, { error, maybeHandled })
+  /** `wasMaybeHandled` covers the attempts before this one. */
+  #onError(pending: PendingMessage, error: unknown, wasMaybeHandled: boolean): void {
+    const { id } = pending
+    const type = verdictOf(error)
+    pending.fault = error
+    if (type === 'answered') {
+      const reported = isSkeinError(error) ? error.maybeHandled : undefined
+      pending.maybeHandled = wasMaybeHandled || (reported ?? retryRule(error)?.maybeHandled ?? true)
+      this.#fail(pending, (to) => named(to, error))
+      return this.#run([{ type, id }])
+    }
+    if (type === 'refused') pending.maybeHandled = wasMaybeHandled
+    pending.scope ??= new AsyncResource(SCOPE)
+    this.#run([...this.#adoptDirect(), { type, id }])
+  }
+
+  #fail(pending: PendingMessage, errorOf: (to: Addressee, pending: PendingMessage) => unknown): void {
+    if (this.#remove(pending) === undefined) return
+    const { to, type, maybeHandled } = pending
+    const error = about(errorOf(to, pending), this.#peerOf(pending), type?.topic ?? topicOf(to), maybeHandled)
+    pending.reject(error, maybeHandled)
   }
 
   /** The receiver of the last attempt, or else the known owner. */
@@ -407,13 +471,11 @@ export class UnitMessages {
     return { uid: member.uid, nodeId: member.nodeId, address: member.address }
   }
 
-  /** Settles a message. Later outcomes are ignored. */
-  #settle(id: number, outcome: Outcome): void {
-    const pending = this.#pending.get(id)
-    if (pending === undefined) return
-    this.#pending.delete(id)
-    forgetAbort(pending.signal, pending.giveUp)
-    pending.settle(outcome)
+  /** Stops tracking a message, and returns where it was. Undefined means that it is already settled. */
+  #remove(pending: PendingMessage): 'direct' | 'buffer' | undefined {
+    if (pending.giveUp !== undefined) forgetAbort(pending.signal, pending.giveUp)
+    if (this.#direct.delete(pending)) return 'direct'
+    return this.#pending.delete(pending.id) ? 'buffer' : undefined
   }
 
   #reportDeadLetter(to: Addressee, bytes: number, error: unknown, maybeDelivered: boolean): void {
@@ -430,7 +492,8 @@ export class UnitMessages {
   #end(): void {
     this.#isOver = true
     this.#timer.arm(undefined)
-    for (const id of [...this.#pending.keys()])
-      this.#fail(id, (to, { maybeHandled }) => closed(to, maybeHandled))
+    this.#adoptDirect()
+    for (const pending of [...this.#pending.values()])
+      this.#fail(pending, (to, { maybeHandled }) => closed(to, maybeHandled))
   }
 }

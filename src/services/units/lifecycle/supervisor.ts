@@ -15,15 +15,17 @@ import { RequestDeclined, textOf } from '../../../messaging/failures.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
 import { sharedController } from '../../../options/signals.js'
 import { inCleanContext } from '../../../platform/async-context.js'
+import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import { withTimeout } from '../../../time/with-timeout.js'
 import type { Snapshot, SnapshotClaim } from '../../snapshots/snapshot-store.js'
 import { restartFence } from '../allocation/fencing-token.js'
 import { withHeaders } from '../delivery/current-message.js'
+import { inPlaceOf } from '../delivery/in-place.js'
 import { Mailbox } from '../delivery/mailbox.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { type IgnoredReason, NOT_STORED, reportIgnoredSave, withReceipt } from '../save.js'
 import { Drain } from '../sharding/handoff-drain.js'
-import type { RefuseLate, RunningUnit, SaveState, UnitContext, UnitProgram } from '../unit.js'
+import type { RefuseLate, RunningUnit, SaveState, UnitAnswer, UnitContext, UnitProgram } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 import { abandoned, isCode, responseWithheld, STARTING, saveFenced } from './errors.js'
 import { LateSnapshotCheck } from './late-snapshots.js'
@@ -140,38 +142,45 @@ export class UnitSupervisor {
     return this.#drain.isOn
   }
 
-  /** Queues a message, and resolves with the unit's response. */
-  async handle(
-    bytes: Uint8Array,
+  /** Returns the unit's response to borrowed bytes: synchronously, unless the message or its handler must wait. */
+  handle(
+    lent: Uint8Array,
     refuseLate: RefuseLate = () => {},
     headers = NO_HEADERS,
-  ): Promise<Payload | undefined> {
+  ): NowOrLater<Payload | undefined> {
     const incarnation = this.#running
-    if (this.#reason !== undefined) this.#program.refused?.(this.name, bytes)
+    if (this.#reason !== undefined) this.#program.refused?.(this.name, lent)
     if (incarnation === undefined || incarnation.isStarting || !this.isRunning)
       throw new RequestDeclined(this.#trouble)
     const { unit } = incarnation
+    const mayBorrow =
+      unit.isConcurrent === true || (this.#mailbox.isIdle && inPlaceOf(unit.handle) !== undefined)
+    const bytes = mayBorrow ? lent : new Uint8Array(lent)
     const answer = () => {
       // The unit may have stopped or restarted while the message was queued.
       if (incarnation !== this.#running || !this.isRunning) throw new RequestDeclined(this.#trouble)
       if (unit.handle === undefined) throw new Error(`${this.name} has no message handler`)
       if (unit.isConcurrent === true) return unit.handle(bytes, refuseLate, headers)
-      return withHeaders(incarnation.context, headers, () => unit.handle?.(bytes, refuseLate))
+      const handler = inPlaceOf(unit.handle) ?? unit.handle
+      return withHeaders(incarnation.context, headers, () => handler.call(unit, bytes, refuseLate))
     }
     this.#drain.enter()
-    try {
-      const given =
-        unit.isConcurrent === true ? answer() : this.#mailbox.message(bytes.length, refuseLate, answer)
-      const answered = await given
-      // Not `RequestDeclined`: the message was handled, so the sender must not retry automatically.
-      if (this.#isFenced) throw responseWithheld(this.name)
-      return answered ?? undefined
-    } catch (error) {
-      if (error instanceof RequestDeclined || error instanceof HandlerFailure) throw error
-      throw new HandlerFailure(topicOf({ unit: this.name }), error)
-    } finally {
-      this.#drain.leave()
-    }
+    const inTurn =
+      unit.isConcurrent === true ? answer : () => this.#mailbox.message(bytes.length, refuseLate, answer)
+    return whenDone(inTurn, this.#onAnswer, this.#onFailure)
+  }
+
+  readonly #onAnswer = (answer: UnitAnswer): Payload | undefined => {
+    // Not `RequestDeclined`: the message was handled, so the sender must not retry automatically.
+    if (this.#isFenced) return this.#onFailure(responseWithheld(this.name))
+    this.#drain.leave()
+    return answer ?? undefined
+  }
+
+  readonly #onFailure = (error: unknown): never => {
+    this.#drain.leave()
+    if (error instanceof RequestDeclined || error instanceof HandlerFailure) throw error
+    throw new HandlerFailure(topicOf({ unit: this.name }), error)
   }
 
   /**

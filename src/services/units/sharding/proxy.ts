@@ -30,7 +30,8 @@ export interface ShardedProxy {
 /** Sends messages to units. */
 export interface UnitSender {
   unit(name: string): Unit
-  entity(shard: string, id: string): Unit
+  /** Returns a function that creates the proxies for the entities of a shard. */
+  shard(name: string): (id: string) => Unit
 }
 
 const TIMEOUT_MS = 60_000
@@ -40,15 +41,20 @@ export const shardCount = integer(1, UNIT_LIMITS.shardsMax)
 const entityId = text(UNIT_LIMITS.entityBytesMax)
 const checkNames = spellingOf<ShardedProxyOptions>({ shards: true, timeoutMs: true })
 
-export function shardOfEntity(name: string, shards: number, id: string): string {
-  return shardOf(name, hashOf(id) % shards)
+export function shardNumberOf(id: string, shards: number): number {
+  return hashOf(id) % shards
 }
 
 export function proxyOf(post: UnitSender, name: string, shards: number): ShardedProxy {
   const all = () => Array.from({ length: shards }, (_, shard) => shardOf(name, shard))
+  const used: ((id: string) => Unit)[] = new Array(shards)
   return {
     name,
-    entity: (id) => post.entity(shardOfEntity(name, shards, entityId(id, 'id')), id),
+    entity: (id) => {
+      const shard = shardNumberOf(entityId(id, 'id'), shards)
+      used[shard] ??= post.shard(shardOf(name, shard))
+      return used[shard](id)
+    },
     entities: () => entityList(all(), (shard) => post.unit(shard)),
   }
 }

@@ -10,9 +10,11 @@ import { turnsOf } from '../../../messaging/dispatch/backlog.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
+import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import type { ShellClock } from '../../../time/clock.js'
 import { withTimeout } from '../../../time/with-timeout.js'
 import { type HeaderContext, withHeaders } from '../delivery/current-message.js'
+import { inPlaceOf } from '../delivery/in-place.js'
 import { Mailbox } from '../delivery/mailbox.js'
 import { readEntityMessage } from '../delivery/protocol.js'
 import { abandoned } from '../lifecycle/errors.js'
@@ -112,25 +114,24 @@ export class Entities {
     this.#abandonIfDue?.()
   }
 
-  async handle(
+  /** Borrows `bytes`. It is synchronous if the entity is idle and its handler is synchronous. */
+  handle(
     bytes: Uint8Array,
     refuseLate: RefuseLate = () => {},
     headers = NO_HEADERS,
-  ): Promise<Payload | undefined> {
-    const { id, message } = readEntityMessage(bytes)
-    if (id === undefined) return answerQuery(message, this.#all(), this.#count)
+  ): NowOrLater<Payload | undefined> {
+    const { id, message: lent } = readEntityMessage(bytes)
+    if (id === undefined) return answerQuery(lent, this.#all(), this.#count)
     if (!this.#ports.isHere(id))
       throw new Error(
         `${id} is in another shard here; offer this name with the same number of shards on all members`,
       )
     const resident = this.#residentOf(id)
-    const answer = () => this.#answer(resident, message, refuseLate, headers)
-    try {
-      return await resident.mailbox.message(message.length, refuseLate, answer)
-    } catch (error) {
-      if (error instanceof RequestDeclined) throw error
-      throw new HandlerFailure(topicOf({ unit: this.#context.name, entity: id }), error)
-    }
+    const { mailbox, entity } = resident
+    const message = mailbox.isIdle && inPlaceOf(entity?.handle) !== undefined ? lent : new Uint8Array(lent)
+    return mailbox.message(message.length, refuseLate, () =>
+      this.#answer(resident, message, refuseLate, headers),
+    )
   }
 
   /** Collects and saves the states that may have changed. See `UnitContext.save`. */
@@ -208,23 +209,41 @@ export class Entities {
     })
   }
 
-  async #answer(
+  #answer(
     resident: Resident,
     message: Uint8Array,
     refuseLate: RefuseLate,
     headers: MessageHeaders,
-  ): Promise<Payload | undefined> {
+  ): NowOrLater<Payload | undefined> {
     // The sender retries with the shard's next owner.
     if (this.#context.signal.aborted) throw new RequestDeclined()
-    const entity = resident.entity ?? (await this.#entityOf(resident))
-    if (this.#hasStopped) throw new RequestDeclined()
-    refuseLate()
-    this.#touched?.add(resident)
-    const answer = await withHeaders(resident.context!, headers, () => entity.handle(message))
-    if (!this.#isOver || (this.#ports.saveState === undefined && !this.#hasStopped))
-      return answer ?? undefined
-    throw new Error(
-      `${resident.id} has moved to another node meanwhile, and what this message did is not saved`,
+    const handle = (entity: Entity) => {
+      if (this.#hasStopped) throw new RequestDeclined()
+      this.#touched?.add(resident)
+      const handler = inPlaceOf(entity.handle) ?? entity.handle
+      return withHeaders(resident.context!, headers, () => handler.call(entity, message))
+    }
+    const startAndHandle = async () => {
+      const entity = await this.#entityOf(resident)
+      if (!this.#hasStopped) refuseLate()
+      return await handle(entity)
+    }
+    const fail = (error: unknown): never => {
+      if (error instanceof RequestDeclined) throw error
+      throw new HandlerFailure(topicOf({ unit: this.#context.name, entity: resident.id }), error)
+    }
+    return whenDone(
+      () => (resident.entity === undefined ? startAndHandle() : handle(resident.entity)),
+      (answer) => {
+        if (!this.#isOver || (this.#ports.saveState === undefined && !this.#hasStopped))
+          return answer ?? undefined
+        return fail(
+          new Error(
+            `${resident.id} has moved to another node meanwhile, and what this message did is not saved`,
+          ),
+        )
+      },
+      fail,
     )
   }
 

@@ -3,12 +3,13 @@
 import { callable, flag, integer } from '../../../options/checks.js'
 import { namesOf, Reader } from '../../../options/reader.js'
 import { TIMER_DELAY_MAX_MS } from '../../../time/clock.js'
+import { SHARD_SIGN } from '../allocation/offer.js'
 import type { Unit } from '../delivery/unit-proxy.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { pathOf } from '../unit-names.js'
 import type { UnitService } from '../unit-service.js'
 import type { EntityFactory } from './entity.js'
-import { proxyOf, type ShardedProxy, shardCount, shardOfEntity, type UnitSender } from './proxy.js'
+import { proxyOf, type ShardedProxy, shardCount, shardNumberOf, type UnitSender } from './proxy.js'
 import { Entities } from './shard.js'
 import { ShardCount, type ShardCountPorts } from './shard-count.js'
 
@@ -97,6 +98,7 @@ export function sharded(
     fault: () => count?.fault,
     start: async (context, kept, saveState) => {
       if (count !== undefined) await count.verify(context.name, context.fence)
+      const number = Number(context.name.slice(name.length + SHARD_SIGN.length))
       const entities = new Entities(factory, context, kept, {
         clock: units.clock,
         saveState,
@@ -105,7 +107,7 @@ export function sharded(
         passivateAfterMs,
         snapshotIdle,
         abandonAfterMs,
-        isHere: (id) => shardOfEntity(name, shards, id) === context.name,
+        isHere: (id) => shardNumberOf(id, shards) === number,
         saveIgnored: (id, reason) =>
           units.supervisor(context.name)?.saveIgnored(reason, pathOf({ unit: context.name, entity: id })),
         failed: (id, error) => units.reportFailure(pathOf({ unit: context.name, entity: id }), error),

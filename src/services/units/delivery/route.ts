@@ -1,0 +1,31 @@
+/** Caches what all messages to one unit share: their prefix, and the unit's location. */
+import type { ClusterState } from '../../../core/model/model.js'
+import type { Payload } from '../../../messaging/bytes.js'
+import type { Directory, DirectoryRecord } from '../../directory/directory.js'
+import { locate, UNIT_PREFIX } from './locate.js'
+import type { UnitLocation } from './message-buffer.js'
+import { encodeName } from './protocol.js'
+
+export class Route {
+  readonly head: Payload
+  readonly #key: string
+  #record: DirectoryRecord | undefined
+  #members: ClusterState['members'] | undefined
+  #place: UnitLocation | undefined
+
+  constructor(unit: string) {
+    this.head = encodeName(unit)
+    this.#key = UNIT_PREFIX + unit
+  }
+
+  /** Records and member lists are immutable, so the location holds while both are the same objects. */
+  locate(directory: Pick<Directory, 'get'>, { members }: Pick<ClusterState, 'members'>): UnitLocation {
+    const record = directory.get(this.#key)
+    if (this.#place === undefined || record !== this.#record || members !== this.#members) {
+      this.#record = record
+      this.#members = members
+      this.#place = locate(record, { members })
+    }
+    return this.#place
+  }
+}

@@ -1,0 +1,67 @@
+/** Passes incoming messages to the units of this node, and withholds responses while its permit is not valid. */
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Payload } from '../../messaging/bytes.js'
+import { InterceptedContext } from '../../messaging/dispatch/message-context.js'
+import { isGivenUp, RequestDeclined, RequestExpired } from '../../messaging/failures.js'
+import type { MessageContext } from '../../messaging/messaging.js'
+import type { NowOrLater } from '../../platform/now-or-later.js'
+import type { Authority } from '../authority/authority.js'
+import type { WorkPermit } from '../authority/permit.js'
+import { stopsToo } from './delivery/locate.js'
+import { splitName, UNIT_TOPIC } from './delivery/protocol.js'
+import type { UnitSupervisor } from './lifecycle/supervisor.js'
+
+export interface ReceiverPorts {
+  readonly runtime: ServiceRuntime
+  readonly authority: Pick<Authority, 'hasLease'>
+  readonly permit: WorkPermit
+  readonly supervisors: ReadonlyMap<string, UnitSupervisor>
+  /** Identifies this node's incarnation. Undefined while the node is not a member. */
+  incarnation(): object | undefined
+}
+
+export function receiveUnitMessages(ports: ReceiverPorts): void {
+  ports.runtime.cluster.handle(UNIT_TOPIC, (bytes, context) =>
+    context instanceof InterceptedContext
+      ? intercepted(ports, bytes, context)
+      : receive(ports, bytes, context),
+  )
+}
+
+/** Interceptors get the response of a unit as a promise of bytes. */
+async function intercepted(ports: ReceiverPorts, bytes: Uint8Array, context: MessageContext) {
+  const answer = await receive(ports, bytes, context)
+  return typeof answer === 'string' ? Buffer.from(answer) : answer
+}
+
+function receive(
+  ports: ReceiverPorts,
+  bytes: Uint8Array,
+  context: MessageContext,
+): NowOrLater<Payload | undefined> {
+  const { runtime, permit, authority } = ports
+  const message = splitName(bytes)
+  const supervisor = message && ports.supervisors.get(message.name)
+  if (message === undefined || supervisor === undefined) throw new RequestDeclined()
+  const { name } = supervisor
+  const { length } = message.rest
+  // The sender retries with the next owner.
+  const refuseIfDraining = () => {
+    if (supervisor.isDraining && !stopsToo(context.from.uid, runtime.cluster.state))
+      throw new RequestDeclined()
+  }
+  refuseIfDraining()
+  const refuseLate = () => {
+    refuseIfDraining()
+    if (permit.usesLease && !authority.hasLease) throw new RequestDeclined('it is renewing its lease')
+    if (isGivenUp(context, runtime.clock.nowMs())) throw new RequestExpired(`${UNIT_TOPIC}/${name}`, length)
+  }
+  const incarnation = ports.incarnation()
+  const release = (answer: Payload | undefined) => {
+    if (permit.isValid) return answer
+    const isOver = () => incarnation === undefined || incarnation !== ports.incarnation()
+    return permit.require(name, isOver).then(() => answer)
+  }
+  const answer = supervisor.handle(message.rest, refuseLate, context.headers)
+  return answer instanceof Promise ? answer.then(release) : release(answer)
+}
