@@ -1,22 +1,21 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { fileNameOf, memoryOf } from '../../src/cli/agent-memory.js'
 import { freePorts } from '../../src/lab/live/free-ports.js'
+import { folderForTest } from '../support/folders.js'
 import { environment, SkeinProcess } from './process.js'
 
 let home: string
 const running: SkeinProcess[] = []
 
 beforeEach(() => {
-  home = mkdtempSync(join(tmpdir(), 'skein-memory-'))
+  home = folderForTest()
 })
 
 afterEach(async () => {
   vi.unstubAllEnvs()
   await Promise.all(running.splice(0).map((one) => one.kill()))
-  rmSync(home, { recursive: true, force: true })
 })
 
 describe('the member file of an agent', () => {

@@ -2,11 +2,10 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from 'node:tls'
-import { afterAll, afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it } from 'vitest'
 import { AgentCertificates } from '../../src/cli/agent-certificates.js'
 import { humanLine } from '../../src/cli/agent-lines.js'
 import { CertificateRenewal } from '../../src/cli/certificate-renewal.js'
@@ -17,6 +16,7 @@ import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { checkTls } from '../../src/transport/tls-options.js'
 import type { TlsOptions } from '../../src/transport/transport.js'
 import { WAIT_MS } from '../cluster/support.js'
+import { folderForSuite } from '../support/folders.js'
 import { Authority } from '../transport/tls-certificates.js'
 import { environment, SkeinProcess } from './process.js'
 
@@ -25,11 +25,10 @@ const DAY_MS = 86_400_000
 const ours = new Authority('ours')
 const [first, second] = [ours.issue({ hosts: [HOST], days: 5 }), ours.issue({ hosts: [HOST], days: 5 })]
 const serialOf = ({ cert }: TlsOptions) => new X509Certificate(cert).serialNumber
-const home = mkdtempSync(join(tmpdir(), 'skein-certificates-'))
+const home = folderForSuite()
 const running: SkeinProcess[] = []
 
 afterEach(() => Promise.all(running.splice(0).map((one) => one.kill())))
-afterAll(() => rmSync(home, { recursive: true }))
 
 /** Mimics a mounted Kubernetes Secret: each file is a symlink through `..data`, which is swapped. */
 function mounted(tls: TlsOptions) {

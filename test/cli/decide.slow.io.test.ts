@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { beforeEach, describe, expect, it } from 'vitest'
+import { folderForTest } from '../support/folders.js'
 import { SkeinProcess } from './process.js'
 
 const VECTORS = fileURLToPath(new URL('../core/downing/vectors.json', import.meta.url))
@@ -10,9 +10,8 @@ const VECTORS = fileURLToPath(new URL('../core/downing/vectors.json', import.met
 let folder: string
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'skein-decide-'))
+  folder = folderForTest()
 })
-afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
 async function decide(content: unknown, ...flags: string[]) {
   const path = join(folder, 'situations.json')

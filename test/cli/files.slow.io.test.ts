@@ -1,10 +1,9 @@
 /** Input files parse alike in all common encodings and line endings, or fail with the cause and path. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import fc from 'fast-check'
-import { afterAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { type AgentFlags, agentCommand } from '../../src/cli/agent-command.js'
 import { decideFile } from '../../src/cli/decide/decide-file.js'
 import { membersView } from '../../src/cli/operate/members-view.js'
@@ -15,12 +14,12 @@ import { readTraceFile } from '../../src/lab/accuracy/trace/trace-file.js'
 import { joinOptions } from '../../src/node/settings/settings.js'
 import { PlainBytes, readTextFile } from '../../src/options/text-file.js'
 import { testCluster } from '../../src/subpaths/testing.js'
+import { folderForSuite } from '../support/folders.js'
 import { Authority } from '../transport/tls-certificates.js'
 import { SkeinProcess } from './process.js'
 import { SAVED_FORMS } from './saved-forms.js'
 
-const folder = mkdtempSync(join(tmpdir(), 'skein-files-'))
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+const folder = folderForSuite()
 
 let files = 0
 function saved(content: Buffer | string): string {

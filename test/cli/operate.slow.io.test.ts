@@ -1,12 +1,12 @@
 /** Operates real agents through the command line. */
 import { once } from 'node:events'
-import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { chmodSync, readdirSync, statSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { freePorts } from '../../src/lab/live/free-ports.js'
+import { folderForTest } from '../support/folders.js'
 import { environment, SkeinProcess } from './process.js'
 
 const WAIT_MS = 20_000
@@ -15,12 +15,11 @@ let home: string
 const running: SkeinProcess[] = []
 
 beforeEach(() => {
-  home = mkdtempSync(join(tmpdir(), 'skein-operate-'))
+  home = folderForTest()
 })
 
 afterEach(async () => {
   await Promise.all(running.splice(0).map((one) => one.kill()))
-  rmSync(home, { recursive: true, force: true })
 })
 
 function start(...args: string[]): SkeinProcess {

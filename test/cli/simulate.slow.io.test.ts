@@ -1,7 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { folderForTest } from '../support/folders.js'
 import { SkeinProcess } from './process.js'
 
 async function simulate(...flags: string[]) {
@@ -79,14 +79,13 @@ describe('skein simulate', () => {
   })
 
   it('reports a violation with a shrunk plan that reproduces it', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'skein-plan-'))
+    const folder = folderForTest()
     const file = join(folder, 'plan.json')
     writeFileSync(file, JSON.stringify(RESTLESS))
     const svg = join(folder, 'run.svg')
     const { code, lines, stderr } = await simulate('--plan', file, '--json', '--diagram', svg)
     expect(stderr).toBe(`the diagram of seed 1 is in ${svg}`)
     expect(readFileSync(svg, 'utf8')).toMatch(/^<svg .*newcomersComeIn.*<\/svg>\n$/s)
-    rmSync(folder, { recursive: true })
     expect([code, lines.length]).toEqual([1, 2])
     const { violation, shrunk, replay } = JSON.parse(lines[0] ?? '')
     expect(violation).toMatchObject({ rule: 'newcomersComeIn', kind: 'liveness' })

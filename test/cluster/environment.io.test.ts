@@ -1,11 +1,11 @@
 /** Options as environment variables give them: string values, `optionsFromEnv` and `agent --from-env`. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { agentCommand, flagsOf } from '../../src/cli/agent-command.js'
 import { describeOptions, joinCluster, manual, optionsFromEnv } from '../../src/index.js'
 import { joinOptions } from '../../src/node/settings/settings.js'
+import { folderForTest } from '../support/folders.js'
 import { Authority } from '../transport/tls-certificates.js'
 
 const REQUIRED = { SKEIN_CLUSTER: 'shop', SKEIN_LISTEN: '127.0.0.1:0' }
@@ -86,8 +86,7 @@ it.each(
 })
 
 it('starts a node with a secret file and certificates', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-env-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = folderForTest()
   const { cert, key, ca } = new Authority('ours').issue({ hosts: ['127.0.0.1'] })
   const secret = 'sixteen bytes or more'
   for (const [name, text] of Object.entries({ 'tls.crt': cert, 'tls.key': key, 'ca.crt': ca, secret }))

@@ -1,11 +1,5 @@
-/**
- * Tests automatic rejoin: user handles keep working across repeated rejoins, and old incarnations leak
- * nothing.
- */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it } from 'vitest'
 import {
   type Cluster,
   type JoinOptions,
@@ -13,9 +7,10 @@ import {
   keepMajority,
   type StreamItem,
 } from '../../src/index.js'
+import { folderForSuite } from '../support/folders.js'
 import { QUICK, waitFor } from './support.js'
 
-const folder = mkdtempSync(join(tmpdir(), 'skein-rejoin-'))
+const folder = folderForSuite()
 const nodes: Cluster[] = []
 let clusters = 0
 let name = ''
@@ -23,7 +18,6 @@ let name = ''
 afterEach(async () => {
   await Promise.all(nodes.splice(0).map((node) => node.close()))
 })
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 async function start(nodeId: string, options: Partial<JoinOptions> = {}, seed?: Cluster): Promise<Cluster> {
   if (seed === undefined) name = `rejoin-${process.pid}-${++clusters}`

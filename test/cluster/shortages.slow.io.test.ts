@@ -8,7 +8,7 @@ import type { DescriptorReading, DiskReading } from '../../src/cluster/diagnosti
 import { ResourceMonitor } from '../../src/cluster/diagnostics/resource-monitor.js'
 import { eventText } from '../../src/cluster/text/events.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
-import { makeFolder } from '../services/storage/folder.js'
+import { folderForTest } from '../support/folders.js'
 
 const MIB = 2 ** 20
 
@@ -104,14 +104,14 @@ describe.skipIf(process.platform !== 'linux')('a process', () => {
   }
 
   it('reports exhausted descriptors and default heartbeat settings', async () => {
-    const { errors, facts } = await run([], 'ulimit -n 512', await makeFolder(), 'descriptors')
+    const { errors, facts } = await run([], 'ulimit -n 512', folderForTest(), 'descriptors')
     expect(facts['descriptors']).toEqual([expect.stringContaining('no file descriptors left of its 512')])
     expect(errors).toContain(facts['descriptors']![0])
     expect(facts['detection']![0]).toMatch(/of silence, by default$/)
   })
 
   it.skipIf(!mayMount)('on a full file system says so', async () => {
-    const folder = await makeFolder()
+    const folder = folderForTest()
     const { errors, facts } = await run(OWN_MOUNTS, 'mount -t tmpfs -o size=20m none "$0"', folder, 'disk')
     expect(facts['disk']).toEqual([expect.stringContaining(`the disk under ${folder} is full`)])
     expect(errors).toContain(facts['disk']![0])

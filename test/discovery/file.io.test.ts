@@ -1,20 +1,19 @@
 /** File discovery: formats, limits and change detection. */
-import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { type Discovery, fileDiscovery } from '../../src/discovery/index.js'
 import { DISCOVERY_LIMITS } from '../../src/discovery/limits.js'
+import { folderForTest } from '../support/folders.js'
 
 const forever = new AbortController().signal
 let folder: string
 let file: string
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'skein-discovery-'))
+  folder = folderForTest()
   file = join(folder, 'nodes')
 })
-afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
 const lookup = (content: string) => {
   writeFileSync(file, content)

@@ -2,9 +2,8 @@
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { getEventListeners } from 'node:events'
-import { mkdtempSync, rmSync, statSync, unwatchFile, watchFile } from 'node:fs'
+import { statSync, unwatchFile, watchFile } from 'node:fs'
 import type { ClientRequest } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { aggregateDiscovery } from '../../src/discovery/aggregate.js'
@@ -14,6 +13,7 @@ import { fileDiscovery } from '../../src/discovery/file.js'
 import { kubernetesDiscovery } from '../../src/discovery/kubernetes.js'
 import { contactPointsOf, readPage } from '../../src/discovery/kubernetes-slices.js'
 import { staticDiscovery } from '../../src/discovery/static.js'
+import { folderForTest } from '../support/folders.js'
 import { Authority } from '../transport/tls-certificates.js'
 import { KubernetesApi } from './kubernetes-api.js'
 import { NameServer } from './name-server.js'
@@ -59,11 +59,10 @@ describe('an aggregate', () => {
 })
 
 it('deleting the file reports no change, and watchers stop independently', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-discovery-'))
+  const folder = folderForTest()
   const file = join(folder, 'nodes')
   onTestFinished(() => {
     unwatchFile(file)
-    rmSync(folder, { recursive: true })
   })
   const [first, second] = [vi.fn(), vi.fn()]
   const stop = fileDiscovery(file).watch?.(first)

@@ -1,11 +1,10 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { appendFile, open } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { beforeEach, describe, expect, it } from 'vitest'
 import { fileLease, fileLeaseBy } from '../../../src/cluster/lease/file-lease.js'
 import {
   appendRecord,
@@ -13,15 +12,15 @@ import {
   LEASE_LOG_BYTES_MAX,
 } from '../../../src/cluster/lease/lease-log.js'
 import { type MachineClock, machineClock } from '../../../src/platform/host-clock.js'
+import { folderForTest } from '../../support/folders.js'
 
 let folder: string
 let path: string
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'skein-lease-'))
+  folder = folderForTest()
   path = join(folder, 'lease')
 })
-afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
 /** A manual clock. A different `boot` simulates a reboot or another machine. */
 function testClock(at = { monotonicMs: 1_000_000, wallMs: 5_000_000 }, boot = 'boot') {

@@ -1,6 +1,5 @@
 /** Tests the exact timing of lease grants and notes, in memory and in a file. */
-import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, mkdirSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { fileLeaseBy } from '../../../src/cluster/lease/file-lease.js'
@@ -10,13 +9,13 @@ import { memoryLease } from '../../../src/cluster/lease/memory-lease.js'
 import { downingStrategy } from '../../../src/cluster/options/check-downing.js'
 import { leaseMajority } from '../../../src/cluster/options/lease-majority.js'
 import { type MachineClock, machineClock } from '../../../src/platform/host-clock.js'
+import { folderForTest } from '../../support/folders.js'
 
 const ignore = () => {}
 
 /** Each clock read advances by the next entry of `time.steps`. */
 function inFile() {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-lease-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = folderForTest()
   const path = join(folder, 'lease')
   const time = { ms: 5000, steps: [] as number[] }
   const clock: MachineClock = {

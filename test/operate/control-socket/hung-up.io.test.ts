@@ -3,10 +3,10 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { ask } from '../../../src/operate/control-socket/client.js'
-import { makeFolder } from '../../services/storage/folder.js'
+import { folderForTest } from '../../support/folders.js'
 
 it('an agent that closes what it accepts may be out of descriptors, and the client says so', async () => {
-  const path = join(await makeFolder(), 'agent.sock')
+  const path = join(folderForTest(), 'agent.sock')
   const server = createServer((socket) => socket.destroy()).listen(path)
   onTestFinished(() => void server.close())
   await once(server, 'listening')

@@ -4,13 +4,13 @@
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, unlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { folderForTest } from '../../support/folders.js'
 
 const CLI = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
 
@@ -24,13 +24,12 @@ let folder: string
 let agent: ChildProcess | undefined
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'skein-windows-'))
+  folder = folderForTest()
   writeFileSync(join(folder, 'windows.cjs'), PRETENCE)
 })
 
 afterEach(() => {
   agent?.kill('SIGKILL')
-  rmSync(folder, { recursive: true, force: true })
 })
 
 const words = (args: readonly string[]) => ['--require', './windows.cjs', CLI, ...args]

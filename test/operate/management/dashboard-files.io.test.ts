@@ -1,14 +1,14 @@
 /** The dashboard's files, from a folder such as a build leaves. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
+import { folderForSuite } from '../../support/folders.js'
 import { Servers } from './support.js'
 
 const SCRIPT = 'console.log("here")'
-const folder = mkdtempSync(join(tmpdir(), 'skein-dashboard-'))
+const folder = folderForSuite()
 const servers = new Servers('http')
 let server: ManagementServer
 
@@ -23,7 +23,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await servers.end()
-  rmSync(folder, { recursive: true })
 })
 
 test('the page is restricted to its origin, and cannot be framed', async () => {

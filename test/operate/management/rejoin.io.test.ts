@@ -1,6 +1,3 @@
-/** Probes, subscribers, the control socket and the data directory keep working across a rejoin. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { staticDiscovery } from '../../../src/discovery/static.js'
@@ -13,13 +10,13 @@ import {
 } from '../../../src/index.js'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { QUICK, waitFor } from '../../cluster/support.js'
+import { folderForSuite } from '../../support/folders.js'
 
-const folder = mkdtempSync(join(tmpdir(), 'skein-rejoin-doors-'))
+const folder = folderForSuite()
 const nodes: Cluster[] = []
 
 afterAll(async () => {
   await Promise.all(nodes.map((node) => node.close()))
-  rmSync(folder, { recursive: true, force: true })
 })
 
 async function start(nodeId: string, port: number, options: Partial<JoinOptions>): Promise<Cluster> {

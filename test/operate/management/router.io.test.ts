@@ -1,13 +1,13 @@
 /** Routing and responses without a socket, on a fake clock. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { MEMBER_STATUSES } from '../../../src/core/model/model.js'
 import { SkeinError } from '../../../src/errors.js'
 import { json, type Reply } from '../../../src/operate/management/exchange.js'
 import { resolveManagementOptions } from '../../../src/operate/management/options.js'
 import { aMember, aState } from '../../cluster/views.js'
+import { folderForTest } from '../../support/folders.js'
 import { desk } from './desk.js'
 import { TOKEN } from './support.js'
 
@@ -193,8 +193,7 @@ it('a name with a slash is one segment only when it is escaped', () => {
 })
 
 it('a file has a content-based ETag, and is sent plain if it has no gzip version', () => {
-  const dashboard = mkdtempSync(join(tmpdir(), 'skein-dashboard-'))
-  onTestFinished(() => rmSync(dashboard, { recursive: true }))
+  const dashboard = folderForTest()
   mkdirSync(join(dashboard, 'assets'))
   const tags = ['old', 'new'].map((text) => {
     writeFileSync(join(dashboard, 'assets/a.bin'), text)

@@ -1,9 +1,8 @@
 /** HTTPS and the read token, on both HTTP servers and from the command line. */
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
 import { request } from 'node:https'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TLSSocket } from 'node:tls'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
@@ -14,6 +13,7 @@ import { loadUws } from '../../../src/operate/management/hosts/uws-api.js'
 import { ROUTES } from '../../../src/operate/management/routes.js'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
 import { Nodes, waitFor } from '../../cluster/support.js'
+import { folderForSuite } from '../../support/folders.js'
 import { Authority } from '../../transport/tls-certificates.js'
 import { Follower, Servers, TOKEN } from './support.js'
 
@@ -26,7 +26,7 @@ const login = (token: string) => ({ authorization: `Basic ${btoa(`anybody:${toke
 const hasUws = await loadUws().then(Boolean, () => false)
 
 const nodes = new Nodes('memory')
-const folder = mkdtempSync(join(tmpdir(), 'skein-management-tls-'))
+const folder = folderForSuite()
 let node: Membership
 
 beforeAll(async () => {
@@ -37,7 +37,6 @@ afterEach(() => vi.unstubAllEnvs())
 
 afterAll(async () => {
   await nodes.end()
-  rmSync(folder, { recursive: true })
 })
 
 /** On a connection of its own. */

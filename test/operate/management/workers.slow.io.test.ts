@@ -1,12 +1,10 @@
 /** Nodes in the workers of `node:cluster`, as pm2 starts them too, and in worker threads. */
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
+import { folderForTest } from '../../support/folders.js'
 
 const PROGRAM = fileURLToPath(new URL('./workers.mjs', import.meta.url))
 
@@ -18,8 +16,7 @@ async function run(...words: (string | number)[]) {
 }
 
 test('two workers cannot share an address, and the second gets the remedy', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-workers-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = folderForTest()
   const ports = await freePorts(2)
   const { told, shared } = await run('cluster', folder, ...ports)
   for (const [at, port] of ports.entries())

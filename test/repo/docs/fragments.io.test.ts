@@ -1,11 +1,11 @@
 /** Checks the code blocks that cannot run on their own. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ts from 'typescript'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { describeOptions, optionsFromEnv } from '../../../src/index.js'
+import { folderForTest } from '../../support/folders.js'
 import { ROOT } from '../source/tree.js'
 import { PAGE_PATHS } from './reader.js'
 import { fencesOf } from './snippets.js'
@@ -22,8 +22,7 @@ it('every JavaScript and TypeScript block parses', () => {
 })
 
 it('the Compose file gives each node valid options', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-compose-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = folderForTest()
   const secretFile = join(folder, 'secret')
   writeFileSync(secretFile, 'ab'.repeat(32))
   const text = blocksOf('docs/operating/compose.md')[0]!.body.join('\n')

@@ -4,7 +4,6 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -12,15 +11,15 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
+import { folderForTest } from '../../support/folders.js'
 import { ROOT } from './tree.js'
 
 let tree: string
 
 beforeEach(() => {
-  tree = mkdtempSync(join(tmpdir(), 'skein-build-'))
+  tree = folderForTest()
   for (const path of ['scripts', 'tsconfig.json', 'tsconfig.build.json', 'package.json']) {
     cpSync(join(ROOT, path), join(tree, path), { recursive: true })
   }
@@ -30,8 +29,6 @@ beforeEach(() => {
   writeFileSync(join(tree, 'src/a.ts'), 'export const a = 1\n')
   writeFileSync(join(tree, 'src/cli/main.ts'), '#!/usr/bin/env node\nexport const main = 1\n')
 })
-
-afterEach(() => rmSync(tree, { recursive: true, force: true }))
 
 function build(part: string | undefined, environment: NodeJS.ProcessEnv = {}) {
   const args = ['scripts/build.mjs', ...(part === undefined ? [] : [part])]

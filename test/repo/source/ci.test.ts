@@ -1,14 +1,13 @@
 /** CI must not report a broken run as passed, or lose a test that was renamed. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { folderForTest } from '../../support/folders.js'
 import { ROOT } from './tree.js'
 
 function summarize(files: Record<string, string>) {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-ci-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = folderForTest()
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
   const { status, stdout } = spawnSync(process.execPath, [join(ROOT, '.ci/summary.mjs'), folder], {
     encoding: 'utf8',

@@ -1,7 +1,5 @@
 /** Real nodes with real disks: no order of stops and starts loses an acknowledged write. */
 
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import {
@@ -13,13 +11,13 @@ import {
   manual,
 } from '../../../src/index.js'
 import { memoryArbiter } from '../../../src/subpaths/testing.js'
+import { folderForTest } from '../../support/folders.js'
 
 const text = (bytes: Uint8Array | undefined) => Buffer.from(bytes ?? []).toString()
 const eventually = (check: () => unknown) => vi.waitUntil(check, { timeout: 50_000 })
 
 async function journal(downing: DowningStrategy, arbiter?: Arbiter) {
-  const folder = await mkdtemp(join(tmpdir(), 'skein-authority-'))
-  onTestFinished(() => rm(folder, { recursive: true }))
+  const folder = folderForTest()
   return async (nodeId: string, seed?: Cluster) => {
     const options = { name: 'journal', nodeId, listen: '127.0.0.1:0', dataDir: join(folder, nodeId), downing }
     const node = await joinCluster({

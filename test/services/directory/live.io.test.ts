@@ -3,7 +3,7 @@ import { afterEach, expect, test } from 'vitest'
 import { type Cluster, createTransport, type JoinOptions, joinCluster } from '../../../src/index.js'
 import { encodeMessage } from '../../../src/services/directory/codec.js'
 import { QUICK, waitFor } from '../../cluster/support.js'
-import { makeFolder } from '../storage/folder.js'
+import { folderForTest } from '../../support/folders.js'
 
 const open: Cluster[] = []
 
@@ -110,7 +110,7 @@ test('an impostor is refused even if the owner is down, and the owner can change
 })
 
 test('records and nodeId bindings survive a full restart', async () => {
-  const dataDir = await makeFolder()
+  const dataDir = folderForTest()
   const a = await join('a', [], { dataDir })
   const x = await join('x', [a], { nodeSecret: 'the secret of node x' })
   x.directory.put('unit/job', { nodeId: 'x' })

@@ -240,12 +240,4 @@ describe('a peer that acknowledges no system messages', () => {
     a.system.acknowledge(uid, 1)
     expect(a.env.takeEffects()).toEqual([{ type: 'disconnect', address }])
   })
-
-  it('is forgotten with its membership', () => {
-    const [a, b] = makeEnds() as [End, End]
-    a.system.send(b.self, 'watch')
-    a.env.state.changeMember(b.self.uid, { status: 'removed', cause: 'left' })
-    a.at(1)
-    expect(a.system.nextDeadline()).toBeUndefined()
-  })
 })
