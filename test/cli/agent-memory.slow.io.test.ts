@@ -34,9 +34,9 @@ describe('the member file of an agent', () => {
 
   it('is in the state directory, never in the working directory', async () => {
     const node = { cluster: 'orders', nodeId: 'n1', listen: '127.0.0.1:7355' }
-    const told: string[] = []
+    const warnings: string[] = []
     const remember = async () => {
-      const file = memoryOf(node, (message) => told.push(message))!
+      const file = memoryOf(node, (message) => warnings.push(message))!
       file.write([{ nodeId: 'n2', address: { host: '127.0.0.1', port: 7356 } }])
       await file.settled()
     }
@@ -47,11 +47,11 @@ describe('the member file of an agent', () => {
     vi.stubEnv('XDG_STATE_HOME', join(home, 'elsewhere'))
     await remember()
     expect(readdirSync(join(home, 'elsewhere/skein'))).toEqual([fileNameOf(node)])
-    expect(told).toEqual([])
+    expect(warnings).toEqual([])
     vi.stubEnv('XDG_STATE_HOME', '')
     vi.stubEnv('HOME', '')
-    expect(memoryOf(node, (message) => told.push(message))).toBeUndefined()
-    expect(told).toEqual([expect.stringMatching(/no home directory.*keeps running/)])
+    expect(memoryOf(node, (message) => warnings.push(message))).toBeUndefined()
+    expect(warnings).toEqual([expect.stringMatching(/no home directory.*keeps running/)])
   })
 
   it('does not exist for port 0', () => {

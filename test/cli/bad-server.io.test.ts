@@ -22,7 +22,7 @@ async function serve(listener: RequestListener): Promise<string> {
 
 async function fault(url: string): Promise<unknown> {
   return connectAgent({ url })
-    .then((door) => door.ask({ cmd: 'state' }))
+    .then((client) => client.ask({ cmd: 'state' }))
     .catch((error: unknown) => error)
 }
 

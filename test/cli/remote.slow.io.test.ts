@@ -38,10 +38,10 @@ afterEach(async () => {
 it('answers as the socket does, and refuses with the same codes', async () => {
   await waitFor(() => cluster[0]!.state.converged)
   expect((await remote.ask({ cmd: 'state' })).state).toEqual((await local.ask({ cmd: 'state' })).state)
-  const explanations = await Promise.all([remote, local].map((door) => door.ask({ cmd: 'explain' })))
+  const explanations = await Promise.all([remote, local].map((client) => client.ask({ cmd: 'explain' })))
   const [first, second] = explanations.map(({ explanation }) => Object.keys(explanation!))
   expect(first).toEqual(second)
-  const decisions = await Promise.all([remote, local].map((door) => door.ask({ cmd: 'decide' })))
+  const decisions = await Promise.all([remote, local].map((client) => client.ask({ cmd: 'decide' })))
   expect(decisions[0]!.decisions).toEqual(decisions[1]!.decisions)
   for (const command of [
     { cmd: 'down', node: 'n7' },
@@ -49,7 +49,7 @@ it('answers as the socket does, and refuses with the same codes', async () => {
     { cmd: 'down', node: 'n2', onlyUnreachable: true },
   ] as const) {
     const [there, here] = await Promise.all(
-      [remote, local].map((door) => door.ask(command).catch((error) => error)),
+      [remote, local].map((client) => client.ask(command).catch((error) => error)),
     )
     expect(there).toMatchObject({ code: here.code, exit: here.exit, message: here.message })
   }
@@ -69,10 +69,10 @@ it('streams state changes, events and the close reason', async () => {
 })
 
 it('stops when its signal aborts', async () => {
-  for (const door of [remote, local]) {
+  for (const client of [remote, local]) {
     const late = AbortSignal.timeout(300)
     const reading = async () => {
-      for await (const view of views(door, late)) expect(view).toHaveProperty('members')
+      for await (const view of views(client, late)) expect(view).toHaveProperty('members')
     }
     await expect(reading()).rejects.toThrow()
     expect(late.aborted).toBe(true)

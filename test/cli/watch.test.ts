@@ -137,9 +137,9 @@ describe('the page', () => {
 })
 
 it('an unknown or malformed event is shown by its type', () => {
-  const told = (event: object) => receivedText({ at: 0, ...event } as never).text
-  expect(told({ type: 'shutdownReady' })).toMatch(/acknowledged the shutdown and may leave/)
-  expect(told({ type: 'broadcast', from: member(1), name: 'a', bytes: 'AQI=' })).toContain('2 bytes')
-  expect(told({ type: 'moonRise' })).toBe('moonRise')
-  expect(told({ type: 'unreachable' })).toBe('unreachable')
+  const lineOf = (event: object) => receivedText({ at: 0, ...event } as never).text
+  expect(lineOf({ type: 'shutdownReady' })).toMatch(/acknowledged the shutdown and may leave/)
+  expect(lineOf({ type: 'broadcast', from: member(1), name: 'a', bytes: 'AQI=' })).toContain('2 bytes')
+  expect(lineOf({ type: 'moonRise' })).toBe('moonRise')
+  expect(lineOf({ type: 'unreachable' })).toBe('unreachable')
 })

@@ -17,24 +17,24 @@ const gated = { type: 'gated', address: OTHER.address, reason: 'timeout', attemp
 
 describe('a node that joins', () => {
   it('handles events received during binding after its join input', async () => {
-    const { life, run, told } = starting({ seeds })
+    const { life, run, eventsOf } = starting({ seeds })
     life().hear({ type: 'paused', gapMs: 7 })
     await run()
     expect(life().inputs).toEqual([
       { type: 'join', seeds },
       { type: 'paused', gapMs: 7 },
     ])
-    expect(told('listening')).toEqual([
+    expect(eventsOf('listening')).toEqual([
       { type: 'listening', self: { uid, nodeId: 'n1', address: OWN }, transport: 'memory' },
     ])
   })
 
   it('does nothing when it was closed while it was binding', async () => {
-    const { node, life, run, told } = starting()
+    const { node, life, run, eventsOf } = starting()
     expect(node.found()).toBe(false)
     void node.close()
     await run()
-    expect([life().inputs, told('listening'), node.found()]).toEqual([[], [], false])
+    expect([life().inputs, eventsOf('listening'), node.found()]).toEqual([[], [], false])
   })
 
   it('does not bind if its signal is already aborted', async () => {
@@ -44,19 +44,19 @@ describe('a node that joins', () => {
   })
 
   it('records the join time, and cancels the join timeout once it is a member', async () => {
-    const { node, life, run, told } = await joining()
+    const { node, life, run, eventsOf } = await joining()
     await run(700)
     life().become('joining')
     expect(node.counters()['joinMs']).toBe(0)
     life().become('weaklyUp')
     await run(60_000)
     life().become('up')
-    expect([node.counters()['joinMs'], told('closed'), told('rejoined'), told('rejoining')]).toEqual([
-      700,
-      [],
-      [],
-      [],
-    ])
+    expect([
+      node.counters()['joinMs'],
+      eventsOf('closed'),
+      eventsOf('rejoined'),
+      eventsOf('rejoining'),
+    ]).toEqual([700, [], [], []])
     expect(node.detection().members.observedMs).toBe(60_000)
   })
 
@@ -70,12 +70,12 @@ describe('a node that joins', () => {
   ])(
     'admitted: %s, formed: %s, joinTimeoutMs: %s, times out: %s',
     async (isIn, formed, joinTimeoutMs, givesUp) => {
-      const { life, run, told } = await joining({ joinTimeoutMs })
+      const { life, run, eventsOf } = await joining({ joinTimeoutMs })
       life().become('joining', [OTHER], { formed, ...(!isIn && { members: [OTHER] }) })
       await run((joinTimeoutMs ?? 30_000) - 1)
-      expect(told('closed')).toEqual([])
+      expect(eventsOf('closed')).toEqual([])
       await run(1)
-      expect(told('closed')).toHaveLength(givesUp ? 1 : 0)
+      expect(eventsOf('closed')).toHaveLength(givesUp ? 1 : 0)
       expect(life().inputs.slice(1)).toEqual(isIn && givesUp ? [{ type: 'down', uid }] : [])
     },
   )
@@ -84,21 +84,21 @@ describe('a node that joins', () => {
     ['default joinTimeoutMs is extended', {}, [30_000, 30_000], 30_000],
     ['explicit joinTimeoutMs is not extended', { joinTimeoutMs: 2000 }, [1000], 1000],
   ])('the %s while the node waits to found a cluster', async (_, options, waitsMs, restMs) => {
-    const { life, run, told, joined } = await joining(options)
+    const { life, run, eventsOf, joined } = await joining(options)
     for (const ms of waitsMs) {
       life().publish({ type: 'foundingWaits', heard: [], missing: seeds, foundsInMs: undefined })
       await run(ms)
     }
     await run(restMs - 1)
-    expect(told('closed')).toEqual([])
+    expect(eventsOf('closed')).toEqual([])
     await run(1)
-    expect(told('closed')).toHaveLength(1)
+    expect(eventsOf('closed')).toHaveLength(1)
     expect(await joined).toMatchObject({ code: 'ERR_SKEIN_JOIN_TIMEOUT' })
   })
 
   it('is closed by the time that its join rejects', async () => {
-    const { life, run, told, joined } = await joining()
-    const seen = joined.then(() => told('closed').length)
+    const { life, run, eventsOf, joined } = await joining()
+    const seen = joined.then(() => eventsOf('closed').length)
     life().end('downed', 'by n2')
     await run(300)
     expect(await seen).toBe(1)
@@ -161,14 +161,14 @@ describe('discovered seeds', () => {
 
 describe('a member', () => {
   it('publishes transport problems until it has ended', async () => {
-    const { life, told } = await member()
+    const { life, eventsOf } = await member()
     const refused = { type: 'refused', address: OWN, by: uid, reason: 'busy' } as const
     const bad = { remote: 'r', reason: 'badCrc' } as const
     for (const _ of [1, 2]) {
       life().hear(gated, refused, { type: 'badInput', ...bad, peer: { ...OTHER, bind: OWN } })
       life().end('left')
     }
-    expect([told('gated'), told('refused'), told('connectionRejected')]).toEqual([
+    expect([eventsOf('gated'), eventsOf('refused'), eventsOf('connectionRejected')]).toEqual([
       [gated],
       [refused],
       [{ type: 'connectionRejected', ...bad }],
@@ -279,11 +279,11 @@ describe('termination', () => {
   })
 
   it('is immediate on close(), and keeps the first reason', async () => {
-    const { node, life, run, told, clock } = await member()
+    const { node, life, run, eventsOf, clock } = await member()
     life().end('downed', 'by n2')
     void node.close()
     await run()
-    expect(told('closed')).toEqual([
+    expect(eventsOf('closed')).toEqual([
       { type: 'closed', reason: 'downed', detail: 'by n2; restart it to join as a new incarnation' },
     ])
     expect([clock.nextEventMs(), node.workStopped]).toEqual([undefined, 1])
@@ -300,7 +300,7 @@ describe('termination', () => {
   })
 
   it('completes even if the transport fails to close, and stops querying the transport', async () => {
-    const { node, life, run, told, logger } = await member()
+    const { node, life, run, eventsOf, logger } = await member()
     const { transport } = life()
     transport.counters = () => ({ messagesIn: 3, messagesOut: 4 })
     transport.close = () => Promise.reject(new Error('stuck'))
@@ -309,27 +309,27 @@ describe('termination', () => {
     transport.counters = () => ({})
     const peers = vi.spyOn(transport, 'peers')
     expect(node.counters()).toMatchObject({ gossipIn: 3, gossipOut: 4 })
-    expect([node.peers(), peers.mock.calls, told('closed').length, logger.error.mock.calls.length]).toEqual([
-      [],
-      [],
-      1,
-      1,
-    ])
+    expect([
+      node.peers(),
+      peers.mock.calls,
+      eventsOf('closed').length,
+      logger.error.mock.calls.length,
+    ]).toEqual([[], [], 1, 1])
   })
 
   it('is not followed by a warning about the lease', async () => {
     const renewal = new Deferred<boolean>()
-    const { node, run, told } = await member({
+    const { node, run, eventsOf } = await member({
       downing: leaseMajority({ lease: { ...memoryLease(), renew: () => renewal.promise } }),
     })
     void node.close()
     renewal.reject(new Error('gone'))
     await run()
-    expect(told('downingWarning')).toEqual([])
+    expect(eventsOf('downingWarning')).toEqual([])
   })
 
   it('is final if an invariant breaks during a rejoin', async () => {
-    const { life, run, told } = await member({ rejoin: true })
+    const { life, run, eventsOf } = await member({ rejoin: true })
     life().end('quarantined')
     await run()
     life().machine.handle = () => {
@@ -339,6 +339,6 @@ describe('termination', () => {
     life().act()
     await uncaught
     await run()
-    expect([told('rejoining').length, told('closed').length]).toEqual([1, 1])
+    expect([eventsOf('rejoining').length, eventsOf('closed').length]).toEqual([1, 1])
   })
 })

@@ -18,7 +18,7 @@ const tls = checkTls(new Authority('ours').issue({ hosts: [OWN.host] }))
 
 describe('the next incarnation', () => {
   it('starts when the address is free and the rejoin delay has passed', async () => {
-    const { node, life, run, told, logger } = await member(rejoin)
+    const { node, life, run, eventsOf, logger } = await member(rejoin)
     for (const [memberMs, delayMs] of [
       [0, 0],
       [29_999, 500],
@@ -27,7 +27,7 @@ describe('the next incarnation', () => {
     ] as const) {
       await run(memberMs)
       life().end('downed', 'by n2')
-      expect(told('rejoining').at(-1)).toEqual({
+      expect(eventsOf('rejoining').at(-1)).toEqual({
         type: 'rejoining',
         reason: 'downed',
         detail: 'by n2',
@@ -49,7 +49,7 @@ describe('the next incarnation', () => {
   })
 
   it.each([0, 300])('never starts if the node is closed %i ms after the previous one ended', async (ms) => {
-    const { node, life, run, clock, told } = await member(rejoin)
+    const { node, life, run, clock, eventsOf } = await member(rejoin)
     life().end('quarantined')
     await run()
     life().become('up')
@@ -57,13 +57,13 @@ describe('the next incarnation', () => {
     await run(ms)
     void node.close()
     await run()
-    expect(told('closed')).toHaveLength(ms === 0 ? 0 : 1)
+    expect(eventsOf('closed')).toHaveLength(ms === 0 ? 0 : 1)
     await run(300)
-    expect([life().hasStarted, clock.nextEventMs(), told('closed').length]).toEqual([false, undefined, 1])
+    expect([life().hasStarted, clock.nextEventMs(), eventsOf('closed').length]).toEqual([false, undefined, 1])
   })
 
   it('retries a failed bind at the same address, with the latest certificates', async () => {
-    const { node, life, run, places, told } = await member(rejoin)
+    const { node, life, run, places, eventsOf } = await member(rejoin)
     const setTls = vi.fn()
     life().transport.setTls = setTls
     node.setTls(tls)
@@ -76,7 +76,7 @@ describe('the next incarnation', () => {
     life().transport.start = () => Promise.reject(new Error('in use. This node is closed'))
     await run()
     expect(places).toEqual(Array(2).fill({ address: OWN, tls }))
-    expect(told('rejoining')).toMatchObject([
+    expect(eventsOf('rejoining')).toMatchObject([
       { detail: '' },
       { reason: 'closed', detail: 'in use', delayMs: 500 },
     ])
@@ -126,7 +126,7 @@ describe('the next incarnation', () => {
   })
 
   it('restores death watches, and reports each missing member once', async () => {
-    const { node, life, run, told } = await member(rejoin)
+    const { node, life, run, eventsOf } = await member(rejoin)
     const [gone, dropped] = [aMember(8), aMember(9)]
     life().become('up', [OTHER, gone, dropped])
     node.watch(OTHER, { failAfterMs: 2000 })
@@ -140,7 +140,7 @@ describe('the next incarnation', () => {
       expect(life().inputs.slice(1)).toEqual([{ type: 'watchDeath', uid: OTHER.uid, failAfterMs: 2000 }])
     }
     const end = { node: { uid: gone.uid }, cause: 'downed' }
-    expect([told('terminated'), await watch.terminated]).toMatchObject([[end], end])
+    expect([eventsOf('terminated'), await watch.terminated]).toMatchObject([[end], end])
   })
 
   it('keeps heartbeat listeners, and excludes itself from sendToAll', async () => {
@@ -161,11 +161,11 @@ describe('the next incarnation', () => {
   })
 
   it('does not start if the node was leaving', async () => {
-    const { node, life, run, told } = await member(rejoin)
+    const { node, life, run, eventsOf } = await member(rejoin)
     const left = node.leave().catch((error) => error)
     life().end('quarantined', 'by n2')
     await run()
-    expect(told('rejoining')).toEqual([])
+    expect(eventsOf('rejoining')).toEqual([])
     expect(await left).toMatchObject({
       code: 'ERR_SKEIN_CLOSED',
       message: 'node n1 ended before it had left: quarantined, by n2',
@@ -211,13 +211,13 @@ describe('the persisted members', () => {
   ] as const)('are written before a node is closed as %s', async (reason, names) => {
     const disk = new Deferred<void>()
     const lastMembers = { ...membersStore(), settled: () => disk.promise }
-    const { life, run, told } = await member({}, { lastMembers })
+    const { life, run, eventsOf } = await member({}, { lastMembers })
     life().end(reason)
     await run(300)
-    expect([lastMembers.written, told('closed')]).toEqual([[names], []])
+    expect([lastMembers.written, eventsOf('closed')]).toEqual([[names], []])
     disk.resolve()
     await run()
-    expect(told('closed')).toHaveLength(1)
+    expect(eventsOf('closed')).toHaveLength(1)
   })
 })
 

@@ -13,12 +13,12 @@ describe('what a node remembers of its cluster', () => {
     expect(nodes.map(({ state }) => names(lastMembersOf(state, 1)))).toEqual(
       Array(3).fill(['n1', 'n2', 'n3']),
     )
-    const told = nodes.map((node) => {
+    const reported = nodes.map((node) => {
       sim.command(node, { type: 'leave', uid: node.uid })
       sim.runUntil(() => node.ended !== undefined, 10_000, 'it is out')
       return [node.ended, names(lastMembersOf(node.state, 1)), names(othersOf(node.state))]
     })
-    expect(told).toEqual([
+    expect(reported).toEqual([
       ['left', undefined, ['n2', 'n3']],
       ['left', undefined, ['n3']],
       ['left', undefined, undefined],

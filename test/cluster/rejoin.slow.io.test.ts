@@ -56,8 +56,8 @@ describe('a member that is downed', () => {
   it('rejoins at the same address as a higher incarnation, and reports it', async () => {
     const [a, b] = await pair()
     const { address, uid } = b.self
-    const told: string[] = []
-    for (const type of ['rejoining', 'rejoined', 'closed'] as const) b.on(type, () => told.push(type))
+    const reported: string[] = []
+    for (const type of ['rejoining', 'rejoined', 'closed'] as const) b.on(type, () => reported.push(type))
     const uids = [uid]
     const delaysMs: number[] = []
     b.on('rejoining', (event) => {
@@ -73,7 +73,7 @@ describe('a member that is downed', () => {
     await downAndBack(a, b)
     await downAndBack(a, b)
     expect(b.self.address).toEqual(address)
-    expect(told).toEqual(['rejoining', 'rejoined', 'rejoining', 'rejoined'])
+    expect(reported).toEqual(['rejoining', 'rejoined', 'rejoining', 'rejoined'])
     expect([...uids].sort()).toEqual(uids)
     expect(new Set(uids).size).toBe(3)
     // A node that is downed repeatedly backs off.

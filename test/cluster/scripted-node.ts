@@ -136,7 +136,7 @@ export function starting(given: Partial<MemberOptions> = {}, parts: Partial<Node
   )
   const events: ShellEvent[] = []
   for (const type of EVENT_TYPES) node.on(type, (event) => events.push(event as ShellEvent))
-  const told = (type: ShellEventType) => events.filter((event) => event.type === type)
+  const eventsOf = (type: ShellEventType) => events.filter((event) => event.type === type)
   /** Advances virtual time and runs the resulting callbacks. */
   const run = async (ms = 0) => {
     for (const step of [0, ms, 0, 0]) {
@@ -149,7 +149,7 @@ export function starting(given: Partial<MemberOptions> = {}, parts: Partial<Node
     void node.close()
     await run(10_000)
   })
-  return { node, clock, logger, life, places, told, run, joined }
+  return { node, clock, logger, life, places, eventsOf, run, joined }
 }
 
 export async function joining(...setting: Parameters<typeof starting>) {

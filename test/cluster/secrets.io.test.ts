@@ -24,8 +24,8 @@ describe.each<TransportName>(['memory', 'net'])('on %s, a joining node with', (t
   it.each(CASES)('%s reports the mismatch, as does the member', async (_, ours, theirs, secrets, reason) => {
     nodes = new Nodes(transport)
     const member = await nodes.join(ours === undefined ? {} : { secret: ours })
-    const told: EventOf<'connectionRejected'>[] = []
-    member.on('connectionRejected', (event) => told.push(event))
+    const reported: EventOf<'connectionRejected'>[] = []
+    member.on('connectionRejected', (event) => reported.push(event))
     const more = {
       nodeId: 'newcomer',
       joinTimeoutMs: 1000,
@@ -37,8 +37,8 @@ describe.each<TransportName>(['memory', 'net'])('on %s, a joining node with', (t
     expect(error.message).toContain(formatAddress(member.self.address))
     expect(error.message).not.toContain('Check that a seed is up')
     expect(error.message).not.toContain(SECRET)
-    await waitFor(() => told.length >= 2)
-    for (const event of told) {
+    await waitFor(() => reported.length >= 2)
+    for (const event of reported) {
       expect(event).toMatchObject({ reason: 'unauthenticated', secrets, node: { nodeId: 'newcomer' } })
       const { level, text } = eventText(event)
       expect([level, text]).toEqual(['warn', expect.stringMatching(/newcomer.*secret/)])

@@ -21,10 +21,10 @@ it('a deadline has one timer, which is rearmed if it fires early', async () => {
 })
 
 it('inputs that follow the terminating input publish no events', async () => {
-  const { life, told } = await member()
+  const { life, eventsOf } = await member()
   life().machine.handle = () => [{ type: 'terminate', reason: 'downed', detail: '' }]
   life().hear({ type: 'paused', gapMs: 1 }, { type: 'message', uid: OTHER.uid, session: 1, bytes: NOTHING })
-  expect(told('messageDropped')).toEqual([])
+  expect(eventsOf('messageDropped')).toEqual([])
 })
 
 it('a node that ends in the turn in which it comes up has not joined', async () => {
@@ -39,12 +39,12 @@ it('a node that ends in the turn in which it comes up has not joined', async () 
 
 it('an aborted join ends as closed, even if the state machine reports downed', async () => {
   const abort = new AbortController()
-  const { life, run, told } = await joining({ signal: abort.signal, rejoin: true })
+  const { life, run, eventsOf } = await joining({ signal: abort.signal, rejoin: true })
   life().become('joining')
   life().machine.handle = () => [{ type: 'terminate', reason: 'downed', detail: '' }]
   abort.abort()
   await run(300)
-  expect([told('closed'), told('rejoining')]).toMatchObject([[{ reason: 'closed' }], []])
+  expect([eventsOf('closed'), eventsOf('rejoining')]).toMatchObject([[{ reason: 'closed' }], []])
 })
 
 it('a node that has never been a member leaves through its machine', async () => {

@@ -99,8 +99,8 @@ describe('a watch', () => {
 
   it('can be added and removed repeatedly, and sends nothing to a removed watcher', () => {
     const context = withPeer()
-    const told: Notice[] = []
-    const watch = new DeathWatch(context, { send: (_, notice) => told.push(notice), failed: () => {} })
+    const delivered: Notice[] = []
+    const watch = new DeathWatch(context, { send: (_, notice) => delivered.push(notice), failed: () => {} })
     for (const _ of [1, 2]) {
       watch.watch(peer.uid, undefined)
       watch.watch(peer.uid, 1000)
@@ -110,11 +110,11 @@ describe('a watch', () => {
       watch.receive(peer.uid, 'unwatch')
     }
     watch.announceExit()
-    expect(told).toEqual(['watch', 'unwatch', 'watch', 'unwatch'])
+    expect(delivered).toEqual(['watch', 'unwatch', 'watch', 'unwatch'])
     watch.receive(peer.uid, 'watch')
     watch.announceExit()
     watch.announceExit()
-    expect(told.slice(4)).toEqual(['ended'])
+    expect(delivered.slice(4)).toEqual(['ended'])
   })
 })
 

@@ -16,7 +16,7 @@ function formed(seed: number, engine = ENGINES.at(-1)!) {
 }
 
 /** How many members each `unreachable` event of a node named. */
-function told(node: SimNode): number[] {
+function reported(node: SimNode): number[] {
   return node.eventsOf('unreachable').map(({ members }) => members.length)
 }
 
@@ -25,14 +25,14 @@ describe('members that vanish together', () => {
     const { sim, victims, others } = formed(seed)
     for (const victim of victims) sim.crash(victim)
     sim.runFor(10_000)
-    expect(others.map(told)).toEqual(others.map(() => [VICTIMS]))
+    expect(others.map(reported)).toEqual(others.map(() => [VICTIMS]))
   })
 
   it.each([1, 2, 3])('are one event in every view when their rack loses its network (seed %i)', (seed) => {
     const { sim, victims, others } = formed(seed)
     sim.partition(victims, others)
     sim.runFor(15_000)
-    expect(others.map(told)).toEqual(others.map(() => [VICTIMS]))
+    expect(others.map(reported)).toEqual(others.map(() => [VICTIMS]))
   })
 
   it('are published within one roll call of the first verdict', () => {

@@ -52,10 +52,10 @@ it('a side with a quorum keeps working although its event loops block repeatedly
   }
   const run = new Run(readPlan(JSON.stringify(plan)))
   await run.go()
-  const told = run.sim.running.flatMap(({ events }) => events.map(({ event }) => event.type))
+  const reported = run.sim.running.flatMap(({ events }) => events.map(({ event }) => event.type))
   expect(run.sim.running).toHaveLength(4)
-  expect(told).toContain('memberRemoved')
-  expect(told).not.toContain('selfFenced')
+  expect(reported).toContain('memberRemoved')
+  expect(reported).not.toContain('selfFenced')
 })
 
 it('a node that lagged once does not fence itself when a stalled member becomes unreachable', async () => {
@@ -66,7 +66,7 @@ it('a node that lagged once does not fence itself when a stalled member becomes 
   const plan = { seed: 1, nodes: 2, settings: { maxLoopStallMs: 20_000 }, faults, faultsMs: 30_000 }
   const run = new Run(readPlan(JSON.stringify(plan)))
   await run.go()
-  const told = run.sim.nodes[1]?.events.map(({ event }) => event.type)
-  expect(told).toContain('unreachable')
-  expect(told).not.toContain('selfFenced')
+  const reported = run.sim.nodes[1]?.events.map(({ event }) => event.type)
+  expect(reported).toContain('unreachable')
+  expect(reported).not.toContain('selfFenced')
 })

@@ -281,7 +281,7 @@ describe('the table of peers', () => {
 
 describe('the driver of a link', () => {
   function drive() {
-    const told: string[] = []
+    const reported: string[] = []
     const postponed: (() => void)[] = []
     const driver = new ControlDriver(OWN_UID, rig.plane, {
       nowMs: () => rig.nowMs,
@@ -290,12 +290,12 @@ describe('the driver of a link', () => {
       handOver: () => undefined,
       postpone: (run) => postponed.push(run),
     })
-    driver.start((batch) => told.push(...batch.map(({ type }) => type)), OWN_ADDRESS, OWN_ADDRESS)
+    driver.start((batch) => reported.push(...batch.map(({ type }) => type)), OWN_ADDRESS, OWN_ADDRESS)
     const later = () => {
       while (postponed.length > 0) postponed.shift()!()
     }
     const receive = (bytes: Uint8Array) => driver.socketInput({ type: 'data', connection: link, bytes })
-    return { driver, told, later, receive }
+    return { driver, reported, later, receive }
   }
 
   it('buffers messages up to the limit each time the loop is blocked', () => {
@@ -315,7 +315,7 @@ describe('the driver of a link', () => {
   })
 
   it('delivers after each release, even if another peer was quarantined', () => {
-    const { driver, told, later, receive } = drive()
+    const { driver, reported, later, receive } = drive()
     for (const count of [1, 2]) {
       driver.hold()
       receive(MESSAGE)
@@ -323,7 +323,7 @@ describe('the driver of a link', () => {
       later()
       driver.release()
       later()
-      expect(told).toHaveLength(count)
+      expect(reported).toHaveLength(count)
     }
   })
 

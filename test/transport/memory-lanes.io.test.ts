@@ -20,7 +20,7 @@ interface Node {
 
 /** One end of a lane, which records callbacks and sends a counting byte sequence. */
 class End implements LaneSocketHandler {
-  readonly told: string[] = []
+  readonly reported: string[] = []
   readonly ends: LaneEnd[] = []
   received = 0
   sent = 0
@@ -53,17 +53,17 @@ class End implements LaneSocketHandler {
     }
     this.received += taken
     this.kept = bytes.subarray(from, to)
-    this.told.push('data')
+    this.reported.push('data')
     this.onBytes()
     return taken
   }
 
   onWritable(): void {
-    this.told.push('writable')
+    this.reported.push('writable')
   }
 
   onEnd(how: LaneEnd): void {
-    this.told.push('end')
+    this.reported.push('end')
     this.ends.push(how)
   }
 }
@@ -136,9 +136,9 @@ describe('a lane in memory', () => {
     }
     expect(there.received).toBeLessThan(here.sent)
     there.take = (count) => count
-    const before = there.told.length
+    const before = there.reported.length
     clock.runFor(100)
-    expect(there.told).toHaveLength(before)
+    expect(there.reported).toHaveLength(before)
     here.send(1)
     clock.runFor(1)
     expect(there.received).toBe(here.sent)
@@ -156,7 +156,7 @@ describe('a lane in memory', () => {
     here.send(500)
     clock.runFor(100)
     there.attach()
-    expect(there.told).toEqual([])
+    expect(there.reported).toEqual([])
     clock.runFor(0)
     expect(there.received).toBe(500)
   })
@@ -170,14 +170,14 @@ describe('the bounds of a lane in memory', () => {
     expect(here.send(1000)).toBe(1)
     expect(here.send(1)).toBe(0)
     clock.runFor(1000)
-    expect([here.told, there.received]).toEqual([[], 0])
+    expect([here.reported, there.received]).toEqual([[], 0])
     there.socket.setReading(true)
     clock.runFor(1000)
     expect(there.received).toBe(KERNEL_BYTES)
-    expect(here.told).toEqual(['writable'])
+    expect(here.reported).toEqual(['writable'])
     expect(here.send(1000)).toBe(1000)
     clock.runFor(10)
-    expect(here.told).toEqual(['writable'])
+    expect(here.reported).toEqual(['writable'])
   })
 
   it('apply per direction', () => {
@@ -238,11 +238,11 @@ describe('faults and a lane in memory', () => {
     network.pause(b.address)
     expect(here.send(2 * KERNEL_BYTES)).toBe(KERNEL_BYTES)
     clock.runFor(5000)
-    expect(there.told).toEqual([])
+    expect(there.reported).toEqual([])
     network.resume(b.address)
     clock.runFor(100)
     expect(there.received).toBe(KERNEL_BYTES)
-    expect(here.told).toEqual(['writable'])
+    expect(here.reported).toEqual(['writable'])
   })
 
   it('a paused process gets no onWritable', () => {
@@ -252,10 +252,10 @@ describe('faults and a lane in memory', () => {
     network.pause(a.address)
     there.socket.setReading(true)
     clock.runFor(1000)
-    expect(here.told).toEqual([])
+    expect(here.reported).toEqual([])
     network.resume(a.address)
     clock.runFor(10)
-    expect(here.told).toEqual(['writable'])
+    expect(here.reported).toEqual(['writable'])
   })
 
   it('a crash ends it for the other side; one with bytes unread resets it', () => {
@@ -301,11 +301,11 @@ describe('a blocked loop and a lane in memory', () => {
     expect(here.send(2 * KERNEL_BYTES)).toBe(KERNEL_BYTES)
     here.socket.shutdown()
     clock.runFor(10_000)
-    expect(there.told).toEqual([])
+    expect(there.reported).toEqual([])
     expect(typesOf(a).filter((type) => type === 'suspicion')).toEqual([])
     expect(a.events.at(-1)).toMatchObject({ type: 'stalled', stalled: true })
     network.unblockLoop(b.address)
-    expect(there.told).toEqual([])
+    expect(there.reported).toEqual([])
     clock.runFor(10)
     expect(there.received).toBe(KERNEL_BYTES)
     expect(there.ends).toEqual(['ended'])
@@ -318,10 +318,10 @@ describe('a blocked loop and a lane in memory', () => {
     network.blockLoop(a.address)
     there.socket.setReading(true)
     clock.runFor(1000)
-    expect(here.told).toEqual([])
+    expect(here.reported).toEqual([])
     network.unblockLoop(a.address)
     clock.runFor(10)
-    expect(here.told).toEqual(['writable'])
+    expect(here.reported).toEqual(['writable'])
   })
 
   it('defers laneOpened and the lane’s data', () => {
@@ -349,7 +349,7 @@ describe('a blocked loop and a lane in memory', () => {
     there.socket.setReading(false)
     there.socket.setReading(true)
     clock.runFor(100)
-    expect(there.told).toEqual([])
+    expect(there.reported).toEqual([])
     network.unblockLoop(b.address)
     clock.runFor(10)
     expect(there.received).toBe(100)

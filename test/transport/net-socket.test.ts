@@ -8,7 +8,7 @@ import { turn } from './data/lane-world.js'
 
 function accepted(allowHalfOpen = true) {
   const written: number[] = []
-  const told: (string | number)[] = []
+  const reported: (string | number)[] = []
   const stream = new Duplex({
     allowHalfOpen,
     read() {},
@@ -18,7 +18,7 @@ function accepted(allowHalfOpen = true) {
     },
   })
   const raw = Object.assign(stream, { setNoDelay: vi.fn(), resetAndDestroy: vi.fn(() => stream.destroy()) })
-  const tell = (what: string | number) => void told.push(what)
+  const tell = (what: string | number) => void reported.push(what)
   const socket = NetSocket.accepted(raw as unknown as Socket, {
     onOpened() {},
     onFailed: tell,
@@ -29,12 +29,12 @@ function accepted(allowHalfOpen = true) {
     onWritten: tell,
   })
   onTestFinished(() => socket.destroy())
-  return { socket, raw, written, told }
+  return { socket, raw, written, reported }
 }
 
 describe('a socket of the engine', () => {
   it('coalesces small writes per task, and reports every byte once', async () => {
-    const { socket, raw, written, told } = accepted()
+    const { socket, raw, written, reported } = accepted()
     for (const lengths of [
       [1, 2],
       [2 ** 18, 1],
@@ -47,7 +47,7 @@ describe('a socket of the engine', () => {
     socket.end()
     await turn()
     expect(written).toEqual([3, 2 ** 18, 1, 7, 5])
-    expect([told, raw.writableEnded]).toEqual([written, true])
+    expect([reported, raw.writableEnded]).toEqual([written, true])
     expect(raw.setNoDelay).toHaveBeenCalledWith(true)
   })
 
@@ -55,11 +55,11 @@ describe('a socket of the engine', () => {
     ['destroy', 0],
     ['reset', 1],
   ] as const)('writes and reports nothing after %s', async (end, resets) => {
-    const { socket, raw, written, told } = accepted()
+    const { socket, raw, written, reported } = accepted()
     socket.write(new Uint8Array(1))
     socket[end]()
     await turn()
-    expect([written, told, raw.destroyed]).toEqual([[], [], true])
+    expect([written, reported, raw.destroyed]).toEqual([[], [], true])
     expect(raw.resetAndDestroy).toHaveBeenCalledTimes(resets)
   })
 
@@ -68,19 +68,19 @@ describe('a socket of the engine', () => {
     ['EPIPE', 'reset'],
     ['EIO', 'error'],
   ])('that ends with %s is %s, and becomes no lane', async (code, how) => {
-    const { socket, raw, told } = accepted()
+    const { socket, raw, reported } = accepted()
     raw.destroy(code === undefined ? undefined : Object.assign(new Error(code), { code }))
     await turn()
-    expect([told, socket.handOver(new Uint8Array(0))]).toEqual([[how], undefined])
+    expect([reported, socket.handOver(new Uint8Array(0))]).toEqual([[how], undefined])
   })
 
   it('that is not secured yet neither reads nor writes, and ends by closing', async () => {
-    const { socket, raw, written, told } = accepted(false)
+    const { socket, raw, written, reported } = accepted(false)
     raw.push(new Uint8Array(1))
     socket.write(new Uint8Array(1))
     await turn()
     socket.end()
     await turn()
-    expect([written, told]).toEqual([[], ['closed']])
+    expect([written, reported]).toEqual([[], ['closed']])
   })
 })

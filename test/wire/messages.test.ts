@@ -245,8 +245,12 @@ describe('the schema', () => {
       const camel = (name as string).replace(/_(\w)/g, (_, letter: string) => letter.toUpperCase())
       return [camel, bracket === '[' ? 'vector' : 'inline', size, align]
     })
-    const told = Object.entries(MESSAGE_SHAPE).map(([name, field]) => [name, field.kind, ...sizeOf(field)])
-    expect(told).toEqual(expected)
+    const declared = Object.entries(MESSAGE_SHAPE).map(([name, field]) => [
+      name,
+      field.kind,
+      ...sizeOf(field),
+    ])
+    expect(declared).toEqual(expected)
     expect(expected).toHaveLength(50)
   })
 })

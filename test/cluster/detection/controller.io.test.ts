@@ -16,8 +16,8 @@ it('sends more heartbeats under jitter, and reports infeasible targets', async (
   world = new DetectionWorld()
   const detection = { detectWithinMs: 1000, mistakesPerNodeDay: 0.001 }
   const [node] = (await world.form(3, { detection })) as [Membership]
-  const told: EventOf<'detectionInfeasible'>[] = []
-  node.on('detectionInfeasible', (event) => told.push(event))
+  const reported: EventOf<'detectionInfeasible'>[] = []
+  node.on('detectionInfeasible', (event) => reported.push(event))
   const begun = node.detection()
   expect(begun.set.basis).toBe('assumed')
   await world.run(2 * MINUTE_MS)
@@ -31,11 +31,11 @@ it('sends more heartbeats under jitter, and reports infeasible targets', async (
   const uneven = node.detection()
   expect(uneven.set.intervalMs).toBeLessThan(quiet.set.intervalMs)
   expect(uneven.links.tdMaxMs).toBeLessThan(1000)
-  expect(told).toEqual([])
+  expect(reported).toEqual([])
 
   world.network.loss('any', 'any', 0.2)
   await world.run(4 * MINUTE_MS)
-  expect(told.length).toBe(1)
+  expect(reported.length).toBe(1)
   const { nearest, set, why, shadows } = node.detection()
   expect(nearest?.detectWithinMs).toBeGreaterThan(1100)
   expect(why).toContain(`detectWithinMs ${nearest?.detectWithinMs}`)

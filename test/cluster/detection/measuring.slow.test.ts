@@ -27,7 +27,7 @@ describe('the detection controller', () => {
     const unwatched = new FakeLink('b').beats(200, { jitterMs: 299 })
     const { options } = resolve(given)
     const set: HeartbeatOptions[] = []
-    const told: ShellEvent[] = []
+    const reported: ShellEvent[] = []
     const cluster = { others }
     const peers = () =>
       [link, unwatched].map((each) => ({ ...each.now(), watched: each === link }) as PeerStatus)
@@ -35,7 +35,7 @@ describe('the detection controller', () => {
       clock,
       transport: { peers, setHeartbeat: (beat) => void set.push(beat) },
       others: () => cluster.others,
-      publish: (event) => void told.push(event),
+      publish: (event) => void reported.push(event),
     })
     controller.start()
     const look = (times: number, jitterMs: number) => {
@@ -44,7 +44,7 @@ describe('the detection controller', () => {
         clock.runFor(10_000)
       }
     }
-    return { clock, options, set, told, controller, cluster, look }
+    return { clock, options, set, reported, controller, cluster, look }
   }
 
   it.each([
@@ -73,19 +73,22 @@ describe('the detection controller', () => {
   })
 
   it('reports each change of feasibility once', () => {
-    const { controller, clock, options, set, told, look } = rig({ detection })
+    const { controller, clock, options, set, reported, look } = rig({ detection })
     clock.runFor(10_000)
     expect(controller.report().set.basis).toBe('assumed')
     look(6, 150)
-    expect([told, controller.report().nearest]).toEqual([[], undefined])
+    expect([reported, controller.report().nearest]).toEqual([[], undefined])
     look(1, 150)
     const { asked: targets, nearest, set: setting } = controller.report()
-    expect(told.splice(0)).toEqual([
+    expect(reported.splice(0)).toEqual([
       { type: 'detectionInfeasible', targets, nearest, detectsWithinMs: setting.expected?.detectWithinMs },
     ])
     expect(set.at(-1)).toEqual({ ...options.heartbeat, ...pauseOf(setting, options.heartbeat, 150) })
     look(60, 1)
-    expect([told, controller.report().nearest]).toEqual([[{ type: 'detectionFeasible', targets }], undefined])
+    expect([reported, controller.report().nearest]).toEqual([
+      [{ type: 'detectionFeasible', targets }],
+      undefined,
+    ])
   })
 
   it('uses the actual number of observers, up to the limit', () => {

@@ -69,7 +69,7 @@ describe('measured accuracy', () => {
 describe('the report text', () => {
   const set = { intervalMs: 300, silenceMs: 950, observersMax: 10 }
   const seen = accuracyOf({ observedMs: DAY_MS, mistakes: 0, mistakenMs: 0 })
-  const told = {
+  const facts = {
     members: seen,
     links: { ...seen, tdMaxMs: 951 },
     bytesPerSecond: 5133.3,
@@ -80,18 +80,18 @@ describe('the report text', () => {
   const expected = { ...asked, mistakesPerNodeDay: 1e-9, mistakenShare: 0 }
 
   it('gives the settings and their source', () => {
-    expect(detectionText({ set: { ...set, basis: 'given' }, ...told })).toBe(
+    expect(detectionText({ set: { ...set, basis: 'given' }, ...facts })).toBe(
       'beats every 300 ms, suspicion after 950 ms of silence, as configured',
     )
-    const links = { ...told.links, tdMaxMs: 2000 }
-    expect(detectionText({ set: { ...set, basis: 'default' }, ...told, links })).toMatch(
+    const links = { ...facts.links, tdMaxMs: 2000 }
+    expect(detectionText({ set: { ...set, basis: 'default' }, ...facts, links })).toMatch(
       /by default; temporarily up to 2000 ms/,
     )
-    const kept = detectionText({ asked, set: { ...set, basis: 'measured', expected }, ...told })
+    const kept = detectionText({ asked, set: { ...set, basis: 'measured', expected }, ...facts })
     expect(kept).toContain('on the network as measured: a silent crash is reported within 1000 ms')
     expect(kept).toContain('at most 0.001 mistakes a node and day')
     const nearest = { detectWithinMs: 1800 }
-    const broken = detectionText({ asked, set: { ...set, basis: 'measured', expected }, nearest, ...told })
+    const broken = detectionText({ asked, set: { ...set, basis: 'measured', expected }, nearest, ...facts })
     expect(broken).toContain(
       'cannot be met on the network as measured. The targets are feasible with detectWithinMs 1800',
     )
@@ -104,7 +104,7 @@ describe('the report text', () => {
       ...seen,
       mistakes: 2 - factor,
     }))
-    const report = { why: '', ...told, set: { ...set, basis: 'given' as const }, shadows }
+    const report = { why: '', ...facts, set: { ...set, basis: 'given' as const }, shadows }
     expect(detectionFigures(report)).toEqual([
       'members: 0 false positives in 24 h of observation (95% upper bound: 3 per day)',
       'local detectors: 0 false positives in 24 h of observation (95% upper bound: 3 per day); a silent crash is suspected within 951 ms',
@@ -114,7 +114,7 @@ describe('the report text', () => {
   })
 
   it('gives no detection time for a node without peers', () => {
-    const report = { why: '', ...told, set: { ...set, basis: 'given' as const }, links: linksSeen([]) }
+    const report = { why: '', ...facts, set: { ...set, basis: 'given' as const }, links: linksSeen([]) }
     expect(detectionFigures(report)).toContain('local detectors: nothing observed yet')
   })
 

@@ -47,16 +47,16 @@ describe('tuning', () => {
 
   it('reports each change of feasibility once', () => {
     const tuner = tunerOn(quiet)
-    const told = (network: Network, fromMs: number) =>
+    const reported = (network: Network, fromMs: number) =>
       Array.from({ length: 10 }, (_, at) => tuner.tune(network, terms, fromMs + at * 10_000).feasible).filter(
         (feasible) => feasible !== undefined,
       )
-    expect(told(hopeless, 0)).toEqual([false])
+    expect(reported(hopeless, 0)).toEqual([false])
     expect(tuner.nearest.detectWithinMs).toBeGreaterThan(1000)
     // The setting meets the accuracy target but misses the detection time.
     expect(tuner.setting.expected.detectWithinMs).toBeGreaterThan(1000)
     expect(tuner.setting.expected.mistakesPerNodeDay).toBeLessThanOrEqual(0.1)
-    expect(told(quiet, 200_000)).toEqual([true])
+    expect(reported(quiet, 200_000)).toEqual([true])
     expect(tuner.nearest).toEqual({})
     expect(tuner.setting.expected.detectWithinMs).toBeLessThanOrEqual(1000)
     expect(VERDICT_AFTER_MS).toBeLessThan(100_000)

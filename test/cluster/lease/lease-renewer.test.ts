@@ -98,11 +98,11 @@ describe('the lease renewer', () => {
     await taken.run(1100)
     expect(taken.answers.at(-1)).toEqual({ outcome: 'lost', detail: 'another node may have it' })
 
-    const told = rig()
-    told.renewer.acquire()
-    await told.run(100)
-    told.heard.onLost?.('the session is over')
-    expect(told.answers.at(-1)).toEqual({ outcome: 'lost', detail: 'the session is over' })
+    const reported = rig()
+    reported.renewer.acquire()
+    await reported.run(100)
+    reported.heard.onLost?.('the session is over')
+    expect(reported.answers.at(-1)).toEqual({ outcome: 'lost', detail: 'the session is over' })
 
     const cut = rig({ renew: () => Promise.reject(new Error('no route')) })
     cut.renewer.acquire()
@@ -110,7 +110,7 @@ describe('the lease renewer', () => {
     expect(cut.answers).toHaveLength(1)
     await cut.run(300)
     expect(cut.answers.at(-1)).toEqual({ outcome: 'lost', detail: 'it could not be renewed in time' })
-    for (const { calls, run } of [taken, told, cut]) {
+    for (const { calls, run } of [taken, reported, cut]) {
       const before = calls.length
       await run(9000)
       expect(calls).toHaveLength(before)

@@ -40,19 +40,19 @@ describe('data centres', () => {
     await test.advance(2000)
     expectWhole(test)
     expect(new Set(test.nodes.map(({ state }) => state.leader?.uid)).size).toBe(3)
-    const told = record(test.nodes[0]!, /^dataCenterUnreachable/)
+    const reported = record(test.nodes[0]!, /^dataCenterUnreachable/)
     await test.advanceUntil(test.nodes[4]!.leave())
     await test.advance(10_000)
     expectWhole(test)
-    expect(told).toEqual([])
+    expect(reported).toEqual([])
   })
 
   it('#74 keep running in a partition, down only local members, and catch up afterwards', async () => {
     await using test = await start('aaabbbb')
-    const told = record(test.nodes[0]!, /^(dataCenter(Unr|R)eachable|memberDowned|convergenceBlocked)/)
+    const reported = record(test.nodes[0]!, /^(dataCenter(Unr|R)eachable|memberDowned|convergenceBlocked)/)
     test.cut(inCenter(test, 'a'))
     await test.advance(40_000)
-    expect(told).toEqual([{ type: 'dataCenterUnreachable', dataCenter: 'b' }])
+    expect(reported).toEqual([{ type: 'dataCenterUnreachable', dataCenter: 'b' }])
     expect(test.nodes[0]!.explain().dataCenters).toMatchObject([
       { name: 'b', reachability: 'unreachable', members: 4 },
     ])
@@ -63,7 +63,7 @@ describe('data centres', () => {
     test.heal()
     await test.advance(15_000)
     expectWhole(test)
-    expect(told.slice(1)).toEqual([{ type: 'dataCenterReachable', dataCenter: 'b' }])
+    expect(reported.slice(1)).toEqual([{ type: 'dataCenterReachable', dataCenter: 'b' }])
   })
 
   it('#11 converge while a remote member is unreachable', async () => {
@@ -82,7 +82,7 @@ describe('data centres', () => {
 
   it('#75 stay reachable while their members are killed, paused and replaced in turn', async () => {
     await using test = await start('abbb')
-    const told = record(test.nodes[0]!, /^dataCenterUnreachable/)
+    const reported = record(test.nodes[0]!, /^dataCenterUnreachable/)
     for (const i of [1, 2, 3, 1, 2, 3]) {
       if (test.nodes[i]!.self.upNumber > 3) test.pause(test.nodes[i]!)
       else test.crash(test.nodes[i]!)
@@ -91,7 +91,7 @@ describe('data centres', () => {
       await test.advance(2000)
     }
     expectWhole(test)
-    expect(told).toEqual([])
+    expect(reported).toEqual([])
   })
 
   it('are rediscovered after all their members are replaced', async () => {

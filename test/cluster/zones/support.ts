@@ -16,9 +16,9 @@ export function setDistance(test: Pick<TestCluster, 'nodes' | 'network'>, ms: nu
 
 /** Collects a node's later events of the matching types. */
 export function record(node: Cluster, types: RegExp): { readonly type: string }[] {
-  const told: { readonly type: string }[] = []
+  const reported: { readonly type: string }[] = []
   void (async () => {
-    for await (const event of node.events()) if (types.test(event.type)) told.push(event)
+    for await (const event of node.events()) if (types.test(event.type)) reported.push(event)
   })()
-  return told
+  return reported
 }

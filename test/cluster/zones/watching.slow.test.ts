@@ -57,7 +57,7 @@ describe('a partition between zones', () => {
     async (observersMax) => {
       await using test = await testCluster(12, (i) => ({ ...inZones(i), observersMax }))
       setDistance(test, 40)
-      const told = test.nodes.map((node) => record(node, /^zone/))
+      const reported = test.nodes.map((node) => record(node, /^zone/))
       for (let time = 0; time < 2; time++) {
         test.cut(inZone(test, 'c'))
         await test.advance(15_000)
@@ -70,7 +70,7 @@ describe('a partition between zones', () => {
         await test.advance(10_000)
         for (const [i, { self }] of test.nodes.entries()) {
           const zones = self.zone === 'c' ? ['a', 'b'] : ['c']
-          expect(told[i]!.splice(0)).toMatchObject([
+          expect(reported[i]!.splice(0)).toMatchObject([
             { type: 'zoneUnreachable', zones, from: self.zone },
             { type: 'zoneReachable', zones, from: self.zone },
           ])
@@ -82,27 +82,27 @@ describe('a partition between zones', () => {
   it('ends for a downed zone when its new incarnations join', async () => {
     const downing = keepMajority({ stableAfterMs: 5000 })
     await using test = await testCluster(6, (i) => ({ ...inZones(i), downing, rejoin: true }))
-    const told = record(test.nodes[0], /^zone/)
+    const reported = record(test.nodes[0], /^zone/)
     test.cut(inZone(test, 'c'))
     await test.advanceUntil(() => test.nodes[0].state.members.length === 4)
     await test.advance(5000)
-    expect(told).toMatchObject([{ type: 'zoneUnreachable', zones: ['c'] }])
+    expect(reported).toMatchObject([{ type: 'zoneUnreachable', zones: ['c'] }])
     test.heal()
     await test.advanceUntil(() => test.nodes[0].state.members.length === 6)
     await test.advance(5000)
-    expect(told.slice(1)).toMatchObject([{ type: 'zoneReachable', zones: ['c'] }])
+    expect(reported.slice(1)).toMatchObject([{ type: 'zoneReachable', zones: ['c'] }])
   })
 
   it('that a third zone bridges is reported without downing any member', async () => {
     await using test = await testCluster(12, inZones)
-    const told = test.nodes.map((node) => record(node, /^zone/))
+    const reported = test.nodes.map((node) => record(node, /^zone/))
     test.cut(inZone(test, 'a'), inZone(test, 'b'))
     await test.advance(20_000)
     expect(test.nodes.flatMap(({ state }) => state.unreachable)).toEqual([])
     expect(test.nodes[2].explain().zones?.map(({ apartFrom }) => apartFrom)).toEqual([['b'], ['a'], []])
     test.heal()
     await test.advance(10_000)
-    for (const events of told)
+    for (const events of reported)
       expect(events).toEqual([
         { type: 'zoneLinkDegraded', zones: ['a', 'b'] },
         { type: 'zoneLinkRestored', zones: ['a', 'b'] },
@@ -111,10 +111,10 @@ describe('a partition between zones', () => {
 
   it('is not reported if the last member of a zone leaves, or one of several crashes', async () => {
     await using test = await testCluster(5, inZones)
-    const told = record(test.nodes[0], /^zone/)
+    const reported = record(test.nodes[0], /^zone/)
     await test.advanceUntil(test.nodes[2].leave())
     test.crash(test.nodes[1])
     await test.advance(10_000)
-    expect(told).toEqual([])
+    expect(reported).toEqual([])
   })
 })

@@ -60,7 +60,7 @@ describe('broadcasts', () => {
     const [first, second, lost] = net.form(3) as [TestNode, TestNode, TestNode]
     const speak = (n: number) =>
       net.input(first, { type: 'broadcast', name: 'news', bytes: Uint8Array.of(n) })
-    const told = (node: TestNode) =>
+    const received = (node: TestNode) =>
       node.events.flatMap((e) =>
         e.type === 'broadcast' ? [...e.bytes] : e.type === 'broadcastsMissed' ? ['missed', e.count] : [],
       )
@@ -75,8 +75,8 @@ describe('broadcasts', () => {
     net.heal(first, lost)
     net.heal(second, lost)
     net.run(1000)
-    expect(told(second)).toEqual([1, 2, 3, 4])
-    expect(told(lost)).toEqual([1, 'missed', 2, 4])
+    expect(received(second)).toEqual([1, 2, 3, 4])
+    expect(received(lost)).toEqual([1, 'missed', 2, 4])
   })
 
   it('are limited in number until the oldest expire', () => {

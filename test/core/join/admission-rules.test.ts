@@ -13,7 +13,7 @@ const REQUEST: JoinRequest = { roles: ['a'], appVersion: '2', configuration: und
 
 function setUp(count = 3, setup: Setup = {}, hooks: Partial<AdmissionHooks> = {}) {
   const s = new Scene(count, setup)
-  const door = new Admission(s.context, {
+  const admission = new Admission(s.context, {
     names: () => ({ named: uid(7) }),
     isLeftOver: () => false,
     seesGone: () => false,
@@ -21,93 +21,93 @@ function setUp(count = 3, setup: Setup = {}, hooks: Partial<AdmissionHooks> = {}
     ...hooks,
   })
   const step = s.stepper(() => {
-    door.evaluate()
-    door.welcomeJoiners()
+    admission.evaluate()
+    admission.welcomeJoiners()
   })
   const join = (who: UniqueAddress, more: Partial<JoinRequest> = {}) => {
-    door.join(who, { ...REQUEST, ...more })
+    admission.join(who, { ...REQUEST, ...more })
     return s
   }
-  return { s, door, step, join }
+  return { s, admission, step, join }
 }
 
 it('on becoming a member, sends one ack to each linked node that asked earlier', () => {
-  const { s, door, join } = setUp(0)
-  for (const n of [6, 5, 4]) door.initJoin(uid(n))
+  const { s, admission, join } = setUp(0)
+  for (const n of [6, 5, 4]) admission.initJoin(uid(n))
   expect(s.sent()[0]).toEqual({ type: 'initJoinNack', reason: 'notJoined', named: uid(7) })
   expect(join(peer(5)).sent()).toEqual([{ type: 'initJoinNack', reason: 'notJoined' }])
-  door.linkDown(uid(5))
+  admission.linkDown(uid(5))
   s.add(1)
-  door.opened([])
-  door.opened([])
+  admission.opened([])
+  admission.opened([])
   expect(s.effects()).toEqual(['initJoinAck 4', 'initJoinAck 6'])
 })
 
 it.each(['joining', 'weaklyUp', 'up', 'leaving'] as const)('offers admission while it is %s', (status) => {
-  const { s, door } = setUp(0)
+  const { s, admission } = setUp(0)
   s.add(1, { status })
   s.state.lineage = { generation: 0, founder: uid(2), peak: 1 }
-  door.initJoin(uid(5))
+  admission.initJoin(uid(5))
   expect(s.sent()).toEqual([{ type: 'initJoinAck', founder: uid(2) }])
 })
 
 it.each(['exits', 'gives way'])('neither admits nor invites while it %s', (what) => {
-  const { s, door, join } = setUp()
-  door.invite(peer(6))
+  const { s, admission, join } = setUp()
+  admission.invite(peer(6))
   s.effects()
   if (what === 'exits') s.move(1, 'exiting')
   else s.state.yieldsTo = [at(9)]
-  door.invite(peer(7))
-  door.linkUp(peer(6))
+  admission.invite(peer(7))
+  admission.linkUp(peer(6))
   expect(s.effects()).toEqual([])
-  door.initJoin(uid(5))
+  admission.initJoin(uid(5))
   expect(join(peer(5)).sent()).toMatchObject([{ reason: 'closing' }, { reason: 'closing' }])
 })
 
 it('answers as a non-member if its cluster has ended', () => {
-  const { door, join } = setUp(3, {}, { isLeftOver: () => true })
+  const { admission, join } = setUp(3, {}, { isLeftOver: () => true })
   const nack = { type: 'initJoinNack', reason: 'notJoined', named: NO_UID }
-  door.initJoin(uid(5))
+  admission.initJoin(uid(5))
   expect(join(peer(5)).sent()).toEqual([nack, nack])
 })
 
 it('invites a non-member for 30 s, or until it joins', () => {
-  const { s, door, step } = setUp()
-  for (const n of [2, 5, 5, 6]) door.invite(peer(n))
-  door.linkUp(peer(5))
-  door.linkUp(peer(7))
+  const { s, admission, step } = setUp()
+  for (const n of [2, 5, 5, 6]) admission.invite(peer(n))
+  admission.linkUp(peer(5))
+  admission.linkUp(peer(7))
   expect(s.effects()).toEqual(['connect 5', 'connect 6', 'initJoinAck 5'])
   s.admit(6)
   s.add(4, { address: at(5) })
   s.add(8, { address: at(5) })
   s.setVerdicts([8])
   expect(step(29_999).effects()).toEqual(['disconnect 6'])
-  expect(door.nextDeadline()).toBe(30_000)
+  expect(admission.nextDeadline()).toBe(30_000)
   expect(step(30_000).effects()).toEqual(['disconnect 5'])
-  door.invite(peer(5))
+  admission.invite(peer(5))
   expect(s.effects()).toEqual(['connect 5'])
 })
 
 it('bounds invitations and pending joins', () => {
-  const { s, door, join } = setUp()
-  for (const n of range(10, 270)) door.invite(peer(n))
+  const { s, admission, join } = setUp()
+  for (const n of range(10, 270)) admission.invite(peer(n))
   expect(s.effects()).toHaveLength(256)
   for (const n of range(10, 265)) join(peer(n, 2)).effects()
   expect(join(peer(300, 2)).sent()).toMatchObject([{ reason: 'clusterFull' }])
   expect(join(peer(265, 2)).sent()).toMatchObject([{ reason: 'verifying' }])
-  door.linkDown(uid(10))
-  expect(door.waiting()).toHaveLength(255)
+  admission.linkDown(uid(10))
+  expect(admission.waiting()).toHaveLength(255)
 })
 
 it('retries a bounded number of joins with unknown identity', () => {
   let verdict: IdentityVerdict = 'unknown'
-  const { door, join, step } = setUp(3, { identify: () => verdict })
+  const { admission, join, step } = setUp(3, { identify: () => verdict })
   for (const n of range(10, 270)) join(peer(n))
-  expect(door.nextDeadline()).toBe(10)
-  door.linkDown(uid(10))
+  expect(admission.nextDeadline()).toBe(10)
+  admission.linkDown(uid(10))
   verdict = 'impostor'
   expect(step().sent()).toHaveLength(255)
-  expect(door.nextDeadline()).toBeUndefined()
+  expect(admission.nextDeadline()).toBeUndefined()
 })
 
 it('a refusal carries its reason and the uid to exceed', () => {
@@ -149,15 +149,15 @@ it.each([
 })
 
 it('refuses once, when the conflicting member answers or verification times out', () => {
-  const { s, door, join, step } = setUp()
+  const { s, admission, join, step } = setUp()
   expect(join(peer(5, 5, 2)).effects()).toEqual(['probe 2', 'joinPending 5'])
   join(peer(6, 3)).effects()
-  door.probed(uid(3), 'unknown')
-  door.probed(uid(2), 'alive')
+  admission.probed(uid(3), 'unknown')
+  admission.probed(uid(2), 'alive')
   expect(step(14_999).sent()).toMatchObject([{ reason: 'addressInUse' }])
-  expect(door.nextDeadline()).toBe(15_000)
+  expect(admission.nextDeadline()).toBe(15_000)
   expect(step(15_000).sent()).toMatchObject([{ reason: 'duplicateNodeId' }])
-  expect(door.waiting()).toEqual([])
+  expect(admission.waiting()).toEqual([])
   expect(s.status(3)).toBe('up')
 })
 
@@ -165,16 +165,16 @@ it.each([
   [22_999, 'joining'],
   [23_000, undefined],
 ])('waits for a downed predecessor; if removed at %i, the joiner is %s', (ms, status) => {
-  const { s, door, join, step } = setUp()
+  const { s, admission, join, step } = setUp()
   join(peer(5, 2)).effects()
-  door.probed(uid(2), 'gone')
-  door.probed(uid(2), 'alive')
+  admission.probed(uid(2), 'gone')
+  admission.probed(uid(2), 'alive')
   expect(step(20_000).effects()).toEqual([])
-  expect(door.nextDeadline()).toBeUndefined()
+  expect(admission.nextDeadline()).toBeUndefined()
   expect(join(peer(5, 2)).context.takeEffects()).toMatchObject([{ message: { reason: 'replacing' } }])
   s.remove(2)
   expect(step(ms).status(5)).toBe(status)
-  expect(door.waiting()).toEqual([])
+  expect(admission.waiting()).toEqual([])
 })
 
 it.each<[string, Setup, Partial<AdmissionHooks>, string, number]>([
@@ -183,21 +183,21 @@ it.each<[string, Setup, Partial<AdmissionHooks>, string, number]>([
   ['left to the lease', { downing: leaseMajorityRule() }, {}, 'up', 1],
   ['gone', { downing: leaseMajorityRule() }, { seesGone: () => true }, 'down', 1],
 ])('handles a conflicting member that is %s', (_, setup, hooks, status, waiting) => {
-  const { s, door, join, step } = setUp(3, setup, hooks)
+  const { s, admission, join, step } = setUp(3, setup, hooks)
   join(peer(5, 2))
   s.setVerdicts([2])
   expect(step().status(2)).toBe(status)
   step(15_000)
-  expect(door.waiting()).toHaveLength(waiting)
+  expect(admission.waiting()).toHaveLength(waiting)
 })
 
 it('batches welcomes while more joiners are expected', () => {
-  const { s, door, join, step } = setUp()
-  for (const n of [2, 5, 6, 7, 8]) door.initJoin(uid(n))
+  const { s, admission, join, step } = setUp()
+  for (const n of [2, 5, 6, 7, 8]) admission.initJoin(uid(n))
   s.time(5000)
   join(peer(5)).effects()
-  expect(door.nextDeadline()).toBe(5103)
-  door.linkDown(uid(6))
+  expect(admission.nextDeadline()).toBe(5103)
+  admission.linkDown(uid(6))
   s.admit(7)
   expect(step(5100).effects()).toEqual([])
   expect(step(5101).effects()).toEqual(['welcome 5'])
@@ -205,12 +205,12 @@ it('batches welcomes while more joiners are expected', () => {
   join(peer(9))
   s.time(6010)
   join(peer(10))
-  expect(door.nextDeadline()).toBe(6101)
+  expect(admission.nextDeadline()).toBe(6101)
   join(peer(8))
   s.time(6011)
   join(peer(8))
-  expect(door.nextDeadline()).toBe(6011.5)
-  door.linkDown(uid(9))
+  expect(admission.nextDeadline()).toBe(6011.5)
+  admission.linkDown(uid(9))
   expect(step(6012).effects()).toEqual(['welcome 10', 'welcome 8'])
 })
 
@@ -218,14 +218,14 @@ it.each([
   [35_000, 5000],
   [10_000, 2000],
 ])('with joinTimeoutMs %i, delays a welcome by at most %i ms', (joinTimeoutMs, longestMs) => {
-  const { door, join } = setUp(3, { joinTimeoutMs })
-  for (const n of range(10, 1000)) door.initJoin(uid(n))
+  const { admission, join } = setUp(3, { joinTimeoutMs })
+  for (const n of range(10, 1000)) admission.initJoin(uid(n))
   join(peer(5))
-  expect(door.nextDeadline()).toBe(longestMs)
+  expect(admission.nextDeadline()).toBe(longestMs)
 })
 
 it('welcomes again after a pause, or on a new link', () => {
-  const { s, door, join, step } = setUp()
+  const { s, admission, join, step } = setUp()
   join(peer(5))
   step(1).effects()
   s.time(20)
@@ -233,22 +233,22 @@ it('welcomes again after a pause, or on a new link', () => {
   expect(step(21).effects()).toEqual([])
   join(peer(5))
   expect(step(22).effects()).toEqual(['welcome 5'])
-  door.linkDown(uid(5))
+  admission.linkDown(uid(5))
   join(peer(5))
   expect(step(23).effects()).toEqual(['welcome 5'])
 })
 
 it('extends a large batch while joiners arrive, and with event loop lag', () => {
-  const { s, door, join, step } = setUp()
-  for (const n of range(4, 43)) door.initJoin(uid(n))
+  const { s, admission, join, step } = setUp()
+  for (const n of range(4, 43)) admission.initJoin(uid(n))
   for (const n of range(4, 23)) join(peer(n))
   s.effects()
-  expect(door.nextDeadline()).toBe(1100)
+  expect(admission.nextDeadline()).toBe(1100)
   s.time(1000)
   join(peer(24))
   expect(step(2000).effects()).toEqual([])
   s.context.worstLagMs = 500
-  expect(door.nextDeadline()).toBe(3095)
+  expect(admission.nextDeadline()).toBe(3095)
   s.context.worstLagMs = 60_000
   expect(step(4999).effects()).toEqual([])
   expect(step(5000).effects()).toHaveLength(21)

@@ -138,8 +138,8 @@ describe('two clusters meet', () => {
       sim.command(right[0] as SimNode, { type: 'join', seeds })
       sim.runFor(20_000)
       if ('configuration' in more) expect(yielded()).toEqual([])
-      const [told] = right[0]!.eventsOf('otherCluster')
-      expect(told?.why).toMatch(why)
+      const [reported] = right[0]!.eventsOf('otherCluster')
+      expect(reported?.why).toMatch(why)
       expect(right[0]!.state.otherClusters.length > 0 || yielded().length > 0).toBe(true)
     }
   })

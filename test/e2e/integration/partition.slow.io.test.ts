@@ -42,12 +42,12 @@ async function form(stableAfterMs: number): Promise<HostNetwork> {
     }
     return new SkeinProcess(command, { wrap })
   })
-  await until(() => agents.every((_, host) => told(host, 'memberUp').size === SIZE))
+  await until(() => agents.every((_, host) => nodeIdsIn(host, 'memberUp').size === SIZE))
   return network
 }
 
 /** nodeIds that events of this type named on one host. */
-function told(host: number, type: string): Set<string> {
+function nodeIdsIn(host: number, type: string): Set<string> {
   const events = (agents[host] as SkeinProcess).json.filter((line) => line.type === type) as Told[]
   return new Set(
     events.flatMap((e) => e.members ?? (e.member === undefined ? [] : [e.member])).map((m) => m.nodeId),
@@ -72,27 +72,27 @@ describe.skipIf(missing !== undefined)('a switch between 3 and 2 of 5 hosts fail
     const network = await form(5000)
     const cutMs = performance.now()
     network.cut(LEFT, RIGHT)
-    await until(() => LEFT.every((host) => told(host, 'memberRemoved').size === RIGHT.length))
-    for (const host of LEFT) expect(told(host, 'memberRemoved')).toEqual(ids(RIGHT))
+    await until(() => LEFT.every((host) => nodeIdsIn(host, 'memberRemoved').size === RIGHT.length))
+    for (const host of LEFT) expect(nodeIdsIn(host, 'memberRemoved')).toEqual(ids(RIGHT))
     // Both minority nodes exit with the code that requests a restart.
     for (const host of RIGHT) expect(await (agents[host] as SkeinProcess).ended).toBe(3)
     await sleep(Math.max(0, 30_000 - (performance.now() - cutMs)))
     network.heal()
     await sleep(3000)
     for (const host of LEFT) {
-      expect(told(host, 'memberRemoved')).toEqual(ids(RIGHT))
-      expect(told(host, 'closed').size + told(host, 'thisNodeQuarantined').size).toBe(0)
+      expect(nodeIdsIn(host, 'memberRemoved')).toEqual(ids(RIGHT))
+      expect(nodeIdsIn(host, 'closed').size + nodeIdsIn(host, 'thisNodeQuarantined').size).toBe(0)
     }
   }, 300_000)
 
   it('for less than stableAfter: nothing changes but reachability', async () => {
     const network = await form(90_000)
     network.cut(LEFT, RIGHT)
-    await until(() => LEFT.every((host) => told(host, 'unreachable').size === RIGHT.length))
-    await until(() => RIGHT.every((host) => told(host, 'unreachable').size === LEFT.length))
+    await until(() => LEFT.every((host) => nodeIdsIn(host, 'unreachable').size === RIGHT.length))
+    await until(() => RIGHT.every((host) => nodeIdsIn(host, 'unreachable').size === LEFT.length))
     network.heal()
-    await until(() => LEFT.every((host) => told(host, 'reachable').size === RIGHT.length))
-    await until(() => RIGHT.every((host) => told(host, 'reachable').size === LEFT.length))
+    await until(() => LEFT.every((host) => nodeIdsIn(host, 'reachable').size === RIGHT.length))
+    await until(() => RIGHT.every((host) => nodeIdsIn(host, 'reachable').size === LEFT.length))
     const changes = [
       'memberLeft',
       'memberExited',

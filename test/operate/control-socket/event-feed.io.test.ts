@@ -4,24 +4,24 @@ import { EventHub } from '../../../src/cluster/events/hub.js'
 import { follow } from '../../../src/operate/control-socket/client.js'
 import { SocketEventFeed } from '../../../src/operate/control-socket/event-feed.js'
 import { aMember, aState } from '../../cluster/views.js'
-import { Doors } from './support.js'
+import { ControlServers } from './support.js'
 
 const self = aMember(1)
 const silent = () => {}
 const logger = { debug: silent, info: silent, warn: silent, error: silent }
 const hubOf = ({ nodeId, uid } = self) => new EventHub({ cluster: 'orders', nodeId, uid, logger })
 
-let doors: Doors
+let controls: ControlServers
 
 beforeEach(() => {
-  doors = new Doors()
+  controls = new ControlServers()
 })
 
-afterEach(() => doors.end())
+afterEach(() => controls.end())
 
 it('sends only the events of its own node, in the JSON format of the agent', async () => {
-  const door = await doors.open({ state: aState([self]) }, { watchIntervalMs: 5 })
-  const items = follow(door.path)
+  const control = await controls.open({ state: aState([self]) }, { watchIntervalMs: 5 })
+  const items = follow(control.path)
   expect((await items.next()).value).toMatchObject({ state: { cluster: 'orders' } })
   hubOf(aMember(2)).publish({ type: 'shutdownReady' })
   hubOf().publish({ type: 'broadcast', from: self, name: 'news', bytes: Uint8Array.of(1, 2) })
@@ -31,7 +31,7 @@ it('sends only the events of its own node, in the JSON format of the agent', asy
   })
   expect(value).not.toHaveProperty('state')
   hubOf().publish({ type: 'shutdownReady' })
-  door.closeWith({ reason: 'left', detail: '' })
+  control.closeWith({ reason: 'left', detail: '' })
   expect((await items.next()).value).toMatchObject({ happened: { events: [{ type: 'shutdownReady' }] } })
   expect((await items.next()).value).toMatchObject({ closed: { reason: 'left' } })
 })

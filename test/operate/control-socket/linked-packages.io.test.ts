@@ -10,9 +10,9 @@ const SERVER = new URL('../../../dist/operate/control-socket/server.js', import.
 const PROGRAM = `
   import { openControl } from '${SERVER}'
   const controlled = { name: { cluster: 'orders', nodeId: 'n1' }, cluster: () => undefined, leave() {} }
-  const door = await openControl(controlled, process.argv[2])
+  const control = await openControl(controlled, process.argv[2])
   console.log(import.meta.resolve('./first/index.mjs'))
-  door.close()
+  control.close()
   console.log(import.meta.resolve('./second/index.mjs'))
 `
 

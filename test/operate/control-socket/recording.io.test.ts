@@ -4,15 +4,15 @@ import type { Membership } from '../../../src/cluster/membership.js'
 import { record } from '../../../src/operate/control-socket/client.js'
 import { waitFor } from '../../cluster/support.js'
 import { aMember, aState } from '../../cluster/views.js'
-import { Doors, request } from './support.js'
+import { ControlServers, request } from './support.js'
 
-let doors: Doors
+let controls: ControlServers
 
 beforeEach(() => {
-  doors = new Doors()
+  controls = new ControlServers()
 })
 
-afterEach(() => doors.end())
+afterEach(() => controls.end())
 
 /** A node whose heartbeats the test injects. */
 class Beating {
@@ -44,8 +44,8 @@ class Beating {
 
 it('sends heartbeats in batches with member names, until the client disconnects', async () => {
   const node = new Beating()
-  const door = await doors.open(node.cluster, { recordIntervalMs: 5 })
-  const batches = record(door.path)
+  const control = await controls.open(node.cluster, { recordIntervalMs: 5 })
+  const batches = record(control.path)
   expect(await batches.next()).toMatchObject({ value: { intervalMs: 250, events: [], missed: 0 } })
   const events = [node.beat(1), node.beat(2)]
   const { uid, nodeId } = aMember(2)
@@ -56,8 +56,8 @@ it('sends heartbeats in batches with member names, until the client disconnects'
 
 it('counts what a client has not read in time, and keeps the rest', async () => {
   const node = new Beating()
-  const door = await doors.open(node.cluster, { recordIntervalMs: 20, recordedEventsMax: 3 })
-  const client = doors.client(door).send(request('record'))
+  const control = await controls.open(node.cluster, { recordIntervalMs: 20, recordedEventsMax: 3 })
+  const client = controls.client(control).send(request('record'))
   await client.reply()
   for (let sequence = 1; sequence <= 5; sequence++) node.beat(sequence)
   const reply = await client.reply()
@@ -66,15 +66,15 @@ it('counts what a client has not read in time, and keeps the rest', async () => 
 })
 
 it('sends the close reason to a recording client', async () => {
-  const door = await doors.open(new Beating().cluster)
-  const batches = record(door.path)
+  const control = await controls.open(new Beating().cluster)
+  const batches = record(control.path)
   await batches.next()
-  door.closeWith({ reason: 'left', detail: '' })
+  control.closeWith({ reason: 'left', detail: '' })
   expect(await batches.next()).toMatchObject({ value: { reason: 'left' } })
   expect(await batches.next()).toMatchObject({ done: true })
 })
 
 it('refuses before the node has joined', async () => {
-  const door = await doors.open(undefined)
-  await expect(record(door.path).next()).rejects.toMatchObject({ code: 'ERR_NOT_JOINED' })
+  const control = await controls.open(undefined)
+  await expect(record(control.path).next()).rejects.toMatchObject({ code: 'ERR_NOT_JOINED' })
 })

@@ -6,15 +6,15 @@ import { ask, follow } from '../../../src/operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../../src/operate/control-socket/limits.js'
 import { waitFor } from '../../cluster/support.js'
 import { aMember, aState } from '../../cluster/views.js'
-import { Doors, request } from './support.js'
+import { ControlServers, request } from './support.js'
 
-let doors: Doors
+let controls: ControlServers
 
 beforeEach(() => {
-  doors = new Doors()
+  controls = new ControlServers()
 })
 
-afterEach(() => doors.end())
+afterEach(() => controls.end())
 
 const MEMBER = aMember(1)
 
@@ -27,29 +27,29 @@ const LARGE = state({ members: Array.from({ length: 2000 }, () => MEMBER) })
 
 describe('a control socket', () => {
   it('is private, replies in order, and is removed on close', async () => {
-    const door = await doors.open({ state: state(), self: MEMBER, counters: () => ({ a: 1 }) })
-    expect(statSync(door.path).mode & 0o777).toBe(0o600)
-    const client = doors.client(door)
+    const control = await controls.open({ state: state(), self: MEMBER, counters: () => ({ a: 1 }) })
+    expect(statSync(control.path).mode & 0o777).toBe(0o600)
+    const client = controls.client(control)
     client.send(request('counters', {}, 7) + request('state', {}, 8) + request('dance', {}, 9))
     expect(await client.reply()).toEqual({ v: 1, id: 7, ok: true, counters: { a: 1 } })
     expect(await client.reply()).toMatchObject({ id: 8, ok: true, state: { cluster: 'orders' } })
     expect(await client.reply()).toMatchObject({ id: 9, ok: false, code: 'ERR_UNKNOWN_COMMAND' })
-    door.close()
+    control.close()
     await client.ended()
-    expect(existsSync(door.path)).toBe(false)
+    expect(existsSync(control.path)).toBe(false)
   })
 
   it('reports only its identity before the node has joined', async () => {
-    const door = await doors.open(undefined)
-    expect(await ask(door.path, { cmd: 'who' })).toMatchObject({
+    const control = await controls.open(undefined)
+    expect(await ask(control.path, { cmd: 'who' })).toMatchObject({
       who: { pid: process.pid, cluster: 'orders', nodeId: 'n1', status: 'starting' },
     })
-    await expect(ask(door.path, { cmd: 'state' })).rejects.toMatchObject({ code: 'ERR_NOT_JOINED' })
+    await expect(ask(control.path, { cmd: 'state' })).rejects.toMatchObject({ code: 'ERR_NOT_JOINED' })
   })
 
   it('accepts fragmented requests, and a request followed by a half-close', async () => {
-    const door = await doors.open({ state: state() })
-    const client = doors.client(door)
+    const control = await controls.open({ state: state() })
+    const client = controls.client(control)
     const line = request('state')
     client.send(line.slice(0, 9))
     await sleep(20)
@@ -73,32 +73,32 @@ describe('bad input ends its connection with a reason, and nothing else', () => 
     ['a line without end', 'x'.repeat(CONTROL_LIMITS.requestBytesMax + 1), 'ERR_REQUEST_TOO_LONG'],
     ['a line that is too long', TOO_LONG, 'ERR_REQUEST_TOO_LONG'],
   ])('%s', async (_, text, code) => {
-    const door = await doors.open({ state: state() })
-    const bystander = doors.client(door)
-    const client = doors.client(door).send(text)
+    const control = await controls.open({ state: state() })
+    const bystander = controls.client(control)
+    const client = controls.client(control).send(text)
     expect(await client.reply()).toMatchObject({ v: 1, id: 0, ok: false, code })
     await client.ended()
     expect(await bystander.send(request('state')).reply()).toMatchObject({ ok: true })
   })
 
   it('half a line before the end', async () => {
-    const door = await doors.open({ state: state() })
-    const client = doors.client(door)
+    const control = await controls.open({ state: state() })
+    const client = controls.client(control)
     client.socket.end('{"v":1,"id":1,')
     expect(await client.reply()).toMatchObject({ code: 'ERR_MALFORMED_REQUEST' })
     await client.ended()
   })
 
   it('a request at the size limit is accepted', async () => {
-    const door = await doors.open({ state: state() })
+    const control = await controls.open({ state: state() })
     const shortest = request('state', { pad: '' }).length - 1
     const line = request('state', { pad: 'x'.repeat(CONTROL_LIMITS.requestBytesMax - shortest) })
-    expect(await doors.client(door).send(line).reply()).toMatchObject({ ok: true })
+    expect(await controls.client(control).send(line).reply()).toMatchObject({ ok: true })
   })
 
   it('arguments of the wrong type are refused, and the connection stays open', async () => {
-    const door = await doors.open({ state: state() })
-    const client = doors.client(door)
+    const control = await controls.open({ state: state() })
+    const client = controls.client(control)
     for (const node of [undefined, null, 7, { uid: MEMBER.uid }]) {
       expect(await client.send(request('down', { node })).reply()).toMatchObject({
         ok: false,
@@ -110,20 +110,20 @@ describe('bad input ends its connection with a reason, and nothing else', () => 
 
 describe('a client cannot block the node', () => {
   it('by many connections: those over the limit are refused', async () => {
-    const door = await doors.open({ state: state() }, { connectionsMax: 2 })
-    const clients = [doors.client(door), doors.client(door)]
+    const control = await controls.open({ state: state() }, { connectionsMax: 2 })
+    const clients = [controls.client(control), controls.client(control)]
     for (const client of clients) await client.send(request('state')).reply()
-    const third = doors.client(door)
+    const third = controls.client(control)
     expect(await third.reply()).toMatchObject({ ok: false, code: 'ERR_TOO_MANY_CONNECTIONS' })
     await third.ended()
     clients[0]!.socket.end()
     await clients[0]!.ended()
-    expect(await doors.client(door).send(request('state')).reply()).toMatchObject({ ok: true })
+    expect(await controls.client(control).send(request('state')).reply()).toMatchObject({ ok: true })
   })
 
   it('by silence', async () => {
-    const door = await doors.open({ state: state() }, { idleMs: 50 })
-    const client = doors.client(door).send('{"v":1')
+    const control = await controls.open({ state: state() }, { idleMs: 50 })
+    const client = controls.client(control).send('{"v":1')
     expect(await client.reply()).toMatchObject({ code: 'ERR_IDLE' })
     await client.ended()
   })
@@ -136,15 +136,15 @@ describe('a client cannot block the node', () => {
         return LARGE
       },
     }
-    const door = await doors.open(cluster, { idleMs: 200, connectionsMax: 1 })
-    doors.client(door).send(request('state').repeat(1000))
+    const control = await controls.open(cluster, { idleMs: 200, connectionsMax: 1 })
+    controls.client(control).send(request('state').repeat(1000))
     await waitFor(() => asked > 0)
     await sleep(50)
     // Each reply is hundreds of kilobytes: only those that the kernel took, and one more, were made.
     expect(asked).toBeLessThan(10)
     // Its place is free again.
     const answered = () =>
-      ask(door.path, { cmd: 'who' }).then(
+      ask(control.path, { cmd: 'who' }).then(
         () => true,
         () => false,
       )
@@ -160,8 +160,8 @@ describe('a client cannot block the node', () => {
         return { ...LARGE, cluster: String(++version) }
       },
     }
-    const door = await doors.open(cluster, { watchIntervalMs: 1 })
-    const client = doors.client(door)
+    const control = await controls.open(cluster, { watchIntervalMs: 1 })
+    const client = controls.client(control)
     client.send(request('watch'))
     await waitFor(() => read > 50)
     const seen: number[] = []
@@ -178,28 +178,28 @@ describe('a client cannot block the node', () => {
 describe('following a view', () => {
   it('yields it at once, after each change, and how the node ended', async () => {
     const cluster = { state: state() }
-    const door = await doors.open(cluster, { watchIntervalMs: 5 })
-    const items = follow(door.path)
+    const control = await controls.open(cluster, { watchIntervalMs: 5 })
+    const items = follow(control.path)
     expect((await items.next()).value).toMatchObject({ state: { converged: true } })
     cluster.state = state({ converged: false })
     expect((await items.next()).value).toMatchObject({ state: { converged: false } })
-    door.closeWith({ reason: 'left', detail: '' })
+    control.closeWith({ reason: 'left', detail: '' })
     expect((await items.next()).value).toMatchObject({ closed: { reason: 'left', detail: '' } })
     expect((await items.next()).done).toBe(true)
   })
 
   it('ends without a close reason if the socket closes', async () => {
-    const door = await doors.open({ state: state() })
-    const items = follow(door.path)
+    const control = await controls.open({ state: state() })
+    const items = follow(control.path)
     await items.next()
-    door.close()
+    control.close()
     expect((await items.next()).done).toBe(true)
   })
 
   it('replaces control characters in member data', async () => {
     const hostile = { ...MEMBER, nodeId: 'n1\x1b[2J\x07\n' }
-    const door = await doors.open({ state: state({ self: hostile }) })
-    const { state: seen } = await ask(door.path, { cmd: 'state' })
+    const control = await controls.open({ state: state({ self: hostile }) })
+    const { state: seen } = await ask(control.path, { cmd: 'state' })
     expect(seen!.self.nodeId).toBe('n1\ufffd[2J\ufffd\ufffd')
   })
 })

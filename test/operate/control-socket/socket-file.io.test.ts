@@ -32,12 +32,12 @@ beforeEach(() => {
 })
 
 afterEach(() => {
-  for (const door of open.splice(0)) door.close()
+  for (const control of open.splice(0)) control.close()
   restore()
   rmSync(home, { recursive: true, force: true })
 })
 
-async function door(path?: string, nodeId = 'n1'): Promise<OpenedControl> {
+async function control(path?: string, nodeId = 'n1'): Promise<OpenedControl> {
   const name = { cluster: 'orders', nodeId }
   const controlled: Controlled = { name, cluster: () => undefined, leave: () => {} }
   const opened = await openControl(controlled, path)
@@ -56,7 +56,7 @@ async function abandoned(path: string): Promise<void> {
 
 describe('the folder of control sockets', () => {
   it('is made for its owner only, and the socket is named after the node', async () => {
-    const { path } = await door(undefined, 'rack 7/n1')
+    const { path } = await control(undefined, 'rack 7/n1')
     const [folder] = controlFolders()
     expect(path.startsWith(`${folder}/rack_7_n1-`)).toBe(true)
     expect(statSync(folder!).mode & 0o777).toBe(0o700)
@@ -66,11 +66,11 @@ describe('the folder of control sockets', () => {
   })
 
   it('is in XDG_RUNTIME_DIR where that is ours, and is looked for in both places', async () => {
-    const inTemporary = await door()
+    const inTemporary = await control()
     const runtime = join(home, 'runtime')
     mkdirSync(runtime)
     process.env['XDG_RUNTIME_DIR'] = runtime
-    const inRuntime = await door()
+    const inRuntime = await control()
     expect(inRuntime.path.startsWith(join(runtime, 'skein/'))).toBe(true)
     expect(socketPaths()).toEqual([inRuntime.path, inTemporary.path])
   })
@@ -91,7 +91,7 @@ describe('the folder of control sockets', () => {
     mkdirSync(folder!, { mode: 0o700 })
     spoil(folder!)
     expect(faultOf(folder!)).toMatch(fault)
-    await expect(door()).rejects.toMatchObject({
+    await expect(control()).rejects.toMatchObject({
       code: 'ERR_SKEIN_CONTROL',
       message: expect.stringMatching(fault),
     })
@@ -102,7 +102,7 @@ describe('the folder of control sockets', () => {
     const [folder] = controlFolders()
     mkdirSync(folder!, { mode: 0o700 })
     chownSync(folder!, OTHER_UID, OTHER_UID)
-    await expect(door()).rejects.toThrow(/belongs to another user \(uid 12345\)/)
+    await expect(control()).rejects.toThrow(/belongs to another user \(uid 12345\)/)
     expect(socketPaths()).toEqual([])
     // The same of the folder that `sudo -E` leaves in the environment.
     const runtime = join(home, 'runtime')
@@ -119,19 +119,19 @@ describe('a socket', () => {
     mkdirSync(folder!, { mode: 0o700 })
     await abandoned(join(folder!, 'n1-00000000.sock'))
     await abandoned(join(folder!, 'n2-00000000.sock'))
-    const former = await door()
-    const { path } = await door()
+    const former = await control()
+    const { path } = await control()
     expect(socketPaths()).toEqual([former.path, path, join(folder!, 'n2-00000000.sock')].sort())
   })
 
   it('replaces a stale socket at an explicit path, but not a live one', async () => {
     const path = join(home, 'c')
     await abandoned(path)
-    const first = await door(path)
+    const first = await control(path)
     expect(await ask(path, { cmd: 'who' })).toMatchObject({ ok: true })
-    await expect(door(path)).rejects.toThrow(/another process is listening at .* choose another path/)
+    await expect(control(path)).rejects.toThrow(/another process is listening at .* choose another path/)
     first.close()
-    await door(path)
+    await control(path)
     // Closing again must not take the successor's socket away.
     first.close()
     expect(existsSync(path)).toBe(true)
@@ -140,13 +140,13 @@ describe('a socket', () => {
   it('replaces no other file', async () => {
     const path = join(home, 'notes.txt')
     writeFileSync(path, 'mine')
-    await expect(door(path)).rejects.toThrow(/is not a socket; choose another path/)
+    await expect(control(path)).rejects.toThrow(/is not a socket; choose another path/)
     expect(readFileSync(path, 'utf8')).toBe('mine')
   })
 
   it('reports an unusable path, and leaves no files', async () => {
-    await expect(door(join(home, 'none/c'))).rejects.toMatchObject({ code: 'ERR_SKEIN_CONTROL' })
-    await expect(door(join(home, 'x'.repeat(100)))).rejects.toThrow(/at most 10\d bytes/)
+    await expect(control(join(home, 'none/c'))).rejects.toMatchObject({ code: 'ERR_SKEIN_CONTROL' })
+    await expect(control(join(home, 'x'.repeat(100)))).rejects.toThrow(/at most 10\d bytes/)
     expect(readdirSync(home)).toEqual([])
   })
 })

@@ -68,7 +68,7 @@ export class RawClient {
 }
 
 /** Servers and folders of one test; `end` removes them. */
-export class Doors {
+export class ControlServers {
   readonly folder = temporaryFolder()
   readonly #open: OpenedControl[] = []
   readonly #clients: RawClient[] = []

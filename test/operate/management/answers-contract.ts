@@ -142,11 +142,11 @@ export function describeAnswers(host: HostChoice): void {
       server = await servers.open(first, { options: { logger } })
       for (const _ of [1, 2, 3]) await post('/cluster/leave', { node: 'n3' }, { authorization: 'none' })
       expect(await post('/cluster/leave', { node: 'n3' })).toMatchObject({ status: 202 })
-      const told = lines.map(({ level, message }) => `${level} ${message.match(/127.0.0.1.*leave/)}`)
-      expect([...new Set(told)]).toEqual(
+      const logged = lines.map(({ level, message }) => `${level} ${message.match(/127.0.0.1.*leave/)}`)
+      expect([...new Set(logged)]).toEqual(
         ['warn', 'info'].map((level) => `${level} 127.0.0.1 requested /cluster/leave`),
       )
-      expect(told.length).toBeLessThan(4)
+      expect(logged.length).toBeLessThan(4)
       expect(await all[2]!.closed).toMatchObject({ reason: 'left' })
       expect(await post('/cluster/down', { node: 'n2' })).toMatchObject({ status: 202 })
       expect(await all[1]!.closed).toMatchObject({ reason: 'downed' })

@@ -103,11 +103,11 @@ export function describeEvents(host: HostChoice): void {
     slow.client.pause()
     // The system takes megabytes for a reader that does not read.
     const detail = 'x'.repeat(200_000)
-    let told = 0
-    while (small.counters()['subscribersCutOff'] === 0 && told < 1000) {
-      tellAs(node, { type: 'closed', reason: told, detail })
-      told += 1
-      await waitFor(() => quick.items.length === told + 1)
+    let reported = 0
+    while (small.counters()['subscribersCutOff'] === 0 && reported < 1000) {
+      tellAs(node, { type: 'closed', reason: reported, detail })
+      reported += 1
+      await waitFor(() => quick.items.length === reported + 1)
     }
     slow.client.resume()
     await waitFor(() => slow.closed !== undefined)

@@ -21,7 +21,7 @@ afterAll(async () => {
 
 async function start(nodeId: string, port: number, options: Partial<JoinOptions>): Promise<Cluster> {
   const node = await joinCluster({
-    name: `doors-${process.pid}`,
+    name: `rejoin-${process.pid}`,
     nodeId,
     listen: '127.0.0.1:0',
     downing: keepMajority({ stableAfterMs: 1000 }),

@@ -31,10 +31,10 @@ const publish = (type: string, uid = 'a') =>
   channel(EVENT_CHANNEL).publish({ uid, event: { type, uid: 'b' } })
 
 function medium() {
-  const told: string[] = []
+  const reported: string[] = []
   const broadcast: Medium['broadcast'] = ({ subscribers }, texts) =>
-    void told.push(`${subscribers.size}: ${texts.map((text) => JSON.parse(text).type)}`)
-  return { told, broadcast }
+    void reported.push(`${subscribers.size}: ${texts.map((text) => JSON.parse(text).type)}`)
+  return { reported, broadcast }
 }
 
 function follow(by: Medium, type?: string) {
@@ -62,9 +62,9 @@ describe('the feed', () => {
       publish('z')
       expect(vi.getTimerCount()).toBe(2)
       vi.advanceTimersByTime(99)
-      expect(by.told.splice(0)).toEqual(['1: x'])
+      expect(by.reported.splice(0)).toEqual(['1: x'])
       vi.advanceTimersByTime(1)
-      expect(by.told.splice(0)).toEqual(['1: y,z'])
+      expect(by.reported.splice(0)).toEqual(['1: y,z'])
       vi.advanceTimersByTime(100)
     }
     expect(feed.counters()['eventsTold']).toBe(6)
@@ -81,7 +81,7 @@ describe('the feed', () => {
     publish('late')
     publish('x', 'b')
     feed.end('over')
-    expect([one.told, other.told, feed.size, vi.getTimerCount()]).toEqual([
+    expect([one.reported, other.reported, feed.size, vi.getTimerCount()]).toEqual([
       ['2: rejoining,x', '1: x'],
       ['1: rejoining,x'],
       0,
@@ -104,7 +104,7 @@ describe('the feed', () => {
     follow(by)
     publish('x')
     vi.advanceTimersByTime(0)
-    expect(by.told).toEqual(['1: x'])
+    expect(by.reported).toEqual(['1: x'])
   })
 
   it('disconnects a subscriber over its backlog limit once; others get keep-alives', () => {

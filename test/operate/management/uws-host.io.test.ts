@@ -230,19 +230,19 @@ it('contains all errors in callbacks and timers', async () => {
   const [writable, beaten] = [stream(), stream()]
   writable.drain(0)
   writable.abort()
-  const [speaker, told] = [follow(), follow()]
+  const [speaker, reported] = [follow(), follow()]
   speaker.end.mockImplementation(invalid)
   behavior.message(speaker)
   behavior.close(speaker)
   await vi.advanceTimersByTimeAsync(15_000)
   beaten.abort()
   app.publish.mockImplementation(invalid)
-  told.getBufferedAmount.mockReturnValue(0)
-  told.close.mockImplementation(invalid)
+  reported.getBufferedAmount.mockReturnValue(0)
+  reported.close.mockImplementation(invalid)
   tellAs(node as unknown as Membership, { type: 'closed' })
   await vi.runAllTimersAsync()
   expect([late, order, writable, beaten].map(({ said }) => said.at(-1))).toEqual(Array(4).fill('close'))
-  expect([calls(speaker.close), told.end.mock.lastCall?.[0], feed.size]).toEqual([1, 1011, 0])
+  expect([calls(speaker.close), reported.end.mock.lastCall?.[0], feed.size]).toEqual([1, 1011, 0])
   expect(router.counters()['faults']).toBe(7)
 })
 

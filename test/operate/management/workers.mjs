@@ -26,10 +26,10 @@ if (kind === 'thread' && isMainThread) {
     shared += 1
   })
   const workers = [cluster.fork(), cluster.fork()]
-  const told = await Promise.all(workers.map(async (worker) => (await once(worker, 'message'))[0]))
+  const reported = await Promise.all(workers.map(async (worker) => (await once(worker, 'message'))[0]))
   for (const worker of workers) worker.process.kill('SIGKILL')
   await Promise.all(workers.map((worker) => once(worker, 'exit')))
-  console.log(JSON.stringify({ told, shared }))
+  console.log(JSON.stringify({ reported, shared }))
   process.exit()
 } else {
   const { node, serve } = await join()

@@ -18,10 +18,13 @@ async function run(...words: (string | number)[]) {
 test('two workers cannot share an address, and the second gets the remedy', async () => {
   const folder = folderForTest()
   const ports = await freePorts(2)
-  const { told, shared } = await run('cluster', folder, ...ports)
+  const { reported, shared } = await run('cluster', folder, ...ports)
   for (const [at, port] of ports.entries())
-    expect([told[0][at], told[1][at]].sort()).toEqual([port, expect.stringMatching(/cannot listen.*pm2/)])
-  expect(told[0][2]).not.toBe(told[1][2])
+    expect([reported[0][at], reported[1][at]].sort()).toEqual([
+      port,
+      expect.stringMatching(/cannot listen.*pm2/),
+    ])
+  expect(reported[0][2]).not.toBe(reported[1][2])
   // Neither the transport nor the control socket listens by way of the primary.
   expect(shared).toBe(0)
 })

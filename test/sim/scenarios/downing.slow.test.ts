@@ -242,8 +242,8 @@ it('a removal after downing carries a margin, and a graceful one does not', () =
   sim.runUntil(() => sim.agree(3), 20_000, 'removed')
   sim.command(n3, { type: 'leave', uid: n3.uid })
   sim.runUntil(() => sim.agree(2), 20_000, 'left')
-  const told = n1.eventsOf('memberRemoved').map((e) => [e.member.nodeId, e.cause, e.downRemovalMarginMs])
-  expect(told).toEqual([
+  const reported = n1.eventsOf('memberRemoved').map((e) => [e.member.nodeId, e.cause, e.downRemovalMarginMs])
+  expect(reported).toEqual([
     ['n4', 'downed', 7000],
     ['n3', 'left', undefined],
   ])

@@ -46,8 +46,8 @@ async function expectFailed(context: ContractContext, dialled: Dialled, reason: 
   ])
   expect(counter(node, 'laneDialsFailed')).toBe(1)
   expect(listener.streams.length).toBe(connections)
-  const told = new Set(node.events.map((event) => event.type))
-  expect([...told].filter((type) => !['linkUp', 'laneFailed', 'badInput'].includes(type))).toEqual([])
+  const reported = new Set(node.events.map((event) => event.type))
+  expect([...reported].filter((type) => !['linkUp', 'laneFailed', 'badInput'].includes(type))).toEqual([])
   node.transport.send(peer.uid, Uint8Array.of(1))
   await peer.frame(FrameKind.message)
 }

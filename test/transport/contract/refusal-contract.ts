@@ -146,8 +146,8 @@ export function refusalContract(context: ContractContext): void {
       const peer = await FakePeer.dial(harness, node.address)
       await harness.waitFor(() => isLinked(node, peer.uid), 'the link')
       node.transport.quarantine(peer.uid, 'operator')
-      const told = decodeQuarantined((await peer.frame(FrameKind.quarantined)).body)!
-      expect(told).toEqual({ uid: peer.uid, reason: QuarantineReason.operator })
+      const notice = decodeQuarantined((await peer.frame(FrameKind.quarantined)).body)!
+      expect(notice).toEqual({ uid: peer.uid, reason: QuarantineReason.operator })
       for (let index = 1; index <= 5; index += 1) {
         peer.send(encodeFrame(FrameKind.message, Uint8Array.of(index), { sequence: index }))
       }

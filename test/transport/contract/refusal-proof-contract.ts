@@ -147,8 +147,8 @@ function proofBelievedContract(context: ContractContext): void {
         const { address } = listener
         const name = RefusalReason[reason]
         expect(eventsOf(node, 'refused')).toEqual([{ type: 'refused', address, by, reason: name }])
-        const told = [{ type: 'quarantinedBy', uid: by, address, reason: 'removedAfterDown' }]
-        expect(eventsOf(node, 'quarantinedBy')).toEqual(detail === 0 ? [] : told)
+        const reported = [{ type: 'quarantinedBy', uid: by, address, reason: 'removedAfterDown' }]
+        expect(eventsOf(node, 'quarantinedBy')).toEqual(detail === 0 ? [] : reported)
         await harness.advance(300)
         expect(listener.streams).toHaveLength(1)
       }

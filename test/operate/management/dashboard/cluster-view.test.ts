@@ -8,7 +8,7 @@ import { findings } from '../../../../src/operate/management/dashboard/view/find
 import { headline } from '../../../../src/operate/management/dashboard/view/headline.js'
 import { aMember, aState } from '../../../cluster/views.js'
 
-function told({ members, leader, shutdown }: Pick<ClusterState, 'members' | 'leader' | 'shutdown'>) {
+function summaryOf({ members, leader, shutdown }: Pick<ClusterState, 'members' | 'leader' | 'shutdown'>) {
   return { members, leader: leader?.uid, shutdown }
 }
 
@@ -44,7 +44,9 @@ describe('the view of the page', () => {
     sim.runFor(5000)
     const view = viewOf()
     const leader = view.member(view.leader)
-    expect(told({ members: view.members, leader, shutdown: view.shutdown })).toEqual(told(watcher.state))
+    expect(summaryOf({ members: view.members, leader, shutdown: view.shutdown })).toEqual(
+      summaryOf(watcher.state),
+    )
     expect(view.members.some((m) => m.nodeId === 'newcomer')).toBe(true)
     expect(view.members.some((m) => m.uid === dead.uid)).toBe(false)
   })

@@ -150,13 +150,13 @@ describe.skipIf(executablePath === undefined)(
 
     it('supports keyboard navigation', async () => {
       await open({ reducedMotion: 'reduce' })
-      const told = () => page.textContent('#ring-member')
+      const shownMember = () => page.textContent('#ring-member')
       await page.focus('#ring')
       await page.keyboard.press('Home')
-      await expect.poll(told, SOON).toMatch(/up/)
-      const first = await told()
+      await expect.poll(shownMember, SOON).toMatch(/up/)
+      const first = await shownMember()
       await page.keyboard.press('ArrowRight')
-      await expect.poll(told, SOON).not.toBe(first)
+      await expect.poll(shownMember, SOON).not.toBe(first)
       await page.keyboard.press('Enter')
       await page.waitForSelector('#details:not([hidden])')
       await page.keyboard.press('Escape')

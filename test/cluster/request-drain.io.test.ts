@@ -25,7 +25,7 @@ function pair() {
 }
 
 function finish(world: LaneWorld, { endpoint }: EndpointNode, withinMs: number) {
-  const told: (readonly string[])[] = []
+  const unanswered: (readonly string[])[] = []
   const shutdown = new ShutdownSequence(world.clock, silent)
   drainOnShutdown(shutdown, {
     clock: world.clock,
@@ -33,8 +33,8 @@ function finish(world: LaneWorld, { endpoint }: EndpointNode, withinMs: number) 
     endpoints: () => [endpoint],
     isReachable: () => true,
   })
-  void shutdown.run(withinMs).then(() => told.push(endpoint.owed()))
-  return told
+  void shutdown.run(withinMs).then(() => unanswered.push(endpoint.owed()))
+  return unanswered
 }
 
 describe('a node that leaves', () => {
@@ -42,14 +42,14 @@ describe('a node that leaves', () => {
     const { world, b, answers, ask } = pair()
     const taken = ask()
     await world.pass(100)
-    const told = finish(world, b, 10_000)
+    const unanswered = finish(world, b, 10_000)
     const late = ask()
     await world.pass(500)
-    expect(told).toEqual([])
+    expect(unanswered).toEqual([])
     expect(await late).toBe('ERR_SKEIN_NO_HANDLER')
     answers[0]!('done')
-    await world.until(() => told.length > 0, 'the end')
-    expect(told).toEqual([[]])
+    await world.until(() => unanswered.length > 0, 'the end')
+    expect(unanswered).toEqual([[]])
     expect(await taken).toBe('done')
     expect(answers).toHaveLength(1)
   })
@@ -71,13 +71,13 @@ describe('a node that leaves', () => {
     }
     const taken = read()
     await world.pass(100)
-    const told = finish(world, b, 10_000)
+    const unanswered = finish(world, b, 10_000)
     const late = read().catch(({ code }) => code)
     await world.pass(500)
-    expect(told).toEqual([])
+    expect(unanswered).toEqual([])
     expect(await late).toBe('ERR_SKEIN_NO_HANDLER')
     end()
-    await world.until(() => told.length > 0, 'the end')
+    await world.until(() => unanswered.length > 0, 'the end')
     expect(await taken).toBe('firstlast')
   })
 
@@ -85,18 +85,18 @@ describe('a node that leaves', () => {
     const { world, b, ask } = pair()
     void ask()
     await world.pass(100)
-    const told = finish(world, b, 1000)
+    const unanswered = finish(world, b, 1000)
     await world.pass(800)
-    expect(told).toEqual([])
+    expect(unanswered).toEqual([])
     await world.pass(200)
-    expect(told).toEqual([['work']])
+    expect(unanswered).toEqual([['work']])
   })
 
   it('does not wait when idle, or for unreachable callers', async () => {
     const { world, a, b, ask } = pair()
-    const told = finish(world, b, 1000)
+    const unanswered = finish(world, b, 1000)
     await new Promise(setImmediate)
-    expect(told).toEqual([[]])
+    expect(unanswered).toEqual([[]])
     void ask()
     b.to(a).send('note', bytesOf('x'))
     await world.pass(10)

@@ -36,18 +36,18 @@ it('two separately founded clusters merge, and registrations keep working', asyn
   const a = await start({ listen: first, nodeId: 'a', seeds: [first, second] })
   const b = await start({ listen: second, nodeId: 'b' })
   const all = [a, b]
-  const told: string[] = []
+  const reported: string[] = []
   for (const node of all) {
     node.handle('who', () => Buffer.from(node.self.nodeId))
-    node.on('otherCluster', ({ outcome }) => told.push(outcome))
-    node.on('rejoining', ({ reason }) => told.push(reason))
-    node.on('rejoined', ({ self }) => told.push(self.nodeId))
+    node.on('otherCluster', ({ outcome }) => reported.push(outcome))
+    node.on('rejoining', ({ reason }) => reported.push(reason))
+    node.on('rejoined', ({ self }) => reported.push(self.nodeId))
   }
   await waitFor(() =>
     all.every(({ state }) => state.members.filter(({ status }) => status === 'up').length === 2),
   )
-  expect(told).toContain('yielded')
-  expect(told.filter((type) => type === 'yielded')).toHaveLength(1)
+  expect(reported).toContain('yielded')
+  expect(reported.filter((type) => type === 'yielded')).toHaveLength(1)
   expect(Buffer.from(await a.request('b', 'who', Buffer.alloc(0))).toString()).toBe('b')
   expect(Buffer.from(await b.request('a', 'who', Buffer.alloc(0))).toString()).toBe('a')
 })
