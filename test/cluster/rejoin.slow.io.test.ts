@@ -1,3 +1,7 @@
+/**
+ * Tests automatic rejoin: user handles keep working across repeated rejoins, and old incarnations leak
+ * nothing.
+ */
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import {

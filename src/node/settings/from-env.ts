@@ -1,3 +1,4 @@
+/** Reads a node's options from `SKEIN_*` variables, for `optionsFromEnv` and `skein agent --from-env`. */
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { checkServerTls, checkTls } from '../../transport/tls-options.js'

@@ -1,3 +1,4 @@
+/** Probes, subscribers, the control socket and the data directory keep working across a rejoin. */
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { staticDiscovery } from '../../../src/discovery/static.js'
