@@ -6,22 +6,28 @@ import { ROOT, sourceFiles } from '../source/tree.js'
 
 const pages = sourceFiles().filter(({ path }) => path.endsWith('.md'))
 
-/** Derives anchors from headings, as GitHub does. */
+/** Derives anchors from headings, as GitHub does. It numbers repeated ones. */
 function anchorsOf(path: string): readonly string[] {
   const text = readFileSync(join(ROOT, path), 'utf8').replaceAll(/^```[\s\S]*?^```/gm, '')
-  return [...text.matchAll(/^#+ (.+)$/gm)].map(([, heading]) =>
+  const slugs = [...text.matchAll(/^#+ (.+)$/gm)].map(([, heading]) =>
     heading!
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{N}\s_-]/gu, '')
       .replaceAll(' ', '-'),
   )
+  return slugs.map((slug, at) => {
+    const earlier = slugs.slice(0, at).filter((other) => other === slug).length
+    return earlier === 0 ? slug : `${slug}-${earlier}`
+  })
 }
+
+const anchors = new Map(pages.map(({ path }) => [path, anchorsOf(path)]))
 
 function isBroken(from: string, target: string): boolean {
   const [file, anchor] = target.split('#')
   const path = file === '' ? from : normalize(join(dirname(from), file!))
   if (!existsSync(join(ROOT, path))) return true
-  return anchor !== undefined && !anchorsOf(path).includes(anchor)
+  return anchor !== undefined && !anchors.get(path)?.includes(anchor)
 }
 
 it('every link resolves', () => {

@@ -16,8 +16,9 @@ import { expect } from 'vitest'
 import { ROOT } from '../source/tree.js'
 import { missingLine, type Snippet, scriptOf, snippetsOf } from './snippets.js'
 
+/** Without the generated pages. */
 const MANUAL = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
-  .filter((path) => path.endsWith('.md'))
+  .filter((path) => path.endsWith('.md') && !path.startsWith('reference/api/'))
   .sort()
 export const PAGE_PATHS = ['README.md', ...MANUAL.map((path) => `docs/${path}`)]
 /** The pages that have runnable snippets. */
