@@ -5,6 +5,8 @@ import { basename, join, relative } from 'node:path'
 
 const DETAILED_FAILURES_MAX = 20
 const LINES_PER_FAILURE = 6
+/** Twice the guideline for a quick file, because files share the cores. */
+const QUICK_FILE_MS_MAX = 10_000
 
 const folder = process.argv[2]
 const counts = { passed: 0, skipped: 0, known: 0 }
@@ -44,8 +46,12 @@ function countReport(step, status, report) {
   }
 }
 
-function countFile(step, { name, status, message, assertionResults: tests }) {
+function countFile(step, { name, status, message, startTime, endTime, assertionResults: tests }) {
   const title = `${step}: ${relative('.', name)}`
+  if (step === 'quick' && endTime - startTime > QUICK_FILE_MS_MAX)
+    console.log(
+      `SLOW ${title} took ${Math.round((endTime - startTime) / 1000)} s; shorten it, or mark it .slow`,
+    )
   for (const test of tests) {
     if (test.status === 'failed')
       failures.push({ title: `${title} > ${test.fullName}`, message: test.failureMessages.join('\n') })

@@ -16,13 +16,15 @@ function summarize(files: Record<string, string>) {
 }
 
 /** Vitest's report of one file. `tests` maps titles to statuses. */
-function report(status: string, tests: Record<string, string>): string {
+function report(status: string, tests: Record<string, string>, endTime = 0): string {
   const assertionResults = Object.entries(tests).map(([title, status]) => ({
     title,
     status,
     failureMessages: [],
   }))
-  return JSON.stringify({ testResults: [{ name: 'a.test.ts', status, message: '', assertionResults }] })
+  return JSON.stringify({
+    testResults: [{ name: 'a.test.ts', status, message: '', startTime: 0, endTime, assertionResults }],
+  })
 }
 
 test('known failures count neither as passed nor as skipped', () => {
@@ -42,6 +44,14 @@ test.each<[string, Record<string, string>]>([
 ])('%s counts as one failure', (_, files) => {
   const { status, lines } = summarize(files)
   expect([status, lines.at(-1)]).toEqual([1, '0 passed, 1 failed'])
+})
+
+test('a long file of the quick suite is named, but does not fail', () => {
+  const json = report('passed', { a: 'passed' }, 12_000)
+  expect(summarize({ 'quick.status': '0', 'quick.json': json, 'io.status': '0', 'io.json': json })).toEqual({
+    status: 0,
+    lines: [expect.stringMatching(/^SLOW quick: a.test.ts took 12 s/), '2 passed, 0 failed'],
+  })
 })
 
 test('every file in .ci/version-tests.txt exists', () => {
