@@ -4,9 +4,9 @@ import zlib from 'node:zlib'
 const SUM_BYTES = 4
 
 export function addChecksum(key: string, value: Uint8Array): Uint8Array {
-  const sealed = new Uint8Array(SUM_BYTES + value.length)
+  const sealed = Buffer.allocUnsafe(SUM_BYTES + value.length)
   sealed.set(value, SUM_BYTES)
-  new DataView(sealed.buffer).setUint32(0, sum(key, value), true)
+  sealed.writeUInt32LE(sum(key, value), 0)
   return sealed
 }
 

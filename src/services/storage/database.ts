@@ -14,6 +14,19 @@ export type Operation =
   | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: string }
 
+/**
+ * Optimisation: `batch` builds each operation from a copy of its options. That is three times as fast if they
+ * already have all its fields.
+ */
+const SYNCED = {
+  type: 'put',
+  key: '',
+  value: undefined,
+  keyEncoding: 'utf8',
+  valueEncoding: 'view',
+  sync: true,
+}
+
 export class Database {
   readonly #open: () => Promise<Level>
   readonly #path: string
@@ -36,7 +49,7 @@ export class Database {
   async write(operations: readonly Operation[]): Promise<void> {
     if (this.#former !== undefined) await this.#reopen(this.#former)
     try {
-      await this.#level.batch([...operations], { sync: true })
+      await this.#level.batch([...operations], SYNCED)
     } catch (error) {
       // If the old values cannot be read, skip the rollback, but still reopen to protect later writes.
       this.#former = await this.#read(operations.map(({ key }) => key)).catch(() => [])

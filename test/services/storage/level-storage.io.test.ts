@@ -42,7 +42,7 @@ test('writes are grouped up to a size, large ones go alone, and empty ones are s
   await part.write([])
   await Promise.all([10, 10, 10, 11, 30, 10].map(write))
   expect(batches().map(([operations]) => operations.length)).toEqual([2, 1, 1, 1, 1])
-  expect(batches()[0]![1]).toEqual({ sync: true })
+  expect(batches()[0]![1]).toMatchObject({ sync: true })
   expect(storage.part('p')).toBe(part)
 })
 
@@ -82,7 +82,7 @@ test('on a full disk it stays readable, and reopens when there is space', async 
   ])
   STORAGE_LIMITS.reopenBytesMin = 0
   await write()
-  expect(batches().map(([, options]) => options)).toEqual([{ sync: true }, { sync: true }])
+  expect(batches().map(([, options]) => options)).toMatchObject([{ sync: true }, { sync: true }])
 })
 
 test('after a failed reopen, reads fail and the reopen is retried regardless of free space', async () => {
