@@ -19,6 +19,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
     (await import('./operate/down-unreachable-command.js')).downUnreachableCommand(),
   found: async () => (await import('./operate/found-command.js')).foundCommand(),
   leave: async () => (await import('./operate/leave-command.js')).leaveCommand(),
+  compact: async () => (await import('./compact-command.js')).compactCommand(),
   decide: async () => (await import('./decide/decide-command.js')).decideCommand(),
   simulate: async () => (await import('./simulate/simulate-command.js')).simulateCommand(),
   accuracy: async () => (await import('./accuracy/accuracy-command.js')).accuracyCommand(),

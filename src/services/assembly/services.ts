@@ -13,7 +13,9 @@ import { Locks } from '../locks/locks.js'
 import type { LockRuntime } from '../locks/table-server.js'
 import { localInventory } from '../ownership/inventory.js'
 import { OwnershipService } from '../ownership/ownership-service.js'
+import { LoggedBackend } from '../snapshots/changes/logged-backend.js'
 import { watchedBackend } from '../snapshots/disk/watched-backend.js'
+import { SNAPSHOT_LIMITS } from '../snapshots/limits.js'
 import type { LocalBackend } from '../snapshots/model/backend.js'
 import {
   type ReplicatedStore,
@@ -52,6 +54,8 @@ export interface ServiceResources {
   readonly arbiter: Arbiter | undefined
   /** The lease time of fast failover. Undefined: work moves only after its member is downed. */
   readonly failoverAfterMs?: number | undefined
+  /** The simulator compacts changes early, because its states are small. */
+  readonly compactBytesMin?: number
   /** Called on the coordinator for each committed record. */
   readonly onCommitted?: (record: AuthorityRecord) => void
 }
@@ -75,7 +79,8 @@ export class Services {
   /** The store on the members' disks. Unlike an external store, it closes with the services. */
   readonly #replicated: ReplicatedStore | undefined
   readonly #monitor: StoreMonitor | undefined
-  #snapshotDisk: LocalBackend | undefined
+  #snapshotDisk: LoggedBackend | undefined
+  #isLoaded = false
 
   constructor(runtime: ServiceRuntime, given: ServiceResources) {
     const watchdog =
@@ -137,6 +142,8 @@ export class Services {
 
   /** Reads what the services have stored. Rejects with `ERR_SKEIN_STORAGE`. */
   async load(): Promise<void> {
+    await this.#snapshotDisk?.load()
+    this.#isLoaded = true
     await this.directory.load()
     await this.authority.load()
     await this.units.load()
@@ -153,7 +160,20 @@ export class Services {
     await this.units.close()
     await this.authority.close()
     await this.directory.close()
+    await this.#compact()
     await this.#replicated?.close()
+  }
+
+  /** Leaves the `dataDir` in a form that earlier releases can open (P5). No data depends on its success. */
+  async #compact(): Promise<void> {
+    const [disk, storage] = [this.#snapshotDisk, this.#storage]
+    if (!this.#isLoaded || disk === undefined || storage?.barEarlierReleases === undefined) return
+    const text = `${storage.dataDir} was not fully compacted. Nothing is lost, but run "skein compact" on it before you start a release before 0.4.0`
+    try {
+      if (!(await disk.compactAll(SNAPSHOT_LIMITS.closingMs))) this.#runtime.logger.warn({}, text)
+    } catch (err) {
+      this.#runtime.logger.warn({ err }, text)
+    }
   }
 
   /** Waits for a closing step that uses the `dataDir`, unless its disk hangs. */
@@ -180,7 +200,13 @@ export class Services {
     const { disk, snapshots, arbiter, downing, acceptOlderSnapshots } = resources
     // Safety: an arbiter grants leases without a quorum of members, so their disks could all be stale.
     if (disk === undefined || snapshots !== undefined || arbiter !== undefined) return undefined
-    this.#snapshotDisk = disk.openSnapshots(this.#reportFault)
+    this.#snapshotDisk = new LoggedBackend({
+      files: disk.openSnapshots(this.#reportFault),
+      storage: disk.storage,
+      clock: this.#runtime.clock,
+      onFault: this.#reportFault,
+      compactBytesMin: resources.compactBytesMin,
+    })
     return replicatedSnapshots(this.#runtime, this.directory, {
       disk: this.#snapshotDisk,
       storage: disk.storage,

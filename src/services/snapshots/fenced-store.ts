@@ -5,6 +5,8 @@ import { SkeinError } from '../../errors.js'
 import { integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { evictOldest } from './cache-limit.js'
+import { ChangeBacklog } from './changes/backlog.js'
+import type { Checkpoint, UnitClaim } from './changes/checkpoint.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type {
   ClaimMeta,
@@ -100,18 +102,22 @@ export class FencedStore implements SnapshotStore {
 
   /**
    * Restores the state. It reads the record again, because the previous owner could write until the claim.
+   * `lost` is the version that an earlier attempt could not read.
    */
-  async #begin(unit: string, claim: ClaimMeta, takeover: Takeover): Promise<SnapshotClaim> {
+  async #begin(unit: string, claim: ClaimMeta, takeover: Takeover, lost?: number): Promise<SnapshotClaim> {
     const record = await takeover.look(unit, true)
     if (!this.#mayRestore(unit, record)) throw olderOnly(unit, record)
     const { snapshots } = record
     const current = { ...claim, ...historyOf(record) }
     for (const [i, mark] of snapshots.entries()) {
       const bytes = await this.#backend.read(unit, mark, true)
+      // The newest versions may share a damaged part. Their disks then list the older ones that are intact.
+      if (bytes === undefined && i > 0 && lost === undefined)
+        return this.#begin(unit, claim, takeover, snapshots[0]?.version)
       if (bytes === undefined) continue
       for (const other of conflictsOf(snapshots.slice(i)))
         this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
-      const damaged = i === 0 ? undefined : snapshots[0]?.version
+      const damaged = lost ?? (i === 0 ? undefined : snapshots[0]?.version)
       const [snapshot, versions] = [
         snapshotOf(unit, mark, bytes),
         this.#versionsOf(unit, claim, record, mark),
@@ -122,7 +128,7 @@ export class FencedStore implements SnapshotStore {
       return held
     }
     const versions = this.#versionsOf(unit, claim, record)
-    return new FencedClaim(this.#backend, unit, current, versions, undefined, snapshots[0]?.version)
+    return new FencedClaim(this.#backend, unit, current, versions, undefined, lost ?? snapshots[0]?.version)
   }
 
   /**
@@ -143,13 +149,14 @@ export class FencedStore implements SnapshotStore {
   }
 }
 
-class FencedClaim implements SnapshotClaim {
+class FencedClaim implements UnitClaim {
   readonly snapshot: Snapshot | undefined
   readonly damaged: number | undefined
   readonly #backend: SnapshotBackend
   readonly #unit: string
   readonly #origins: readonly Origin[] | undefined
   readonly #versions: Versions
+  readonly #backlog = new ChangeBacklog()
   #claim: ClaimMeta
   #isBusy = false
 
@@ -178,23 +185,50 @@ class FencedClaim implements SnapshotClaim {
 
   save(bytes: Uint8Array): Promise<number> {
     return this.#alone(async () => {
-      checkLength(bytes.length, 'bytes.length')
-      // Never reuse a version, because a failed save may have left data behind.
-      this.#versions.version += 1
-      const mark: SnapshotMeta = {
-        ...this.#claim,
-        version: this.#versions.version,
-        savedAtMs: Date.now(),
-        origins: this.#origins,
-        branch: this.#backend.branchAfter?.(this.restored),
-      }
+      const mark = this.#nextMark(bytes.length)
       this.#refuseIf(await this.#backend.write(this.#unit, mark, bytes))
       return mark.version
     })
   }
 
+  saveChange(take: () => Checkpoint): Promise<number> {
+    return this.#alone(async () => {
+      const [backend, unit, checkpoint] = [this.#backend, this.#unit, take()]
+      // Safety: this checkpoint is refused below, so the next change would have no base.
+      if (checkpoint.size > SNAPSHOT_LIMITS.snapshotBytesMax) this.#backlog.clear()
+      const mark = this.#nextMark(checkpoint.size)
+      const written =
+        backend.update?.(unit, mark, this.#backlog.add(mark.version, checkpoint)) ??
+        backend.write(unit, mark, await checkpoint.bytes())
+      this.#refuseIf(await written)
+      return mark.version
+    })
+  }
+
+  barsEarlierReleases(): boolean {
+    return this.#backend.barsEarlierReleases?.(this.#unit) === true
+  }
+
+  #nextMark(size: number): SnapshotMeta {
+    checkLength(size, 'bytes.length')
+    // Never reuse a version, because a failed save may have left data behind.
+    this.#versions.version += 1
+    const { fence, owner, from, discarded } = this.#claim
+    return {
+      fence,
+      owner,
+      from,
+      discarded,
+      version: this.#versions.version,
+      savedAtMs: Date.now(),
+      origins: this.#origins,
+      branch: this.#backend.branchAfter?.(this.restored),
+    }
+  }
+
   discard(): Promise<void> {
     return this.#alone(async () => {
+      this.#backlog.clear()
       const { fence, owner } = this.#claim
       // A failed discard may also leave its tombstone behind, so later saves carry it in any case.
       this.#claim = { ...this.#claim, discarded: { fence, owner, version: this.#versions.version } }

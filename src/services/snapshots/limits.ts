@@ -12,6 +12,29 @@ export const SNAPSHOT_LIMITS = {
   originsMax: 4,
   /** The header of a snapshot file. */
   headerBytesMax: 4096,
+  /** A change above the first size is saved as a full snapshot if it exceeds half the state, or the second size. */
+  smallChangeBytes: 64 * 1024,
+  changeBytesMax: 8 * 1024 * 1024,
+  /** The recent changes that an owner keeps per unit. They never exceed the size of its state. */
+  backlogBytesMax: 1024 * 1024,
+  backlogChangesMax: 1024,
+  /** The change records in one write or message. A larger record goes alone. */
+  groupBytesMax: 1024 * 1024,
+  groupRecordsMax: 256,
+  /** A larger group is sent as a stream. This is below the lowest `messageBytesMax`. */
+  requestBytesMax: 60 * 1024,
+  /** Failed appends that a disk remembers for deletion. */
+  failedRecordsMax: 65_536,
+  /** A unit's changes are compacted once they exceed both its state and this size. */
+  compactBytesMin: 256 * 1024,
+  /** At this multiple of that size, only a full snapshot is accepted. */
+  logFactorMax: 4,
+  /** A closing node compacts this many units at a time, and starts no compaction after this time. */
+  closingUnits: 4,
+  closingMs: 10_000,
+  /** How much of a shard is encoded or decoded in one event loop turn. */
+  sliceEntries: 2048,
+  sliceBytes: 2 * 1024 * 1024,
   /** Attempts to claim a unit while other nodes win the race. */
   claimAttemptsMax: 16,
   /** Compare-and-swap attempts on a unit's record in a shared store. */

@@ -5,6 +5,7 @@
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import { isSkeinError } from '../../errors.js'
 import { type OnFault, reasonOf } from '../storage/faults.js'
+import { wrapWrites } from './changes/checkpoint.js'
 import type { SnapshotClaim, SnapshotStore } from './snapshot-store.js'
 
 /** Faults name the option instead of a file. */
@@ -47,22 +48,17 @@ export class StoreMonitor {
   }
 
   #watch(unit: string, claim: SnapshotClaim): SnapshotClaim {
-    const { fence, snapshot, damaged } = claim
+    const { snapshot, damaged } = claim
     if (damaged !== undefined) {
       const from =
         snapshot === undefined ? 'starts without state' : `resumes from snapshot ${snapshot.version}`
       this.#report(`snapshot ${damaged} of unit ${unit} is damaged; the unit ${from}`)
     }
-    return {
-      fence,
-      snapshot,
-      save: (bytes) => this.#monitor(unit, claim.save(bytes)),
-      discard: () => claim.discard(),
-    }
+    return { ...wrapWrites(claim, (save) => this.#monitor(unit, save())), discard: () => claim.discard() }
   }
 
   /** Reports the first failure, and no other until all failing units have saved again. */
-  async #monitor(unit: string, save: Promise<number>): Promise<number> {
+  async #monitor<T>(unit: string, save: Promise<T>): Promise<T> {
     try {
       const version = await save
       this.#failing.delete(unit)

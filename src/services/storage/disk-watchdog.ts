@@ -6,7 +6,7 @@ import { SkeinError } from '../../errors.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { OnFault } from './faults.js'
 import { STORAGE_LIMITS } from './limits.js'
-import { type Register, registerIn, type Storage, type StoragePart } from './storage.js'
+import { getAll, type Register, registerIn, type Storage, type StoragePart } from './storage.js'
 
 /** Time is counted in ticks, so a blocked event loop or a process pause counts as one at most. */
 const TICK_MS = 500
@@ -54,7 +54,7 @@ export class DiskWatchdog {
     if (this.#fault !== undefined) return Promise.reject(this.#error())
     return new Promise((resolve, reject) => {
       const task = start()
-      const pending = { ...call, reject }
+      const pending = { reject, ...call }
       this.#pending.add(pending)
       if (call.isWrite) this.#pendingWrites += 1
       this.#timer ??= this.#clock.schedule(TICK_MS, this.#tick)
@@ -109,13 +109,17 @@ export class DiskWatchdog {
   }
 }
 
-/** Bounds the writes of a storage. Its reads are not watched, because services read only when they load. */
+/** Bounds the writes of a storage. Of its reads, only `getMany` is watched: services use the others when they load. */
 export function watchedStorage(storage: Storage, watchdog: DiskWatchdog): Storage {
   const parts = new Map<string, StoragePart>()
   const watchedPart = (part: StoragePart): StoragePart => ({
     get: (key) => part.get(key),
+    getMany: (keys) => watchdog.run({ isWrite: false, isLong: true }, () => getAll(part, keys)),
     entries: (from) => part.entries(from),
-    write: (changes) => watchdog.run({ isWrite: true }, () => part.write(changes)),
+    write: (changes) => {
+      const bytes = changes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
+      return watchdog.run({ isWrite: true, bytes }, () => part.write(changes))
+    },
   })
   const watchedRegister = (register: Register): Register => ({
     read: () => register.read(),
@@ -131,6 +135,9 @@ export function watchedStorage(storage: Storage, watchdog: DiskWatchdog): Storag
       return parts.get(name)!
     },
     register: (name) => watchedRegister(registerIn(storage, name)),
+    barEarlierReleases:
+      storage.barEarlierReleases &&
+      ((isBarred) => watchdog.run({ isWrite: true }, () => storage.barEarlierReleases!(isBarred))),
     close: () => watchdog.close(storage.close()),
   }
 }

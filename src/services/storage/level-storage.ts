@@ -8,6 +8,7 @@ import type { Database, Operation } from './database.js'
 import { type OnFault, reasonOf, storageError, WriteMonitor } from './faults.js'
 import { STORAGE_LIMITS } from './limits.js'
 import { RegisterFile } from './register-file.js'
+import { setBarrier } from './release-barrier.js'
 import type { Change, Register, Storage, StoragePart } from './storage.js'
 
 interface Write {
@@ -54,11 +55,21 @@ export class LevelStorage implements Storage {
     const prefix = `${text(STORAGE_LIMITS.partNameBytesMax)(name, 'name')}\0`
     const part: StoragePart = {
       get: (key) => this.#get(prefix + checkKey(key)),
+      getMany: (keys) => this.#getMany(keys.map((key) => prefix + checkKey(key))),
       entries: (from = '') => this.#entries(prefix, from),
       write: async (changes) => this.#write(changes.map((change) => operationOf(prefix, change))),
     }
     this.#parts.set(name, part)
     return part
+  }
+
+  async barEarlierReleases(isBarred: boolean): Promise<void> {
+    this.#refuseIfClosed()
+    try {
+      await this.#writes.over(() => setBarrier(join(this.dataDir, 'store'), isBarred))
+    } catch (error) {
+      throw storageError(`${this.dataDir} cannot be written; its earlier data is intact`, error)
+    }
   }
 
   close(): Promise<void> {
@@ -86,6 +97,14 @@ export class LevelStorage implements Storage {
       throw storageError(`${this.dataDir} cannot be read`, error)
     })
     return sealed && this.#opened(key, sealed)
+  }
+
+  async #getMany(keys: string[]): Promise<readonly (Uint8Array | undefined)[]> {
+    this.#refuseIfClosed()
+    const values = await this.#database.level.getMany(keys, { fillCache: false }).catch((error: unknown) => {
+      throw storageError(`${this.dataDir} cannot be read`, error)
+    })
+    return values.map((sealed, i) => sealed && this.#opened(keys[i]!, sealed))
   }
 
   async *#entries(prefix: string, from: string): AsyncGenerator<readonly [string, Uint8Array]> {

@@ -13,6 +13,7 @@ import { type LoggedWrite, readBatch } from './level-batch.js'
 import { readLog, withoutTornEnd } from './level-log.js'
 import { type LiveFiles, liveFilesOf } from './level-manifest.js'
 import { type Entry, readTable } from './level-table.js'
+import { BARRIER, setBarrier } from './release-barrier.js'
 
 const LOG = /^\d+\.log$/
 const TABLE = /^\d+\.(ldb|sst)$/
@@ -33,7 +34,10 @@ export async function recover(
   if (names === undefined && (await namesIn(rescued)) !== undefined) return rename(rescued, path)
   await rm(rescued, { recursive: true, force: true })
   if (names === undefined) return
-  const { files, fault } = await check(path, names)
+  const { files, fault } = await check(
+    path,
+    names.filter((name) => name !== BARRIER),
+  )
   if (fault === undefined) return
   const operations = await readAll(path, files)
   const level = await open(rescued)
@@ -42,6 +46,7 @@ export async function recover(
   } finally {
     await level.close()
   }
+  if (names.includes(BARRIER)) await setBarrier(rescued, true)
   const setAside = `${path}.damaged-${new Date().toISOString().replaceAll(':', '')}`
   await rename(path, setAside)
   await rename(rescued, path)

@@ -8,6 +8,8 @@ export interface Storage {
   part(name: string): StoragePart
   /** A value in a preallocated file of this name. */
   register?(name: string): Register
+  /** Sets whether releases before 0.4.0 refuse to open the folder. Storage in memory omits it. */
+  readonly barEarlierReleases?: ((isBarred: boolean) => Promise<void>) | undefined
   /** Waits for pending writes. Never rejects. */
   close(): Promise<void>
 }
@@ -20,10 +22,19 @@ export interface Change {
 
 export interface StoragePart {
   get(key: string): Promise<Uint8Array | undefined>
+  /** Faster than a `get` for each key. Use `getAll`. */
+  getMany?(keys: readonly string[]): Promise<readonly (Uint8Array | undefined)[]>
   /** Iterates in the byte order of the keys, starting at `from`. */
   entries(from?: string): AsyncIterable<readonly [key: string, value: Uint8Array]>
   /** Writes atomically, and resolves once the data is synced. Rejects with `ERR_SKEIN_STORAGE`. */
   write(changes: readonly Change[]): Promise<void>
+}
+
+export function getAll(
+  part: StoragePart,
+  keys: readonly string[],
+): Promise<readonly (Uint8Array | undefined)[]> {
+  return part.getMany?.(keys) ?? Promise.all(keys.map((key) => part.get(key)))
 }
 
 /** One durable value. `read` is called first, and calls do not overlap. */

@@ -14,6 +14,7 @@ import { OneTimer, type ShellClock } from '../../time/clock.js'
 import type { Authority } from '../authority/authority.js'
 import { WorkPermit } from '../authority/permit.js'
 import type { DirectoryRecord, RankedDirectory } from '../directory/directory.js'
+import { wrapWrites } from '../snapshots/changes/checkpoint.js'
 import type { Snapshot, SnapshotClaim, SnapshotStore } from '../snapshots/snapshot-store.js'
 import { termOf } from './allocation/fencing-token.js'
 import { AllocationMachine } from './allocation/machine.js'
@@ -542,14 +543,7 @@ export class UnitService {
     const { nodeId, uid } = this.#self
     await this.#permit.require(unit, isOver)
     const claim = await this.#parts.snapshots?.claim(unit, { nodeId, uid }, fence)
-    return (
-      claim && {
-        fence: claim.fence,
-        snapshot: claim.snapshot,
-        save: (bytes) => this.#permit.guard(unit, () => claim.save(bytes), isOver),
-        discard: () => this.#permit.guard(unit, () => claim.discard(), isOver),
-      }
-    )
+    return claim && wrapWrites(claim, (write) => this.#permit.guard(unit, write, isOver))
   }
 
   /** Completes the withdrawal of groups whose units have all stopped. */

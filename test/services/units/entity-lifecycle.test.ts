@@ -26,6 +26,7 @@ import { withTimeout } from '../../../src/time/with-timeout.js'
 import { entityHead } from './heads.js'
 import { failure, gate, lower, outcome, ScriptedNode, settled } from './scripted-node.js'
 import { working } from './scripted-service.js'
+import { statesIn } from './shard.js'
 
 const boom = new Error('boom')
 const fail = () => Promise.reject(boom)
@@ -157,9 +158,7 @@ describe('entities', () => {
     const saved = shard.save()
     expect(await outcome(tell())).toBe('pending')
     state.open(ONE)
-    expect([await saved, snapshot.mock.calls.length, new EntityStates(store.kept[0]).of('x')?.[0]]).toEqual([
-      1, 1, 1,
-    ])
+    expect([await saved, snapshot.mock.calls.length, statesIn(store.kept[0]).of('x')?.[0]]).toEqual([1, 1, 1])
   })
 
   test('have names of up to 256 bytes', async () => {
@@ -226,7 +225,7 @@ describe('a list of entities', () => {
 
 describe('the states of entities', () => {
   test('change their revision exactly when they change', () => {
-    const states = new EntityStates(undefined)
+    const states = new EntityStates()
     const steps = [
       ['wake', ONE, true],
       ['wake', ONE, false],
@@ -249,14 +248,14 @@ describe('the states of entities', () => {
     expect([states.of('x'), states.restingCount]).toEqual([Uint8Array.of(2), 0])
   })
 
-  test('are copied when they are recorded', () => {
-    const [states, bytes] = [new EntityStates(undefined), Uint8Array.of(7)]
+  test('are copied when they are recorded', async () => {
+    const [states, bytes] = [new EntityStates(), Uint8Array.of(7)]
     states.wake('none')
     states.tell('empty', Uint8Array.of())
     states.tell('é', bytes)
     for (const id of 'xy') states.rest(id, bytes)
     bytes.fill(0)
-    const read = new EntityStates(states.bytes())
+    const read = statesIn(await states.checkpoint().bytes())
     expect([...read.running].map((id) => read.of(id)?.join())).toEqual([undefined, '', '7'])
     expect([...read.resting].map((id) => id + read.of(id)?.join())).toEqual(['x7', 'y7'])
   })

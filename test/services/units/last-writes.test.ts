@@ -12,6 +12,7 @@ import type { UnitContext } from '../../../src/services/units/unit.js'
 import { entityHead } from './heads.js'
 import { failure, gate, lower, outcome, settled } from './scripted-node.js'
 import { working } from './scripted-service.js'
+import { statesIn } from './shard.js'
 
 const ONE = Uint8Array.of(1)
 const nothing = () => {}
@@ -19,7 +20,7 @@ const KEPT = { create: () => 0, restore: () => 0, snapshot: () => ONE }
 
 async function carts(factory: EntityFactory, kept?: EntityStates) {
   const made = working('a')
-  if (kept !== undefined) made.store.kept.push(kept.bytes())
+  if (kept !== undefined) made.store.kept.push(await kept.checkpoint().bytes())
   const group = sharded(made.work, {} as UnitSender, 'carts', {
     factory,
     shards: 1,
@@ -56,7 +57,7 @@ describe('an entity', () => {
       const isAnswered = (await outcome(answer)) === undefined
       write.open()
       await closed
-      expect(isAnswered).toBe(new EntityStates(store.kept.at(-1)).of('x') !== undefined)
+      expect(isAnswered).toBe(statesIn(store.kept.at(-1)).of('x') !== undefined)
     },
   )
 
@@ -66,11 +67,11 @@ describe('an entity', () => {
     await node.pass(59_999)
     expect(store.kept).toEqual([])
     await node.pass(1)
-    expect([...new EntityStates(store.kept[0]).running]).toEqual(['x'])
+    expect([...statesIn(store.kept[0]).running]).toEqual(['x'])
   })
 
   test("that ran before is restored with the shard's context before the shard has started", async () => {
-    const [kept, made] = [new EntityStates(undefined), gate<Entity>()]
+    const [kept, made] = [new EntityStates(), gate<Entity>()]
     kept.wake('x')
     const factory = vi.fn<EntityFactory>(() => made.passed)
     const { group, shard, fences } = await carts(factory, kept)

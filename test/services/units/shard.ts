@@ -3,8 +3,10 @@ import { framed } from '../../../src/services/topics/framed.js'
 import { shardQuery } from '../../../src/services/units/delivery/protocol.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import type { Entity, EntityFactory } from '../../../src/services/units/sharding/entity.js'
+import { EntityStates } from '../../../src/services/units/sharding/entity-states.js'
 import { Entities } from '../../../src/services/units/sharding/shard.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
+import { atOnce } from '../../../src/time/slices.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import { entityHead } from './heads.js'
 
@@ -28,7 +30,7 @@ export function shard(
     return version
   }
   const writer = new StateWriter({ fence: 1, snapshot: undefined, save, discard: async () => {} })
-  const entities = new Entities(factory, context, kept, {
+  const entities = new Entities(factory, context, statesIn(kept), {
     clock,
     saveState: (state) => writer.save(state),
     intervalMs: INTERVAL_MS,
@@ -52,6 +54,12 @@ export function shard(
     return JSON.parse(Buffer.from(answer!).toString())
   }
   return { entities, clock, control, failures, ask, add, keep, list, written: () => written }
+}
+
+export function statesIn(snapshot: Uint8Array | undefined): EntityStates {
+  const states = new EntityStates()
+  if (snapshot !== undefined) atOnce(states.load(snapshot))
+  return states
 }
 
 /** Counts its messages. */

@@ -1,5 +1,6 @@
 /** Batching of concurrent saves. */
 import { expect, test } from 'vitest'
+import { wholeCheckpoint } from '../../../src/services/snapshots/changes/checkpoint.js'
 import type { SnapshotClaim } from '../../../src/services/snapshots/snapshot-store.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 
@@ -21,7 +22,7 @@ function storeOf() {
 
 /** One state that changes, as that of a shard does. */
 function stateOf() {
-  const state = { revision: 0, bytes: () => Buffer.from(`${state.revision}`) }
+  const state = { revision: 0, checkpoint: () => wholeCheckpoint(Buffer.from(`${state.revision}`)) }
   return state
 }
 

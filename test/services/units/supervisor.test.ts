@@ -1,6 +1,7 @@
 /** How the supervisor stops and restarts a unit. */
 import { describe, expect, test, vi } from 'vitest'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
+import { wholeCheckpoint } from '../../../src/services/snapshots/changes/checkpoint.js'
 import { type UnitPorts, UnitSupervisor } from '../../../src/services/units/lifecycle/supervisor.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { RunningUnit, UnitContext, UnitProgram } from '../../../src/services/units/unit.js'
@@ -236,7 +237,8 @@ describe('snapshots', () => {
   test('of a self-saving unit stop it when fenced, and are then rejected', async () => {
     const start = vi.fn<UnitProgram['start']>(() => ({}))
     const { disk, supervisor } = await live(start)
-    const keep = () => start.mock.calls[0]![2]!({ revision: 1, bytes: snapshot })
+    const keep = () =>
+      start.mock.calls[0]![2]!({ revision: 1, checkpoint: () => wholeCheckpoint(snapshot()) })
     vi.spyOn(disk, 'save').mockRejectedValueOnce(failure('ERR_SKEIN_FENCED'))
     await expect(keep()).rejects.toThrow()
     expect(supervisor.isRunning).toBe(false)

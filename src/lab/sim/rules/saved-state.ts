@@ -47,7 +47,7 @@ export class KeptStateGoesOn implements ServiceRule {
     const marksAt = (nodeIds: readonly string[]) =>
       processes
         .filter(({ member }) => nodeIds.includes(member.node.nodeId))
-        .flatMap(({ disk }) => disk.snapshots.get(unit) ?? [])
+        .flatMap(({ disk }) => disk.versionsOf(unit))
     return processes
       .flatMap(({ missingSnapshots }) => missingSnapshots.get(unit) ?? [])
       .some(({ at, last }) =>
@@ -105,7 +105,7 @@ export class KeptStateGoesOn implements ServiceRule {
     const disks = new Set(
       sim.running.filter((one) => this.isThere(one, node)).map(({ uid }) => byUid.get(uid)?.disk),
     )
-    const stored = [...disks].flatMap((disk) => disk?.snapshots.get(unit) ?? [])
+    const stored = [...disks].flatMap((disk) => disk?.versionsOf(unit) ?? [])
     if (stored.some(({ bytes }) => (stepsIn(bytes, runs).get(earlier) ?? 0) >= earlier.savedSteps))
       return false
     const members = (this.membersAtSave.get(earlier) ?? [])

@@ -5,6 +5,10 @@
 import { SkeinError } from '../../../errors.js'
 import { decodeState } from '../../../services/authority/codec.js'
 import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
+import { chainsOf, metaOf } from '../../../services/snapshots/changes/chains.js'
+import { CHANGES_PART } from '../../../services/snapshots/changes/change-log.js'
+import { applyChanges } from '../../../services/snapshots/format/change.js'
+import { RecordReader } from '../../../services/snapshots/format/change-record.js'
 import type {
   ClaimMeta,
   LocalBackend,
@@ -20,6 +24,7 @@ import {
 } from '../../../services/snapshots/model/order.js'
 import { UnitQueue } from '../../../services/snapshots/unit-queue.js'
 import type { Register, Storage, StoragePart } from '../../../services/storage/storage.js'
+import { atOnce } from '../../../time/slices.js'
 
 interface Stored {
   readonly mark: SnapshotMeta
@@ -36,6 +41,25 @@ export class SimulatedDisk {
   readonly parts = new Map<string, Map<string, Uint8Array>>()
   /** For the rules: each authority record that was synced here, or that a volatile voter was seen with. */
   readonly votes: { readonly record: AuthorityRecord; readonly atMs: number }[] = []
+
+  /** For the rules: the unit's full snapshots, and the latest version that the log adds to each. */
+  versionsOf(unit: string): readonly Stored[] {
+    const files = this.snapshots.get(unit) ?? []
+    const reader = new RecordReader()
+    const links = [...(this.parts.get(CHANGES_PART)?.values() ?? [])]
+      .map((bytes, sequence) => ({ ...reader.read(bytes)!, sequence, bytes: bytes.length }))
+      .filter(({ header }) => header.unit === unit)
+    const { chains } = chainsOf(
+      files.map(({ mark }) => mark),
+      links,
+    )
+    return chains.flatMap(({ root, links }) => {
+      const [file, last] = [files.find(({ mark }) => mark === root)!, links.at(-1)]
+      if (last === undefined) return file
+      const changes = links.map(({ change }) => change)
+      return [{ mark: metaOf(last), bytes: atOnce(applyChanges(file.bytes, changes)) }, file]
+    })
+  }
 
   noteVote(record: AuthorityRecord | undefined, atMs: number): void {
     if (record !== undefined && record !== this.votes.at(-1)?.record) this.votes.push({ record, atMs })

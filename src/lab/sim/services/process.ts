@@ -23,6 +23,8 @@ import { UnitRun } from './unit-run.js'
 
 const START_MS = 50
 const SYNC_MS = 10
+/** About two change records, so that faults meet compactions. */
+const COMPACT_BYTES = 600
 /** The share of writes that find the disk full, and the longest time that it stays so. */
 const FULL = { share: 0.001, forMs: 15_000 }
 
@@ -75,6 +77,7 @@ export class SimProcess {
           : { storage: this.open, openSnapshots: () => this.open },
       snapshots: undefined,
       acceptOlderSnapshots: false,
+      compactBytesMin: COMPACT_BYTES,
       arbiter: all.arbiter?.connect(() => this.sleep(all.plan.settings.latencyMaxMs)),
       failoverAfterMs: (usesLeases(all.plan) && all.plan.settings.failoverAfterMs) || undefined,
       onCommitted: (record) => all.notify((rule) => rule.committed?.(this, record)),

@@ -2,7 +2,10 @@
  * One run of a simulated unit, from its start to its stop. It counts steps, saves them, and sometimes fails.
  */
 import { isSkeinError } from '../../../errors.js'
+import { readTable } from '../../../services/snapshots/format/entity-table.js'
+import { EntityStates } from '../../../services/units/sharding/entity-states.js'
 import type { RunningUnit, SaveState, UnitContext } from '../../../services/units/unit.js'
+import { atOnce } from '../../../time/slices.js'
 import type { SimNode } from '../sim-node.js'
 import { isAwake } from '../truth.js'
 import type { SimProcess } from './process.js'
@@ -15,6 +18,9 @@ const FAILING = 0.03
 /** The share of runs that never change their state, and the longest wait before a failed save is repeated. */
 const UNCHANGING = 0.4
 const RETRY_MS = 1000
+/** The state has an entity for each of this many recent steps, so a missed change shows in later versions. */
+const STEPS_KEPT = 8
+const HEAD = 'head'
 
 export class UnitRun {
   readonly unit: string
@@ -33,6 +39,7 @@ export class UnitRun {
   /** The lease under which it started has ended. A later lease does not cover it. */
   isRevoked = false
   private steps = 0
+  private readonly states = new EntityStates()
   private readonly number: number
 
   constructor(
@@ -48,6 +55,7 @@ export class UnitRun {
     this.restored = snapshot === undefined ? new Map() : stepsIn(snapshot, runs)
     this.history = process.authority.history
     this.number = runs.push(this) - 1
+    this.states.tell(HEAD, Buffer.from(`${this.number} 0`))
   }
 
   get owner(): string {
@@ -89,11 +97,19 @@ export class UnitRun {
     for (;;) {
       await process.sleep(this.unsavedSinceMs === undefined ? STEP_MS : RETRY_MS, context.signal)
       await context.ready()
-      if (!isUnchanging) this.steps += 1
+      if (!isUnchanging) this.step()
       all.notify((rule) => rule.acted?.(this))
       if (all.chance(FAILING)) throw new Error('a step has failed')
       await this.saveNow()
     }
+  }
+
+  private step(): void {
+    const { states, number } = this
+    const steps = ++this.steps
+    states.tell(HEAD, Buffer.from(`${number} ${steps}`))
+    states.rest(`${steps}`, Buffer.from(`step ${steps} of run ${number}`.padEnd(64)))
+    states.rest(`${steps - STEPS_KEPT}`, undefined)
   }
 
   private async saveNow(): Promise<void> {
@@ -112,9 +128,9 @@ export class UnitRun {
   }
 
   private async save(): Promise<number | undefined> {
-    const { keep, steps, number } = this
+    const { keep, steps, states } = this
     if (keep === undefined) return undefined
-    const version = await keep({ revision: steps, bytes: () => Buffer.from(`${number} ${steps}`) })
+    const version = await keep({ revision: steps, checkpoint: () => states.checkpoint() })
     if (steps > this.savedSteps) {
       this.savedSteps = steps
       this.process.all.notify((rule) => rule.saved?.(this))
@@ -125,7 +141,17 @@ export class UnitRun {
 
 /** Decodes a snapshot into the number of steps of each run. */
 export function stepsIn(snapshot: Uint8Array, runs: readonly UnitRun[]): ReadonlyMap<UnitRun, number> {
-  const [number, steps] = Buffer.from(snapshot).toString().split(' ').map(Number) as [number, number]
+  const entries = atOnce(readTable(snapshot))
+  const [number, steps] = Buffer.from(entries.get(HEAD)?.state ?? [])
+    .toString()
+    .split(' ')
+    .map(Number) as [number, number]
+  const recent = Array.from({ length: Math.min(steps, STEPS_KEPT) }, (_, i) => `${steps - i}`)
+  // A TypeError in a unit fails the simulation.
+  if (entries.size !== 1 + recent.length || !recent.every((id) => entries.get(id)?.isResting))
+    throw new TypeError(
+      `the state of run ${number} after ${steps} steps has the entities ${[...entries.keys()]}`,
+    )
   const writer = runs[number] as UnitRun
   return new Map(writer.restored).set(writer, steps)
 }

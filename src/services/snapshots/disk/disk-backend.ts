@@ -178,6 +178,10 @@ export class DiskBackend implements LocalBackend {
     })
   }
 
+  syncFiles(unit: string): Promise<void> {
+    return this.#enqueue(unit, 'cannot be synced', (folder) => orMissing(syncFolder(folder)))
+  }
+
   /** Waits for running operations. */
   async close(): Promise<void> {
     this.#isClosed = true

@@ -26,6 +26,7 @@ export function watchedBackend(disk: LocalBackend, watchdog: DiskWatchdog): Loca
       watchdog.run({ ...WRITE, bytes: bytes.length }, () => disk.write(unit, mark, bytes, header)),
     add: (unit, mark, bytes) =>
       watchdog.run({ ...WRITE, bytes: bytes.length }, () => disk.add(unit, mark, bytes)),
+    syncFiles: (unit) => watchdog.run(READ, async () => disk.syncFiles?.(unit)),
     close: () => watchdog.close(disk.close()),
   }
 }

@@ -70,6 +70,23 @@ export interface Missing extends SnapshotPosition {
   readonly at: readonly string[]
 }
 
+/** A new version of a unit's state. */
+export interface Update {
+  /** The approximate size of `bytes()`. */
+  readonly size: number
+  /** The change since that version of the same claim, if it is known. */
+  since(base: number): Uint8Array | undefined
+  bytes(): Promise<Uint8Array>
+}
+
+/** A disk's answer to a change. Without either field, the disk has that version or a later one. */
+export interface Appended {
+  /** The claim that has fenced the writer. */
+  readonly later?: ClaimMeta | undefined
+  /** The disk needs the change since this version. 0 asks for the full state. */
+  readonly has?: number | undefined
+}
+
 /** Methods reject with `ERR_SKEIN_STORAGE` if a read or write fails. */
 export interface SnapshotBackend {
   /** True if only current members can claim, so that no replaced incarnation can. */
@@ -89,6 +106,10 @@ export interface SnapshotBackend {
   claim(unit: string, claim: ClaimMeta, isCounted?: boolean): Promise<ClaimMeta>
   /** Writes a snapshot. Resolves with undefined, or with the later claim that has fenced the writer. */
   write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined>
+  /** Like `write`, but stores only a change where it can. */
+  update?(unit: string, mark: SnapshotMeta, update: Update): Promise<ClaimMeta | undefined>
+  /** See `UnitClaim`. */
+  barsEarlierReleases?(unit: string): boolean
   /** Returns undefined if it is missing or damaged. With `isToClaim`, may reject to prevent a fallback. */
   read(unit: string, mark: SnapshotMeta, isToClaim?: boolean): Promise<Uint8Array | undefined>
   /** Deletes all snapshots, but retains the claim and its tombstone. Resolves like `write`. */
@@ -114,6 +135,10 @@ export interface LocalBackend extends SnapshotBackend {
     bytes: Uint8Array,
     header?: Uint8Array,
   ): Promise<ClaimMeta | undefined>
+  /** Stores a change record. A disk without it accepts only full snapshots. */
+  append?(record: Uint8Array): Promise<Appended>
+  /** Makes all that `look` has found durable. An interrupted write can leave a file whose name is not. */
+  syncFiles?(unit: string): Promise<void>
   /** Initialises early, to speed up the first claim. Never rejects. */
   prepare?(): Promise<void>
   /** The units that have a snapshot here. */

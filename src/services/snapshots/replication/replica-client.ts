@@ -6,10 +6,12 @@ import { memberByUid } from '../../../core/model/member-index.js'
 import type { Member, MemberStatus } from '../../../core/model/model.js'
 import { isSkeinError, type SkeinError } from '../../../errors.js'
 import type { Stamp } from '../../authority/protocol/record.js'
-import { isSnapshotMeta, readRecord } from '../format/metadata.js'
+import { RecordGroups } from '../changes/record-groups.js'
+import { encodeBatch } from '../format/change-record.js'
+import { isClaim, isSnapshotMeta, readRecord } from '../format/metadata.js'
 import { readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { SnapshotMeta, UnitRecord } from '../model/backend.js'
+import type { Appended, SnapshotMeta, UnitRecord } from '../model/backend.js'
 import {
   collect,
   decodeReply,
@@ -37,6 +39,9 @@ export class ReplicaClient {
   readonly #diskless = new Set<string>()
   /** Incarnations that have answered the last snapshot with an error. */
   readonly #refusing = new Set<string>()
+  /** Incarnations that accept no changes, such as those of earlier releases. */
+  readonly #fullOnly = new Set<Uid>()
+  readonly #groups = new Map<Uid, RecordGroups<Appended | undefined>>()
   /** The pending requests, with their targets. */
   readonly #calls = new Map<AbortController, Uid>()
 
@@ -47,6 +52,8 @@ export class ReplicaClient {
     cluster.on('memberRemoved', ({ member: { uid } }) => {
       this.#diskless.delete(uid)
       this.#refusing.delete(uid)
+      this.#fullOnly.delete(uid)
+      this.#groups.delete(uid)
     })
   }
 
@@ -204,6 +211,38 @@ export class ReplicaClient {
       : (decodeReply(answer) as Verdict | undefined)
   }
 
+  /** Sends a change record, together with the others of this turn. Returns undefined if the member fails. */
+  append({ uid }: Member, record: Uint8Array): Promise<Appended | undefined> {
+    if (this.#fullOnly.has(uid)) return Promise.resolve({ has: 0 })
+    let groups = this.#groups.get(uid)
+    if (groups === undefined) {
+      groups = new RecordGroups(this.#clock.loop, (records) => this.#appendAll(uid, records))
+      if (this.#isReachable(uid)) this.#groups.set(uid, groups)
+    }
+    return groups.add(record)
+  }
+
+  async #appendAll(uid: Uid, records: readonly Uint8Array[]): Promise<readonly (Appended | undefined)[]> {
+    if (!this.#isReachable(uid)) return []
+    const batch = encodeBatch(records)
+    const timeoutMs = timeoutFor(batch.length)
+    try {
+      const reply = decodeReply(
+        await (batch.length > SNAPSHOT_LIMITS.requestBytesMax
+          ? this.#stream(uid, WIRE_TOPICS.appendLarge, [batch], timeoutMs)
+          : this.#request(uid, WIRE_TOPICS.append, batch, timeoutMs)),
+      )
+      if (!Array.isArray(reply) || reply.length !== records.length) return []
+      if (reply.includes(null)) this.#refusing.add(uid)
+      else this.#refusing.delete(uid)
+      return reply.map((one) => (isAppended(one) ? one : undefined))
+    } catch (error) {
+      if (!isRefusal(error, 'ERR_SKEIN_NO_HANDLER')) return []
+      this.#fullOnly.add(uid)
+      return records.map(() => ({ has: 0 }))
+    }
+  }
+
   /** Sends a repair, and returns true if the member has stored it. */
   async copyTo(
     { member, canRepair }: { readonly member: Member; readonly canRepair: boolean },
@@ -253,11 +292,15 @@ export class ReplicaClient {
     topic = WIRE_TOPICS.ask,
     timeoutMs = this.requestTimeoutMs,
   ): Promise<unknown> {
+    return decodeReply(await this.#request(uid, topic, encodeRequest(question), timeoutMs))
+  }
+
+  async #request(uid: Uid, topic: string, bytes: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     const control = new AbortController()
     const options = { timeoutMs, signal: control.signal }
     this.#calls.set(control, uid)
     try {
-      return decodeReply(await this.#cluster.request({ uid }, topic, encodeRequest(question), options))
+      return await this.#cluster.request({ uid }, topic, bytes, options)
     } finally {
       this.#calls.delete(control)
     }
@@ -269,11 +312,21 @@ export class ReplicaClient {
     parts: readonly Uint8Array[],
     timeoutMs: number,
   ): Promise<Buffer | 'refused' | 'failed'> {
+    if (this.#diskless.has(uid)) return Buffer.alloc(0)
+    if (!this.#isReachable(uid)) return 'failed'
+    try {
+      return await this.#stream(uid, topic, parts, timeoutMs)
+    } catch (error) {
+      this.#noteFailure(uid, error)
+      if (this.#diskless.has(uid)) return Buffer.alloc(0)
+      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR') ? 'refused' : 'failed'
+    }
+  }
+
+  async #stream(uid: Uid, topic: string, parts: readonly Uint8Array[], timeoutMs: number): Promise<Buffer> {
     async function* source(): AsyncGenerator<Uint8Array> {
       yield* parts
     }
-    if (this.#diskless.has(uid)) return Buffer.alloc(0)
-    if (!this.#isReachable(uid)) return 'failed'
     const control = new AbortController()
     this.#calls.set(control, uid)
     const timer = this.#clock.schedule(timeoutMs, () => control.abort())
@@ -283,10 +336,6 @@ export class ReplicaClient {
       // Reading the reply reports the same failure.
       stream.sent.catch(() => {})
       return await collect(stream, SNAPSHOT_LIMITS.incomingBytesMax)
-    } catch (error) {
-      this.#noteFailure(uid, error)
-      if (this.#diskless.has(uid)) return Buffer.alloc(0)
-      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR') ? 'refused' : 'failed'
     } finally {
       timer.cancel()
       this.#calls.delete(control)
@@ -306,6 +355,11 @@ export class ReplicaClient {
     if (!isSkeinError(error)) throw error
     if (error.code === 'ERR_SKEIN_NO_HANDLER') this.#diskless.add(uid)
   }
+}
+
+function isAppended(value: Appended | null): value is Appended {
+  if (typeof value !== 'object' || value === null) return false
+  return Number.isSafeInteger(value.has ?? 0) && (value.later === undefined || isClaim(value.later))
 }
 
 function isRefusal(error: unknown, ...codes: readonly SkeinError['code'][]): boolean {

@@ -6,6 +6,7 @@ import { text } from '../../../options/checks.js'
 import { type JsonKeys, jsonKeys } from '../../../wire/json-keys.js'
 import type { Authority } from '../../authority/authority.js'
 import type { Stamp } from '../../authority/protocol/record.js'
+import { decodeBatch } from '../format/change-record.js'
 import {
   bareMeta,
   isClaim,
@@ -18,7 +19,14 @@ import {
 } from '../format/metadata.js'
 import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { ClaimMeta, LocalBackend, SnapshotBackend, SnapshotMeta, UnitRecord } from '../model/backend.js'
+import type {
+  Appended,
+  ClaimMeta,
+  LocalBackend,
+  SnapshotBackend,
+  SnapshotMeta,
+  UnitRecord,
+} from '../model/backend.js'
 import { type AffiliationOf, foreignOwnersIn } from '../model/foreign-snapshots.js'
 import type { HolderIndex } from './holder-index.js'
 
@@ -35,6 +43,12 @@ export const WIRE_TOPICS = {
   /** Like `keep`, for a repair. It is accepted even after a later claim. */
   copy: 'skein:snapshots:copy',
   read: 'skein:snapshots:read',
+  /**
+   * A batch of change records, as a request or a stream. The reply has an `Appended` for each, or null if the
+   * disk has failed. Releases before 0.4.0 do not have it.
+   */
+  append: 'skein:snapshots:append',
+  appendLarge: 'skein:snapshots:append-large',
 }
 
 /** `stamp` names the voters that the sender counts. A member that knows later ones answers false (A4). */
@@ -113,7 +127,7 @@ const REQUEST_KEYS = jsonKeys<Question | IndexQuestion | ReadRequest>({
   mark: ['mark', META_KEYS],
 })
 const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<
-  SnapshotMeta | UnitRecord | WitnessReport | Verdict | Location | UnitSummary
+  SnapshotMeta | UnitRecord | WitnessReport | Appended | Location | UnitSummary
 >({
   ...META_FIELDS,
   ...RECORD_FIELDS,
@@ -126,6 +140,7 @@ const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<
   sources: 'sources',
   required: 'required',
   mayHold: 'mayHold',
+  has: 'has',
   later: ['later', META_KEYS],
 })
 
@@ -151,7 +166,7 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
   cluster.handle(WIRE_TOPICS.ask, async (bytes, { from }) =>
     encodeReply(await answer(parts, from.uid, decodeRequest(bytes))),
   )
-  const taking = (write: (file: Buffer) => Promise<Verdict>): StreamHandler =>
+  const taking = (write: (file: Buffer) => Promise<unknown>): StreamHandler =>
     async function* (incoming) {
       let ownBytes = 0
       try {
@@ -183,6 +198,11 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
       return {}
     }),
   )
+  cluster.handle(WIRE_TOPICS.append, async (batch) => encodeReply(await appendAll(backend, batch)))
+  cluster.handleStream(
+    WIRE_TOPICS.appendLarge,
+    taking((batch) => appendAll(backend, batch)),
+  )
   cluster.handleStream(WIRE_TOPICS.read, async function* (incoming) {
     const { unit, mark } = (decodeRequest(await collect(incoming, SNAPSHOT_LIMITS.headerBytesMax)) ??
       {}) as Partial<ReadRequest>
@@ -192,6 +212,12 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
     yield await snapshotHeader(checkUnit(unit, 'unit'), mark, bytes)
     yield bytes
   })
+}
+
+function appendAll(disk: LocalBackend, batch: Uint8Array): Promise<readonly (Appended | undefined)[]> {
+  const records = decodeBatch(batch)
+  if (records === undefined) throw new Error('the changes arrived damaged')
+  return Promise.all(records.map((record) => disk.append?.(record).catch(nothingFromDisk) ?? { has: 0 }))
 }
 
 /** Serves the index on a member that stores no snapshots, but still counts towards the quorum. */

@@ -13,7 +13,8 @@ export interface ReplicaRound {
   readonly members: readonly Member[]
   /** How many of them should store the snapshot. */
   readonly wanted: number
-  readonly bytes: number
+  /** The size of the data. It grows if a disk asks for the full state. */
+  bytes(): number
   readonly clock: ShellClock
   readonly avoided: AvoidedDisks
   /** Resolves with undefined if the member has not stored it. */
@@ -111,7 +112,7 @@ class ReplicaWrites {
 
   #watch(attempt: Attempt): { cancel(): void } {
     const { clock, bytes, avoided } = this.#round
-    const halfMs = Math.floor((SNAPSHOT_LIMITS.copyLateMs + bytes / SNAPSHOT_LIMITS.copyBytesPerMs) / 2)
+    const halfMs = SNAPSHOT_LIMITS.copyLateMs / 2
     const giveUp = () => {
       attempt.isLate = true
       attempt.isAwaited = false
@@ -120,7 +121,7 @@ class ReplicaWrites {
     }
     // Two timers, so that a blocked event loop on this node does not make the member late.
     return clock.schedule(halfMs, () => {
-      attempt.timer = clock.schedule(halfMs, giveUp)
+      attempt.timer = clock.schedule(halfMs + Math.floor(bytes() / SNAPSHOT_LIMITS.copyBytesPerMs), giveUp)
     })
   }
 }

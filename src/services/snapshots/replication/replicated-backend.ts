@@ -9,7 +9,6 @@ import { isSkeinError, SkeinError } from '../../../errors.js'
 import type { ShellClock } from '../../../time/clock.js'
 import { evictOldest } from '../cache-limit.js'
 import { isClaim, readRecord } from '../format/metadata.js'
-import { snapshotHeader } from '../format/snapshot-file.js'
 import type {
   Branch,
   ClaimMeta,
@@ -20,6 +19,7 @@ import type {
   SnapshotPosition,
   Takeover,
   UnitRecord,
+  Update,
 } from '../model/backend.js'
 import { branchAfter, losingSnapshots } from '../model/branches.js'
 import {
@@ -36,6 +36,7 @@ import { inOrder } from './placement.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { Verdict } from './replica-server.js'
 import { writeReplicas } from './replica-writes.js'
+import { type Disks, type Transfers, UpdateSender } from './update-sender.js'
 import { namesOf, type Scope, type Witnesses, witnessReportOf } from './witnesses.js'
 
 export interface ReplicatedParts {
@@ -70,6 +71,7 @@ export class ReplicatedBackend implements SnapshotBackend {
   readonly #begun = new Map<string, SnapshotPosition>()
   /** The members that answered the lookup. If one is silent during the read, it may still have the data. */
   readonly #foundAmong = new WeakMap<SnapshotMeta, readonly Member[]>()
+  readonly #transfers: Transfers = new Map()
   #counts: CopyCounts = { elsewhere: 0, uncopied: 0 }
 
   constructor(parts: ReplicatedParts) {
@@ -226,29 +228,40 @@ export class ReplicatedBackend implements SnapshotBackend {
     return claims.reduce(later, claim)
   }
 
-  async write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
+  write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
+    return this.update(unit, mark, { size: bytes.length, since: () => undefined, bytes: async () => bytes })
+  }
+
+  async update(unit: string, mark: SnapshotMeta, update: Update): Promise<ClaimMeta | undefined> {
     const { local, peers, avoided, clock, copies } = this.#parts
     this.#begun.delete(unit)
     this.#begun.set(unit, mark)
     evictOldest(this.#begun)
     const self = this.#parts.self()
     const members = [self, ...inOrder(unit, peers.places, [self])]
-    const header = await snapshotHeader(unit, mark, bytes)
-    let ownError: SkeinError | undefined
-    const write = async (member: Member): Promise<Verdict | undefined> => {
-      if (member !== self) return peers.write(member, 'keep', [header, bytes])
-      const standing = await orStorageError(local.write(unit, mark, bytes, header))
-      if (!(standing instanceof SkeinError)) return { later: standing }
-      ownError = standing
-      return undefined
+    let ownError: unknown
+    const ownFailed = (error: unknown): undefined => {
+      if (!isStorageError(error)) throw error
+      ownError = error
     }
+    const disks: Disks = {
+      append: (member, record) =>
+        member === self
+          ? (local.append?.(record).catch(ownFailed) ?? Promise.resolve({ has: 0 }))
+          : peers.append(member, record),
+      write: (member, [header, bytes]) =>
+        member === self
+          ? local.write(unit, mark, bytes, header).then((later) => ({ later }), ownFailed)
+          : peers.write(member, 'keep', [header, bytes]),
+    }
+    const sender = new UpdateSender(unit, mark, update, disks, this.#transfers)
     const written = await writeReplicas({
       members,
       wanted: copies + 1,
-      bytes: bytes.length,
+      bytes: () => sender.bytes,
       clock,
       avoided,
-      write,
+      write: (member) => sender.sendTo(member),
     })
     if (written.length === 0) throw ownError
     const own = written.find(({ member }) => member === self)
@@ -341,12 +354,16 @@ function later(a: ClaimMeta, b: ClaimMeta): ClaimMeta {
   return compareClaims(a, b) >= 0 ? a : b
 }
 
+function isStorageError(error: unknown): error is SkeinError {
+  return isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE'
+}
+
 /** Returns a storage error instead of throwing it, so that other members can stand in for a failed disk. */
 async function orStorageError<T>(task: Promise<T>): Promise<T | SkeinError> {
   try {
     return await task
   } catch (error) {
-    if (isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE') return error
+    if (isStorageError(error)) return error
     throw error
   }
 }

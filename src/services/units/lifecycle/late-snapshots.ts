@@ -6,6 +6,7 @@
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
+import { wrapWrites } from '../../snapshots/changes/checkpoint.js'
 import type { Snapshot, SnapshotClaim } from '../../snapshots/snapshot-store.js'
 
 export interface LateSnapshotPorts {
@@ -85,13 +86,7 @@ export class LateSnapshotCheck {
         if (!isSaved) this.#phase = 'unsaved'
       }
     }
-    return {
-      fence: claim.fence,
-      snapshot: claim.snapshot,
-      damaged: claim.damaged,
-      save: (bytes) => write(() => claim.save(bytes)),
-      discard: () => write(() => claim.discard()),
-    }
+    return wrapWrites(claim, write)
   }
 
   async answers(): Promise<void> {

@@ -7,13 +7,14 @@
  */
 import { inCleanContext } from '../../../platform/async-context.js'
 import type { EventLoop } from '../../../time/clock.js'
-import type { SnapshotClaim } from '../../snapshots/snapshot-store.js'
+import { turnEnds } from '../../../time/slices.js'
+import { type Checkpoint, type UnitClaim, wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
 
 /** A state that is read when its write begins. */
 export interface UnitState {
   /** Changes whenever the state does. */
   readonly revision: number
-  bytes(): Uint8Array
+  checkpoint(): Checkpoint
 }
 
 /** An `explicit` save is acknowledged to user code. An `automatic` one is periodic, or precedes a handoff. */
@@ -28,7 +29,7 @@ interface Write {
 }
 
 export class StateWriter {
-  readonly #claim: SnapshotClaim
+  readonly #claim: UnitClaim
   readonly #loop: EventLoop | undefined
   /** The last state passed to `saveBytes`. */
   #lastBytes: { readonly revision: number; readonly bytes: Uint8Array } | undefined
@@ -40,7 +41,7 @@ export class StateWriter {
   #last: Promise<unknown> = Promise.resolve()
 
   /** The claim's snapshot is the revision 0. */
-  constructor(claim: SnapshotClaim, loop?: EventLoop) {
+  constructor(claim: UnitClaim, loop?: EventLoop) {
     this.#loop = loop
     this.#claim = claim
     if (claim.snapshot !== undefined) this.#lastBytes = { revision: 0, bytes: claim.snapshot.bytes }
@@ -98,18 +99,14 @@ export class StateWriter {
     const { revision } = state
     const isChanged = revision !== this.#savedRevision
     if (!isChanged && (this.#hasWritten || !isExplicit)) return undefined
-    const version = await this.#claim.save(state.bytes())
+    const version = await (this.#claim.saveChange?.(() => state.checkpoint()) ??
+      this.#claim.save(await state.checkpoint().bytes()))
     this.#savedRevision = revision
     this.#hasWritten = true
     return isChanged ? version : undefined
   }
 }
 
-/** Resolves after the current event loop turn and its microtasks. */
-export function turnEnds(loop: EventLoop | undefined): Promise<void> {
-  return new Promise((resolve) => void (loop === undefined ? setImmediate(resolve) : loop.nextTurn(resolve)))
-}
-
 function stateOf({ revision, bytes }: { readonly revision: number; readonly bytes: Uint8Array }): UnitState {
-  return { revision, bytes: () => bytes }
+  return { revision, checkpoint: () => wholeCheckpoint(bytes) }
 }

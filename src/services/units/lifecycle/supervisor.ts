@@ -16,6 +16,7 @@ import { NO_HEADERS } from '../../../messaging/headers.js'
 import { sharedController } from '../../../options/signals.js'
 import { inCleanContext } from '../../../platform/async-context.js'
 import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import { turnEnds } from '../../../time/slices.js'
 import { withTimeout } from '../../../time/with-timeout.js'
 import type { Snapshot, SnapshotClaim } from '../../snapshots/snapshot-store.js'
 import { restartFence } from '../allocation/fencing-token.js'
@@ -29,7 +30,7 @@ import type { RefuseLate, RunningUnit, SaveState, UnitAnswer, UnitContext, UnitP
 import { topicOf } from '../unit-names.js'
 import { abandoned, isCode, responseWithheld, STARTING, saveFenced } from './errors.js'
 import { LateSnapshotCheck } from './late-snapshots.js'
-import { type SaveKind, StateWriter, turnEnds, type UnitState } from './state-writer.js'
+import { type SaveKind, StateWriter, type UnitState } from './state-writer.js'
 
 export interface UnitPorts {
   readonly runtime: ServiceRuntime

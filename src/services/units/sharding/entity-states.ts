@@ -1,30 +1,39 @@
 /**
- * The snapshot of one shard. Running entities restart when the shard moves; passivated (`resting`) ones start
- * with their next message.
- *
- * Each entry is: id length (16 bits, little endian), state length (32 bits), id, state. Passivated entities
- * come last, and the first of them is written twice as a marker. Release 0.1.0 reads them all as running.
+ * The recorded states of one shard's entities. Running entities restart when the shard moves; passivated
+ * (`resting`) ones start with their next message.
  */
+import type { EventLoop } from '../../../time/clock.js'
+import { inSlices, type Sliced, visitAll } from '../../../time/slices.js'
+import type { Checkpoint } from '../../snapshots/changes/checkpoint.js'
+import { changeOf } from '../../snapshots/format/change.js'
+import { type Entry, entryBytes, readTable, writeTable } from '../../snapshots/format/entity-table.js'
+import { SNAPSHOT_LIMITS } from '../../snapshots/limits.js'
 import type { UnitState } from '../lifecycle/state-writer.js'
-
-/** The state length of a running entity without state. */
-const NO_STATE = 0xffff_ffff
-const HEAD_BYTES = 6
 
 type State = Uint8Array | undefined
 
-export class EntityStates implements UnitState {
-  readonly #running = new Map<string, State>()
-  readonly #resting = new Map<string, State>()
-  #revision = 0
+/** The entries that were replaced between two checkpoints. It lives as long as an earlier checkpoint does. */
+interface Undo {
+  readonly entries: Map<string, Entry | undefined>
+  next: Undo | undefined
+}
 
-  constructor(kept: Uint8Array | undefined) {
-    let isResting = false
-    for (const [id, state] of kept === undefined ? [] : readAll(kept)) {
-      if (this.#running.delete(id)) isResting = true
-      if (isResting) this.#resting.set(id, state)
-      else this.#running.set(id, state)
-    }
+export class EntityStates implements UnitState {
+  readonly #loop: EventLoop | undefined
+  #entries = new Map<string, Entry>()
+  #undo: Undo = { entries: new Map(), next: undefined }
+  #revision = 0
+  #size = 0
+  #restingCount = 0
+
+  constructor(loop?: EventLoop) {
+    this.#loop = loop
+  }
+
+  /** Reads the shard's last snapshot. Call it first. */
+  *load(kept: Uint8Array): Sliced<void> {
+    this.#entries = yield* readTable(kept)
+    yield* visitAll(this.#entries.values(), SNAPSHOT_LIMITS.sliceEntries, (entry) => this.#count(entry, 1))
   }
 
   get revision(): number {
@@ -32,78 +41,79 @@ export class EntityStates implements UnitState {
   }
 
   get running(): Iterable<string> {
-    return this.#running.keys()
+    return this.#ids(false)
   }
 
   get resting(): Iterable<string> {
-    return this.#resting.keys()
+    return this.#ids(true)
   }
 
   get restingCount(): number {
-    return this.#resting.size
+    return this.#restingCount
   }
 
   /** The entity's last recorded state. */
   of(id: string): State {
-    return this.#running.get(id) ?? this.#resting.get(id)
+    return this.#entries.get(id)?.state
   }
 
   /** Marks the entity as running, with its previous state. */
   wake(id: string): void {
-    if (this.#running.has(id)) return
-    this.#running.set(id, this.#resting.get(id))
-    this.#resting.delete(id)
-    this.#revision += 1
+    const last = this.#entries.get(id)
+    if (last?.isResting !== false) this.#replace(id, last, { id, state: last?.state, isResting: false })
   }
 
   /** Records the state of a running entity. */
   tell(id: string, state: State): void {
-    const last = this.#running.get(id)
-    if (this.#running.has(id) && isSame(last, state)) return
-    this.#running.set(id, state && new Uint8Array(state))
-    this.#revision += 1
+    const last = this.#entries.get(id)
+    if (last?.isResting === false && isSame(last.state, state)) return
+    this.#replace(id, last, { id, state: state && new Uint8Array(state), isResting: false })
   }
 
   /** Marks the entity as passivated. One without state is removed. */
   rest(id: string, state: State): void {
-    const wasKnown = this.#running.delete(id)
-    if (state !== undefined) this.#resting.set(id, new Uint8Array(state))
-    if (wasKnown || state !== undefined) this.#revision += 1
+    const last = this.#entries.get(id)
+    if (last === undefined && state === undefined) return
+    this.#replace(id, last, state && { id, state: new Uint8Array(state), isResting: true })
   }
 
-  bytes(): Uint8Array {
-    const [first] = this.#resting
-    const all = [...this.#running, ...(first === undefined ? [] : [first]), ...this.#resting]
-    const length = all.reduce(
-      (sum, [id, state]) => sum + HEAD_BYTES + Buffer.byteLength(id) + (state?.length ?? 0),
-      0,
-    )
-    const bytes = Buffer.allocUnsafe(length)
-    let at = 0
-    for (const [id, state] of all) {
-      const nameBytes = bytes.write(id, at + HEAD_BYTES)
-      bytes.writeUInt16LE(nameBytes, at)
-      bytes.writeUInt32LE(state?.length ?? NO_STATE, at + 2)
-      at += HEAD_BYTES + nameBytes
-      if (state !== undefined) bytes.set(state, at)
-      at += state?.length ?? 0
-    }
-    return bytes
+  checkpoint(): Checkpoint {
+    const change = changeOf(this.#undo.entries.keys(), this.#entries, this.#size)
+    const undo: Undo = { entries: new Map(), next: undefined }
+    this.#undo.next = undo
+    this.#undo = undo
+    return { size: this.#size, change, bytes: () => inSlices(writeTable(this.#before(undo)), this.#loop) }
+  }
+
+  /** The entries as they were when `first` began. Changes during the iteration do not affect it. */
+  *#before(first: Undo): Generator<Entry> {
+    const former = new Map<string, Entry | undefined>()
+    for (let undo: Undo | undefined = first; undo !== undefined; undo = undo.next)
+      for (const [id, entry] of undo.entries) if (!former.has(id)) former.set(id, entry)
+    for (const entry of [...this.#entries.values()]) if (!former.has(entry.id)) yield entry
+    for (const entry of former.values()) if (entry !== undefined) yield entry
+  }
+
+  #replace(id: string, last: Entry | undefined, next: Entry | undefined): void {
+    if (!this.#undo.entries.has(id)) this.#undo.entries.set(id, last)
+    if (next === undefined) this.#entries.delete(id)
+    else this.#entries.set(id, next)
+    this.#count(last, -1)
+    this.#count(next, 1)
+    this.#revision += 1
+  }
+
+  #count(entry: Entry | undefined, sign: 1 | -1): void {
+    if (entry === undefined) return
+    this.#size += sign * entryBytes(entry)
+    if (entry.isResting) this.#restingCount += sign
+  }
+
+  *#ids(areResting: boolean): Generator<string> {
+    for (const { id, isResting } of this.#entries.values()) if (isResting === areResting) yield id
   }
 }
 
 function isSame(a: State, b: State): boolean {
   return a === undefined || b === undefined ? a === b : Buffer.compare(a, b) === 0
-}
-
-function* readAll(kept: Uint8Array): Generator<readonly [id: string, state: State]> {
-  const all = Buffer.from(kept.buffer, kept.byteOffset, kept.length)
-  for (let at = 0; at < all.length; ) {
-    const nameEnd = at + HEAD_BYTES + all.readUInt16LE(at)
-    const length = all.readUInt32LE(at + 2)
-    const end = nameEnd + (length === NO_STATE ? 0 : length)
-    const id = all.subarray(at + HEAD_BYTES, nameEnd).toString()
-    yield [id, length === NO_STATE ? undefined : all.subarray(nameEnd, end)]
-    at = end
-  }
 }

@@ -6,13 +6,14 @@
  * store. For data of releases before 0.3.0 it is inferred from the shards in which entities are stored.
  */
 import { InvalidOptionError } from '../../../options/invalid-option.js'
+import { atOnce } from '../../../time/slices.js'
 import type { Directory } from '../../directory/directory.js'
+import { readTable } from '../../snapshots/format/entity-table.js'
 import type { SnapshotOwner, SnapshotStore } from '../../snapshots/snapshot-store.js'
 import { SHARD_SIGN, shardOf } from '../allocation/offer.js'
 import { hashOf } from '../allocation/placement.js'
 import { UNIT_PREFIX } from '../delivery/locate.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { EntityStates } from './entity-states.js'
 
 export const SHARD_COUNT_PREFIX = 'shards/'
 /** So many stored entities almost surely fit only one number of shards. */
@@ -126,8 +127,8 @@ export class ShardCount {
   async #sample(shards: readonly number[]): Promise<readonly Placed[]> {
     const read = async (shard: number) => {
       const [newest] = (await this.ports.snapshots?.history(shardOf(this.name, shard))) ?? []
-      const { running, resting } = new EntityStates(newest?.bytes)
-      return [...running, ...resting].map((id) => ({ shard, hash: hashOf(id) }))
+      const entries = atOnce(readTable(newest?.bytes ?? new Uint8Array()))
+      return [...entries.keys()].map((id) => ({ shard, hash: hashOf(id) }))
     }
     let placed: readonly Placed[] = []
     for (let at = 0; at < shards.length && placed.length < SAMPLE_ENTITIES; at += READS_AT_ONCE)

@@ -12,6 +12,7 @@ import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import type { ShellClock } from '../../../time/clock.js'
+import { inSlices, visitAll } from '../../../time/slices.js'
 import { withTimeout } from '../../../time/with-timeout.js'
 import { type HeaderContext, withHeaders } from '../delivery/current-message.js'
 import { inPlaceOf } from '../delivery/in-place.js'
@@ -24,7 +25,7 @@ import type { RefuseLate, SaveState, UnitContext } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 import type { Entity, EntityContext, EntityFactory } from './entity.js'
 import { answerQuery, type EntityInfo } from './entity-list.js'
-import { EntityStates } from './entity-states.js'
+import type { EntityStates } from './entity-states.js'
 import { IdleTracker } from './idle-tracker.js'
 
 /** An entity that is starting, running or stopping. */
@@ -81,24 +82,19 @@ export class Entities {
   #blocksOthers = false
   #abandonIfDue: (() => void) | undefined
 
-  /** `kept` is the shard's last snapshot. */
-  constructor(
-    factory: EntityFactory,
-    context: UnitContext,
-    kept: Uint8Array | undefined,
-    ports: EntityPorts,
-  ) {
+  /** `states` are those of the shard's last snapshot. */
+  constructor(factory: EntityFactory, context: UnitContext, states: EntityStates, ports: EntityPorts) {
     this.#factory = factory
     this.#context = context
     this.#ports = ports
     this.#touched = ports.snapshotIdle ? undefined : new Set()
-    this.#states = new EntityStates(kept)
+    this.#states = states
     this.#idle = new IdleTracker(ports.clock, ports.passivateAfterMs, (resident) => this.#retire(resident))
   }
 
   /** Restarts the entities that were running. One that fails is retried with its next message. */
   async ready(): Promise<void> {
-    const made = [...this.#states.running].map((id) => {
+    const made = await this.#beginAll(this.#states.running, (id) => {
       const resident = this.#residentOf(id)
       return resident.mailbox
         .turn(() => this.#entityOf(resident))
@@ -142,18 +138,33 @@ export class Entities {
     const isLast = this.#context.signal.aborted
     if (isLast) this.#stoppingSinceMs ??= this.#ports.clock.nowMs()
     const turnMs = isLast ? (this.#ports.abandonAfterMs ?? UNIT_LIMITS.turnMs) : UNIT_LIMITS.entityTurnMs
-    const slow: Promise<void>[] = []
-    const asked = isLast || this.#touched === undefined ? this.#residents.values() : [...this.#touched]
-    for (const resident of asked) {
-      const learnt = resident.isAwaited && !isLast ? undefined : this.#collectState(resident, turnMs)
-      if (learnt !== undefined) slow.push(learnt)
-    }
+    const asked = isLast || this.#touched === undefined ? this.#residents.values() : this.#touched
+    const slow = await this.#beginAll(asked, (resident) =>
+      resident.isAwaited && !isLast ? undefined : this.#collectState(resident, turnMs),
+    )
     const hasAll = slow.length === 0 || (await this.#settleSoon(slow))
     // Save each state as it arrives, because the node may exit first. The last save retries failures.
     const save = () => saveState(this.#states, 'automatic')
     if (isLast && !hasAll) await Promise.allSettled([save(), ...slow.map((one) => one.then(save))])
     if (isLast) this.#isOver = true
     return save()
+  }
+
+  /** Begins a task for each item, over as many turns as that takes. Returns the tasks that are still pending. */
+  async #beginAll<T>(
+    items: Iterable<T>,
+    begin: (item: T) => Promise<unknown> | undefined,
+  ): Promise<readonly Promise<unknown>[]> {
+    const pending = new Set<Promise<unknown>>()
+    const visit = (item: T) => {
+      const task = begin(item)
+      if (task === undefined) return
+      const forget = () => pending.delete(task)
+      pending.add(task)
+      task.then(forget, forget)
+    }
+    await inSlices(visitAll([...items], UNIT_LIMITS.sliceEntities, visit), this.#ports.clock.loop)
+    return [...pending]
   }
 
   /** Waits briefly for the promises. Resolves with false if some are still pending. */
@@ -172,10 +183,11 @@ export class Entities {
   async stop(): Promise<void> {
     this.#isOver = true
     this.#idle.end()
-    const stops = [...this.#residents.values()].map((resident) =>
+    const count = this.#residents.size
+    const stops = await this.#beginAll(this.#residents.values(), (resident) =>
       resident.mailbox.turn(() => stopOne(resident)),
     )
-    await this.#stoppedOrAbandoned(Promise.allSettled(stops), stops.length)
+    await this.#stoppedOrAbandoned(Promise.allSettled(stops), count)
     this.#hasStopped = true
   }
 

@@ -3,12 +3,14 @@
 import { callable, flag, integer } from '../../../options/checks.js'
 import { namesOf, Reader } from '../../../options/reader.js'
 import { TIMER_DELAY_MAX_MS } from '../../../time/clock.js'
+import { inSlices } from '../../../time/slices.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import type { Unit } from '../delivery/unit-proxy.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { pathOf } from '../unit-names.js'
 import type { UnitService } from '../unit-service.js'
 import type { EntityFactory } from './entity.js'
+import { EntityStates } from './entity-states.js'
 import { proxyOf, type ShardedProxy, shardCount, shardNumberOf, type UnitSender } from './proxy.js'
 import { Entities } from './shard.js'
 import { ShardCount, type ShardCountPorts } from './shard-count.js'
@@ -99,7 +101,9 @@ export function sharded(
     start: async (context, kept, saveState) => {
       if (count !== undefined) await count.verify(context.name, context.fence)
       const number = Number(context.name.slice(name.length + SHARD_SIGN.length))
-      const entities = new Entities(factory, context, kept, {
+      const states = new EntityStates(units.clock.loop)
+      if (kept !== undefined) await inSlices(states.load(kept), units.clock.loop)
+      const entities = new Entities(factory, context, states, {
         clock: units.clock,
         saveState,
         copies: () => units.supervisor(context.name)?.copies(),

@@ -1,0 +1,117 @@
+/**
+ * The change records of all units on one disk, in the node's key-value store. Keys are sequence numbers, so that
+ * LevelDB rarely has to merge new records with old ones.
+ */
+import { SkeinError } from '../../../errors.js'
+import type { EventLoop } from '../../../time/clock.js'
+import { getAll, type Storage, type StoragePart } from '../../storage/storage.js'
+import { type ChangeRecord, RecordReader } from '../format/change-record.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { Link } from './chains.js'
+import { RecordGroups } from './record-groups.js'
+
+export const CHANGES_PART = 'changes'
+
+export class ChangeLog {
+  readonly reader = new RecordReader()
+  readonly #storage: Storage
+  readonly #part: StoragePart
+  readonly #groups: RecordGroups<number>
+  #next = 0
+  #barring: Promise<void> | undefined
+  /** The sequence numbers of failed appends. The records may exist, so the next deletion includes them. */
+  readonly #failed = new Set<number>()
+
+  constructor(storage: Storage, loop: EventLoop | undefined) {
+    this.#storage = storage
+    this.#part = storage.part(CHANGES_PART)
+    this.#groups = new RecordGroups(loop, (records) => this.#commit(records))
+  }
+
+  /** Call it first. */
+  async *load(): AsyncGenerator<Link> {
+    for await (const [key, bytes] of this.#part.entries()) {
+      const [sequence, record] = [Number.parseInt(key, 16), this.reader.read(bytes)]
+      if (record === undefined || keyOf(sequence) !== key)
+        throw new SkeinError(
+          'ERR_SKEIN_STORAGE',
+          `${this.#storage.dataDir} has saved changes in an unknown format; nothing was changed. Start the release that wrote them`,
+        )
+      this.#next = Math.max(this.#next, sequence + 1)
+      yield linkOf(record, sequence, bytes)
+    }
+  }
+
+  /** Resolves when the record is synced. */
+  append(record: ChangeRecord, bytes: Uint8Array): Promise<Link> {
+    return this.#groups.add(bytes).then((sequence) => linkOf(record, sequence, bytes))
+  }
+
+  /** Returns the changes, up to the first one that is missing. */
+  async read(links: readonly Link[]): Promise<readonly Uint8Array[]> {
+    const changes: Uint8Array[] = []
+    while (changes.length < links.length) {
+      let bytes = 0
+      const keys = links
+        .slice(changes.length, changes.length + SNAPSHOT_LIMITS.groupRecordsMax)
+        .filter((link) => {
+          bytes += link.bytes
+          return bytes - link.bytes < SNAPSHOT_LIMITS.sliceBytes
+        })
+        .map(({ sequence }) => keyOf(sequence))
+      for (const value of await getAll(this.#part, keys)) {
+        const record = value && this.reader.read(value)
+        if (record === undefined) return changes
+        changes.push(record.change)
+      }
+    }
+    return changes
+  }
+
+  async delete(links: readonly Link[]): Promise<void> {
+    const { groupRecordsMax } = SNAPSHOT_LIMITS
+    const all = [...this.#failed, ...links.map(({ sequence }) => sequence)]
+    for (let at = 0; at < all.length; at += groupRecordsMax) {
+      const some = all.slice(at, at + groupRecordsMax)
+      await this.#part.write(some.map((sequence) => ({ key: keyOf(sequence), value: undefined })))
+      for (const sequence of some) this.#failed.delete(sequence)
+    }
+  }
+
+  /** Admits earlier releases again. Call it last, once no version needs a record. */
+  async release(): Promise<void> {
+    await this.delete([])
+    await this.#storage.barEarlierReleases?.(false)
+  }
+
+  async #commit(records: readonly Uint8Array[]): Promise<readonly number[]> {
+    // Safety: an earlier release would ignore the log, and start from the last full snapshots (P5).
+    this.#barring ??= this.#storage.barEarlierReleases?.(true).catch((error) => {
+      this.#barring = undefined
+      throw error
+    })
+    await this.#barring
+    const sequences = records.map(() => this.#next++)
+    try {
+      await this.#part.write(records.map((value, i) => ({ key: keyOf(sequences[i]!), value })))
+      return sequences
+    } catch (error) {
+      // Any further ones are harmless, and the next start finds them.
+      if (this.#failed.size < SNAPSHOT_LIMITS.failedRecordsMax)
+        for (const one of sequences) this.#failed.add(one)
+      throw error
+    }
+  }
+}
+
+function keyOf(sequence: number): string {
+  return sequence.toString(16).padStart(14, '0')
+}
+
+function linkOf(
+  { header, version, base, savedAtMs }: ChangeRecord,
+  sequence: number,
+  bytes: Uint8Array,
+): Link {
+  return { header, version, base, savedAtMs, sequence, bytes: bytes.length }
+}

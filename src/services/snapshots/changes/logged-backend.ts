@@ -1,0 +1,302 @@
+/**
+ * Adds a change log to a member's disk (P3, P4). To its callers, every version looks like a full snapshot. The
+ * files and the log are not updated atomically, so the chains are derived again whenever the files may differ.
+ */
+import { SkeinError } from '../../../errors.js'
+import type { ShellClock } from '../../../time/clock.js'
+import { inSlices } from '../../../time/slices.js'
+import { type OnFault, reasonOf } from '../../storage/faults.js'
+import type { Storage } from '../../storage/storage.js'
+import { applyChanges } from '../format/change.js'
+import type { ChangeRecord } from '../format/change-record.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { Appended, ClaimMeta, LocalBackend, SnapshotMeta, UnitRecord } from '../model/backend.js'
+import { compareClaims, forbids, isDiscarded, newestFirst } from '../model/order.js'
+import { UnitQueue } from '../unit-queue.js'
+import { type Chain, chainsOf, headOf, type Link, pathTo, retainedIn, retainedLinks } from './chains.js'
+import { ChangeLog } from './change-log.js'
+
+export interface LoggedParts {
+  /** Holds the claims and the full snapshots. */
+  readonly files: LocalBackend
+  readonly storage: Storage
+  readonly clock: ShellClock
+  readonly onFault: OnFault
+  /** Changes below this size are not compacted. */
+  readonly compactBytesMin?: number | undefined
+}
+
+interface Layout extends UnitRecord {
+  readonly chains: readonly Chain[]
+}
+
+/** The end of a unit's newest chain, so that an append touches no file. */
+interface Tail {
+  readonly claim: ClaimMeta | undefined
+  readonly root: SnapshotMeta
+  version: number
+  bytes: number
+}
+
+export class LoggedBackend implements LocalBackend {
+  readonly #parts: LoggedParts
+  readonly #files: LocalBackend
+  readonly #log: ChangeLog
+  /** Safety: it orders a unit's appends and claims. Reads and compactions do their long work outside it. */
+  readonly #queue = new UnitQueue()
+  readonly #links = new Map<string, Link[]>()
+  readonly #tails = new Map<string, Tail>()
+  /** Links that no retained version needs, until they are deleted. */
+  readonly #garbage = new Map<string, readonly Link[]>()
+  /** The units that wait for compaction, and those whose compaction has failed. */
+  readonly #due = new Set<string>()
+  readonly #stuck = new Set<string>()
+  #background: Promise<void> = Promise.resolve()
+  #appendFault: string | undefined
+  #isClosed = false
+
+  constructor(parts: LoggedParts) {
+    this.#parts = parts
+    this.#files = parts.files
+    this.#log = new ChangeLog(parts.storage, parts.clock.loop)
+  }
+
+  get fault(): string | undefined {
+    return this.#files.fault ?? this.#appendFault
+  }
+
+  get isHung(): boolean {
+    return this.#files.isHung === true
+  }
+
+  /** Safety: await it before any other call. */
+  async load(): Promise<void> {
+    for await (const link of this.#log.load()) this.#addLink(link)
+  }
+
+  async prepare(): Promise<void> {
+    await this.#files.prepare?.()
+  }
+
+  units(): Promise<readonly string[]> {
+    return this.#files.units()
+  }
+
+  async knownAmong(units: readonly string[]): Promise<readonly string[]> {
+    return this.#files.knownAmong?.(units) ?? units
+  }
+
+  async look(unit: string): Promise<UnitRecord> {
+    const { claim, snapshots } = await this.#layoutOf(unit)
+    return { claim, snapshots }
+  }
+
+  claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
+    return this.#changeFiles(unit, () => this.#files.claim(unit, claim))
+  }
+
+  write(unit: string, mark: SnapshotMeta, bytes: Uint8Array, header?: Uint8Array) {
+    return this.#changeFiles(unit, async () => {
+      const later = await this.#files.write(unit, mark, bytes, header)
+      this.#stuck.delete(unit)
+      this.#appendFault = undefined
+      return later
+    })
+  }
+
+  add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
+    return this.#changeFiles(unit, () => this.#files.add(unit, mark, bytes))
+  }
+
+  discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
+    return this.#changeFiles(unit, () => this.#files.discard(unit, claim))
+  }
+
+  append(bytes: Uint8Array): Promise<Appended> {
+    const record = this.#log.reader.read(bytes)
+    if (record === undefined) return Promise.reject(new Error('malformed change of a unit'))
+    return this.#queue.take(record.header.unit, () => this.#append(record, bytes))
+  }
+
+  async read(unit: string, mark: SnapshotMeta): Promise<Uint8Array | undefined> {
+    let tried: Chain | undefined
+    for (;;) {
+      const path = pathTo((await this.#layoutOf(unit)).chains, mark)
+      // A compaction may have replaced the path during the attempt.
+      if (path === undefined || path.root.version === tried?.root.version) return undefined
+      const snapshot = await this.#files.read(unit, path.root)
+      const changes = snapshot && (await this.#log.read(path.links))
+      if (snapshot !== undefined && changes?.length === path.links.length)
+        return inSlices(applyChanges(snapshot, changes), this.#parts.clock.loop)
+      if (changes !== undefined) await this.#dropLink(unit, path.links[changes.length]!)
+      tried = path
+    }
+  }
+
+  /**
+   * Refuses further changes, and writes every retained version as a full snapshot, so that earlier releases can
+   * open the folder. Resolves with false if `limitMs` did not suffice.
+   */
+  async compactAll(limitMs = Number.POSITIVE_INFINITY): Promise<boolean> {
+    const { clock } = this.#parts
+    const endMs = clock.nowMs() + limitMs
+    this.#isClosed = true
+    await this.#queue.settled()
+    await this.#background
+    const units = [...this.#links.keys()]
+    const work = async () => {
+      for (let unit = units.pop(); unit !== undefined; unit = units.pop())
+        while (this.#links.has(unit) && clock.nowMs() < endMs) await this.#compact(unit)
+    }
+    const results = await Promise.allSettled(Array.from({ length: SNAPSHOT_LIMITS.closingUnits }, work))
+    for (const result of results) if (result.status === 'rejected') throw result.reason
+    await this.#background
+    await this.#deleteGarbage()
+    if (this.#links.size > 0) return false
+    await this.#log.release()
+    return true
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    return this.#files.close()
+  }
+
+  async #append(record: ChangeRecord, bytes: Uint8Array): Promise<Appended> {
+    const { header, version, base, size } = record
+    const { unit } = header
+    const { storage, compactBytesMin = SNAPSHOT_LIMITS.compactBytesMin } = this.#parts
+    if (this.#isClosed)
+      throw new SkeinError('ERR_SKEIN_CLOSED', `${storage.dataDir} is closed; nothing was changed`)
+    const tail = this.#tails.get(unit) ?? (await this.#findTail(unit))
+    const later = forbids(tail?.claim, header)
+    if (later !== undefined) return { later }
+    if (tail === undefined || compareClaims(tail.root, header) !== 0) return { has: 0 }
+    if (tail.version >= version) return {}
+    const dueBytes = Math.max(size, compactBytesMin)
+    // A full snapshot does the work of a compaction that fails or falls behind.
+    if (this.#stuck.has(unit) || tail.bytes > SNAPSHOT_LIMITS.logFactorMax * dueBytes) return { has: 0 }
+    if (tail.version < base) return { has: tail.version }
+    try {
+      this.#addLink(await this.#log.append(record, bytes))
+      this.#appendFault = undefined
+    } catch (error) {
+      this.#appendFault = reasonOf(error)
+      throw error
+    }
+    tail.version = version
+    tail.bytes += bytes.length
+    if (tail.bytes > dueBytes) this.#compactSoon(unit)
+    return {}
+  }
+
+  async #findTail(unit: string): Promise<Tail | undefined> {
+    const { claim, chains } = await this.#derive(unit)
+    const [chain] = chains
+    if (chain === undefined) return undefined
+    await this.#files.syncFiles?.(unit)
+    const bytes = chain.links.reduce((sum, link) => sum + link.bytes, 0)
+    const tail = { claim, root: chain.root, version: headOf(chain), bytes }
+    this.#tails.set(unit, tail)
+    return tail
+  }
+
+  #addLink(link: Link): void {
+    const links = this.#links.get(link.header.unit)
+    if (links === undefined) this.#links.set(link.header.unit, [link])
+    else links.push(link)
+  }
+
+  /** Forgets a record that the log does not have. */
+  #dropLink(unit: string, missing: Link): Promise<void> {
+    return this.#queue.take(unit, async () => {
+      const links = this.#links.get(unit) ?? []
+      if (!links.includes(missing)) return
+      links.splice(links.indexOf(missing), 1)
+      this.#reportLoss(missing)
+    })
+  }
+
+  #changeFiles<T>(unit: string, change: () => Promise<T>): Promise<T> {
+    return this.#queue.take(unit, async () => {
+      this.#tails.delete(unit)
+      const result = await change()
+      // This only finds garbage, which the next call would also do.
+      if (this.#links.has(unit)) await this.#derive(unit).catch(() => {})
+      return result
+    })
+  }
+
+  #layoutOf(unit: string): Promise<Layout> {
+    return this.#queue.take(unit, () => this.#derive(unit))
+  }
+
+  /** Matches the links with the current files, and drops those that no retained version needs. */
+  async #derive(unit: string): Promise<Layout> {
+    const { claim, snapshots: files } = await this.#files.look(unit)
+    const { chains, loose } = chainsOf(files, this.#links.get(unit) ?? [])
+    const [tail, first] = [this.#tails.get(unit), chains[0]]
+    if (tail && (!first || newestFirst(first.root, tail.root) !== 0 || headOf(first) !== tail.version))
+      this.#tails.delete(unit)
+    if (!this.#links.has(unit)) return { claim, snapshots: files, chains }
+    const snapshots = retainedIn(chains)
+    const lost = loose.findLast(({ header: { fence, owner }, version }) =>
+      [snapshots[0], claim?.discarded].every((last) => !isDiscarded({ fence, owner, version }, last)),
+    )
+    if (lost !== undefined) this.#reportLoss(lost)
+    const unused = chains.filter((chain) => retainedLinks(chain, snapshots).length === 0)
+    this.#deleteSoon(unit, loose.concat(...unused.map(({ links }) => links.splice(0))))
+    const needed = ([] as Link[]).concat(...chains.map(({ links }) => links))
+    if (needed.length > 0) this.#links.set(unit, needed)
+    else this.#links.delete(unit)
+    return { claim, snapshots, chains }
+  }
+
+  #reportLoss({ header, version }: Link): void {
+    const fault = `snapshot ${version} of unit ${header.unit} is lost on this disk, because a part of it is damaged or missing. The unit uses the copy of another member, or else an older snapshot`
+    this.#parts.onFault({ path: this.#parts.storage.dataDir, fault, setAside: undefined })
+  }
+
+  #compactSoon(unit: string): void {
+    if (this.#due.has(unit)) return
+    this.#due.add(unit)
+    this.#background = this.#background.then(async () => {
+      // The disk reports its own failures.
+      if (!this.#isClosed) await this.#compact(unit).catch(() => this.#stuck.add(unit))
+      this.#due.delete(unit)
+    })
+  }
+
+  /** Writes the oldest retained version of the newest chain as a full snapshot. Later ones then build on it. */
+  async #compact(unit: string): Promise<void> {
+    const { chains, snapshots } = await this.#layoutOf(unit)
+    const chain = chains.find(({ links }) => links.length > 0)
+    const mark = chain && retainedLinks(chain, snapshots).at(-1)
+    const bytes = mark && (await this.read(unit, mark))
+    if (mark === undefined) return
+    if (bytes !== undefined) await this.#files.add(unit, mark, bytes)
+    if (pathTo((await this.#layoutOf(unit)).chains, mark)?.links.length)
+      throw new SkeinError(
+        'ERR_SKEIN_STORAGE',
+        `snapshot ${mark.version} of unit ${unit} cannot be compacted`,
+      )
+  }
+
+  #deleteSoon(unit: string, links: readonly Link[]): void {
+    if (links.length === 0) return
+    this.#garbage.set(unit, links.concat(this.#garbage.get(unit) ?? []))
+    // The next deletion repeats a failed one.
+    this.#background = this.#background.then(() => this.#deleteGarbage()).catch(() => {})
+  }
+
+  async #deleteGarbage(): Promise<void> {
+    for (const [unit, links] of [...this.#garbage]) {
+      // Safety: the file that replaces these records must survive a power loss.
+      await this.#files.syncFiles?.(unit)
+      await this.#log.delete(links)
+      const added = this.#garbage.get(unit)?.slice(0, -links.length) ?? []
+      if (added.length > 0) this.#garbage.set(unit, added)
+      else this.#garbage.delete(unit)
+    }
+  }
+}

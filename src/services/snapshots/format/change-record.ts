@@ -1,0 +1,128 @@
+/**
+ * A change with its metadata, on the wire and in the log. It consists of the version, the base version and
+ * `savedAtMs` (64-bit floats, little endian), the size of the full state (32 bits), the length of the header
+ * (16 bits), the header as JSON, and the change.
+ */
+import zlib from 'node:zlib'
+import { jsonKeys } from '../../../wire/json-keys.js'
+import { evictOldest } from '../cache-limit.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
+import type { SnapshotMeta } from '../model/backend.js'
+import { isChange } from './change.js'
+import { bufferOf } from './entity-table.js'
+import { isSnapshotMeta, META_FIELDS, parseJson } from './metadata.js'
+
+const [BASE_AT, SAVED_AT, SIZE_AT, HEADER_LENGTH_AT, HEADER_AT] = [8, 16, 24, 28, 30]
+
+/** What the saves of one claim have in common. Its `version` and `savedAtMs` are 0. */
+export interface ChangeHeader extends SnapshotMeta {
+  readonly unit: string
+}
+
+export interface ChangeRecord {
+  readonly header: ChangeHeader
+  readonly version: number
+  /** The change applies to this version of the same claim, and to those between it and `version`. */
+  readonly base: number
+  readonly savedAtMs: number
+  /** The size of the full state. */
+  readonly size: number
+  readonly change: Uint8Array
+}
+
+const HEADER_KEYS = jsonKeys<ChangeHeader>({ ...META_FIELDS, unit: 'unit' })
+
+/** The last header of each claim, by its owner object. A discard or another history changes it. */
+const headers = new WeakMap<
+  object,
+  { readonly unit: string; readonly mark: SnapshotMeta; readonly json: Uint8Array }
+>()
+
+function headerOf(unit: string, mark: SnapshotMeta): Uint8Array {
+  const last = headers.get(mark.owner)
+  if (last?.unit === unit && haveOneHeader(last.mark, mark)) return last.json
+  const json = Buffer.from(JSON.stringify(HEADER_KEYS.write({ unit, ...mark, version: 0, savedAtMs: 0 })))
+  headers.set(mark.owner, { unit, mark, json })
+  return json
+}
+
+function haveOneHeader(a: SnapshotMeta, b: SnapshotMeta): boolean {
+  return a.fence === b.fence && a.discarded === b.discarded && a.branch?.history === b.branch?.history
+}
+
+export function encodeRecord(
+  unit: string,
+  mark: SnapshotMeta,
+  { base, size, change }: Pick<ChangeRecord, 'base' | 'size' | 'change'>,
+): Uint8Array {
+  const header = headerOf(unit, mark)
+  const headerBytes = header.length
+  const bytes = Buffer.allocUnsafe(HEADER_AT + headerBytes + change.length)
+  bytes.writeDoubleLE(mark.version, 0)
+  bytes.writeDoubleLE(base, BASE_AT)
+  bytes.writeDoubleLE(mark.savedAtMs, SAVED_AT)
+  bytes.writeUInt32LE(size, SIZE_AT)
+  bytes.writeUInt16LE(headerBytes, HEADER_LENGTH_AT)
+  bytes.set(header, HEADER_AT)
+  bytes.set(change, HEADER_AT + headerBytes)
+  return bytes
+}
+
+/** Parses each distinct header once, so that the records of a claim share one object. */
+export class RecordReader {
+  readonly #headers = new Map<string, ChangeHeader>()
+
+  /** Returns undefined for a malformed record. */
+  read(record: Uint8Array): ChangeRecord | undefined {
+    if (record.length < HEADER_AT) return undefined
+    const bytes = bufferOf(record)
+    const changeAt = HEADER_AT + bytes.readUInt16LE(HEADER_LENGTH_AT)
+    if (changeAt > Math.min(bytes.length, SNAPSHOT_LIMITS.headerBytesMax)) return undefined
+    const header = this.#header(bytes, changeAt)
+    const version = bytes.readDoubleLE(0)
+    const base = bytes.readDoubleLE(BASE_AT)
+    const savedAtMs = bytes.readDoubleLE(SAVED_AT)
+    const change = bytes.subarray(changeAt)
+    const areCounts = [version, base, savedAtMs].every(Number.isSafeInteger) && savedAtMs >= 0
+    if (header === undefined || !areCounts || base < 1 || base >= version || !isChange(change))
+      return undefined
+    return { header, version, base, savedAtMs, size: bytes.readUInt32LE(SIZE_AT), change }
+  }
+
+  #header(bytes: Buffer, end: number): ChangeHeader | undefined {
+    const key = bytes.toString('latin1', HEADER_AT, end)
+    const known = this.#headers.get(key)
+    if (known !== undefined) return known
+    const header = HEADER_KEYS.read(parseJson(bytes.subarray(HEADER_AT, end))) as ChangeHeader
+    if (!isSnapshotMeta(header) || typeof header.unit !== 'string') return undefined
+    this.#headers.set(key, header)
+    evictOldest(this.#headers)
+    return header
+  }
+}
+
+/** A message is the CRC-32 of the rest, and each record after its length (32 bits). */
+export function encodeBatch(records: readonly Uint8Array[]): Uint8Array {
+  const bytes = Buffer.allocUnsafe(records.reduce((sum, { length }) => sum + 4 + length, 4))
+  let at = 4
+  for (const record of records) {
+    bytes.set(record, bytes.writeUInt32LE(record.length, at))
+    at += 4 + record.length
+  }
+  bytes.writeUInt32LE(zlib.crc32(bytes.subarray(4)), 0)
+  return bytes
+}
+
+/** Returns undefined if the message is damaged. */
+export function decodeBatch(batch: Uint8Array): readonly Uint8Array[] | undefined {
+  const bytes = bufferOf(batch)
+  if (bytes.length < 4 || bytes.readUInt32LE(0) !== zlib.crc32(bytes.subarray(4))) return undefined
+  const records: Uint8Array[] = []
+  let at = 4
+  while (at + 4 <= bytes.length && records.length < SNAPSHOT_LIMITS.groupRecordsMax) {
+    const end = at + 4 + bytes.readUInt32LE(at)
+    records.push(bytes.subarray(at + 4, end))
+    at = end
+  }
+  return at === bytes.length ? records : undefined
+}

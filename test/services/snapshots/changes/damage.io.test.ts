@@ -1,0 +1,73 @@
+import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { compactDataDir } from '../../../../src/services/snapshots/changes/compact-data-dir.js'
+import { diskBackendIn } from '../../../../src/services/snapshots/disk/disk-backend.js'
+import { diskSnapshots } from '../../../../src/services/snapshots/disk/disk-snapshots.js'
+import { folderOf } from '../../../../src/services/snapshots/format/file-names.js'
+import type { OnFault } from '../../../../src/services/storage/faults.js'
+import { openStorage } from '../../../../src/services/storage/open-storage.js'
+import { BARRIER } from '../../../../src/services/storage/release-barrier.js'
+import { makeFolder } from '../../storage/folder.js'
+import { changedAt } from '../../storage/level-files.js'
+import { ownerOf } from '../backends.js'
+import { storeOn } from './one-disk.js'
+import { contentsOf, Workload } from './workload.js'
+
+async function open(folder: string, owner: string) {
+  const faults: string[] = []
+  const onFault: OnFault = ({ fault }) => faults.push(fault)
+  const storage = await openStorage(folder, onFault)
+  const { store } = await storeOn(diskBackendIn(folder, onFault), storage, onFault, 100_000)
+  const claim = await store.claim('shard', ownerOf(owner))
+  return { claim, faults, [Symbol.asyncDispose]: () => store.close().then(() => storage.close()) }
+}
+
+/** The folder of a killed node. The versions 1 and 2 are files, and 3 to 6 are changes. */
+async function killed() {
+  const [folder, work] = [await makeFolder(), new Workload()]
+  await using node = await open(folder, 'a')
+  const versions = [{}, work.contents]
+  await node.claim.save(await work.states.checkpoint().bytes())
+  while (versions.length <= 6) versions[await work.save(node.claim)] = work.contents
+  return { folder, versions }
+}
+
+async function damaged(folder: string, within: string, name: RegExp, damage: (bytes: Buffer) => Buffer) {
+  const copy = await makeFolder()
+  await cp(folder, copy, { recursive: true })
+  const path = join(copy, within, (await readdir(join(copy, within))).find((one) => name.test(one))!)
+  await writeFile(path, damage(await readFile(path)))
+  await using node = await open(copy, 'b')
+  expect(await readdir(join(copy, 'store'))).toContain(BARRIER)
+  return { contents: contentsOf(node.claim.snapshot?.bytes), isReported: node.faults.length > 0 }
+}
+
+test('a torn record ends the log, and damage is reported and leaves the last intact version', async () => {
+  const { folder, versions } = await killed()
+  const inLog = (damage: (bytes: Buffer) => Buffer) => damaged(folder, 'store', /^0\d+\.log$/, damage)
+  expect(await inLog((log) => log.subarray(0, -20))).toEqual({ contents: versions[5], isReported: false })
+  for (const record of [0, 1, 2, 3]) {
+    const found = await inLog((log) => changedAt(log, Math.floor(((record + 0.5) / 4) * log.length)))
+    expect(found).toEqual({ contents: versions[2 + record], isReported: true })
+  }
+  const files = join('snapshots', folderOf('shard'))
+  const found = await damaged(folder, files, /\.2\.snapshot$/, (file) => changedAt(file, file.length - 1))
+  expect(found).toEqual({ contents: versions[1], isReported: true })
+})
+
+test('compacting a stopped folder leaves only files, and refuses other folders', async () => {
+  const { folder, versions } = await killed()
+  const compact = (path: string) => compactDataDir(path, ({ fault }) => expect.unreachable(fault))
+  await compact(folder)
+  expect(await readdir(join(folder, 'store'))).not.toContain(BARRIER)
+  const files = diskSnapshots(join(folder, 'snapshots'))
+  expect((await files.history('shard')).map(({ bytes }) => contentsOf(bytes))).toEqual([
+    versions[6],
+    versions[5],
+  ])
+  await files.close()
+  await expect(compact(join(folder, 'typo'))).rejects.toThrow('is not the dataDir')
+  await using _running = await open(folder, 'b')
+  await expect(compact(folder)).rejects.toThrow('is in use')
+})

@@ -1,0 +1,200 @@
+import { expect, test } from 'vitest'
+import { SkeinError } from '../../../../src/errors.js'
+import {
+  MemoryBackend,
+  type MemorySnapshots,
+} from '../../../../src/services/snapshots/disk/memory-backend.js'
+import { FencedStore } from '../../../../src/services/snapshots/fenced-store.js'
+import type { SnapshotStore } from '../../../../src/services/snapshots/snapshot-store.js'
+import type { Storage } from '../../../../src/services/storage/storage.js'
+import { ownerOf } from '../backends.js'
+import { storeOn } from './one-disk.js'
+import { type Contents, contentsOf, Workload } from './workload.js'
+
+const HEALTHY = { fault: undefined, read: async () => {}, write: async () => {} }
+const nextTurn = () => new Promise(setImmediate)
+
+/** What a power loss leaves. Each write is atomic, which the tests of files and of LevelDB show. */
+class Platter {
+  readonly faults: string[] = []
+  syncs = 0
+  /** Called before each write. `true` fails it, and `'late'` fails a log write that has taken effect. */
+  fails: (kind: 'file' | 'log' | 'barrier') => boolean | 'late' = () => false
+
+  constructor(
+    readonly files: MemorySnapshots = new Map(),
+    readonly log = new Map<string, Uint8Array>(),
+    public isBarred = false,
+  ) {}
+
+  copy(): Platter {
+    return new Platter(new Map(this.files), new Map(this.log), this.isBarred)
+  }
+
+  open() {
+    const { log } = this
+    const write = async (kind: 'file' | 'log' | 'barrier', effect = () => {}) => {
+      await nextTurn()
+      const failure = this.fails(kind)
+      this.syncs += 1
+      if (failure !== true) effect()
+      if (failure) throw new SkeinError('ERR_SKEIN_STORAGE', 'the disk is full')
+    }
+    const storage: Storage = {
+      dataDir: 'data',
+      close: async () => {},
+      barEarlierReleases: (isBarred) => write('barrier', () => void Object.assign(this, { isBarred })),
+      part: () => ({
+        get: async (key) => log.get(key),
+        async *entries() {
+          yield* log
+        },
+        write: (changes) =>
+          write('log', () => {
+            for (const { key, value } of changes) void (value ? log.set(key, value) : log.delete(key))
+          }),
+      }),
+    }
+    const files = new MemoryBackend(this.files, { ...HEALTHY, write: () => write('file') })
+    return storeOn(files, storage, ({ fault }) => this.faults.push(fault))
+  }
+
+  /** Reads the files alone, as an earlier release does. */
+  withoutLog(): SnapshotStore {
+    return new FencedStore(new MemoryBackend(this.files, HEALTHY), () => {})
+  }
+}
+
+async function historyOf(store: SnapshotStore) {
+  const all = await store.history('shard')
+  return all.map(({ fence, version, bytes }) => ({ fence, version, contents: contentsOf(bytes) }))
+}
+
+async function begin(work = new Workload()) {
+  const platter = new Platter()
+  const opened = await platter.open()
+  const claim = await opened.store.claim('shard', ownerOf('a'))
+  await work.save(claim)
+  const latest = async () => (await historyOf(opened.store))[0]?.contents
+  return { platter, work, claim, latest, ...opened }
+}
+
+test('history() equals that of full snapshots, across owners, compactions and a discard', async () => {
+  const platter = new Platter()
+  const [{ store, disk }, plain] = [await platter.open(), new Platter().withoutLog()]
+  const [work, twin] = [new Workload(), new Workload()]
+  for (const [owner, saves] of Object.entries({ a: 9, b: 20, c: 1, d: 2, e: 11 })) {
+    const [claim, other] = [
+      await store.claim('shard', ownerOf(owner)),
+      await plain.claim('shard', ownerOf(owner)),
+    ]
+    for (let i = 0; i < saves; i += 1) {
+      if (owner === 'b' && i === 4) await Promise.all([claim.discard(), other.discard()])
+      else await Promise.all([work.save(claim), twin.save(other)])
+      expect(await historyOf(store)).toEqual(await historyOf(plain))
+    }
+  }
+  expect([await disk.compactAll(0), platter.isBarred]).toEqual([false, true])
+  expect([await disk.compactAll(), platter.isBarred, platter.log.size, platter.faults]).toEqual([
+    true,
+    false,
+    0,
+    [],
+  ])
+  expect(await historyOf(platter.withoutLog())).toEqual(await historyOf(plain))
+})
+
+test.each([false, true, 'late'] as const)(
+  'a power loss at any write keeps each acknowledged save; failing writes: %s',
+  async (failure) => {
+    const [platter, work] = [new Platter(), new Workload()]
+    const moments: { readonly left: Platter; readonly acknowledged: number }[] = []
+    const versions = new Map<string, Contents>()
+    let [acknowledged, isSaving] = [0, false]
+    platter.fails = () =>
+      moments.push({ left: platter.copy(), acknowledged }) % 5 === 0 && isSaving && failure
+    const { store, disk } = await platter.open()
+    for (const owner of 'abc') {
+      const claim = await store.claim('shard', ownerOf(owner))
+      isSaving = true
+      for (let i = 1; i <= 25; i += 1) {
+        acknowledged = await work.save(claim).catch(() => acknowledged)
+        versions.set(`${claim.fence} ${(claim.snapshot?.version ?? 0) + i}`, work.contents)
+      }
+      isSaving = false
+    }
+    await disk.compactAll()
+    expect([acknowledged > 70, moments.length > 90, platter.log.size]).toEqual([true, true, 0])
+    moments.push({ left: platter.copy(), acknowledged })
+    for (const { left, acknowledged } of moments) {
+      const history = await historyOf((await left.open()).store)
+      expect(history[0]?.version ?? 0).toBeGreaterThanOrEqual(acknowledged)
+      for (const { fence, version, contents } of history)
+        expect(contents).toEqual(versions.get(`${fence} ${version}`))
+      if (!left.isBarred) expect(await historyOf(left.withoutLog())).toEqual(history)
+      expect(left.faults).toEqual([])
+    }
+  },
+)
+
+test('concurrent saves of all units share one write', async () => {
+  const { platter, store } = await begin()
+  const saves = await Promise.all(
+    [...'abcdefgh'].map(async (unit) => {
+      const [work, claim] = [new Workload(), await store.claim(unit, ownerOf('a'))]
+      await work.save(claim, 2)
+      return () => work.save(claim)
+    }),
+  )
+  platter.syncs = 0
+  await Promise.all(saves.map((save) => save()))
+  expect(platter.syncs).toBe(1)
+})
+
+test.each([
+  [3, ['change', 'change']],
+  [60, ['change', 'full']],
+])('a disk that has missed %i versions gets %j', async (missed, sent) => {
+  const { work, claim, link, latest } = await begin()
+  link.isAway = true
+  await work.save(claim, missed)
+  Object.assign(link, { isAway: false, sent: [] })
+  await work.save(claim)
+  expect([link.sent, await latest()]).toEqual([sent, work.contents])
+})
+
+test('a later claim fences a change', async () => {
+  const { work, claim, store, latest } = await begin()
+  await work.save(claim)
+  const { contents } = work
+  await store.claim('shard', ownerOf('b'))
+  await expect(work.save(claim)).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+  expect(await latest()).toEqual(contents)
+})
+
+test('the log stays bounded without full snapshots from the owner, and also if compaction fails', async () => {
+  const { platter, work, claim, link, latest } = await begin()
+  await work.save(claim, 200)
+  expect(link.sent.lastIndexOf('full')).toBe(0)
+  platter.fails = (kind) => kind === 'file'
+  await expect(work.save(claim, 200)).rejects.toMatchObject({ code: 'ERR_SKEIN_STORAGE' })
+  expect(platter.log.size).toBeLessThan(12)
+  platter.fails = () => false
+  await work.save(claim, 2)
+  expect([link.sent.slice(-2), await latest()]).toEqual([['full', 'change'], work.contents])
+})
+
+test('a missing record is reported and never skipped, and the next save repairs the disk', async () => {
+  const { platter, work, claim, latest } = await begin(new Workload(1, 100))
+  await work.save(claim)
+  const before = work.contents
+  await work.save(claim, 3)
+  platter.log.delete([...platter.log.keys()][1]!)
+  const restarted = platter.copy()
+  expect((await historyOf((await restarted.open()).store))[0]?.contents).toEqual(before)
+  await latest()
+  for (const { faults } of [platter, restarted])
+    expect(faults.at(-1)).toMatch('snapshot 5 of unit shard is lost')
+  await work.save(claim)
+  expect(await latest()).toEqual(work.contents)
+})

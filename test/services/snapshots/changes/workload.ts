@@ -1,0 +1,56 @@
+/** Random changes to a shard, with a plain model of the state that they must produce. */
+import type { UnitClaim } from '../../../../src/services/snapshots/changes/checkpoint.js'
+import { readTable } from '../../../../src/services/snapshots/format/entity-table.js'
+import { EntityStates } from '../../../../src/services/units/sharding/entity-states.js'
+import { createRandom } from '../../../../src/time/random.js'
+import { atOnce } from '../../../../src/time/slices.js'
+
+export type Contents = Readonly<Record<string, string>>
+
+export function contentsOf(snapshot: Uint8Array | undefined): Contents {
+  const entries = [...atOnce(readTable(snapshot ?? new Uint8Array())).values()]
+  return Object.fromEntries(
+    entries.map(({ id, state, isResting }) => [id, `${isResting ? 'resting' : 'running'} ${state}`]),
+  )
+}
+
+export class Workload {
+  readonly states = new EntityStates()
+  readonly #model: Record<string, string> = {}
+  readonly #random: () => number
+  #steps = 0
+
+  constructor(
+    seed = 1,
+    private readonly entities = 20,
+    private readonly stateBytes = 40,
+  ) {
+    this.#random = createRandom(seed)
+    for (let i = 0; i < entities; i += 1) this.#set(`é${i}`, 'running')
+  }
+
+  get contents(): Contents {
+    return { ...this.#model }
+  }
+
+  /** Updates, passivates or deletes one entity. */
+  step(): void {
+    const [id, choice] = [`é${Math.floor(this.#random() * this.entities)}`, this.#random()]
+    if (choice < 0.85) return this.#set(id, choice < 0.6 ? 'running' : 'resting')
+    this.states.rest(id, undefined)
+    delete this.#model[id]
+  }
+
+  /** Saves each of `count` steps, and resolves with the last version. */
+  async save(claim: UnitClaim, count = 1): Promise<number> {
+    this.step()
+    const version = await claim.saveChange!(() => this.states.checkpoint())
+    return count > 1 ? this.save(claim, count - 1) : version
+  }
+
+  #set(id: string, kind: 'running' | 'resting'): void {
+    const state = `${++this.#steps}`.padEnd(this.stateBytes, '.')
+    this.states[kind === 'running' ? 'tell' : 'rest'](id, Buffer.from(state))
+    this.#model[id] = `${kind} ${state}`
+  }
+}
