@@ -53,6 +53,7 @@ const GROUPS = {
   services: {
     entities: ['--expose-gc bench/services/entities.mjs', 'memory left by passivated entities'],
     locks: ['bench/services/locks/main.mjs', 'locks against a Redis lock'],
+    saves: ['bench/services/saves/main.mjs', 'saves as the number of entities grows, against Redis'],
     snapshots: ['bench/services/snapshots/main.mjs', 'snapshots under kills, damage and power loss'],
     'virtual-failover': ['bench/services/virtual-failover.mjs', 'real time of a failover in testCluster'],
   },
