@@ -159,7 +159,7 @@ export function object<T>(fields: Fields<T>): Format<T> {
       for (const [name, format] of entries) {
         const value = format.read(json[format.key ?? name])
         if (value === INVALID) return INVALID
-        if (value !== undefined) result[name] = value
+        result[name] = value
       }
       return result as T
     },

@@ -333,10 +333,21 @@ describe('a message', () => {
     assignmentNumbers: [0],
     mismatched: ['y'],
   }
-  const read = (value: unknown) => {
-    lower(UNIT_LIMITS, { unitsMax: 1, offersMax: 1, downedMax: 1 })
-    return decodeAllocation(wireJson(value))
-  }
+  const read = (value: unknown) => decodeAllocation(wireJson(value))
+
+  test.each([
+    ['offers', UNIT_LIMITS.offersMax, report],
+    ['holds', UNIT_LIMITS.unitsMax, report],
+    ['downed', UNIT_LIMITS.downedMax, report],
+    ['refusals', UNIT_LIMITS.downedMax, report],
+    ['units', UNIT_LIMITS.unitsMax, assignment],
+    ['assignmentNumbers', UNIT_LIMITS.unitsMax, assignment],
+    ['mismatched', UNIT_LIMITS.offersMax, assignment],
+  ])('limits %s to %i items', (key, max, message) => {
+    const [item] = Reflect.get(message, key)
+    const isRead = (count: number) => read({ ...message, [key]: Array(count).fill(item) }) !== undefined
+    expect([isRead(max), isRead(max + 1)]).toEqual([true, false])
+  })
 
   test.each([report, assignment])('$type is read at all its limits', (message) => {
     expect(read(message)).toEqual(message)
@@ -365,7 +376,6 @@ describe('a message', () => {
     ...(['offers', 'holds', 'downed', 'refusals'] as const).flatMap((key) => [
       { [key]: [null] },
       { [key]: 'x' },
-      { [key]: [...report[key], ...report[key]] },
     ]),
     ...[
       { group: '' },
@@ -378,13 +388,7 @@ describe('a message', () => {
     ].map((wrong) => ({ offers: [{ ...offer, ...wrong }] })),
     ...[...wrongGone, { nodeId: 1 }].map((wrong) => ({ downed: [{ ...dead, ...wrong }] })),
     ...wrongGone.map((wrong) => ({ refusals: [{ ...gone, ...wrong }] })),
-    ...[
-      { report: -1 },
-      { units: ['x', 'y'] },
-      { assignmentNumbers: [-1] },
-      { assignmentNumbers: [1, 1] },
-      { mismatched: ['x', 'y'] },
-    ].map((wrong) => ({ ...assignment, ...wrong })),
+    ...[{ report: -1 }, { assignmentNumbers: [-1] }].map((wrong) => ({ ...assignment, ...wrong })),
   ])('is rejected with %j', (wrong) => {
     expect(read({ ...report, ...wrong })).toBeUndefined()
   })
