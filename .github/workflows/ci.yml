@@ -60,3 +60,5 @@ jobs:
       - run: npm ci --no-audit --no-fund
       # With CI=true, a test requires flatc. The job above runs that test.
       - run: env -u CI npm test
+      # These slow tests depend on the platform.
+      - run: npm run test:built -- contract/native.slow transport/tls.slow cluster/join.slow

@@ -10,7 +10,7 @@ import { buildShim, systemsOf } from './systems.mjs'
 import { chosenTargets, currentTargets, ROOT } from './targets.mjs'
 
 /** Takes one CPU minute in qemu. With the TLS and Unix socket variants it would take more than five. */
-const CONTRACT = ['test/transport/contract/native.io.test.ts']
+const CONTRACT = ['test/transport/contract/native.slow.io.test.ts']
 
 const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' } }, allowPositionals: true })
 const counts = { passed: 0, failed: 0 }

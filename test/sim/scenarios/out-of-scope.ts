@@ -15,7 +15,7 @@ export const OUT_OF_SCOPE: Readonly<Record<number, string>> = {
   85: 'idle lanes: test/transport/data/pool.test.ts',
   92: 'messages and membership have no common order: a message has its own answer',
   93: 'frames: test/transport/frame-buffer.test.ts',
-  94: 'TLS: test/transport/tls.io.test.ts',
+  94: 'TLS: test/transport/tls.slow.io.test.ts',
   95: 'there is no untrusted mode: every admitted node is trusted',
   96: 'queues: test/transport/data, test/messaging',
   97: 'messages that cannot be read or are too large: test/messaging',
