@@ -42,6 +42,7 @@ const GROUPS = {
     'detector-speed': [`${ACCURACY}/speed.mjs`, 'heartbeats replayed per second'],
     'beat-cost': [`${ACCURACY}/beat-cost.mjs`, 'native cost of one heartbeat'],
     coverage: [`${ACCURACY}/coverage.mjs`, 'how often the confidence bounds hold'],
+    'equal-detectors': [`${ACCURACY}/equal-detectors.mjs`, 'how often equal detectors are ranked apart'],
     'two-seeds': [`${ACCURACY}/two-seeds.mjs`, 'whether the winners depend on the seed'],
     'reference-curves': [`${ACCURACY}/reference-curves.mjs`, 'the replay engine against reference curves'],
     'own-detector': [`${ACCURACY}/own-detector.mjs`, 'a custom detector with the installed package'],

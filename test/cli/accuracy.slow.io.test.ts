@@ -39,7 +39,7 @@ describe('skein accuracy', () => {
     expect(again.lines).toEqual(first.lines)
   })
 
-  it('replays a trace and ends with options for joinCluster', async () => {
+  it('replays a trace and ends with a recommendation', async () => {
     const trace = join(folder, 'own.csv')
     const beats = Array.from({ length: 2000 }, (_, i) => `${i},${i * 1e5},${i * 1e5 + 200 + (i % 7)}`)
     writeFileSync(trace, ['seq,send_us,recv_us', ...beats].join('\n'))
@@ -49,8 +49,8 @@ describe('skein accuracy', () => {
     expect(lines[2]).toMatch(/^ +fixed /)
     expect(lines.join('\n')).toMatch(/exclude the link's minimum delay.*--one-clock/)
     expect(lines.slice(-4, -1)).toEqual([
-      '  heartbeat: { intervalMs: 100, acceptablePauseMs: 300 },',
-      expect.stringMatching(/detection time.*mean 42\d ms/),
+      expect.stringContaining("keep skein's defaults"),
+      expect.stringMatching(/detection time.*mean 3\.0\d s/),
       expect.stringMatching(/false positives.*0 observed, 95% upper bound 1,440/),
     ])
   })

@@ -1,14 +1,20 @@
 /** Formats the one-screen conclusion of `skein accuracy`. */
 import type { AccuracyResult } from '../../lab/accuracy/result.js'
-import { type Conclusion, conclusionOf, type Ranking } from '../../lab/accuracy/summary/conclusion.js'
+import {
+  againstSkein,
+  type Conclusion,
+  conclusionOf,
+  type Ranking,
+} from '../../lab/accuracy/summary/conclusion.js'
 import { timeText } from '../../lab/accuracy/summary/format.js'
 import { groupBy } from '../../lab/accuracy/summary/group.js'
 import { type Panel, panelsOf, widestViews } from '../../lab/accuracy/summary/panel.js'
 import type { Paint } from '../style.js'
+import { tableLines } from '../table.js'
 import { wrapText } from '../wrap-text.js'
 
 const SECTIONS = [
-  { engine: 'A', title: 'Detectors, by detection time at an equal false-positive rate' },
+  { engine: 'A', title: 'Detectors, by detection time and false positives on the same heartbeats' },
   { engine: 'B', title: 'Protocols, by detection time and false positives at an equal message rate' },
 ] as const
 
@@ -19,7 +25,11 @@ export function conclusionLines(results: readonly AccuracyResult[], paint: Paint
     const conclusion = conclusionOf(panels, engine)
     return conclusion === undefined
       ? []
-      : [paint('bold', title), ...findings(conclusion).flatMap((text) => wrapText(`  ${text}`, '      '))]
+      : [
+          paint('bold', title),
+          ...findings(conclusion).flatMap((text) => wrapText(`  ${text}`, '      ')),
+          ...(engine === 'A' && conclusion.overall.cases > 1 ? headToHeadLines(panels) : []),
+        ]
   })
   if (compared.length === 0) return []
   return [
@@ -27,6 +37,17 @@ export function conclusionLines(results: readonly AccuracyResult[], paint: Paint
     ...liveLines(panels),
     'A tie means no significant difference in this sample, or a trade-off between speed and accuracy.',
   ]
+}
+
+function headToHeadLines(panels: readonly Panel[]): string[] {
+  const rows = againstSkein(panels).map(({ detector, better, worse, alike, undecided }) =>
+    [detector, better, worse, alike, undecided].map(String),
+  )
+  if (rows.length === 0) return []
+  return tableLines(
+    ['Cases in which', 'beats skein', 'loses to skein', 'errs like skein', 'is undecided'],
+    rows,
+  ).map((line) => `  ${line}`)
 }
 
 /** Scenarios with the same outcome share a line. */

@@ -1,14 +1,17 @@
 /** Formats the `joinCluster` options that `skein accuracy replay` recommends. */
 import type { Recommendation } from '../../lab/accuracy/result.js'
 import { countText, timeText } from '../../lab/accuracy/summary/format.js'
+import { HEARTBEAT_DEFAULTS } from '../../transport/defaults.js'
 
 /** The range of `heartbeat.intervalMs`. */
 const INTERVAL_MS = { min: 20, max: 60_000 }
 const DAY_MS = 86_400_000
 
+const KEEP_DEFAULTS =
+  "Recommendation: keep skein's defaults. This trace does not show that other options are better."
 const CAVEATS = {
-  proven: 'This is the shortest tested pause with under 1 false positive per day at 95% confidence.',
-  observed: 'The trace is too short to prove under 1 false positive per day, which takes 3 days or more.',
+  proven: 'The trace proves under 1 false positive per day at 95% confidence.',
+  open: 'The trace is too short to prove under 1 false positive per day, which takes 3 days or more.',
   missed: 'No pause up to 30 s gives under 1 false positive per day. Investigate the outages in the trace.',
 }
 
@@ -17,6 +20,7 @@ export function recommendationLines({
   beats,
   lost,
   skippedLinks = 0,
+  keepsDefaults,
   target,
   result,
 }: Recommendation): string[] {
@@ -32,17 +36,36 @@ export function recommendationLines({
     `Read ${beats} heartbeats (${lost} lost), ${timeText(intervalMs)} apart; evaluated ${timeText(nodeDays * DAY_MS)} of link time.`,
     ...(skippedLinks > 0 ? [`Skipped ${skippedLinks} link(s) with too few heartbeats.`] : []),
   ]
-  if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max)
+  if (keepsDefaults && intervalMs > HEARTBEAT_DEFAULTS.intervalMs)
+    return [
+      ...input,
+      KEEP_DEFAULTS,
+      `To estimate their accuracy, record again at an interval of ${timeText(HEARTBEAT_DEFAULTS.intervalMs)}.`,
+      ...(target === 'missed' ? [CAVEATS.missed] : []),
+    ]
+  if (!keepsDefaults && (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max))
     return [
       ...input,
       `No recommendation: record again at an interval that skein supports (${timeText(INTERVAL_MS.min)} to ${timeText(INTERVAL_MS.max)}).`,
     ]
   return [
     ...input,
-    'Recommended joinCluster options:',
-    `  heartbeat: { intervalMs: ${intervalMs}, acceptablePauseMs: ${threshold} },`,
+    ...(keepsDefaults ? [KEEP_DEFAULTS] : optionLines(intervalMs, threshold)),
     `Expected detection time of a silent crash: mean ${timeText(tdMeanMs)}, p99 ${timeText(tdP99Ms)}.`,
     `Expected false positives per link and day: ${countText(mistakesPerNodeDay)} observed, 95% upper bound ${countText(mistakesUpper95)}.`,
     CAVEATS[target],
+  ]
+}
+
+function optionLines(intervalMs: number, pauseMs: number): string[] {
+  const defaults = HEARTBEAT_DEFAULTS
+  const reason =
+    intervalMs + pauseMs < defaults.intervalMs + defaults.acceptablePauseMs
+      ? 'this network allows faster detection than the defaults'
+      : 'the defaults give over 1 false positive per day'
+  const interval = intervalMs === defaults.intervalMs ? '' : `intervalMs: ${intervalMs}, `
+  return [
+    `Recommended joinCluster options, because ${reason}:`,
+    `  heartbeat: { ${interval}acceptablePauseMs: ${pauseMs} },`,
   ]
 }

@@ -15,6 +15,7 @@ type DetectionFigures = Pick<
   | 'tdQuantilesMs'
   | 'tdMeanLowerMs'
   | 'tdMeanUpperMs'
+  | 'tdMeanMsByRun'
   | 'faults'
   | 'undetected'
 >
@@ -39,6 +40,7 @@ export function detectionFigures(runs: readonly (readonly number[])[]): Detectio
           tdMeanUpperMs: Math.max(...intervals.map(({ upper }) => upper)),
         }),
     ...(undetected > 0 && undetected < sorted.length ? { tdMeanLowerMs: sorted[0]! } : {}),
+    tdMeanMsByRun: means,
     faults: sorted.length,
     undetected,
     tdQuantilesMs: Array.from({ length: 101 }, (_, i) => quantile(sorted, i / 100)),

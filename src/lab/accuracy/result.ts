@@ -62,6 +62,14 @@ export interface AccuracyResult {
   readonly viewChanges?: number
   /** Percentiles 0 to 100 of the detection time. */
   readonly tdQuantilesMs?: readonly number[]
+  /** The figures of each simulated run. Runs with the same index had the same faults, so they form a pair. */
+  readonly mistakesByRun?: readonly number[]
+  readonly tdMeanMsByRun?: readonly number[]
+  /**
+   * False positives in consecutive parts of the trace, with this setting slowed to a common mean detection
+   * time. The key is that time in heartbeat intervals. See `replay/equal-times.ts`.
+   */
+  readonly mistakesAtEqualTime?: Readonly<Record<string, readonly number[]>>
   /** This is the detector's default setting. */
   readonly isDefault?: boolean
   /** True if the protocol's interval gives the same idle message rate as skein's. */
@@ -86,6 +94,8 @@ export interface EngineOptions {
   readonly seed: number
   /** Scenario ids, such as `S5a`. Default: all. */
   readonly scenarios?: readonly string[] | undefined
+  /** Runs only this condition of S19. */
+  readonly condition?: string | undefined
   /** Detector or protocol names. Default: all. */
   readonly detectors?: readonly string[] | undefined
   /** Paths of custom detector modules, which engine A runs in addition. */
@@ -104,14 +114,16 @@ export interface Recommendation {
   readonly lost: number
   /** Links of the whole trace that had too few arrivals to evaluate. */
   readonly skippedLinks?: number
+  /** False only if the trace shows that other options are better than skein's defaults. */
+  readonly keepsDefaults: boolean
   /**
    * Evidence for the target of one false positive per link and day:
    * - `proven`: the 95% upper bound meets it;
-   * - `observed`: the observed rate meets it, but the trace is too short for the bound to do so;
-   * - `missed`: no setting meets it.
+   * - `open`: the trace is too short to prove or refute it;
+   * - `missed`: the 95% lower bound exceeds it.
    */
-  readonly target: 'proven' | 'observed' | 'missed'
-  /** The replay of skein's detector with the recommended `acceptablePauseMs` as its threshold. */
+  readonly target: 'proven' | 'open' | 'missed'
+  /** The replay of skein's detector with the recommended `acceptablePauseMs`, or the defaults' equivalent. */
   readonly result: AccuracyResult
 }
 

@@ -58,9 +58,28 @@ describe('the recommendation', () => {
     )
   }
 
-  it('goes below the default pause only with enough evidence', () => {
-    expect(recommended(10_000, 1000)).toMatchObject({ target: 'observed', result: { threshold: 20_000 } })
-    expect(recommended(10_000, 30_000)).toMatchObject({ target: 'proven', result: { threshold: 300 } })
+  it.each([5, 100, 1001, 10_000])(
+    'keeps the defaults for 600 quiet heartbeats, %i ms apart',
+    (intervalMs) => {
+      const text = recommendationLines(recommended(intervalMs, 600)).join()
+      expect(text).toContain("keep skein's defaults")
+      expect(text).not.toContain('intervalMs')
+    },
+  )
+
+  it('keeps the defaults if they outlast the outages', () => {
+    expect(recommended(100, 1000, 15)).toMatchObject({ lost: 15, keepsDefaults: true })
+  })
+
+  it('shortens the pause only if that is proven, and faster than the defaults', () => {
+    expect(recommended(2000, 140_000)).toMatchObject({ target: 'proven', result: { threshold: 300 } })
+    expect(recommended(10_000, 30_000).keepsDefaults).toBe(true)
+  })
+
+  it('names only the options that differ from the defaults', () => {
+    expect(recommendationLines(recommended(1001, 1000, 4))).toContain(
+      '  heartbeat: { acceptablePauseMs: 4000 },',
+    )
   })
 
   it('outlasts the outages in the trace, or says that it cannot', () => {
@@ -69,6 +88,6 @@ describe('the recommendation', () => {
   })
 
   it('offers no options that joinCluster would reject', () => {
-    expect(recommendationLines(recommended(5, 1000)).at(-1)).toMatch(/^No recommendation/)
+    expect(recommendationLines(recommended(5, 3000, 1000)).at(-1)).toMatch(/^No recommendation/)
   })
 })

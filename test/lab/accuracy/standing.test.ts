@@ -50,6 +50,11 @@ describe('the star of a replayed detector', () => {
     )
   })
 
+  it('is withheld if the other sweep merely ended too early', () => {
+    const short = curve([1000, 100], 5000, { detector: 'b', mistakesAtEqualTime: { 9.5: [100] } })
+    expect(stars(curve([1000, 100, 1], 5000), short)).toEqual([])
+  })
+
   it('uses the best settings of each detector', () => {
     const usual = curve([1000, 1], 3000, { detector: 'b', settings: { window: 1 } })
     const tuned = curve([1000, 1], 300, { detector: 'b', settings: { window: 2 }, isDefault: false })

@@ -58,6 +58,7 @@ class Sums {
   readonly blocks: number[] = []
   /** Detection times, by run. */
   readonly detectedMs: number[][] = []
+  readonly mistakesByRun: number[] = []
   atHealthy = 0
   mistakenMs = 0
 }
@@ -99,6 +100,7 @@ export function runExperiment(
 
 function add(sum: Sums, { meter, clock }: Testbed, level: Level, startMs: number): void {
   const { atMs, atHealthy, totalMs } = meter.mistakes(level)
+  sum.mistakesByRun.push(atMs.length)
   sum.atHealthy += atHealthy
   sum.mistakenMs += totalMs
   sum.blocks.push(...blocksOf(atMs, startMs, clock.nowMs() - startMs))
@@ -132,6 +134,7 @@ function resultOf(
     bytesPerNodeSecond: run.sent.bytes / nodeSeconds,
     messagesPerNodeSecond: run.sent.messages / nodeSeconds,
     mistakesAtHealthy: sum.atHealthy,
+    mistakesByRun: sum.mistakesByRun,
     viewChanges: run.viewChanges,
     replicates: sum.detectedMs.length,
     isDefault: intervalMs === protocol.intervalMs && tuning === undefined,

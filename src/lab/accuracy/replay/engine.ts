@@ -10,6 +10,7 @@ import { groupBy } from '../summary/group.js'
 import type { LinkTrace } from '../trace/trace.js'
 import { type ReadTraceOptions, readTraceFile } from '../trace/trace-file.js'
 import { type Candidate, candidatesOf, type Selection } from './candidates.js'
+import { withEqualTimes } from './equal-times.js'
 import { subtractedPauses } from './observer-clock.js'
 import { prepareTrace } from './prepared-trace.js'
 import { recommend } from './recommend.js'
@@ -34,10 +35,9 @@ export const replayEngine: Engine = async (options, reporter) => {
     const name = { scenario, parameters: one.parameters, replicates: links.length }
     for (const entry of detectors) {
       reporter.progress(done / (cases.length * detectors.length), `${scenario}: ${entry.name}`)
-      for (const result of sweep(name, prepared, entry, thresholdsOf(entry, prepared.intervalMs, options))) {
-        reporter.result(result)
-        await nextTurn()
-      }
+      const results = [...sweep(name, prepared, entry, thresholdsOf(entry, prepared.intervalMs, options))]
+      for (const result of withEqualTimes(results, prepared, entry)) reporter.result(result)
+      await nextTurn()
       done += 1
     }
   }
@@ -100,10 +100,9 @@ export async function replayTrace(
     } as const
     for (const entry of detectors) {
       reporter.progress(done / (groups.length * detectors.length), `${path}: ${entry.name}`)
-      for (const result of sweep(name, prepared, entry, entry.thresholds(intervalMs))) {
-        reporter.result(result)
-        await nextTurn()
-      }
+      const results = [...sweep(name, prepared, entry, entry.thresholds(intervalMs))]
+      for (const result of withEqualTimes(results, prepared, entry)) reporter.result(result)
+      await nextTurn()
       done += 1
     }
   }

@@ -13,12 +13,16 @@ const DAY_MS = 86_400_000
 const BEAT_BYTES = encodeHeartbeat({ sentUs: 0, loopAgeMs: 0, intervalMs: 0 }, 0, false).length
 const PERCENT = Array.from({ length: 101 }, (_, percent) => percent / 100)
 
-/** Evaluates one setting. Throws `ERR_SKEIN_INVALID_OPTION` if a custom detector fails. */
+/**
+ * Evaluates one setting, with every deadline postponed by `delayMs`. Throws `ERR_SKEIN_INVALID_OPTION` if a
+ * custom detector fails.
+ */
 export function qualityOf(
   prepared: PreparedTrace,
   entry: Candidate,
   threshold: number,
   own: OwnSettings = {},
+  delayMs = 0,
 ): Quality {
   const { intervalMs, blockMs, freshMs } = prepared
   const quality = new Quality(BLOCKS)
@@ -34,6 +38,7 @@ export function qualityOf(
       if (entry.module === undefined) throw cause
       throw moduleError(entry.module, cause, `${entry.name} with ${JSON.stringify(settings)}: `)
     }
+    if (delayMs > 0) for (let beat = 0; beat < beats.count; beat += 1) freshMs[beat]! += delayMs
     addQuality(quality, beats, readings, freshMs, clock, {
       warmUpBeats,
       blockMs,

@@ -2,8 +2,9 @@
 import type { EngineName } from '../result.js'
 import type { Scenario } from '../scenarios.js'
 import { groupBy } from './group.js'
+import { errsAlike } from './paired.js'
 import { type Panel, widestViews } from './panel.js'
-import { leadersOf } from './standing.js'
+import { leadersOf, type Standing, standingsOf } from './standing.js'
 
 export interface Ranking {
   /** The number of cases that allow a comparison. */
@@ -34,6 +35,41 @@ export function conclusionOf(panels: readonly Panel[], engine: EngineName): Conc
       ...rank(own),
     })),
   }
+}
+
+/** The number of replayed cases by how a detector compares with skein's. */
+export interface HeadToHead {
+  readonly detector: string
+  readonly better: number
+  readonly worse: number
+  /** Both had the same false positives. */
+  readonly alike: number
+  /** They differed, but not significantly. */
+  readonly undecided: number
+}
+
+export function againstSkein(panels: readonly Panel[]): HeadToHead[] {
+  const outcomes = panels
+    .filter(({ engine }) => engine === 'A')
+    .map(standingsOf)
+    .flatMap((standings) => {
+      const skein = standings.find(({ series }) => series.detector === 'skein')
+      if (skein === undefined) return []
+      return standings
+        .filter((other) => other !== skein)
+        .map((other) => ({ detector: other.series.detector, outcome: outcomeOf(other, skein) }))
+    })
+  return [...groupBy(outcomes, ({ detector }) => detector)].map(([detector, own]) => {
+    const counts = { detector, better: 0, worse: 0, alike: 0, undecided: 0 }
+    for (const { outcome } of own) counts[outcome] += 1
+    return counts
+  })
+}
+
+function outcomeOf(own: Standing, other: Standing): Exclude<keyof HeadToHead, 'detector'> {
+  if (other.beatenBy.includes(own.series.detector)) return 'better'
+  if (own.beatenBy.includes(other.series.detector)) return 'worse'
+  return errsAlike(own.series, other.series) ? 'alike' : 'undecided'
 }
 
 function rank(cases: readonly { panel: Panel; leaders: readonly string[] }[]): Ranking {

@@ -25,7 +25,7 @@ export function detectionMs({ tdMeanMs, tdP50Ms }: AccuracyResult): number {
  */
 export function rateCompared(detectors: readonly Settings[], rateOf = rateShown): number {
   const lowest = detectors
-    .map((settings) => Math.min(...trusting(settings).map(rateOf)))
+    .map((settings) => Math.min(...usableSettings(settings).map(rateOf)))
     .filter(Number.isFinite)
     .sort((a, b) => a - b)
   const middle = lowest[Math.floor((lowest.length - 1) / 2)] ?? 1
@@ -36,7 +36,7 @@ export function rateCompared(detectors: readonly Settings[], rateOf = rateShown)
 export function settingAtRate(settings: Settings, rate: number): AccuracyResult | undefined {
   return settings.length === 1
     ? settings[0]
-    : trusting(settings).find((setting) => rateShown(setting) <= rate)
+    : usableSettings(settings).find((setting) => rateShown(setting) <= rate)
 }
 
 /** The shortest mean detection time at which a detector stays within a false-positive rate. */
@@ -55,7 +55,7 @@ export interface TimeAtRate {
 
 /** The interval ends at tested settings, because the curve may have a step anywhere between two of them. */
 export function timeAtRate(settings: Settings, rate: number): TimeAtRate {
-  const usable = trusting(settings)
+  const usable = usableSettings(settings)
   const possible = settings.findIndex((one) => usable.includes(one) && (one.mistakesLower95 ?? 0) <= rate)
   const sure = usable.find(({ mistakesUpper95 }) => mistakesUpper95 <= rate)
   const interval = {
@@ -76,6 +76,6 @@ export function timeAtRate(settings: Settings, rate: number): TimeAtRate {
 /**
  * Excludes settings that suspect almost constantly: they look fast and count only one long false positive.
  */
-function trusting(settings: Settings): Settings {
+export function usableSettings(settings: Settings): Settings {
   return settings.filter(({ pA }) => !(pA < QUERY_ACCURACY_MIN))
 }

@@ -27,6 +27,8 @@ export function pool(results: readonly [AccuracyResult, ...AccuracyResult[]]): A
   const { parameters: _, tdQuantilesMs: _q, tdMeanLowerMs: _l, tdMeanUpperMs: _u, ...same } = first
   return {
     ...same,
+    mistakesByRun: results.flatMap(({ mistakesByRun = [] }) => mistakesByRun),
+    tdMeanMsByRun: results.flatMap(({ tdMeanMsByRun = [] }) => tdMeanMsByRun),
     nodeDays,
     mistakes,
     mistakesPerNodeDay: mistakes / nodeDays,

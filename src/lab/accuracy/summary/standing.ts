@@ -1,10 +1,11 @@
 /** Ranks detectors and protocols, and decides when a difference is significant. */
 import type { AccuracyResult } from '../result.js'
 import { detectionMs, rateCompared, settingAtRate, type TimeAtRate, timeAtRate } from './curve.js'
+import { errsLessAtEqualTime, errsLessByRun, hasFullRange, isFasterByRun, TIME_RATIO_MIN } from './paired.js'
 import type { Panel, Series } from './panel.js'
 
 /** Intervals must differ by this factor. A smaller difference has no practical value. */
-const APART = 1.03
+const APART = TIME_RATIO_MIN
 /** With three faults each, one protocol is faster in all pairs by chance once in 20. Fewer prove nothing. */
 const FAULTS_MIN = 3
 const NEVER = Number.POSITIVE_INFINITY
@@ -17,6 +18,9 @@ export interface Standing {
   /** The time on the fastest curve, with the interval of the minimum over all curves. */
   readonly best: TimeAtRate
   readonly bestCurve: readonly AccuracyResult[]
+  /** The detectors that are significantly better. */
+  readonly beatenBy: readonly string[]
+  /** True if this detector is significantly better than every other. */
   readonly isWinner: boolean
 }
 
@@ -25,14 +29,24 @@ export function rateOf({ series }: Panel): number {
 }
 
 /**
- * Ranks replayed detectors. A winner must be significantly faster than every curve of every other detector.
- * The comparison rate depends on the sample, so it must also win at the lowest and highest plausible rate.
+ * Ranks replayed detectors by their paired differences. Those exist only at detection times that both reach, so
+ * a detector also wins if its whole interval is below the other's. The comparison rate depends on the sample, so
+ * that must hold at the lowest and highest plausible rate too.
  */
 export function standingsOf(panel: Panel): Standing[] {
-  const others = plausibleRates(panel).map((rate) => standingsAt(panel, rate))
-  return standingsAt(panel, rateOf(panel)).map((own, i) => ({
-    ...own,
-    isWinner: own.isWinner && others.every((standings) => standings[i]!.isWinner),
+  const { series } = panel
+  const byRate = [rateOf(panel), ...plausibleRates(panel)].map((rate) => timesAt(panel, rate))
+  const times = byRate[0]!
+  const isApart = (at: typeof times, own: number, other: number) =>
+    APART * at[own]!.best.upperMs < at[other]!.best.lowerMs
+  const isBetter = (own: number, other: number) =>
+    own !== other &&
+    (byRate.every((at) => isApart(at, own, other)) ||
+      (!isApart(times, other, own) && errsLessAtEqualTime(series[own]!, series[other]!)))
+  return times.map((time, own) => ({
+    ...time,
+    beatenBy: series.filter((_, other) => isBetter(other, own)).map(({ detector }) => detector),
+    isWinner: series.length > 1 && series.every((_, other) => other === own || isBetter(own, other)),
   }))
 }
 
@@ -47,30 +61,20 @@ function plausibleRates({ series }: Panel): number[] {
   ]
 }
 
-function leadersAt(panel: Panel, rate: number): string[] {
-  const standings = standingsAt(panel, rate)
-  const fastestMs = Math.min(...standings.map(({ best }) => best.upperMs))
-  return standings
-    .filter(({ best }) => best.lowerMs < NEVER && best.lowerMs <= APART * fastestMs)
-    .map(({ series }) => series.detector)
-}
-
-function standingsAt(panel: Panel, rate: number): Standing[] {
-  const all = panel.series.map((series) => {
+function timesAt(panel: Panel, rate: number): Omit<Standing, 'beatenBy' | 'isWinner'>[] {
+  return panel.series.map((series) => {
     const curves = [series.settings, ...series.variants]
     const times = curves.map((curve) => timeAtRate(curve, rate))
     const msOf = ({ ms }: TimeAtRate): number => (Number.isNaN(ms) ? NEVER : ms)
     const fastest = times.reduce((a, b) => (msOf(b) < msOf(a) ? b : a))
-    const lowerMs = Math.min(...times.map((time) => time.lowerMs))
+    // A curve with the full range ends because the sweep does. A higher threshold might reach the rate.
+    const lowerMs = Math.min(
+      ...times.map((time, i) => Math.min(time.lowerMs, hasFullRange(curves[i]!) ? time.slowestMs : NEVER)),
+    )
     const upperMs = Math.min(...times.map((time) => time.upperMs))
     const best = { ...fastest, lowerMs, upperMs }
     return { series, usual: times[0]!, best, bestCurve: curves[times.indexOf(fastest)]! }
   })
-  return all.map((own) => ({
-    ...own,
-    isWinner:
-      all.length > 1 && all.every((other) => other === own || APART * own.best.upperMs < other.best.lowerMs),
-  }))
 }
 
 /** Returns the run with default constants at skein's message rate, if there is one. */
@@ -105,13 +109,10 @@ export function winnerOf({ series }: Panel): AccuracyResult | undefined {
  */
 export function leadersOf(panel: Panel): string[] {
   if (panel.series.length < 2) return []
-  if (panel.engine === 'A') {
-    const leaders = leadersAt(panel, rateOf(panel))
-    // Like a winner, a sole leader must also lead at the other plausible rates.
-    return leaders.length > 1
-      ? leaders
-      : [...new Set([...leaders, ...plausibleRates(panel).flatMap((rate) => leadersAt(panel, rate))])]
-  }
+  if (panel.engine === 'A')
+    return standingsOf(panel)
+      .filter(({ best, beatenBy }) => best.lowerMs < NEVER && beatenBy.length === 0)
+      .map(({ series }) => series.detector)
   const runs = panel.series.flatMap(allAtBudget)
   const unbeaten = runs.filter(
     (own) => !runs.some((other) => other.detector !== own.detector && beats(other, own)),
@@ -139,7 +140,8 @@ function allAtBudget({ settings, variants }: Series): AccuracyResult[] {
 
 /** True if `own` is significantly better in speed or accuracy, and not observed to be worse in the other. */
 function beats(own: AccuracyResult, other: AccuracyResult): boolean {
-  const isFaster = APART * detectionInterval(own)[1] < detectionInterval(other)[0]
+  const isFaster =
+    isFasterByRun(own, other) || APART * detectionInterval(own)[1] < detectionInterval(other)[0]
   const isSlower = meanMs(own) > meanMs(other)
   return (
     (isFaster && own.mistakesPerNodeDay <= other.mistakesPerNodeDay) || (errsLess(own, other) && !isSlower)
@@ -156,7 +158,7 @@ function isPreferred(own: AccuracyResult, other: AccuracyResult): boolean {
 }
 
 function errsLess(own: AccuracyResult, other: AccuracyResult): boolean {
-  return APART * own.mistakesUpper95 < (other.mistakesLower95 ?? 0)
+  return errsLessByRun(own, other) || APART * own.mistakesUpper95 < (other.mistakesLower95 ?? 0)
 }
 
 /** Restores Infinity for undetected faults, which JSON cannot represent. */
