@@ -2,7 +2,7 @@
 import { Command } from 'commander'
 import type { CustomScenario } from '../../lab/accuracy/custom/scenario.js'
 import type { EngineName } from '../../lab/accuracy/result.js'
-import { SCENARIOS, type ScenarioId } from '../../lab/accuracy/scenarios.js'
+import { SCENARIOS, type ScenarioId, SHIPPED } from '../../lab/accuracy/scenarios.js'
 import { exitHelp } from '../exit.js'
 import { linePrinter } from '../line-printer.js'
 import { tableLines } from '../table.js'
@@ -44,7 +44,11 @@ export function accuracyCommand(): Command {
   const command = new Command('accuracy')
     .description('compare failure detectors by detection time and false-positive rate')
     .enablePositionalOptions()
-    .option('--quick', 'run a short sample of every scenario (one to three minutes)', false)
+    .option(
+      '--quick',
+      'compare five systems with their defaults, in under a minute; with a selection or an output flag, sample each scenario',
+      false,
+    )
     .option(
       '--scenarios <ids>',
       'scenario ids or files, such as S0,S5a,./wifi.json (default: all)',
@@ -67,7 +71,8 @@ export function accuracyCommand(): Command {
     .addCommand(exportCommand())
     .action(async function (this: Command, flags: AccuracyFlags) {
       if (flags.list === true) return printScenarios(flags.json)
-      const { scenarios = SCENARIO_IDS, engines = ENGINES, quick, seed, repeat, json, csv, report } = flags
+      const scenarios = flags.scenarios ?? (showsOnlyShipped(flags) ? [SHIPPED.id] : SCENARIO_IDS)
+      const { engines = ENGINES, quick, seed, repeat, json, csv, report } = flags
       expectOutputs(this, flags)
       const { engines: able, ...chosen } = await detectorsNamed(this, flags.detectors)
       const all = jobsOf({ scenarios, engines, quick, seed, repeat, ...chosen })
@@ -88,6 +93,11 @@ export function accuracyCommand(): Command {
         remarks: quick ? [QUICK_REMARK] : [],
       })
     })
+}
+
+/** A plain quick run prints one table, so it skips the scenarios that the table does not show. */
+function showsOnlyShipped({ quick, details, json, csv, report, engines, detectors }: AccuracyFlags): boolean {
+  return quick && !details && !json && [csv, report, engines, detectors].every((flag) => flag === undefined)
 }
 
 const QUICK_REMARK = 'This is a small sample. Run without --quick before relying on a result.'

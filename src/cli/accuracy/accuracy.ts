@@ -5,6 +5,7 @@ import { accuracyReport } from '../../lab/accuracy/report/accuracy-report.js'
 import type { AccuracyResult } from '../../lab/accuracy/result.js'
 import { resultsCsv } from '../../lab/accuracy/result-csv.js'
 import { resultJson } from '../../lab/accuracy/result-json.js'
+import { SHIPPED } from '../../lab/accuracy/scenarios.js'
 import { notesOf, timingNotes } from '../../lab/accuracy/summary/notes.js'
 import { describeMachine, machineText } from '../../lab/report/machine.js'
 import { linePrinter } from '../line-printer.js'
@@ -15,6 +16,7 @@ import type { Job } from './jobs.js'
 import { measure } from './measure.js'
 import { recommendationLines } from './recommendation-lines.js'
 import { resultLines } from './results-table.js'
+import { shippedLines } from './shipped-table.js'
 
 const { version } = createRequire(import.meta.url)('../../../package.json') as { version: string }
 
@@ -48,12 +50,13 @@ export async function accuracy(
   const notes = [...remarks, ...notesOf(results)]
   const advice = recommendations.map(recommendationLines)
   if (!json && results.length > 0) {
-    const lines = [
-      ...resultText(results, details),
-      ...notes.flatMap((note) => wrapText(note)),
-      ...advice.flatMap((own) => ['', ...own]),
-    ]
-    for (const line of lines) print(line)
+    const shipped = shippedLines(results, painter(wantsColours(process.stdout)))
+    const isTableEnough =
+      !details && shipped.length > 0 && results.every(({ scenario }) => scenario === SHIPPED.id)
+    const findings = isTableEnough
+      ? []
+      : [...resultText(results, details), ...notes.flatMap((note) => wrapText(note))]
+    for (const line of paragraphs(findings, ...advice, shipped)) print(line)
   }
   if (json) for (const note of [...timingNotes(results), ...advice.flat()]) console.error(note)
   if (csv !== undefined && results.length > 0) {
@@ -68,13 +71,22 @@ export async function accuracy(
       report,
       accuracyReport({
         results,
-        conclusion: [...conclusionLines(results, painter(false)), ...advice.flat()],
+        conclusion: paragraphs(
+          shippedLines(results, painter(false)),
+          conclusionLines(results, painter(false)),
+          ...advice,
+        ),
         run: { ...run, notes: [...errors, ...notes] },
       }),
     )
     console.error(`Wrote the report to ${report}`)
   }
   return exit
+}
+
+/** Separates the non-empty groups of lines by blank lines. */
+function paragraphs(...groups: readonly (readonly string[])[]): string[] {
+  return groups.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1)
 }
 
 /** Falls back to the tables if there is nothing to compare, for example with a single detector. */

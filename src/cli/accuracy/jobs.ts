@@ -2,7 +2,7 @@
 import type { CustomScenario } from '../../lab/accuracy/custom/scenario.js'
 import type { ReplayTraceOptions } from '../../lab/accuracy/replay/engine.js'
 import type { EngineName, EngineOptions } from '../../lab/accuracy/result.js'
-import { SCENARIOS, type ScenarioId } from '../../lab/accuracy/scenarios.js'
+import { SCENARIOS, type ScenarioId, SHIPPED } from '../../lab/accuracy/scenarios.js'
 
 /** One scenario on one engine. */
 export interface ScenarioJob {
@@ -27,8 +27,15 @@ export interface JobSelection extends Omit<EngineOptions, 'scenarios'> {
 /** Returns the selected jobs in execution order. */
 export function jobsOf({ scenarios, engines, ...options }: JobSelection): ScenarioJob[] {
   const jobs: ScenarioJob[] = SCENARIOS.filter(({ id }) => scenarios.includes(id)).flatMap(
-    ({ id, engines: players }) =>
-      players.map((engine) => ({ name: id, engine, options: { ...options, scenarios: [id] } })),
+    ({ id, engines: supported }) =>
+      // S19 often runs alone, so its conditions are separate jobs.
+      (id === SHIPPED.id ? SHIPPED.conditions : [undefined]).flatMap((condition) =>
+        supported.map((engine) => ({
+          name: id,
+          engine,
+          options: { ...options, scenarios: [id], condition },
+        })),
+      ),
   )
   for (const own of scenarios.filter((scenario) => typeof scenario !== 'string')) {
     if (own.links.length > 0) jobs.push({ name: own.name, engine: 'A', options: { ...options, own } })

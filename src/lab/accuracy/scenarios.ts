@@ -154,6 +154,29 @@ export const SCENARIOS = [
     truth: 'first stalled, then unreachable',
     engines: ['B', 'C'],
   },
+  {
+    id: 'S19',
+    title: 'systems as shipped',
+    happens: 'five systems run with their defaults under six conditions; one node fails in each run',
+    truth: 'only that node has failed',
+    engines: ['B'],
+  },
 ] as const satisfies readonly Scenario[]
 
 export type ScenarioId = (typeof SCENARIOS)[number]['id']
+
+/** The comparison of the systems as shipped, which ends the benchmark's output. */
+export const SHIPPED = {
+  id: 'S19',
+  nodes: 20,
+  conditions: [
+    'killed process',
+    'power loss',
+    'packet loss',
+    'broken link',
+    'process pauses',
+    'blocked application',
+  ],
+} as const
+
+export type ShippedCondition = (typeof SHIPPED.conditions)[number]

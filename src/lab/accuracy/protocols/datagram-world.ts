@@ -1,5 +1,5 @@
 /**
- * A seeded datagram network in virtual time for the SWIM, Rapid and Akka models. Computation takes no time.
+ * A seeded network in virtual time for the models of other protocols. Computation takes no time.
  *
  * A frozen process runs nothing. On resuming, it fires overdue timers and then reads queued messages, like
  * the event loops of libuv and Go. A blocked process runs its timers but cannot send or receive.
@@ -10,7 +10,7 @@ import { type Timer, VirtualClock } from '../../../time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/link-faults.js'
 import { NodeClock } from '../../sim/node-clock.js'
 import { Meter } from './meter.js'
-import { ALL, type Testbed, type TestbedOptions, type Traffic, ZONE_DELAY } from './testbed.js'
+import { ALL, type Runtime, type Testbed, type TestbedOptions, type Traffic, ZONE_DELAY } from './testbed.js'
 
 /** A protocol node: a state machine driven by messages and timers. */
 export interface Process<M> {
@@ -36,6 +36,8 @@ export interface Port<M> {
   misses(subject: number, on: boolean): void
 }
 
+const RETRANSMIT_MS = { min: 200, max: 120_000 }
+
 export class DatagramWorld<M> implements Testbed {
   readonly size: number
   readonly clock = new VirtualClock()
@@ -44,15 +46,19 @@ export class DatagramWorld<M> implements Testbed {
   private readonly random: Random
   /** Loss probability from `i` to `j` at index `i * size + j`. Undefined while no link is lossy. */
   private losses: Float64Array | undefined
+  /** The messages that wait for a TCP retransmission, indexed like `losses`. */
+  private readonly stalled = new Map<number, M[]>()
+  private readonly runtime: Runtime
   private range = ZONE_DELAY
   private messages = 0
   private bytes = 0
 
   constructor(
-    { size, seed }: Omit<TestbedOptions, 'removes'>,
+    { size, seed, runtime = {} }: Omit<TestbedOptions, 'removes'>,
     private readonly create: (port: Port<M>) => Process<M>,
   ) {
     this.size = size
+    this.runtime = runtime
     this.random = createRandom(seed)
     this.meter = new Meter(size, () => this.clock.nowMs())
     this.hosts = Array.from(
@@ -81,7 +87,7 @@ export class DatagramWorld<M> implements Testbed {
   }
 
   blockLoop(node: number, forMs: number): void {
-    this.freeze(node, forMs)
+    if (this.runtime.hasOwnThreads !== true) this.freeze(node, forMs)
   }
 
   crash(node: number): void {
@@ -124,25 +130,41 @@ export class DatagramWorld<M> implements Testbed {
     else if (this.losses !== undefined) this.lose(from, to, 0)
   }
 
-  /** Counts a datagram and schedules its delivery, unless it is lost. */
+  /** Counts a message and schedules its delivery, unless it is lost. */
   send(from: number, to: number, message: M, bytes: number): void {
     this.messages += 1
     this.bytes += bytes
-    const loss = this.losses?.[from * this.size + to] ?? 0
-    if (loss > 0 && this.random() < loss) return
-    const { minMs, maxMs } = this.range
-    const delayMs = minMs + this.random() * (maxMs - minMs)
-    this.clock.schedule(delayMs, () => this.hosts[to]!.deliver(from, message))
+    const waiting = this.stalled.get(from * this.size + to)
+    if (waiting === undefined) this.transmit(from, to, [message], RETRANSMIT_MS.min)
+    else waiting.push(message)
+  }
+
+  private transmit(from: number, to: number, messages: M[], retryMs: number): void {
+    const link = from * this.size + to
+    const loss = this.losses?.[link] ?? 0
+    if (loss === 0 || this.random() >= loss) {
+      const { minMs, maxMs } = this.range
+      this.clock.schedule(minMs + this.random() * (maxMs - minMs), () => {
+        for (const message of messages) this.hosts[to]!.deliver(from, message)
+      })
+    } else if (this.runtime.usesTcp === true) {
+      const sender = this.hosts[from]!
+      this.stalled.set(link, messages)
+      this.clock.schedule(retryMs, () => {
+        this.stalled.delete(link)
+        if (!sender.crashed) this.transmit(from, to, messages, Math.min(2 * retryMs, RETRANSMIT_MS.max))
+      })
+    }
   }
 }
 
 class Host<M> implements Port<M> {
   frozen = false
   blocked = false
+  crashed = false
   readonly size: number
   readonly clock: NodeClock
   readonly process: Process<M>
-  private crashed = false
   private late: (() => void)[] = []
   private outbox: (() => void)[] = []
   private inbox: (() => void)[] = []

@@ -4,17 +4,19 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { customExperiments } from '../custom/clusters.js'
 import type { Engine } from '../result.js'
+import { SHIPPED } from '../scenarios.js'
 import { type Experiment, runExperiment, type Setting } from './experiment.js'
 import { experimentsOf } from './experiments.js'
-import { PROTOCOLS, SKEIN, skeinWithout } from './protocols.js'
+import { PROTOCOLS, SHIPPED_SYSTEMS, SKEIN, skeinWithout } from './protocols.js'
 
 export const protocolEngine: Engine = async (options, reporter) => {
-  const { quick, seed, scenarios, detectors, own, repeat = 1 } = options
+  const { quick, seed, scenarios, detectors, own, condition, repeat = 1 } = options
   const experiments =
     own === undefined
       ? experimentsOf(quick).filter(({ scenario }) => scenarios?.includes(scenario) ?? true)
       : customExperiments(own, quick)
   const turns = experiments
+    .filter(({ parameters }) => condition === undefined || parameters?.['condition'] === condition)
     .flatMap((experiment) => settingsOf(experiment, quick).map((setting) => ({ experiment, setting })))
     .filter(({ setting }) => detectors?.includes(setting.protocol.name) ?? true)
   for (const [i, { experiment, setting }] of turns.entries()) {
@@ -32,8 +34,13 @@ export const protocolEngine: Engine = async (options, reporter) => {
 /** Detects a silent crash within a second. */
 const FAST_INTERVAL_MS = 200
 
-/** Every protocol runs at the common message budget, for a fair comparison. A quick run does nothing else. */
-function settingsOf({ aim = 'patient', parts = [], fastRuns = 0 }: Experiment, quick: boolean): Setting[] {
+/** Except in S19, every protocol runs at the common message budget. A quick run does nothing else. */
+function settingsOf(
+  { scenario, aim = 'patient', parts = [], fastRuns = 0 }: Experiment,
+  quick: boolean,
+): Setting[] {
+  if (scenario === SHIPPED.id)
+    return SHIPPED_SYSTEMS.map((protocol) => ({ protocol, intervalMs: protocol.intervalMs }))
   const atBudget = PROTOCOLS.map((protocol) => ({ protocol, intervalMs: protocol.budgetIntervalMs }))
   if (quick) return atBudget
   return [

@@ -2,6 +2,7 @@
 import type { Experiment } from './experiment.js'
 import { crashes, deployment, neverReading, quiet, rack, restarts } from './experiments/crashes.js'
 import { badLink, flapping, heavyLoss, randomLoss, wideArea } from './experiments/links.js'
+import { shipped } from './experiments/shipped.js'
 import {
   deadLoops,
   jumpingClocks,
@@ -30,5 +31,6 @@ export function experimentsOf(quick: boolean): readonly Experiment[] {
     deployment,
     neverReading,
     deadLoops,
+    shipped,
   ].flatMap((experiments) => experiments(quick))
 }

@@ -14,7 +14,8 @@ import { type RapidMessage, RapidNode } from './rapid/rapid-node.js'
 import { SkeinTestbed } from './skein-testbed.js'
 import { LIFEGUARD, MEMBERLIST, SWIM, type SwimSettings } from './swim/settings.js'
 import { type SwimMessage, SwimNode } from './swim/swim-node.js'
-import type { Testbed, TestbedOptions } from './testbed.js'
+import type { Runtime, Testbed, TestbedOptions } from './testbed.js'
+import { TimeoutNode } from './timeout-node.js'
 
 /** The tuning goal: speed in scenarios with failures, accuracy in those without. */
 export type Aim = 'fast' | 'patient'
@@ -85,6 +86,35 @@ export const PROTOCOLS: readonly Protocol[] = [
     },
   },
 ]
+
+/** The systems with the defaults, transport and threads of their implementations. They share no budget. */
+export const SHIPPED_SYSTEMS: readonly Protocol[] = [
+  asShipped('skein', {}),
+  asShipped('akka', { usesTcp: true, hasOwnThreads: true }),
+  asShipped('memberlist', { hasOwnThreads: true }),
+  // Rapid's `PingPongFailureDetector` counts to ten failures and never forgets one. `Cluster` sets L.
+  asShipped('rapid', { usesTcp: true, hasOwnThreads: true }, { failedMax: 10, probes: Infinity, low: 4 }),
+  {
+    name: 'fixed',
+    intervalMs: 1000,
+    budgetIntervalMs: Number.NaN,
+    tunings: {},
+    create: (options, intervalMs) =>
+      new DatagramWorld<'heartbeat'>(
+        { ...options, runtime: { usesTcp: true } },
+        (port) => new TimeoutNode(port, intervalMs),
+      ),
+  },
+]
+
+function asShipped(name: string, runtime: Runtime, constants?: Tuning): Protocol {
+  const protocol = PROTOCOLS.find((one) => one.name === name)!
+  return {
+    ...protocol,
+    budgetIntervalMs: Number.NaN,
+    create: (options, intervalMs) => protocol.create({ ...options, runtime }, intervalMs, constants),
+  }
+}
 
 /** Returns skein with one detection feature disabled. */
 export function skeinWithout(part: DetectionPart): Protocol {

@@ -18,6 +18,14 @@ export interface Traffic {
   readonly bytes: number
 }
 
+/** How an implementation runs its protocol. By default it sends datagrams from the application's event loop. */
+export interface Runtime {
+  /** Retransmits lost messages and delivers them in order, like the simulated TCP that skein runs on. */
+  readonly usesTcp?: boolean
+  /** The protocol keeps running while the application is blocked. */
+  readonly hasOwnThreads?: boolean
+}
+
 export interface TestbedOptions {
   readonly size: number
   readonly seed: number
@@ -26,6 +34,8 @@ export interface TestbedOptions {
    * difference for protocols that remove members immediately.
    */
   readonly removes: boolean
+  /** Applies to the models of other protocols. */
+  readonly runtime?: Runtime
 }
 
 export interface Testbed {

@@ -3,8 +3,9 @@
  * Brain Resolver" in the reference documentation.
  *
  * Every second, a member probes its 9 successors on a ring, evaluates phi (threshold 8, pause 3 s), and
- * gossips with a random member. One observer suffices to mark a member unreachable. When the unreachable set
- * has been stable for 20 s, the first reachable member removes it. Convergence, joining and
+ * gossips, preferably with a member that has not seen its view. It gossips three times as often until half of
+ * the members have seen that view. One observer suffices to mark a member unreachable. When the unreachable
+ * set has been stable for 20 s, the first reachable member removes it. Waiting for convergence, joining and
  * down-all-when-unstable are not modelled.
  */
 import { PhiAkkaDetector, type PhiAkkaOptions } from '../../../../detectors/phi-akka.js'
@@ -32,14 +33,21 @@ interface View {
   readonly removed: readonly number[]
 }
 
-export type AkkaMessage =
-  | { readonly kind: 'beat' | 'answer' }
-  | { readonly kind: 'gossip'; readonly view: View; readonly wantsAnswer: boolean }
+interface Gossip {
+  readonly kind: 'gossip'
+  readonly view: View
+  readonly seen: ReadonlySet<number>
+  readonly wantsAnswer: boolean
+}
+
+export type AkkaMessage = { readonly kind: 'beat' | 'answer' } | Gossip
 
 const MONITORED = 9
 const PHI = { phiThreshold: 8, acceptablePauseMs: 3000, minStdDeviationMs: 100, windowSize: 1000 }
 const REAP_MS = 1000
 const GOSSIP_MS = 1000
+/** `gossip-different-view-probability`. */
+const UNSEEN_PROBABILITY = 0.8
 const STABLE_AFTER_MS = 20_000
 
 /** Estimated sizes of a heartbeat, and of each member's version and status in gossip. */
@@ -51,6 +59,8 @@ export class AkkaNode implements Process<AkkaMessage> {
   private readonly detectors = new Map<number, PhiAkkaDetector>()
   private readonly missed: Uint8Array
   private view: View
+  /** The members that are known to have this view. */
+  private seen: ReadonlySet<number>
   private stableSinceMs = 0
 
   constructor(
@@ -64,6 +74,7 @@ export class AkkaNode implements Process<AkkaMessage> {
         new PhiAkkaDetector({ ...PHI, ...settings.phi, expectedIntervalMs: settings.intervalMs }),
       )
     this.view = { rows: allNodes.map(() => ({ version: 0, unreachable: [] })), removed: [] }
+    this.seen = new Set(allNodes)
     this.missed = new Uint8Array(port.size)
   }
 
@@ -72,7 +83,7 @@ export class AkkaNode implements Process<AkkaMessage> {
     for (const detector of this.detectors.values()) detector.heartbeat(port.nowMs())
     this.repeat(settings.intervalMs, () => this.beat())
     this.repeat(REAP_MS, () => this.reap())
-    this.repeat(GOSSIP_MS, () => this.gossip())
+    this.repeat(GOSSIP_MS, () => this.gossipRound())
   }
 
   receive(from: number, message: AkkaMessage): void {
@@ -84,9 +95,10 @@ export class AkkaNode implements Process<AkkaMessage> {
       case 'answer':
         return this.onAnswer(from)
       case 'gossip':
-        if (message.view === this.view) return
-        this.merge(message.view)
-        if (message.wantsAnswer && message.view !== this.view) this.sendView(from, false)
+        if (this.view.rows[this.port.self]!.unreachable.includes(from)) return
+        this.merge(message)
+        if (message.wantsAnswer && (message.view !== this.view || message.seen.size < this.seen.size))
+          this.sendView(from, false)
     }
   }
 
@@ -128,33 +140,51 @@ export class AkkaNode implements Process<AkkaMessage> {
     this.decide()
   }
 
+  private gossipRound(): void {
+    const isNews = () => this.seen.size < Math.floor((this.port.size - this.view.removed.length) / 2)
+    this.gossip()
+    if (!isNews()) return
+    for (const third of [1, 2])
+      this.port.after((third * GOSSIP_MS) / 3, () => {
+        if (isNews()) this.gossip()
+      })
+  }
+
   private gossip(): void {
     const { port, view } = this
-    const absent = new Set([port.self, ...view.removed, ...this.unreachable()])
+    const absent = new Set([port.self, ...view.removed, ...view.rows[port.self]!.unreachable])
     const others = view.rows.map((_, node) => node).filter((node) => !absent.has(node))
-    if (others.length > 0) this.sendView(others[randomInteger(port.random, 0, others.length - 1)]!, true)
+    const unseen = others.filter((node) => !this.seen.has(node))
+    const targets = unseen.length > 0 && port.random() < UNSEEN_PROBABILITY ? unseen : others
+    if (targets.length > 0) this.sendView(targets[randomInteger(port.random, 0, targets.length - 1)]!, true)
   }
 
   /** Sends the view. Until the first reachability change, only the versions count as traffic. */
   private sendView(to: number, wantsAnswer: boolean): void {
     const isQuiet = this.view.rows.every(({ version }) => version === 0)
     const bytes = this.port.size * (isQuiet ? VERSION_BYTES : VERSION_BYTES + MEMBER_BYTES)
-    this.port.send(to, { kind: 'gossip', view: this.view, wantsAnswer }, bytes)
+    this.port.send(to, { kind: 'gossip', view: this.view, seen: this.seen, wantsAnswer }, bytes)
   }
 
-  private merge(other: View): void {
+  private merge({ view: other, seen }: Gossip): void {
+    if (isSame(other, this.view)) {
+      this.view = other
+      if (this.seen.size < this.port.size) this.seen = new Set([...this.seen, ...seen])
+      return
+    }
     const { rows, removed } = this.view
     const merged = {
       rows: rows.map((row, node) => (other.rows[node]!.version > row.version ? other.rows[node]! : row)),
       removed: [...new Set([...removed, ...other.removed])].sort((a, b) => a - b),
     }
-    if (isSame(merged, other)) this.change(other)
+    if (isSame(merged, other)) this.change(other, seen)
     else if (!isSame(merged, this.view)) this.change(merged)
   }
 
-  private change(view: View): void {
+  private change(view: View, seen: Iterable<number> = []): void {
     const before = this.unreachable()
     this.view = view
+    this.seen = new Set(seen).add(this.port.self)
     const after = this.unreachable()
     if (before.join() !== after.join()) this.stableSinceMs = this.port.nowMs()
     const missed = new Set(this.settings.removes ? view.removed : after)

@@ -29,9 +29,11 @@ const RECOVER_AFTER_MS = 1000
 const ENTRY_BYTES = 20
 const FRAME_BYTES = 20
 
-/** Probe history of one subject. `failures` has one bit per probe. */
+/** Probe history of one subject. */
 interface Watch {
-  failures: number
+  probes: number
+  /** The numbers of the failed probes that still count. */
+  failures: number[]
   answered: boolean
   hasAlerted: boolean
 }
@@ -50,8 +52,12 @@ export class RapidNode implements Process<RapidMessage> {
     private readonly port: Port<RapidMessage>,
     private readonly intervalMs: number,
     first: Configuration,
-    /** Overrides the failed probes needed for an alert, and L. */
-    private readonly tuning: { readonly failedMax?: number; readonly low?: number } = {},
+    /** Overrides the failed probes needed for an alert, the number of recent probes that count, and L. */
+    private readonly tuning: {
+      readonly failedMax?: number
+      readonly probes?: number
+      readonly low?: number
+    } = {},
   ) {
     this.configuration = first
     this.cuts = new CutDetector(first, tuning.low)
@@ -93,11 +99,14 @@ export class RapidNode implements Process<RapidMessage> {
 
   private tick(): void {
     if (!this.isMember) return
+    const { failedMax = FAILED_MAX, probes = PROBES } = this.tuning
     for (const [subject, watch] of this.watches) {
-      watch.failures = ((watch.failures << 1) | (watch.answered ? 0 : 1)) & ((1 << PROBES) - 1)
+      watch.probes += 1
+      if (!watch.answered && !watch.hasAlerted) {
+        watch.failures = [...watch.failures, watch.probes].filter((probe) => probe > watch.probes - probes)
+        if (watch.failures.length >= failedMax) this.alert(subject)
+      }
       watch.answered = false
-      if (!watch.hasAlerted && onesIn(watch.failures) >= (this.tuning.failedMax ?? FAILED_MAX))
-        this.alert(subject)
       this.send(subject, { kind: 'probe', view: this.configuration.number }, 1)
     }
     this.reinforce()
@@ -176,7 +185,10 @@ export class RapidNode implements Process<RapidMessage> {
   private watchSubjects(): void {
     const subjects = new Set(this.configuration.subjectsOf(this.port.self))
     this.watches = new Map(
-      [...subjects].map((subject) => [subject, { failures: 0, answered: true, hasAlerted: false }]),
+      [...subjects].map((subject) => [
+        subject,
+        { probes: 0, failures: [], answered: true, hasAlerted: false },
+      ]),
     )
   }
 
@@ -193,10 +205,4 @@ export class RapidNode implements Process<RapidMessage> {
   private send(to: number, message: RapidMessage, entries: number): void {
     this.port.send(to, message, FRAME_BYTES + ENTRY_BYTES * entries)
   }
-}
-
-function onesIn(bits: number): number {
-  let count = 0
-  for (let left = bits; left !== 0; left &= left - 1) count += 1
-  return count
 }
