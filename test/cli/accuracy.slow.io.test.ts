@@ -70,9 +70,9 @@ describe('skein accuracy', () => {
     const [table, beats] = [join(folder, 'results.csv'), join(folder, 'beats.csv')]
     const [module, scenario] = ['examples/accuracy/peak.mjs', 'examples/accuracy/office.json']
     const detectors = ['--detectors', `${module},fixed`, '--json']
-    const played = await accuracy('--scenarios', scenario, ...detectors, '--seed', '7', '--csv', table)
-    expect([played.code, played.stderr]).toEqual([0, `Wrote the results to ${table}`])
-    const results = played.json()
+    const simulated = await accuracy('--scenarios', scenario, ...detectors, '--seed', '7', '--csv', table)
+    expect([simulated.code, simulated.stderr]).toEqual([0, `Wrote the results to ${table}`])
+    const results = simulated.json()
     expect(results.at(-1)).toMatchObject({
       detector: 'peak',
       scenario: 'office',
@@ -128,16 +128,16 @@ describe('skein accuracy', () => {
 })
 
 it('emits results in job order, as early as possible', () => {
-  const told: number[] = []
-  const inOrder = new InOrder<string, number>(['a', 'b', 'c'], (item) => told.push(item))
+  const emitted: number[] = []
+  const inOrder = new InOrder<string, number>(['a', 'b', 'c'], (item) => emitted.push(item))
   inOrder.add('b', 2)
   inOrder.add('c', 3)
   inOrder.end('b')
   inOrder.add('a', 1)
-  expect(told).toEqual([1])
+  expect(emitted).toEqual([1])
   inOrder.end('a')
   inOrder.add('c', 4)
-  expect(told).toEqual([1, 2, 3, 4])
+  expect(emitted).toEqual([1, 2, 3, 4])
 })
 
 describe('the table of results', () => {

@@ -67,13 +67,13 @@ export interface DetectorSelection extends Selection {
  */
 export async function detectorsNamed(
   command: Command,
-  words: readonly string[] | undefined,
+  entries: readonly string[] | undefined,
 ): Promise<DetectorSelection> {
-  if (words === undefined) return { engines: ['A', 'B', 'C'] }
+  if (entries === undefined) return { engines: ['A', 'B', 'C'] }
   const known = await detectorNames()
   try {
-    const files = words.filter((word) => FILE.test(word))
-    const names = words.filter((word) => !FILE.test(word))
+    const files = entries.filter((entry) => FILE.test(entry))
+    const names = entries.filter((entry) => !FILE.test(entry))
     const detectors = names.map((name) => existing(name, [...new Set(Object.values(known).flat())]))
     for (const file of files) accessSync(file)
     const modules = files.map((file) => resolve(file))

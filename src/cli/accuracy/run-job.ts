@@ -8,7 +8,7 @@ const ENGINES: Readonly<Record<EngineName, () => Promise<Engine>>> = {
   C: async () => (await import('../../lab/accuracy/live/engine.js')).liveEngine,
 }
 
-export async function play(job: Job, reporter: Reporter): Promise<void> {
+export async function runJob(job: Job, reporter: Reporter): Promise<void> {
   if ('trace' in job) {
     const { replayTrace } = await import('../../lab/accuracy/replay/engine.js')
     return replayTrace(job.trace, job, reporter)

@@ -2,7 +2,7 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import type { AccuracyResult, Recommendation } from '../../lab/accuracy/result.js'
 import type { Job } from './jobs.js'
-import { play } from './run-job.js'
+import { runJob } from './run-job.js'
 
 export type WorkerMessage =
   | { readonly type: 'result'; readonly result: AccuracyResult }
@@ -20,7 +20,7 @@ const post = (message: WorkerMessage): void => port.postMessage(message)
 port.on('message', () => process.exit())
 
 let reportedMs = Number.NEGATIVE_INFINITY
-await play(workerData as Job, {
+await runJob(workerData as Job, {
   result: (result) => post({ type: 'result', result }),
   recommendation: (recommendation) => post({ type: 'recommendation', recommendation }),
   progress: (share, doing) => {

@@ -167,8 +167,8 @@ function limitsOf({ limits, plans }: LoadConfig, { flows }: SetupFacts): readonl
 }
 
 /** Quotes an argument for a POSIX shell. */
-function quoted(word: string): string {
-  return /^[\w%+,./:=@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
+function quoted(argument: string): string {
+  return /^[\w%+,./:=@-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`
 }
 
 /** Compares cluster sizes in the last scenario, which is `quiet` in a sweep. */

@@ -57,8 +57,8 @@ export class HostNetwork {
   }
 
   /** Wraps a command so that it runs on a host. */
-  command(host: number, words: readonly string[]): readonly string[] {
-    return inside(this.#holders[host + 1], words)
+  command(host: number, argv: readonly string[]): readonly string[] {
+    return inside(this.#holders[host + 1], argv)
   }
 
   /** Drops every packet between the two groups of hosts, both ways, until healed. */
@@ -85,12 +85,12 @@ export class HostNetwork {
   }
 
   async #build(count: number): Promise<void> {
-    const hub = await this.#hold((words) => separate(words))
+    const hub = await this.#hold((argv) => separate(argv))
     this.#run(hub, 'ip link add bridge type bridge && ip link set bridge up')
     const hosts: ChildProcess[] = []
     for (let host = 0; host < count; host++) {
       // Create the host inside the hub's user namespace: moving a link requires ownership of both ends.
-      hosts.push(await this.#hold((words) => split(inside(hub, ['unshare', '--net', ...words]))))
+      hosts.push(await this.#hold((argv) => split(inside(hub, ['unshare', '--net', ...argv]))))
       const veth = `ip link add port${host} type veth peer name eth0 netns ${hosts[host]!.pid}`
       this.#run(hub, `${veth} && ip link set port${host} master bridge up`)
     }
@@ -109,7 +109,7 @@ export class HostNetwork {
   }
 
   async #hold(
-    enter: (words: readonly string[]) => readonly [string, readonly string[]],
+    enter: (argv: readonly string[]) => readonly [string, readonly string[]],
   ): Promise<ChildProcess> {
     const [command, args] = enter(['sh', '-c', HOLD])
     const holder = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'] })
@@ -141,14 +141,14 @@ function prefix(host: number): string {
 }
 
 /** Wraps a command so that it runs in a new network namespace. */
-function separate(words: readonly string[]): readonly [string, readonly string[]] {
-  return ['unshare', [...(isRoot ? [] : ['--user', '--map-root-user']), '--net', ...words]]
+function separate(argv: readonly string[]): readonly [string, readonly string[]] {
+  return ['unshare', [...(isRoot ? [] : ['--user', '--map-root-user']), '--net', ...argv]]
 }
 
 /** Wraps a command so that it runs in the namespace of `holder`. */
-function inside(holder: ChildProcess | undefined, words: readonly string[]): readonly string[] {
+function inside(holder: ChildProcess | undefined, argv: readonly string[]): readonly string[] {
   const user = isRoot ? [] : ['--user', '--preserve-credentials']
-  return ['nsenter', '--target', `${holder?.pid}`, ...user, '--net', ...words]
+  return ['nsenter', '--target', `${holder?.pid}`, ...user, '--net', ...argv]
 }
 
 function split([command = '', ...args]: readonly string[]): readonly [string, readonly string[]] {

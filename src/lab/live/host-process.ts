@@ -1,10 +1,10 @@
-/** The parent's handle to a child process with live nodes. The child answers commands through `obey`. */
+/** The parent's handle to a child process with live nodes. The child answers commands through `serveCommands`. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { LiveFailure } from './live-failure.js'
-import type { HostReply } from './obey.js'
 import type { ProcessWarning } from './repeated-warnings.js'
+import type { HostReply } from './serve-commands.js'
 
 export class HostProcess<Command extends { readonly cmd: string }, Answer> {
   readonly #child: ChildProcess

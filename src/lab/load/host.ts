@@ -5,7 +5,7 @@
 import diagnostics from 'node:diagnostics_channel'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
-import { forwardWarnings, obey } from '../live/obey.js'
+import { forwardWarnings, serveCommands } from '../live/serve-commands.js'
 import { CostMeter } from './host-costs.js'
 import { HostNodes } from './host-nodes.js'
 import type { HostAnswer, HostCommand, ProcessConfig } from './host-protocol.js'
@@ -36,7 +36,7 @@ let isSettling = false
 let sampling: NodeJS.Timeout | undefined
 
 forwardWarnings()
-obey<HostCommand, HostAnswer>(answer, (command) => {
+serveCommands<HostCommand, HostAnswer>(answer, (command) => {
   if (command.cmd === 'notes' && command.isLast)
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LAST_WAIT_MS)
 })

@@ -32,9 +32,9 @@ export function result(
 }
 
 /** Builds a curve from 1000 false positives per node-day at 0.5 s to none at 8 s. */
-function curve(own: Partial<AccuracyResult>, patience: number): AccuracyResult[] {
+function curve(own: Partial<AccuracyResult>, slowdown: number): AccuracyResult[] {
   return [10_000, 1000, 100, 10, 0].map((mistakes, i) =>
-    result({ ...own, mistakes, isDefault: i === 3 }, 500 * patience * 2 ** i),
+    result({ ...own, mistakes, isDefault: i === 3 }, 500 * slowdown * 2 ** i),
   )
 }
 

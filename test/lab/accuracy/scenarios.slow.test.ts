@@ -5,13 +5,13 @@ import { REPLAY_SCENARIOS } from '../../../src/lab/accuracy/replay/scenarios.js'
 import { SCENARIOS } from '../../../src/lab/accuracy/scenarios.js'
 
 it('the catalogue lists the scenarios that each engine implements', () => {
-  const played = {
+  const implemented = {
     A: REPLAY_SCENARIOS.map(({ name }) => name),
     B: experimentsOf(false).map(({ scenario }) => scenario),
     C: FULL_RUNS.map(({ row }) => row.scenario),
   }
-  const told = (engine: keyof typeof played) =>
+  const listed = (engine: keyof typeof implemented) =>
     SCENARIOS.filter(({ engines }) => engines.some((name) => name === engine)).map(({ id }) => id)
   for (const engine of ['A', 'B', 'C'] as const)
-    expect([engine, ...told(engine)].sort()).toEqual([engine, ...new Set(played[engine])].sort())
+    expect([engine, ...listed(engine)].sort()).toEqual([engine, ...new Set(implemented[engine])].sort())
 })

@@ -63,25 +63,25 @@ describe('the star of a replayed detector', () => {
 })
 
 describe('whole protocols', () => {
-  const played = (detector: string, ms: number, mistakes = 0, own: Partial<AccuracyResult> = {}) => {
+  const simulated = (detector: string, ms: number, mistakes = 0, own: Partial<AccuracyResult> = {}) => {
     const detected = { faults: 9, undetected: 0, tdMeanLowerMs: 0.9 * ms, tdMeanUpperMs: 1.1 * ms }
     return result({ engine: 'B', detector, mistakes, isAtBudget: true, ...detected, ...own }, ms)
   }
   const star = (...results: AccuracyResult[]) => winnerOf(panelsOf(results)[0]!)?.detector
 
   it('win if significantly better in one metric and worse in none', () => {
-    expect(star(played('a', 100), played('b', 200))).toBe('a')
-    expect(star(played('a', 100), played('b', 110, 100))).toBe('a')
-    expect(star(played('a', 100), played('b', 110))).toBeUndefined()
-    expect(star(played('a', 100, 100), played('b', 200))).toBeUndefined()
+    expect(star(simulated('a', 100), simulated('b', 200))).toBe('a')
+    expect(star(simulated('a', 100), simulated('b', 110, 100))).toBe('a')
+    expect(star(simulated('a', 100), simulated('b', 110))).toBeUndefined()
+    expect(star(simulated('a', 100, 100), simulated('b', 200))).toBeUndefined()
   })
 
   it('do not win by few false positives if they leave faults undetected', () => {
-    expect(star(played('a', Number.NaN, 0, { undetected: 9 }), played('b', 200, 100))).toBeUndefined()
-    expect(star(played('a', Number.NaN, 0, { undetected: 9 }), played('b', 200))).toBe('b')
+    expect(star(simulated('a', Number.NaN, 0, { undetected: 9 }), simulated('b', 200, 100))).toBeUndefined()
+    expect(star(simulated('a', Number.NaN, 0, { undetected: 9 }), simulated('b', 200))).toBe('b')
   })
 
-  it('heartbeat one that detects only some faults if they are faster than its fastest detection', () => {
+  it('beat one that detects only some faults if they are faster than its fastest detection', () => {
     const some = (ms: number) =>
       result({
         engine: 'B',
@@ -90,17 +90,17 @@ describe('whole protocols', () => {
         isAtBudget: true,
         ...detectionFigures([[ms], [Infinity], [Infinity]]),
       })
-    expect(star(played('a', 100), some(200))).toBe('a')
-    expect(star(played('a', 100), some(50))).toBeUndefined()
+    expect(star(simulated('a', 100), some(200))).toBe('a')
+    expect(star(simulated('a', 100), some(50))).toBeUndefined()
   })
 
   it('are compared only at an equal message rate, with all their tunings', () => {
-    const hasty = played('b', 10, 0, { isAtBudget: false, isDefault: true })
-    expect(star(played('a', 100), played('b', 200), hasty)).toBe('a')
-    expect(star(played('a', 100), hasty)).toBeUndefined()
-    const tuned = played('b', 50, 0, { settings: { suspicion: 2 } })
-    expect(star(played('a', 100), played('b', 200), hasty, tuned)).toBe('b')
-    const [series] = panelsOf([played('b', 200), hasty, tuned])[0]!.series
+    const hasty = simulated('b', 10, 0, { isAtBudget: false, isDefault: true })
+    expect(star(simulated('a', 100), simulated('b', 200), hasty)).toBe('a')
+    expect(star(simulated('a', 100), hasty)).toBeUndefined()
+    const tuned = simulated('b', 50, 0, { settings: { suspicion: 2 } })
+    expect(star(simulated('a', 100), simulated('b', 200), hasty, tuned)).toBe('b')
+    const [series] = panelsOf([simulated('b', 200), hasty, tuned])[0]!.series
     expect([atBudget(series!)?.tdMeanMs, bestAtBudget(series!)]).toEqual([200, tuned])
   })
 })

@@ -14,7 +14,7 @@ export function customExperiments(
     size,
     runs: quick ? 1 : runs,
     removes,
-    aim: faults.some(({ faulty }) => faulty.length > 0) ? 'fast' : 'patient',
+    aim: faults.some(({ faulty }) => faulty.length > 0) ? 'fast' : 'accurate',
     levels: ['node', 'cluster'],
     happen: (testbed, random) => {
       testbed.delay(delay)

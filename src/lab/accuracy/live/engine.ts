@@ -11,11 +11,11 @@ export const liveEngine: Engine = async ({ quick, seed, scenarios, detectors }, 
     scenarios === undefined ? true : scenarios.includes(scenario),
   )
   for (const [i, run] of runs.entries()) {
-    const tell = (share: number): void =>
+    const onProgress = (share: number): void =>
       reporter.progress((i + share) / runs.length, `${run.row.scenario}: ${run.doing}`)
-    tell(0)
+    onProgress(0)
     const shareBefore = coreShare()
-    const results = await run.play(createRandom(mix(seed ^ mix(i))), tell)
+    const results = await run.measure(createRandom(mix(seed ^ mix(i))), onProgress)
     const flag = loadFlag(Math.min(shareBefore, coreShare()))
     for (const result of results)
       reporter.result({ ...result, parameters: { ...result.parameters, ...flag } })

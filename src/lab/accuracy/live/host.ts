@@ -6,7 +6,7 @@ import type { Membership } from '../../../cluster/membership.js'
 import { manual } from '../../../core/downing/strategies/manual.js'
 import { chooseTransport } from '../../../transport/choice.js'
 import type { Transport, TransportEvent, TransportOptions } from '../../../transport/transport.js'
-import { obey } from '../../live/obey.js'
+import { serveCommands } from '../../live/serve-commands.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import type { DetectorEvent, DetectorEventKind, HostAnswer, HostCommand } from './host-protocol.js'
 
@@ -17,7 +17,7 @@ const VERDICTS = ['unreachable', 'reachable', 'stalled', 'recovered'] as const s
 const nodes: Membership[] = []
 let events: DetectorEvent[] = []
 
-obey<HostCommand, HostAnswer>(answer, (command) => {
+serveCommands<HostCommand, HostAnswer>(answer, (command) => {
   if (command.cmd === 'block') block(command.ms)
 })
 

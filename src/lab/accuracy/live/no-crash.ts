@@ -24,7 +24,7 @@ export interface NoCrashPlan {
   /** Runs each process in its own network namespace instead of on loopback. */
   readonly apart?: boolean
   /** Whether to count all suspicions, or only those of the first process about other processes. */
-  readonly judged: 'everybody' | 'firstProcess'
+  readonly counted: 'allObservers' | 'firstProcess'
 }
 
 export interface Watched {
@@ -55,15 +55,15 @@ export async function watchWithoutCrashes(plan: NoCrashPlan, random: Random): Pr
     const endedMs = sharedClockMs()
     const watchedMs = endedMs - startedMs
     const first = new Set(hosts[0]?.nodeIds)
-    const isJudged = ({ observer, subject }: DetectorEvent): boolean =>
-      plan.judged === 'everybody' || (first.has(observer) && !first.has(subject))
-    const judged = after.events.filter(isJudged)
+    const isCounted = ({ observer, subject }: DetectorEvent): boolean =>
+      plan.counted === 'allObservers' || (first.has(observer) && !first.has(subject))
+    const counted = after.events.filter(isCounted)
     return {
-      observers: plan.judged === 'everybody' ? nodes : first.size,
+      observers: plan.counted === 'allObservers' ? nodes : first.size,
       watchedMs,
       mistakes: {
-        link: falsePositivesOf(judged, 'link', endedMs),
-        cluster: falsePositivesOf(judged, 'cluster', endedMs),
+        link: falsePositivesOf(counted, 'link', endedMs),
+        cluster: falsePositivesOf(counted, 'cluster', endedMs),
       },
       bytesPerNodeSecond: (after.bytesOut - before.bytesOut) / nodes / (watchedMs / 1000),
     }

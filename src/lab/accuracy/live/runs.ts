@@ -15,7 +15,7 @@ import { detectionRow, falsePositiveRow, type Row } from './rows.js'
 export interface Run {
   readonly row: Row
   readonly doing: string
-  play(random: Random, onShare: (share: number) => void): Promise<readonly AccuracyResult[]>
+  measure(random: Random, onShare: (share: number) => void): Promise<readonly AccuracyResult[]>
 }
 
 /** Detects a silent crash within a second. */
@@ -37,29 +37,33 @@ const lossOf =
     cluster.lose(share, forMs)
 
 export const FULL_RUNS: readonly Run[] = [
-  living('S0', 'quiet', { processes: shares(100), fault: nothing }),
-  living('S0', 'quiet', { processes: shares(100), fault: nothing, forMs: 60_000, settings: FAST }),
-  living(
+  withoutCrash('S0', 'quiet', { processes: shares(100), fault: nothing }),
+  withoutCrash('S0', 'quiet', { processes: shares(100), fault: nothing, forMs: 60_000, settings: FAST }),
+  withoutCrash(
     'S3',
     '5 % of packets lost',
     { processes: small(8), fault: lossOf(0.05), apart: true },
     { loss: '5 %' },
   ),
-  living(
+  withoutCrash(
     'S3',
     '20 % of packets lost',
     { processes: small(8), fault: lossOf(0.2), apart: true },
     { loss: '20 %' },
   ),
-  living('S5a', 'blocked event loops', { processes: small(8), fault: blockedLoops }),
-  living('S5a', 'blocked event loops', {
+  withoutCrash('S5a', 'blocked event loops', { processes: small(8), fault: blockedLoops }),
+  withoutCrash('S5a', 'blocked event loops', {
     processes: small(8),
     fault: blockedLoops,
     settings: without('nativeBeats'),
   }),
-  living('S5b', 'process pauses', { processes: small(8), fault: frozenProcesses }),
-  living('S6', 'observer pauses', { processes: small(8), fault: freezeObserver, judged: 'firstProcess' }),
-  living('S8', 'CPU contention', { processes: small(8), fault: hogs }),
+  withoutCrash('S5b', 'process pauses', { processes: small(8), fault: frozenProcesses }),
+  withoutCrash('S6', 'observer pauses', {
+    processes: small(8),
+    fault: freezeObserver,
+    counted: 'firstProcess',
+  }),
+  withoutCrash('S8', 'CPU contention', { processes: small(8), fault: hogs }),
   crashing('SIGKILL', { nodes: 100, crashes: 200 }),
   crashing('SIGSTOP', { nodes: 100, crashes: 100 }, FAST),
   crashing('SIGSTOP', { nodes: 20, crashes: 10 }, {}, 'S17'),
@@ -67,8 +71,8 @@ export const FULL_RUNS: readonly Run[] = [
 ]
 
 export const QUICK_RUNS: readonly Run[] = [
-  living('S0', 'quiet', { processes: shares(20), fault: nothing, forMs: 1000 }),
-  living('S5a', 'blocked event loops', { processes: small(4), fault: blockedLoops, forMs: 4000 }),
+  withoutCrash('S0', 'quiet', { processes: shares(20), fault: nothing, forMs: 1000 }),
+  withoutCrash('S5a', 'blocked event loops', { processes: small(4), fault: blockedLoops, forMs: 4000 }),
   crashing('SIGKILL', { nodes: 20, crashes: 5 }),
 ]
 
@@ -90,7 +94,7 @@ function namesOf({ heartbeat }: LiveSettings): Row['parameters'] {
   }
 }
 
-function living(
+function withoutCrash(
   scenario: string,
   doing: string,
   plan: Pick<NoCrashPlan, 'processes' | 'fault'> & Partial<NoCrashPlan>,
@@ -103,9 +107,9 @@ function living(
   return {
     row,
     doing,
-    play: async (random) => {
+    measure: async (random) => {
       if (plan.apart === true && noHostNetwork() !== undefined) return []
-      const defaults = { forMs: STALLS.forMs, settings, judged: 'everybody' } as const
+      const defaults = { forMs: STALLS.forMs, settings, counted: 'allObservers' } as const
       const watched = await watchWithoutCrashes({ ...defaults, ...plan }, random)
       return (['link', 'cluster'] as const).map((level) => falsePositiveRow(row, level, watched))
     },
@@ -123,7 +127,7 @@ function crashing(
   return {
     row,
     doing: kind,
-    play: async (random, onShare) => {
+    measure: async (random, onShare) => {
       const times: CrashTimes[] = []
       await crashProcesses({ kind, nodes, crashes, settings }, random, (time) => {
         times.push(time)
@@ -156,7 +160,7 @@ function deadLoops(): Run {
   return {
     row: row('unreachable'),
     doing: 'hung event loops',
-    play: async () => {
+    measure: async () => {
       const times = await blockForEver({ nodes: 40, loops: 5, settings })
       return [
         detectionRow(

@@ -36,7 +36,7 @@ const FAST_INTERVAL_MS = 200
 
 /** Except in S19, every protocol runs at the common message budget. A quick run does nothing else. */
 function settingsOf(
-  { scenario, aim = 'patient', parts = [], fastRuns = 0 }: Experiment,
+  { scenario, aim = 'accurate', parts = [], fastRuns = 0 }: Experiment,
   quick: boolean,
 ): Setting[] {
   if (scenario === SHIPPED.id)

@@ -23,7 +23,7 @@ export interface Experiment {
   readonly acceleration?: number
   /** Features of skein's detection to disable, one at a time, in additional runs. */
   readonly parts?: readonly DetectionPart[]
-  /** Selects the protocol tuning to run in addition. Default: 'patient', for scenarios without failures. */
+  /** Selects the protocol tuning to run in addition. Default: 'accurate', for scenarios without failures. */
   readonly aim?: Aim
   /** The number of additional skein runs with a 200 ms heartbeat interval. */
   readonly fastRuns?: number
@@ -65,25 +65,25 @@ class Sums {
 
 /** Returns one result per level, and reports progress from 0 to 1. */
 export function runExperiment(
-  play: Experiment,
+  experiment: Experiment,
   setting: Setting,
   seed: number,
-  tell: (share: number) => void,
+  onProgress: (share: number) => void,
 ): AccuracyResult[] {
-  const { levels, size, removes = false } = play
-  const { runs = play.runs } = setting
+  const { levels, size, removes = false } = experiment
+  const { runs = experiment.runs } = setting
   const sums = new Map(levels.map((level) => [level, new Sums()]))
   const random = createRandom(seed)
   let [watchedMs, messages, bytes, viewChanges] = [0, 0, 0, 0]
   for (let run = 0; run < runs; run++) {
-    tell(run / runs)
+    onProgress(run / runs)
     const options = { size, seed: Math.floor(random() * 2 ** 32), removes }
     const testbed = setting.protocol.create(options, setting.intervalMs, setting.tuning)
     const { clock, meter } = testbed
     clock.runFor(SETTLE_MS)
     meter.reset()
     const [startMs, before] = [clock.nowMs(), testbed.traffic()]
-    play.happen(testbed, forkRandom(random))
+    experiment.happen(testbed, forkRandom(random))
     meter.finish()
     const after = testbed.traffic()
     watchedMs += clock.nowMs() - startMs
@@ -94,7 +94,7 @@ export function runExperiment(
   }
   const sent = { messages, bytes }
   return [...sums].map(([level, sum]) =>
-    resultOf(play, setting, level, sum, { watchedMs, viewChanges, sent }),
+    resultOf(experiment, setting, level, sum, { watchedMs, viewChanges, sent }),
   )
 }
 
@@ -108,18 +108,18 @@ function add(sum: Sums, { meter, clock }: Testbed, level: Level, startMs: number
 }
 
 function resultOf(
-  play: Experiment,
+  experiment: Experiment,
   { protocol, intervalMs, without, tuning }: Setting,
   level: Level,
   sum: Sums,
   run: { readonly watchedMs: number; readonly viewChanges: number; readonly sent: Traffic },
 ): AccuracyResult {
-  const { scenario, size, acceleration = 1 } = play
+  const { scenario, size, acceleration = 1 } = experiment
   const nodeSeconds = (size * run.watchedMs) / 1000
   const nodeDays = (acceleration * size * run.watchedMs) / DAY_MS
   // Each node judges every other node; the cluster judges each node once.
   const suspicions = level === 'cluster' ? size : size * (size - 1)
-  const parameters = { ...play.parameters, ...(without === undefined ? {} : { without }) }
+  const parameters = { ...experiment.parameters, ...(without === undefined ? {} : { without }) }
   const figures = falsePositiveFigures(sum.blocks, mistakesOfOneCause(level, size), nodeDays)
   return {
     scenario,

@@ -172,7 +172,7 @@ export class Meter {
     return this.faults
       .filter(({ observer }) => level === 'link' || observer === undefined)
       .map(({ subject, observer, sinceMs }) => {
-        const observers = observer === undefined ? this.well(subject) : [observer]
+        const observers = observer === undefined ? this.healthy(subject) : [observer]
         const suspicions = this.suspicions[level === 'link' ? 'link' : 'node']
         const delays = observers.map((at) => {
           const suspectedMs = suspicions.sinceMs[at * this.size + subject]!
@@ -184,11 +184,11 @@ export class Meter {
 
   /** Returns the mean number of view changes per healthy node. */
   viewChanges(): number {
-    const well = this.well(TRUSTS)
-    return well.reduce((sum, node) => sum + this.changes[node]!, 0) / well.length
+    const healthy = this.healthy(TRUSTS)
+    return healthy.reduce((sum, node) => sum + this.changes[node]!, 0) / healthy.length
   }
 
-  private well(except: number): number[] {
+  private healthy(except: number): number[] {
     return Array.from(this.dead, (_, node) => node).filter(
       (node) => node !== except && this.dead[node] === 0 && this.impaired[node] === 0,
     )

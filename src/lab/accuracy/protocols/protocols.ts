@@ -18,7 +18,7 @@ import type { Runtime, Testbed, TestbedOptions } from './testbed.js'
 import { TimeoutNode } from './timeout-node.js'
 
 /** The tuning goal: speed in scenarios with failures, accuracy in those without. */
-export type Aim = 'fast' | 'patient'
+export type Aim = 'fast' | 'accurate'
 
 /** Overrides of a protocol's default settings. */
 export type Tuning = Readonly<Record<string, number>>
@@ -57,10 +57,10 @@ export const PROTOCOLS: readonly Protocol[] = [
     intervalMs: 1000,
     // Nine probes and nine replies per interval, plus one gossip message per second.
     budgetIntervalMs: 1636,
-    // `fast` matches skein's pause and deviation. `patient` follows Akka's advice for clouds.
+    // `fast` matches skein's pause and deviation. `accurate` follows Akka's advice for clouds.
     tunings: {
       fast: { acceptablePauseMs: ACCEPTABLE_PAUSE_MIN_MS, minStdDeviationMs: 20 },
-      patient: { phiThreshold: 12 },
+      accurate: { phiThreshold: 12 },
     },
     create: (options, intervalMs, phi = {}) =>
       new DatagramWorld<AkkaMessage>(
@@ -73,7 +73,7 @@ export const PROTOCOLS: readonly Protocol[] = [
     intervalMs: 1000,
     budgetIntervalMs: 1667,
     // The constants in Rapid's source code. The paper's constants are faster.
-    tunings: { patient: { failedMax: 10, low: 4 } },
+    tunings: { accurate: { failedMax: 10, low: 4 } },
     create: (options, intervalMs, tuning) => {
       const first = new Configuration(
         0,
@@ -130,7 +130,7 @@ function heartbeatOf(heartbeat: Partial<HeartbeatOptions>): HeartbeatOptions {
 }
 
 /**
- * A period costs one ping and one ack. The `patient` tuning keeps the published suspicion timeout in seconds.
+ * A period costs one ping and one ack. The `accurate` tuning keeps the published suspicion timeout in seconds.
  */
 function swim(name: string, settings: SwimSettings, fast: Partial<SwimSettings> & Tuning): Protocol {
   const budgetIntervalMs = 167
@@ -139,7 +139,7 @@ function swim(name: string, settings: SwimSettings, fast: Partial<SwimSettings> 
     name,
     intervalMs: settings.periodMs,
     budgetIntervalMs,
-    tunings: { fast, patient: { suspicion } },
+    tunings: { fast, accurate: { suspicion } },
     create: (options, periodMs, tuning) => {
       const answerWithinMs = settings.answerWithinMs * (periodMs / settings.periodMs)
       const paced = { ...settings, ...tuning, periodMs, answerWithinMs }

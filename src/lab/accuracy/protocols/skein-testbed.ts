@@ -137,13 +137,13 @@ export class SkeinTestbed implements Testbed {
   }
 
   private noteEvent(observer: number, event: ClusterEvent): void {
-    const tell = ({ uid }: { readonly uid: Uid }, on: boolean): void => {
+    const record = ({ uid }: { readonly uid: Uid }, on: boolean): void => {
       const subject = this.numbers.get(uid)
       if (subject !== undefined && this.nodes[subject]!.uid === uid) this.meter.misses(observer, subject, on)
     }
-    if (event.type === 'memberRemoved') tell(event.member, true)
+    if (event.type === 'memberRemoved') record(event.member, true)
     else if (!this.removes && (event.type === 'unreachable' || event.type === 'reachable'))
-      for (const member of event.members) tell(member, event.type === 'unreachable')
+      for (const member of event.members) record(member, event.type === 'unreachable')
   }
 
   private nodeOf(number: number): SimNode {

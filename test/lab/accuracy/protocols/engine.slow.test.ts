@@ -12,14 +12,14 @@ const QUIET: Experiment = {
   levels: ['link', 'node', 'cluster'],
   happen: (testbed) => testbed.clock.runFor(10_000),
 }
-const played = (experiment: Experiment, name: string, intervalMs?: number): AccuracyResult[] => {
+const simulated = (experiment: Experiment, name: string, intervalMs?: number): AccuracyResult[] => {
   const protocol = PROTOCOLS.find((one) => one.name === name)!
   return runExperiment(experiment, { protocol, intervalMs: intervalMs ?? protocol.intervalMs }, 1, () => {})
 }
 
 describe.each(PROTOCOLS)('$name', (protocol) => {
   test('has no false positives when idle, and sends 12 messages per second at the budget', () => {
-    const [link] = played(QUIET, protocol.name, protocol.budgetIntervalMs)
+    const [link] = simulated(QUIET, protocol.name, protocol.budgetIntervalMs)
     expect(link!.messagesPerNodeSecond).toBeGreaterThan(11.5)
     expect(link!.messagesPerNodeSecond).toBeLessThan(12.7)
     expect(link!.mistakes).toBe(0)
@@ -35,11 +35,11 @@ describe.each(PROTOCOLS)('$name', (protocol) => {
         testbed.clock.runFor(15_000)
       },
     }
-    const results = played(experiment, protocol.name)
+    const results = simulated(experiment, protocol.name)
     const [first, last] = [results[1]!, results[2]!]
     expect(last.tdP50Ms).toBeLessThan(15_000)
     expect(first.tdP50Ms).toBeLessThanOrEqual(last.tdP50Ms)
-    expect(played(experiment, protocol.name)).toEqual(results)
+    expect(simulated(experiment, protocol.name)).toEqual(results)
   })
 })
 
@@ -51,7 +51,7 @@ test('a blocked event loop is a false positive only without native heartbeats', 
       testbed.clock.runFor(10_000)
     },
   }
-  const [, , cluster] = played(experiment, 'skein')
+  const [, , cluster] = simulated(experiment, 'skein')
   expect(cluster!.mistakes).toBe(0)
   const protocol = skeinWithout('nativeBeats')
   const [, , without] = runExperiment(

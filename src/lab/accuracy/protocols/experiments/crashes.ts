@@ -46,7 +46,7 @@ export function crashes(quick: boolean): Experiment[] {
   }
   return Object.entries(kinds)
     .slice(0, quick ? 1 : undefined)
-    .map(([crash, strike]) => ({
+    .map(([crash, inject]) => ({
       scenario: 'S12',
       aim: 'fast',
       parameters: { crash },
@@ -54,7 +54,7 @@ export function crashes(quick: boolean): Experiment[] {
       runs: runsOf(quick),
       parts: crash === 'killed' && !quick ? ['refusals'] : [],
       levels: ['node', 'cluster'],
-      happen: (testbed, random) => crashInTurn(testbed, random, 3, (node) => strike(testbed, node)),
+      happen: (testbed, random) => crashInTurn(testbed, random, 3, (node) => inject(testbed, node)),
     }))
 }
 
@@ -138,10 +138,10 @@ export function neverReading(quick: boolean): Experiment[] {
 }
 
 /** Fails `count` nodes at random protocol phases, leaving time to detect each one. */
-function crashInTurn(testbed: Testbed, random: Random, count: number, strike: (node: number) => void): void {
+function crashInTurn(testbed: Testbed, random: Random, count: number, inject: (node: number) => void): void {
   for (let turn = 0; turn < count; turn++) {
     testbed.clock.runFor(random() * SECOND_MS)
-    strike(Math.floor((turn * testbed.size) / count))
+    inject(Math.floor((turn * testbed.size) / count))
     testbed.clock.runFor(DETECTED_MS)
   }
 }

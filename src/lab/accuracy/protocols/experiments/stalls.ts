@@ -11,12 +11,12 @@ const STALL = { medianMs: 400, sigma: 1, everyMs: MINUTE_MS, acceleration: 10 }
 
 export function senderStalls(quick: boolean): Experiment[] {
   const stalling =
-    (strike: (testbed: Testbed, node: number, forMs: number) => void) =>
+    (inject: (testbed: Testbed, node: number, forMs: number) => void) =>
     (testbed: Testbed, random: Random): void => {
       for (let node = 0; node < testbed.size; node++) {
         const next = (): void => {
           const forMs = STALL.medianMs * Math.exp(STALL.sigma * normal(random))
-          strike(testbed, node, forMs)
+          inject(testbed, node, forMs)
           testbed.clock.schedule(forMs - Math.log(1 - random()) * STALL.everyMs, next)
         }
         testbed.clock.schedule(-Math.log(1 - random()) * STALL.everyMs, next)

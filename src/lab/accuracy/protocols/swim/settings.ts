@@ -27,7 +27,7 @@ export interface SwimSettings {
   /** Whether missing nacks replace the failed probe in the health score, instead of adding to it. */
   readonly countsOnlySilentRelays: boolean
   /** Buddy system: a probe of a suspected member carries the suspicion. */
-  readonly tellsSuspects: boolean
+  readonly notifiesSuspects: boolean
   /** Interval and fan-out of dedicated gossip while updates are queued. */
   readonly gossip: { readonly everyMs: number; readonly to: number }
 }
@@ -48,7 +48,7 @@ export const SWIM: SwimSettings = {
   healthMax: 0,
   stretchesAnswer: false,
   countsOnlySilentRelays: false,
-  tellsSuspects: false,
+  notifiesSuspects: false,
   gossip: { everyMs: 200, to: 3 },
 }
 
@@ -59,7 +59,7 @@ export const LIFEGUARD: SwimSettings = {
   confirmations: 3,
   healthMax: 8,
   stretchesAnswer: true,
-  tellsSuspects: true,
+  notifiesSuspects: true,
 }
 
 /**

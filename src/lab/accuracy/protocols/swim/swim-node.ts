@@ -114,7 +114,7 @@ export class SwimNode implements Process<SwimMessage> {
       if (target !== undefined)
         this.ask(target, settings.answerWithinMs * (settings.stretchesAnswer ? factor : 1))
       port.after(endsMs - port.nowMs(), () => {
-        this.judge()
+        this.endPeriod()
         this.period()
       })
     })
@@ -126,7 +126,7 @@ export class SwimNode implements Process<SwimMessage> {
     this.send(target, {
       kind: 'ping',
       number: probe.number,
-      updates: this.updatesFor(target, this.settings.tellsSuspects),
+      updates: this.updatesFor(target, this.settings.notifiesSuspects),
     })
     this.port.after(answerWithinMs, () => this.askOthers(probe))
   }
@@ -142,7 +142,7 @@ export class SwimNode implements Process<SwimMessage> {
   }
 
   /** Ends the period and suspects the target if it has not replied. */
-  private judge(): void {
+  private endPeriod(): void {
     const { probe, settings } = this
     if (probe === undefined) return
     this.probe = undefined
@@ -160,7 +160,7 @@ export class SwimNode implements Process<SwimMessage> {
     this.send(target, {
       kind: 'ping',
       number: own,
-      updates: this.updatesFor(target, this.settings.tellsSuspects),
+      updates: this.updatesFor(target, this.settings.notifiesSuspects),
     })
     this.port.after(this.settings.answerWithinMs * NACK_AFTER_SHARE, () => {
       if (this.relayed.delete(own) && this.settings.healthMax > 0)
@@ -257,8 +257,8 @@ export class SwimNode implements Process<SwimMessage> {
   private updatesFor(to: number, suspicions: boolean): readonly Update[] {
     const updates = this.updates.take()
     const status = this.statuses[to]!
-    const isTold = status === 'dead' || (status === 'suspect' && suspicions)
-    if (!isTold || updates.some(({ subject }) => subject === to)) return updates
+    const includesStatus = status === 'dead' || (status === 'suspect' && suspicions)
+    if (!includesStatus || updates.some(({ subject }) => subject === to)) return updates
     return [...updates, { subject: to, status, incarnation: this.incarnations[to]!, from: this.port.self }]
   }
 

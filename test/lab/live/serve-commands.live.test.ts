@@ -4,13 +4,13 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { afterEach, expect, it } from 'vitest'
 
-const OBEY = fileURLToPath(new URL('../../../dist/lab/live/obey.js', import.meta.url))
+const MODULE = fileURLToPath(new URL('../../../dist/lab/live/serve-commands.js', import.meta.url))
 
 /** A program that never exits by itself. */
 const program = (before: string) => `${before}
-  const { obey } = await import(${JSON.stringify(OBEY)})
+  const { serveCommands } = await import(${JSON.stringify(MODULE)})
   setInterval(() => {}, 1000)
-  obey(async () => 'here')`
+  serveCommands(async () => 'here')`
 
 let child: ChildProcess
 

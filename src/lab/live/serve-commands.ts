@@ -17,7 +17,7 @@ export type HostReply<Answer> =
     }
 
 /** Calls `answered` after a successful reply has been sent. */
-export function obey<Command, Answer>(
+export function serveCommands<Command, Answer>(
   run: (command: Command) => Promise<Answer>,
   answered: (command: Command) => void = () => {},
 ): void {
