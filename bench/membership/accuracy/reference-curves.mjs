@@ -1,6 +1,7 @@
 // Compares the replay engine with reference curves that an independent program computed.
-import { compareWithReference, REFERENCE_CURVES } from '../../../dist/lab/accuracy/replay/reference-curves.js'
+
 import { readFlags } from '../../lib/flags.mjs'
+import { compareWithReference, REFERENCE_CURVES } from './reference-points.mjs'
 
 const values = readFlags(process.argv.slice(2), {
   times: { type: 'string', default: '2' },

@@ -5,10 +5,10 @@ import { acceptedBeats } from '../../../dist/lab/accuracy/replay/beats.js'
 import { freshnessPoints } from '../../../dist/lab/accuracy/replay/freshness.js'
 import { nativeDetector } from '../../../dist/lab/accuracy/replay/native-replay.js'
 import { addQuality, Quality } from '../../../dist/lab/accuracy/replay/quality.js'
-import { REFERENCE_CURVES } from '../../../dist/lab/accuracy/replay/reference-curves.js'
 import { synthesise } from '../../../dist/lab/accuracy/trace/synthesise.js'
 import { createRandom } from '../../../dist/time/random.js'
 import { readFlags } from '../../lib/flags.mjs'
+import { REFERENCE_CURVES } from './reference-points.mjs'
 
 const ROUNDS = 3
 

@@ -1,13 +1,13 @@
 /** A sample of what `node bench/membership/accuracy/reference-curves.mjs` compares in full. */
 import { expect, test } from 'vitest'
-import { type DetectorSettings, detectorNamed } from '../../../src/detectors/catalogue.js'
-import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
-import { recordedLinks } from '../../../src/lab/accuracy/replay/recorded.js'
 import {
   compareWithReference,
   qualityAt,
   REFERENCE_CURVES,
-} from '../../../src/lab/accuracy/replay/reference-curves.js'
+} from '../../../bench/membership/accuracy/reference-points.mjs'
+import { type DetectorSettings, detectorNamed } from '../../../src/detectors/catalogue.js'
+import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
+import { recordedLinks } from '../../../src/lab/accuracy/replay/recorded.js'
 
 const SAMPLE: Readonly<Record<string, (point: { tdMs?: number; threshold?: number }) => boolean>> = {
   wide: ({ tdMs, threshold }) => tdMs === 300 || threshold === 4,

@@ -3,11 +3,11 @@
 // link, or on the trace files given as arguments.
 import { detectorNamed } from '../../../../dist/detectors/catalogue.js'
 import { prepareTrace } from '../../../../dist/lab/accuracy/replay/prepared-trace.js'
-import { qualityAt, REFERENCE_CURVES } from '../../../../dist/lab/accuracy/replay/reference-curves.js'
 import { qualityOf } from '../../../../dist/lab/accuracy/replay/sweep.js'
 import { synthesise } from '../../../../dist/lab/accuracy/trace/synthesise.js'
 import { readTraceFile } from '../../../../dist/lab/accuracy/trace/trace-file.js'
 import { createRandom } from '../../../../dist/time/random.js'
+import { qualityAt, REFERENCE_CURVES } from '../reference-points.mjs'
 
 const HOUR_MS = 3_600_000
 /** As in the paper, the window learns every interval. */

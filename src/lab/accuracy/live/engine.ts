@@ -2,8 +2,11 @@
 import { mix } from '../../../core/model/hash.js'
 import { createRandom } from '../../../time/random.js'
 import type { Engine } from '../result.js'
-import { coreShare, loadFlag } from './machine-load.js'
 import { FULL_RUNS, QUICK_RUNS } from './runs.js'
+
+const SPIN_MS = 200
+/** On an idle machine, a busy loop gets at least this share of a core. */
+const QUIET_SHARE = 0.85
 
 export const liveEngine: Engine = async ({ quick, seed, scenarios, detectors }, reporter) => {
   if (detectors !== undefined && !detectors.includes('skein')) return
@@ -21,4 +24,21 @@ export const liveEngine: Engine = async ({ quick, seed, scenarios, detectors }, 
       reporter.result({ ...result, parameters: { ...result.parameters, ...flag } })
   }
   reporter.progress(1, 'live processes')
+}
+
+/** Measures the share of a core available to this process, to detect other programs. Takes 0.2 s. */
+function coreShare(): number {
+  const before = process.cpuUsage()
+  const startedMs = performance.now()
+  while (performance.now() < startedMs + SPIN_MS) {
+    // Spin to measure how much CPU time the scheduler grants.
+  }
+  const { user, system } = process.cpuUsage(before)
+  return Math.min(1, (user + system) / 1000 / (performance.now() - startedMs))
+}
+
+/** Returns the result parameter that marks an overloaded machine, or an empty object. */
+function loadFlag(share: number): Readonly<Record<string, string>> {
+  if (share >= QUIET_SHARE) return {}
+  return { machine: `overloaded: a program gets ${Math.round(100 * share)} % of a core` }
 }

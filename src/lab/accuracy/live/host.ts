@@ -1,6 +1,7 @@
 /**
  * The entry point of an engine C node process. It executes its parent's commands and exits with the parent.
  */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { joinAsMember } from '../../../cluster/join-as-member.js'
 import type { Membership } from '../../../cluster/membership.js'
 import { manual } from '../../../core/downing/strategies/manual.js'
@@ -35,7 +36,7 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
       return {}
     case 'agree':
       while (!nodes.every((node) => sees(node, command.members, command.unreachable)))
-        await new Promise((resolve) => setTimeout(resolve, LOOK_INTERVAL_MS))
+        await sleep(LOOK_INTERVAL_MS)
       return {}
     case 'down':
       nodes[0]?.down(command.nodeId)

@@ -4,57 +4,28 @@
  * Three parameters of that program are unknown, and were fitted to its `phi-normal` results on `wide`: the
  * jitter (sigma 0.6), the size of delay spikes (Pareto from 8 ms, shape 1.5) and their frequency (1 in 1000).
  */
-import { type DetectorEntry, detectorNamed } from '../../../detectors/catalogue.js'
-import { createRandom, type Random } from '../../../time/random.js'
-import type { DelayModel } from '../trace/delay.js'
-import { driftingLognormal, lognormal, pareto } from '../trace/distributions.js'
-import { heavyBurstLoss, independentLoss } from '../trace/loss.js'
-import type { StallModel } from '../trace/stalls.js'
-import { type LinkPlan, synthesise } from '../trace/synthesise.js'
-import { type PreparedTrace, prepareTrace } from './prepared-trace.js'
-import type { Quality } from './quality.js'
-import { qualityOf } from './sweep.js'
+import { detectorNamed } from '../../../dist/detectors/catalogue.js'
+import { prepareTrace } from '../../../dist/lab/accuracy/replay/prepared-trace.js'
+import { qualityOf } from '../../../dist/lab/accuracy/replay/sweep.js'
+import { driftingLognormal, lognormal, pareto } from '../../../dist/lab/accuracy/trace/distributions.js'
+import { heavyBurstLoss, independentLoss } from '../../../dist/lab/accuracy/trace/loss.js'
+import { synthesise } from '../../../dist/lab/accuracy/trace/synthesise.js'
+import { createRandom } from '../../../dist/time/random.js'
 
 const DAY_MS = 86_400_000
 
-interface Point {
-  readonly detector: string
-  /** The mean detection time to tune for. A point has either this or `threshold`. */
-  readonly tdMs?: number
-  readonly threshold?: number
-  readonly learnOutages?: boolean
-  readonly mistakesPerDay: number
-}
-
-export interface ReferenceCurve {
-  readonly name: string
-  readonly plan: LinkPlan
-  readonly points: readonly Point[]
-}
-
-export interface Comparison extends Point {
-  readonly measuredPerDay: number
-  readonly measuredTdMs: number
-  /** The standard error of the ratio of the two rates. */
-  readonly chance: number
-}
-
 /** A table with a column for each of `detectors`, and a row for each detection time. */
-function table(detectors: readonly string[], rows: Readonly<Record<number, readonly number[]>>): Point[] {
+function table(detectors, rows) {
   return Object.entries(rows).flatMap(([tdMs, figures]) =>
     figures.map((mistakesPerDay, column) => ({
-      detector: detectors[column]!,
+      detector: detectors[column],
       tdMs: Number(tdMs),
       mistakesPerDay,
     })),
   )
 }
 
-function atThresholds(
-  detector: string,
-  learnOutages: boolean,
-  figures: Readonly<Record<number, number>>,
-): Point[] {
+function atThresholds(detector, learnOutages, figures) {
   return Object.entries(figures).map(([threshold, mistakesPerDay]) => ({
     detector,
     threshold: Number(threshold),
@@ -63,7 +34,7 @@ function atThresholds(
   }))
 }
 
-function spiked(body: (random: Random) => () => number, spikes: number): DelayModel {
+function spiked(body, spikes) {
   return (random) => {
     const delay = body(random)
     const spike = pareto(random, 8, 1.5)
@@ -71,17 +42,17 @@ function spiked(body: (random: Random) => () => number, spikes: number): DelayMo
   }
 }
 
-const WIDE: DelayModel = spiked((random) => {
+const WIDE = spiked((random) => {
   const jitter = driftingLognormal(random, 0.6, 0.9)
   return () => 128 + 10 * jitter()
 }, 1e-3)
 
-const LOCAL = (random: Random) => lognormal(random, 0.2, 0.5)
+const LOCAL = (random) => lognormal(random, 0.2, 0.5)
 
 /** Delays one heartbeat in 600, by a median of 400 ms. Heartbeats due meanwhile follow immediately. */
-const LATE_BEATS: StallModel = (untilMs, random) => {
+const LATE_BEATS = (untilMs, random) => {
   const lengthMs = lognormal(random, 400, 1)
-  const pairs: number[] = []
+  const pairs = []
   for (let dueMs = 0; dueMs < untilMs; dueMs += 1000) {
     const isFree = dueMs > (pairs.at(-1) ?? -1)
     if (isFree && random() < 1 / 600) pairs.push(dueMs, dueMs + lengthMs())
@@ -91,7 +62,7 @@ const LATE_BEATS: StallModel = (untilMs, random) => {
 
 const SWEPT = ['fixed', 'phi-exponential', 'two-windows', 'chen']
 
-export const REFERENCE_CURVES: readonly ReferenceCurve[] = [
+export const REFERENCE_CURVES = [
   {
     name: 'wide',
     plan: {
@@ -168,18 +139,14 @@ export const REFERENCE_CURVES: readonly ReferenceCurve[] = [
 /**
  * Replays `times` the reference's number of heartbeats, and yields each reference point with its measurement.
  */
-export function* compareWithReference(
-  { plan, points }: ReferenceCurve,
-  times: number,
-  seed: number,
-): Generator<Comparison> {
+export function* compareWithReference({ plan, points }, times, seed) {
   const link = synthesise({ ...plan, beats: Math.ceil(times * plan.beats) }, createRandom(seed))
   const prepared = prepareTrace([link], () => undefined)
   for (const point of points) {
     const entry = detectorOf(point)
     const quality =
       point.tdMs === undefined
-        ? qualityOf(prepared, entry, point.threshold!)
+        ? qualityOf(prepared, entry, point.threshold)
         : qualityAt(prepared, entry, point.tdMs)
     const expected = (point.mistakesPerDay * plan.beats * plan.intervalMs) / DAY_MS
     yield {
@@ -191,17 +158,17 @@ export function* compareWithReference(
   }
 }
 
-function detectorOf({ detector, learnOutages = false }: Point): DetectorEntry {
-  const entry = detectorNamed(detector)!
+function detectorOf({ detector, learnOutages = false }) {
+  const entry = detectorNamed(detector)
   return { ...entry, create: (settings) => entry.create({ ...settings, learnOutages }) }
 }
 
 const SECANTS_MAX = 6
 
 /** Finds the threshold for a mean detection time by the secant method, and returns its quality. */
-export function qualityAt(prepared: PreparedTrace, entry: DetectorEntry, tdMs: number): Quality {
+export function qualityAt(prepared, entry, tdMs) {
   const thresholds = entry.thresholds(prepared.intervalMs)
-  let [before, threshold] = [thresholds[0]!, thresholds.at(-1)!]
+  let [before, threshold] = [thresholds[0], thresholds.at(-1)]
   let beforeMs = qualityOf(prepared, entry, before).detection.meanMs
   let quality = qualityOf(prepared, entry, threshold)
   for (
