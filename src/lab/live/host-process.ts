@@ -2,6 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { systemClock } from '../../time/clock.js'
+import { withTimeout } from '../../time/with-timeout.js'
 import { LiveFailure } from './live-failure.js'
 import type { ProcessWarning } from './repeated-warnings.js'
 import type { HostReply } from './serve-commands.js'
@@ -45,20 +47,16 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
   async ask(command: Command, timeoutMs: number): Promise<Answer> {
     const id = ++this.#requests
     const what = `${this.name}: ${command.cmd}`
-    let timer: NodeJS.Timeout | undefined
-    const reply = await new Promise<HostReply<Answer> | undefined>((resolve, reject) => {
-      timer = setTimeout(
-        () => reject(new LiveFailure(`${what} took longer than ${timeoutMs} ms`, 'timeout')),
-        timeoutMs,
-      )
+    const replied = new Promise<HostReply<Answer> | undefined>((resolve) => {
       this.#waiting.set(id, resolve)
       this.#child.send({ id, command }, (error) => {
         if (error !== null) resolve(undefined)
       })
-    }).finally(() => {
-      clearTimeout(timer)
-      this.#waiting.delete(id)
     })
+    const late = () => new LiveFailure(`${what} took longer than ${timeoutMs} ms`, 'timeout')
+    const reply = await withTimeout(replied, systemClock, timeoutMs, late).finally(() =>
+      this.#waiting.delete(id),
+    )
     if (reply === undefined) throw new LiveFailure(`${what}: the process exited`)
     // A failure with a kind names its node, and has nothing to do with the command that revealed it.
     if (!reply.ok)

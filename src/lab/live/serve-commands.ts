@@ -1,4 +1,5 @@
 /** The child's side of `HostProcess`: executes commands from the parent and exits when the parent does. */
+import { errorText } from '../../errors.js'
 import { type FailureKind, failureKindOf } from './live-failure.js'
 import type { ProcessWarning } from './repeated-warnings.js'
 
@@ -32,7 +33,7 @@ export function serveCommands<Command, Answer>(
           id,
           ok: false,
           kind: failureKindOf(error),
-          message: error instanceof Error ? error.message : String(error),
+          message: errorText(error),
         }),
     )
   })

@@ -3,7 +3,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { pipeline, type Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { createGunzip, gzip } from 'node:zlib'
-import { SkeinError } from '../../../errors.js'
+import { errorText, SkeinError } from '../../../errors.js'
 import { TraceDecoder, truncated } from './decode-trace.js'
 import { TraceEncoder, type TraceHeader } from './encode-trace.js'
 import { TRACE_LIMITS } from './limits.js'
@@ -190,6 +190,6 @@ async function opened(path: string): Promise<{ readonly head: string; readonly i
 }
 
 function failed(path: string, cause: unknown): SkeinError {
-  const why = cause instanceof Error ? cause.message : String(cause)
+  const why = errorText(cause)
   return new SkeinError('ERR_SKEIN_TRACE', `${path}: ${why.replace(/\.$/, '')}.`, { cause })
 }
