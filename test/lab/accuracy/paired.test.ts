@@ -4,6 +4,7 @@ import type { Candidate } from '../../../src/lab/accuracy/replay/candidates.js'
 import { withEqualTimes } from '../../../src/lab/accuracy/replay/equal-times.js'
 import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { sweep } from '../../../src/lab/accuracy/replay/sweep.js'
+import type { AccuracyResult } from '../../../src/lab/accuracy/result.js'
 import { againstSkein } from '../../../src/lab/accuracy/summary/conclusion.js'
 import { errsLessByRun, isFasterByRun } from '../../../src/lab/accuracy/summary/paired.js'
 import { panelsOf } from '../../../src/lab/accuracy/summary/panel.js'
@@ -42,6 +43,11 @@ function replayed(seed: number, entries: readonly Candidate[]) {
   )
 }
 
+/** Renames after the replay, which runs the native detector for that name. */
+function noisyAsSkein(one: AccuracyResult): AccuracyResult {
+  return { ...one, detector: one.detector.replace('noisy', 'skein') }
+}
+
 it('separates equal detectors in at most 5% of traces, even with different thresholds', () => {
   const twins = [timeout('a', 1000), timeout('b', 1000, [1900, 5000])]
   const leaders = Array.from({ length: 100 }, (_, seed) => leadersOf(panelsOf(replayed(seed, twins))[0]!))
@@ -53,15 +59,14 @@ it('finds a difference that confidence intervals miss', () => {
   const unpaired = results.map(({ mistakesAtEqualTime: _, ...rest }) => rest)
   expect(leadersOf(panelsOf(results)[0]!)).toEqual(['steady'])
   expect(leadersOf(panelsOf(unpaired)[0]!)).toEqual(['steady', 'noisy'])
-  const renamed = results.map((one) => ({ ...one, detector: one.detector.replace('noisy', 'skein') }))
-  expect(againstSkein(panelsOf(renamed))).toEqual([
+  expect(againstSkein(panelsOf(results.map(noisyAsSkein)))).toEqual([
     { detector: 'steady', better: 1, worse: 0, alike: 0, undecided: 0 },
   ])
 })
 
 it('distinguishes the same false positives from an undecided difference', () => {
   const against = (noiseMs: number) =>
-    againstSkein(panelsOf(replayed(1, [timeout('skein', noiseMs), timeout('b', noiseMs)])))
+    againstSkein(panelsOf(replayed(1, [timeout('noisy', noiseMs), timeout('b', noiseMs)]).map(noisyAsSkein)))
   expect(against(0)).toMatchObject([{ alike: 1 }])
   expect(against(1000)).toMatchObject([{ undecided: 1 }])
 })
