@@ -46,7 +46,7 @@ export function accuracyCommand(): Command {
     .enablePositionalOptions()
     .option(
       '--quick',
-      'compare five systems with their defaults, in under a minute; with a selection or an output flag, sample each scenario',
+      'compare five systems with their defaults, in about a minute; with a selection or an output flag, sample each scenario',
       false,
     )
     .option(
