@@ -29,3 +29,11 @@ export function callCheck(spelling: Spelling): CallCheck {
 export const checkSend = callCheck(spellingOf<SendOptions>(SEND_NAMES))
 export const checkRequest = callCheck(spellingOf<RequestOptions>(REQUEST_NAMES))
 export const checkStream = callCheck(spellingOf<StreamOptions>({ headers: true, signal: true }))
+
+/** Copies the options field by field, because adding a property to a spread copy is slow in V8. */
+export function replaceHeaders(
+  options: RequestOptions | undefined,
+  headers: SendOptions['headers'],
+): RequestOptions {
+  return { lane: options?.lane, timeoutMs: options?.timeoutMs, signal: options?.signal, headers }
+}

@@ -15,13 +15,25 @@ export type MessageHeaders = Readonly<Record<string, string>>
  */
 export const NO_HEADERS: MessageHeaders = Object.freeze(Object.create(null))
 
-/**
- * The headers last encoded and decoded. Consecutive messages often have the same ones, such as a tenant or the
- * trace of one fan-out, and comparing is much cheaper than converting. Decoded headers are frozen, so
- * messages can share them.
- */
-let lastEncoded = { headers: NO_HEADERS, names: [] as string[], json: undefined as string | undefined }
-let lastDecoded = { json: '{}', headers: NO_HEADERS }
+/** Characters that JSON may escape. Other strings need only quotes, which is much cheaper than JSON's functions. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: JSON escapes them
+const ESCAPED = /["\\\x00-\x1f\ud800-\udfff]/
+
+/** A header of the previous message. The next one mostly has the same name in its place, and often the same value. */
+interface Field {
+  readonly name: string
+  /** The JSON before the value, from the brace or comma to the colon. */
+  readonly prefix: string
+}
+
+const fieldOf = (name: string, index: number): Field => ({
+  name,
+  prefix: `${index === 0 ? '{' : ','}${JSON.stringify(name)}:`,
+})
+
+let lastEncoded = { fields: [] as Field[], values: [] as string[], json: '' }
+/** Decoded headers are frozen, so messages can share them. */
+let lastDecoded = { fields: [] as Field[], headers: NO_HEADERS, json: '{}' }
 
 /** Returns undefined if there are no headers. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function encodeHeaders(headers: MessageHeaders | undefined): Uint8Array | undefined {
@@ -31,11 +43,18 @@ export function encodeHeaders(headers: MessageHeaders | undefined): Uint8Array |
 
 /** Like `encodeHeaders`, but returns the JSON text. */
 export function stringifyHeaders(given: MessageHeaders): string | undefined {
-  if (isRecord(given) && equalsLastEncoded(given)) return lastEncoded.json
-  const headers = { ...checkHeaders(given) }
-  const names = Object.keys(headers)
+  const names = Object.keys(checkRecord(given))
   if (names.length === 0) return undefined
-  const json = JSON.stringify(headers)
+  const values = names.map((name) => checkValue(name, given[name]))
+  let { fields } = lastEncoded
+  if (!haveNames(fields, names)) fields = names.map(fieldOf)
+  else if (values.every((value, at) => value === lastEncoded.values[at])) return lastEncoded.json
+  let json = ''
+  for (let at = 0; at < values.length; at++) {
+    const value = values[at]!
+    json += fields[at]!.prefix + (ESCAPED.test(value) ? JSON.stringify(value) : `"${value}"`)
+  }
+  json += '}'
   const { headersBytesMax } = MESSAGING_LIMITS
   if (utf8BytesMax(json) > headersBytesMax && Buffer.byteLength(json) > headersBytesMax)
     throw new InvalidOptionError(
@@ -43,26 +62,19 @@ export function stringifyHeaders(given: MessageHeaders): string | undefined {
       `${Buffer.byteLength(json)} bytes`,
       `at most ${headersBytesMax} as JSON`,
     )
-  lastEncoded = { headers, names, json }
+  lastEncoded = { fields, values, json }
   return json
 }
 
-function equalsLastEncoded(given: MessageHeaders): boolean {
-  const { headers, names } = lastEncoded
-  let count = 0
-  for (const name of Object.keys(given))
-    if (name !== names[count++] || given[name] !== headers[name]) return false
-  return count === names.length
+function haveNames(fields: readonly Field[], names: readonly string[]): boolean {
+  return fields.length === names.length && fields.every(({ name }, at) => name === names[at])
 }
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. The error omits header values, which may be credentials. */
 export function checkHeaders(headers: unknown): MessageHeaders {
-  if (!isRecord(headers)) throw new InvalidOptionError('headers', typeof headers, 'a plain object of strings')
-  for (const name of Object.keys(headers)) {
-    const value = (headers as Record<string, unknown>)[name]
-    if (typeof value !== 'string') throw new InvalidOptionError(`headers.${name}`, typeof value, 'a string')
-  }
-  return headers as MessageHeaders
+  const record = checkRecord(headers)
+  for (const name of Object.keys(record)) checkValue(name, record[name])
+  return record as MessageHeaders
 }
 
 /** Returns undefined if the headers are malformed or too long. */
@@ -70,18 +82,51 @@ export function decodeHeaders(bytes: Uint8Array, from = 0, to = bytes.length): M
   if (to - from > MESSAGING_LIMITS.headersBytesMax) return undefined
   try {
     const json = readUtf8(bytes, from, to)
-    if (json !== lastDecoded.json)
-      lastDecoded = {
-        json,
-        headers: Object.freeze(Object.setPrototypeOf(checkHeaders(JSON.parse(json)), null)),
-      }
+    if (json === lastDecoded.json) return lastDecoded.headers
+    let { fields } = lastDecoded
+    let headers = matchFields(json, fields)
+    if (headers === undefined) {
+      headers = Object.assign(emptyRecord(), checkHeaders(JSON.parse(json)))
+      fields = Object.keys(headers).map(fieldOf)
+    }
+    lastDecoded = { fields, headers: Object.freeze(headers), json }
     return lastDecoded.headers
   } catch {
     return undefined
   }
 }
 
+/**
+ * Creates an object without a prototype. `Object.create(null)` would make it a hash table, and removing the
+ * prototype of a filled object allocates a hidden class each time.
+ */
+export function emptyRecord(): Record<string, string> {
+  return Object.setPrototypeOf({}, null)
+}
+
+/** Reads JSON that has exactly these fields, and no escapes in its values. */
+function matchFields(json: string, fields: readonly Field[]): MessageHeaders | undefined {
+  const headers = emptyRecord()
+  let at = 0
+  for (const { name, prefix } of fields) {
+    const start = at + prefix.length + 1
+    if (json.indexOf(prefix, at) !== at || json[start - 1] !== '"') return undefined
+    at = json.indexOf('"', start) + 1
+    const value = json.slice(start, at - 1)
+    if (at === 0 || ESCAPED.test(value)) return undefined
+    headers[name] = value
+  }
+  return at > 0 && at === json.length - 1 && json[at] === '}' ? headers : undefined
+}
+
 /** Rejects iterables such as `Map` and fetch's `Headers`, which would silently serialize as `{}`. */
-function isRecord(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !(Symbol.iterator in value)
+function checkRecord(value: unknown): Record<string, unknown> {
+  if (typeof value === 'object' && value !== null && !(Symbol.iterator in value))
+    return value as Record<string, unknown>
+  throw new InvalidOptionError('headers', typeof value, 'a plain object of strings')
+}
+
+function checkValue(name: string, value: unknown): string {
+  if (typeof value === 'string') return value
+  throw new InvalidOptionError(`headers.${name}`, typeof value, 'a string')
 }

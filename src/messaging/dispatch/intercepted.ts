@@ -1,6 +1,7 @@
 /** Passes outgoing messages, requests and streams through the interceptors. */
 
 import { bytesFor, bytesOfText, isBytes, type Payload } from '../bytes.js'
+import { replaceHeaders } from '../call-options.js'
 import type { Link } from '../ports.js'
 import type { OutboundRequests } from '../requests/outbound-requests.js'
 import type { MessageStream, RequestOptions, SendOptions, StreamOptions } from '../types.js'
@@ -24,23 +25,34 @@ export function interceptSend(
   return endpoint.topics.interceptors.send(
     call,
     bytesFor(topic, payload),
-    (bytes) => link.sendNow(topic, bytes, { ...options, headers: call.headers }),
+    (bytes) => link.sendNow(topic, bytes, replaceHeaders(options, call.headers)),
     (error) => endpoint.interceptorFailed(error, topic),
   )
 }
 
-export async function interceptRequest(
+export function interceptRequest(
   link: InterceptedLink,
   topic: string,
   payload: Payload,
   options: RequestOptions | undefined,
 ): Promise<Uint8Array> {
-  const call = callOf('out', 'request', topic, link.sender, options?.headers)
-  const answer = await link.endpoint.topics.interceptors.request(call, bytesFor(topic, payload), (bytes) =>
-    link.requests.ask(topic, bytes, { ...options, headers: call.headers }),
-  )
-  if (isBytes(answer)) return answer
-  return bytesOfText(answer, `the response that an interceptor returned for ${JSON.stringify(topic)}`)
+  try {
+    const call = callOf('out', 'request', topic, link.sender, options?.headers)
+    let asked: Promise<Uint8Array> | undefined
+    const given = typeof payload === 'string' ? payload : bytesFor(topic, payload)
+    const result = link.endpoint.topics.interceptors.request(call, given, (kept) => {
+      asked = link.requests.ask(topic, kept, replaceHeaders(options, call.headers))
+      return asked
+    })
+    if (asked !== undefined && result === asked) return asked
+    return Promise.resolve(result).then((answer) =>
+      isBytes(answer)
+        ? answer
+        : bytesOfText(answer, `the response that an interceptor returned for ${JSON.stringify(topic)}`),
+    )
+  } catch (error) {
+    return Promise.reject(error)
+  }
 }
 
 export function interceptStream(

@@ -7,8 +7,8 @@ import { SkeinError } from '../../errors.js'
 import { callable } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { inOwnContext } from '../../platform/async-context.js'
-import { isBytes, isThenable } from '../bytes.js'
-import { checkHeaders, type MessageHeaders } from '../headers.js'
+import { isBytes, isThenable, type Payload } from '../bytes.js'
+import { checkHeaders, emptyRecord, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { BorrowedBytes, Handler, Sender, StreamHandler } from '../types.js'
 import { expectsResponse, InterceptedContext } from './message-context.js'
@@ -74,11 +74,11 @@ export class Interceptors {
     return sent.atOnce(result, failed) ?? true
   }
 
-  request(call: Call, bytes: Uint8Array, ask: (bytes: Uint8Array) => Promise<Uint8Array>): unknown {
-    let kept = bytes
+  request(call: Call, payload: Payload, ask: (payload: Payload) => Promise<Uint8Array>): unknown {
+    let kept = payload
     const asked = new CallOutcome(() => ask(kept))
     const result = this.run(call, asked)
-    if (asked.mayComeAfter(result)) kept = new Uint8Array(bytes)
+    if (typeof payload !== 'string' && asked.mayComeAfter(result)) kept = new Uint8Array(payload)
     return result
   }
 
@@ -155,7 +155,9 @@ export function callOf(
   headers: MessageHeaders | undefined,
 ): Call {
   const given = direction === 'out' && headers !== undefined ? checkHeaders(headers) : headers
-  return { direction, kind, topic, peer, headers: Object.assign(Object.create(null), given) }
+  const copy = emptyRecord()
+  if (given !== undefined) for (const name of Object.keys(given)) copy[name] = given[name]!
+  return { direction, kind, topic, peer, headers: copy }
 }
 
 /** Runs one step of the chain and records its latest result or error. */

@@ -5,6 +5,7 @@ import { whenAborted } from '../../options/signals.js'
 import { Deadline } from '../../time/deadlines.js'
 import { DataKind, encodeTimeout, FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
+import { replaceHeaders } from '../call-options.js'
 import { invalidAnswer } from '../codecs/invalid-message.js'
 import { parseJson } from '../codecs/json.js'
 import { decodingIssues } from '../codecs/shape.js'
@@ -102,7 +103,7 @@ export class OutboundRequests {
     const { endpoint, sender } = this.link
     const trace: RequestTrace = { from: endpoint.self!, to: sender, topic, headers: options?.headers }
     return requestChannel.tracePromise(
-      () => this.askNow(topic, bytes, { ...options, headers: trace.headers }),
+      () => this.askNow(topic, bytes, replaceHeaders(options, trace.headers)),
       trace,
     )
   }
@@ -152,9 +153,7 @@ export class OutboundRequests {
     if (deadlineMs < this.sweep.atMs) this.sweepAt(deadlineMs)
     if (this.taskAtMs === undefined) this.watchTask(nowMs)
     const lane = this.link.association.ordinary
-    // Splitting pays only when both ends spend time on JSON. Raw bytes are faster in one batch.
     if (
-      typeof bytes === 'string' &&
       lane?.isBlocked === false &&
       this.splitter.onRequest(this.table.size, lane.outbox.highestSentPosition)
     )

@@ -12,7 +12,7 @@ import { isThenable } from '../../messaging/bytes.js'
 import { type Call, FOR_NEW_NODES, type Interceptor } from '../../messaging/dispatch/interceptors.js'
 import type { Conventions } from './conventions.js'
 import { OpenSpans } from './open-spans.js'
-import { headersOf } from './trace-headers.js'
+import { withTraceContext } from './trace-headers.js'
 
 /** The active instances. */
 const tracing = new Set<CallSpans>()
@@ -22,7 +22,7 @@ const INTERCEPTOR: Interceptor = (call, next) => {
   if (tracing.size === 0) return next()
   if (call.direction === 'in') return handle(call, next)
   // A request carries the context of its client span, which starts after the interceptors.
-  if (call.kind !== 'request') Object.assign(call.headers, headersOf(context.active(), call.headers))
+  if (call.kind !== 'request') Object.assign(call.headers, withTraceContext(context.active(), call.headers))
   return next()
 }
 
@@ -44,10 +44,8 @@ export class CallSpans {
     const { name, attributes } = isMessage
       ? this.conventions.message(topic)
       : this.conventions.rpc('handle', topic)
-    const options = {
-      kind: isMessage ? SpanKind.CONSUMER : SpanKind.SERVER,
-      attributes: { ...attributes, 'skein.peer.node_id': peer.nodeId },
-    }
+    attributes['skein.peer.node_id'] = peer.nodeId
+    const options = { kind: isMessage ? SpanKind.CONSUMER : SpanKind.SERVER, attributes }
     const span = this.tracer.startSpan(name, options, parent)
     this.open.add(call, span)
     return trace.setSpan(parent, span)

@@ -6,12 +6,13 @@ import type { Attributes } from '@opentelemetry/api'
 
 export interface SpanNaming {
   readonly name: string
+  /** A new object. Callers add to it, because extending a spread copy is slow in V8. */
   readonly attributes: Attributes
 }
 
 export class Conventions {
   readonly #isNamedByMethod: boolean
-  readonly #system: Attributes
+  readonly #isNewOnly: boolean
 
   /** `optIn` is the comma-separated value of `OTEL_SEMCONV_STABILITY_OPT_IN`. */
   constructor(optIn = '') {
@@ -19,15 +20,14 @@ export class Conventions {
     const isBoth = words.includes('rpc/dup')
     const isNewOnly = !isBoth && words.includes('rpc')
     this.#isNamedByMethod = isBoth || isNewOnly
-    this.#system = { 'rpc.system.name': 'skein', ...(isNewOnly ? {} : { 'rpc.system': 'skein' }) }
+    this.#isNewOnly = isNewOnly
   }
 
   /** Names the client or server span of a request or stream. */
   rpc(verb: 'request' | 'handle', topic: string): SpanNaming {
-    return {
-      name: this.#isNamedByMethod ? `${topic}` : `${verb} ${topic}`,
-      attributes: { ...this.#system, 'rpc.method': topic },
-    }
+    const attributes: Attributes = { 'rpc.system.name': 'skein', 'rpc.method': topic }
+    if (!this.#isNewOnly) attributes['rpc.system'] = 'skein'
+    return { name: this.#isNamedByMethod ? `${topic}` : `${verb} ${topic}`, attributes }
   }
 
   /** Names the span of a message handler. */

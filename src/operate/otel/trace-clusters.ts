@@ -11,7 +11,7 @@ import { CallSpans } from './call-spans.js'
 import { Conventions } from './conventions.js'
 import { NodeSpans } from './node-spans.js'
 import { OpenSpans } from './open-spans.js'
-import { headersOf } from './trace-headers.js'
+import { withTraceContext } from './trace-headers.js'
 
 export interface TraceOptions {
   /** Default: the global provider. */
@@ -78,19 +78,13 @@ function follow<T extends JoinTrace | LeaveTrace | RequestTrace>(
 function requestSpan(tracer: Tracer, conventions: Conventions, request: RequestTrace): Span {
   const { from, to, topic, headers } = request
   const { name, attributes } = conventions.rpc('request', topic)
-  const span = tracer.startSpan(name, {
-    kind: SpanKind.CLIENT,
-    attributes: {
-      ...attributes,
-      'server.address': to.address.host,
-      'server.port': to.address.port,
-      'skein.node_id': from.nodeId,
-      'skein.peer.node_id': to.nodeId,
-    },
-  })
+  attributes['server.address'] = to.address.host
+  attributes['server.port'] = to.address.port
+  attributes['skein.node_id'] = from.nodeId
+  attributes['skein.peer.node_id'] = to.nodeId
+  const span = tracer.startSpan(name, { kind: SpanKind.CLIENT, attributes })
   // The request itself rejects an invalid topic. Throwing in a channel subscriber would crash the process.
   if (typeof topic !== 'string' || !isApplicationTopic(topic)) return span
-  const added = headersOf(trace.setSpan(context.active(), span), headers)
-  if (added !== undefined) request.headers = { ...headers, ...added }
+  request.headers = withTraceContext(trace.setSpan(context.active(), span), headers)
   return span
 }
