@@ -35,6 +35,11 @@ export function bytesFor(topic: string, payload: unknown): Uint8Array {
   return isBytes(payload) ? payload : bytesOfText(payload, `the payload for ${JSON.stringify(topic)}`)
 }
 
+/** Copies `bytes[from..to)` into a buffer of its own. `slice` would zero the new memory first. */
+export function copyRange(bytes: Uint8Array, from: number, to: number): Uint8Array {
+  return new Uint8Array(bytes.subarray(from, to))
+}
+
 /** Preserves a leading byte order mark, so that a string arrives exactly as it was sent. */
 const DECODER = new TextDecoder('utf-8', { ignoreBOM: true })
 

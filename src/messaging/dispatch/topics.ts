@@ -24,7 +24,7 @@ export const UNIT_TOPIC = 'skein:unit'
 
 /** True for application topics and for the internal topics that interceptors see. */
 export function isApplicationTopic(topic: string): boolean {
-  return !topic.startsWith(RESERVED_TOPICS) || topic === PUBLISHED_TOPIC || topic === UNIT_TOPIC
+  return topic === PUBLISHED_TOPIC || topic === UNIT_TOPIC || !topic.startsWith(RESERVED_TOPICS)
 }
 
 /** Carries the messages of reliable sessions. */
@@ -44,7 +44,7 @@ export function isSystemTopic(topic: string): boolean {
   // Speed: one character rules out almost every application topic.
   if (typeof topic !== 'string' || topic.length <= RESERVED_TOPICS.length) return false
   if (topic.charCodeAt(RESERVED_TOPICS.length - 1) !== COLON) return false
-  return topic.startsWith(RESERVED_TOPICS) && !FOR_USERS.has(topic)
+  return !FOR_USERS.has(topic) && topic.startsWith(RESERVED_TOPICS)
 }
 
 /** Whether a topic's frames take turns in the backlog. Sessions do so after their own receive buffer. */

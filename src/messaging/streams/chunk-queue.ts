@@ -1,4 +1,5 @@
 /** Buffers received stream chunks for their reader. Small chunks are merged to limit the memory overhead. */
+import { copyRange } from '../bytes.js'
 
 /** The maximum size of a merged chunk, both here and in the sender's outbox. */
 export const JOINED_BYTES = 4096
@@ -20,7 +21,7 @@ export class ChunkQueue {
     // A reader that keeps up gets the chunks unmerged.
     if (this.isEmpty || to - from >= JOINED_BYTES / 2) {
       this.joined = undefined
-      this.chunks.push(bytes.slice(from, to))
+      this.chunks.push(copyRange(bytes, from, to))
     } else {
       this.join(bytes.subarray(from, to))
     }

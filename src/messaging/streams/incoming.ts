@@ -3,6 +3,7 @@
  * gets new credit as the reader consumes data.
  */
 
+import { copyRange } from '../bytes.js'
 import type { LoopPace } from '../dispatch/loop-pace.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { ChunkQueue } from './chunk-queue.js'
@@ -98,7 +99,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
       this.waiting.push(bytes, from, to)
     } else {
       this.hasWaited = true
-      reader.resolve({ done: false, value: bytes.slice(from, to) })
+      reader.resolve({ done: false, value: copyRange(bytes, from, to) })
       this.noteTaken(size)
     }
     return true

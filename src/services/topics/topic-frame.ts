@@ -1,5 +1,6 @@
 /** The wire format of a publication: audience, topic, group and payload. */
 import type { BorrowedBytes } from '../../messaging/messaging.js'
+import { readName } from '../../platform/utf8.js'
 
 /** `each`: every subscriber outside of groups. `group`: one of `group`. `all`: every subscriber, in a group or not. */
 export type TopicAudience =
@@ -31,8 +32,7 @@ export function readTopicFrame(bytes: BorrowedBytes): TopicMessage | undefined {
   const groupEnd = nameEnd + (bytes[2] ?? 0)
   if (type === undefined || nameEnd === HEAD_BYTES || groupEnd > bytes.length) return undefined
   if ((type === 'group') !== groupEnd > nameEnd) return undefined
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, groupEnd)
-  const topic = text.toString('utf8', HEAD_BYTES, nameEnd)
-  const audience = type === 'group' ? { type, group: text.toString('utf8', nameEnd) } : { type }
+  const topic = readName(bytes, HEAD_BYTES, nameEnd)
+  const audience = type === 'group' ? { type, group: readName(bytes, nameEnd, groupEnd) } : { type }
   return { audience, topic, payload: bytes.subarray(groupEnd) as BorrowedBytes }
 }
