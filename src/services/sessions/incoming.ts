@@ -41,6 +41,8 @@ export class Incoming {
   private isOut = false
   private refused = NOTHING
   private unackedBytes = 0
+  /** The last message before the sender asked for an ack. It is acknowledged as soon as it is handled. */
+  private awaited: number | undefined
   private ackAtMs = Number.POSITIVE_INFINITY
 
   constructor(
@@ -87,6 +89,7 @@ export class Incoming {
     if (refusedTo > 0 && batch.base > refusedTo) this.refused = NOTHING
     if (batch.base > this.arrived + 1) this.skipTo(batch.base - 1)
     if (batch.count === 0) {
+      this.awaited = this.arrived
       this.scheduleAck(nowMs)
       return this.next()
     }
@@ -131,7 +134,7 @@ export class Incoming {
   /** Marks the current batch as handled up to `sequence`. */
   progress(sequence: number, nowMs: number): void {
     this.handled = sequence
-    this.scheduleAck(nowMs + SESSION_LIMITS.ackDelayMs)
+    this.scheduleAck(sequence === this.awaited ? nowMs : nowMs + SESSION_LIMITS.ackDelayMs)
   }
 
   /** Rejects a message. Returns false if the sender must first confirm an earlier, separate range. */

@@ -72,6 +72,13 @@ export class Outgoing {
     return this.takeEffects()
   }
 
+  /** Asks the receiver not to delay its ack, if all messages are in flight. */
+  requestAck(): readonly OutgoingEffect[] {
+    if (!this.over && this.epoch !== 0 && this.sent > 0 && this.sent === this.outbox.length)
+      this.sendBatch(undefined)
+    return this.takeEffects()
+  }
+
   nextDeadline(): number | undefined {
     const { ageMsMax } = this.settings
     const oldest = ageMsMax === undefined ? undefined : this.outbox.batch(0)

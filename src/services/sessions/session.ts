@@ -287,6 +287,7 @@ export class ReliableSession implements Session, StoreOwner {
 
   onStored(upTo: number): void {
     this.handle([{ type: 'stored', upTo }])
+    this.requestAckIfAwaited()
     release(this.storeWaiters, upTo)
   }
 
@@ -302,6 +303,12 @@ export class ReliableSession implements Session, StoreOwner {
   private flush(): void {
     this.isFlushing = false
     this.handle([])
+    this.requestAckIfAwaited()
+  }
+
+  /** Spares `flushed()` the receiver's ack delay. */
+  private requestAckIfAwaited(): void {
+    if (this.flushWaiters.at(-1)?.upTo === this.sequence) this.apply(this.machine.requestAck())
   }
 
   /** Sends frames first, because the other effects run user code that may reuse the frames' memory. */
