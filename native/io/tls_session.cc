@@ -226,6 +226,11 @@ void TlsSession::SealEnd(std::vector<uint8_t>* wire) {
 void TlsSession::KeepBuffers() {
   const InsideOpenssl inside;
   SSL_clear_mode(ssl_, SSL_MODE_RELEASE_BUFFERS);
+  // From OpenSSL 3.2 on, each direction has a record layer with its own copy of the mode. Setting a mode updates
+  // the one that reads. Only a new key replaces the one that writes, so make the next Seal update the keys.
+  if (OpenSSL_version_num() < 0x30200000) return;
+  SSL_set_mode(ssl_, 0);
+  records_of_key_ = context_->RecordsPerKey();
 }
 
 }  // namespace skein::io
