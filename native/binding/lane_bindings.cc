@@ -30,19 +30,25 @@ int32_t IndexOf(napi_env env, napi_value value) {
   return index;
 }
 
-// Returns the range [from, to) of a Uint8Array, clamped to its length. Empty for other types.
-core::Bytes RangeOf(napi_env env, napi_value array, napi_value from_value, napi_value to_value) {
+// Returns the contents of a Uint8Array. Empty for other types.
+core::Bytes ContentsOf(napi_env env, napi_value array) {
   napi_typedarray_type type{};
   size_t length = 0;
   void* data = nullptr;
+  if (napi_get_typedarray_info(env, array, &type, &length, &data, nullptr, nullptr) != napi_ok) return {};
+  if (type != napi_uint8_array || data == nullptr) return {};
+  return {static_cast<const uint8_t*>(data), length};
+}
+
+// Returns the range [from, to) of a Uint8Array, clamped to its length.
+core::Bytes RangeOf(napi_env env, napi_value array, napi_value from_value, napi_value to_value) {
+  const core::Bytes bytes = ContentsOf(env, array);
   uint32_t from = 0;
   uint32_t to = 0;
-  if (napi_get_typedarray_info(env, array, &type, &length, &data, nullptr, nullptr) != napi_ok) return {};
   napi_get_value_uint32(env, from_value, &from);
   napi_get_value_uint32(env, to_value, &to);
-  const size_t end = std::min<size_t>(to, length);
-  if (type != napi_uint8_array || data == nullptr || from >= end) return {};
-  return {static_cast<const uint8_t*>(data) + from, end - from};
+  const size_t end = std::min<size_t>(to, bytes.size());
+  return from < end ? bytes.subspan(from, end - from) : core::Bytes{};
 }
 
 // Returns null unless `value` is an attached ArrayBuffer of the size of the receive buffer.
@@ -59,8 +65,8 @@ Napi::Object LaneBindings::Define() {
   const Napi::Env env(env_);
   Napi::Object lanes = Napi::Object::New(env);
   const std::pair<const char*, napi_callback> functions[] = {
-      {"start", Start},           {"setBuffer", SetBuffer}, {"attach", Attach}, {"write", Write},
-      {"setReading", SetReading}, {"shutdown", Shutdown}, {"destroy", Destroy}};
+      {"start", Start},   {"setBuffer", SetBuffer},   {"attach", Attach},     {"write", Write},
+      {"writev", Writev}, {"setReading", SetReading}, {"shutdown", Shutdown}, {"destroy", Destroy}};
   for (const auto& [name, callback] : functions) {
     napi_value function = nullptr;
     napi_create_function(env, name, NAPI_AUTO_LENGTH, callback, this, &function);
@@ -155,7 +161,25 @@ napi_value LaneBindings::Attach(napi_env env, napi_callback_info info) {
 napi_value LaneBindings::Write(napi_env env, napi_callback_info info) {
   const Arguments<4> arguments(env, info);
   const auto& [index, bytes, from, to] = arguments.values;
-  const size_t taken = arguments.lanes->table_.Write(IndexOf(env, index), RangeOf(env, bytes, from, to));
+  const core::Bytes range = RangeOf(env, bytes, from, to);
+  const size_t taken = arguments.lanes->table_.Write(IndexOf(env, index), {&range, 1});
+  napi_value result = nullptr;
+  napi_create_uint32(env, static_cast<uint32_t>(taken), &result);
+  return result;
+}
+
+napi_value LaneBindings::Writev(napi_env env, napi_callback_info info) {
+  const Arguments<2> arguments(env, info);
+  const auto& [index, list] = arguments.values;
+  std::array<napi_value, io::LaneTable::kPartsMax> arrays{};
+  std::array<core::Bytes, io::LaneTable::kPartsMax> parts{};
+  uint32_t count = 0;
+  napi_get_array_length(env, list, &count);
+  if (count > parts.size()) count = 0;
+  // Reading an element can run JavaScript, so take the addresses only afterwards.
+  for (uint32_t at = 0; at < count; ++at) napi_get_element(env, list, at, &arrays[at]);
+  for (uint32_t at = 0; at < count; ++at) parts[at] = ContentsOf(env, arrays[at]);
+  const size_t taken = arguments.lanes->table_.Write(IndexOf(env, index), {parts.data(), count});
   napi_value result = nullptr;
   napi_create_uint32(env, static_cast<uint32_t>(taken), &result);
   return result;

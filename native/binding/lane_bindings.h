@@ -22,6 +22,7 @@ class LaneBindings {
   static napi_value SetBuffer(napi_env env, napi_callback_info info);
   static napi_value Attach(napi_env env, napi_callback_info info);
   static napi_value Write(napi_env env, napi_callback_info info);
+  static napi_value Writev(napi_env env, napi_callback_info info);
   static napi_value SetReading(napi_env env, napi_callback_info info);
   static napi_value Shutdown(napi_env env, napi_callback_info info);
   static napi_value Destroy(napi_env env, napi_callback_info info);

@@ -3,6 +3,7 @@
 #include "lane_table.h"
 
 #include <sys/socket.h>
+#include <sys/uio.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -16,6 +17,9 @@ namespace {
 constexpr uint32_t kSlotBits = 18;
 constexpr uint32_t kSlotMask = (1u << kSlotBits) - 1;
 constexpr uint32_t kGenerations = 1u << (31 - kSlotBits);
+
+// A lane that fills the receive buffer is read again for this long, before other sockets and timers get their turn.
+constexpr uint64_t kReadBurstNs = 2'000'000;
 
 #ifndef MSG_NOSIGNAL
 constexpr int MSG_NOSIGNAL = 0;
@@ -142,21 +146,31 @@ void LaneTable::Attach(int32_t index) {
   Arm(lane);
 }
 
-size_t LaneTable::Write(int32_t index, core::Bytes bytes) {
+size_t LaneTable::Write(int32_t index, Parts parts) {
   Lane* lane = Find(index);
-  if (lane == nullptr || lane->write_closed || bytes.empty()) return 0;
-  const size_t taken = lane->tls == nullptr ? Send(lane, bytes) : SealAndSend(lane, bytes);
-  if (taken < bytes.size() && !lane->write_closed && !lane->write_blocked) {
+  size_t total = 0;
+  for (const core::Bytes part : parts) total += part.size();
+  if (lane == nullptr || lane->write_closed || total == 0) return 0;
+  const size_t taken = lane->tls == nullptr ? Send(lane, parts) : SealAndSend(lane, parts);
+  if (taken < total && !lane->write_closed && !lane->write_blocked) {
     lane->write_blocked = true;
     Arm(lane);
   }
   return taken;
 }
 
-size_t LaneTable::Send(Lane* lane, core::Bytes bytes) {
+size_t LaneTable::Send(Lane* lane, Parts parts) {
+  iovec vectors[kPartsMax];
+  msghdr message{};
+  message.msg_iov = vectors;
+  for (const core::Bytes part : parts) {
+    vectors[message.msg_iovlen++] = {const_cast<uint8_t*>(part.data()), part.size()};
+  }
+  constexpr int flags = MSG_NOSIGNAL | MSG_DONTWAIT;
   ssize_t count;
   do {
-    count = send(lane->socket.Get(), bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+    count = parts.size() == 1 ? send(lane->socket.Get(), parts[0].data(), parts[0].size(), flags)
+                              : sendmsg(lane->socket.Get(), &message, flags);
   } while (count < 0 && errno == EINTR);
   if (count < 0 && !WouldBlock(errno)) BreakWrites(lane, EndOf(errno));
   return count < 0 ? 0 : static_cast<size_t>(count);
@@ -171,11 +185,22 @@ void LaneTable::BreakWrites(Lane* lane, LaneEvent failure) {
   shutdown(lane->socket.Get(), SHUT_RDWR);
 }
 
-size_t LaneTable::SealAndSend(Lane* lane, core::Bytes bytes) {
+size_t LaneTable::SealAndSend(Lane* lane, Parts parts) {
   size_t taken = 0;
-  while (taken < bytes.size() && lane->unsent.empty()) {
-    const size_t count = std::min<size_t>(bytes.size() - taken, tls_limits::kSealBytesMax);
-    if (!lane->tls->Seal(bytes.subspan(taken, count), &sealed_)) BreakWrites(lane, LaneEvent::kError);
+  size_t offset = 0;  // in the first of `parts`
+  while (!parts.empty() && lane->unsent.empty()) {
+    size_t count = 0;
+    while (!parts.empty() && count < tls_limits::kSealBytesMax && !lane->write_closed) {
+      const size_t size = std::min<size_t>(parts[0].size() - offset, tls_limits::kSealBytesMax - count);
+      if (size != 0 && !lane->tls->Seal(parts[0].subspan(offset, size), &sealed_)) {
+        BreakWrites(lane, LaneEvent::kError);
+      }
+      count += size;
+      offset += size;
+      if (offset < parts[0].size()) continue;
+      parts = parts.subspan(1);
+      offset = 0;
+    }
     SendSealed(lane);
     if (lane->write_closed) break;
     taken += count;
@@ -271,10 +296,12 @@ void LaneTable::OnPoll(Lane* lane, int status, int events) {
     lane->armed = 0;
     events = UV_READABLE | UV_WRITABLE;
   }
-  if ((events & UV_READABLE) != 0 && lane->Receives()) {
-    Receive(lane);
+  const uint64_t until_ns = uv_hrtime() + kReadBurstNs;
+  while ((events & UV_READABLE) != 0 && lane->Receives()) {
+    const bool has_more = Receive(lane);
     // The JavaScript callback may have destroyed the lane.
     if ((lane = Find(index)) == nullptr) return;
+    if (!has_more || uv_hrtime() >= until_ns) break;
   }
   if ((events & UV_WRITABLE) != 0 && !lane->unsent.empty()) SendUnsent(lane);
   if ((events & UV_WRITABLE) != 0 && lane->AwaitsRoom() && lane->unsent.empty()) {
@@ -285,20 +312,33 @@ void LaneTable::OnPoll(Lane* lane, int status, int events) {
   Arm(lane);
 }
 
-void LaneTable::Receive(Lane* lane) {
+bool LaneTable::Receive(Lane* lane) {
   const uint32_t kept = lane->kept.count;
   // Run a pending redelivery now, so that an EOF cannot overtake it.
-  if (lane->deferred && kept != 0) return Deliver(lane, kept);
-  if (lane->TlsHasEnded()) return EndIfTlsHas(lane);
+  const bool redelivers = lane->deferred && kept != 0;
+  if (redelivers || lane->TlsHasEnded()) {
+    redelivers ? Deliver(lane, kept) : EndIfTlsHas(lane);
+    return false;
+  }
   // Offset the ciphertext by one record, so that all of it can be decrypted in place, including a record that
   // the session has partly buffered. Polling would not report data left in the session.
   const uint32_t at = lane->tls == nullptr ? kept : kept + tls_limits::kRecordBytesMax;
   uint8_t* const buffer = buffer_of_(data_);
-  if (buffer == nullptr || at >= buffer_bytes_) return End(lane, LaneEvent::kError);
+  if (buffer == nullptr || at >= buffer_bytes_) {
+    End(lane, LaneEvent::kError);
+    return false;
+  }
   ssize_t count;
   do {
     count = recv(lane->socket.Get(), buffer + at, buffer_bytes_ - at, MSG_DONTWAIT);
   } while (count < 0 && errno == EINTR);
+  OnReceived(lane, buffer, at, count);
+  return count == static_cast<ssize_t>(buffer_bytes_ - at);
+}
+
+// Handles the result of a read to `buffer + at`.
+void LaneTable::OnReceived(Lane* lane, uint8_t* buffer, uint32_t at, ssize_t count) {
+  const uint32_t kept = lane->kept.count;
   if (count < 0 && WouldBlock(errno)) return;
   if (count < 0) return End(lane, EndOf(errno));
   // EOF, from the peer's FIN or from BreakWrites.

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "../core/bytes.h"
@@ -41,6 +42,10 @@ class LaneTable {
   // Returns the receive buffer, or null if JavaScript has detached it. Valid only until the next OnEvent.
   using BufferOf = uint8_t* (*)(void* data);
 
+  // The arrays of one write, at most kPartsMax. That must not be below DATA_LIMITS.gatherPartsMax.
+  using Parts = std::span<const core::Bytes>;
+  static constexpr size_t kPartsMax = 16;
+
   LaneTable() = default;
   LaneTable(const LaneTable&) = delete;
   LaneTable& operator=(const LaneTable&) = delete;
@@ -60,7 +65,7 @@ class LaneTable {
   void Attach(int32_t index);
   // Returns the bytes accepted. With TLS, up to kSealBytesMax of them may still be buffered here. kWritable
   // or an end event follows a partial write.
-  size_t Write(int32_t index, core::Bytes bytes);
+  size_t Write(int32_t index, Parts parts);
   // Resuming redelivers the unconsumed bytes.
   void SetReading(int32_t index, bool on);
   void Shutdown(int32_t index);
@@ -81,14 +86,17 @@ class LaneTable {
   void OnPoll(Lane* lane, int status, int events);
   void OnIdle();
   // How many bytes the kernel took.
-  size_t Send(Lane* lane, core::Bytes bytes);
+  size_t Send(Lane* lane, Parts parts);
+  size_t Send(Lane* lane, core::Bytes bytes) { return Send(lane, Parts(&bytes, 1)); }
   void BreakWrites(Lane* lane, LaneEvent failure);
-  size_t SealAndSend(Lane* lane, core::Bytes bytes);
+  size_t SealAndSend(Lane* lane, Parts parts);
   // Sends `sealed_`, queuing it after `unsent` if the kernel does not accept it.
   void SendSealed(Lane* lane);
   void SendUnsent(Lane* lane);
   void EndIfTlsHas(Lane* lane);
-  void Receive(Lane* lane);
+  // Reads once. Returns true if that filled the buffer, so that more data is likely.
+  bool Receive(Lane* lane);
+  void OnReceived(Lane* lane, uint8_t* buffer, uint32_t at, ssize_t count);
   void Deliver(Lane* lane, uint32_t bytes);
   void End(Lane* lane, LaneEvent how);
   void Defer(Lane* lane);

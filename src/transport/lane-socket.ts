@@ -43,6 +43,8 @@ export interface LaneSocket {
    * a partial write. Accepted bytes must not change until they are acknowledged or the socket is destroyed.
    */
   write(bytes: Uint8Array, from: number, to: number): number
+  /** Like `write`, for several arrays in one system call. */
+  writev?(parts: readonly Uint8Array[]): number
   /** Pauses or resumes reading. `onEnd` is deferred while reading is paused. */
   setReading(on: boolean): void
   /** Sends FIN after the accepted bytes. Reading continues. */

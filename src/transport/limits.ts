@@ -141,10 +141,16 @@ export const DATA_LIMITS = {
   stallTicks: 10,
   /** Data of this size fits one packet on any path, since the smallest MTU of IPv6 is 1280. */
   smallPacketBytes: 1000,
-  /** The size classes of outbox segments. */
-  segmentBytes: [1024, 4096, 16_384, 65_536, 262_144],
+  /** The size classes of outbox segments. The last two hold one and four frames of the largest size. */
+  segmentBytes: [1024, 4096, 16_384, 65_556, 262_224],
   /** Free segments retained for reuse. */
-  segmentPoolBytesMax: 8 * 1024 * 1024,
+  segmentPoolBytesMax: 32 * 1024 * 1024,
+  /** Above this size, the pool releases the segments that it has not needed for `segmentPoolTrimMs`. */
+  segmentPoolIdleBytes: 128 * 1024,
+  segmentPoolTrimMs: 2000,
+  /** A write gathers segments until it has this many bytes or parts. */
+  gatherBytes: 512 * 1024,
+  gatherPartsMax: 16,
   /** The range of the jittered backoff for reopening a lane. */
   reopenMinMs: 20,
   reopenMaxMs: 1000,

@@ -20,8 +20,8 @@ import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link, Refusal } from '../ports.js'
 import { reportedTopic } from './dead-letters.js'
+import { OutgoingBody } from './outgoing-body.js'
 
-const CHUNK_BYTES = DATA_LIMITS.frameBodyBytesMax - CHUNK_HEAD_BYTES
 /**
  * Unsent bytes to keep in the outbox: enough to keep the lane busy, while new messages can still interleave.
  */
@@ -38,10 +38,12 @@ export interface Queued {
   readonly headers: Uint8Array | undefined
 }
 
-interface Outgoing extends Queued {
+interface Outgoing extends Omit<Queued, 'bytes'> {
   readonly id: number
   readonly timeoutCode: number
-  sent: number
+  readonly body: OutgoingBody
+  /** The topic for a dead letter. */
+  readonly reportedTopic: string
   /**
    * True if the request was canceled midway. Its chunks are still sent, so that the peer can free its buffer.
    */
@@ -63,7 +65,7 @@ interface Incoming {
   readonly timeoutCode: number
   readonly headers: MessageHeaders | undefined
   /** Undefined if the transfer was refused. Its remaining chunks are then skipped. */
-  readonly bytes: Uint8Array | undefined
+  bytes: Uint8Array | undefined
   readonly total: number
   taken: number
 }
@@ -89,7 +91,7 @@ export class Transfers {
   private waiting: Outgoing[] = []
   private handed: HandedOver[] = []
   /** Messages queued while the peer was disconnected. Cleared once the lane writes past `unsentAt`. */
-  private unsent: Outgoing[] = []
+  private unsent: (Queued & { readonly id: number })[] = []
   private unsentAt = 0
   private turn = 0
   private nextId = 1
@@ -115,24 +117,32 @@ export class Transfers {
     if (isFull && kind !== DataKind.response) throw this.link.outboxFull(lane)
     // Assign the topic number first, because that can throw.
     this.link.numberOf(lane, topic, kind)
-    const message = {
-      id: this.takeId(),
+    const id = this.takeId()
+    // Without a socket, the message may have to move to another link, which needs it in one piece.
+    const copy = this.link.association.hasSocket ? undefined : new Uint8Array(bytes)
+    const body = new OutgoingBody(copy ?? bytes)
+    this.waiting.push({
+      id,
       kind,
       topic,
       correlation,
       timeoutCode,
-      // `Buffer.prototype.slice` would return a view, not a copy.
-      bytes: new Uint8Array(bytes),
       headers,
-      sent: 0,
+      body,
+      reportedTopic: kind === DataKind.message ? reportedTopic(topic, bytes) : topic,
       isCanceled: false,
-    }
-    this.waiting.push(message)
+    })
     if (kind === DataKind.response) this.responseBytes += bytes.length
     this.forgetSent()
-    if (!this.link.association.hasSocket) this.unsent.push(message)
+    if (copy !== undefined) this.unsent.push({ id, kind, topic, correlation, bytes: copy, headers })
     this.waitingBytes += bytes.length + (headers?.length ?? 0)
-    this.pump()
+    try {
+      // A pump may flush, which makes room for the next one.
+      do this.pump()
+      while (body.sent < body.length && lane.outbox.unsentBytes === 0)
+    } finally {
+      if (copy === undefined) body.stage(lane.outbox.pool)
+    }
   }
 
   /** Appends chunks to the outbox, round-robin over the transfers in progress, while it has room. */
@@ -147,7 +157,7 @@ export class Transfers {
       if (this.turn >= this.begun.length) this.turn = 0
       const message = this.begun[this.turn]!
       this.writeChunk(message)
-      if (message.sent < message.bytes.length) this.turn += 1
+      if (message.body.sent < message.body.length) this.turn += 1
       else this.handOver(message, lane.outbox.endPosition)
     }
     this.link.queued(lane)
@@ -162,10 +172,10 @@ export class Transfers {
     const message = this.begun.find(isMeant) ?? this.waiting.find(isMeant)
     if (message === undefined) return this.link.writeCancel(this.link.lane('large'), correlation)
     message.isCanceled = true
-    if (message.sent > 0) return
-    this.unsent = this.unsent.filter((other) => other !== message)
+    if (message.body.sent > 0) return
+    this.unsent = this.unsent.filter(({ id }) => id !== message.id)
     this.waitingBytes -= unsentOf(message)
-    this.begunBytes -= this.begun.includes(message) ? message.bytes.length : 0
+    this.begunBytes -= this.begun.includes(message) ? message.body.length : 0
     this.begun = this.begun.filter((other) => other !== message)
     this.waiting = this.waiting.filter((other) => other !== message)
     // Waiting transfers may fit now.
@@ -199,8 +209,9 @@ export class Transfers {
     }
     transfer.taken += length
     if (fits && !last) return undefined
+    const whole = transfer.bytes
     this.forget(id, transfer)
-    if (transfer.bytes === undefined) return undefined
+    if (whole === undefined) return undefined
     const { kind, topic: named, correlation, timeoutCode, taken, total } = transfer
     if (taken === total)
       return {
@@ -208,7 +219,7 @@ export class Transfers {
         topic: named,
         correlation,
         timeoutCode,
-        bytes: transfer.bytes,
+        bytes: whole,
         headers: transfer.headers,
       }
     this.refuse(transfer, { code: FailureCode.tooLarge, text: `received ${taken} bytes instead of ${total}` })
@@ -226,7 +237,7 @@ export class Transfers {
     for (const { topic, bytes } of this.handed) this.link.deadLetters(reason).add(topic, bytes, true)
     this.handed = []
     this.unsent = []
-    this.giveUp(reason, (message) => message.sent > 0)
+    this.giveUp(reason, ({ body }) => body.sent > 0)
   }
 
   /**
@@ -259,20 +270,20 @@ export class Transfers {
   private giveUp(reason: AssociationEnd, isLost: (message: Outgoing) => boolean): void {
     for (const message of [...this.begun, ...this.waiting]) {
       if (!isLost(message)) continue
-      const { kind, topic, bytes, sent } = message
+      const { kind, body } = message
       this.waitingBytes -= unsentOf(message)
-      if (kind === DataKind.response) this.responseBytes -= bytes.length
+      if (kind === DataKind.response) this.responseBytes -= body.length
       if (kind === DataKind.message)
-        this.link.deadLetters(reason).add(reportedTopic(topic, bytes), bytes.length, sent > 0)
+        this.link.deadLetters(reason).add(message.reportedTopic, body.length, body.sent > 0)
     }
     this.begun = this.begun.filter((message) => !isLost(message))
     this.waiting = this.waiting.filter((message) => !isLost(message))
-    this.begunBytes = this.begun.reduce((sum, { bytes }) => sum + bytes.length, 0)
+    this.begunBytes = this.begun.reduce((sum, { body }) => sum + body.length, 0)
   }
 
   private startWaiting(): void {
     while (this.waiting.length > 0) {
-      const { length } = this.waiting[0]!.bytes
+      const { length } = this.waiting[0]!.body
       const hasRoom =
         this.begun.length < MESSAGING_LIMITS.transfersBegunMax && this.begunBytes + length <= BEGUN_BYTES
       // A single transfer can always start, even if it exceeds the limit.
@@ -284,13 +295,13 @@ export class Transfers {
 
   private handOver(message: Outgoing, endPosition: number): void {
     this.begun.splice(this.turn, 1)
-    this.begunBytes -= message.bytes.length
-    if (message.kind === DataKind.response) this.responseBytes -= message.bytes.length
+    this.begunBytes -= message.body.length
+    if (message.kind === DataKind.response) this.responseBytes -= message.body.length
     if (message.isCanceled) this.link.writeCancel(this.link.lane('large'), message.correlation)
     // A lost request or response rejects the caller's promise, so it needs no dead letter.
     if (message.kind !== DataKind.message) return
-    const { id, topic, bytes } = message
-    this.handed.push({ id, topic: reportedTopic(topic, bytes), bytes: bytes.length, endPosition })
+    const { id, body } = message
+    this.handed.push({ id, topic: message.reportedTopic, bytes: body.length, endPosition })
   }
 
   private forgetAcknowledged(position: number): void {
@@ -301,25 +312,15 @@ export class Transfers {
 
   private writeChunk(message: Outgoing): void {
     const lane = this.link.lane('large')
-    const first = message.sent === 0
-    const last = message.bytes.length - message.sent <= CHUNK_BYTES
-    const size = Math.min(CHUNK_BYTES, message.bytes.length - message.sent)
-    const flags = (first ? DataFlag.first : 0) | (last ? DataFlag.last : 0)
-    const topic = first ? this.link.numberOf(lane, message.topic, message.kind) : 0
-    const head = first ? CHUNK_HEAD_BYTES : 0
-    if (first && message.headers !== undefined) {
-      this.link.writeHeaders(lane, message.headers)
-      this.waitingBytes -= message.headers.length
-    }
-    let at = lane.outbox.reserve(DataKind.chunk, flags, topic, message.id, head + size)
-    if (first) {
-      const { kind, correlation, timeoutCode, bytes } = message
-      writeChunkHead(lane.outbox.segmentView(), at, { total: bytes.length, correlation, kind, timeoutCode })
-      at += CHUNK_HEAD_BYTES
-    }
-    lane.outbox.segmentBytes().set(message.bytes.subarray(message.sent, message.sent + size), at)
-    message.sent += size
-    this.waitingBytes -= size
+    const { id, kind, correlation, timeoutCode, headers, body } = message
+    const isFirst = body.sent === 0
+    const topic = isFirst ? this.link.numberOf(lane, message.topic, kind) : 0
+    const unsentBefore = unsentOf(message)
+    if (isFirst && headers !== undefined) this.link.writeHeaders(lane, headers)
+    const at = body.appendChunk(lane.outbox, topic, id)
+    if (isFirst)
+      writeChunkHead(lane.outbox.segmentView(), at, { total: body.length, correlation, kind, timeoutCode })
+    this.waitingBytes -= unsentBefore - (body.length - body.sent)
   }
 
   private begin(
@@ -338,7 +339,9 @@ export class Transfers {
     const transfer = { kind, topic, correlation, timeoutCode, headers, total, taken: 0 }
     if (refusal === undefined) {
       this.assemblyBytes += total
-      this.incoming.set(id, { ...transfer, bytes: new Uint8Array(total) })
+      // The memory is not zeroed, because a message is delivered only if its chunks fill it.
+      const own = new Uint8Array(Buffer.allocUnsafeSlow(total).buffer, 0, total)
+      this.incoming.set(id, { ...transfer, bytes: own })
       return true
     }
     if (this.incoming.size < MESSAGING_LIMITS.transfersMax)
@@ -370,6 +373,8 @@ export class Transfers {
   private forget(id: number, transfer: Incoming): void {
     this.incoming.delete(id)
     if (transfer.bytes !== undefined) this.assemblyBytes -= transfer.total
+    // The outgrown tables of a Map refer to their entries until the next full garbage collection.
+    transfer.bytes = undefined
   }
 
   private takeId(): number {
@@ -380,6 +385,6 @@ export class Transfers {
 }
 
 /** Returns the bytes not yet chunked, including the headers until the first chunk is written. */
-function unsentOf({ bytes, headers, sent }: Outgoing): number {
-  return bytes.length - sent + (sent === 0 ? (headers?.length ?? 0) : 0)
+function unsentOf({ body: { length, sent }, headers }: Outgoing): number {
+  return length - sent + (sent === 0 ? (headers?.length ?? 0) : 0)
 }

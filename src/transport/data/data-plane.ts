@@ -30,7 +30,6 @@ import { LaneHealth } from './lane-health.js'
 import { LaneMaintenance } from './lane-maintenance.js'
 import { incarnationGone, tooManyPeers } from './peer-errors.js'
 import { PlaneTimer } from './plane-timer.js'
-import { SegmentPool } from './segments.js'
 import { UidHistory } from './uid-history.js'
 
 export type * from './data-plane-ports.js'
@@ -51,7 +50,6 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   readonly dials: LaneDials<T, C>
   private readonly table = new AssociationTable<T, C>()
   private readonly timer = new PlaneTimer((atMs) => this.ports.arm(atMs))
-  private readonly pool = new SegmentPool()
   private readonly owner: LaneOwner<T>
   private dirty: Lane<T>[] = []
   private flushPosted = false
@@ -150,7 +148,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   lane(association: Association<T, C>, name: DataLane): Lane<T> {
     const known = association.laneOf(name)
     if (known !== undefined) return known
-    const lane = new Lane(name, this.owner, association.client, this.pool, this.nextEpoch++)
+    const lane = new Lane(name, this.owner, association.client, this.maintenance.pool, this.nextEpoch++)
     if (name === 'ordinary') association.ordinary = lane
     else association.large = lane
     return lane

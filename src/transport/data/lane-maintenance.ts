@@ -1,8 +1,9 @@
-/** Periodic work on open lanes: sends delayed acks, replaces stuck sockets and closes idle lanes. */
+/** Periodic work on open lanes: sends delayed acks, replaces stuck sockets, closes idle lanes and trims their pool. */
 import { Deadline } from '../../time/deadlines.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { Association } from './association.js'
 import type { Lane } from './lane.js'
+import { SegmentPool } from './segments.js'
 
 export interface MaintenancePorts<T, C> {
   nowMs(): number
@@ -17,6 +18,8 @@ export interface MaintenancePorts<T, C> {
 }
 
 export class LaneMaintenance<T, C> {
+  readonly pool = new SegmentPool(() => this.trimLater())
+  private readonly trimDeadline = new Deadline(() => this.pool.trim())
   private owing: Lane<T>[] = []
   private readonly ackDeadline = new Deadline(() => this.sendAcks())
   private readonly stuckDeadline = new Deadline(() => this.replaceStuck())
@@ -37,6 +40,11 @@ export class LaneMaintenance<T, C> {
     lane.isOwing = true
     this.owing.push(lane)
     if (this.ackDeadline.index < 0) this.ports.set(this.ackDeadline, nowMs + DATA_LIMITS.ackDelayMs)
+  }
+
+  private trimLater(): void {
+    const { ports, trimDeadline } = this
+    if (trimDeadline.index < 0) ports.set(trimDeadline, ports.nowMs() + DATA_LIMITS.segmentPoolTrimMs)
   }
 
   private sendAcks(): void {

@@ -50,7 +50,7 @@ export class Outbox {
 
   constructor(
     private readonly lane: Lane,
-    private readonly pool: SegmentPool,
+    readonly pool: SegmentPool,
     /** Identifies this stream within the incarnation. A new epoch resets the peer's receive position. */
     public epoch: number,
   ) {}
@@ -193,6 +193,13 @@ export class Outbox {
     return at + BODY_AT
   }
 
+  /** Takes over a segment that holds the body of the next frame. The caller must `reserve` that frame at once. */
+  continueIn(segment: Segment): void {
+    this.add(segment)
+    // Frames between two such segments are few and small.
+    this.nextSize = 0
+  }
+
   segmentBytes(): Uint8Array {
     return this.current!.bytes
   }
@@ -236,6 +243,8 @@ export class Outbox {
 
   /** Writes pending data. Returns false if the socket buffer or the send window is full. */
   flush(socket: LaneSocket, streamAllowed: boolean): boolean {
+    while (streamAllowed && socket.writev !== undefined && this.hasSeveralParts)
+      if (!this.gather(socket)) return false
     if (this.controlFrame !== undefined && !this.flushControlFrame(socket)) return false
     if (!streamAllowed) return true
     while (this.sent < this.end) {
@@ -351,12 +360,45 @@ export class Outbox {
     return taken === to - from
   }
 
+  /** Whether the window is open for several segments, or for a control frame followed by a segment. */
+  private get hasSeveralParts(): boolean {
+    if (this.sent === this.end || this.sent - this.acked >= this.windowBytes) return false
+    if (this.controlFrame === undefined) return this.sent < this.current!.base
+    return this.controlFrameSent === 0 && this.sent === this.boundary
+  }
+
+  /** Writes the control frame and the next segments at once. Returns false if the socket buffer is full. */
+  private gather(socket: LaneSocket): boolean {
+    const { controlFrame, segments } = this
+    const parts = controlFrame === undefined ? [] : [controlFrame]
+    const limit = Math.min(this.end, this.acked + this.windowBytes, this.sent + DATA_LIMITS.gatherBytes)
+    let upTo = this.sent
+    for (let index = this.sendIndex; upTo < limit && parts.length < DATA_LIMITS.gatherPartsMax; index++) {
+      const { bytes, base, end } = segments[index]!
+      if (upTo < base + end) parts.push(bytes.subarray(upTo - base, end))
+      upTo = base + end
+    }
+    const taken = socket.writev!(parts)
+    if (controlFrame !== undefined && !this.countControlBytes(taken)) return false
+    this.sent += taken - (controlFrame?.length ?? 0)
+    if (this.sent > this.highestSent) this.highestSent = this.sent
+    while (this.sendIndex < segments.length - 1 && segments[this.sendIndex + 1]!.base <= this.sent)
+      this.sendIndex += 1
+    this.boundary = this.sent === upTo ? upTo : Math.max(this.boundary, segments[this.sendIndex]!.base)
+    return this.sent === upTo
+  }
+
   private flushControlFrame(socket: LaneSocket): boolean {
     const frame = this.controlFrame!
     // Finish a partly written frame first.
     if (this.controlFrameSent === 0 && this.sent !== this.boundary && !this.finishFrame(socket)) return false
-    this.controlFrameSent += socket.write(frame, this.controlFrameSent, frame.length)
-    if (this.controlFrameSent < frame.length) return false
+    return this.countControlBytes(socket.write(frame, this.controlFrameSent, frame.length))
+  }
+
+  /** Returns true if the control frame is now completely written. */
+  private countControlBytes(written: number): boolean {
+    this.controlFrameSent += written
+    if (this.controlFrameSent < this.controlFrame!.length) return false
     this.controlFrame = undefined
     this.resumeFrame = undefined
     this.controlFrameSent = 0
@@ -378,11 +420,15 @@ export class Outbox {
   private grow(size: number): Segment {
     const segment = this.pool.take(this.nextSize, size)
     this.nextSize = Math.min(SIZES_LAST, segment.size + 1)
+    this.add(segment)
+    return segment
+  }
+
+  private add(segment: Segment): void {
     segment.base = this.end
     segment.end = 0
     this.segments.push(segment)
     this.current = segment
-    return segment
   }
 
   /** Frees all segments, so that an idle lane holds no memory. The next segment is one size smaller. */

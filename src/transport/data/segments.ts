@@ -1,7 +1,7 @@
 /** A pool of outbox buffers in a few size classes. A buffer is reused once its frames are acknowledged. */
 import { DATA_LIMITS } from '../limits.js'
 
-const { segmentBytes, segmentPoolBytesMax } = DATA_LIMITS
+const { segmentBytes, segmentPoolBytesMax, segmentPoolIdleBytes } = DATA_LIMITS
 
 /** A buffer of consecutive, complete frames. */
 export class Segment {
@@ -24,7 +24,12 @@ export class Segment {
 
 export class SegmentPool {
   private readonly free: Segment[][] = segmentBytes.map(() => [])
-  private freeBytes = 0
+  /** The fewest free segments of each class since the last `trim`. So many were not needed. */
+  private readonly unneeded: number[] = segmentBytes.map(() => 0)
+  freeBytes = 0
+
+  /** `onSurplus` asks for a later `trim`. It may be called again before that. */
+  constructor(private readonly onSurplus: () => void = () => {}) {}
 
   /**
    * Returns the smallest segment that fits `bytes`, of class `size` (an index of `segmentBytes`) or above.
@@ -35,6 +40,7 @@ export class SegmentPool {
     const kept = this.free[at]!.pop()
     if (kept === undefined) return new Segment(new Uint8Array(segmentBytes[at]!), at)
     this.freeBytes -= kept.bytes.length
+    this.unneeded[at] = Math.min(this.unneeded[at]!, this.free[at]!.length)
     return kept
   }
 
@@ -43,5 +49,15 @@ export class SegmentPool {
     this.freeBytes += segment.bytes.length
     segment.end = 0
     this.free[segment.size]!.push(segment)
+    if (this.freeBytes > segmentPoolIdleBytes) this.onSurplus()
+  }
+
+  /** Releases the segments that have been free since the last call. */
+  trim(): void {
+    for (const [size, free] of this.free.entries()) {
+      this.freeBytes -= free.splice(0, this.unneeded[size]).length * segmentBytes[size]!
+      this.unneeded[size] = free.length
+    }
+    if (this.freeBytes > segmentPoolIdleBytes) this.onSurplus()
   }
 }

@@ -85,6 +85,8 @@ export interface NativeLanes {
   attach(index: number): void
   /** How many bytes of `bytes[from..to)` the kernel took. */
   write(index: number, bytes: Uint8Array, from: number, to: number): number
+  /** Like `write`, for up to `gatherPartsMax` whole arrays. */
+  writev(index: number, parts: readonly Uint8Array[]): number
   setReading(index: number, on: boolean): void
   shutdown(index: number): void
   destroy(index: number): void

@@ -42,6 +42,10 @@ class NativeLaneSocket implements LaneSocket {
     return this.table.lanes.write(this.index, bytes, from, to)
   }
 
+  writev(parts: readonly Uint8Array[]): number {
+    return this.table.lanes.writev(this.index, parts)
+  }
+
   setReading(on: boolean): void {
     this.table.lanes.setReading(this.index, on)
   }
