@@ -66,7 +66,8 @@ Napi::Object LaneBindings::Define() {
   Napi::Object lanes = Napi::Object::New(env);
   const std::pair<const char*, napi_callback> functions[] = {
       {"start", Start},   {"setBuffer", SetBuffer},   {"attach", Attach},     {"write", Write},
-      {"writev", Writev}, {"setReading", SetReading}, {"shutdown", Shutdown}, {"destroy", Destroy}};
+      {"writev", Writev}, {"setReading", SetReading}, {"shutdown", Shutdown}, {"destroy", Destroy},
+      {"spin", Spin}};
   for (const auto& [name, callback] : functions) {
     napi_value function = nullptr;
     napi_create_function(env, name, NAPI_AUTO_LENGTH, callback, this, &function);
@@ -190,6 +191,14 @@ napi_value LaneBindings::SetReading(napi_env env, napi_callback_info info) {
   bool on = false;
   napi_get_value_bool(env, arguments.values[1], &on);
   arguments.lanes->table_.SetReading(IndexOf(env, arguments.values[0]), on);
+  return nullptr;
+}
+
+napi_value LaneBindings::Spin(napi_env env, napi_callback_info info) {
+  const Arguments<2> arguments(env, info);
+  uint32_t micros = 0;
+  napi_get_value_uint32(env, arguments.values[1], &micros);
+  arguments.lanes->table_.Spin(IndexOf(env, arguments.values[0]), micros);
   return nullptr;
 }
 

@@ -2,6 +2,7 @@
 // EOF does not spin the loop.
 #include "lane_table.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 
@@ -67,8 +68,11 @@ int LaneTable::Start(uv_loop_t* loop, BufferOf buffer_of, uint32_t buffer_bytes,
                      void* data) {
   const int status = uv_idle_init(loop, &idle_);
   if (status != 0) return status;
-  ++handles_;
+  uv_prepare_init(loop, &prepare_);
+  handles_ += 2;
   idle_.data = this;
+  prepare_.data = this;
+  uv_unref(reinterpret_cast<uv_handle_t*>(&prepare_));
   uv_unref(reinterpret_cast<uv_handle_t*>(&idle_));
   loop_ = loop;
   buffer_of_ = buffer_of;
@@ -86,8 +90,10 @@ void LaneTable::Close(void (*on_closed)(void* data), void* data) {
     if (slot.lane != nullptr) Destroy(slot.lane->index);
   }
   if (loop_ == nullptr) return on_closed(data);
-  uv_close(reinterpret_cast<uv_handle_t*>(&idle_),
-           [](uv_handle_t* handle) { static_cast<LaneTable*>(handle->data)->OnHandleClosed(); });
+  spinning_ = false;
+  const auto closed = [](uv_handle_t* handle) { static_cast<LaneTable*>(handle->data)->OnHandleClosed(); };
+  uv_close(reinterpret_cast<uv_handle_t*>(&idle_), closed);
+  uv_close(reinterpret_cast<uv_handle_t*>(&prepare_), closed);
 }
 
 void LaneTable::OnHandleClosed() {
@@ -360,6 +366,7 @@ void LaneTable::EndIfTlsHas(Lane* lane) {
 void LaneTable::Deliver(Lane* lane, uint32_t bytes) {
   const int32_t index = lane->index;
   lane->deferred = false;
+  spin_until_ns_ = 0;
   if (lane->kept.count != 0) {
     uint8_t* const buffer = buffer_of_(data_);
     if (buffer == nullptr) return End(lane, LaneEvent::kError);
@@ -406,6 +413,40 @@ void LaneTable::OnIdle() {
     lane->Receives() && lane->kept.count != 0 ? Deliver(lane, lane->kept.count) : EndIfTlsHas(lane);
     if ((lane = Find(index)) != nullptr) Arm(lane);
   }
+}
+
+void LaneTable::Spin(int32_t index, uint32_t micros) {
+  if (loop_ == nullptr || closing_) return;
+  const uint64_t until_ns = uv_hrtime() + uint64_t{micros} * 1000;
+  spin_until_ns_ = spinning_ ? std::min(spin_until_ns_, until_ns) : until_ns;
+  spin_index_ = index;
+  spinning_ = true;
+  uv_prepare_start(&prepare_, [](uv_prepare_t* prepare) { static_cast<LaneTable*>(prepare->data)->BeforeSleep(); });
+}
+
+void LaneTable::BeforeSleep() {
+  // The loop's descriptor is also ready when only this lane is. So read the lane only right after nothing was
+  // ready, and otherwise leave it to the loop, which serves all sockets.
+  bool was_quiet = false;
+  while (spinning_) {
+    if (uv_hrtime() >= spin_until_ns_) {
+      spinning_ = false;
+      on_event_(data_, spin_index_, LaneEvent::kSpinEnded, 0);
+      if (!spinning_) break;
+    }
+    uv_update_time(loop_);
+    if (uv_backend_timeout(loop_) == 0) return;
+    Lane* lane = Find(spin_index_);
+    const int socket = lane != nullptr && lane->Receives() ? lane->socket.Get() : -1;
+    pollfd polled[] = {{uv_backend_fd(loop_), POLLIN, 0}, {socket, POLLIN, 0}};
+    const bool is_quiet = poll(polled, 2, 0) == 0;
+    if (!is_quiet) {
+      if (!was_quiet || polled[1].revents == 0) return;
+      OnPoll(lane, 0, UV_READABLE);
+    }
+    was_quiet = is_quiet;
+  }
+  uv_prepare_stop(&prepare_);
 }
 
 }  // namespace skein::io

@@ -32,7 +32,7 @@ struct HandedOver {
 };
 
 // The order must match `src/transport/native/lane-sockets.ts`.
-enum class LaneEvent : uint8_t { kData, kWritable, kEnded, kReset, kError };
+enum class LaneEvent : uint8_t { kData, kWritable, kEnded, kReset, kError, kSpinEnded };
 
 class LaneTable {
  public:
@@ -68,6 +68,9 @@ class LaneTable {
   size_t Write(int32_t index, Parts parts);
   // Resuming redelivers the unconsumed bytes.
   void SetReading(int32_t index, bool on);
+  // Polls instead of sleeping, until any lane has delivered data or `micros` have passed, and then reports kSpinEnded
+  // once. It reads the lane `index` itself, and lets the event loop run whenever that has other work. Linux only.
+  void Spin(int32_t index, uint32_t micros);
   void Shutdown(int32_t index);
   void Destroy(int32_t index);
   // Returns a borrowed descriptor, or -1 for an invalid index.
@@ -85,6 +88,7 @@ class LaneTable {
   int32_t TakeSlot(Lane* lane);
   void OnPoll(Lane* lane, int status, int events);
   void OnIdle();
+  void BeforeSleep();
   // How many bytes the kernel took.
   size_t Send(Lane* lane, Parts parts);
   size_t Send(Lane* lane, core::Bytes bytes) { return Send(lane, Parts(&bytes, 1)); }
@@ -119,6 +123,11 @@ class LaneTable {
   // Lanes whose kept bytes are delivered in the next turn.
   std::vector<int32_t> deferred_;
   uv_idle_t idle_{};
+
+  uv_prepare_t prepare_{};
+  bool spinning_ = false;
+  int32_t spin_index_ = -1;
+  uint64_t spin_until_ns_ = 0;
 
   // Handles that libuv has not closed yet.
   uint32_t handles_ = 0;

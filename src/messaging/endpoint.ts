@@ -96,9 +96,9 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
       ports.loop === undefined
         ? new Backlog(ports, (task) => ports.defer(task), false)
         : Backlog.of(ports.loop, ports)
-    const onRead = () => {
+    const onRead: DataPlanePorts['onRead'] = (socket) => {
       backlog.onBatch()
-      ports.onRead?.()
+      ports.onRead?.(socket)
     }
     this.backlog = backlog
     this.plane = new DataPlane(options, { ...ports, onRead }, transport, this)

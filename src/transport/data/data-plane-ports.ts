@@ -1,5 +1,7 @@
 /** The data plane's options, and its interfaces to the runtime and the messaging layer. */
+
 import type { Uid } from '../../core/model/address.js'
+import type { LaneSocket } from '../lane-socket.js'
 import type { DataLane, Transport } from '../transport.js'
 import type { Association, AssociationEnd } from './association.js'
 import type { FrameReceiver, Lane, LaneFault } from './lane.js'
@@ -23,7 +25,7 @@ export interface DataPlanePorts {
   /** Uniform in [0, 1). */
   random(): number
   /** Called before each batch of incoming frames is handled. */
-  readonly onRead?: (() => void) | undefined
+  readonly onRead?: ((socket: LaneSocket | undefined) => void) | undefined
   /** Called when frames are queued outside such a batch, once per flush. */
   readonly onWrite?: (() => void) | undefined
 }

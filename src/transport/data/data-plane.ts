@@ -382,7 +382,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private makeOwner(): LaneOwner<T> {
     return {
       topicOf: (name) => this.user.topicOf(name),
-      onBatchBegin: () => this.beginBatch(),
+      onBatchBegin: (lane) => this.beginBatch(lane),
       onBatch: (lane) => this.endBatch(lane),
       onWork: (lane) => this.markDirty(lane),
       onOwesAck: (lane) => this.maintenance.owe(lane, this.turnMs),
@@ -439,8 +439,8 @@ export class DataPlane<T, C extends AssociationClient<T>> {
 
   // ---- Write batching
 
-  private beginBatch(): void {
-    this.ports.onRead?.()
+  private beginBatch({ socket }: Lane<T>): void {
+    this.ports.onRead?.(socket)
     this.inBatch = true
     this.turnMs = this.ports.nowMs()
   }

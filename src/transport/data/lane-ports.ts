@@ -39,7 +39,7 @@ export interface LaneOwner<T> {
   /** Resolves a topic name. The lane caches the result and passes it with each frame of that topic. */
   topicOf(name: string): T
   /** A batch of frames is about to be delivered. */
-  onBatchBegin(): void
+  onBatchBegin(lane: Lane<T>): void
   /** The batch has been delivered. */
   onBatch(lane: Lane<T>): void
   /** The lane needs a flush. */

@@ -354,7 +354,7 @@ export class Lane<T> implements LaneSocketHandler {
   private readBatch(bytes: Uint8Array, from: number, to: number): number {
     const { socket } = this
     this.arrivals = (this.arrivals + 1) & 0xfff_ffff
-    this.owner.onBatchBegin()
+    this.owner.onBatchBegin(this)
     try {
       const taken = this.takeFrames(bytes, from, to)
       if (this.socket === socket) {

@@ -88,6 +88,8 @@ export interface NativeLanes {
   /** Like `write`, for up to `gatherPartsMax` whole arrays. */
   writev(index: number, parts: readonly Uint8Array[]): number
   setReading(index: number, on: boolean): void
+  /** Polls instead of sleeping. One event reports that a lane has had data, or that `micros` have passed. */
+  spin(index: number, micros: number): void
   shutdown(index: number): void
   destroy(index: number): void
   /** The JavaScript side of the table, set by `LaneSockets.of`. */

@@ -13,7 +13,11 @@ const SLOT_MASK = (1 << 18) - 1
 /** The values of `LaneEvent` in `native/io/lane_table.h`. `ENDS` starts at 2. */
 const DATA = 0
 const WRITABLE = 1
+const SPIN_ENDED = 5
 const ENDS: readonly LaneEnd[] = ['ended', 'reset', 'error']
+
+/** Spinning polls the event loop's own descriptor, which is reliable only with epoll. */
+const CAN_SPIN = process.platform === 'linux'
 
 class NativeLaneSocket implements LaneSocket {
   handler: LaneSocketHandler | undefined
@@ -50,6 +54,13 @@ class NativeLaneSocket implements LaneSocket {
     this.table.lanes.setReading(this.index, on)
   }
 
+  spin(micros: number, task: () => void): boolean {
+    if (!CAN_SPIN) return false
+    this.table.afterSpin.push(task)
+    this.table.lanes.spin(this.index, Math.ceil(micros))
+    return true
+  }
+
   shutdown(): void {
     this.table.lanes.shutdown(this.index)
   }
@@ -60,6 +71,7 @@ class NativeLaneSocket implements LaneSocket {
 }
 
 export class LaneSockets {
+  readonly afterSpin: (() => void)[] = []
   private bytes = receiveBuffer(NATIVE_LIMITS.laneReceiveBytes)
   /** Caches `bytes.buffer` for speed. */
   private buffer = this.bytes.buffer
@@ -105,6 +117,7 @@ export class LaneSockets {
     try {
       if (event === DATA) return handler?.onData(this.bytes, 0, bytes) ?? 0
       if (event === WRITABLE) handler?.onWritable()
+      else if (event === SPIN_ENDED) for (const task of this.afterSpin.splice(0)) task()
       else handler?.onEnd(ENDS[event - 2]!)
       return 0
     } finally {
