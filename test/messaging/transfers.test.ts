@@ -82,6 +82,28 @@ describe('a large message', () => {
     for (const { bytes } of kept) expect(isSame(bytes, pattern(2 * MIB))).toBe(true)
   })
 
+  it('is copied on a busy lane too, into memory that is released after the burst', async () => {
+    const { world, a, b } = pair()
+    const kept = keep(b)
+    const link = a.to(b)
+    link.send('t', '', { lane: 'large' })
+    await world.until(() => kept.length === 1, 'the open lane')
+    const chunk = FRAME - CHUNK_HEAD_BYTES
+    const sizes = [5 * MIB, 2 * chunk + 1, 2 * chunk, 1.5 * chunk, 1.5 * chunk - 1, chunk, chunk / 2, 100, 0]
+    for (const size of sizes) {
+      const bytes = Buffer.from(pattern(size))
+      link.send('t', bytes, { lane: 'large', headers: { size: `${size}` } })
+      bytes.fill(0)
+    }
+    await world.until(() => kept.length > sizes.length, 'the messages')
+    const intact = kept.slice(1).filter(({ bytes }) => isSame(bytes, pattern(bytes.length)))
+    expect(new Set(intact.map(({ bytes }) => bytes.length))).toEqual(new Set(sizes))
+    const { pool } = link.lane('large').outbox
+    expect(pool.freeBytes).toBeGreaterThan(DATA_LIMITS.segmentPoolIdleBytes)
+    await world.pass(3 * DATA_LIMITS.segmentPoolTrimMs)
+    expect(pool.freeBytes).toBeLessThanOrEqual(DATA_LIMITS.segmentPoolIdleBytes)
+  })
+
   it('can be retained by the handler, even with debugPoison', async () => {
     const { world, a, b } = pair()
     const kept: Uint8Array[] = []

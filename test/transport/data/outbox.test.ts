@@ -43,6 +43,14 @@ class Taker implements LaneSocket {
   destroy(): void {}
 }
 
+class Gatherer extends Taker {
+  writev(parts: readonly Uint8Array[]): number {
+    expect(parts.length).toBeLessThanOrEqual(DATA_LIMITS.gatherPartsMax)
+    const bytes = Buffer.concat(parts)
+    return this.write(bytes, 0, bytes.length)
+  }
+}
+
 interface Frame {
   readonly kind: number
   readonly flags: number
@@ -354,7 +362,7 @@ describe('memory of outboxes', () => {
   it('is not kept beyond a bound', () => {
     const pool = new SegmentPool()
     const size = DATA_LIMITS.segmentBytes.length - 1
-    const most = DATA_LIMITS.segmentPoolBytesMax / DATA_LIMITS.segmentBytes[size]!
+    const most = Math.floor(DATA_LIMITS.segmentPoolBytesMax / DATA_LIMITS.segmentBytes[size]!)
     const segments = Array.from({ length: most + 3 }, () => pool.take(size, 1))
     for (const segment of segments) pool.give(segment)
     const again = new Set(Array.from({ length: most + 3 }, () => pool.take(size, 1)))
@@ -382,7 +390,7 @@ const act = fc.oneof(
 /** Models the peer and its socket. A partial frame is lost with the socket. */
 class Model {
   readonly outbox = makeOutbox()
-  socket = new Taker()
+  socket: Taker
   appended = 0
   /** Frames of the stream that the peer has taken, over all sockets. */
   readonly taken: Frame[] = []
@@ -390,6 +398,10 @@ class Model {
   private receivedFrames = 0
   private asides = 0
   private parsed = 0
+
+  constructor(private readonly Socket: typeof Taker) {
+    this.socket = new Socket()
+  }
 
   flush(share: number): void {
     let room = share === 1000 ? Number.POSITIVE_INFINITY : share
@@ -428,7 +440,7 @@ class Model {
 
   die(): void {
     this.outbox.unsend()
-    this.socket = new Taker()
+    this.socket = new this.Socket()
     this.parsed = 0
     this.outbox.queueResume(encodeAck(Lane.large, { received: 0, frames: 0 }))
     expect(this.outbox.restart(this.receivedBytes, this.receivedFrames)).toBe(true)
@@ -436,39 +448,43 @@ class Model {
 }
 
 describe('with any partial writes and socket failures', () => {
-  it('no frame is lost, duplicated, reordered or interleaved', () => {
-    fc.assert(
-      fc.property(fc.array(act, { maxLength: 120 }), fc.nat(), (acts, seed) => {
-        const random = createRandom(seed)
-        const model = new Model()
-        for (const { do: what, share } of acts) {
-          if (what === 'append') {
-            append(model.outbox, model.appended, randomInteger(random, 0, share < 950 ? 80 : 65_536))
-            model.appended += 1
-          } else if (what === 'flush') model.flush(share)
-          else if (what === 'aside') model.aside()
-          else {
-            model.read(share)
-            if (what === 'ack') model.acknowledge()
-            else model.die()
+  it.each([Taker, Gatherer])(
+    'no frame is lost, duplicated, reordered or interleaved: socket %#',
+    (Socket) => {
+      fc.assert(
+        fc.property(fc.array(act, { maxLength: 120 }), fc.nat(), (acts, seed) => {
+          const random = createRandom(seed)
+          const model = new Model(Socket)
+          for (const { do: what, share } of acts) {
+            if (what === 'append') {
+              if (share < 300) model.outbox.continueIn(model.outbox.pool.take(0, 0))
+              append(model.outbox, model.appended, randomInteger(random, 0, share < 950 ? 80 : 65_536))
+              model.appended += 1
+            } else if (what === 'flush') model.flush(share)
+            else if (what === 'aside') model.aside()
+            else {
+              model.read(share)
+              if (what === 'ack') model.acknowledge()
+              else model.die()
+            }
           }
-        }
-        model.flush(1000)
-        model.read(1000)
-        model.acknowledge()
-        expect(model.outbox.unackedBytes).toBe(0)
-        expect(model.taken.map(({ correlation }) => correlation)).toEqual(
-          Array.from({ length: model.appended }, (_, index) => index),
-        )
-        expect(model.taken.map(({ sequence }) => sequence)).toEqual(
-          Array.from({ length: model.appended }, (_, index) => index + 1),
-        )
-        for (const { correlation, body: got } of model.taken)
-          expect(Buffer.compare(got, body(got.length, correlation))).toBe(0)
-      }),
-      { numRuns: 500 },
-    )
-  })
+          model.flush(1000)
+          model.read(1000)
+          model.acknowledge()
+          expect(model.outbox.unackedBytes).toBe(0)
+          expect(model.taken.map(({ correlation }) => correlation)).toEqual(
+            Array.from({ length: model.appended }, (_, index) => index),
+          )
+          expect(model.taken.map(({ sequence }) => sequence)).toEqual(
+            Array.from({ length: model.appended }, (_, index) => index + 1),
+          )
+          for (const { correlation, body: got } of model.taken)
+            expect(Buffer.compare(got, body(got.length, correlation))).toBe(0)
+        }),
+        { numRuns: 500 },
+      )
+    },
+  )
 })
 
 it('frees frames and bytes together only', () => {

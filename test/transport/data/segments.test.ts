@@ -11,3 +11,13 @@ it('a segment can be reused indefinitely', () => {
     expect(pool.take(0, 100_000) === segment).toBe(true)
   }
 })
+
+it('a trim keeps only the segments that were needed since the previous one', () => {
+  const pool = new SegmentPool()
+  const use = (length: number) => {
+    for (const segment of Array.from({ length }, () => pool.take(0, 1000))) pool.give(segment)
+    pool.trim()
+    return pool.freeBytes / 1024
+  }
+  expect([10, 3, 3, 0].map(use)).toEqual([10, 3, 3, 0])
+})
