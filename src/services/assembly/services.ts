@@ -14,6 +14,7 @@ import type { LockRuntime } from '../locks/table-server.js'
 import { localInventory } from '../ownership/inventory.js'
 import { OwnershipService } from '../ownership/ownership-service.js'
 import { LoggedBackend } from '../snapshots/changes/logged-backend.js'
+import { MemberSupport } from '../snapshots/changes/member-support.js'
 import { watchedBackend } from '../snapshots/disk/watched-backend.js'
 import { SNAPSHOT_LIMITS } from '../snapshots/limits.js'
 import type { LocalBackend } from '../snapshots/model/backend.js'
@@ -108,7 +109,8 @@ export class Services {
     this.#replicated = this.#replicate(resources)
     if (this.#replicated === undefined) witnessSnapshots(runtime, directory, authority)
     this.snapshots = resources.snapshots ?? this.#replicated
-    this.#monitor = this.snapshots && this.#monitorStore(this.snapshots)
+    const support = new MemberSupport(runtime.cluster, runtime.clock, authority)
+    this.#monitor = this.snapshots && this.#monitorStore(this.snapshots, support)
     this.units = new UnitService(
       {
         runtime,
@@ -216,9 +218,13 @@ export class Services {
     })
   }
 
-  #monitorStore(store: SnapshotStore): StoreMonitor {
+  #monitorStore(store: SnapshotStore, support: MemberSupport): StoreMonitor {
     // The local disk reports its own faults.
-    const monitor = new StoreMonitor(store, this.hasExternalSnapshots ? this.#reportFault : () => {})
+    const monitor = new StoreMonitor(
+      store,
+      this.hasExternalSnapshots ? this.#reportFault : () => {},
+      () => !support.allReadChanges(),
+    )
     this.#runtime.cluster.on('unitStopped', ({ unit }) => monitor.forget(unit))
     return monitor
   }

@@ -152,6 +152,7 @@ export class FencedStore implements SnapshotStore {
 class FencedClaim implements UnitClaim {
   readonly snapshot: Snapshot | undefined
   readonly damaged: number | undefined
+  readonly barsEarlierReleases: UnitClaim['barsEarlierReleases']
   readonly #backend: SnapshotBackend
   readonly #unit: string
   readonly #origins: readonly Origin[] | undefined
@@ -176,6 +177,7 @@ class FencedClaim implements UnitClaim {
     this.#claim = claim
     this.snapshot = snapshot
     this.damaged = damaged
+    this.barsEarlierReleases = backend.barsEarlierReleases?.bind(backend, unit)
     this.#versions = versions
   }
 
@@ -203,10 +205,6 @@ class FencedClaim implements UnitClaim {
       this.#refuseIf(await written)
       return mark.version
     })
-  }
-
-  barsEarlierReleases(): boolean {
-    return this.#backend.barsEarlierReleases?.(this.#unit) === true
   }
 
   #nextMark(size: number): SnapshotMeta {

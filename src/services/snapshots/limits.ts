@@ -29,6 +29,8 @@ export const SNAPSHOT_LIMITS = {
   compactBytesMin: 256 * 1024,
   /** At this multiple of that size, only a full snapshot is accepted. */
   logFactorMax: 4,
+  /** Redis also compacts after this many changes, because it deletes them in one script. */
+  sharedChangesMax: 8192,
   /** A closing node compacts this many units at a time, and starts no compaction after this time. */
   closingUnits: 4,
   closingMs: 10_000,

@@ -5,7 +5,7 @@
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import { isSkeinError } from '../../errors.js'
 import { type OnFault, reasonOf } from '../storage/faults.js'
-import { wrapWrites } from './changes/checkpoint.js'
+import { type UnitClaim, wrapWrites } from './changes/checkpoint.js'
 import type { SnapshotClaim, SnapshotStore } from './snapshot-store.js'
 
 /** Faults name the option instead of a file. */
@@ -19,7 +19,11 @@ export class StoreMonitor {
   /** Units whose last write has failed, and why. */
   readonly #failing = new Map<string, string>()
 
-  constructor(store: SnapshotStore, onFault: OnFault) {
+  constructor(
+    store: SnapshotStore,
+    onFault: OnFault,
+    private readonly hasEarlierReaders?: () => boolean,
+  ) {
     this.#onFault = onFault
     this.watched = {
       claim: async (unit, owner, fence) => this.#watch(unit, await store.claim(unit, owner, fence)),
@@ -47,14 +51,18 @@ export class StoreMonitor {
     return { fault, elsewhere: 0, uncopied: 0, why }
   }
 
-  #watch(unit: string, claim: SnapshotClaim): SnapshotClaim {
+  #watch(unit: string, claim: SnapshotClaim): UnitClaim {
     const { snapshot, damaged } = claim
     if (damaged !== undefined) {
       const from =
         snapshot === undefined ? 'starts without state' : `resumes from snapshot ${snapshot.version}`
       this.#report(`snapshot ${damaged} of unit ${unit} is damaged; the unit ${from}`)
     }
-    return { ...wrapWrites(claim, (save) => this.#monitor(unit, save())), discard: () => claim.discard() }
+    return {
+      ...wrapWrites(claim, (save) => this.#monitor(unit, save())),
+      hasEarlierReaders: this.hasEarlierReaders,
+      discard: () => claim.discard(),
+    }
   }
 
   /** Reports the first failure, and no other until all failing units have saved again. */

@@ -8,6 +8,10 @@ import { createClient, createCluster, createSentinel } from 'redis'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { redisSnapshots } from '../../../src/services/snapshots/object/redis-snapshots.js'
+import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
+import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
+import { ownerOf } from './backends.js'
+import { contentsOf, Workload } from './changes/workload.js'
 import { storeContract } from './store-contract.js'
 
 const isMissing = spawnSync('redis-server', ['--version']).error !== undefined
@@ -86,6 +90,77 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     await expect(store.history('job')).rejects.toMatchObject(timedOut)
     signalServer('SIGCONT')
     expect((await redisSnapshots(client, { prefix }).claim('job', owner)).fence).toBe(1)
+  })
+
+  const contentsIn = async (store: SnapshotStore) =>
+    (await store.history('shard')).map(({ bytes }) => contentsOf(bytes))
+
+  test.each(clients)('stores changes, compacts them and fences them with %s', async (name, open) => {
+    const [admin, prefix] = [await connect(), `changes-${name}/`]
+    const [store, other] = [
+      redisSnapshots(await open(), { prefix }),
+      redisSnapshots(await open(), { prefix }),
+    ]
+    const [work, claim] = [new Workload(1, 20, 8000), await store.claim('shard', ownerOf('a'))]
+    const received = async () => Number(/total_net_input_bytes:(\d+)/.exec(await admin.info('stats'))?.[1])
+    const before = await received()
+    await work.save(claim, 199)
+    const previous = work.contents
+    await work.save(claim)
+    const latest = work.contents
+    expect(((await received()) - before) / 200).toBeLessThan(20_000)
+    expect(await contentsIn(other)).toEqual([latest, previous])
+    const [key] = await admin.keys(`*${prefix}*unit.json`)
+    expect(await admin.hLen(key!)).toBeLessThan(60)
+
+    const next = await other.claim('shard', ownerOf('b'))
+    await expect(work.save(claim)).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+    expect(contentsOf(next.snapshot?.bytes)).toEqual(latest)
+    await work.save(next, 3)
+    expect(await contentsIn(store)).toEqual([work.contents, expect.anything(), latest])
+    await next.discard()
+    expect([await admin.keys(`*${prefix}*`), await admin.hLen(key!)]).toEqual([[key], 2])
+  })
+
+  test('a lost write causes a full snapshot, and a damaged change stops the claim', async () => {
+    const client = await connect()
+    const store = redisSnapshots(client, { prefix: 'lossy/' })
+    const [work, claim] = [new Workload(), await store.claim('shard', ownerOf('a'))]
+    await work.save(claim, 3)
+    const [key] = (await client.keys('lossy/*unit.json')) as [string]
+    await client.copy(key, 'replica')
+    await work.save(claim, 2)
+    await client.rename('replica', key)
+    await work.save(claim, 3)
+    expect((await contentsIn(store))[0]).toEqual(work.contents)
+    await client.hSet(key, `1.${ownerOf('a').uid}:7`, 'damaged')
+    await expect(store.claim('shard', ownerOf('b'))).rejects.toThrow('damaged or missing')
+  })
+
+  test('a unit becomes readable for earlier releases when one joins, and when it stops', async () => {
+    const client = await connect()
+    const claim = await redisSnapshots(client, { prefix: 'mixed/' }).claim('shard', ownerOf('a'))
+    const [key] = (await client.keys('mixed/*')) as [string]
+    const [work, stop] = [new Workload(), new AbortController()]
+    let isMixed = false
+    const writer = new StateWriter(
+      Object.assign(claim, { hasEarlierReaders: () => isMixed }),
+      undefined,
+      stop.signal,
+    )
+    /** Resolves with the version that those releases find. */
+    const save = async (isChanged: boolean) => {
+      if (isChanged) work.states.tell('one', Uint8Array.of(work.states.revision))
+      await writer.save(work.states, 'automatic')
+      return JSON.parse((await client.hGet(key, 'bytes'))!).snapshots?.[0].version
+    }
+    expect([await save(true), await save(true)]).toEqual([1, undefined])
+    isMixed = true
+    expect([await save(false), await save(false), await save(true)]).toEqual([3, 3, 4])
+    isMixed = false
+    expect(await save(true)).toBeUndefined()
+    stop.abort()
+    expect(await save(false)).toBe(6)
   })
 
   test.each(clients)('stores binary data with %s', async (name, open) => {

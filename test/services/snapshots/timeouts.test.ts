@@ -1,7 +1,7 @@
 /** Requests to a shared store that stops answering. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
-import { withTimeouts } from '../../../src/services/snapshots/object/request-timeouts.js'
+import { RequestTimer, withTimeouts } from '../../../src/services/snapshots/object/request-timeouts.js'
 import { makeObjects } from './objects.js'
 import { bytes, owner, textOf } from './store-contract.js'
 
@@ -19,7 +19,7 @@ function silent(...args: unknown[]): Promise<never> {
   signal = args.at(-1) as AbortSignal
   return new Promise(() => {})
 }
-const bounded = withTimeouts({ get: silent, put: silent, delete: silent }, 1000)
+const bounded = withTimeouts({ get: silent, put: silent, delete: silent }, new RequestTimer(1000))
 
 test.each([
   ['a read of a record', 1000, () => bounded.get('unit.json')],

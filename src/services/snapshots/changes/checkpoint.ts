@@ -18,8 +18,10 @@ export interface UnitClaim extends SnapshotClaim {
    * leaves no gap between changes.
    */
   readonly saveChange?: ((take: () => Checkpoint) => Promise<number>) | undefined
-  /** True if earlier releases share the store, and could not read its latest version of the unit. */
+  /** Only for a shared store with changes: whether earlier releases would refuse the unit's latest version. */
   readonly barsEarlierReleases?: (() => boolean) | undefined
+  /** For such a store: whether a member may run one of those releases. */
+  readonly hasEarlierReaders?: (() => boolean) | undefined
 }
 
 /** The checkpoint of a state that has no entities. */
@@ -35,7 +37,8 @@ export function wrapWrites(claim: UnitClaim, around: <T>(write: () => Promise<T>
     damaged: claim.damaged,
     save: (bytes) => around(() => claim.save(bytes)),
     saveChange: claim.saveChange && ((take) => around(() => claim.saveChange!(take))),
-    barsEarlierReleases: () => claim.barsEarlierReleases?.() === true,
+    barsEarlierReleases: claim.barsEarlierReleases,
+    hasEarlierReaders: claim.hasEarlierReaders,
     discard: () => around(() => claim.discard()),
   }
 }

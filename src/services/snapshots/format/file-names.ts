@@ -1,11 +1,18 @@
 /** The names of a unit's files. They encode the order, so that it survives damage to the content. */
 import { createHash } from 'node:crypto'
 import type { Uid } from '../../../core/model/address.js'
+import { evictOldest } from '../cache-limit.js'
+
+const folders = new Map<string, string>()
 
 /** A readable, portable prefix, and a hash that makes the name unique. */
 export function folderOf(unit: string): string {
+  const known = folders.get(unit)
+  if (known !== undefined) return known
   const readable = unit.replaceAll(/[^A-Za-z0-9_-]/g, '_').slice(0, 60)
-  return `${readable}.${createHash('sha256').update(unit).digest('hex').slice(0, 24)}`
+  const folder = `${readable}.${createHash('sha256').update(unit).digest('hex').slice(0, 24)}`
+  evictOldest(folders.set(unit, folder))
+  return folder
 }
 
 export interface ClaimName {

@@ -107,9 +107,11 @@ export interface SnapshotBackend {
   /** Writes a snapshot. Resolves with undefined, or with the later claim that has fenced the writer. */
   write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined>
   /** Like `write`, but stores only a change where it can. */
-  update?(unit: string, mark: SnapshotMeta, update: Update): Promise<ClaimMeta | undefined>
+  readonly update?:
+    | ((unit: string, mark: SnapshotMeta, update: Update) => Promise<ClaimMeta | undefined>)
+    | undefined
   /** See `UnitClaim`. */
-  barsEarlierReleases?(unit: string): boolean
+  readonly barsEarlierReleases?: ((unit: string) => boolean) | undefined
   /** Returns undefined if it is missing or damaged. With `isToClaim`, may reject to prevent a fallback. */
   read(unit: string, mark: SnapshotMeta, isToClaim?: boolean): Promise<Uint8Array | undefined>
   /** Deletes all snapshots, but retains the claim and its tombstone. Resolves like `write`. */

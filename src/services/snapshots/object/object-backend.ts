@@ -1,14 +1,15 @@
 /**
  * Stores snapshots in a shared object store. Each unit has a small record with its claim and its snapshots,
- * which changes only by compare-and-swap. A snapshot is committed when the record lists it.
+ * which changes only by compare-and-swap. A snapshot is committed when the record lists it. With a
+ * `ChangeStore`, the same swap also stores a change.
  */
 
 import { SkeinError } from '../../../errors.js'
-import { jsonKeys } from '../../../wire/json-keys.js'
+import { inSlices } from '../../../time/slices.js'
 import { storageError } from '../../storage/faults.js'
 import { evictOldest } from '../cache-limit.js'
+import { applyChanges } from '../format/change.js'
 import { folderOf, snapshotFile } from '../format/file-names.js'
-import { isPosition, META_KEYS, parseJson, RECORD_FIELDS, readRecord } from '../format/metadata.js'
 import { readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type {
@@ -17,30 +18,58 @@ import type {
   SnapshotMeta,
   SnapshotPosition,
   UnitRecord,
+  Update,
 } from '../model/backend.js'
 import { compareClaims, forbids, newestFirst, obsoleteSnapshots } from '../model/order.js'
 import type { ObjectStore } from './object-store.js'
+import {
+  decodeShared,
+  encodeShared,
+  objectOf,
+  type SharedRecord,
+  type StoredVersion,
+} from './stored-record.js'
 import { UnusedObjects } from './unused-objects.js'
 
 /** The names that clients give to an error if the response has no S3 error code. */
 const NO_ERROR_CODE = new Set<unknown>([undefined, 'Error', 'Unknown', 'UnknownError', 'Forbidden', '403'])
 
-type Edit = (record: UnitRecord) => UnitRecord | ClaimMeta
+/** Returns the new record, the claim that fences the caller, or undefined to write nothing. */
+type Edit = (record: SharedRecord) => SharedRecord | ClaimMeta | undefined
+
+interface Swap {
+  /** Undefined if the record must not exist. */
+  readonly etag: string | undefined
+  readonly added: { readonly mark: SnapshotPosition; readonly change: Uint8Array } | undefined
+  /** If given, the changes that none of these versions needs are deleted. */
+  readonly retained: readonly StoredVersion[] | undefined
+}
+
+/** A store that keeps a unit's changes together with its record. */
+export interface ChangeStore {
+  /** An atomic compare-and-swap. Resolves with the new etag, or with undefined if the record has changed. */
+  swap(key: string, record: Buffer, swap: Swap): Promise<string | undefined>
+  /** The changes from `base` up to `mark`. Undefined if one is missing or damaged. */
+  read(key: string, mark: SnapshotPosition, base: number): Promise<readonly Uint8Array[] | undefined>
+}
+
+/** What this process has added to a unit since its last full snapshot or the start of its last compaction. */
+interface Log {
+  bytes: number
+  count: number
+  /** A full snapshot that is uploaded in the background. The next change after that names it as its base. */
+  compaction?:
+    | { readonly place: SnapshotPosition; readonly ended: Promise<unknown>; isStored?: boolean }
+    | undefined
+}
 
 interface Found {
-  readonly record: UnitRecord
+  readonly record: SharedRecord
   /** Undefined if the record is missing, or access was denied. */
   readonly etag?: string
   /** The error that denied access. */
   readonly refusal?: unknown
 }
-
-/** The content of `unit.json`. */
-interface StoredRecord extends UnitRecord {
-  readonly unused: readonly SnapshotPosition[]
-}
-
-export const STORED_RECORD_KEYS = jsonKeys<StoredRecord>({ ...RECORD_FIELDS, unused: ['unused', META_KEYS] })
 
 export class ObjectBackend implements SnapshotBackend {
   readonly #store: ObjectStore
@@ -48,8 +77,19 @@ export class ObjectBackend implements SnapshotBackend {
   readonly #unused = new UnusedObjects((unit, place) => this.#key(unit, place))
   /** The latest claim seen for each unit. It keeps fencing earlier owners if the store loses it. */
   readonly #seen = new Map<string, ClaimMeta>()
+  readonly #changes: ChangeStore | undefined
+  /** With changes: each unit's record as this process has written it, which saves a read before the swap. */
+  readonly #written = new Map<string, Found>()
+  /** The units whose latest version may have changes. */
+  readonly #barring = new Map<string, true>()
+  readonly #logs = new Map<string, Log>()
+  readonly update: SnapshotBackend['update']
+  readonly barsEarlierReleases: SnapshotBackend['barsEarlierReleases']
 
-  constructor(store: ObjectStore, prefix: string) {
+  constructor(store: ObjectStore, prefix: string, changes?: ChangeStore) {
+    this.#changes = changes
+    this.update = changes && ((unit, mark, update) => this.#update(unit, mark, update))
+    this.barsEarlierReleases = changes && ((unit) => this.#barring.has(unit))
     this.#store = store
     this.#prefix = prefix
   }
@@ -59,39 +99,99 @@ export class ObjectBackend implements SnapshotBackend {
   }
 
   async claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
+    let abandoned: SnapshotPosition | undefined
     const standing = await this.#edit(unit, (record) => {
       if (record.claim !== undefined && record.claim.fence >= claim.fence) return record.claim
       // The previous owner may have crashed between uploading its next snapshot and committing it.
       const version = 1 + Math.max(0, ...record.snapshots.map((mark) => mark.version))
       if (record.claim !== undefined) this.#unused.touch(unit, [{ ...record.claim, version }])
-      return { ...record, claim }
+      abandoned = record.compacting
+      return { claim, snapshots: record.snapshots }
     })
+    // Safety: until it is fenced, the previous owner may still commit that object.
+    if (standing === undefined && abandoned !== undefined) this.#unused.touch(unit, [abandoned])
     return standing ?? claim
   }
 
   async write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
+    this.#endLog(unit)
+    this.#unused.touch(unit, [mark])
+    await this.#upload(unit, mark, bytes)
+    return this.#edit(unit, (record) => forbids(record.claim, mark) ?? withVersion(record, mark))
+  }
+
+  async #upload(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
     const key = this.#key(unit, mark)
     const whole = Buffer.concat([await snapshotHeader(unit, mark, bytes), bytes])
-    this.#unused.touch(unit, [mark])
     if (!(await this.#request(() => this.#store.put(key, whole, {}))))
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
         `the store rejected an unconditional write of ${key}; earlier snapshots are intact`,
         { retryable: true },
       )
-    return this.#edit(unit, (record) => {
-      const refusal = forbids(record.claim, mark)
-      if (refusal !== undefined) return refusal
-      // The record may already list it, if a write succeeded but its reply was lost.
-      const others = record.snapshots.filter((other) => newestFirst(other, mark) !== 0)
-      const all = [mark, ...others].sort(newestFirst)
-      const old = obsoleteSnapshots(all)
-      return { ...record, snapshots: all.filter((other) => !old.includes(other)) }
-    })
   }
 
-  async read(unit: string, mark: SnapshotMeta, isToClaim = false): Promise<Uint8Array | undefined> {
-    const key = this.#key(unit, mark)
+  async #update(unit: string, mark: SnapshotMeta, update: Update): Promise<ClaimMeta | undefined> {
+    const { compactBytesMin, sharedChangesMax, logFactorMax } = SNAPSHOT_LIMITS
+    const change = update.since(mark.version - 1)
+    const log = this.#logs.get(unit) ?? { bytes: 0, count: 0 }
+    const load = Math.max(log.bytes / Math.max(update.size, compactBytesMin), log.count / sharedChangesMax)
+    const { place, isStored } = log.compaction ?? {}
+    if (change === undefined || isStored === false || load > logFactorMax)
+      return this.write(unit, mark, await update.bytes())
+    const compacting = isStored ? undefined : (place ?? (load > 1 ? mark : undefined))
+    let isNext = false
+    const append: Edit = (record) => {
+      const [last] = record.snapshots
+      isNext = last !== undefined && compareClaims(last, mark) === 0 && last.version === mark.version - 1
+      const refusal = forbids(record.claim, mark)
+      if (refusal !== undefined || last === undefined || !isNext) return refusal
+      const root = isStored && place && compareClaims(place, mark) === 0 ? place : objectOf(last)
+      return { compacting, ...withVersion(record, { base: root.version, ...mark }) }
+    }
+    this.#logs.set(unit, log)
+    evictOldest(this.#logs)
+    const later = await this.#edit(unit, append, { mark, change })
+    if (later !== undefined) return later
+    if (!isNext) return this.write(unit, mark, await update.bytes())
+    log.bytes += change.length
+    log.count += 1
+    if (isStored) log.compaction = undefined
+    if (compacting === mark) this.#compact(unit, mark, update, log)
+    return undefined
+  }
+
+  #compact(unit: string, mark: SnapshotMeta, update: Update, log: Log): void {
+    const upload = update.bytes().then((bytes) => this.#upload(unit, mark, bytes))
+    // After a failure, the next save writes a full snapshot, and reports its own error.
+    const end = (isStored: boolean) => () => void Object.assign(compaction, { isStored })
+    const compaction: NonNullable<Log['compaction']> = {
+      place: mark,
+      ended: upload.then(end(true), end(false)),
+    }
+    Object.assign(log, { bytes: 0, count: 0, compaction })
+  }
+
+  /** Abandons a compaction. A later edit deletes its object. */
+  #endLog(unit: string): void {
+    const { compaction } = this.#logs.get(unit) ?? {}
+    this.#logs.delete(unit)
+    void compaction?.ended.then(() => this.#unused.touch(unit, [compaction.place]))
+  }
+
+  async read(unit: string, mark: StoredVersion, isToClaim = false): Promise<Uint8Array | undefined> {
+    const [{ base }, key] = [mark, this.#recordKey(unit)]
+    const snapshot = await this.#download(unit, mark, isToClaim)
+    if (base === undefined) return snapshot
+    const changes = snapshot && (await this.#request(async () => this.#changes?.read(key, mark, base)))
+    if (snapshot && changes) return inSlices(applyChanges(snapshot, changes), undefined)
+    // Safety: the version before it shares these parts, and there may be no other.
+    if (isToClaim) throw partIsLost(key, mark)
+    return undefined
+  }
+
+  async #download(unit: string, mark: StoredVersion, isToClaim: boolean): Promise<Uint8Array | undefined> {
+    const key = this.#key(unit, objectOf(mark))
     const object = await this.#request(() => this.#store.get(key))
     if (object !== undefined)
       return readSnapshot(Buffer.from(object.bytes.buffer, object.bytes.byteOffset, object.bytes.length))
@@ -103,6 +203,7 @@ export class ObjectBackend implements SnapshotBackend {
   }
 
   discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
+    this.#endLog(unit)
     // Safety: an etag may be a hash. The tombstone keeps the record from matching a save that has timed out.
     return this.#edit(unit, (record) => forbids(record.claim, claim) ?? { claim, snapshots: [] })
   }
@@ -110,20 +211,25 @@ export class ObjectBackend implements SnapshotBackend {
   /** The application owns the client, and closes it. */
   async close(): Promise<void> {}
 
-  /** A compare-and-swap loop. If `edit` returns a claim, the caller is fenced, and nothing is written. */
-  async #edit(unit: string, edit: Edit): Promise<ClaimMeta | undefined> {
+  /** A compare-and-swap loop. Resolves with the claim that fences the caller, if there is one. */
+  async #edit(unit: string, edit: Edit, added?: Swap['added']): Promise<ClaimMeta | undefined> {
     const remove = (key: string) => this.#store.delete(key)
     for (let attempt = 0; attempt < SNAPSHOT_LIMITS.editAttemptsMax; attempt += 1) {
-      const { record, etag, refusal } = await this.#read(unit)
+      const cached = added && this.#written.get(unit)
+      this.#written.delete(unit)
+      const { record, etag, refusal } = cached ?? (await this.#read(unit))
       const edited = edit(record)
-      if ('fence' in edited) {
-        await this.#unused.clear(unit, this.#unused.of(unit, record.snapshots), remove)
+      if (edited === undefined || 'fence' in edited) {
+        // Safety: only a swap confirms a cached record.
+        if (cached !== undefined) continue
+        if (edited)
+          await this.#unused.clear(unit, this.#unused.of(unit, record.snapshots.map(objectOf)), remove)
         return edited
       }
-      const unused = this.#unused.of(unit, edited.snapshots)
-      const condition = etag === undefined ? { ifNoneMatch: '*' as const } : { ifMatch: etag }
-      const json = Buffer.from(JSON.stringify(STORED_RECORD_KEYS.write({ ...edited, unused })))
-      if (await this.#request(() => this.#store.put(this.#recordKey(unit), json, condition))) {
+      if (cached !== undefined) this.#unused.touch(unit, record.snapshots.map(objectOf))
+      const unused = this.#unused.of(unit, edited.snapshots.map(objectOf))
+      const retained = added === undefined || unused.length > 0 ? edited.snapshots : undefined
+      if (await this.#request(() => this.#swap(unit, edited, unused, { etag, added, retained }))) {
         this.#see(unit, edited.claim)
         await this.#unused.clear(unit, unused, remove)
         return undefined
@@ -134,6 +240,28 @@ export class ObjectBackend implements SnapshotBackend {
     throw new SkeinError('ERR_SKEIN_STORAGE', `${this.#recordKey(unit)}: ${why}`, { retryable: true })
   }
 
+  async #swap(
+    unit: string,
+    record: SharedRecord,
+    unused: readonly SnapshotPosition[],
+    swap: Swap,
+  ): Promise<boolean> {
+    const [key, json] = [this.#recordKey(unit), encodeShared(record, unused)]
+    if (this.#changes === undefined)
+      return this.#store.put(
+        key,
+        json,
+        swap.etag === undefined ? { ifNoneMatch: '*' } : { ifMatch: swap.etag },
+      )
+    const hasChanges = record.snapshots[0]?.base !== undefined
+    if (hasChanges) evictOldest(this.#barring.set(unit, true))
+    const etag = await this.#changes.swap(key, json, swap)
+    if (etag === undefined) return false
+    if (!hasChanges) this.#barring.delete(unit)
+    evictOldest(this.#written.set(unit, { record, etag }))
+    return true
+  }
+
   async #read(unit: string): Promise<Found> {
     const key = this.#recordKey(unit)
     const found = await this.#request(() => this.#store.get(key).catch(refusalOf))
@@ -141,16 +269,14 @@ export class ObjectBackend implements SnapshotBackend {
       if (this.#seen.has(unit)) throw found === undefined ? isGone(key) : mayNotRead(key, found.refusal)
       return { record: { claim: undefined, snapshots: [] }, ...found }
     }
-    const plain = STORED_RECORD_KEYS.read(parseJson(found.bytes))
-    const record = readRecord(plain)
-    if (record === undefined)
+    const stored = decodeShared(found.bytes)
+    if (stored === undefined)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
         `${key} is damaged, or was not written by skein. Restore an earlier version, or delete it to start the unit without state`,
       )
-    const { unused } = plain as Partial<StoredRecord>
-    const listed = Array.isArray(unused) ? unused.filter(isPosition) : []
-    this.#unused.touch(unit, [...listed, ...record.snapshots])
+    const { record, unused } = stored
+    this.#unused.touch(unit, [...unused, ...record.snapshots.map(objectOf)])
     return { record: { ...record, claim: this.#see(unit, record.claim) }, etag: found.etag }
   }
 
@@ -184,6 +310,13 @@ export class ObjectBackend implements SnapshotBackend {
   }
 }
 
+function withVersion({ claim, snapshots }: SharedRecord, mark: StoredVersion): SharedRecord {
+  // The record may already list it, if a write succeeded but its reply was lost.
+  const all = [mark, ...snapshots.filter((other) => newestFirst(other, mark) !== 0)].sort(newestFirst)
+  const old = obsoleteSnapshots(all)
+  return { claim, snapshots: all.filter((other) => !old.includes(other)) }
+}
+
 /**
  * Without s3:ListBucket, S3 answers `AccessDenied` for a missing object. A conditional create then shows
  * whether the object exists. Other 403 codes, such as `InvalidAccessKeyId`, never mean a missing object.
@@ -209,6 +342,13 @@ function lastIsGone(key: string, recordKey: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
     `${key} is gone. It held the latest state of its unit, which will not start from an older one. ${NO_EVICTION}. Restore the object from a backup, or delete ${recordKey} and restart all nodes to start the unit without state`,
+  )
+}
+
+function partIsLost(key: string, { version }: SnapshotPosition): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_STORAGE',
+    `a part of snapshot ${version} in ${key} is damaged or missing. Its unit will not start from an older state. Restore the unit's keys from a backup, or delete this one and restart all nodes to start it without state`,
   )
 }
 

@@ -6,9 +6,9 @@ import type { SnapshotStoreOptions } from '../disk/disk-snapshots.js'
 import { FencedStore } from '../fenced-store.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotStore } from '../snapshot-store.js'
-import { ObjectBackend } from './object-backend.js'
+import { type ChangeStore, ObjectBackend } from './object-backend.js'
 import type { ObjectStore } from './object-store.js'
-import { withTimeouts } from './request-timeouts.js'
+import { RequestTimer, withTimeouts } from './request-timeouts.js'
 
 export interface ObjectSnapshotsOptions extends SnapshotStoreOptions {
   /** The prefix of all keys. Give each cluster its own. Default: `skein/`. */
@@ -26,12 +26,23 @@ const spelling = spellingOf<ObjectSnapshotsOptions>({ prefix: true, timeoutMs: t
  * Stores snapshots in an object store that all nodes share, such as S3. They are as durable as its objects.
  */
 export function objectSnapshots(store: ObjectStore, options: ObjectSnapshotsOptions = {}): SnapshotStore {
+  return sharedSnapshots(store, options)
+}
+
+/** `changesWith` is for a store that can also keep changes. */
+export function sharedSnapshots(
+  store: ObjectStore,
+  options: ObjectSnapshotsOptions,
+  changesWith?: (timer: RequestTimer) => ChangeStore,
+): SnapshotStore {
   spelling(options)
+  const timer = new RequestTimer(timeoutOf(options))
   const { prefix = 'skein/', onConflict = () => {} } = options
   return new FencedStore(
     new ObjectBackend(
-      withTimeouts(store, timeoutOf(options)),
+      withTimeouts(store, timer),
       text(SNAPSHOT_LIMITS.prefixBytesMax)(prefix, 'prefix'),
+      changesWith?.(timer),
     ),
     onConflict,
   )

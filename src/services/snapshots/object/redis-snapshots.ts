@@ -1,10 +1,11 @@
-// The public snapshot store for Redis. It implements `ObjectStore` with hashes and a Lua script.
+// The public snapshot store for Redis. It implements `ObjectStore` with hashes and Lua scripts.
 import { randomUUID } from 'node:crypto'
 import { SkeinError } from '../../../errors.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import type { SnapshotStore } from '../snapshot-store.js'
-import { type ObjectSnapshotsOptions, objectSnapshots, timeoutOf } from './object-snapshots.js'
+import { type ObjectSnapshotsOptions, sharedSnapshots, timeoutOf } from './object-snapshots.js'
 import type { ObjectStore } from './object-store.js'
+import { redisChanges, type Send } from './redis-changes.js'
 import { timedRequest } from './request-timeouts.js'
 
 /** A connected client of the package `redis`, version 5 or later. */
@@ -19,13 +20,6 @@ export interface RedisClient {
 export interface IoRedisClient {
   callBuffer(command: string, ...args: (string | Buffer)[]): Promise<unknown>
 }
-
-/** Runs a command. Strings in the reply are Buffers. */
-type Send = (
-  signal: AbortSignal | undefined,
-  command: string,
-  ...args: (string | Buffer)[]
-) => Promise<unknown>
 
 export type RedisSnapshotsOptions = ObjectSnapshotsOptions
 
@@ -52,7 +46,7 @@ export function redisSnapshots(
   options: RedisSnapshotsOptions = {},
 ): SnapshotStore {
   const send = senderOf(client)
-  const store = objectSnapshots(redisObjects(send), options)
+  const store = sharedSnapshots(redisObjects(send), options, (timer) => redisChanges(send, timer))
   return {
     claim: async (...given) => {
       await refuseEviction(send, timeoutOf(options))

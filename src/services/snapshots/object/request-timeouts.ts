@@ -7,28 +7,39 @@ import { SkeinError } from '../../../errors.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { ObjectStore } from './object-store.js'
 
-export function withTimeouts(store: ObjectStore, timeoutMs: number): ObjectStore {
-  const { storeBytesPerMs, storeDownloadFactor } = SNAPSHOT_LIMITS
-  // Uploads extend all timeouts, because other requests may queue behind them on one connection.
-  let uploadingBytes = 0
-  const limitMs = (factor = 1) => factor * timeoutMs + Math.floor(uploadingBytes / storeBytesPerMs)
+type Request<T> = (signal: AbortSignal) => Promise<T>
+
+/** The timeouts of one store. Uploads extend all of them, because other requests may queue behind those. */
+export class RequestTimer {
+  #uploadingBytes = 0
+
+  constructor(private readonly timeoutMs: number) {}
+
+  read<T>(key: string, isLarge: boolean, request: Request<T>): Promise<T> {
+    return this.run(`a read of ${key}`, request, isLarge ? SNAPSHOT_LIMITS.storeDownloadFactor : 1)
+  }
+
+  async write<T>(key: string, bytes: number, request: Request<T>): Promise<T> {
+    this.#uploadingBytes += bytes
+    try {
+      return await this.run(`a write of ${key}`, request)
+    } finally {
+      this.#uploadingBytes -= bytes
+    }
+  }
+
+  run<T>(what: string, request: Request<T>, factor = 1): Promise<T> {
+    const uploadMs = Math.floor(this.#uploadingBytes / SNAPSHOT_LIMITS.storeBytesPerMs)
+    return timedRequest(what, factor * this.timeoutMs + uploadMs, request)
+  }
+}
+
+export function withTimeouts(store: ObjectStore, timer: RequestTimer): ObjectStore {
   return {
-    get: (key) => {
-      const factor = key.endsWith('.snapshot') ? storeDownloadFactor : 1
-      return timedRequest(`a read of ${key}`, limitMs(factor), (signal) => store.get(key, signal))
-    },
-    put: async (key, bytes, condition) => {
-      const { length } = bytes
-      uploadingBytes += length
-      try {
-        return await timedRequest(`a write of ${key}`, limitMs(), (signal) =>
-          store.put(key, bytes, condition, signal),
-        )
-      } finally {
-        uploadingBytes -= length
-      }
-    },
-    delete: (key) => timedRequest(`a deletion of ${key}`, limitMs(), (signal) => store.delete(key, signal)),
+    get: (key) => timer.read(key, key.endsWith('.snapshot'), (signal) => store.get(key, signal)),
+    put: (key, bytes, condition) =>
+      timer.write(key, bytes.length, (signal) => store.put(key, bytes, condition, signal)),
+    delete: (key) => timer.run(`a deletion of ${key}`, (signal) => store.delete(key, signal)),
   }
 }
 

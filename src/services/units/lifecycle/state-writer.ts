@@ -40,8 +40,12 @@ export class StateWriter {
   #next: Write | undefined
   #last: Promise<unknown> = Promise.resolve()
 
-  /** The claim's snapshot is the revision 0. */
-  constructor(claim: UnitClaim, loop?: EventLoop) {
+  /** The claim's snapshot is the revision 0. `stopping` aborts when the unit must stop. */
+  constructor(
+    claim: UnitClaim,
+    loop?: EventLoop,
+    private readonly stopping?: AbortSignal,
+  ) {
     this.#loop = loop
     this.#claim = claim
     if (claim.snapshot !== undefined) this.#lastBytes = { revision: 0, bytes: claim.snapshot.bytes }
@@ -98,9 +102,13 @@ export class StateWriter {
   async #saveIfNeeded({ state, isExplicit }: Write): Promise<number | undefined> {
     const { revision } = state
     const isChanged = revision !== this.#savedRevision
-    if (!isChanged && (this.#hasWritten || !isExplicit)) return undefined
-    const version = await (this.#claim.saveChange?.(() => state.checkpoint()) ??
-      this.#claim.save(await state.checkpoint().bytes()))
+    const claim = this.#claim
+    // In a shared store, the next owner may run a release that reads only full snapshots (P5).
+    const isBarring = claim.barsEarlierReleases?.()
+    const isFull = isBarring !== undefined && (this.stopping?.aborted || claim.hasEarlierReaders?.())
+    if (!isChanged && (this.#hasWritten || !isExplicit) && !(isFull && isBarring)) return undefined
+    const take = () => (isFull ? { ...state.checkpoint(), change: undefined } : state.checkpoint())
+    const version = await (claim.saveChange?.(take) ?? claim.save(await take().bytes()))
     this.#savedRevision = revision
     this.#hasWritten = true
     return isChanged ? version : undefined

@@ -354,7 +354,7 @@ export class UnitSupervisor {
       ready,
       save: withReceipt(save, () => this.copies()),
     }
-    const writer = claim && new StateWriter(claim, loop)
+    const writer = claim && new StateWriter(claim, loop, signal)
     const saveState =
       writer &&
       (async (state: UnitState, kind?: SaveKind) => {

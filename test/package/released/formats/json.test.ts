@@ -22,7 +22,7 @@ import {
   readSnapshot,
   snapshotHeader,
 } from '../../../../src/services/snapshots/format/snapshot-file.js'
-import { STORED_RECORD_KEYS } from '../../../../src/services/snapshots/object/object-backend.js'
+import { STORED_RECORD_KEYS } from '../../../../src/services/snapshots/object/stored-record.js'
 import { formerNames } from '../../../../src/services/snapshots/replication/former-node-ids.js'
 import { holdingsIn } from '../../../../src/services/snapshots/replication/holder-index.js'
 import {
