@@ -16,6 +16,7 @@ const HELP = `usage: npm run bench -- saves [options]
   --seconds <n>      the length of each measurement, after a warm-up of 12 s (default: 10)
   --store <name>     disk, or redis for redisSnapshots (default: disk)
   --typed            entities with a typed state
+  --skip-idle        set snapshotIdle to false
   --failover         then kill one node under load
   --restarts <n>     then kill all nodes under load and check the restored state, n times (default: 0)
   --json             one JSON object per line
@@ -32,6 +33,7 @@ const flags = readFlags(
     seconds: { type: 'string', default: '10' },
     store: { type: 'string', default: 'disk' },
     typed: { type: 'boolean', default: false },
+    'skip-idle': { type: 'boolean', default: false },
     failover: { type: 'boolean', default: false },
     restarts: { type: 'string', default: '0' },
     json: { type: 'boolean', default: false },
@@ -51,7 +53,12 @@ if (!flags.json) process.stdout.write(`${machineText(describeMachine())}\n`)
 
 const entitiesMax = Math.max(...counts)
 const redisPort = store === 'redis' ? await startRedis(folder) : undefined
-const service = new Service(folder, { entitiesMax, redisPort, isTyped: flags.typed })
+const service = new Service(folder, {
+  entitiesMax,
+  redisPort,
+  isTyped: flags.typed,
+  snapshotIdle: !flags['skip-idle'],
+})
 /** A failed save promises nothing. */
 const trySave = () => service.save().catch(() => sleep(100))
 
@@ -78,7 +85,7 @@ async function timed(task) {
 
 await service.start()
 for (const count of counts) {
-  await service.fill(count)
+  print('fill', { ms: await timed(service.fill(count)) })
   await measure(service.save, sleep(WARM_UP_MS))
   const before = await service.callAll('usage')
   const result = await measure(service.save, sleep(durationMs))

@@ -4,7 +4,7 @@ import { dispatch, joinCluster, keepMajority, message, on } from '../../../dist/
 import { redisSnapshots } from '../../../dist/entries/snapshots.js'
 import { serve } from '../../lib/serve.mjs'
 
-const { redisPort, isTyped, entitiesMax, ...options } = JSON.parse(process.argv[2])
+const { redisPort, isTyped, snapshotIdle, entitiesMax, ...options } = JSON.parse(process.argv[2])
 const add = message('cart.add')
 const padding = 'x'.repeat(480)
 /** The count from which each entity has started in this process. */
@@ -36,7 +36,7 @@ const setup = (node) => {
   for (const type of ['stalled', 'storageFault']) node.on(type, () => process.send({ event: type }))
   node.on('unitStarted', ({ unit }) => running.add(unit))
   node.on('unitStopped', ({ unit }) => running.delete(unit))
-  node.sharded('carts', isTyped ? typed : remembered)
+  node.sharded('carts', { snapshotIdle, ...(isTyped ? typed : remembered) })
 }
 const lag = monitorEventLoopDelay()
 const cluster = await joinCluster({ name: 'saves', downing: keepMajority(), snapshots, setup, ...options })

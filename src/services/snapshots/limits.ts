@@ -34,7 +34,7 @@ export const SNAPSHOT_LIMITS = {
   /** A closing node compacts this many units at a time, and starts no compaction after this time. */
   closingUnits: 4,
   closingMs: 10_000,
-  /** How much of a shard is encoded or decoded in one event loop turn. */
+  /** How much of a shard is encoded or decoded without a pause. */
   sliceEntries: 2048,
   sliceBytes: 2 * 1024 * 1024,
   /** Attempts to claim a unit while other nodes win the race. */

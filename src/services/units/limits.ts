@@ -56,8 +56,8 @@ export const UNIT_LIMITS = {
   turnMs: 10_000,
   /** How long a periodic snapshot waits for an entity's handler. */
   entityTurnMs: 5000,
-  /** Entities that a shard starts, serializes or stops in one event loop turn. */
-  sliceEntities: 256,
+  /** Entities that a shard starts, serializes or stops without a pause. */
+  sliceEntities: 128,
   /** How long a shard may drain before a handoff. */
   drainMs: 500,
   /** A shard is saved without its slow entities after `intervalMs` divided by this. */

@@ -127,7 +127,7 @@ export class LoggedBackend implements LocalBackend {
       const snapshot = await this.#files.read(unit, path.root)
       const changes = snapshot && (await this.#log.read(path.links))
       if (snapshot !== undefined && changes?.length === path.links.length)
-        return inSlices(applyChanges(snapshot, changes), this.#parts.clock.loop)
+        return inSlices(applyChanges(snapshot, changes), this.#parts.clock)
       if (changes !== undefined) await this.#dropLink(unit, path.links[changes.length]!)
       tried = path
     }

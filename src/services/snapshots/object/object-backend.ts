@@ -5,6 +5,7 @@
  */
 
 import { SkeinError } from '../../../errors.js'
+import { systemClock } from '../../../time/clock.js'
 import { inSlices } from '../../../time/slices.js'
 import { storageError } from '../../storage/faults.js'
 import { evictOldest } from '../cache-limit.js'
@@ -184,7 +185,7 @@ export class ObjectBackend implements SnapshotBackend {
     const snapshot = await this.#download(unit, mark, isToClaim)
     if (base === undefined) return snapshot
     const changes = snapshot && (await this.#request(async () => this.#changes?.read(key, mark, base)))
-    if (snapshot && changes) return inSlices(applyChanges(snapshot, changes), undefined)
+    if (snapshot && changes) return inSlices(applyChanges(snapshot, changes), systemClock)
     // Safety: the version before it shares these parts, and there may be no other.
     if (isToClaim) throw partIsLost(key, mark)
     return undefined

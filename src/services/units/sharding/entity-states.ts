@@ -2,7 +2,7 @@
  * The recorded states of one shard's entities. Running entities restart when the shard moves; passivated
  * (`resting`) ones start with their next message.
  */
-import type { EventLoop } from '../../../time/clock.js'
+import { type ShellClock, systemClock } from '../../../time/clock.js'
 import { inSlices, type Sliced, visitAll } from '../../../time/slices.js'
 import type { Checkpoint } from '../../snapshots/changes/checkpoint.js'
 import { changeOf } from '../../snapshots/format/change.js'
@@ -19,15 +19,15 @@ interface Undo {
 }
 
 export class EntityStates implements UnitState {
-  readonly #loop: EventLoop | undefined
+  readonly #clock: ShellClock
   #entries = new Map<string, Entry>()
   #undo: Undo = { entries: new Map(), next: undefined }
   #revision = 0
   #size = 0
   #restingCount = 0
 
-  constructor(loop?: EventLoop) {
-    this.#loop = loop
+  constructor(clock = systemClock) {
+    this.#clock = clock
   }
 
   /** Reads the shard's last snapshot. Call it first. */
@@ -82,7 +82,7 @@ export class EntityStates implements UnitState {
     const undo: Undo = { entries: new Map(), next: undefined }
     this.#undo.next = undo
     this.#undo = undo
-    return { size: this.#size, change, bytes: () => inSlices(writeTable(this.#before(undo)), this.#loop) }
+    return { size: this.#size, change, bytes: () => inSlices(writeTable(this.#before(undo)), this.#clock) }
   }
 
   /** The entries as they were when `first` began. Changes during the iteration do not affect it. */

@@ -12,7 +12,7 @@ import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import type { ShellClock } from '../../../time/clock.js'
-import { inSlices, visitAll } from '../../../time/slices.js'
+import { inSlices, type Priority, visitAll } from '../../../time/slices.js'
 import { withTimeout } from '../../../time/with-timeout.js'
 import { type HeaderContext, withHeaders } from '../delivery/current-message.js'
 import { inPlaceOf } from '../delivery/in-place.js'
@@ -139,8 +139,11 @@ export class Entities {
     if (isLast) this.#stoppingSinceMs ??= this.#ports.clock.nowMs()
     const turnMs = isLast ? (this.#ports.abandonAfterMs ?? UNIT_LIMITS.turnMs) : UNIT_LIMITS.entityTurnMs
     const asked = isLast || this.#touched === undefined ? this.#residents.values() : this.#touched
-    const slow = await this.#beginAll(asked, (resident) =>
-      resident.isAwaited && !isLast ? undefined : this.#collectState(resident, turnMs),
+    const slow = await this.#beginAll(
+      asked,
+      (resident) =>
+        !isLast && (resident.isAwaited || this.#isOver) ? undefined : this.#collectState(resident, turnMs),
+      isLast ? 'awaited' : 'background',
     )
     const hasAll = slow.length === 0 || (await this.#settleSoon(slow))
     // Save each state as it arrives, because the node may exit first. The last save retries failures.
@@ -154,6 +157,7 @@ export class Entities {
   async #beginAll<T>(
     items: Iterable<T>,
     begin: (item: T) => Promise<unknown> | undefined,
+    priority?: Priority,
   ): Promise<readonly Promise<unknown>[]> {
     const pending = new Set<Promise<unknown>>()
     const visit = (item: T) => {
@@ -163,7 +167,7 @@ export class Entities {
       pending.add(task)
       task.then(forget, forget)
     }
-    await inSlices(visitAll([...items], UNIT_LIMITS.sliceEntities, visit), this.#ports.clock.loop)
+    await inSlices(visitAll([...items], UNIT_LIMITS.sliceEntities, visit), this.#ports.clock, priority)
     return [...pending]
   }
 

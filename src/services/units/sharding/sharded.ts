@@ -101,8 +101,8 @@ export function sharded(
     start: async (context, kept, saveState) => {
       if (count !== undefined) await count.verify(context.name, context.fence)
       const number = Number(context.name.slice(name.length + SHARD_SIGN.length))
-      const states = new EntityStates(units.clock.loop)
-      if (kept !== undefined) await inSlices(states.load(kept), units.clock.loop)
+      const states = new EntityStates(units.clock)
+      if (kept !== undefined) await inSlices(states.load(kept), units.clock)
       const entities = new Entities(factory, context, states, {
         clock: units.clock,
         saveState,

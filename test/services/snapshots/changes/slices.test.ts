@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest'
+import { systemClock } from '../../../../src/time/clock.js'
+import { inSlices, visitAll } from '../../../../src/time/slices.js'
+
+test('computations share one budget per turn, and background ones finish last without starving', async () => {
+  let nowMs = 0
+  const turns = ['']
+  const nextTurn = (task: () => void) => void setImmediate(() => turns.push('') && task())
+  const clock = { ...systemClock, nowMs: () => nowMs, loop: { nextTurn } }
+  const work = (names: string) =>
+    visitAll(names, 1, (name) => {
+      if (name === '!') throw new Error('failed')
+      nowMs += 1
+      turns[turns.length - 1] += name
+    })
+  const results = await Promise.allSettled([
+    inSlices(work('xxxxxx'), clock, 'background'),
+    inSlices(work('yyy'), clock, 'background'),
+    inSlices(work('aaa'), clock),
+    inSlices(work('bb!'), clock),
+  ])
+  expect(turns.join(' ').trim()).toBe('xyab xa xb xa xx yy')
+  expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'fulfilled', 'rejected'])
+})
