@@ -137,6 +137,19 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     await expect(store.claim('shard', ownerOf('b'))).rejects.toThrow('damaged or missing')
   })
 
+  test('no change builds on a compaction that Redis has lost', async () => {
+    const client = await connect()
+    const store = redisSnapshots(client, { prefix: 'upload/' })
+    const [work, claim] = [new Workload(1, 20, 8000), await store.claim('shard', ownerOf('a'))]
+    const [key] = (await client.keys('upload/*')) as [string]
+    let version = 0
+    while (!(await client.hGet(key, 'bytes'))?.includes('compacting')) version = await work.save(claim)
+    const object = key.replace('unit.json', `1.${ownerOf('a').uid}.${version}.snapshot`)
+    await expect.poll(() => client.del(object)).toBe(1)
+    await work.save(claim, 3)
+    expect((await contentsIn(store))[0]).toEqual(work.contents)
+  })
+
   test('a unit becomes readable for earlier releases when one joins, and when it stops', async () => {
     const client = await connect()
     const claim = await redisSnapshots(client, { prefix: 'mixed/' }).claim('shard', ownerOf('a'))

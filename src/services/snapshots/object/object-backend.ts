@@ -50,6 +50,7 @@ interface Swap {
 export interface ChangeStore {
   /** An atomic compare-and-swap. Resolves with the new etag, or with undefined if the record has changed. */
   swap(key: string, record: Buffer, swap: Swap): Promise<string | undefined>
+  hasObject(key: string): Promise<boolean>
   /** The changes from `base` up to `mark`. Undefined if one is missing or damaged. */
   read(key: string, mark: SnapshotPosition, base: number): Promise<readonly Uint8Array[] | undefined>
 }
@@ -138,7 +139,10 @@ export class ObjectBackend implements SnapshotBackend {
     const log = this.#logs.get(unit) ?? { bytes: 0, count: 0 }
     const load = Math.max(log.bytes / Math.max(update.size, compactBytesMin), log.count / sharedChangesMax)
     const { place, isStored } = log.compaction ?? {}
-    if (change === undefined || isStored === false || load > logFactorMax)
+    // Safety: an upload changes no etag, so the swap cannot tell whether a failover has lost it.
+    const isLost = () =>
+      this.#request(async () => !(await this.#changes?.hasObject(this.#key(unit, place ?? mark))))
+    if (change === undefined || isStored === false || load > logFactorMax || (isStored && (await isLost())))
       return this.write(unit, mark, await update.bytes())
     const compacting = isStored ? undefined : (place ?? (load > 1 ? mark : undefined))
     let isNext = false
@@ -154,7 +158,7 @@ export class ObjectBackend implements SnapshotBackend {
     evictOldest(this.#logs)
     const later = await this.#edit(unit, append, { mark, change })
     if (later !== undefined) return later
-    if (!isNext) return this.write(unit, mark, await update.bytes())
+    if (!isNext || (isStored && (await isLost()))) return this.write(unit, mark, await update.bytes())
     log.bytes += change.length
     log.count += 1
     if (isStored) log.compaction = undefined

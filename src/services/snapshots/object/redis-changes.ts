@@ -46,6 +46,8 @@ export function redisChanges(send: Send, timer: RequestTimer): ChangeStore {
       const answer = await timer.write(key, bytes, (signal) => send(signal, 'EVAL', SWAP, '1', key, ...args))
       return Number(answer) === 1 ? next : undefined
     },
+    hasObject: async (key) =>
+      (await timer.read(key, false, (signal) => send(signal, 'HGET', key, 'etag'))) !== null,
     async read(key, mark, base) {
       const changes: Uint8Array[] = []
       for (let first = base + 1; first <= mark.version; first += SNAPSHOT_LIMITS.groupRecordsMax) {
