@@ -149,7 +149,7 @@ export class FencedStore implements SnapshotStore {
   }
 }
 
-class FencedClaim implements UnitClaim {
+export class FencedClaim implements UnitClaim {
   readonly snapshot: Snapshot | undefined
   readonly damaged: number | undefined
   readonly barsEarlierReleases: UnitClaim['barsEarlierReleases']
@@ -179,6 +179,11 @@ class FencedClaim implements UnitClaim {
     this.damaged = damaged
     this.barsEarlierReleases = backend.barsEarlierReleases?.bind(backend, unit)
     this.#versions = versions
+  }
+
+  /** False for a claim that user code has wrapped or patched, for example to encrypt what `save` stores. */
+  static isUnmodified(claim: SnapshotClaim): boolean {
+    return #claim in claim && claim.save === FencedClaim.prototype.save
   }
 
   get fence(): number {

@@ -6,6 +6,7 @@ import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explana
 import { isSkeinError } from '../../errors.js'
 import { type OnFault, reasonOf } from '../storage/faults.js'
 import { type UnitClaim, wrapWrites } from './changes/checkpoint.js'
+import { FencedClaim } from './fenced-store.js'
 import type { SnapshotClaim, SnapshotStore } from './snapshot-store.js'
 
 /** Faults name the option instead of a file. */
@@ -60,6 +61,7 @@ export class StoreMonitor {
     }
     return {
       ...wrapWrites(claim, (save) => this.#monitor(unit, save())),
+      ...(!FencedClaim.isUnmodified(claim) && { saveChange: undefined }),
       hasEarlierReaders: this.hasEarlierReaders,
       discard: () => claim.discard(),
     }

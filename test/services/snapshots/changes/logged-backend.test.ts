@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { SkeinError } from '../../../../src/errors.js'
 import {
   MemoryBackend,
@@ -6,7 +6,9 @@ import {
 } from '../../../../src/services/snapshots/disk/memory-backend.js'
 import { FencedStore } from '../../../../src/services/snapshots/fenced-store.js'
 import type { SnapshotStore } from '../../../../src/services/snapshots/snapshot-store.js'
+import { StoreMonitor } from '../../../../src/services/snapshots/store-monitor.js'
 import type { Storage } from '../../../../src/services/storage/storage.js'
+import { StateWriter } from '../../../../src/services/units/lifecycle/state-writer.js'
 import { ownerOf } from '../backends.js'
 import { storeOn } from './one-disk.js'
 import { type Contents, contentsOf, Workload } from './workload.js'
@@ -161,6 +163,14 @@ test.each([
   Object.assign(link, { isAway: false, sent: [] })
   await work.save(claim)
   expect([link.sent, await latest()]).toEqual([sent, work.contents])
+})
+
+test('a custom store that replaces save() gets every state in full', async () => {
+  const { store, claim, work } = await begin()
+  const save = vi.spyOn(claim, 'save')
+  const { watched } = new StoreMonitor(Object.assign(store, { claim: async () => claim }), () => {})
+  await new StateWriter(await watched.claim('shard', ownerOf('a'))).save(work.states)
+  expect(contentsOf(save.mock.lastCall?.[0])).toEqual(work.contents)
 })
 
 test('a later claim fences a change', async () => {
