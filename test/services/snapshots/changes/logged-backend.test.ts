@@ -173,6 +173,16 @@ test('a custom store that replaces save() gets every state in full', async () =>
   expect(contentsOf(save.mock.lastCall?.[0])).toEqual(work.contents)
 })
 
+test('deleted entities leave the disk', async () => {
+  const { platter, work, claim, link } = await begin(new Workload(1, 300, 1000))
+  for (const id of [...work.states.running]) work.states.rest(id, undefined)
+  await work.save(claim, 3)
+  expect(Math.max(...platter.files.get('shard')!.stored.map(({ bytes }) => bytes.length))).toBeLessThan(
+    10_000,
+  )
+  expect(link.sent.at(-1)).toBe('change')
+})
+
 test('a later claim fences a change', async () => {
   const { work, claim, store, latest } = await begin()
   await work.save(claim)
