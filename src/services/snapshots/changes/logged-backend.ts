@@ -44,6 +44,8 @@ export class LoggedBackend implements LocalBackend {
   readonly #log: ChangeLog
   /** Safety: it orders a unit's appends and claims. Reads and compactions do their long work outside it. */
   readonly #queue = new UnitQueue()
+  /** Taken before `#queue`, so that a call that waits for a large file does not hold up appends. */
+  readonly #fileQueue = new UnitQueue()
   readonly #links = new Map<string, Link[]>()
   readonly #tails = new Map<string, Tail>()
   /** Links that no retained version needs, until they are deleted. */
@@ -124,7 +126,7 @@ export class LoggedBackend implements LocalBackend {
       const path = pathTo((await this.#layoutOf(unit)).chains, mark)
       // A compaction may have replaced the path during the attempt.
       if (path === undefined || path.root.version === tried?.root.version) return undefined
-      const snapshot = await this.#files.read(unit, path.root)
+      const snapshot = await this.#fileQueue.take(unit, () => this.#files.read(unit, path.root))
       const changes = snapshot && (await this.#log.read(path.links))
       if (snapshot !== undefined && changes?.length === path.links.length)
         return inSlices(applyChanges(snapshot, changes), this.#parts.clock)
@@ -141,6 +143,7 @@ export class LoggedBackend implements LocalBackend {
     const { clock } = this.#parts
     const endMs = clock.nowMs() + limitMs
     this.#isClosed = true
+    await this.#fileQueue.settled()
     await this.#queue.settled()
     await this.#background
     const units = [...this.#links.keys()]
@@ -218,7 +221,7 @@ export class LoggedBackend implements LocalBackend {
   }
 
   #changeFiles<T>(unit: string, change: () => Promise<T>): Promise<T> {
-    return this.#queue.take(unit, async () => {
+    return this.#exclusively(unit, async () => {
       this.#tails.delete(unit)
       const result = await change()
       // This only finds garbage, which the next call would also do.
@@ -228,7 +231,11 @@ export class LoggedBackend implements LocalBackend {
   }
 
   #layoutOf(unit: string): Promise<Layout> {
-    return this.#queue.take(unit, () => this.#derive(unit))
+    return this.#exclusively(unit, () => this.#derive(unit))
+  }
+
+  #exclusively<T>(unit: string, task: () => Promise<T>): Promise<T> {
+    return this.#fileQueue.take(unit, () => this.#queue.take(unit, task))
   }
 
   /** Matches the links with the current files, and drops those that no retained version needs. */
@@ -274,7 +281,7 @@ export class LoggedBackend implements LocalBackend {
     const mark = chain && retainedLinks(chain, snapshots).at(-1)
     const bytes = mark && (await this.read(unit, mark))
     if (mark === undefined) return
-    if (bytes !== undefined) await this.#files.add(unit, mark, bytes)
+    if (bytes !== undefined) await this.#fileQueue.take(unit, () => this.#files.add(unit, mark, bytes))
     if (pathTo((await this.#layoutOf(unit)).chains, mark)?.links.length)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',

@@ -9,6 +9,7 @@ import type { SnapshotStore } from '../../../../src/services/snapshots/snapshot-
 import { StoreMonitor } from '../../../../src/services/snapshots/store-monitor.js'
 import type { Storage } from '../../../../src/services/storage/storage.js'
 import { StateWriter } from '../../../../src/services/units/lifecycle/state-writer.js'
+import { Deferred } from '../../../../src/time/deferred.js'
 import { ownerOf } from '../backends.js'
 import { storeOn } from './one-disk.js'
 import { type Contents, contentsOf, Workload } from './workload.js'
@@ -20,6 +21,8 @@ const nextTurn = () => new Promise(setImmediate)
 class Platter {
   readonly faults: string[] = []
   syncs = 0
+  /** Delays the writes of files. */
+  slowFiles: Promise<void> | undefined
   /** Called before each write. `true` fails it, and `'late'` fails a log write that has taken effect. */
   fails: (kind: 'file' | 'log' | 'barrier') => boolean | 'late' = () => false
 
@@ -37,6 +40,7 @@ class Platter {
     const { log } = this
     const write = async (kind: 'file' | 'log' | 'barrier', effect = () => {}) => {
       await nextTurn()
+      if (kind === 'file') await this.slowFiles
       const failure = this.fails(kind)
       this.syncs += 1
       if (failure !== true) effect()
@@ -181,6 +185,17 @@ test('deleted entities leave the disk', async () => {
     10_000,
   )
   expect(link.sent.at(-1)).toBe('change')
+})
+
+test('saves continue while a compaction writes, and a lookup waits for it', async () => {
+  const { platter, work, claim, disk } = await begin()
+  const written = new Deferred<void>()
+  platter.slowFiles = written.promise
+  await work.save(claim, 8)
+  const record = disk.look('shard')
+  const version = await work.save(claim)
+  written.resolve()
+  expect((await record).snapshots[0]?.version).toBe(version)
 })
 
 test('a later claim fences a change', async () => {
