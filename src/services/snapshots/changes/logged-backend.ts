@@ -4,16 +4,25 @@
  */
 import { SkeinError } from '../../../errors.js'
 import type { ShellClock } from '../../../time/clock.js'
-import { inSlices } from '../../../time/slices.js'
+import { atOnce, inSlices } from '../../../time/slices.js'
 import { type OnFault, reasonOf } from '../../storage/faults.js'
 import type { Storage } from '../../storage/storage.js'
-import { applyChanges } from '../format/change.js'
+import { applyChanges, isReplacement } from '../format/change.js'
 import type { ChangeRecord } from '../format/change-record.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Appended, ClaimMeta, LocalBackend, SnapshotMeta, UnitRecord } from '../model/backend.js'
 import { compareClaims, forbids, isDiscarded, newestFirst } from '../model/order.js'
 import { UnitQueue } from '../unit-queue.js'
-import { type Chain, chainsOf, headOf, type Link, pathTo, retainedIn, retainedLinks } from './chains.js'
+import {
+  type Chain,
+  chainsOf,
+  headOf,
+  type Link,
+  metaOf,
+  pathTo,
+  retainedIn,
+  retainedLinks,
+} from './chains.js'
 import { ChangeLog } from './change-log.js'
 
 export interface LoggedParts {
@@ -239,7 +248,7 @@ export class LoggedBackend implements LocalBackend {
   }
 
   /** Matches the links with the current files, and drops those that no retained version needs. */
-  async #derive(unit: string): Promise<Layout> {
+  async #derive(unit: string, mayRescue = true): Promise<Layout> {
     const { claim, snapshots: files } = await this.#files.look(unit)
     const { chains, loose } = chainsOf(files, this.#links.get(unit) ?? [])
     const [tail, first] = [this.#tails.get(unit), chains[0]]
@@ -250,6 +259,7 @@ export class LoggedBackend implements LocalBackend {
     const lost = loose.findLast(({ header: { fence, owner }, version }) =>
       [snapshots[0], claim?.discarded].every((last) => !isDiscarded({ fence, owner, version }, last)),
     )
+    if (lost !== undefined && mayRescue && (await this.#rescue(lost))) return this.#derive(unit, false)
     if (lost !== undefined) this.#reportLoss(lost)
     const unused = chains.filter((chain) => retainedLinks(chain, snapshots).length === 0)
     this.#deleteSoon(unit, loose.concat(...unused.map(({ links }) => links.splice(0))))
@@ -257,6 +267,14 @@ export class LoggedBackend implements LocalBackend {
     if (needed.length > 0) this.#links.set(unit, needed)
     else this.#links.delete(unit)
     return { claim, snapshots, chains }
+  }
+
+  /** Writes a record that has lost its base as a file, if it contains the whole state. */
+  async #rescue(link: Link): Promise<boolean> {
+    const changes = await this.#log.read([link])
+    if (!changes.some(isReplacement)) return false
+    await this.#files.add(link.header.unit, metaOf(link), atOnce(applyChanges(new Uint8Array(), changes)))
+    return true
   }
 
   #reportLoss({ header, version }: Link): void {

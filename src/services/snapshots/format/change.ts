@@ -55,6 +55,11 @@ function encode(operations: readonly (readonly [number, Entry])[], length: numbe
   return bytes
 }
 
+/** Whether the change needs no base. */
+export function isReplacement(change: Uint8Array): boolean {
+  return change[0] === REPLACE
+}
+
 export function isChange(change: Buffer): boolean {
   let at = 0
   while (at < change.length && change[at]! <= REPLACE) at = entryEnd(change, at + 1)

@@ -198,6 +198,14 @@ test('saves continue while a compaction writes, and a lookup waits for it', asyn
   expect((await record).snapshots[0]?.version).toBe(version)
 })
 
+test('a unit without entities survives the loss of its snapshot file', async () => {
+  const { platter, store } = await begin()
+  const writer = new StateWriter(await store.claim('job', ownerOf('a')))
+  for (const value of [1, 2, 3]) await writer.saveBytes(Uint8Array.of(value))
+  platter.files.set('job', { ...platter.files.get('job')!, stored: [] })
+  expect((await store.claim('job', ownerOf('b'))).snapshot?.bytes).toEqual(Uint8Array.of(3))
+})
+
 test('a later claim fences a change', async () => {
   const { work, claim, store, latest } = await begin()
   await work.save(claim)
