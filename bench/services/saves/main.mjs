@@ -13,7 +13,7 @@ import { measure, Service } from './service.mjs'
 const HELP = `usage: npm run bench -- saves [options]
 
   --entities <list>  rising numbers of 500-byte entities (default: 1000,100000)
-  --seconds <n>      the length of each measurement, after a warm-up of 12 s (default: 10)
+  --seconds <n>      the length of each measurement, after a warm-up of 12 s or more (default: 10)
   --store <name>     disk, or redis for redisSnapshots (default: disk)
   --typed            entities with a typed state
   --skip-idle        set snapshotIdle to false
@@ -23,8 +23,8 @@ const HELP = `usage: npm run bench -- saves [options]
 
 Without --restarts, it also measures plain Redis with two replicas, if redis-server is installed.
 `
-/** Longer than the interval of periodic snapshots. */
-const WARM_UP_MS = 12_000
+/** Longer than the interval of periodic snapshots, and long enough to write what was just created. */
+const warmUpMs = (entities) => 12_000 + entities / 40
 
 const flags = readFlags(
   process.argv.slice(2),
@@ -67,7 +67,8 @@ function print(name, result) {
   process.stdout.write(
     `${flags.json ? JSON.stringify({ case: name, ...result }) : `${name}: ${text.join(', ')}`}\n`,
   )
-  if (result.lost > 0 || result.stalled > 0 || result.storageFault > 0) process.exitCode = 1
+  if (result.lost > 0 || result.missing > 0 || result.stalled > 0 || result.storageFault > 0)
+    process.exitCode = 1
 }
 
 /** The peaks of any node since its start. */
@@ -86,7 +87,7 @@ async function timed(task) {
 await service.start()
 for (const count of counts) {
   print('fill', { ms: await timed(service.fill(count)) })
-  await measure(service.save, sleep(WARM_UP_MS))
+  await measure(service.save, sleep(warmUpMs(count)))
   const before = await service.callAll('usage')
   const result = await measure(service.save, sleep(durationMs))
   const after = await service.callAll('usage')
@@ -96,7 +97,6 @@ for (const count of counts) {
   const cpuMicrosPerSave = perSave((one) => one.userCPUTime + one.systemCPUTime)
   print(`${count} entities`, { ...result, diskBytesPerSave, cpuMicrosPerSave, ...(await health()) })
 }
-service.expectAll()
 if (flags.failover) {
   const moved = sleep(1000).then(() => timed(terminate(service.nodes.pop()).then(() => service.balanced())))
   await measure(trySave, moved)
@@ -107,7 +107,7 @@ for (let i = 0; i < restarts; i += 1) {
     trySave,
     sleep(Math.random() * durationMs).then(() => service.kill()),
   )
-  print('restart', { ms: await timed(service.start()), lost: await service.lost(), ...(await health()) })
+  print('restart', { ms: await timed(service.start()), ...(await service.losses()), ...(await health()) })
 }
 print('close', { ms: await timed(service.callAll('close')) })
 await service.kill()

@@ -86,11 +86,6 @@ export class Service {
     await Promise.all(Array.from({ length: FILLERS }, create))
   }
 
-  /** From now on, `lost` also expects the entities that only a periodic snapshot has saved. */
-  expectAll() {
-    this.#acknowledged = this.#acknowledged.map((count) => Math.max(1, count))
-  }
-
   save = async () => {
     const id = Math.floor(Math.random() * this.#entities)
     const before = this.#acknowledged[id]
@@ -99,13 +94,14 @@ export class Service {
     this.#acknowledged[id] = Math.max(count, this.#acknowledged[id])
   }
 
-  /** After a restart: the entities that have started below what was acknowledged. */
-  async lost() {
+  /** After a restart: `lost` entities lack an acknowledged save, and `missing` ones even their creation. */
+  async losses() {
     const all = (await this.callAll('restored')).map((text) => Buffer.from(text, 'base64'))
-    return (
-      this.#repeated +
-      this.#acknowledged.filter((count, id) => all.every((one) => one.readUInt32LE(4 * id) < count)).length
+    const restored = this.#acknowledged.map((_, id) =>
+      Math.max(...all.map((one) => one.readUInt32LE(4 * id))),
     )
+    const lost = this.#repeated + restored.filter((count, id) => count < this.#acknowledged[id]).length
+    return { lost, missing: restored.filter((count) => count === 0).length }
   }
 
   async kill() {

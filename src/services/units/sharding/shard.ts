@@ -72,8 +72,9 @@ export class Entities {
   readonly #context: UnitContext
   readonly #ports: EntityPorts
   readonly #idle: IdleTracker<Resident>
-  /** Entities that may have changed since their last snapshot. Undefined means all. */
+  /** Entities that have started or had a message since their last snapshot. Undefined without `remember`. */
   readonly #touched: Set<Resident> | undefined
+  #isPolling = false
   /** Set after the final snapshot. Later changes are not saved. */
   #isOver = false
   #hasStopped = false
@@ -87,7 +88,7 @@ export class Entities {
     this.#factory = factory
     this.#context = context
     this.#ports = ports
-    this.#touched = ports.snapshotIdle ? undefined : new Set()
+    this.#touched = ports.saveState && new Set()
     this.#states = states
     this.#idle = new IdleTracker(ports.clock, ports.passivateAfterMs, (resident) => this.#retire(resident))
   }
@@ -138,13 +139,13 @@ export class Entities {
     const isLast = this.#context.signal.aborted
     if (isLast) this.#stoppingSinceMs ??= this.#ports.clock.nowMs()
     const turnMs = isLast ? (this.#ports.abandonAfterMs ?? UNIT_LIMITS.turnMs) : UNIT_LIMITS.entityTurnMs
-    const asked = isLast || this.#touched === undefined ? this.#residents.values() : this.#touched
-    const slow = await this.#beginAll(
-      asked,
-      (resident) =>
-        !isLast && (resident.isAwaited || this.#isOver) ? undefined : this.#collectState(resident, turnMs),
-      isLast ? 'awaited' : 'background',
-    )
+    const collect = (resident: Resident) =>
+      !isLast && (resident.isAwaited || this.#isOver) ? undefined : this.#collectState(resident, turnMs)
+    const { snapshotIdle } = this.#ports
+    const asksAll = isLast || (snapshotIdle && this.#residents.size <= UNIT_LIMITS.sliceEntities)
+    const slow = await this.#beginAll(asksAll ? this.#residents.values() : this.#touched!, collect)
+    // Polling all idle entities of a busy node can take long, so the changes of messages do not wait for it.
+    if (snapshotIdle && !asksAll && !this.#isPolling) slow.push(this.#pollIdle(collect))
     const hasAll = slow.length === 0 || (await this.#settleSoon(slow))
     // Save each state as it arrives, because the node may exit first. The last save retries failures.
     const save = () => saveState(this.#states, 'automatic')
@@ -153,12 +154,19 @@ export class Entities {
     return save()
   }
 
+  async #pollIdle(collect: (resident: Resident) => Promise<void> | undefined): Promise<void> {
+    this.#isPolling = true
+    const slow = await this.#beginAll(this.#residents.values(), collect, 'background')
+    this.#isPolling = false
+    await Promise.all(slow)
+  }
+
   /** Begins a task for each item, over as many turns as that takes. Returns the tasks that are still pending. */
   async #beginAll<T>(
     items: Iterable<T>,
     begin: (item: T) => Promise<unknown> | undefined,
     priority?: Priority,
-  ): Promise<readonly Promise<unknown>[]> {
+  ): Promise<Promise<unknown>[]> {
     const pending = new Set<Promise<unknown>>()
     const visit = (item: T) => {
       const task = begin(item)
