@@ -57,7 +57,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   index: `${SERVICE} core detectors transport client bootstrap services operate node subpaths`,
   subpaths: `${BASE} core detectors transport cluster test-cluster index`,
 
-  'lab/live': 'node:',
+  'lab/live': 'node: errors time',
   'lab/report': 'core/work-counts node:',
   'lab/sim':
     'errors time options core detectors wire transport messaging cluster services lab/report/work-per-node node:',
