@@ -3,7 +3,7 @@ import { Command } from 'commander'
 import { isSkeinError } from '../errors.js'
 import { compactDataDir } from '../services/snapshots/changes/compact-data-dir.js'
 import { EXIT, exitHelp } from './exit.js'
-import { tellFailure } from './failure.js'
+import { printFailure } from './failure.js'
 import { linePrinter } from './line-printer.js'
 
 export function compactCommand(): Command {
@@ -26,7 +26,7 @@ export function compactCommand(): Command {
         tell({ type: 'compacted', dataDir }, `Compacted ${dataDir}. Earlier releases can open it.`)
       } catch (error) {
         if (!isSkeinError(error)) throw error
-        tellFailure({ code: error.code, message: error.message })
+        printFailure({ code: error.code, message: error.message })
         process.exitCode = EXIT.failed
       }
     })

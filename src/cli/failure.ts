@@ -8,13 +8,13 @@ export interface Failure {
 }
 
 /** Prints the error as the last line of stderr. With `--json`, it uses the management API's error format. */
-export function tellFailure({ code, message }: Failure, plain = `skein: ${message}`): void {
+export function printFailure({ code, message }: Failure, plain = `skein: ${message}`): void {
   process.stderr.write(`${wantsJson() ? JSON.stringify({ error: { code, message } }) : plain}\n`)
 }
 
 /** Prints the error with its code as a prefix. */
-export function tellCoded(failure: Failure): void {
-  tellFailure(failure, `${failure.code}: ${failure.message}`)
+export function printCodedFailure(failure: Failure): void {
+  printFailure(failure, `${failure.code}: ${failure.message}`)
 }
 
 export const USAGE_CODE = 'ERR_SKEIN_INVALID_OPTION'
@@ -28,7 +28,7 @@ export function withUsageErrors(command: Command): Command {
           .trim()
           .replace(/^error: /, '')
           .replaceAll('\n', ' ')
-        tellCoded({ code: USAGE_CODE, message })
+        printCodedFailure({ code: USAGE_CODE, message })
       },
     })
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? EXIT.done : EXIT.notBegun))

@@ -1,6 +1,6 @@
 /** Prints a command's results to stdout. */
 import { EXIT } from './exit.js'
-import { tellFailure } from './failure.js'
+import { printFailure } from './failure.js'
 import { stdoutSink } from './stdout.js'
 
 /**
@@ -9,7 +9,7 @@ import { stdoutSink } from './stdout.js'
 export function linePrinter(): (line: string) => void {
   const end = ({ code = 'ERR_UNKNOWN', message }: NodeJS.ErrnoException) => {
     if (code === 'EPIPE') process.exit(EXIT.SIGPIPE)
-    tellFailure({ code, message: `standard output cannot be written: ${message}` })
+    printFailure({ code, message: `standard output cannot be written: ${message}` })
     process.exit(EXIT.failed)
   }
   const sink = stdoutSink(end)

@@ -10,7 +10,7 @@ import { traceCsv } from '../../lab/accuracy/trace/trace-csv.js'
 import { readTraceFile } from '../../lab/accuracy/trace/trace-file.js'
 import { EXIT } from '../exit.js'
 import { expectFolder } from '../expect-folder.js'
-import { tellCoded } from '../failure.js'
+import { printCodedFailure } from '../failure.js'
 import { linePrinter } from '../line-printer.js'
 import { whole } from '../whole.js'
 import { scenariosIn, TRACE_HELP } from './flags.js'
@@ -44,7 +44,7 @@ export function exportCommand(): Command {
       } catch (error) {
         const { message } = error as Error
         if (!(error instanceof SkeinError)) this.error(`error: cannot write the trace: ${message}`)
-        tellCoded(error)
+        printCodedFailure(error)
         process.exitCode = EXIT.notBegun
       }
     })

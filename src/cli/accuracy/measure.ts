@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os'
 import type { SkeinError } from '../../errors.js'
 import type { AccuracyResult, Recommendation } from '../../lab/accuracy/result.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../exit.js'
-import { type Failure, tellFailure } from '../failure.js'
+import { type Failure, printFailure } from '../failure.js'
 import { InOrder } from './in-order.js'
 import type { Job } from './jobs.js'
 import { AccuracyProgress } from './progress.js'
@@ -33,7 +33,7 @@ export async function measure(
     if (errors.includes(plain)) return
     errors.push(plain)
     progress.clear()
-    tellFailure(failure, plain)
+    printFailure(failure, plain)
   }
   const inOrder = new InOrder<Job, AccuracyResult>(jobs, (result) => {
     results.push(result)

@@ -2,7 +2,7 @@
 import { Command } from 'commander'
 import { BadText, readTextFile } from '../../options/text-file.js'
 import { EXIT, exitHelp } from '../exit.js'
-import { tellFailure } from '../failure.js'
+import { printFailure } from '../failure.js'
 import { linePrinter } from '../line-printer.js'
 import {
   addAgentFlag,
@@ -66,7 +66,7 @@ function decideAndPrint(vectors: string, json: boolean): number {
     }
   } catch (error) {
     if (!(error instanceof BadText)) throw error
-    tellFailure({ code: 'ERR_BAD_FILE', message: `${vectors} cannot be used: ${error.message}` })
+    printFailure({ code: 'ERR_BAD_FILE', message: `${vectors} cannot be used: ${error.message}` })
     return EXIT.failed
   }
   return output.lost > 0 ? EXIT.failed : code

@@ -17,7 +17,7 @@ import { summaryOf } from '../../lab/load/verdicts/summary.js'
 import { flowText } from '../../lab/load/work/flows.js'
 import { describeMachine, machineText } from '../../lab/report/machine.js'
 import { EXIT } from '../exit.js'
-import { tellCoded } from '../failure.js'
+import { printCodedFailure } from '../failure.js'
 import { linePrinter } from '../line-printer.js'
 import { isLive, painter, wantsColours } from '../style.js'
 import { endingOf } from './ending.js'
@@ -72,7 +72,7 @@ class LoadRunner {
         this.remark(summary.verdict)
     }
     keep({ ...measured, summary }, this.output)
-    if (failure !== undefined) tellCoded(failure)
+    if (failure !== undefined) printCodedFailure(failure)
     return exit === EXIT.done && !summary.hasPassed ? EXIT.failed : exit
   }
 

@@ -15,7 +15,7 @@ import {
   wholeText,
 } from '../../lab/load/verdicts/format.js'
 import { flowText } from '../../lab/load/work/flows.js'
-import { timeText } from '../../page/words.js'
+import { timeText } from '../../page/format.js'
 import type { Paint } from '../style.js'
 import { tableLines } from '../table.js'
 import { workLines } from '../work-lines.js'

@@ -1,7 +1,7 @@
 /** The errors of operator commands, and their exit codes. */
 import { isSkeinError } from '../../errors.js'
 import { EXIT } from '../exit.js'
-import { tellFailure, USAGE_CODE } from '../failure.js'
+import { printFailure, USAGE_CODE } from '../failure.js'
 
 export class OperatorError extends Error {
   /** The node's error code, if it refused the command. */
@@ -37,7 +37,7 @@ export async function exitCodeOf(run: () => Promise<void>): Promise<number> {
     return EXIT.done
   } catch (error) {
     if (!(error instanceof OperatorError) && !isSkeinError(error)) throw error
-    tellFailure(error)
+    printFailure(error)
     return error instanceof OperatorError ? error.exit : EXIT.failed
   }
 }

@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads'
 import { durationText } from '../../../cluster/text/duration.js'
 import { isSkeinError } from '../../../errors.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../exit.js'
-import { tellCoded, tellFailure } from '../../failure.js'
+import { printCodedFailure, printFailure } from '../../failure.js'
 import { linePrinter } from '../../line-printer.js'
 import { StatusLine } from '../../status-line.js'
 import { type Paint, painter, wantsColours } from '../../style.js'
@@ -18,7 +18,7 @@ export async function simulateScale(plan: ScalePlan, { json }: { readonly json: 
     checkMemory(plan.nodes)
   } catch (error) {
     if (!isSkeinError(error)) throw error
-    tellCoded(error)
+    printCodedFailure(error)
     return EXIT.notBegun
   }
   const memoryMiB = memoryMiBFor(plan.nodes)
@@ -52,7 +52,7 @@ export async function simulateScale(plan: ScalePlan, { json }: { readonly json: 
     worker.on('error', (error) => {
       exit = EXIT.failed
       status.clear()
-      tellFailure({ code: 'ERR_UNKNOWN', message: `the simulation crashed: ${error.message}` })
+      printFailure({ code: 'ERR_UNKNOWN', message: `the simulation crashed: ${error.message}` })
     })
     worker.on('exit', () => resolve())
   })

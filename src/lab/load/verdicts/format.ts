@@ -1,5 +1,5 @@
 /** Formats load test results for both the terminal and the HTML report. */
-import { timeText } from '../../../page/words.js'
+import { timeText } from '../../../page/format.js'
 import type { CallFigures, Downed, LoadResult, UnitFigures, Verdict } from '../result.js'
 
 const NAMES_MAX = 4

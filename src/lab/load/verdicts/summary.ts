@@ -1,5 +1,5 @@
 /** Summarises a load test: the verdict, impact on calls, false positives, cost per node and scaling limit. */
-import { countText, timeText } from '../../../page/words.js'
+import { countText, timeText } from '../../../page/format.js'
 import type { Answer, Measured, Summary } from '../report/report-data.js'
 import type { Costs, LoadResult } from '../result.js'
 import { counted, downedText, impactText, namesText, unitsText, wholeText } from './format.js'

@@ -1,6 +1,6 @@
 /** Plots the cluster size over time, convergence, and the cost per node. */
 import * as Plot from '@observablehq/plot'
-import { timeText } from '../../../../page/words.js'
+import { timeText } from '../../../../page/format.js'
 import type { CostName } from '../../growth.js'
 import type { LoadResult } from '../../result.js'
 

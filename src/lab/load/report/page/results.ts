@@ -1,6 +1,6 @@
 /** Builds the tables of convergence times, costs and test setup. */
 
-import { countText, timeText } from '../../../../page/words.js'
+import { countText, timeText } from '../../../../page/format.js'
 import type { Column } from '../../../report/page/sortable-table.js'
 import type { HostFacts, LoadLine, LoadResult } from '../../result.js'
 import { outcomeText, settingText } from '../../verdicts/format.js'

@@ -1,7 +1,7 @@
 /** Builds the report sections on calls, downed members and units. */
 import * as Plot from '@observablehq/plot'
 import { element } from '../../../../page/element.js'
-import { timeText } from '../../../../page/words.js'
+import { timeText } from '../../../../page/format.js'
 import type { Drawing } from '../../../report/page/drawing.js'
 import type { CallFigures, Downed, LoadResult, UserFigures } from '../../result.js'
 import { countsText, impactText, namesText } from '../../verdicts/format.js'
