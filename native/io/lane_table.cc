@@ -19,7 +19,7 @@ constexpr uint32_t kSlotBits = 18;
 constexpr uint32_t kSlotMask = (1u << kSlotBits) - 1;
 constexpr uint32_t kGenerations = 1u << (31 - kSlotBits);
 
-// A lane that fills the receive buffer is read again for this long, before other sockets and timers get their turn.
+// A lane that fills the receive buffer is read again. All lanes share this time in each turn of the event loop.
 constexpr uint64_t kReadBurstNs = 2'000'000;
 
 #ifndef MSG_NOSIGNAL
@@ -302,12 +302,11 @@ void LaneTable::OnPoll(Lane* lane, int status, int events) {
     lane->armed = 0;
     events = UV_READABLE | UV_WRITABLE;
   }
-  const uint64_t until_ns = uv_hrtime() + kReadBurstNs;
   while ((events & UV_READABLE) != 0 && lane->Receives()) {
     const bool has_more = Receive(lane);
     // The JavaScript callback may have destroyed the lane.
     if ((lane = Find(index)) == nullptr) return;
-    if (!has_more || uv_hrtime() >= until_ns) break;
+    if (!has_more || !MayReadAgain()) break;
   }
   if ((events & UV_WRITABLE) != 0 && !lane->unsent.empty()) SendUnsent(lane);
   if ((events & UV_WRITABLE) != 0 && lane->AwaitsRoom() && lane->unsent.empty()) {
@@ -316,6 +315,13 @@ void LaneTable::OnPoll(Lane* lane, int status, int events) {
     if ((lane = Find(index)) == nullptr) return;
   }
   Arm(lane);
+}
+
+bool LaneTable::MayReadAgain() {
+  if (read_until_ns_ != 0) return uv_hrtime() < read_until_ns_;
+  read_until_ns_ = uv_hrtime() + kReadBurstNs;
+  RunBeforeSleep();
+  return true;
 }
 
 bool LaneTable::Receive(Lane* lane) {
@@ -421,10 +427,15 @@ void LaneTable::Spin(int32_t index, uint32_t micros) {
   spin_until_ns_ = spinning_ ? std::min(spin_until_ns_, until_ns) : until_ns;
   spin_index_ = index;
   spinning_ = true;
+  RunBeforeSleep();
+}
+
+void LaneTable::RunBeforeSleep() {
   uv_prepare_start(&prepare_, [](uv_prepare_t* prepare) { static_cast<LaneTable*>(prepare->data)->BeforeSleep(); });
 }
 
 void LaneTable::BeforeSleep() {
+  read_until_ns_ = 0;
   // The loop's descriptor is also ready when only this lane is. So read the lane only right after nothing was
   // ready, and otherwise leave it to the loop, which serves all sockets.
   bool was_quiet = false;
@@ -446,7 +457,7 @@ void LaneTable::BeforeSleep() {
     }
     was_quiet = is_quiet;
   }
-  uv_prepare_stop(&prepare_);
+  if (read_until_ns_ == 0) uv_prepare_stop(&prepare_);
 }
 
 }  // namespace skein::io

@@ -88,7 +88,9 @@ class LaneTable {
   int32_t TakeSlot(Lane* lane);
   void OnPoll(Lane* lane, int status, int events);
   void OnIdle();
+  void RunBeforeSleep();
   void BeforeSleep();
+  bool MayReadAgain();
   // How many bytes the kernel took.
   size_t Send(Lane* lane, Parts parts);
   size_t Send(Lane* lane, core::Bytes bytes) { return Send(lane, Parts(&bytes, 1)); }
@@ -125,6 +127,7 @@ class LaneTable {
   uv_idle_t idle_{};
 
   uv_prepare_t prepare_{};
+  uint64_t read_until_ns_ = 0;  // 0 until a lane is read again in this turn
   bool spinning_ = false;
   int32_t spin_index_ = -1;
   uint64_t spin_until_ns_ = 0;
