@@ -28,16 +28,16 @@ export function receiveUnitMessages(ports: ReceiverPorts): void {
   )
 }
 
-/** Interceptors get the response of a unit as a promise of bytes. */
+/** Interceptors get the response of a unit as a promise, and in the form that its public handler returns. */
 async function intercepted(ports: ReceiverPorts, bytes: Uint8Array, context: MessageContext) {
-  const answer = await receive(ports, bytes, context)
-  return typeof answer === 'string' ? Buffer.from(answer) : answer
+  return await receive(ports, bytes, context, false)
 }
 
 function receive(
   ports: ReceiverPorts,
   bytes: Uint8Array,
   context: MessageContext,
+  mayUseInPlace = true,
 ): NowOrLater<Payload | undefined> {
   const { runtime, permit, authority } = ports
   const message = splitName(bytes)
@@ -62,6 +62,6 @@ function receive(
     const isOver = () => incarnation === undefined || incarnation !== ports.incarnation()
     return permit.require(name, isOver).then(() => answer)
   }
-  const answer = supervisor.handle(message.rest, refuseLate, context.headers)
+  const answer = supervisor.handle(message.rest, refuseLate, context.headers, mayUseInPlace)
   return answer instanceof Promise ? answer.then(release) : release(answer)
 }

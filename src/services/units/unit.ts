@@ -47,6 +47,7 @@ export interface RunningUnit {
         bytes: Uint8Array,
         refuseLate: RefuseLate,
         headers?: MessageHeaders,
+        mayUseInPlace?: boolean,
       ) => UnitAnswer | Promise<UnitAnswer>)
     | undefined
   /** Serializes the state. Called between messages, or by `context.save()`. */

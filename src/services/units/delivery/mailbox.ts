@@ -42,21 +42,6 @@ export class Mailbox {
   message<T>(bytes: number, refuseLate: RefuseLate, handle: () => NowOrLater<T>): NowOrLater<T> {
     if (this.#isBusy) return this.#queue(bytes, refuseLate, handle)
     this.#isBusy = true
-    return this.#handle(refuseLate, handle)
-  }
-
-  async #queue<T>(bytes: number, refuseLate: RefuseLate, handle: () => NowOrLater<T>): Promise<T> {
-    if (this.#isFull(bytes)) this.#dropLate()
-    if (this.#isFull(bytes)) throw new RequestDeclined('its mailbox is full')
-    this.#messages += 1
-    this.#bytes += bytes
-    await this.#wait(bytes, refuseLate, false)
-    const turns = this.#turns
-    if (turns?.mayContinue() === false) await new Promise<void>((resolve) => turns.continueLater(resolve))
-    return await this.#handle(refuseLate, handle)
-  }
-
-  #handle<T>(refuseLate: RefuseLate, handle: () => NowOrLater<T>): NowOrLater<T> {
     return whenDone(
       () => {
         refuseLate()
@@ -71,6 +56,28 @@ export class Mailbox {
         throw error
       },
     )
+  }
+
+  async #queue<T>(bytes: number, refuseLate: RefuseLate, handle: () => NowOrLater<T>): Promise<T> {
+    if (this.#isFull(bytes)) this.#dropLate()
+    if (this.#isFull(bytes)) throw new RequestDeclined('its mailbox is full')
+    this.#messages += 1
+    this.#bytes += bytes
+    await this.#wait(bytes, refuseLate, false)
+    const turns = this.#turns
+    if (turns?.mayContinue() === false) await new Promise<void>((resolve) => turns.continueLater(resolve))
+    try {
+      refuseLate()
+      // Awaiting keeps the responses in order, even if the next handler throws at once.
+      return await handle()
+    } finally {
+      this.#pass()
+    }
+  }
+
+  /** Keeps the next message behind the promises that the current handler has settled, even if it is synchronous. */
+  deferNext(): void {
+    if (this.#isBusy) void this.turn(() => {}, true)
   }
 
   /** Queues a task. `isNext` puts it at the front. */

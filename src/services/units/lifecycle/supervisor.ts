@@ -148,21 +148,21 @@ export class UnitSupervisor {
     lent: Uint8Array,
     refuseLate: RefuseLate = () => {},
     headers = NO_HEADERS,
+    mayUseInPlace = true,
   ): NowOrLater<Payload | undefined> {
     const incarnation = this.#running
     if (this.#reason !== undefined) this.#program.refused?.(this.name, lent)
     if (incarnation === undefined || incarnation.isStarting || !this.isRunning)
       throw new RequestDeclined(this.#trouble)
     const { unit } = incarnation
-    const mayBorrow =
-      unit.isConcurrent === true || (this.#mailbox.isIdle && inPlaceOf(unit.handle) !== undefined)
-    const bytes = mayBorrow ? lent : new Uint8Array(lent)
+    const inPlace = mayUseInPlace && this.#mailbox.isIdle ? inPlaceOf(unit.handle) : undefined
+    const bytes = unit.isConcurrent === true || inPlace !== undefined ? lent : new Uint8Array(lent)
     const answer = () => {
       // The unit may have stopped or restarted while the message was queued.
       if (incarnation !== this.#running || !this.isRunning) throw new RequestDeclined(this.#trouble)
       if (unit.handle === undefined) throw new Error(`${this.name} has no message handler`)
-      if (unit.isConcurrent === true) return unit.handle(bytes, refuseLate, headers)
-      const handler = inPlaceOf(unit.handle) ?? unit.handle
+      if (unit.isConcurrent === true) return unit.handle(bytes, refuseLate, headers, mayUseInPlace)
+      const handler = inPlace ?? unit.handle
       return withHeaders(incarnation.context, headers, () => handler.call(unit, bytes, refuseLate))
     }
     this.#drain.enter()
@@ -341,6 +341,8 @@ export class UnitSupervisor {
       // `run` may call this before `start` has returned.
       if (incarnation === undefined) await turnEnds(loop)
       refuseIfLost()
+      // The next message could modify the snapshot before it is copied.
+      this.#mailbox.deferNext()
       if (claim !== undefined && incarnation !== undefined)
         return this.#saveAs('explicit', (snapshot) => snapshot(), incarnation)
       this.saveIgnored(claim === undefined ? 'notPersisted' : 'starting')

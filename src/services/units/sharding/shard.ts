@@ -116,6 +116,7 @@ export class Entities {
     bytes: Uint8Array,
     refuseLate: RefuseLate = () => {},
     headers = NO_HEADERS,
+    mayUseInPlace = true,
   ): NowOrLater<Payload | undefined> {
     const { id, message: lent } = readEntityMessage(bytes)
     if (id === undefined) return answerQuery(lent, this.#all(), this.#count)
@@ -125,9 +126,10 @@ export class Entities {
       )
     const resident = this.#residentOf(id)
     const { mailbox, entity } = resident
-    const message = mailbox.isIdle && inPlaceOf(entity?.handle) !== undefined ? lent : new Uint8Array(lent)
+    const inPlace = mayUseInPlace && mailbox.isIdle ? inPlaceOf(entity?.handle) : undefined
+    const message = inPlace !== undefined ? lent : new Uint8Array(lent)
     return mailbox.message(message.length, refuseLate, () =>
-      this.#answer(resident, message, refuseLate, headers),
+      this.#answer(resident, message, refuseLate, headers, inPlace),
     )
   }
 
@@ -238,13 +240,14 @@ export class Entities {
     message: Uint8Array,
     refuseLate: RefuseLate,
     headers: MessageHeaders,
+    inPlace: Entity['handle'] | undefined,
   ): NowOrLater<Payload | undefined> {
     // The sender retries with the shard's next owner.
     if (this.#context.signal.aborted) throw new RequestDeclined()
     const handle = (entity: Entity) => {
       if (this.#hasStopped) throw new RequestDeclined()
       this.#touched?.add(resident)
-      const handler = inPlaceOf(entity.handle) ?? entity.handle
+      const handler = inPlace ?? entity.handle
       return withHeaders(resident.context!, headers, () => handler.call(entity, message))
     }
     const startAndHandle = async () => {
@@ -333,6 +336,8 @@ export class Entities {
     if (saveState === undefined) return this.#ignoreSave(resident, 'notRemembered')
     if (resident.context === undefined) return this.#ignoreSave(resident, 'starting')
     const isAsked = resident.entity !== undefined
+    // The next message could modify the snapshot before it is copied.
+    resident.mailbox.deferNext()
     await this.#ask(resident)
     if (this.#hasStopped) throw notHere(resident.id)
     // Even without a state, the write records that the entity runs.

@@ -120,7 +120,7 @@ export function sharded(
       running.set(context.name, entities)
       return {
         isConcurrent: true,
-        handle: (bytes, refuseLate, headers) => entities.handle(bytes, refuseLate, headers),
+        handle: entities.handle.bind(entities),
         save: () => entities.save(),
         stop: () => entities.stop().finally(() => running.delete(context.name)),
       }

@@ -2,8 +2,10 @@
 import { callable, flag, oneOf } from '../../../options/checks.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { namesOf, Reader } from '../../../options/reader.js'
+import { wrapHandler } from '../delivery/in-place.js'
 import type { HostOptions } from '../host.js'
 import type { ShardedOptions } from '../sharding/sharded.js'
+import type { UnitContext } from '../unit.js'
 import { LiveState } from './live-state.js'
 import type {
   StatefulHostOptions,
@@ -62,11 +64,11 @@ export function entitiesWithState(name: string, options: StatefulShardedOptions<
       },
     })
     return {
-      async handle(bytes) {
-        const answer = await handle(state.value, bytes, context)
+      handle: wrapHandler(handle, (inner) => async (bytes: Uint8Array) => {
+        const answer = await inner(state.value, bytes, context)
         if (autoSave) await (isDeleted ? context.save() : state.save(context, true))
         return answer
-      },
+      }),
       snapshot: () => (isDeleted ? null : state.snapshot()),
       stop: () => stop?.(state.value, context),
     }
@@ -90,8 +92,8 @@ export function unitWithState(
     run: run && (async (state, context) => run(state.value, context)),
     handle:
       handle &&
-      (async (state, bytes, context) => {
-        const answer = await handle(state.value, bytes, context)
+      wrapHandler(handle, (inner) => async (state: LiveState, bytes: Uint8Array, context: UnitContext) => {
+        const answer = await inner(state.value, bytes, context)
         // `run` keeps a reference to the state, so the object cannot be replaced.
         if (autoSave) await state.save(context, run === undefined)
         return answer
