@@ -17,10 +17,9 @@ const HELP = `usage: npm run bench -- rpc [options]
 
   --suites <list>    typed, bytes, polling (default: all)
   --only <regex>     the cases whose name matches
-  --with <checkout>  also measure the typed and byte requests of this built checkout
+  --with <checkout>  also measure this built checkout
   --rounds <n>       interleaved rounds, after one warm-up (default: 7)
   --turn-ms <ms>     duration of a case in each round (default: 300)
-  --plot <file>      write the typed comparison as SVG
   --json <file>      write all rows and targets as JSON
 
 NATS needs nats-server on the PATH; its CPU time is not counted. The polling suite needs taskset and two cores.
@@ -34,7 +33,6 @@ const flags = readFlags(
     with: string(),
     rounds: string('7'),
     'turn-ms': string('300'),
-    plot: string(),
     json: string(),
   },
   HELP,
@@ -62,7 +60,7 @@ function skeinCases(name, settings) {
 
 function pollingCases(name, settings) {
   const off = { ...skein, ...settings, needs: 'taskset' }
-  return { [name]: off, [`${name}, polling`]: { ...off, messaging: { busyPollMicros: 200 } } }
+  return { [name]: off, ...skeinCases(`${name}, polling`, { ...off, messaging: { busyPollMicros: 200 } }) }
 }
 
 const SUITES = {
@@ -191,7 +189,3 @@ const result = { machine: describeMachine(), rounds, rows, targets: targetsOf(ru
 console.table(rows)
 process.stdout.write(renderTargets(result.targets))
 if (flags.json) writeFileSync(flags.json, `${JSON.stringify(result, null, 2)}\n`)
-if (flags.plot) {
-  const { plot } = await import('./plot.mjs')
-  writeFileSync(flags.plot, plot(result, ['skein', 'node:net, JSON', ...Object.keys(RIVALS)]))
-}

@@ -16,6 +16,7 @@ export const WORKLOADS = {
   singleton: call('singleton', { via: 'singleton' }),
   entity: call('entity', { via: 'entity' }),
   asyncEntity: call('entity, async and traced', { via: 'entity', isAsync: true, trace: 'sent' }),
+  stateEntity: call('entity, reading typed state', { via: 'entity', hasState: true }),
   json4KiB: echo('JSON, 4 KiB', 64, { lines: 140 }),
   json256KiB: echo('JSON, 256 KiB', 8, { lines: 9000 }),
   bytes100: echo('100 B', 256, { bytes: 100 }),

@@ -1,5 +1,7 @@
 // The workloads on a skein cluster, over TCP.
+import { mkdtempSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { traceOf } from '../rpc/stacks.mjs'
 import { certificates } from '../transport/certificates.mjs'
@@ -19,17 +21,24 @@ async function load({ checkout, tls, trace, bytes }) {
 
 export async function serve(settings) {
   const { skein, join, topic } = await load(settings)
-  const cluster = await join({ nodeId: 'server' })
-  const { via, trace, batch, receivers = 1 } = settings
+  const { via, trace, batch, hasState, receivers = 1 } = settings
+  const cluster = await join({ nodeId: 'server', dataDir: hasState && temporaryFolder() })
   const handle = handlerOf(settings)
   const unit = () => ({ handle: skein.dispatch(skein.on(topic, handle)) })
   const readTrace = (value, { headers }) => checkTrace(headers) ?? handle(value)
   cluster.handle(topic, trace === 'read' ? readTrace : handle)
-  if (via === 'entity') cluster.sharded('carts', { factory: unit })
+  if (via === 'entity')
+    cluster.sharded('carts', hasState ? { state: { items: ['pear'] }, ...unit() } : { factory: unit })
   if (via === 'singleton') cluster.singleton('prices', unit)
   if (batch) receive(cluster)
   for (let more = 1; more < receivers; more++) receive(await join({ seeds: [cluster.self.address] }))
   return cluster.self.address
+}
+
+function temporaryFolder() {
+  const folder = mkdtempSync(`${tmpdir()}/skein-workloads-`)
+  process.on('exit', () => rmSync(folder, { recursive: true, maxRetries: 5 }))
+  return folder
 }
 
 function receive(node) {
