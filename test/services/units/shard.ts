@@ -1,4 +1,6 @@
 /** One shard with a manual clock and a store that accepts every write. */
+
+import { atOnce } from '../../../src/services/snapshots/changes/slices.js'
 import { framed } from '../../../src/services/topics/framed.js'
 import { shardQuery } from '../../../src/services/units/delivery/protocol.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
@@ -6,7 +8,6 @@ import type { Entity, EntityFactory } from '../../../src/services/units/sharding
 import { EntityStates } from '../../../src/services/units/sharding/entity-states.js'
 import { Entities } from '../../../src/services/units/sharding/shard.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
-import { atOnce } from '../../../src/time/slices.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import { entityHead } from './heads.js'
 

@@ -7,6 +7,7 @@ import { decodeState } from '../../../services/authority/codec.js'
 import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
 import { chainsOf, metaOf } from '../../../services/snapshots/changes/chains.js'
 import { CHANGES_PART } from '../../../services/snapshots/changes/change-log.js'
+import { atOnce } from '../../../services/snapshots/changes/slices.js'
 import { applyChanges } from '../../../services/snapshots/format/change.js'
 import { RecordReader } from '../../../services/snapshots/format/change-record.js'
 import type {
@@ -24,7 +25,6 @@ import {
 } from '../../../services/snapshots/model/order.js'
 import { UnitQueue } from '../../../services/snapshots/unit-queue.js'
 import type { Register, Storage, StoragePart } from '../../../services/storage/storage.js'
-import { atOnce } from '../../../time/slices.js'
 
 interface Stored {
   readonly mark: SnapshotMeta

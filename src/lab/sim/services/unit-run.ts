@@ -2,10 +2,10 @@
  * One run of a simulated unit, from its start to its stop. It counts steps, saves them, and sometimes fails.
  */
 import { isSkeinError } from '../../../errors.js'
+import { atOnce } from '../../../services/snapshots/changes/slices.js'
 import { readTable } from '../../../services/snapshots/format/entity-table.js'
 import { EntityStates } from '../../../services/units/sharding/entity-states.js'
 import type { RunningUnit, SaveState, UnitContext } from '../../../services/units/unit.js'
-import { atOnce } from '../../../time/slices.js'
 import type { SimNode } from '../sim-node.js'
 import { isAwake } from '../truth.js'
 import type { SimProcess } from './process.js'

@@ -4,7 +4,6 @@
  */
 import { SkeinError } from '../../../errors.js'
 import type { ShellClock } from '../../../time/clock.js'
-import { atOnce, inSlices } from '../../../time/slices.js'
 import { type OnFault, reasonOf } from '../../storage/faults.js'
 import type { Storage } from '../../storage/storage.js'
 import { applyChanges, isReplacement } from '../format/change.js'
@@ -24,6 +23,7 @@ import {
   retainedLinks,
 } from './chains.js'
 import { ChangeLog } from './change-log.js'
+import { atOnce, inSlices } from './slices.js'
 
 export interface LoggedParts {
   /** Holds the claims and the full snapshots. */

@@ -1,7 +1,7 @@
 /** Combines the records of one event loop turn into bounded groups, each for one write or one message. */
 import type { EventLoop } from '../../../time/clock.js'
-import { turnEnds } from '../../../time/slices.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
+import { turnEnds } from './slices.js'
 
 interface Group<Result> {
   readonly records: Uint8Array[]

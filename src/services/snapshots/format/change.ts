@@ -2,7 +2,7 @@
  * A change is a list of operations: one byte for the kind, and an entry as in `entity-table.ts`. Each operation
  * overwrites. So consecutive changes can be concatenated, and the result also applies to any version in between.
  */
-import type { Sliced } from '../../../time/slices.js'
+import type { Sliced } from '../changes/slices.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import {
   bufferOf,

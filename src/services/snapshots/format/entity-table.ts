@@ -3,7 +3,7 @@
  * state. Passivated entities come last, and the first of them is written twice as a marker. Release 0.1.0 reads
  * them all as running.
  */
-import { type Sliced, visitAll } from '../../../time/slices.js'
+import { type Sliced, visitAll } from '../changes/slices.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 
 /** The state length of an entity without state. */

@@ -6,9 +6,9 @@
 
 import { SkeinError } from '../../../errors.js'
 import { systemClock } from '../../../time/clock.js'
-import { inSlices } from '../../../time/slices.js'
 import { storageError } from '../../storage/faults.js'
 import { evictOldest } from '../cache-limit.js'
+import { inSlices } from '../changes/slices.js'
 import { applyChanges } from '../format/change.js'
 import { folderOf, snapshotFile } from '../format/file-names.js'
 import { readSnapshot, snapshotHeader } from '../format/snapshot-file.js'

@@ -7,8 +7,8 @@
  */
 import { inCleanContext } from '../../../platform/async-context.js'
 import type { EventLoop } from '../../../time/clock.js'
-import { turnEnds } from '../../../time/slices.js'
 import { type Checkpoint, type UnitClaim, wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
+import { turnEnds } from '../../snapshots/changes/slices.js'
 
 /** A state that is read when its write begins. */
 export interface UnitState {

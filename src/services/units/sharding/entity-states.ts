@@ -3,8 +3,8 @@
  * (`resting`) ones start with their next message.
  */
 import { type ShellClock, systemClock } from '../../../time/clock.js'
-import { inSlices, type Sliced, visitAll } from '../../../time/slices.js'
 import type { Checkpoint } from '../../snapshots/changes/checkpoint.js'
+import { inSlices, type Sliced, visitAll } from '../../snapshots/changes/slices.js'
 import { changeOf } from '../../snapshots/format/change.js'
 import { type Entry, entryBytes, readTable, writeTable } from '../../snapshots/format/entity-table.js'
 import { SNAPSHOT_LIMITS } from '../../snapshots/limits.js'

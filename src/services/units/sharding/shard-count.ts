@@ -6,8 +6,8 @@
  * store. For data of releases before 0.3.0 it is inferred from the shards in which entities are stored.
  */
 import { InvalidOptionError } from '../../../options/invalid-option.js'
-import { atOnce } from '../../../time/slices.js'
 import type { Directory } from '../../directory/directory.js'
+import { atOnce } from '../../snapshots/changes/slices.js'
 import { readTable } from '../../snapshots/format/entity-table.js'
 import type { SnapshotOwner, SnapshotStore } from '../../snapshots/snapshot-store.js'
 import { SHARD_SIGN, shardOf } from '../allocation/offer.js'

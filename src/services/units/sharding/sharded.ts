@@ -3,7 +3,7 @@
 import { callable, flag, integer } from '../../../options/checks.js'
 import { namesOf, Reader } from '../../../options/reader.js'
 import { TIMER_DELAY_MAX_MS } from '../../../time/clock.js'
-import { inSlices } from '../../../time/slices.js'
+import { inSlices } from '../../snapshots/changes/slices.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import type { Unit } from '../delivery/unit-proxy.js'
 import { UNIT_LIMITS } from '../limits.js'

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { atOnce } from '../../../../src/services/snapshots/changes/slices.js'
 import { applyChanges, replacementBy } from '../../../../src/services/snapshots/format/change.js'
 import {
   decodeBatch,
@@ -7,7 +8,6 @@ import {
   RecordReader,
 } from '../../../../src/services/snapshots/format/change-record.js'
 import { EntityStates } from '../../../../src/services/units/sharding/entity-states.js'
-import { atOnce } from '../../../../src/time/slices.js'
 import { markOf } from '../backends.js'
 import { contentsOf, Workload } from './workload.js'
 

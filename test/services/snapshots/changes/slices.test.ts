@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { inSlices, visitAll } from '../../../../src/services/snapshots/changes/slices.js'
 import { systemClock } from '../../../../src/time/clock.js'
-import { inSlices, visitAll } from '../../../../src/time/slices.js'
 
 test('computations share one budget per turn, and background ones finish last without starving', async () => {
   let nowMs = 0

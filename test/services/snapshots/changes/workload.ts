@@ -1,9 +1,9 @@
 /** Random changes to a shard, with a plain model of the state that they must produce. */
 import type { UnitClaim } from '../../../../src/services/snapshots/changes/checkpoint.js'
+import { atOnce } from '../../../../src/services/snapshots/changes/slices.js'
 import { readTable } from '../../../../src/services/snapshots/format/entity-table.js'
 import { EntityStates } from '../../../../src/services/units/sharding/entity-states.js'
 import { createRandom } from '../../../../src/time/random.js'
-import { atOnce } from '../../../../src/time/slices.js'
 
 export type Contents = Readonly<Record<string, string>>
 

@@ -1,5 +1,5 @@
 /** Spreads long computations over turns of the event loop. */
-import type { EventLoop, ShellClock } from './clock.js'
+import type { EventLoop, ShellClock } from '../../../time/clock.js'
 
 /** In each turn, slices get half the time that other work has taken, within these bounds. */
 const SHARE_MIN_MS = 2
