@@ -1,4 +1,6 @@
 /** Spreads long computations over turns of the event loop. */
+
+import { inCleanContext } from '../../../platform/async-context.js'
 import type { EventLoop, ShellClock } from '../../../time/clock.js'
 
 /** In each turn, slices get half the time that other work has taken, within these bounds. */
@@ -55,7 +57,7 @@ class Scheduler {
 
   add(priority: Priority, step: Step): void {
     this.#queues[priority].push(step)
-    if (!this.#isRunning) void this.#run()
+    if (!this.#isRunning) void inCleanContext(() => this.#run())
   }
 
   async #run(): Promise<void> {

@@ -96,6 +96,8 @@ export class Entities {
   /** Restarts the entities that were running. One that fails is retried with its next message. */
   async ready(): Promise<void> {
     const made = await this.#beginAll(this.#states.running, (id) => {
+      // The next owner may be starting it already. It stays recorded as running.
+      if (this.#context.signal.aborted) return undefined
       const resident = this.#residentOf(id)
       return resident.mailbox
         .turn(() => this.#entityOf(resident))

@@ -2,7 +2,19 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { type Cluster, keepMajority, type Sharded } from '../../../../src/index.js'
 import { LoggedBackend } from '../../../../src/services/snapshots/changes/logged-backend.js'
 import { testCluster } from '../../../../src/subpaths/testing.js'
-import { contentsOf } from './workload.js'
+import { counterOnly, shard } from '../../units/shard.js'
+import { contentsOf, Workload } from './workload.js'
+
+test('a shard that must stop starts no further entity, and keeps their states', async () => {
+  const [work, factory] = [new Workload(1, 1000), vi.fn(counterOnly)]
+  const { entities, control, keep } = shard(factory, await work.states.checkpoint().bytes())
+  const ready = entities.ready()
+  control.abort()
+  factory.mockClear()
+  await ready
+  expect(factory).not.toHaveBeenCalled()
+  expect(contentsOf(await keep())['é999']).toBe(work.contents['é999'])
+})
 
 test('typed entities save only their changes, past a full disk and a crash', async () => {
   const proxies = new Map<Cluster, Sharded>()

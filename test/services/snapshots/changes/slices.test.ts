@@ -1,6 +1,14 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, test } from 'vitest'
 import { inSlices, visitAll } from '../../../../src/services/snapshots/changes/slices.js'
 import { systemClock } from '../../../../src/time/clock.js'
+
+test('later slices do not see the async context of a caller', async () => {
+  const [storage, seen] = [new AsyncLocalStorage<string>(), [] as unknown[]]
+  const work = visitAll('ab', 1, () => seen.push(storage.getStore()))
+  await storage.run('request', () => inSlices(work, systemClock))
+  expect(seen).toEqual(['request', undefined])
+})
 
 test('computations share one budget per turn, and background ones finish last without starving', async () => {
   let nowMs = 0
