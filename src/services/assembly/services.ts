@@ -13,10 +13,10 @@ import { Locks } from '../locks/locks.js'
 import type { LockRuntime } from '../locks/table-server.js'
 import { localInventory } from '../ownership/inventory.js'
 import { OwnershipService } from '../ownership/ownership-service.js'
+import { closingCompaction } from '../snapshots/changes/closing-compaction.js'
 import { LoggedBackend } from '../snapshots/changes/logged-backend.js'
 import { MemberSupport } from '../snapshots/changes/member-support.js'
 import { watchedBackend } from '../snapshots/disk/watched-backend.js'
-import { SNAPSHOT_LIMITS } from '../snapshots/limits.js'
 import type { LocalBackend } from '../snapshots/model/backend.js'
 import {
   type ReplicatedStore,
@@ -81,7 +81,7 @@ export class Services {
   readonly #replicated: ReplicatedStore | undefined
   readonly #monitor: StoreMonitor | undefined
   #snapshotDisk: LoggedBackend | undefined
-  #isLoaded = false
+  #compact: (() => Promise<void>) | undefined
 
   constructor(runtime: ServiceRuntime, given: ServiceResources) {
     const watchdog =
@@ -144,8 +144,10 @@ export class Services {
 
   /** Reads what the services have stored. Rejects with `ERR_SKEIN_STORAGE`. */
   async load(): Promise<void> {
-    await this.#snapshotDisk?.load()
-    this.#isLoaded = true
+    const [disk, storage] = [this.#snapshotDisk, this.#storage]
+    await disk?.load()
+    if (disk && storage?.barEarlierReleases)
+      this.#compact = closingCompaction(this.#runtime, disk, storage.dataDir)
     await this.directory.load()
     await this.authority.load()
     await this.units.load()
@@ -162,20 +164,8 @@ export class Services {
     await this.units.close()
     await this.authority.close()
     await this.directory.close()
-    await this.#compact()
+    await this.#compact?.()
     await this.#replicated?.close()
-  }
-
-  /** Leaves the `dataDir` in a form that earlier releases can open (P5). No data depends on its success. */
-  async #compact(): Promise<void> {
-    const [disk, storage] = [this.#snapshotDisk, this.#storage]
-    if (!this.#isLoaded || disk === undefined || storage?.barEarlierReleases === undefined) return
-    const text = `${storage.dataDir} was not fully compacted. Nothing is lost, but run "skein compact" on it before you start a release before 0.4.0`
-    try {
-      if (!(await disk.compactAll(SNAPSHOT_LIMITS.closingMs))) this.#runtime.logger.warn({}, text)
-    } catch (err) {
-      this.#runtime.logger.warn({ err }, text)
-    }
   }
 
   /** Waits for a closing step that uses the `dataDir`, unless its disk hangs. */

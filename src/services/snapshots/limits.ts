@@ -34,6 +34,8 @@ export const SNAPSHOT_LIMITS = {
   /** A closing node compacts this many units at a time, and starts no compaction after this time. */
   closingUnits: 4,
   closingMs: 10_000,
+  /** That time for a node that closes without leaving. */
+  abruptClosingMs: 250,
   /** How much of a shard is encoded or decoded without a pause. */
   sliceEntries: 2048,
   sliceBytes: 2 * 1024 * 1024,
