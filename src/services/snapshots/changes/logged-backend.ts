@@ -162,9 +162,9 @@ export class LoggedBackend implements LocalBackend {
     }
     const results = await Promise.allSettled(Array.from({ length: SNAPSHOT_LIMITS.closingUnits }, work))
     for (const result of results) if (result.status === 'rejected') throw result.reason
+    if (this.#links.size > 0) return false
     await this.#background
     await this.#deleteGarbage()
-    if (this.#links.size > 0) return false
     await this.#log.release()
     return true
   }
@@ -315,13 +315,19 @@ export class LoggedBackend implements LocalBackend {
   }
 
   async #deleteGarbage(): Promise<void> {
-    for (const [unit, links] of [...this.#garbage]) {
-      // Safety: the file that replaces these records must survive a power loss.
-      await this.#files.syncFiles?.(unit)
-      await this.#log.delete(links)
-      const added = this.#garbage.get(unit)?.slice(0, -links.length) ?? []
-      if (added.length > 0) this.#garbage.set(unit, added)
-      else this.#garbage.delete(unit)
+    const failures: unknown[] = []
+    for (const unit of [...this.#garbage.keys()]) {
+      const links = this.#garbage.get(unit) ?? []
+      this.#garbage.delete(unit)
+      try {
+        // Safety: the file that replaces these records must survive a power loss.
+        await this.#files.syncFiles?.(unit)
+        await this.#log.delete(links)
+      } catch (error) {
+        this.#garbage.set(unit, links.concat(this.#garbage.get(unit) ?? []))
+        failures.push(error)
+      }
     }
+    if (failures.length > 0) throw failures[0]
   }
 }

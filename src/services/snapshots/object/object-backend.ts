@@ -111,7 +111,8 @@ export class ObjectBackend implements SnapshotBackend {
       return { claim, snapshots: record.snapshots }
     })
     // Safety: until it is fenced, the previous owner may still commit that object.
-    if (standing === undefined && abandoned !== undefined) this.#unused.touch(unit, [abandoned])
+    if (standing === undefined && abandoned !== undefined)
+      await this.#unused.clear(unit, [abandoned], (key) => this.#store.delete(key))
     return standing ?? claim
   }
 
