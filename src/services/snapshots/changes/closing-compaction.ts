@@ -18,7 +18,8 @@ export function closingCompaction(
   })
   return async () => {
     const { closingMs, abruptClosingMs } = SNAPSHOT_LIMITS
-    const limitMs = deadlineMs === undefined ? abruptClosingMs : Math.min(closingMs, deadlineMs - clock.nowMs())
+    const limitMs =
+      deadlineMs === undefined ? abruptClosingMs : Math.min(closingMs, deadlineMs - clock.nowMs())
     const text = `${dataDir} was not fully compacted. Nothing is lost, but run "skein compact" on it before you start a release before 0.4.0`
     try {
       if (!(await disk.compactAll(limitMs))) logger.warn({}, text)
