@@ -11,7 +11,7 @@ import {
   DATA_HEADER_BYTES,
   DATA_OVERHEAD_BYTES,
   KIND_AT,
-  type Lane,
+  Lane,
   SEQUENCE_AT,
   TOPIC_AT,
 } from '../../wire/data-frame.js'
@@ -243,8 +243,9 @@ export class Outbox {
 
   /** Writes pending data. Returns false if the socket buffer or the send window is full. */
   flush(socket: LaneSocket, streamAllowed: boolean): boolean {
-    while (streamAllowed && socket.writev !== undefined && this.hasSeveralParts)
-      if (!this.gather(socket)) return false
+    // The ordinary lane does not gather, so that its receiver works on one segment while the next is written.
+    const gathers = this.lane === Lane.large && streamAllowed && socket.writev !== undefined
+    while (gathers && this.hasSeveralParts) if (!this.gather(socket)) return false
     if (this.controlFrame !== undefined && !this.flushControlFrame(socket)) return false
     if (!streamAllowed) return true
     while (this.sent < this.end) {
