@@ -212,7 +212,8 @@ void ControlPlane::Close(uint64_t now_us) {
 
 std::vector<PeerStatus> ControlPlane::Peers(uint64_t now_us) const {
   std::vector<PeerStatus> peers;
-  for (const auto& [uid, pair] : pairs_) {
+  for (const auto& [uid, owned] : pairs_) {
+    const Pair& pair = *owned;
     if (pair.link == 0 && !pair.watched) continue;
     PeerStatus status{.uid = uid, .address = pair.peer.address, .link = pair.link, .watched = pair.watched};
     // Prefer the watched address to the advertised one.
@@ -236,8 +237,8 @@ std::vector<PeerStatus> ControlPlane::Peers(uint64_t now_us) const {
 }
 
 Connection* ControlPlane::FindConnection(ConnectionId id) {
-  const auto entry = connections_.find(id);
-  return entry == connections_.end() ? nullptr : entry->second.get();
+  const auto* entry = connections_.Find(id);
+  return entry == nullptr ? nullptr : entry->get();
 }
 
 Connection* ControlPlane::LinkOf(const Pair& pair) {
@@ -245,28 +246,29 @@ Connection* ControlPlane::LinkOf(const Pair& pair) {
 }
 
 Pair* ControlPlane::FindPair(Uid uid) {
-  const auto entry = pairs_.find(uid);
-  return entry == pairs_.end() ? nullptr : &entry->second;
+  const auto* entry = pairs_.Find(uid);
+  return entry == nullptr ? nullptr : entry->get();
 }
 
 Pair& ControlPlane::EnsurePair(Uid uid) {
   // Eviction only restarts the dial numbers. A `superseded` refusal then supplies the right one.
-  if (pairs_.size() >= limits::kPairsMax && !pairs_.contains(uid)) ForgetIdlePairs();
-  Pair& pair = pairs_[uid];
-  pair.uid = uid;
-  pair.last_use = ++use_counter_;
-  return pair;
+  if (pairs_.size() >= limits::kPairsMax && FindPair(uid) == nullptr) ForgetIdlePairs();
+  std::unique_ptr<Pair>& pair = pairs_[uid];
+  if (pair == nullptr) pair = std::make_unique<Pair>();
+  pair->uid = uid;
+  pair->last_use = ++use_counter_;
+  return *pair;
 }
 
 void ControlPlane::ForgetIdlePairs() {
   std::vector<std::pair<uint64_t, Uid>> idle;
   for (const auto& [uid, pair] : pairs_) {
-    if (pair.link == 0 && !pair.watched) idle.emplace_back(pair.last_use, uid);
+    if (pair->link == 0 && !pair->watched) idle.emplace_back(pair->last_use, uid);
   }
   // Evict the older half, to amortise the scan.
   std::ranges::sort(idle);
   idle.resize((idle.size() + 1) / 2);
-  for (const auto& [last_use, uid] : idle) pairs_.erase(uid);
+  for (const auto& [last_use, uid] : idle) pairs_.Take(uid);
 }
 
 Target* ControlPlane::FindTarget(uint64_t id) {

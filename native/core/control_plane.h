@@ -16,6 +16,7 @@
 #include "deadline_table.h"
 #include "dial_timeouts.h"
 #include "effects.h"
+#include "flat_map.h"
 #include "local_health.h"
 #include "pause_meter.h"
 #include "peer_state.h"
@@ -306,8 +307,8 @@ class ControlPlane {
   DeadlineTable<DeadlineKey> deadlines_;
   DialTimeouts timeouts_{options_.dial.connect_timeout_ms};
 
-  std::map<ConnectionId, std::unique_ptr<Connection>> connections_;
-  std::map<Uid, Pair> pairs_;
+  FlatMap<ConnectionId, std::unique_ptr<Connection>> connections_;
+  FlatMap<Uid, std::unique_ptr<Pair>> pairs_;
   std::map<uint64_t, std::unique_ptr<Target>> targets_;
   std::map<Endpoint, uint64_t> target_ids_;
   // Which linked incarnation advertises an address.

@@ -27,7 +27,7 @@ void ControlPlane::OnLocalPause(const LocalPause& local_pause, uint64_t now_us) 
   if (local_pause.gap_us == 0) return;
   counters_->Add(Counter::kSelfPauses);
   // Make the next heartbeats report stalls again, because the pause may really be a clock jump.
-  for (auto& [uid, pair] : pairs_) pair.stalled_since_ms = INT64_MAX;
+  for (auto& [uid, pair] : pairs_) pair->stalled_since_ms = INT64_MAX;
   Event event{.type = EventType::kPaused};
   event.ms = static_cast<double>(local_pause.gap_us) / 1000;
   Emit(event);
@@ -41,7 +41,8 @@ void ControlPlane::SetHeartbeat(const HeartbeatOptions& heartbeat, uint64_t now_
   FreeRetired();
   if (closing_) return;
   options_.heartbeat = heartbeat;
-  for (auto& [uid, pair] : pairs_) {
+  for (const auto& [uid, owned] : pairs_) {
+    Pair& pair = *owned;
     if (!pair.watched) continue;
     if (pair.detector.has_value()) pair.detector->Reconfigure(DetectorOptions());
     if (pair.link != 0) AskForBeats(pair);
@@ -263,7 +264,8 @@ bool ControlPlane::MostAreLate(uint64_t now_us) const {
   const double now_ms = DetectorMs(now_us);
   uint32_t trusted = 0;
   uint32_t late = 0;
-  for (const auto& [uid, pair] : pairs_) {
+  for (const auto& [uid, owned] : pairs_) {
+    const Pair& pair = *owned;
     if (!pair.watched || pair.Suspected() || !pair.detector.has_value()) continue;
     ++trusted;
     if (pair.detector->SilentMs(now_ms) * 2 > pair.detector->SuspectAfterMs()) ++late;

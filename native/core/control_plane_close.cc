@@ -25,8 +25,7 @@ void ControlPlane::DestroyConnection(Connection& connection) {
   deadlines_.Clear({DeadlineKind::kBeat, id});
   if (connection.counts_as_pending) --pending_accepts_;
   effects_->Destroy(id);
-  auto node = connections_.extract(id);
-  if (!node.empty()) destroyed_.push_back(std::move(node.mapped()));
+  destroyed_.push_back(connections_.Take(id));
 }
 
 void ControlPlane::SendGoodbye(Connection& connection, GoodbyeReason reason) {

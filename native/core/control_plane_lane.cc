@@ -86,7 +86,7 @@ void ControlPlane::HandOver(Connection& connection, uint64_t now_us) {
   const LaneHandOver lane{std::move(connection.peer), connection.lane, connection.rank.dial,
                           connection.rank.dialler};
   const Bytes unread = connection.reader.TakeRest();
-  destroyed_.push_back(std::move(connections_.extract(id).mapped()));
+  destroyed_.push_back(connections_.Take(id));
   effects_->HandOver(id, lane, unread);
 }
 

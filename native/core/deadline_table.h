@@ -1,11 +1,14 @@
 // An ordered set of keyed deadlines, so that one timer can serve all peers.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
-#include <map>
+#include <functional>
 #include <optional>
-#include <set>
 #include <utility>
+#include <vector>
+
+#include "flat_map.h"
 
 namespace skein::core {
 
@@ -13,44 +16,33 @@ inline constexpr uint64_t kNever = UINT64_MAX;
 
 // Equal deadlines fire in key order, for determinism.
 //
-// Postponing is lazy, because every heartbeat postpones a deadline. The entry keeps its position, and is
-// reinserted only when it reaches the front.
+// Postponing and clearing are lazy, because every heartbeat postpones a deadline. The heap entry keeps its
+// position, and is reinserted or dropped only when it reaches the front.
 template <typename Key>
 class DeadlineTable {
  public:
   void Set(const Key& key, uint64_t at_us) {
-    const auto [entry, added] = by_key_.try_emplace(key, Deadline{at_us, at_us});
-    if (added) {
-      ordered_.insert({at_us, key});
-      return;
-    }
-    entry->second.at_us = at_us;
-    if (at_us < entry->second.ordered_us) Move(entry);
+    Deadline& deadline = by_key_[key];
+    deadline.at_us = at_us;
+    if (at_us < deadline.queued_us) Queue(key, deadline);
   }
 
-  void Clear(const Key& key) {
-    const auto entry = by_key_.find(key);
-    if (entry == by_key_.end()) return;
-    ordered_.erase({entry->second.ordered_us, key});
-    by_key_.erase(entry);
-  }
-
-  void ClearAll() {
-    ordered_.clear();
-    by_key_.clear();
-  }
+  void Clear(const Key& key) { by_key_.Take(key); }
 
   // When `key` is due, kNever if it is not set.
   uint64_t At(const Key& key) const {
-    const auto entry = by_key_.find(key);
-    return entry == by_key_.end() ? kNever : entry->second.at_us;
+    const Deadline* deadline = by_key_.Find(key);
+    return deadline == nullptr ? kNever : deadline->at_us;
   }
 
   uint64_t Next() {
-    while (!ordered_.empty()) {
-      const auto entry = by_key_.find(ordered_.begin()->second);
-      if (entry->second.at_us == entry->second.ordered_us) return entry->second.at_us;
-      Move(entry);
+    while (!heap_.empty()) {
+      const auto [queued_us, key] = heap_.front();
+      Deadline* deadline = by_key_.Find(key);
+      const bool current = deadline != nullptr && deadline->queued_us == queued_us;
+      if (current && deadline->at_us == queued_us) return queued_us;
+      PopFront();
+      if (current) Queue(key, *deadline);
     }
     return kNever;
   }
@@ -58,28 +50,39 @@ class DeadlineTable {
   // Removes and returns the earliest key that is due.
   std::optional<Key> PopDue(uint64_t now_us) {
     if (const uint64_t next_us = Next(); next_us == kNever || next_us > now_us) return std::nullopt;
-    Key key = ordered_.begin()->second;
-    ordered_.erase(ordered_.begin());
-    by_key_.erase(key);
+    const Key key = heap_.front().second;
+    PopFront();
+    Clear(key);
     return key;
   }
 
  private:
   struct Deadline {
-    uint64_t at_us;
-    uint64_t ordered_us;  // its position in `ordered_`; never later than `at_us`
+    uint64_t at_us = kNever;
+    uint64_t queued_us = kNever;  // the time of its entry in `heap_`; never later than `at_us`
   };
-  using Entry = typename std::map<Key, Deadline>::iterator;
 
-  // Reinserts the entry at its real time, reusing the set's node to avoid an allocation.
-  void Move(Entry entry) {
-    auto node = ordered_.extract({entry->second.ordered_us, entry->first});
-    node.value().first = entry->second.ordered_us = entry->second.at_us;
-    ordered_.insert(std::move(node));
+  void Queue(const Key& key, Deadline& deadline) {
+    deadline.queued_us = deadline.at_us;
+    if (heap_.size() > 2 * by_key_.size()) return Rebuild();
+    heap_.emplace_back(deadline.queued_us, key);
+    std::ranges::push_heap(heap_, std::greater());
   }
 
-  std::map<Key, Deadline> by_key_;
-  std::set<std::pair<uint64_t, Key>> ordered_;
+  void PopFront() {
+    std::ranges::pop_heap(heap_, std::greater());
+    heap_.pop_back();
+  }
+
+  // Drops the outdated entries, which bounds the heap.
+  void Rebuild() {
+    heap_.clear();
+    for (const auto& [key, deadline] : by_key_) heap_.emplace_back(deadline.queued_us, key);
+    std::ranges::make_heap(heap_, std::greater());
+  }
+
+  FlatMap<Key, Deadline> by_key_;
+  std::vector<std::pair<uint64_t, Key>> heap_;
 };
 
 }  // namespace skein::core

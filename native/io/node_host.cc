@@ -311,8 +311,8 @@ std::unique_ptr<Socket> NodeHost::NewSocket(core::ConnectionId id, std::optional
 }
 
 Socket* NodeHost::FindSocket(core::ConnectionId id) const {
-  const auto entry = sockets_.find(id);
-  return entry == sockets_.end() ? nullptr : entry->second.get();
+  const auto* entry = sockets_.Find(id);
+  return entry == nullptr ? nullptr : entry->get();
 }
 
 // ------------------------------------------------------------------ effects
@@ -359,7 +359,7 @@ void NodeHost::Reset(core::ConnectionId id) {
   if (Socket* socket = FindSocket(id)) socket->ResetOnClose();
 }
 
-void NodeHost::Destroy(core::ConnectionId id) { sockets_.erase(id); }
+void NodeHost::Destroy(core::ConnectionId id) { sockets_.Take(id); }
 
 void NodeHost::HandOver(core::ConnectionId id, const core::LaneHandOver& lane, core::Bytes unread) {
   HandedOver handed;
@@ -369,7 +369,7 @@ void NodeHost::HandOver(core::ConnectionId id, const core::LaneHandOver& lane, c
   }
   handed.unread.Assign(unread);
   // This loop's handle goes first, so that the socket is in one poll set at a time.
-  sockets_.erase(id);
+  sockets_.Take(id);
   core::Event event{.type = core::EventType::kLaneOpened, .attempts = lane.dial};
   event.lane = lane.lane;
   if (handed.socket.IsOpen() && KeepHandOver(id, std::move(handed))) {

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <atomic>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -190,7 +189,7 @@ class NodeHost final : public core::Effects,
   std::shared_ptr<HandshakePool> pool_;  // TLS only; must outlive the sockets
   std::unique_ptr<Resolver> resolver_;   // created by the first dial; must outlive the sockets
   std::unique_ptr<core::ControlPlane> plane_;
-  std::map<core::ConnectionId, std::unique_ptr<Socket>> sockets_;
+  core::FlatMap<core::ConnectionId, std::unique_ptr<Socket>> sockets_;
   std::vector<core::ConnectionId> dirty_;
   std::vector<std::pair<core::ConnectionId, core::GatedReason>> failed_connects_;
   std::vector<Command> early_;  // deferred until the control plane exists

@@ -175,6 +175,7 @@ uint64_t Socket::Write(core::Bytes head, core::Bytes body) {
   if (tls_ != nullptr) {
     tls_->Queue(head, body);
   } else {
+    if (pending_.empty()) pending_.reserve(head.size() + body.size());
     pending_.insert(pending_.end(), head.begin(), head.end());
     pending_.insert(pending_.end(), body.begin(), body.end());
   }

@@ -1,6 +1,8 @@
 // The detector, backoff, deadlines and pause measurement.
 #include <algorithm>
 #include <cmath>
+#include <map>
+#include <random>
 
 #include "../core/backoff.h"
 #include "../core/deadline_table.h"
@@ -99,6 +101,28 @@ TEST("deadline table: a postponed deadline fires at its latest time, in order") 
   table.Set(4, 200);
   table.Clear(4);
   CHECK(table.PopDue(100) == 1 && table.PopDue(100) == 3 && table.Next() == kNever);
+}
+
+TEST("deadline table: agrees with a plain map under random changes") {
+  DeadlineTable<uint64_t> table;
+  std::map<uint64_t, uint64_t> plain;
+  std::mt19937_64 random(1);
+  for (int step = 0; step < 50'000; ++step) {
+    const uint64_t key = random() % 12, at = random() % 40, choice = random() % 16;
+    if (choice < 10) {
+      table.Set(key, plain[key] = at);
+    } else if (choice < 15) {
+      table.Clear(key);
+      plain.erase(key);
+    } else {
+      const auto first = std::ranges::min_element(plain, {}, [](const auto& entry) { return entry.second; });
+      const uint64_t next = first == plain.end() ? kNever : first->second;
+      CHECK(table.Next() == next);
+      CHECK(table.PopDue(at) == (next <= at ? std::optional(first->first) : std::nullopt));
+      if (next <= at) plain.erase(first);
+    }
+    CHECK(table.At(key) == (plain.contains(key) ? plain[key] : kNever));
+  }
 }
 
 TEST("phi: a burst after packet loss is sampled by its send times") {
