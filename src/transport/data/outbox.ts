@@ -21,6 +21,8 @@ import type { Segment, SegmentPool } from './segments.js'
 import { eachFrame, frameEnd, type UnackedFrame } from './unacked-frames.js'
 
 const SIZES_LAST = DATA_LIMITS.segmentBytes.length - 1
+/** A lane with a smaller backlog returns to the smallest segments. A node may have a thousand such lanes. */
+const TRICKLE_BYTES = DATA_LIMITS.segmentBytes[0]
 /** Below this a loop is quicker than `TypedArray.set`. */
 const LOOP_BYTES_MAX = 16
 
@@ -419,6 +421,7 @@ export class Outbox {
   }
 
   private grow(size: number): Segment {
+    if (this.current !== undefined && this.unackedBytes < TRICKLE_BYTES) this.nextSize = 0
     const segment = this.pool.take(this.nextSize, size)
     this.nextSize = Math.min(SIZES_LAST, segment.size + 1)
     this.add(segment)
@@ -434,6 +437,7 @@ export class Outbox {
 
   /** Frees all segments, so that an idle lane holds no memory. The next segment is one size smaller. */
   private release(isWritten: boolean): void {
+    if (this.segments.length === 1 && this.segments[0]!.end < TRICKLE_BYTES) this.nextSize = 0
     if (isWritten) for (const segment of this.segments) this.pool.give(segment)
     this.segments = []
     this.current = undefined

@@ -342,6 +342,20 @@ describe('memory of outboxes', () => {
     expect(pool.take(0, 1).bytes).toBe(small)
   })
 
+  it.each([0, 1])('shrinks again after a large frame, with %i frames always unacknowledged', (behind) => {
+    const outbox = makeOutbox(new SegmentPool())
+    append(outbox, 0, 20_000)
+    const ends = [outbox.endPosition]
+    for (let index = 1; index < 1000; index += 1) {
+      append(outbox, index, 100)
+      ends.push(outbox.endPosition)
+      outbox.flush(new Taker(), true)
+      outbox.acknowledge(ends[index - behind]!, outbox.frames - behind, true)
+    }
+    append(outbox, 1000, 100)
+    expect(outbox.segmentBytes().length).toBe(DATA_LIMITS.segmentBytes[0])
+  })
+
   it('is reused only after its frames are acknowledged', () => {
     const pool = new SegmentPool()
     const one = makeOutbox(pool)
