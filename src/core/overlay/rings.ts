@@ -16,6 +16,7 @@ export class RingTopology {
   /** The observers of each subject, concatenated. Those of member `i` begin at `starts[i]`. */
   private readonly observers: Int32Array
   private readonly starts: Int32Array
+  private readonly observerLists: Int32Array[]
   private cachedDistances: { readonly root: number; readonly distances: Int32Array } | undefined
 
   constructor(uidIndex: UidIndex, ringCount: number) {
@@ -26,6 +27,7 @@ export class RingTopology {
     this.subjects = isMesh ? fullMesh(uids.length) : successors(uids, ringCount)
     this.starts = new Int32Array(uids.length + 1)
     this.observers = new Int32Array(this.subjects.length)
+    this.observerLists = new Array(uids.length)
     this.invert()
   }
 
@@ -49,7 +51,8 @@ export class RingTopology {
 
   /** Returns the subject's observers, in uid order. */
   observersOf(subject: number): Int32Array {
-    return this.observers.subarray(this.starts[subject], this.starts[subject + 1])
+    this.observerLists[subject] ??= this.observers.subarray(this.starts[subject], this.starts[subject + 1])
+    return this.observerLists[subject]
   }
 
   /** Returns for each member the number of steps from observer to subject that lead to `root`. */

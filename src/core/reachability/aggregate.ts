@@ -19,7 +19,8 @@ import type { AggregationPolicy } from '../model/settings.js'
 import type { Overlay } from '../overlay/overlay.js'
 import type { ZoneObservers } from '../overlay/zone-observers.js'
 import type { ReadonlyState } from '../state/readonly-state.js'
-import { type IsNewObserver, type Suspicion, SuspicionIndex } from './suspicion-index.js'
+import { type IsNewObserver, SuspicionIndex, statusOf } from './suspicion-index.js'
+import { isStall, observerOf, SuspicionTable } from './suspicion-table.js'
 
 const NO_UIDS: ReadonlySet<Uid> = new Set()
 const NO_SLOTS: ReadonlySet<number> = new Set()
@@ -45,7 +46,8 @@ export interface ReachabilityInputs {
   readonly zones?: ZoneObservers | undefined
 }
 
-export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
+/** Pass the same `table` in each call for one state, so that only changed suspicions are indexed. */
+export function computeVerdicts(inputs: ReachabilityInputs, table = new SuspicionTable()): Verdicts {
   const {
     state,
     overlay,
@@ -58,7 +60,7 @@ export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
   } = inputs
   if (state.newest.rollCall === 0 && state.rowCount === 0)
     return { confirmed: new AllMembers(members), status: new Map(), faulty: NO_UIDS, isProvisional: false }
-  const index = new SuspicionIndex(state, overlay.topology, members, timedOut, stale, isNewObserver)
+  const index = new SuspicionIndex(state, overlay.topology, table, members, timedOut, stale, isNewObserver)
   const { self, confirmed } = index
   const uidAt = (slot: number): Uid => index.topology.uids[slot] as Uid
   // Under `quorum`, faulty members are simply outvoted.
@@ -77,7 +79,7 @@ export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
     isProvisional ||= isCleared
     return isCleared
   }
-  for (const slot of new Set([...index.suspects(), ...faulty])) {
+  for (const slot of faulty.size === 0 ? index.suspects() : new Set([...index.suspects(), ...faulty])) {
     let verdict = slot === self ? 'reachable' : verdictOn(slot, index, faulty, policy, mayAnswer)
     if (verdict === 'unreachable' && policy === 'quorum' && isHeardOnTime(slot)) verdict = 'reachable'
     const zoneObservers =
@@ -173,13 +175,11 @@ function verdictOn(
   if (faulty.has(subject)) return 'unreachable'
   if (policy === 'quorum')
     return index.suspicionsOf(subject).length === 0 ? 'reachable' : verdictOfQuorum(subject, index, mayAnswer)
-  const suspicions = index
-    .suspicionsOf(subject)
-    .filter(
-      ({ observer }) => !faulty.has(observer) && !index.hasTimedOut(observer) && !index.isStalled(observer),
-    )
+  const counts = (observer: number) =>
+    !faulty.has(observer) && !index.hasTimedOut(observer) && !index.isStalled(observer)
+  const suspicions = index.suspicionsOf(subject).filter((one) => counts(observerOf(one)))
   if (suspicions.length === 0) return 'reachable'
-  return suspicions.some((suspicion) => suspicion.status === 'unreachable') ? 'unreachable' : 'stalled'
+  return suspicions.every(isStall) ? 'stalled' : 'unreachable'
 }
 
 function verdictOfQuorum(
@@ -190,12 +190,16 @@ function verdictOfQuorum(
   const { confirmed, topology } = index
   const count = new VoteCount()
   for (const observer of topology.observersOf(subject)) {
-    if (confirmed.hasSlot(observer) && voteCounts(observer, subject, index, mayAnswer))
-      count.add(index.statusBy(observer, subject))
+    if (!confirmed.hasSlot(observer)) continue
+    const status = index.statusBy(observer, subject)
+    if (voteCounts(observer, subject, status, index, mayAnswer)) count.add(status)
   }
   if (count.votes === 0) {
-    for (const suspicion of index.suspicionsOf(subject))
-      if (confirmed.hasSlot(suspicion.observer) && !isOutdated(suspicion, index)) count.add(suspicion.status)
+    for (const suspicion of index.suspicionsOf(subject)) {
+      const observer = observerOf(suspicion)
+      const status = statusOf(suspicion)
+      if (confirmed.hasSlot(observer) && !isOutdated(observer, status, index)) count.add(status)
+    }
   }
   const { votes, unreachable, stalled } = count
   // If the subject answered the newest roll call, it is alive, and a single suspicion indicates a bad link.
@@ -244,7 +248,8 @@ function isUnreachableInOwnZone(
     there.length > 1 &&
     there.every(
       (observer) =>
-        index.reportsUnreachable(observer, subject) && voteCounts(observer, subject, index, mayAnswer),
+        index.reportsUnreachable(observer, subject) &&
+        voteCounts(observer, subject, 'unreachable', index, mayAnswer),
     )
   )
 }
@@ -261,7 +266,7 @@ class VoteCount {
   }
 }
 
-function isOutdated({ observer, status }: Suspicion, index: SuspicionIndex): boolean {
+function isOutdated(observer: number, status: BadStatus, index: SuspicionIndex): boolean {
   return index.isStalled(observer) || (status === 'unreachable' && index.isStale(observer))
 }
 
@@ -277,13 +282,13 @@ function isOutdated({ observer, status }: Suspicion, index: SuspicionIndex): boo
 function voteCounts(
   observer: number,
   subject: number,
+  suspicion: BadStatus | undefined,
   index: SuspicionIndex,
   mayAnswer: (slot: number) => boolean,
 ): boolean {
-  const suspicion = index.statusBy(observer, subject)
   if (suspicion === undefined) return index.vouchesFor(observer, subject)
-  if (isOutdated({ observer, status: suspicion }, index)) return false
-  if (suspicion === 'unreachable' && index.reportsUnreachable(observer, index.self)) return false
+  if (isOutdated(observer, suspicion, index)) return false
+  if (suspicion === 'unreachable' && index.suspectsSelf(observer)) return false
   const areBothEnds = suspicion === 'unreachable' && index.reportsUnreachable(subject, observer)
   return !(areBothEnds && (index.confirmed.hasSlot(subject) || mayAnswer(subject)))
 }

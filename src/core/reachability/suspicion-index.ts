@@ -1,20 +1,16 @@
 /**
- * A snapshot of suspicions and roll call answers, indexed for one run of `computeVerdicts`. It also derives
+ * Combines the suspicion table with roll call answers and timeouts, for one run of `computeVerdicts`. It also derives
  * which members are confirmed alive, and which are at fault for one-way failures. Members are identified by
  * their slot in the topology, so that a thousand are evaluated in under a millisecond.
  */
 
+import { memoized } from '../collections/memoized.js'
 import type { BadStatus } from '../context/verdicts.js'
 import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import type { RingTopology } from '../overlay/rings.js'
 import type { ReadonlyState } from '../state/readonly-state.js'
-
-/** One observer's suspicion of a subject. */
-export interface Suspicion {
-  readonly observer: number
-  readonly status: BadStatus
-}
+import { isStall, observerOf, type Suspicion, type SuspicionTable } from './suspicion-table.js'
 
 /** Whether `observer` began to watch an unreachable subject too recently to have suspected it. */
 export type IsNewObserver = (observer: number, subject: number) => boolean
@@ -27,16 +23,27 @@ const ANSWERED = 2
 const TIMED_OUT = 4
 const STALE = 8
 const STALLED = 16
+const IS_UP = 32
+const SUSPECTS_SELF = 64
+
+const initialFlagsOf = memoized((members: readonly MemberEntry[]) =>
+  Uint8Array.from(members, ({ status }) =>
+    status === 'up' || status === 'leaving' || status === 'exiting' ? IS_UP : 0,
+  ),
+)
 
 /** The members known to be alive, by uid or by slot. */
 class ConfirmedMembers {
+  private count: number | undefined
+
   constructor(
     private readonly topology: RingTopology,
     private readonly flags: Uint8Array,
   ) {}
 
   get size(): number {
-    return this.flags.reduce((count, flags) => count + (flags & CONFIRMED), 0)
+    this.count ??= this.flags.reduce((count, flags) => count + (flags & CONFIRMED), 0)
+    return this.count
   }
 
   hasSlot(slot: number): boolean {
@@ -69,28 +76,33 @@ export class SuspicionIndex {
   constructor(
     state: ReadonlyState,
     topology: RingTopology,
-    private readonly members: readonly MemberEntry[],
+    table: SuspicionTable,
+    members: readonly MemberEntry[],
     timedOut: ReadonlySet<Uid>,
     stale: ReadonlySet<Uid>,
     private readonly isNewObserver: IsNewObserver | undefined,
   ) {
     this.topology = topology
     this.self = topology.slotOf(state.self) ?? -1
-    const count = topology.uids.length
-    this.suspicions = new Array(count).fill(undefined)
-    this.flags = new Uint8Array(count)
+    table.update(state, topology, members)
+    this.suspicions = table.bySubject
+    this.flags = initialFlagsOf(members).slice()
     this.confirmed = new ConfirmedMembers(topology, this.flags)
     const { rollCall } = state.newest
-    // Fast path: a few failures in a large cluster open no roll call, so all members count as confirmed.
-    if (rollCall === 0) this.flags.fill(ANSWERED | CONFIRMED)
-    else this.collectAnswers(state, rollCall)
-    this.collectSuspicions(state)
-    for (const uid of timedOut) {
-      const slot = this.flagUid(uid, TIMED_OUT)
-      if (slot !== undefined && this.suspicions[slot] === undefined) this.suspected.push(slot)
-    }
+    for (const uid of timedOut) this.flagUid(uid, TIMED_OUT)
     for (const uid of stale) this.flagUid(uid, STALE)
-    this.suspected.sort((a, b) => a - b)
+    for (let slot = 0; slot < members.length; slot++) {
+      // A few failures in a large cluster open no roll call, so all members count as confirmed.
+      if (rollCall === 0) this.flag(slot, ANSWERED | CONFIRMED)
+      else if (state.answeredBy(topology.uids[slot] as Uid, slot) >= rollCall) this.flag(slot, ANSWERED)
+      if (this.suspicions[slot] !== undefined || this.hasTimedOut(slot)) this.suspected.push(slot)
+    }
+    for (const suspicion of this.suspicionsOf(this.self))
+      if (!isStall(suspicion)) this.flag(observerOf(suspicion), SUSPECTS_SELF)
+    // This node knows that its own event loop runs, and an observer may fail before it withdraws its row.
+    if (table.stalls > 0)
+      for (const slot of this.suspected)
+        if (slot !== this.self && this.suspicionsOf(slot).some(isStall)) this.flag(slot, STALLED)
     this.hasAnyLostInbound = timedOut.size > 0 && this.detectInboundLoss()
     if (rollCall > 0) this.confirm()
   }
@@ -105,9 +117,16 @@ export class SuspicionIndex {
   }
 
   statusBy(observer: number, subject: number): BadStatus | undefined {
-    for (const suspicion of this.suspicionsOf(subject))
-      if (suspicion.observer === observer) return suspicion.status
+    const suspicions = this.suspicions[subject]
+    if (suspicions === undefined) return undefined
+    for (let i = 0; i < suspicions.length; i++)
+      if (observerOf(suspicions[i]!) === observer) return statusOf(suspicions[i]!)
     return undefined
+  }
+
+  /** Whether the observer reports this node unreachable. */
+  suspectsSelf(observer: number): boolean {
+    return this.has(observer, SUSPECTS_SELF)
   }
 
   reportsUnreachable(observer: number, subject: number): boolean {
@@ -124,10 +143,7 @@ export class SuspicionIndex {
    * cannot write rows), has timed out (it may be partitioned away), or has only just joined.
    */
   isCredible(observer: number): boolean {
-    if (observer === this.self) return true
-    const { status } = this.members[observer] as MemberEntry
-    const works = status === 'up' || status === 'leaving' || status === 'exiting'
-    return works && !this.has(observer, TIMED_OUT | STALLED)
+    return observer === this.self || (this.flags[observer]! & (IS_UP | TIMED_OUT | STALLED)) === IS_UP
   }
 
   /**
@@ -177,9 +193,8 @@ export class SuspicionIndex {
   private *oneWayLinks(): Generator<readonly [observer: number, subject: number], undefined> {
     for (const subject of this.suspected) {
       if (!this.isKnownAlive(subject)) continue
-      for (const { observer, status } of this.suspicionsOf(subject))
+      for (const observer of this.observersReporting('unreachable', subject))
         if (
-          status === 'unreachable' &&
           !this.hasLostInbound(observer) &&
           !this.isStalled(observer) &&
           !this.reportsUnreachable(subject, observer)
@@ -204,12 +219,9 @@ export class SuspicionIndex {
     for (const subject of this.suspected) {
       // Test for a timeout rather than an answer: just after a roll call opens, no member has answered it.
       if (this.hasTimedOut(subject)) continue
-      const hasLostInbound = ({ observer, status }: Suspicion): boolean =>
-        status === 'unreachable' &&
-        this.hasTimedOut(observer) &&
-        !this.isStalled(observer) &&
-        this.isHeard(observer)
-      if (this.suspicionsOf(subject).some(hasLostInbound)) return true
+      const hasLostInbound = (observer: number): boolean =>
+        this.hasTimedOut(observer) && !this.isStalled(observer) && this.isHeard(observer)
+      if (this.observersReporting('unreachable', subject).some(hasLostInbound)) return true
     }
     return false
   }
@@ -229,11 +241,9 @@ export class SuspicionIndex {
    * the reporter is a joiner or not a regular observer.
    */
   private isHeardStalled(slot: number): boolean {
-    return this.suspicionsOf(slot).some(
-      ({ observer, status }) =>
-        status === 'stalled' &&
-        (observer === this.self || this.hasAnswered(observer)) &&
-        this.confirmed.hasSlot(observer),
+    return this.observersReporting('stalled', slot).some(
+      (observer) =>
+        (observer === this.self || this.hasAnswered(observer)) && this.confirmed.hasSlot(observer),
     )
   }
 
@@ -245,36 +255,15 @@ export class SuspicionIndex {
     this.flags[slot] = (this.flags[slot] as number) | flags
   }
 
-  private flagUid(uid: Uid, flags: number): number | undefined {
+  private flagUid(uid: Uid, flags: number): void {
     const slot = this.topology.slotOf(uid)
     if (slot !== undefined) this.flag(slot, flags)
-    return slot
   }
 
-  private collectAnswers(state: ReadonlyState, rollCall: number): void {
-    const { uids } = this.topology
-    for (let slot = 0; slot < uids.length; slot++)
-      if (state.answeredBy(uids[slot] as Uid) >= rollCall) this.flag(slot, ANSWERED)
-  }
-
-  private collectSuspicions(state: ReadonlyState): void {
-    const { topology, suspicions } = this
-    for (const entry of state.rows.values()) {
-      const observer = topology.slotOf(entry.observer)
-      if (observer === undefined || this.members[observer]?.status === 'down') continue
-      for (const { subject, status } of entry.rows) {
-        const slot = topology.slotOf(subject)
-        if (slot === undefined) continue
-        // This node knows that its own event loop runs, and the observer may fail before it withdraws the
-        // row.
-        if (status === 'stalled' && slot !== this.self) this.flag(slot, STALLED)
-        const known = suspicions[slot]
-        if (known === undefined) {
-          suspicions[slot] = [{ observer, status }]
-          this.suspected.push(slot)
-        } else known.push({ observer, status })
-      }
-    }
+  private observersReporting(status: BadStatus, subject: number): readonly number[] {
+    return this.suspicionsOf(subject)
+      .filter((one) => statusOf(one) === status)
+      .map(observerOf)
   }
 
   /**
@@ -310,6 +299,10 @@ export class SuspicionIndex {
       if (this.isStalled(slot) && !confirmed.hasSlot(slot) && this.isHeardStalled(slot))
         this.flag(slot, CONFIRMED)
   }
+}
+
+export function statusOf(suspicion: Suspicion): BadStatus {
+  return isStall(suspicion) ? 'stalled' : 'unreachable'
 }
 
 function countOf(slots: readonly number[]): ReadonlyMap<number, number> {

@@ -12,6 +12,7 @@ import { LateObservers } from './late-observers.js'
 import type { RollCall } from './roll-call.js'
 import type { StaleObservers } from './stale-observers.js'
 import type { IsNewObserver } from './suspicion-index.js'
+import { SuspicionTable } from './suspicion-table.js'
 import { ANSWERS_WITHIN_MS, OBSERVER_WARM_UP_MS } from './timing.js'
 
 export class VerdictCache {
@@ -23,6 +24,7 @@ export class VerdictCache {
   private topology: RingTopology | undefined
   /** The topology before the last membership changes, and when the new observers' warm-up ends. */
   private former: { readonly topology: RingTopology; untilMs: number } | undefined
+  private readonly table = new SuspicionTable()
   private readonly late: LateObservers
 
   constructor(
@@ -54,25 +56,28 @@ export class VerdictCache {
     this.timedOut = timedOut
     this.stale = stale
     const { status: before } = context.verdicts
-    const { confirmed, status, faulty, isProvisional } = computeVerdicts({
-      state: context.state,
-      overlay: context.overlay,
-      policy: context.settings.aggregation,
-      members: context.currentMembers(),
-      timedOut,
-      stale,
-      // A member that already has a verdict gets no grace period from a new roll call.
-      isAnswering: (uid) => !before.has(uid) && this.rollCall.isAnswering(uid),
-      // Neither a new roll call nor slow answers may clear a member that is published as unreachable.
-      wasLate:
-        context.isLarge && (this.rollCall.isOwed || this.staleObservers.hasLateAnswers)
-          ? (uid, subject) =>
-              context.publishedStatus.get(subject) !== 'unreachable' &&
-              (this.rollCall.owes(uid) || this.staleObservers.mayHaveBeenAway(uid))
-          : undefined,
-      isNewObserver,
-      zones: context.zoneObservers(),
-    })
+    const { confirmed, status, faulty, isProvisional } = computeVerdicts(
+      {
+        state: context.state,
+        overlay: context.overlay,
+        policy: context.settings.aggregation,
+        members: context.currentMembers(),
+        timedOut,
+        stale,
+        // A member that already has a verdict gets no grace period from a new roll call.
+        isAnswering: (uid) => !before.has(uid) && this.rollCall.isAnswering(uid),
+        // Neither a new roll call nor slow answers may clear a member that is published as unreachable.
+        wasLate:
+          context.isLarge && (this.rollCall.isOwed || this.staleObservers.hasLateAnswers)
+            ? (uid, subject) =>
+                context.publishedStatus.get(subject) !== 'unreachable' &&
+                (this.rollCall.owes(uid) || this.staleObservers.mayHaveBeenAway(uid))
+            : undefined,
+        isNewObserver,
+        zones: context.zoneObservers(),
+      },
+      this.table,
+    )
     this.recomputeAtMs = earliest(
       isProvisional ? context.nowMs + ANSWERS_WITHIN_MS : undefined,
       this.former?.untilMs,

@@ -165,10 +165,13 @@ export class ReplicatedState {
     return entry?.status === 'removed' ? undefined : entry
   }
 
-  /** Returns the newest roll call that the member is known to have answered, or 0. */
-  answeredBy(uid: Uid): number {
+  /**
+   * Returns the newest roll call that the member is known to have answered, or 0. Its `position` among the current
+   * members saves a lookup.
+   */
+  answeredBy(uid: Uid, position?: number): number {
     const inPresence = this.newest.rollCallInPresences === 0 ? 0 : (this.presences.get(uid)?.rollCall ?? 0)
-    return Math.max(inPresence, this.answers.of(uid))
+    return Math.max(inPresence, this.answers.of(uid, position))
   }
 
   /** Returns the entries of removed members, in uid order. */

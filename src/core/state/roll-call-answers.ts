@@ -42,8 +42,9 @@ export class RollCallAnswers {
   }
 
   /** Returns the highest roll call that the member has answered in a bitmap, or 0. */
-  of(uid: Uid): number {
-    const slot = this.current && this.renumber().slotOf(uid)
+  of(uid: Uid, position?: number): number {
+    const index = this.current && this.renumber()
+    const slot = index && (position ?? index.slotOf(uid))
     if (slot === undefined) return 0
     for (const { number, bits } of (this.current as AnswerBitmaps).calls)
       if (hasBit(bits, slot)) return number
