@@ -5,20 +5,21 @@ import type { ReadonlyContext } from './context.js'
 
 const NO_METADATA: Member['metadata'] = Object.freeze({})
 
-const sharedViews = new WeakMap<MemberEntry, Member>()
+const sharedViews: Readonly<Record<Member['reachability'], WeakMap<MemberEntry, Member>>> = {
+  reachable: new WeakMap(),
+  stalled: new WeakMap(),
+  unreachable: new WeakMap(),
+}
 
-/**
- * Converts an entry to a public `Member`. Nodes in one process share the object if the member is reachable
- * and has no metadata.
- */
+/** Converts an entry to a public `Member`. Nodes in one process share the object if it has no metadata. */
 export function memberView(entry: MemberEntry, context: ReadonlyContext): Member {
   const { publishedStatus, state } = context
-  const hasVerdict = publishedStatus.size > 0 && publishedStatus.has(entry.uid)
-  if (hasVerdict || (state.metadata.size > 0 && state.metadata.has(entry.uid))) return viewOf(entry, context)
-  let member = sharedViews.get(entry)
+  if (state.metadata.size > 0 && state.metadata.has(entry.uid)) return viewOf(entry, context)
+  const views = sharedViews[(publishedStatus.size > 0 && publishedStatus.get(entry.uid)) || 'reachable']
+  let member = views.get(entry)
   if (member === undefined) {
     member = viewOf(entry, context)
-    sharedViews.set(entry, member)
+    views.set(entry, member)
   }
   return member
 }

@@ -80,6 +80,11 @@ export class EpochAcks {
     return this.groups.some(({ members, view }) => members.has(uid) && isOneOf(view, views))
   }
 
+  /** The members whose acks this node has collected. */
+  all(): readonly Uid[] {
+    return this.groups.flatMap(({ members }) => [...members])
+  }
+
   /**
    * Starts collecting for a new epoch, delivered by `from`. With `addsOwnAck`, this node acknowledges over
    * the tree.

@@ -9,6 +9,7 @@
  * do not reset the epoch, so a stream of joins cannot starve it.
  */
 
+import { memoized } from '../collections/memoized.js'
 import { type Context, nextAfter } from '../context/context.js'
 import type { Verdicts } from '../context/verdicts.js'
 import { compareAddress, type Uid } from '../model/address.js'
@@ -99,18 +100,17 @@ export class Epochs {
     const { lowestUp } = this.context.memberCounts()
     if (lowestUp !== undefined && !status.has(lowestUp.uid)) return lowestUp
     if (this.cachedLeader?.members !== members || this.cachedLeader.status !== status) {
-      this.cachedLeader = { members, status, leader: this.leaderAmong(() => true) }
+      this.cachedLeader = { members, status, leader: this.leaderAmong(this.context.currentMembers()) }
     }
     return this.cachedLeader.leader
   }
 
-  /** Returns the leader among the members that satisfy `counts`. */
-  leaderAmong(counts: (member: MemberEntry) => boolean): MemberEntry | undefined {
+  /** Returns the leader among these members. */
+  leaderAmong(members: readonly MemberEntry[]): MemberEntry | undefined {
     const { status: bad } = this.context.verdicts
     let first: MemberEntry | undefined
-    for (const member of this.context.currentMembers()) {
-      if (PRECEDENCE[effectiveStatus(member)] === undefined || bad.has(member.uid) || !counts(member))
-        continue
+    for (const member of members) {
+      if (PRECEDENCE[effectiveStatus(member)] === undefined || bad.has(member.uid)) continue
       if (first === undefined || leadsBefore(member, first, this.context.state)) first = member
     }
     return first
@@ -208,7 +208,30 @@ export class Epochs {
 
   /** Returns the members that currently block convergence on `epoch`, in uid order. */
   blockers(epoch: Epoch): Blocker[] {
-    return [...this.findBlockers(epoch)]
+    const isConcluded = this.isConcluded(epoch)
+    const { state, verdicts, voters } = this.context
+    const blockerAt = (member: MemberEntry): Blocker | undefined => {
+      const reason = this.blockingReason(member, epoch, isConcluded)
+      return reason && blockerOf(member, reason)
+    }
+    const counted = voters.counted()
+    if (counted.length === 0 || !this.areAllConfirmed())
+      return this.context
+        .currentMembers()
+        .map(blockerAt)
+        .filter((one) => one !== undefined)
+    // Speed: every snapshot lists the blockers. A voter of which nothing is known blocks until the conclusion.
+    const { unseen, positions } = unseenOf(counted)
+    const blockers: (Blocker | undefined)[] = isConcluded ? new Array(counted.length) : [...unseen]
+    const known = [...this.context.memberCounts().notUp, ...state.presences.values()].map(({ uid }) => uid)
+    for (const uid of [
+      ...verdicts.status.keys(),
+      ...(isConcluded ? [] : [epoch.leader, ...known, ...this.acks.all()]),
+    ]) {
+      const at = positions.get(uid)
+      if (at !== undefined) blockers[at] = blockerAt(counted[at] as MemberEntry)
+    }
+    return blockers.filter((one) => one !== undefined)
   }
 
   /** Whether no member blocks `epoch`. It tests the previous blocker first, which usually still blocks. */
@@ -216,8 +239,7 @@ export class Epochs {
     const members = this.context.currentMembers()
     const isConcluded = this.isConcluded(epoch)
     // Fast path: if all members are confirmed, as they are without a roll call, only unreachable ones can block.
-    const { state, verdicts } = this.context
-    if (isConcluded && (state.newest.rollCall === 0 || verdicts.confirmed.size === members.length))
+    if (isConcluded && (this.context.state.newest.rollCall === 0 || this.areAllConfirmed()))
       return !this.isAnyAwaitedUnreachable()
     for (let asked = 0; asked < members.length; asked++, this.lastBlockerIndex++) {
       if (this.lastBlockerIndex >= members.length) this.lastBlockerIndex = 0
@@ -225,6 +247,10 @@ export class Epochs {
       if (this.blockingReason(member, epoch, isConcluded) !== undefined) return false
     }
     return true
+  }
+
+  private areAllConfirmed(): boolean {
+    return this.context.verdicts.confirmed.size === this.context.currentMembers().length
   }
 
   private isAnyAwaitedUnreachable(): boolean {
@@ -245,16 +271,6 @@ export class Epochs {
     if (member.status === 'exiting' && (voters.isOver(member) || this.context.isUnreachable(member.uid)))
       return false
     return voters.counted().length > 0 ? voters.counts(member) : JOINER_STATUSES.has(member.status)
-  }
-
-  private *findBlockers(epoch: Epoch): Generator<Blocker, undefined> {
-    const isConcluded = this.isConcluded(epoch)
-    for (const member of this.context.currentMembers()) {
-      const reason = this.blockingReason(member, epoch, isConcluded)
-      const { uid, nodeId, address } = member
-      if (reason !== undefined) yield { uid, nodeId, address, reason }
-    }
-    return undefined
   }
 
   /**
@@ -469,6 +485,15 @@ export class Epochs {
     return compareEpochs(ackedEpoch, startedEpoch) > 0 ? ackedEpoch : startedEpoch
   }
 }
+
+function blockerOf({ uid, nodeId, address }: MemberEntry, reason: Blocker['reason']): Blocker {
+  return { uid, nodeId, address, reason }
+}
+
+const unseenOf = memoized((voters: readonly MemberEntry[]) => ({
+  unseen: voters.map((member) => blockerOf(member, 'unseen')),
+  positions: new Map(voters.map(({ uid }, at) => [uid, at])),
+}))
 
 function isAcked(presence: PresenceEntry | undefined, epoch: Epoch): boolean {
   return presence?.reportNumber === epoch.number && presence.reportLeader === epoch.leader

@@ -51,8 +51,19 @@ export const sortedByAddress = memoized((entries: readonly MemberEntry[]): reado
   entries.toSorted((a, b) => compareAddress(a.address, b.address)),
 )
 
+/** The members of each role, in the given order. */
+export const membersByRole = memoized((members: readonly MemberEntry[]) => {
+  const byRole = new Map<string, MemberEntry[]>()
+  for (const member of members)
+    for (const role of member.roles) {
+      if (!byRole.has(role)) byRole.set(role, [])
+      byRole.get(role)?.push(member)
+    }
+  return byRole
+})
+
 /** Compares from the end, where joiners are, to find a difference early. */
-function areSame(a: readonly MemberEntry[], b: readonly MemberEntry[]): boolean {
+export function areSame<T>(a: readonly T[], b: readonly T[]): boolean {
   if (a.length !== b.length) return false
   for (let i = a.length - 1; i >= 0; i--) if (a[i] !== b[i]) return false
   return true

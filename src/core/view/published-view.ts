@@ -11,13 +11,14 @@ import { shutdownPhase } from '../convergence/cluster-shutdown.js'
 import type { Epochs } from '../convergence/epochs.js'
 import type { SelfFence } from '../fencing/self-fence.js'
 import type { ClusterMerge } from '../merge/cluster-merge.js'
-import { compareAddress, type Uid } from '../model/address.js'
+import type { Uid } from '../model/address.js'
 import type { Blocker, ClusterEvent, ClusterState, Member, MemberStatus, RowStatus } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { DegradedLinks } from '../reachability/degraded-links.js'
 import type { Quarantine } from '../reachability/quarantine.js'
 import { ZonePartitions } from '../reachability/zone-partitions.js'
-import { sortedByAddress } from '../state/member-counts.js'
+import { membersByRole, sortedByAddress } from '../state/member-counts.js'
+import { byAddress, type MemberLists, memberListsOf } from './member-lists.js'
 
 /**
  * How long convergence must be blocked before `convergenceBlocked`, and the minimum interval between two such
@@ -38,10 +39,6 @@ const FORGOTTEN = { cause: 'downed', downReason: 'none' } as const
 
 function removalMarginMs({ settings: { downing } }: ReadonlyContext): number {
   return downing.downRemovalMarginMs ?? downing.stableAfterMs
-}
-
-function byAddress(a: Member, b: Member): number {
-  return compareAddress(a.address, b.address) || (a.uid < b.uid ? -1 : 1)
 }
 
 function sameMember(a: Member, b: Member): boolean {
@@ -91,7 +88,7 @@ export class PublishedView {
   readonly zonePartitions: ZonePartitions
   private readonly byUid: SlotMap<Member>
   private facts = NO_FACTS
-  private ordered: readonly Member[] | undefined
+  private lists: MemberLists | undefined
   private snapshot: ClusterState | undefined
   private builtVersion = -1
   private builtVerdicts: Context['verdicts'] | undefined
@@ -99,7 +96,7 @@ export class PublishedView {
   /** The position in the change log up to which `byUid` is current. */
   private cursor = 0
   private blockedSinceMs: number | undefined
-  private publishedBlockers = ''
+  private publishedBlockers: readonly Blocker[] = []
   private blockersPublishedMs = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -201,7 +198,7 @@ export class PublishedView {
   private renew(before: Facts): void {
     this.snapshot = undefined
     const changes = this.takeChanges()
-    if (changes.length > 0) this.ordered = undefined
+    if (changes.length > 0) this.lists = undefined
     this.facts = this.findFacts()
     if (changes.length > 0) {
       this.publishMembership(changes)
@@ -279,14 +276,11 @@ export class PublishedView {
   private build(): ClusterState {
     const { context, byUid, facts } = this
     const { leader, roleLeaders, isBlocked } = facts
-    this.ordered ??= byUid.values().toSorted(byAddress)
-    const members = this.ordered
+    this.lists ??= memberListsOf(byUid.values())
     return {
       cluster: context.settings.cluster,
       self: byUid.get(context.self) ?? this.selfAsNonMember(),
-      members,
-      unreachable: members.filter((m) => m.reachability === 'unreachable'),
-      stalled: members.filter((m) => m.reachability === 'stalled'),
+      ...this.lists,
       leader: leader === undefined ? undefined : byUid.get(leader),
       roleLeaders: Object.fromEntries(
         [...roleLeaders].map(([role, uid]) => [role, byUid.get(uid) as Member]),
@@ -306,7 +300,7 @@ export class PublishedView {
     if (roles.length === 0) return NO_FACTS.roleLeaders
     const leaders = new Map<string, Uid>()
     for (const role of roles) {
-      const leader = this.epochs.leaderAmong((m) => m.roles.includes(role))
+      const leader = this.epochs.leaderAmong(membersByRole(this.context.currentMembers()).get(role) ?? [])
       if (leader !== undefined) leaders.set(role, leader.uid)
     }
     return leaders
@@ -400,20 +394,22 @@ export class PublishedView {
     if (converged && !before.converged) this.context.publish({ type: 'convergenceReached' })
     if (!isBlocked) {
       this.blockedSinceMs = undefined
-      this.publishedBlockers = ''
+      this.publishedBlockers = []
       this.blockersPublishedMs = Number.NEGATIVE_INFINITY
       return
     }
     this.blockedSinceMs ??= nowMs
     if (nowMs < Math.max(this.blockedSinceMs, this.blockersPublishedMs) + this.blockedAfterMs()) return
     const blockers = this.epochs.blockers(this.epochs.highest())
-    const blockersKey = blockers.map((b: Blocker) => `${b.uid}${b.reason}`).join()
-    const hasChanged = blockersKey !== this.publishedBlockers
+    const last = this.publishedBlockers
+    const hasChanged =
+      blockers.length !== last.length ||
+      blockers.some(({ uid, reason }, i) => uid !== last[i]?.uid || reason !== last[i].reason)
     // Listing hundreds of blockers costs more than the rest of a step, so a large cluster also rate-limits
     // the check.
     if (hasChanged || this.context.isLarge) this.blockersPublishedMs = nowMs
     if (!hasChanged) return
-    this.publishedBlockers = blockersKey
+    this.publishedBlockers = [...blockers]
     this.context.publish({ type: 'convergenceBlocked', by: blockers })
   }
 }
