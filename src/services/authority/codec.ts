@@ -2,6 +2,7 @@
  * The JSON form of authority messages and stored state. The field names below are the keys on the wire and
  * on disk, and never change. Each decoder returns undefined for anything that does not fit.
  */
+import { deflateSync, inflateSync } from 'node:zlib'
 import type { Address } from '../../core/model/address.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import * as json from '../../wire/json.js'
@@ -187,7 +188,7 @@ export const isStamp = (value: unknown): value is Stamp => json.read(stamp, valu
 export const areSuccessors = (value: unknown): value is readonly Successor[] =>
   json.read(successors, value) !== undefined
 
-export const decodeMessage = decoder<Message>(message)
+const decodeJsonMessage = decoder<Message>(message)
 export const decodeStatus = decoder(status)
 export const decodeIndexRequest = decoder(
   openObject<IndexRequest>({
@@ -205,6 +206,30 @@ export const decodeSuccessors = decoder(successors)
 
 export function encode(value: Message | Status | IndexRequest | IndexReply | readonly Successor[]): Buffer {
   return Buffer.from(JSON.stringify(value))
+}
+
+/** The first byte of a zlib stream, with which no JSON text starts. */
+const ZLIB_HEADER = 0x78
+const INFLATED_BYTES_MAX = 16 * 1024 * 1024
+
+/** Only for members with `ISOLATING_RULES`. Release 0.3.0 reads plain JSON. */
+export function compress(encoded: Uint8Array): Uint8Array {
+  return encoded.length > INFLATED_BYTES_MAX ? encoded : deflateSync(encoded, { level: 1 })
+}
+
+/** All members get the same record, so the nodes of one process share its voters. */
+let lastInflated: { readonly bytes: Buffer; readonly message: Message | undefined } | undefined
+
+export function decodeMessage(bytes: Uint8Array): Message | undefined {
+  if (bytes[0] !== ZLIB_HEADER) return decodeJsonMessage(bytes)
+  if (lastInflated?.bytes.equals(bytes)) return lastInflated.message
+  try {
+    const json = inflateSync(bytes, { maxOutputLength: INFLATED_BYTES_MAX })
+    lastInflated = { bytes: Buffer.from(bytes), message: decodeJsonMessage(json) }
+    return lastInflated.message
+  } catch {
+    return undefined
+  }
 }
 
 const decodeStateFile = decoder(

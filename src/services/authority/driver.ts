@@ -1,10 +1,12 @@
 /** Connects the authority machine to the node: members, messages, a timer, the disk and the arbiter. */
+
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { memoized } from '../../core/collections/memoized.js'
 import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import { OneTimer } from '../../time/clock.js'
 import type { ArbiterClient } from './arbiter-client.js'
-import { decodeStatus, encode } from './codec.js'
+import { compress, decodeStatus, encode } from './codec.js'
 import type { AuthorityMachine } from './protocol/machine.js'
 import type { ArbiterResult, AuthorityEffect, AuthorityInput, VoterState } from './protocol/machine-io.js'
 import type { Message } from './protocol/messages.js'
@@ -30,6 +32,13 @@ const MEMBERS_PER_BATCH_MS = 20
 /** A call of this size carries many voters. It is not repeated while one is in flight to the same member. */
 const LARGE_CALL_BYTES = 8192
 
+/** With more members, no call is repeated while one is in flight. Repetitions would add to an overload. */
+const REPEATING_MEMBERS_MAX = 128
+
+/** Most members get the same call. */
+const encodedOnce = memoized(encode)
+const compressedOnce = memoized(compress)
+
 export interface DriverParts {
   readonly runtime: ServiceRuntime
   readonly topic: string
@@ -44,9 +53,7 @@ export interface DriverParts {
 export class AuthorityDriver {
   readonly #timer: OneTimer
   readonly #replies = new Map<number, (bytes: Uint8Array | undefined) => void>()
-  /** Most members get the same call. */
-  readonly #encoded = new WeakMap<Message, Uint8Array>()
-  /** The members to which a large call is in flight, and whether another one was withheld meanwhile. */
+  /** The members to which such a call is in flight, and whether another one was withheld meanwhile. */
   readonly #receiving = new Map<Uid, boolean>()
   #lastTicket = 0
   #inputs: AuthorityInput[] = []
@@ -164,24 +171,27 @@ export class AuthorityDriver {
   /** Failures need no handling here: the machine repeats what is not answered. */
   #send(to: Uid, message: Message): void {
     const { runtime, topic } = this.parts
-    const encoded = this.#encoded.get(message) ?? encode(message)
-    this.#encoded.set(message, encoded)
+    const encoded = encodedOnce(message)
     const isLarge = encoded.length >= LARGE_CALL_BYTES
-    if (isLarge && this.#receiving.has(to)) return void this.#receiving.set(to, true)
-    if (isLarge) this.#receiving.set(to, false)
-    // Liveness: a large call that is lost must be repeated well within one lease.
-    const timeoutMs = Math.ceil(this.machine.leaseMs / (isLarge ? 2 : 1))
-    runtime.cluster.request({ uid: to }, topic, encoded, { timeoutMs }).then(
+    const isCall = message.type === 'prepare' || message.type === 'accept'
+    const isSingle = isLarge || (isCall && runtime.cluster.state.members.length > REPEATING_MEMBERS_MAX)
+    if (isSingle && this.#receiving.has(to)) return void this.#receiving.set(to, true)
+    if (isSingle) this.#receiving.set(to, false)
+    // Liveness: a single call that is lost must be repeated well within one lease.
+    const timeoutMs = Math.ceil(this.machine.leaseMs / (isSingle ? 2 : 1))
+    // As plain JSON, a record of 400 voters would open a large lane to every member.
+    const payload = isLarge && this.machine.hasIsolatingRules(to) ? compressedOnce(encoded) : encoded
+    runtime.cluster.request({ uid: to }, topic, payload, { timeoutMs }).then(
       (bytes) => {
-        const isOwed = isLarge && this.#receiving.get(to) === true
-        if (isLarge) this.#receiving.delete(to)
+        const isOwed = isSingle && this.#receiving.get(to) === true
+        if (isSingle) this.#receiving.delete(to)
         const status = decodeStatus(bytes)
         if (status !== undefined) this.#collect({ type: 'status', from: to, status })
         // The machine awaits an answer to the withheld call, so make it call again.
         if (isOwed) void this.receive(to, { type: 'wake' })
       },
       (error) => {
-        if (isLarge) this.#receiving.delete(to)
+        if (isSingle) this.#receiving.delete(to)
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER')
           this.submit({ type: 'unsupported', from: to })
       },

@@ -1,6 +1,8 @@
 /** The JSON keys of the authority protocol. Later releases must still read these samples. */
+import { deflateSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import {
+  compress,
   decodeArbiterValue,
   decodeMessage,
   decodeState,
@@ -123,4 +125,12 @@ test('the new fields of a file no longer count once release 0.3.0 has replaced t
   const guarded = fileOf({ ...isolating, voters: [a, b] })
   expect(decodeState(bytesOf({ ...guarded, record: later }))).toEqual({ ...stateOf(later), id: 'v1.1' })
   expect(decodeState(bytesOf({ ...guarded, id: 'v1.2' }))).toMatchObject({ id: 'v1.2', record: { term: 0 } })
+})
+
+test('a compressed call is read, and refused if it is cut short or inflates beyond 16 MiB', () => {
+  const json = accept(new Array(1000).fill(VOTER).join())
+  const bytes = compress(Buffer.from(json))
+  expect(decodeMessage(bytes)).toEqual(JSON.parse(json))
+  expect(decodeMessage(bytes.subarray(0, -1))).toBeUndefined()
+  expect(decodeMessage(deflateSync(json + ' '.repeat(2 ** 24)))).toBeUndefined()
 })

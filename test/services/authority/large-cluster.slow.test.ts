@@ -30,3 +30,23 @@ test('a change of coordinator sends patches instead of whole records, and takes 
   expect(stepsWithReports.length).toBeLessThan(NODES / 3)
   expect(run.expired.filter((nodeId) => nodeId !== 'node-0')).toEqual([])
 })
+
+test('a member that works off several calls at once does not return the record to its author', async () => {
+  await using run = await deploy(3)
+  const handle = vi.spyOn(AuthorityMachine.prototype, 'handle')
+  onTestFinished(() => void vi.restoreAllMocks())
+  await run.test.advance(3000)
+  const at = handle.mock.calls.findLastIndex(
+    ([[one]]) => one?.type === 'message' && one.message.type === 'accept',
+  )
+  const [[call], nowMs] = handle.mock.calls[at]!
+  if (call?.type !== 'message' || call.message.type !== 'accept') throw new Error('no call was recorded')
+  const { stamp } = call.message
+  const older = { ...call, message: { ...call.message, stamp: { ...stamp, term: stamp.term - 1 } } }
+  const returnsRecord = (...inputs: (typeof call)[]) =>
+    (handle.mock.contexts[at] as AuthorityMachine)
+      .handle(inputs, nowMs)
+      .flatMap((effect) => (effect.type === 'reply' ? effect.status?.record !== undefined : []))
+  expect(returnsRecord(older)).toEqual([true])
+  expect(returnsRecord(older, call)).toEqual([false, false])
+})

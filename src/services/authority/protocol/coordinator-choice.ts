@@ -1,4 +1,5 @@
 /** Which member this node follows as its coordinator (A1, R3, R4). */
+import { memoized } from '../../../core/collections/memoized.js'
 import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import type { Member } from '../../../core/model/model.js'
@@ -56,7 +57,7 @@ export class CoordinatorChoice {
 }
 
 /** The oldest member that is reachable and not stalled. A leaver serves only if no member stays. */
-function oldestOf(members: readonly Member[]): Member | undefined {
+const oldestOf = memoized((members: readonly Member[]): Member | undefined => {
   let best: Member | undefined
   for (const member of members) {
     if (member.upNumber === 0 || member.status === 'down' || member.reachability !== 'reachable') continue
@@ -64,4 +65,4 @@ function oldestOf(members: readonly Member[]): Member | undefined {
     if (best === undefined || (order || member.upNumber - best.upNumber) < 0) best = member
   }
   return best
-}
+})

@@ -4,7 +4,14 @@ import type { Acceptor } from './acceptor.js'
 import { HeldLease } from './held-lease.js'
 import type { AuthoritySettings, Emit } from './machine-io.js'
 import type { Accept, Call, Grant, Prepare, Status, Wait } from './messages.js'
-import { allVoters, compareRecords, holdersOf, ISOLATING_RULES, stampOf } from './record.js'
+import {
+  type AuthorityRecord,
+  allVoters,
+  compareRecords,
+  holdersOf,
+  ISOLATING_RULES,
+  stampOf,
+} from './record.js'
 import { patchOf } from './record-patch.js'
 
 /**
@@ -34,7 +41,7 @@ export class Follower {
   #isRetiring = false
   #hasSeenCommit = false
   /** Calls whose answers wait for the disk (A2). */
-  #calls: { readonly ticket: number; readonly call: Call; readonly atMs: number }[] = []
+  #calls: { readonly from: Uid; readonly ticket: number; readonly call: Call; readonly atMs: number }[] = []
 
   constructor(
     private readonly settings: AuthoritySettings,
@@ -85,7 +92,7 @@ export class Follower {
    * member has accepted the caller's record.
    */
   called(from: Uid, call: Call, ticket: number, mayVote: boolean, nowMs: number): boolean {
-    this.#calls.push({ ticket, call, atMs: nowMs })
+    this.#calls.push({ from, ticket, call, atMs: nowMs })
     if (from === this.follows) this.hasNews = false
     if (!mayVote) return false
     if (call.type === 'prepare') {
@@ -105,8 +112,12 @@ export class Follower {
   answer(nowMs: number, diskWaitMs: number): void {
     const first = this.#calls[0]
     if (first === undefined || (this.acceptor.isWriting && nowMs < first.atMs + diskWaitMs)) return
-    for (const { ticket, call } of this.#calls.splice(0))
-      this.emit({ type: 'reply', ticket, status: this.#statusFor(call, nowMs) })
+    const calls = this.#calls.splice(0)
+    const { record } = this.acceptor.votes
+    // A caller that has named this record or a later one has it, also if its earlier calls name an older one.
+    const informed = new Set(calls.filter(({ call }) => !isNewsTo(call, record)).map(({ from }) => from))
+    for (const { from, ticket, call } of calls)
+      this.emit({ type: 'reply', ticket, status: this.#statusFor(call, !informed.has(from), nowMs) })
   }
 
   #prepare(from: Uid, call: Prepare): void {
@@ -135,10 +146,9 @@ export class Follower {
     if (lease.isReleased) this.isDismissed ||= call.isShutDown || !this.isListed
   }
 
-  #statusFor({ round, stamp }: Call, nowMs: number): Status {
+  #statusFor({ round }: Call, isNews: boolean, nowMs: number): Status {
     const { settings, acceptor } = this
     const { id, promisedTerm, promisedTo, record, discarded } = acceptor.votes
-    const isNews = record && (stamp?.history !== record.history.id || compareRecords(record, stamp) > 0)
     // A forced founding overrides only the quorum that was missing at that time.
     const foundedBy = this.#hasSeenCommit ? undefined : settings.formation.firstStart().isForced
     return {
@@ -149,7 +159,7 @@ export class Follower {
       promisedTerm,
       promisedTo,
       stamp: record && stampOf(record),
-      record: isNews ? patchOf(record) : undefined,
+      record: isNews && record ? patchOf(record) : undefined,
       discarded,
       follows: this.follows,
       termMin: settings.termMin(),
@@ -162,4 +172,8 @@ export class Follower {
       isRetiring: this.#isRetiring || undefined,
     }
   }
+}
+
+function isNewsTo({ stamp }: Call, record: AuthorityRecord | undefined): boolean {
+  return record !== undefined && (stamp?.history !== record.history.id || compareRecords(record, stamp) > 0)
 }

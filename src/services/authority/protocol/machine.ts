@@ -15,7 +15,7 @@ import { CoordinatorChoice } from './coordinator-choice.js'
 import { Follower } from './follower.js'
 import type { AuthorityEffect, AuthorityInput, AuthoritySettings, View, VoterState } from './machine-io.js'
 import { type Grant, type Message, waitFor } from './messages.js'
-import { Peers } from './peers.js'
+import { hasIsolatingRules, Peers } from './peers.js'
 import { type Pending, PendingWaits } from './pending.js'
 import type { AuthorityRecord } from './record.js'
 import { RevocationTimes } from './revocations.js'
@@ -95,6 +95,12 @@ export class AuthorityMachine {
     const isStalled = () => this.#view?.members.some(({ reachability }) => reachability === 'stalled')
     if (follower.wait !== undefined && follower.wait.reason !== 'members' && !isStalled()) return true
     return follower.isDismissed || (follower.lease.grant === undefined && !follower.isListed)
+  }
+
+  /** False for a member of release 0.3.0, and before the member's first answer. */
+  hasIsolatingRules(uid: Uid): boolean {
+    const peer = this.#peers.get(uid)
+    return peer !== undefined && hasIsolatingRules(peer)
   }
 
   pending(nowMs: number): readonly Pending[] {

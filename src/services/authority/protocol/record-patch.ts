@@ -65,6 +65,9 @@ function pack(voters: readonly Voter[], base: readonly Voter[]): readonly PatchI
 }
 
 function unpack(items: readonly PatchItem[], base: readonly Voter[]): readonly Voter[] {
+  const [first] = items
+  // Most records keep the list of the one before, so they share it.
+  if (items.length === 1 && Array.isArray(first) && first[0] === 0 && first[1] === base.length) return base
   // Speed: `flatMap` copies element by element, and is many times slower.
   return ([] as Voter[]).concat(...items.map((item) => ('id' in item ? item : base.slice(...item))))
 }
