@@ -19,3 +19,9 @@ export const LOAD_BOUNDS = {
   /** Size of a JSON settings file or a limits file. */
   fileBytesMax: 2 ** 20,
 } as const
+
+/**
+ * A test of this many nodes is *large*. Its nodes stand for separate machines but share a few event loops, so it
+ * avoids the costs that only this sharing causes.
+ */
+export const LARGE_TEST_NODES = 500

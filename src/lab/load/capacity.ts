@@ -7,6 +7,14 @@ import type { Advice, ViewResult } from './result.js'
 export const NEEDS = {
   /** Monitoring links, a listener, and lanes to and from four partners. */
   descriptorsPerNode: 36,
+  /** Monitoring links, a listener, and the services' connections to the coordinator and four neighbours. */
+  descriptorsWithServices: 28,
+  /** A link and a lane to a new peer, at both ends, for the call and for one more that its handler makes. */
+  descriptorsPerCall: 8,
+  /** Frequent calls reuse connections, so the estimate for a program's calls ends here. */
+  callDescriptorsMax: 256,
+  /** An idle lane closes within this time, by default. */
+  laneSeconds: 75,
   /** The baseline of a process without nodes. */
   descriptorsPerProcess: 64,
   memoryMiBPerNode: 6,
@@ -39,6 +47,18 @@ export function processesNeeded(nodes: number, { descriptors }: Capacity, lanes 
       `raise the limit to ${NEEDS.descriptorsPerProcess + nodes * each} (ulimit -n)`,
     )
   return Math.ceil(nodes / room)
+}
+
+/** Returns the processes for nodes with services. It is a guess, so it chooses a default and refuses nothing. */
+export function processesForProgram(
+  nodes: number,
+  { descriptors }: Capacity,
+  callsPerNodeSecond: number,
+): number {
+  const ofCalls = callsPerNodeSecond * NEEDS.laneSeconds * NEEDS.descriptorsPerCall
+  const each = NEEDS.descriptorsWithServices + Math.min(ofCalls, 2 * nodes, NEEDS.callDescriptorsMax)
+  // A node warns of a shortage at nine tenths of the limit.
+  return Math.ceil((nodes * each) / (0.9 * descriptors))
 }
 
 /** Checks the processes of one machine, given their node counts. Throws `ERR_SKEIN_CAPACITY`. */

@@ -2,10 +2,13 @@
  * The entry point of a load test's node process. Each node has its own listener, identity and state, and
  * communicates with the others only through sockets.
  */
+
 import diagnostics from 'node:diagnostics_channel'
+import { setFlagsFromString } from 'node:v8'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { forwardWarnings, serveCommands } from '../live/serve-commands.js'
+import { LARGE_TEST_NODES } from './bounds.js'
 import { CostMeter } from './host-costs.js'
 import { HostNodes } from './host-nodes.js'
 import type { HostAnswer, HostCommand, ProcessConfig } from './host-protocol.js'
@@ -74,6 +77,8 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
 }
 
 async function prepare(terms: ProcessConfig): Promise<string> {
+  // Hundreds of nodes make all of skein's code hot at once. With full inlining, compiling takes a quarter of the CPU.
+  if (terms.nodes >= LARGE_TEST_NODES) setFlagsFromString('--max-inlined-bytecode-size-cumulative=100')
   const modules = await loadUserModules(terms.setup, terms.nodes)
   // Import now, so that loading is not measured as part of formation.
   if (needsServices(terms.setup)) await importSkein()

@@ -1,9 +1,11 @@
 /** Assigns nodes to processes and machines, and validates the scenarios, before anything starts. */
+
 import { availableParallelism } from 'node:os'
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { shares } from '../live/shares.js'
-import { type Capacity, checkCapacity, processesNeeded } from './capacity.js'
+import { LARGE_TEST_NODES } from './bounds.js'
+import { type Capacity, checkCapacity, processesForProgram, processesNeeded } from './capacity.js'
 import type { Scenario } from './scenarios.js'
 
 export const SEEDS = 3
@@ -33,6 +35,8 @@ export interface LayoutConfig {
   readonly scenarios: readonly Scenario[]
   /** Data connections per node beyond its four partners. */
   readonly lanes?: number
+  /** Set if the nodes run services. The rate is that of the program's calls in the whole cluster. */
+  readonly services?: { readonly callsPerSecond: number } | undefined
 }
 
 /**
@@ -40,7 +44,7 @@ export interface LayoutConfig {
  * scenarios do not fit the cluster size.
  */
 export function layOut(config: LayoutConfig, ...machines: readonly Capacity[]): Layout {
-  const { nodes, processes, scenarios, lanes } = config
+  const { nodes, processes, scenarios, lanes, services } = config
   const victims = victimsOf(scenarios)
   const targeted = victims.reduce((sum, process) => sum + process.nodes, 0)
   const sizes = sidesOf(nodes, scenarios)
@@ -55,14 +59,23 @@ export function layOut(config: LayoutConfig, ...machines: readonly Capacity[]): 
   const plans = lots.map(({ nodes: size, ...placement }) => {
     const machine = machines[placement.host]!
     const here = machines.length === 1 ? nodes : size
-    const usual = Math.max(machine.cores ?? availableParallelism(), processesNeeded(here, machine, lanes))
+    const forProgram = services ? processesForProgram(here, machine, services.callsPerSecond / nodes) : 0
+    const usual = Math.max(
+      machine.cores ?? availableParallelism(),
+      processesNeeded(here, machine, lanes),
+      forProgram,
+    )
     const count = processes === undefined ? (usual * size) / here : (processes * size) / nodes
     return shares(size, Math.max(1, Math.round(count))).map((own) => ({ nodes: own, ...placement }))
   })
   const { side, host } = lots.at(-1)!
   // The first processes hold the seeds, so interleave the machines.
   const steady = machines.length === 1 ? plans.flat() : inTurns(plans)
-  const all = [...steady, ...victims.map((process) => ({ ...process, side, host }))]
+  const hasOwnProcess = services !== undefined && processes === undefined && nodes >= LARGE_TEST_NODES
+  const all = [
+    ...(hasOwnProcess ? withFirstNodeApart(steady) : steady),
+    ...victims.map((process) => ({ ...process, side, host })),
+  ]
   for (const [i, machine] of machines.entries()) {
     const own = all.filter((plan) => plan.host === i).map((plan) => plan.nodes)
     checkCapacity([...own, ...(i === 0 ? added(scenarios) : [])], machine, lanes)
@@ -74,6 +87,16 @@ export function layOut(config: LayoutConfig, ...machines: readonly Capacity[]): 
     seedsIn(layout).reduce((sum, seeds) => sum + seeds, targeted),
   )
   return layout
+}
+
+/**
+ * The first node forms the cluster and becomes its coordinator. It connects to every member, and all leases would
+ * wait for an event loop that it shared with hundreds of nodes.
+ */
+function withFirstNodeApart(plans: readonly ProcessPlan[]): readonly ProcessPlan[] {
+  const [first, ...rest] = plans
+  if (first === undefined || first.nodes === 1) return plans
+  return [{ ...first, nodes: 1 }, ...rest, { ...first, nodes: first.nodes - 1 }]
 }
 
 /**

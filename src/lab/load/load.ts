@@ -17,7 +17,7 @@ import { Phases } from './phases.js'
 import { hogs, NEED_MS, quota } from './pressure.js'
 import type { LoadResult, ViewResult } from './result.js'
 import type { NamedScenario, Scenario } from './scenarios.js'
-import { hasWork, type NodeSetup, type SetupFacts } from './setup/node-setup.js'
+import { hasWork, type NodeSetup, needsServices, type SetupFacts } from './setup/node-setup.js'
 import type { Flow } from './work/flows.js'
 
 export interface LoadPlan {
@@ -81,7 +81,8 @@ export async function runLoad(plan: LoadPlan, { facts, machines, listener, signa
   const { nodes, setup, timeoutMs } = plan
   const scenarios = plan.scenarios.map(({ scenario }) => scenario)
   const capacities = machines.capacities()
-  const layout = layOut({ ...plan, scenarios, lanes: lanesFor(facts.flows, nodes) }, ...capacities)
+  const services = needsServices(setup) ? { callsPerSecond: programRate(facts.flows) } : undefined
+  const layout = layOut({ ...plan, scenarios, services, lanes: lanesFor(facts.flows, nodes) }, ...capacities)
   const environment = await machines.open(layout, scenarios)
   const specs = specsOf(layout, environment)
   const seeds = specs.flatMap((spec) => spec.places.slice(0, spec.seeds).map(({ listen }) => listen))
@@ -156,6 +157,10 @@ function specsOf(layout: Layout, environment: Environment): readonly HostSpec[] 
   return layout.processes.map(({ nodes, ...plan }, i) => {
     return { ...plan, name: `process ${i}`, places: environment.places(plan, nodes), seeds: seeds[i]! }
   })
+}
+
+function programRate(flows: readonly Flow[]): number {
+  return flows.reduce((sum, { kind, perSecond }) => sum + (kind === 'call' ? perSecond : 0), 0)
 }
 
 /** Estimates the extra data connections per node. The targets of a program's calls are unknown. */

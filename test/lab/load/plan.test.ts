@@ -133,3 +133,24 @@ it.each([
   expect(refusal(() => layoutOf(nodes, text))).toContain('can never happen')
   expect(refusal(() => layoutOf(nodes, `add:20,${text}`))).toBe('not refused')
 })
+
+describe('the processes for a program', () => {
+  const sizesOf = (nodes: number, callsPerSecond: number, processes?: number) =>
+    layOut(
+      { nodes, processes, scenarios: [], services: { callsPerSecond } },
+      { ...ROOM, cores: 2 },
+    ).processes.map((plan) => plan.nodes)
+
+  it('follow its call rate', () => {
+    expect(sizesOf(200, 20)).toEqual([100, 100])
+    expect(sizesOf(200, 2000)).toEqual([50, 50, 50, 50])
+  })
+
+  it('include one for the coordinator of a large test', () => {
+    expect(sizesOf(1000, 20)).toEqual([1, 333, 334, 332])
+  })
+
+  it('are as many as the user asks for', () => {
+    expect(sizesOf(1000, 2000, 2)).toEqual([500, 500])
+  })
+})

@@ -1,4 +1,5 @@
 /** Combines the user's options with the node id, address and directory that the load test assigns. */
+
 import { join, resolve } from 'node:path'
 import { fileLease } from '../../../cluster/lease/file-lease.js'
 import { DOWNING_NAMES, strategyOf } from '../../../core/downing/by-name.js'
@@ -7,9 +8,10 @@ import type { DowningStrategy } from '../../../core/model/downing-strategy.js'
 import type * as Skein from '../../../index.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../../options/invalid-option.js'
 import type { ProgramNode } from '../../../subpaths/load.js'
+import { LARGE_TEST_NODES } from '../bounds.js'
 import type { NodePlace, ProcessConfig } from '../host-protocol.js'
 import { mergeSettings } from './merge-settings.js'
-import { type NamedDowning, PROFILES, type SetupFacts } from './node-setup.js'
+import { type NamedDowning, needsServices, PROFILES, type SetupFacts } from './node-setup.js'
 import type { Options, UserModules } from './program.js'
 
 /** The maximum, so that the test's own timeout expires first and reports its measurements. */
@@ -93,7 +95,15 @@ function shownSettings(effective: ReturnType<typeof Skein.describeOptions>, give
 
 function givenOptions(place: NodePlace, terms: ProcessConfig, modules: UserModules): Options {
   const { profile, downing, dataDir } = terms.setup
-  const layers = [PROFILES[profile], ...modules.optionsOf(factsOf(place, terms)), { downing, dataDir }]
+  // Separate machines would use TCP, and the move to a Unix socket doubles the turns that a first call needs.
+  const transport =
+    terms.nodes >= LARGE_TEST_NODES && needsServices(terms.setup) ? { unixSockets: false } : {}
+  const layers = [
+    transport,
+    PROFILES[profile],
+    ...modules.optionsOf(factsOf(place, terms)),
+    { downing, dataDir },
+  ]
   return Object.fromEntries(layers.flatMap(Object.entries).filter(([, value]) => value !== undefined))
 }
 
